@@ -167,7 +167,7 @@ async function startNats(config: Config, log: Logger, steps: Steps): Promise<Con
   const found = await steps.take(() => findNatsServer({ tell: (line) => log.info(line) }));
   log.debug({ ...found }, `nats-server ${found.version} from ${found.from}`);
   const { url } = await steps.take(
-    () => EmbeddedServer.start({ binary: found.path, port: nats.port, dataDir: nats.dataDir, log }),
+    () => EmbeddedServer.start({ binary: found.path, port: nats.port, dataDir: nats.dataDir, sync: config.sync, log }),
     (embedded) => embedded.stop(),
   );
   return { kind: "servers", servers: [url], tls: undefined, login: { kind: "none" }, domain: undefined };

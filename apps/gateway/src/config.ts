@@ -145,6 +145,8 @@ export interface Config {
   readonly streamMaxBytes: number | undefined;
   /** How much of the stream stays behind what queues want; undefined: nothing. */
   readonly streamKeep: Keep | undefined;
+  /** `always`: messages are synced to disk before they are confirmed. `interval` by default. */
+  readonly sync?: "interval" | "always";
   /** Milliseconds that NATS may be away before clients are disconnected. */
   readonly natsTimeout: number;
   /** Processes that share the port. */
@@ -199,6 +201,8 @@ export function readConfig(given: Gathered, machine: Machine): Config {
   const port = readPlainPort(given, tls);
   const management = readManagement(given);
   const { host, warnings } = readHost(given, auth, port, management);
+  const sync = readSync(required(given, "sync"));
+  const syncWarnings = sync === "always" && nats.kind === "servers" ? [EXTERNAL_SYNC_WARNING] : [];
   return {
     host,
     port,
@@ -217,12 +221,13 @@ export function readConfig(given: Gathered, machine: Machine): Config {
     streamReplicas,
     streamMaxBytes: maxBytes && integer(maxBytes, 1, Number.MAX_SAFE_INTEGER),
     streamKeep: given.streamKeep && amount(given.streamKeep),
+    sync,
     natsTimeout: integer(required(given, "natsTimeout"), 1, 86_400) * 1000,
     workers: integer(required(given, "workers"), 1, 64),
     limits: readLimits(given),
     unconfirmed: integer(required(given, "maxUnconfirmed"), 1, Number.MAX_SAFE_INTEGER),
     logLevel: readLogLevel(given),
-    warnings: [...unknownVariables(machine.env), ...warnings],
+    warnings: [...unknownVariables(machine.env), ...warnings, ...syncWarnings],
   };
 }
 
@@ -275,6 +280,16 @@ export function readLogLevel(given: Gathered): LogLevel {
   const known = LOG_LEVELS.find((name) => name === level.text);
   if (known === undefined) throw bad(level, `is not ${quoted(level)}`, { instead: `use ${LOG_LEVELS.join(", ")}` });
   return known;
+}
+
+/** Only the system account can read a server's sync_interval. */
+const EXTERNAL_SYNC_WARNING: string =
+  "AMQP_SYNC=always cannot configure or verify the servers of NATS_URL: " +
+  "confirms survive a power cut only if each server has `jetstream { sync_interval: always }`";
+
+function readSync(given: Given): "interval" | "always" {
+  if (given.text === "interval" || given.text === "always") return given.text;
+  throw bad(given, `is not ${quoted(given)}`, { instead: "use interval or always" });
 }
 
 function readNames(given: Given): NameRule {

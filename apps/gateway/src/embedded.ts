@@ -22,6 +22,8 @@ export interface EmbeddedOptions {
   /** 0 takes any free one, and keeps it through restarts. */
   readonly port: number;
   readonly dataDir: string;
+  /** `always`: every write is synced to disk before it is confirmed. `interval` by default. */
+  readonly sync?: "interval" | "always" | undefined;
   readonly log: Logger;
   /** The first delay before a restart in milliseconds; it doubles up to 50 times that. Default 100. */
   readonly delay?: number;
@@ -63,12 +65,15 @@ export class EmbeddedServer {
     const { port, dataDir, log, binary } = options;
     const claim = await claimFolder(dataDir, log);
     try {
-      const configFile = configure(dataDir, port);
+      const configFile = configure(options, port);
       const serving = await serveNats(binary, configFile, dataDir, log, claim.remember);
+      const durability =
+        options.sync === "always"
+          ? "before each confirm (AMQP_SYNC=always): what is confirmed survives a power cut"
+          : `every ${SYNC_INTERVAL} (sync_interval): what is confirmed survives a crash of either process, not a power cut in that time`;
       log.info(
-        { port: serving.port, pid: serving.pid, dataDir, syncInterval: SYNC_INTERVAL },
-        `embedded nats-server runs on ${HOST}:${serving.port}, store ${dataDir}, synced to disk every ${SYNC_INTERVAL} ` +
-          "(sync_interval): what is confirmed survives a crash of either process, not a power cut in that time",
+        { port: serving.port, pid: serving.pid, dataDir, syncInterval: syncInterval(options) },
+        `embedded nats-server runs on ${HOST}:${serving.port}, store ${dataDir}, synced to disk ${durability}`,
       );
       return new EmbeddedServer(options, claim, configFile, serving);
     } catch (error) {
@@ -133,7 +138,7 @@ export class EmbeddedServer {
   async #restart(): Promise<boolean> {
     const { log, binary, dataDir } = this.#options;
     try {
-      configure(dataDir, this.port);
+      configure(this.#options, this.port);
       this.#serving = await serveNats(binary, this.#configFile, dataDir, log, this.#claim.remember);
       log.info({ port: this.port, pid: this.pid }, `embedded nats-server runs again on ${HOST}:${this.port}`);
       return true;
@@ -144,8 +149,13 @@ export class EmbeddedServer {
   }
 }
 
+function syncInterval({ sync }: EmbeddedOptions): string {
+  return sync === "always" ? "always" : SYNC_INTERVAL;
+}
+
 /** Writes the server's configuration into the data folder. */
-function configure(dataDir: string, port: number): string {
+function configure(options: EmbeddedOptions, port: number): string {
+  const { dataDir } = options;
   const file = join(dataDir, "nats-server.conf");
   const lines = [
     "# Written by amqp-gateway at every start; what is changed here is lost.",
@@ -157,7 +167,7 @@ function configure(dataDir: string, port: number): string {
     "disable_sublist_cache: true",
     "jetstream {",
     `  store_dir: ${JSON.stringify(dataDir)}`,
-    `  sync_interval: "${SYNC_INTERVAL}"`,
+    `  sync_interval: "${syncInterval(options)}"`,
     "}",
     "",
   ];

@@ -64,6 +64,7 @@ export type SettingName =
   | "natsJsDomain"
   | "natsPort"
   | "dataDir"
+  | "sync"
   | "stream"
   | "bucket"
   | "names"
@@ -334,6 +335,14 @@ export const SETTINGS: Readonly<Record<SettingName, Setting>> = {
     value: "DIRECTORY",
     about: "directory where the embedded nats-server stores its data; default: a per-user directory",
   },
+  sync: {
+    env: "AMQP_SYNC",
+    flag: "--sync",
+    value: "WHEN",
+    fallback: "interval",
+    about:
+      "when the embedded nats-server syncs to disk: interval (every two minutes) or always (before each confirm, so that it survives a power cut); with NATS_URL, always only groups publishes, and the server needs sync_interval: always",
+  },
   stream: {
     env: "AMQP_STREAM",
     flag: "--stream",
@@ -367,7 +376,7 @@ export const SETTINGS: Readonly<Record<SettingName, Setting>> = {
     env: "AMQP_STREAM_REPLICAS",
     flag: "--stream-replicas",
     value: "1-5",
-    about: "replicas of the stream and the bucket; default 1 for new ones, existing ones are not changed",
+    about: "replicas of the streams and the bucket; default 1 for new ones; existing ones are raised, never lowered",
   },
   streamMaxBytes: {
     env: "AMQP_STREAM_MAX_BYTES",
