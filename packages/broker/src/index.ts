@@ -9,7 +9,6 @@ export type { NameRule } from "@amqp/translator";
 export type { JsonObject } from "./amqp091/json.ts";
 export { type Credentials, isLoginRefused, type LoginRefused } from "./auth/authenticator.ts";
 export { ALGORITHMS as TOKEN_ALGORITHMS } from "./auth/jwt.ts";
-export type { Keep } from "./core/leader/trim-pace.ts";
 export type {
   ChannelReport,
   ConnectionReport,
@@ -22,6 +21,7 @@ export type {
   QueueReport,
   RefusalReport,
 } from "./core/reports.ts";
+export type { Keep } from "./core/retention/trim-pace.ts";
 export type { TracedMessage, Tracer } from "./core/tracer.ts";
 export type { BindingSpec, QueueCounts } from "./core/virtual-host.ts";
 export type { Log, LogLine } from "./logger.ts";

@@ -19,10 +19,10 @@ import { JwtAuthenticator, LINGER, type Tenant, type TokenRules, Tokens, verify 
 import { RefCounted } from "./auth/ref-counted.ts";
 import { Health, JetStreamListeners } from "./core/health.ts";
 import { isUnanswered, type JetStreamFailure } from "./core/jetstream.ts";
-import type { Keep } from "./core/leader/trim-pace.ts";
 import { LocalVirtualHost, type LocalVirtualHostOptions } from "./core/local-virtual-host.ts";
 import { type Namespace, NamespacedJetStream, toNamespace } from "./core/namespace.ts";
 import { DifferentNames } from "./core/replicas/replica-lease.ts";
+import type { Keep } from "./core/retention/trim-pace.ts";
 import type { Tracer } from "./core/tracer.ts";
 import { childLogger, type Log } from "./logger.ts";
 import { type BrokerStatistics, Monitor, Monitored, type StreamStatus, type VirtualHostStatus } from "./monitor.ts";

@@ -14,7 +14,6 @@ import { ReplicaInspector } from "./inspector.ts";
 import { type JetStream, JetStreamUnavailable } from "./jetstream.ts";
 import { KeyedMutex } from "./keyed-mutex.ts";
 import { Leader } from "./leader/leader.ts";
-import type { TrimOptions } from "./leader/trim.ts";
 import type { PropertyCodec } from "./message.ts";
 import { DeadLetters } from "./queue/dead-letters.ts";
 import { LocalQueues } from "./queue/queue.ts";
@@ -24,6 +23,7 @@ import { LeaderElection } from "./replicas/leader-election.ts";
 import { type Absence, ReplicaLease, type ReplicaLeaseListener, wasRequeued } from "./replicas/replica-lease.ts";
 import { Replicas } from "./replicas/replicas.ts";
 import type { Holding, ReplicaRpc } from "./replicas/rpc.ts";
+import type { TrimOptions } from "./retention/trim.ts";
 import { Routing } from "./routing.ts";
 import type { Tracer } from "./tracer.ts";
 

@@ -4,18 +4,18 @@ import type { ReplicaContext } from "../context.ts";
 import type { Held } from "../jetstream.ts";
 import type { PropertyCodec } from "../message.ts";
 import type { LeaderOperations, Subscribed } from "../replicas/rpc.ts";
+import { readHeld } from "../retention/held.ts";
+import { Trim, type TrimOptions } from "../retention/trim.ts";
 import { Bindings, ConsumerFilters, IntervalCloser } from "./bindings.ts";
 import { Cleanup } from "./cleanup.ts";
 import { DeadReplicas } from "./dead-replicas.ts";
 import { Exchanges } from "./exchanges.ts";
 import { Expiry } from "./expiry.ts";
-import { readHeld } from "./held.ts";
 import { QueueLifecycle, Queues } from "./queues.ts";
 import { reconcile } from "./reconcile.ts";
 import { Recovery } from "./recovery.ts";
 import { SingleCopyQueues } from "./single-copy.ts";
 import { SubscriptionRegistry } from "./subscriptions.ts";
-import { Trim, type TrimOptions } from "./trim.ts";
 
 export class Leader {
   readonly exchanges: Exchanges;

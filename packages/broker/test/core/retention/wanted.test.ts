@@ -3,7 +3,7 @@ import { antichain, FilterIndex, isFault, toFilters } from "@amqp/translator";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { ConsumerState } from "../../../src/core/jetstream.ts";
-import { wantedBy } from "../../../src/core/leader/removable.ts";
+import { wantedBy } from "../../../src/core/retention/removable.ts";
 import type { QueueBindings } from "../../../src/core/stream-search.ts";
 
 const END = 40;

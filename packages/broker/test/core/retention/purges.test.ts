@@ -1,7 +1,7 @@
 import { intersects } from "@amqp/translator";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { CONSUMER, cheapestPurges, EVERYTHING, readingCost } from "../../../src/core/leader/purges.ts";
+import { CONSUMER, cheapestPurges, EVERYTHING, readingCost } from "../../../src/core/retention/purges.ts";
 
 const word = fc.constantFrom("a", "b", "c");
 const subjects = fc.uniqueArray(

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { StreamState } from "../../../src/core/jetstream.ts";
-import { TrimPace } from "../../../src/core/leader/trim-pace.ts";
+import { TrimPace } from "../../../src/core/retention/trim-pace.ts";
 
 const log = (lastSequence: number, bytes = 0, maxBytes = Number.POSITIVE_INFINITY): StreamState => ({
   messages: 1,

@@ -9,8 +9,8 @@
 import { FilterIndex } from "@amqp/translator";
 import type { ReplicaContext } from "../context.ts";
 import type { ConsumerState, StreamState, TrimmedStream } from "../jetstream.ts";
+import type { ConsumerFilters } from "../leader/bindings.ts";
 import { recordFilter, recordsLike } from "../transaction.ts";
-import type { ConsumerFilters } from "./bindings.ts";
 
 /** Up to so many consumers are all read each time. */
 const FEW = 100;
