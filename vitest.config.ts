@@ -8,6 +8,30 @@ const conditions = ["node", "@amqp/source"];
 /** What takes long or needs a browser (CONTRIBUTING.md): only `npm run test:all` runs it. */
 const SLOW = "**/*.slow.test.ts";
 
+/**
+ * The only files whose failed tests CI runs once more; scripts/totals.ts names those tests. A file that checks for loss,
+ * duplicates or order does not belong here: a retry would hide the race that it found.
+ */
+const RETRIED = [
+  // A browser.
+  "e2e/management/page.slow.test.ts",
+  "e2e/readme/diagrams.slow.test.ts",
+  // Deployment tools.
+  "e2e/ops/tools.slow.test.ts",
+  // Timing and resource guards.
+  "e2e/bench/guard.slow.test.ts",
+  "e2e/security/attack-flood.slow.test.ts",
+  // Commands of the documentation.
+  "e2e/ops/runbook.slow.test.ts",
+  "e2e/readme/commands.slow.test.ts",
+];
+
+const slow = {
+  globalSetup: "e2e/harness/shared-gateway.ts",
+  maxWorkers: Math.max(3, availableParallelism()),
+  sequence: { groupOrder: 1 },
+};
+
 /** Most of a test's time is waiting for other processes. */
 const maxWorkers = Math.max(4, 2 * availableParallelism());
 
@@ -17,8 +41,6 @@ export default defineConfig({
     testTimeout: 3 * PATIENCE,
     hookTimeout: 3 * PATIENCE,
     expect: { poll: { timeout: PATIENCE } },
-    // In CI what failed is run once more; scripts/totals.ts names each test that needed it.
-    retry: process.env.CI === undefined ? 0 : 1,
     setupFiles: "e2e/harness/each-file.ts",
     // What a run has made of the sources, the next one takes.
     fsModuleCache: true,
@@ -47,13 +69,11 @@ export default defineConfig({
       },
       {
         extends: true,
-        test: {
-          name: "slow",
-          include: [SLOW],
-          globalSetup: "e2e/harness/shared-gateway.ts",
-          maxWorkers: Math.max(3, availableParallelism()),
-          sequence: { groupOrder: 1 },
-        },
+        test: { ...slow, name: "slow", include: [SLOW], exclude: [...defaultExclude, ...RETRIED] },
+      },
+      {
+        extends: true,
+        test: { ...slow, name: "slow-retried", include: RETRIED, retry: process.env.CI === undefined ? 0 : 1 },
       },
     ],
   },

@@ -24,7 +24,7 @@ const verbs = {
   },
 
   /** Every test but those named *.slow.test.ts, with the arguments given: `npm test -- packages/codec`. */
-  test: (tools) => test(tools, "--project=!slow"),
+  test: (tools) => test(tools, "--project=!slow*"),
 
   /** Every test: `npm run test:all`. */
   "test:all": (tools) => test(tools),
