@@ -300,13 +300,13 @@ importers:
       '@nats-io/jetstream':
         specifier: 3.4.0
         version: 3.4.0
-      '@nats-io/kv':
-        specifier: 3.4.0
-        version: 3.4.0
       '@nats-io/nats-core':
         specifier: 3.4.0
         version: 3.4.0
     devDependencies:
+      '@nats-io/kv':
+        specifier: 3.4.0
+        version: 3.4.0
       '@nats-io/transport-node':
         specifier: 3.4.0
         version: 3.4.0

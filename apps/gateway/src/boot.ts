@@ -181,6 +181,7 @@ function brokerOptions(config: ConfigOnNats): Omit<BrokerOptions, "log"> {
     names,
     natsTimeout,
     unconfirmed,
+    groupCommit: config.sync === "always",
     ...(config.streamReplicas === undefined ? {} : { replicas: config.streamReplicas }),
     ...(config.streamMaxBytes === undefined ? {} : { maxBytes: config.streamMaxBytes }),
     ...(config.streamKeep === undefined ? {} : { keep: config.streamKeep }),

@@ -192,8 +192,8 @@ export function parseConfig(argv: readonly string[], machine: Machine): Command 
 export function readConfig(given: Gathered, machine: Machine): Config {
   const nats = readNatsConfig(given, machine);
   const auth = readAuth(given);
-  const { streamReplicas: replicas, streamMaxBytes: maxBytes } = given;
-  const streamReplicas = replicas && integer(replicas, 1, 5);
+  const { streamReplicas: replicas } = given;
+  const { streamReplicas, streamMaxBytes } = readStreamSize(given);
   if (replicas && nats.kind === "embedded" && streamReplicas !== 1) {
     throw bad(replicas, "needs as many servers", { instead: "set NATS_URL to a cluster, or keep 1" });
   }
@@ -219,7 +219,7 @@ export function readConfig(given: Gathered, machine: Machine): Config {
     names: readNames(required(given, "names")),
     product: word(required(given, "product")),
     streamReplicas,
-    streamMaxBytes: maxBytes && integer(maxBytes, 1, Number.MAX_SAFE_INTEGER),
+    streamMaxBytes,
     streamKeep: given.streamKeep && amount(given.streamKeep),
     sync,
     natsTimeout: integer(required(given, "natsTimeout"), 1, 86_400) * 1000,
@@ -228,6 +228,15 @@ export function readConfig(given: Gathered, machine: Machine): Config {
     unconfirmed: integer(required(given, "maxUnconfirmed"), 1, Number.MAX_SAFE_INTEGER),
     logLevel: readLogLevel(given),
     warnings: [...unknownVariables(machine.env), ...warnings, ...syncWarnings],
+  };
+}
+
+/** @throws BadSetting */
+export function readStreamSize(given: Gathered): Pick<Config, "streamReplicas" | "streamMaxBytes"> {
+  const { streamReplicas: replicas, streamMaxBytes: maxBytes } = given;
+  return {
+    streamReplicas: replicas && integer(replicas, 1, 5),
+    streamMaxBytes: maxBytes && integer(maxBytes, 1, Number.MAX_SAFE_INTEGER),
   };
 }
 

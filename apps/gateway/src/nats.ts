@@ -232,7 +232,7 @@ export function explain(error: unknown, servers: readonly string[], step?: strin
     );
   }
   if (api?.code === 10058 && step !== undefined) {
-    const remedy = "set AMQP_STREAM and AMQP_BUCKET to other names, or delete what has them";
+    const remedy = "run amqp-gateway check with the same AMQP_STREAM and AMQP_BUCKET";
     return new BootError(`the NATS server at ${where} keeps something else under the name of ${step}`, remedy, because);
   }
   if (api !== undefined) {

@@ -44,8 +44,9 @@ export type {
 export { NotStored } from "./management/management.ts";
 export type { Preview, Previewer } from "./management/preview.ts";
 export type { BrokerStatistics, StreamStatus, VirtualHostStatus } from "./monitor.ts";
+export { WINDOW_OCTETS as UNCONFIRMED_OCTETS } from "./nats/in-flight.ts";
 export type { LatencyCounts } from "./nats/latency.ts";
-export { WINDOW_OCTETS as UNCONFIRMED_OCTETS } from "./nats/publisher.ts";
+export { type InspectOptions, inspectStorage, type StorageReport } from "./nats/provision/deployment.ts";
 
 export {
   type AuthOptions,

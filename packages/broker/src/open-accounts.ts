@@ -120,6 +120,7 @@ async function openAccount(
       delivering: pair.delivering,
       api: publishing,
       ...streamOptions,
+      guardedBy: virtualHost.jetstream,
       listener,
       denied: (subject) => end(`NATS does not permit this login to publish to '${subject}' any more`),
     });

@@ -29,6 +29,7 @@ import { type BrokerStatistics, Monitor, Monitored, type StreamStatus, type Virt
 import { BootError, retryUnanswered } from "./nats/api.ts";
 import type { NatsConnections } from "./nats/connection/connection.ts";
 import { type JetStreamOptions, type NatsJetStream, openJetStream } from "./nats/jetstream.ts";
+import { serviceBusStream } from "./nats/provision/specs.ts";
 import { NatsReplies } from "./nats/replies.ts";
 import { NatsRpc } from "./nats/rpc.ts";
 import { type BrokerManagement, managing, type VirtualHosts } from "./open-management.ts";
@@ -48,7 +49,7 @@ export interface BrokerOptions {
   readonly stream?: string;
   /** The key-value bucket's name; `amqp` by default. */
   readonly bucket?: string;
-  /** Replicas of stream and bucket on a NATS cluster; by default 1 of new ones, and existing ones keep theirs. */
+  /** Replicas of the streams and the bucket on a NATS cluster; 1 for new ones by default. Never lowered. */
   readonly replicas?: number;
   /** Octets that the stream may take; unlimited by default. When it is full, publishes are refused; nothing is dropped. */
   readonly maxBytes?: number;
@@ -64,6 +65,8 @@ export interface BrokerOptions {
   readonly natsTimeout?: number;
   /** Octets of publishes that JetStream has not confirmed, above which publishers are not read; 32 MiB by default. */
   readonly unconfirmed?: number;
+  /** For a NATS server with `sync_interval: always`: waiting publishes are stored together, and share a disk sync. */
+  readonly groupCommit?: boolean;
   /**
    * For a short-lived program that looks at a broker or works on it: it never leads and creates nothing, opens no port, and
    * is there whether a gateway runs or not. Only what changes exchanges, queues and bindings needs one.
@@ -271,14 +274,26 @@ async function openServiceBus(
   virtualHost: LocalVirtualHost,
 ): Promise<ServiceBus | undefined> {
   if (serviceBus === undefined) return undefined;
-  const { stream = "AMQP", natsTimeout = 30_000, replicas, domain, log } = options;
+  const {
+    stream = "AMQP",
+    bucket = "amqp",
+    natsTimeout = 30_000,
+    replicas,
+    domain,
+    groupCommit,
+    visits,
+    log,
+  } = options;
   const { keys, tokens, ...others } = serviceBus;
   const opened = await ServiceBus.open({
     ...others,
     keys,
     identify: tokens === undefined ? undefined : await openIdentities(tokens, log),
     virtualHost,
-    stream: `${stream}_SB`,
+    stream: serviceBusStream(stream),
+    owner: { stream, bucket },
+    groupCommit,
+    visits,
     natsTimeout,
     replicas,
     domain,
@@ -340,7 +355,7 @@ export interface Storage {
  * @param named what the virtual host that is all of it is called, and where it is told that it is open
  */
 export async function openStorage(
-  options: BrokerOptions,
+  options: BrokerOptions & Pick<OpenOptions, "serviceBus">,
   { publishing, delivering }: Omit<NatsConnections, "api">,
   log: Log,
   lose: (error: Error) => void,
@@ -359,6 +374,8 @@ export async function openStorage(
     unconfirmed,
     natsTimeout,
     visits,
+    hasServiceBus: options.serviceBus !== undefined,
+    groupCommit: options.groupCommit,
     latencies: monitored.latencies,
     log,
   };
@@ -367,7 +384,7 @@ export async function openStorage(
     () =>
       openBucket(publishing, {
         name: bucketName,
-        replicas,
+        provision: false,
         domain,
         send: (...request) => jetstream.request(...request),
       }),

@@ -41,7 +41,21 @@ export {
   replicaKey,
 } from "./keys.ts";
 export { Lease, type LeaseOptions } from "./lease.ts";
-export type { SendRequest } from "./nats/api.ts";
+export { type SendRequest, type StreamApi, streamApi } from "./nats/api.ts";
 export { type BucketOptions, openBucket } from "./nats.ts";
+export { bucketSpec } from "./provision/bucket-spec.ts";
+export { Provisioner, StreamRefused, type StreamSurvey } from "./provision/provisioner.ts";
+export {
+  type AccountLimits,
+  type Deployment,
+  foreignOwner,
+  ownerOf,
+  planStream,
+  type StreamChange,
+  type StreamPlan,
+  type StreamSettings,
+  type StreamSnapshot,
+  type StreamSpec,
+} from "./provision/rules.ts";
 export { Sync } from "./sync.ts";
 export { Topology, type TopologyOptions } from "./topology.ts";

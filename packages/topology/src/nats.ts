@@ -4,19 +4,29 @@
  * Writes are plain publishes to the bucket's stream: the client's `update` sets no time to live, and its `create` may read a
  * stale replica. Only this file and those of nats/ know the NATS client.
  */
-import { type JetStreamManager, jetstream, StorageType, type StreamInfo } from "@nats-io/jetstream";
-import { Kvm } from "@nats-io/kv";
-import { type NatsConnection, nanos } from "@nats-io/nats-core";
+import { type JetStreamManager, jetstream, type StreamInfo } from "@nats-io/jetstream";
+import type { NatsConnection } from "@nats-io/nats-core";
 import type { Bucket, BucketListener, Entry, LeaseCheck, Watch, Written } from "./bucket.ts";
-import { ApiError, ERROR, isGoneBlock, type RequestLimits, request, type SendRequest, sendBy } from "./nats/api.ts";
+import {
+  ApiError,
+  ERROR,
+  isGoneBlock,
+  type RequestLimits,
+  request,
+  type SendRequest,
+  sendBy,
+  streamApi,
+} from "./nats/api.ts";
 import { BucketWatch } from "./nats/watch.ts";
 import { Window } from "./nats/window.ts";
+import { bucketSpec, MARKER_TTL_MS } from "./provision/bucket-spec.ts";
+import { Provisioner } from "./provision/provisioner.ts";
 
 /** Which bucket, and how it is kept. */
 export interface BucketOptions {
   /** The bucket's name: `amqp` if not given. */
   readonly name?: string;
-  /** Copies in a NATS cluster; 1 for a new bucket if not given. An existing bucket is changed only where it is given. */
+  /** Copies in a NATS cluster; 1 for a new bucket if not given. An existing bucket is raised to it, never lowered. */
   readonly replicas?: number | undefined;
   /** The JetStream domain, where it is not the connection's own. */
   readonly domain?: string | undefined;
@@ -24,13 +34,9 @@ export interface BucketOptions {
   readonly timeout?: number;
   /** How requests are sent; with the client's own calls if not given. */
   readonly send?: SendRequest;
+  /** False: the bucket exists, and is neither checked nor changed. */
+  readonly provision?: boolean;
 }
-
-/**
- * How long the marker of a deletion or an expiry stays, milliseconds. Longer than any connection survives in silence: a
- * watch that sleeps past it is cut off by the server and replays.
- */
-const MARKER_TTL = 60 * 60 * 1_000;
 
 const DEFAULT_TIMEOUT = 2_000;
 
@@ -46,42 +52,20 @@ const WRITES = 128;
  */
 export async function openBucket(connection: NatsConnection, options: BucketOptions = {}): Promise<Bucket> {
   const { name = "amqp", replicas, domain, timeout = DEFAULT_TIMEOUT, send = sendBy(connection) } = options;
+  if (!/^[\w-]+$/.test(name)) throw new Error(`invalid bucket name: ${name}`);
   const client = jetstream(connection, { timeout, ...(domain === undefined ? {} : { domain }) });
   const manager = await client.jetstreamManager();
-  const settings = { history: 1, markerTTL: MARKER_TTL, storage: StorageType.File, replicas: replicas ?? 1 };
-  await new Kvm(client).create(name, settings);
-  await fit(manager, name, replicas);
+  if (options.provision !== false) {
+    const provisioner = new Provisioner(streamApi(connection, domain, timeout));
+    const spec = { ...bucketSpec(name), replicas };
+    await provisioner.create(spec);
+    const { allow_msg_ttl: expires, subject_delete_marker_ttl: marks } = (await provisioner.update(spec)).config;
+    // An older server silently ignores settings that it does not know.
+    if (!expires || !marks) {
+      throw new Error("the NATS server cannot expire single keys of a bucket; use nats-server 2.12.5 or newer");
+    }
+  }
   return new KvBucket(connection, manager, client.apiPrefix, { name, timeout, send });
-}
-
-/** Makes an existing bucket what the topology needs, or says why it cannot be. */
-async function fit(manager: JetStreamManager, name: string, replicas: number | undefined): Promise<void> {
-  const { config } = await manager.streams.info(`KV_${name}`);
-  const refuse = (problem: string, cause?: unknown): Error =>
-    new Error(`the bucket '${name}' ${problem}; remove it (nats kv del ${name}) or name another one`, { cause });
-  if (config.storage !== StorageType.File) throw refuse("is kept in memory and would be lost with the server");
-  if (config.max_age > 0) throw refuse("expires all of its keys");
-  if (config.mirror !== undefined || config.sources !== undefined) throw refuse("is a copy of another one");
-  const change: Partial<StreamInfo["config"]> = {};
-  if (config.allow_msg_ttl !== true || !config.subject_delete_marker_ttl) {
-    change.allow_msg_ttl = true;
-    change.subject_delete_marker_ttl = nanos(MARKER_TTL);
-  }
-  if (config.max_msgs_per_subject !== 1) change.max_msgs_per_subject = 1;
-  if (replicas !== undefined && config.num_replicas !== replicas) change.num_replicas = replicas;
-  if (Object.keys(change).length === 0) return;
-  let updated: StreamInfo;
-  try {
-    updated = await manager.streams.update(`KV_${name}`, change);
-  } catch (error) {
-    // The number of copies is no reason to remove a bucket, and may be had in a moment: JetStream's own words say which.
-    if (change.allow_msg_ttl === undefined) throw error;
-    throw refuse(`cannot be changed to expire single keys (${error instanceof Error ? error.message : error})`, error);
-  }
-  // An older server takes what it does not know without a word.
-  if (updated.config.allow_msg_ttl !== true || !updated.config.subject_delete_marker_ttl) {
-    throw new Error("the NATS server cannot expire single keys of a bucket; use nats-server 2.12.5 or newer");
-  }
 }
 
 interface KvBucketOptions {
@@ -138,7 +122,7 @@ class KvBucket implements Bucket {
 
   remove(key: string, revision: number, leaseCheck?: LeaseCheck): Promise<Written> {
     // Without a time to live the markers of queues that came and went would fill the bucket for ever.
-    const marker = { "KV-Operation": "DEL", "Nats-TTL": `${MARKER_TTL / 1_000}s` };
+    const marker = { "KV-Operation": "DEL", "Nats-TTL": `${MARKER_TTL_MS / 1_000}s` };
     const limits = { ...this.#options, leaseCheck };
     return this.#window.run(async () => {
       const written = await this.#write(key, new Uint8Array(), revision, marker, limits);

@@ -1,17 +1,21 @@
 /** `amqp-gateway check`: whether a gateway could serve with these settings, and what would fail. */
 import type { GatewayReport, RunningBroker, Gathered as Told } from "@amqp/broker";
+import type { Gathered } from "../config/gather.ts";
+import { readStreamSize } from "../config.ts";
 import { checkNats, type Finding, type Note } from "../nats/check.ts";
 import { print, printJson, styled } from "./output.ts";
 import { type Place, visit, withNats } from "./visit.ts";
 
 /** Prints what was found; resolves to whether a gateway could serve. */
-export async function check(place: Place, isJson: boolean): Promise<boolean> {
+export async function check(place: Place, given: Gathered, isJson: boolean): Promise<boolean> {
+  const { streamReplicas: replicas, streamMaxBytes: maxBytes } = readStreamSize(given);
+  const checked = { ...place, replicas, maxBytes, hasServiceBus: given.serviceBusConfig !== undefined };
   const findings: Finding[] = [];
   const note: Note = (state, what, text) => {
     findings.push({ state, what, text });
   };
   try {
-    const isThere = await withNats(place, ({ publishing }) => checkNats(publishing, place, note));
+    const isThere = await withNats(place, ({ publishing }) => checkNats(publishing, checked, note));
     if (isThere && !findings.some(({ state }) => state === "failed")) {
       const { items } = await visit(place, (broker) => gateways(broker));
       note(...describeGateways(items));

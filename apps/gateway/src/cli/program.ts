@@ -79,11 +79,13 @@ function addServe(line: Command): Command {
 }
 
 function addCheck(line: Command): void {
-  addPlace(line.command("check").option("--json", "print JSON"))
+  const storage = ["streamReplicas", "streamMaxBytes", "serviceBusConfig"] as const;
+  addPlace(addSettings(line.command("check").option("--json", "print JSON"), storage))
     .description("check whether NATS can carry a broker: version, limits, permissions, stream; exit code 1 if not")
     .addHelpText("after", examples("NATS_URL=nats://nats:4222 NATS_CREDS=gateway.creds amqp-gateway check"))
     .action(async ({ json }: Json, command: Command) => {
-      if (!(await check(readPlace(command, machine), json === true))) process.exitCode = 1;
+      const given = gatherSettings(settingFlags(command), machine.env);
+      if (!(await check(readPlace(command, machine), given, json === true))) process.exitCode = 1;
     });
 }
 

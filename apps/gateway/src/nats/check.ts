@@ -2,7 +2,8 @@
  * Whether NATS can carry a broker: its version and limits, the permissions of the login, the stream and the bucket. It reads, and
  * tries permissions with requests that change nothing. Used by the command `check`.
  */
-import { type JetStreamManager, jetstreamManager, type StreamInfo } from "@nats-io/jetstream";
+import { type InspectOptions, inspectStorage } from "@amqp/broker";
+import { jetstreamManager, type StreamInfo } from "@nats-io/jetstream";
 import { headers, type NatsConnection, PermissionViolationError } from "@nats-io/nats-core";
 import { compareVersions } from "../nats-server/version.ts";
 
@@ -15,10 +16,8 @@ export interface Finding {
 export type Note = (state: Finding["state"], what: string, text: string) => void;
 
 /** What is to be there. */
-export interface Checked {
+export interface Checked extends Omit<InspectOptions, "domain"> {
   readonly nats: { readonly servers: readonly string[]; readonly domain: string | undefined };
-  readonly stream: string;
-  readonly bucket: string;
 }
 
 /** Since this version JetStream removes what was consumed without losing anything on the way. */
@@ -92,42 +91,43 @@ function isDenied(error: unknown): boolean {
   return false;
 }
 
-async function checkStreams(
-  connection: NatsConnection,
-  { nats, stream, bucket }: Checked,
-  note: Note,
-): Promise<boolean> {
+async function checkStreams(connection: NatsConnection, checked: Checked, note: Note): Promise<boolean> {
+  const { nats, bucket } = checked;
   const manager = await jetstreamManager(connection, nats.domain === undefined ? {} : { domain: nats.domain });
   const { storage, limits, streams } = await manager.getAccountInfo();
   const most = limits.max_storage > 0 ? ` of ${size(limits.max_storage)}` : "";
   note("ok", "JetStream", `${streams} streams, ${size(storage)}${most} stored on disk`);
-  const [messages, topology] = await Promise.all([find(manager, stream), find(manager, `KV_${bucket}`)]);
-  if (messages === undefined) {
-    const taken = await manager.streams.find("amqp.>").catch(() => undefined);
-    if (taken === undefined) note("ok", "stream", `there is no ${stream} yet: the first gateway creates it`);
-    else note("failed", "subjects", `the stream ${taken} has subjects of amqp.>: remove them from it, or delete it`);
-    return false;
+  const reports = await inspectStorage(connection, { ...checked, domain: nats.domain });
+  for (const { stream: name, exists, refusal, warnings } of reports) {
+    const isBucket = name === `KV_${bucket}`;
+    const what = isBucket ? bucket : name;
+    if (refusal !== undefined) note("failed", what, refusal);
+    else if (exists)
+      noteUsage(connection, await manager.streams.info(name), isBucket, (state, text) => note(state, what, text));
+    else if (!isBucket) note("ok", "stream", `there is no ${name} yet: the first gateway creates it`);
+    else if (reports[0]?.exists && reports[0].refusal === undefined)
+      note("warning", what, "there is no such bucket: the next gateway creates an empty one");
+    for (const warning of warnings) note("warning", what, warning);
   }
-  const { config, state } = messages;
-  const limit = config.max_bytes > 0 ? ` of ${size(config.max_bytes)}` : ", without a limit";
-  note("ok", stream, `${state.messages} messages, ${size(state.bytes)}${limit}, ${copies(messages)}`);
-  if (config.storage !== "file") note("warning", stream, "is kept in memory: a restart of NATS empties every queue");
-  if (config.max_bytes > 0 && state.bytes > 0.9 * config.max_bytes)
-    note("warning", stream, "is nearly full, and refuses messages then: consume some, or raise AMQP_STREAM_MAX_BYTES");
-  if (connection.info?.cluster !== undefined && config.num_replicas < 3)
-    note("warning", stream, "has fewer than 3 replicas on a cluster: set AMQP_STREAM_REPLICAS=3");
-  if (config.retention !== "limits" || config.discard !== "new" || `${config.subjects}` !== "amqp.>")
-    note("failed", stream, "belongs to something else: set AMQP_STREAM to another name, or delete it");
-  if (topology === undefined) note("warning", bucket, "there is no such bucket: the next gateway creates an empty one");
-  else note("ok", bucket, `${topology.state.messages} records, ${copies(topology)}`);
-  return topology !== undefined;
+  return reports.slice(0, 2).every(({ exists }) => exists);
 }
 
-async function find(manager: JetStreamManager, stream: string): Promise<StreamInfo | undefined> {
-  return await manager.streams.info(stream).catch((error: unknown) => {
-    if (error instanceof Error && /stream not found/.test(error.message)) return undefined;
-    throw error;
-  });
+function noteUsage(
+  connection: NatsConnection,
+  info: StreamInfo,
+  isBucket: boolean,
+  note: (state: Finding["state"], text: string) => void,
+): void {
+  const { config, state } = info;
+  const limit = config.max_bytes > 0 ? ` of ${size(config.max_bytes)}` : ", without a limit";
+  note("ok", `${state.messages} ${isBucket ? "records" : `messages, ${size(state.bytes)}${limit}`}, ${copies(info)}`);
+  if (config.max_bytes > 0 && state.bytes > 0.9 * config.max_bytes)
+    note(
+      "warning",
+      "is nearly full, and refuses writes then: consume messages, or raise its max_bytes (AMQP_STREAM_MAX_BYTES for the message stream)",
+    );
+  if (connection.info?.cluster !== undefined && config.num_replicas < 3)
+    note("warning", "has fewer than 3 replicas on a cluster: set AMQP_STREAM_REPLICAS=3");
 }
 
 function copies({ config, cluster }: StreamInfo): string {

@@ -39,6 +39,9 @@ import type { RequestOptions } from "./connection/reply-inbox.ts";
 import { Consumers } from "./consumers.ts";
 import type { Latencies } from "./latency.ts";
 import { base64Length, HEADER_LIMIT, HEADER_OVERHEAD } from "./message.ts";
+import { provisionDeployment } from "./provision/deployment.ts";
+import { StreamGuard } from "./provision/guard.ts";
+import { messageSpec, topologySpec } from "./provision/specs.ts";
 import { Publisher } from "./publisher.ts";
 import { Pulls } from "./pull.ts";
 import { TrimCalls } from "./rpc.ts";
@@ -46,7 +49,6 @@ import { askServers, checkServer } from "./servers.ts";
 import {
   messageAbove,
   nextAbove,
-  openStream,
   publishedAt,
   purgeBelow,
   purgeTo,
@@ -73,6 +75,12 @@ export interface JetStreamOptions extends NatsConnections {
   readonly maxBytes?: number | undefined;
   /** Neither creates nor changes the stream: it fails if there is none. */
   readonly visits?: boolean | undefined;
+  /** Nothing is provisioned unless the Service Bus stream is usable too. */
+  readonly hasServiceBus?: boolean | undefined;
+  /** For a login that does not open the stream itself: the instance that did. */
+  readonly guardedBy?: { readonly refusesPublishes: boolean };
+  /** Sends waiting publishes as atomic batches. */
+  readonly groupCommit?: boolean | undefined;
   /** JetStream domain. */
   readonly domain?: string | undefined;
   readonly listener: JetStreamListener;
@@ -130,6 +138,8 @@ export class NatsJetStream implements JetStream, TrimmedStream {
   readonly #elections: Elections;
   readonly #infoCache: StreamInfoCache;
   #trimCalls: TrimCalls | undefined;
+  #streamGuard: StreamGuard | undefined;
+  #bucketGuard: StreamGuard | undefined;
   #isReplicated: boolean = false;
   #isMissing: boolean = false;
 
@@ -140,7 +150,10 @@ export class NatsJetStream implements JetStream, TrimmedStream {
     const { natsTimeout: timeout = NATS_TIMEOUT_MS, inboxPrefix = "_INBOX" } = options;
     const connectionsListener = {
       disconnected: () => listener.disconnected(),
-      reconnected: (restarted: boolean) => listener.reconnected(restarted),
+      reconnected: (restarted: boolean) => {
+        void this.#streamGuard?.check();
+        listener.reconnected(restarted);
+      },
       down: (use: ConnectionUse) => this.#down(use),
       up: (use: ConnectionUse) => this.#up(use),
       denied: (use: ConnectionUse, subject: string) => this.#denied(use, subject),
@@ -168,6 +181,8 @@ export class NatsJetStream implements JetStream, TrimmedStream {
     this.#publisher = new Publisher({
       windowOctets: options.unconfirmed,
       link: publishing,
+      groupCommit: options.groupCommit,
+      refuses: () => this.refusesPublishes,
       listener: {
         writable: () => listener.writable(),
         leaderless: (leaderless) => {
@@ -214,19 +229,22 @@ export class NatsJetStream implements JetStream, TrimmedStream {
 
   /** The checks at boot; part of {@link openJetStream}. */
   async open(): Promise<void> {
-    const { delivering, stream, root, replicas, maxBytes, visits, bucket = "amqp", listener, log } = this.#options;
+    const { delivering, visits, bucket = "amqp", listener, log } = this.#options;
     await checkServer(delivering, this.#requests, log);
-    this.#isReplicated = await openStream(
-      this.#bootRequests,
-      { stream, root, bucket, replicas, maxBytes, visits },
-      log,
-    );
+    const deployment = { ...this.#options, bucket };
+    const { messages, topology } = await provisionDeployment(this.#bootRequests, deployment, log);
+    this.#isReplicated = (messages.config.num_replicas ?? 1) > 1;
+    const guarding = { connection: this.#connections.api.client, requests: this.#requests, visits, log };
+    this.#streamGuard = new StreamGuard(messageSpec(deployment), messages, guarding);
+    this.#bucketGuard = new StreamGuard(topologySpec(deployment), topology, guarding);
     this.#trimCalls = new TrimCalls(this.#connections.api, bucket, listener);
   }
 
   /** Ends every pull. Does not wait for publishes in flight; the caller closes the connections. */
   async close(): Promise<void> {
     this.#space.close();
+    this.#streamGuard?.close();
+    this.#bucketGuard?.close();
     this.#elections.close();
     this.#trimCalls?.close();
     await this.#pulls.close();
@@ -242,6 +260,11 @@ export class NatsJetStream implements JetStream, TrimmedStream {
   encodedSize(propertiesLength: number): number {
     const octets = base64Length(propertiesLength);
     return octets + HEADER_OVERHEAD > HEADER_LIMIT ? Number.POSITIVE_INFINITY : octets;
+  }
+
+  /** The stream's present settings could drop messages. */
+  get refusesPublishes(): boolean {
+    return (this.#streamGuard ?? this.#options.guardedBy)?.refusesPublishes === true;
   }
 
   get hasCapacity(): boolean {
@@ -270,7 +293,9 @@ export class NatsJetStream implements JetStream, TrimmedStream {
   }
 
   publishAll(messages: readonly Publication[]): Promise<PublishOutcome | "late"> {
-    return this.#batches.publish(messages);
+    return this.#publisher.inOrder(async () =>
+      this.refusesPublishes ? "refused" : await this.#batches.publish(messages),
+    );
   }
 
   openPull(queue: string, sink: PullSink): Pull {

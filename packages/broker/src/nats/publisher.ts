@@ -18,8 +18,10 @@ import type { Log } from "../logger.ts";
 import { Code, isLeaderless } from "./api.ts";
 import type { Connection } from "./connection/connection.ts";
 import { type Frame, readStatus } from "./connection/frame.ts";
-import type { Outgoing, WireSubscription } from "./connection/wire.ts";
+import type { WireSubscription } from "./connection/wire.ts";
 import { Fifo } from "./fifo.ts";
+import { GroupCommit } from "./group-commit.ts";
+import { InFlight, type Publish } from "./in-flight.ts";
 import type { Latency } from "./latency.ts";
 import { PropsHeader } from "./message.ts";
 
@@ -46,6 +48,10 @@ export interface PublisherOptions {
   readonly timeout: number;
   /** Octets in flight above which there is no capacity; the window of {@link InFlight} by default. */
   readonly windowOctets?: number | undefined;
+  /** Sends waiting publishes as atomic batches: see group-commit.ts. */
+  readonly groupCommit?: boolean | undefined;
+  /** Asked before each publish is sent; true: it is answered `refused` instead. */
+  readonly refuses?: () => boolean;
   readonly log: Log;
   readonly latency?: Latency | undefined;
 }
@@ -55,6 +61,7 @@ export class Publisher {
   readonly #header: PropsHeader = new PropsHeader();
   readonly #inFlight: InFlight;
   readonly #held: Fifo<Publish> = new Fifo();
+  readonly #groups: GroupCommit | undefined;
   readonly #inbox: string;
   readonly #replies: WireSubscription;
   readonly #tick: NodeJS.Timeout;
@@ -84,6 +91,10 @@ export class Publisher {
       (frame) => this.#replied(frame),
       (error) => options.log.error({}, `publish replies: ${error.message}`),
     );
+    if (options.groupCommit === true) {
+      const sendSingle = (publish: Publish): void => this.#sendSingle(publish);
+      this.#groups = new GroupCommit({ link: options.link, inbox: this.#inbox, inFlight: this.#inFlight, sendSingle });
+    }
     this.#tick = setInterval(() => this.#overdue(), 1_000);
     this.#tick.unref();
   }
@@ -117,6 +128,12 @@ export class Publisher {
     } else this.#send(publish);
   }
 
+  /** Calls `send`, which writes to the same connection, without overtaking publishes that wait for their group. */
+  inOrder<T>(send: () => Promise<T>): Promise<T> {
+    const groups = this.#groups;
+    return groups === undefined ? send() : new Promise((resolve) => groups.inOrder(() => resolve(send())));
+  }
+
   down(): void {
     clearTimeout(this.#probe);
     this.#probe = undefined;
@@ -124,6 +141,7 @@ export class Publisher {
     this.#hasCapacity = false;
     this.#stoppedAt = Date.now();
     // Known not to be stored: they are held, before the others.
+    this.#recallUnsent();
     this.#holdAgain();
     this.#giveUp(this.#inFlight.next);
   }
@@ -136,7 +154,11 @@ export class Publisher {
   /** The server does not permit the oldest publish to that subject, and does not answer it otherwise. */
   denied(subject: string): void {
     const publish = this.#inFlight.oldestOn(subject);
-    if (publish !== undefined) this.#settled(publish, publish.number, "denied");
+    if (publish === undefined) return;
+    // A batch whose commit is denied gets no answer.
+    const batch = this.#groups?.takeBatch(publish.number);
+    if (batch !== undefined) this.#groups?.fallBack(batch.slice(0, -1));
+    this.#settled(publish, publish.number, "denied");
   }
 
   /** The stream has a new leader: what was sent to the last one and is not answered soon has an unknown outcome. */
@@ -145,6 +167,7 @@ export class Publisher {
   }
 
   close(): void {
+    for (const publish of this.#groups?.takeWaiting() ?? []) this.#sendSingle(publish);
     clearInterval(this.#tick);
     clearTimeout(this.#probe);
     this.#replies.unsubscribe();
@@ -161,6 +184,13 @@ export class Publisher {
       this.#timed = number;
       this.#timedAt = performance.now();
     }
+    if (this.#options.refuses?.() === true) queueMicrotask(() => this.#settled(publish, number, "refused"));
+    else if (this.#groups === undefined) this.#sendSingle(publish);
+    else this.#groups.add(publish);
+  }
+
+  #sendSingle(publish: Publish): void {
+    const { number } = publish;
     try {
       this.#options.link.wire.send(publish, this.#inbox, number);
     } catch (error) {
@@ -175,11 +205,32 @@ export class Publisher {
     const publish = this.#inFlight.find(number);
     // A late answer to a publish that was already reported as unknown.
     if (publish === undefined) return;
+    const batch = this.#groups?.takeBatch(number);
     if (isStored(message.body)) {
-      this.#answer(publish, "stored");
+      if (batch === undefined) this.#answer(publish, "stored");
+      else for (const each of batch) this.#answer(each, "stored");
       if (this.#state === "stalled") this.#resume();
       if (!this.#hasCapacity || this.#held.length > 0) this.#flush();
-    } else this.#failed(publish, number, message);
+    } else if (batch === undefined) this.#failed(publish, number, message);
+    else this.#batchFailed(batch, message);
+  }
+
+  #batchFailed(batch: readonly Publish[], message: Frame): void {
+    const { code, text } = readError(message);
+    this.#options.log.debug({}, `a batch of ${batch.length} publishes failed: ${readRefusal(message).text}`);
+    // The server checks the stream's limits before it writes a batch, but can run out of storage at its last message.
+    // Repeating the batch would then duplicate the others.
+    const mayBeStored = code === Code.storeFailed ? !isFull(code, text) : isFull(code, text);
+    this.#groups?.fallBack(mayBeStored ? [] : batch);
+    if (mayBeStored) for (const publish of batch) this.#settled(publish, publish.number, "unknown");
+  }
+
+  /** Publishes that wait for their group are held instead. */
+  #recallUnsent(): void {
+    for (const publish of this.#groups?.takeWaiting() ?? []) {
+      this.#inFlight.remove(publish);
+      this.#again.push(publish);
+    }
   }
 
   #failed(publish: Publish, number: number, message: Frame): void {
@@ -202,6 +253,7 @@ export class Publisher {
 
   #answer(publish: Publish, outcome: PublishOutcome): void {
     this.#inFlight.remove(publish);
+    this.#groups?.schedule();
     if (publish.number === this.#timed) {
       this.#options.latency?.answered(this.#timedAt);
       this.#timed = 0;
@@ -212,6 +264,7 @@ export class Publisher {
   #stall(publish: Publish, reason: string): void {
     this.#inFlight.remove(publish);
     this.#again.push(publish);
+    this.#recallUnsent();
     this.#hasCapacity = false;
     if (this.#state === "flowing") {
       this.#state = "stalled";
@@ -313,94 +366,7 @@ export class Publisher {
   /** Publishes below this number will not be answered: whether they are stored is unknown. */
   #giveUp(below: number): void {
     this.#inFlight.removeBelow(below, (publish) => publish.sink.published(publish.tag, "unknown"));
-  }
-}
-
-/** A message in flight, kept whole until it is answered: without a leader it is sent again. */
-export interface Publish extends Outgoing {
-  readonly sink: PublishSink;
-  readonly tag: number;
-  /** Of the last time it was sent. */
-  number: number;
-}
-
-/** The most in flight, so that the server does not answer 429. */
-const WINDOW_MESSAGES = 4_000;
-/** Octets of unconfirmed publishes above which publishers are not read, by default. */
-export const WINDOW_OCTETS: number = 32 * 1024 * 1024;
-/** Twice the window: one late answer blocks nothing before as many others have arrived. */
-const RING = 8_192;
-
-export class InFlight {
-  readonly #ring: (Publish | undefined)[] = new Array<Publish | undefined>(RING).fill(undefined);
-  readonly #windowOctets: number;
-  #next = 1;
-  #oldest = 1;
-  #count = 0;
-  #octets = 0;
-
-  constructor(windowOctets: number = WINDOW_OCTETS) {
-    this.#windowOctets = windowOctets;
-  }
-
-  get count(): number {
-    return this.#count;
-  }
-
-  /** The number that the next one gets. */
-  get next(): number {
-    return this.#next;
-  }
-
-  /** Another publish may be sent: the window is not full, and the slot of the next number is free. */
-  get free(): boolean {
-    return this.#ring[this.#next % RING] === undefined && !this.isFull();
-  }
-
-  /** Whether they fill the window, or that part of it. */
-  isFull(part: number = 1): boolean {
-    return this.#count >= WINDOW_MESSAGES * part || this.#octets >= this.#windowOctets * part;
-  }
-
-  add(publish: Publish): number {
-    const number = this.#next++;
-    publish.number = number;
-    this.#ring[number % RING] = publish;
-    this.#count++;
-    this.#octets += publish.size;
-    return number;
-  }
-
-  /** `undefined` if it was answered or given up before. */
-  find(number: number): Publish | undefined {
-    const publish = this.#ring[number % RING];
-    return publish !== undefined && publish.number === number ? publish : undefined;
-  }
-
-  remove(publish: Publish): void {
-    this.#ring[publish.number % RING] = undefined;
-    this.#count--;
-    this.#octets -= publish.size;
-  }
-
-  /** The first unanswered publish to that subject. */
-  oldestOn(subject: string): Publish | undefined {
-    for (let number = Math.max(1, this.#next - RING); number < this.#next; number++) {
-      const publish = this.find(number);
-      if (publish?.subject === subject) return publish;
-    }
-    return undefined;
-  }
-
-  /** Removes all numbers below, oldest first. */
-  removeBelow(below: number, each: (publish: Publish) => void): void {
-    for (let number = this.#oldest; number < below; number++) {
-      const publish = this.find(number);
-      if (publish === undefined) continue;
-      this.remove(publish);
-      each(publish);
-    }
-    this.#oldest = Math.max(this.#oldest, below);
+    this.#groups?.schedule();
   }
 }
 

@@ -1,55 +1,16 @@
 /**
- * The stream: created or checked at boot, read, searched and purged.
- *
- * An existing stream that is not ours, or cannot be changed to what the broker needs, is refused with one line that names
- * the remedy (HIP §5).
+ * The stream: read, searched and purged. provision/ creates and updates it.
  */
-import type { LeaseCheck } from "@amqp/topology";
+import type { LeaseCheck, StreamSettings } from "@amqp/topology";
 import type { ReadMessage, StreamState } from "../core/jetstream.ts";
 import type { Log } from "../logger.ts";
-import { BootError, Code, hasCode, JetStreamError, type Requests, toBootError } from "./api.ts";
+import { Code, hasCode, type Requests } from "./api.ts";
 import { formatOf, NO_PROPERTIES, readProps } from "./message.ts";
 import { canPurge } from "./servers.ts";
 
-export interface StreamOptions {
-  readonly stream: string;
-  readonly root: string;
-  /** The topology's bucket. */
-  readonly bucket: string;
-  /** Undefined: 1 for a new stream; an existing one keeps its number. */
-  readonly replicas: number | undefined;
-  /** Undefined: no limit for a new stream; an existing one keeps its own. */
-  readonly maxBytes: number | undefined;
-  /** It is neither created nor changed. */
-  readonly visits?: boolean | undefined;
-}
-
-type Setting = string | number | boolean | readonly string[];
-
-interface StreamConfig {
-  readonly name?: string;
-  readonly description?: string;
-  readonly subjects?: readonly string[];
-  readonly storage?: string;
-  readonly retention?: string;
-  readonly discard?: string;
-  readonly max_consumers?: number;
-  readonly max_msgs?: number;
-  readonly max_bytes?: number;
-  readonly max_age?: number;
-  readonly max_msgs_per_subject?: number;
-  readonly max_msg_size?: number;
-  readonly num_replicas?: number;
-  readonly no_ack?: boolean;
-  readonly allow_atomic?: boolean;
-  readonly sealed?: boolean;
-  readonly mirror?: unknown;
-  readonly metadata?: Readonly<Record<string, string>>;
-}
-
 interface StreamInfo {
   readonly created: string;
-  readonly config: StreamConfig;
+  readonly config: StreamSettings;
   readonly state: {
     readonly messages: number;
     readonly bytes: number;
@@ -63,49 +24,6 @@ interface StreamInfo {
 interface SubjectsPage {
   readonly total?: number;
   readonly state: { readonly subjects?: Readonly<Record<string, number>> };
-}
-/** The server's default is 1,000, and -1 does not lift it. */
-const MAX_CONSUMERS = 100_000;
-
-/**
- * Opens or creates the stream; resolves to whether it is replicated. Throws {@link BootError} if an existing stream
- * cannot be used.
- */
-export async function openStream(requests: Requests, options: StreamOptions, log: Log): Promise<boolean> {
-  await openOrMake(requests, options, log);
-  return Number((await readInfo(requests, options.stream))?.config.num_replicas ?? 1) > 1;
-}
-
-async function openOrMake(requests: Requests, options: StreamOptions, log: Log): Promise<void> {
-  const { stream } = options;
-  try {
-    const present = await readInfo(requests, stream);
-    if (options.visits === true) {
-      if (present !== undefined) return;
-      throw new BootError(`there is no stream ${stream}: start a gateway, which creates it, or name another stream`);
-    }
-    if (present !== undefined) return await adapt(requests, options, present.config, log);
-    await requests.write(`STREAM.CREATE.${stream}`, { ...toConfig(options), ...(await toStart(requests, options)) });
-    log.info({}, `created the stream ${stream}`);
-  } catch (error) {
-    if (hasCode(error, Code.subjectsOverlap)) {
-      throw new BootError(
-        `another stream already takes part of ${options.root}.>: remove those subjects from it (nats stream ls --subjects)`,
-      );
-    }
-    if (!hasCode(error, Code.streamNameInUse)) throw toBootError(`stream ${stream}`, error);
-    // Another gateway created it meanwhile.
-    const present = await readInfo(requests, stream);
-    if (present !== undefined) await adapt(requests, options, present.config, log);
-  }
-}
-
-/**
- * A stream that was deleted while the topology was kept: its bindings name sequences of the former stream, after which they
- * hold. The new one starts above all of them: no stream stores a message in less than a microsecond.
- */
-async function toStart(requests: Requests, { bucket }: StreamOptions): Promise<{ readonly first_seq?: number }> {
-  return (await streamExists(requests, `KV_${bucket}`)) ? { first_seq: Date.now() * 1_000 } : {};
 }
 
 export async function streamExists(requests: Requests, stream: string): Promise<boolean> {
@@ -210,90 +128,6 @@ async function readInfo(requests: Requests, stream: string): Promise<StreamInfo 
     if (hasCode(error, Code.streamNotFound)) return undefined;
     throw error;
   }
-}
-
-function toConfig(options: StreamOptions): StreamConfig {
-  return {
-    name: options.stream,
-    description: "AMQP 0-9-1: everything published; queues are consumers of it (HIP-1326)",
-    subjects: [`${options.root}.>`],
-    storage: "file",
-    retention: "limits",
-    discard: "new",
-    max_consumers: MAX_CONSUMERS,
-    max_msgs: -1,
-    max_bytes: options.maxBytes ?? -1,
-    max_age: 0,
-    max_msgs_per_subject: -1,
-    max_msg_size: -1,
-    num_replicas: options.replicas ?? 1,
-    allow_atomic: true,
-  };
-}
-
-/** These cannot be changed: another value would lose or misroute messages. */
-const FOREIGN = ["subjects", "retention", "discard"] as const;
-/** The retention in versions before the trim. Changing it keeps messages and consumers. */
-const RETENTION_BEFORE = "interest";
-/** These are corrected: other values could drop, expire or refuse queued messages. */
-const ADAPTED = {
-  max_msgs: -1,
-  max_age: 0,
-  max_msgs_per_subject: -1,
-  max_msg_size: -1,
-  no_ack: false,
-} as const;
-
-async function adapt(requests: Requests, options: StreamOptions, present: StreamConfig, log: Log): Promise<void> {
-  const { stream } = options;
-  const wanted = toConfig(options);
-  const isOld = present.retention === RETENTION_BEFORE;
-  const foreign = FOREIGN.filter((name) => !same(present[name], wanted[name]) && !(name === "retention" && isOld));
-  if (foreign.length > 0) {
-    const said = foreign.map((name) => `${name} is ${show(present[name])}, not ${show(wanted[name])}`).join("; ");
-    throw new BootError(
-      `stream ${stream} belongs to something else (${said}): set AMQP_STREAM to another name, or delete the stream`,
-    );
-  }
-  if (present.sealed === true || present.mirror !== undefined) {
-    throw new BootError(`stream ${stream} takes no publishes (sealed or a mirror): set AMQP_STREAM to another name`);
-  }
-  const changes: [keyof StreamConfig, Setting][] = isOld ? [["retention", "limits"]] : [];
-  for (const [name, value] of Object.entries(ADAPTED) as [keyof typeof ADAPTED, number | boolean][]) {
-    // The server omits values that are zero or false.
-    if ((present[name] ?? value) !== value) changes.push([name, value]);
-  }
-  const { maxBytes, replicas } = options;
-  if (maxBytes !== undefined && present.max_bytes !== maxBytes) changes.push(["max_bytes", maxBytes]);
-  const had = present.num_replicas ?? 1;
-  if (replicas !== undefined && replicas > had) changes.push(["num_replicas", replicas]);
-  if (replicas !== undefined && replicas < had) log.warn({}, `stream ${stream}: has ${had} replicas and keeps them`);
-  if (present.allow_atomic !== true) changes.push(["allow_atomic", true]);
-  if ((present.max_consumers ?? -1) < MAX_CONSUMERS) changes.push(["max_consumers", MAX_CONSUMERS]);
-  if (present.storage !== "file")
-    log.warn({}, `stream ${stream} is stored in memory: a restart of NATS empties every queue`);
-  // One by one, so that a setting which cannot be changed does not prevent the others.
-  let config = present;
-  for (const [name, value] of changes) {
-    try {
-      config = (await requests.write<StreamInfo>(`STREAM.UPDATE.${stream}`, { ...config, [name]: value })).config;
-      log.info({}, `stream ${stream}: ${name} changed from ${show(present[name])} to ${show(value)}`);
-    } catch (error) {
-      if (!(error instanceof JetStreamError) || error.timeout || name === "retention") throw error;
-      log.warn(
-        {},
-        `stream ${stream}: ${name} is ${show(present[name])}, wanted ${show(value)}, and stays: ${error.message}`,
-      );
-    }
-  }
-}
-
-function same(a: unknown, b: unknown): boolean {
-  return JSON.stringify(a) === JSON.stringify(b);
-}
-
-function show(value: unknown): string {
-  return String(value ?? "unset");
 }
 
 /** When that message was published; undefined if it was removed. */

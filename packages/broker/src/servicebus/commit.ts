@@ -30,7 +30,10 @@ export function committer(store: Store, log: Log): Commit<NewMessage, HeldMessag
       const isWhole = steps.length === suspended.length && suspended.every(({ run, queue }) => run === queue.run);
       const all = [...messages, ...steps.flatMap(([, step]) => step.messages)];
       const before = Math.min(...suspended.map((held) => held.queue.endOf(held)));
-      if (!isWhole || (all.length > 0 && (await store.append(all, { before })) === undefined)) {
+      if (
+        !isWhole ||
+        (all.length > 0 && (await store.append(all, { before, isSend: messages.length > 0 })) === undefined)
+      ) {
         giveUp();
         return "lost";
       }

@@ -143,7 +143,10 @@ export class TopicExchanges implements Subscriber {
     while (this.#waiting.length > 0) {
       const some = this.#waiting.slice(0, this.#fitting());
       try {
-        await this.#options.store.append(some.flatMap(({ copies }) => copies));
+        await this.#options.store.append(
+          some.flatMap(({ copies }) => copies),
+          { isSend: true },
+        );
       } catch (error) {
         this.#options.log.warn({ err: error }, "what was published to exchanges comes to their topics later");
         if (this.#isClosed) break;

@@ -6,6 +6,7 @@ import { allows, DISABLED, disabled, type Node } from "./entities/entities.ts";
 import type { EntityRecords } from "./entities/records.ts";
 import { SubscriptionRules } from "./entities/subscription-rules.ts";
 import { TooLargeError } from "./nats/batches.ts";
+import { QuotaError } from "./nats/quota.ts";
 import type { Store } from "./nats/store.ts";
 import { receiveBySequenceNumber } from "./operations/deferred.ts";
 import { batchDeleteMessages } from "./operations/deletion.ts";
@@ -55,6 +56,9 @@ export function openManagement(options: ManagementOptions): RequestNode {
       } catch (error) {
         if (error instanceof BadArgument || error instanceof CodecError) {
           return { status: 400, description: error.message, condition: "amqp:invalid-field" };
+        }
+        if (error instanceof QuotaError) {
+          return { status: 403, description: error.message, condition: ErrorCondition.RESOURCE_LIMIT_EXCEEDED };
         }
         if (error instanceof TooLargeError) {
           const description = `it is too large to be stored: ${error.message}`;

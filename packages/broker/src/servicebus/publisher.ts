@@ -11,6 +11,7 @@ import { copiesOf, type Target } from "./entities/target.ts";
 import { messagesOf, scheduledTime, toStored } from "./message.ts";
 import { BATCH_MAX, type NewMessage } from "./nats/batches.ts";
 import { marksOf } from "./nats/marks.ts";
+import { QuotaError } from "./nats/quota.ts";
 import type { Store } from "./nats/store.ts";
 import type { HeldMessage } from "./queue.ts";
 import { toScheduled } from "./schedule.ts";
@@ -123,7 +124,7 @@ export class Publisher implements IncomingLink {
       this.#store.publish(first.subject, first.payload, this.#confirms, this.#confirms.expect(delivery));
     } else {
       // All at once, so that nothing else comes in between.
-      const storing = partsOf(messages).map((part) => this.#store.append(part, { mayWait: true }));
+      const storing = partsOf(messages).map((part) => this.#store.append(part, { mayWait: true, isSend: true }));
       this.#connection.finish(this.#wait(delivery, Promise.all(storing)));
     }
   }
@@ -158,6 +159,10 @@ export class Publisher implements IncomingLink {
       await storing;
       this.#confirms.settle(delivery, ACCEPTED);
     } catch (error) {
+      if (error instanceof QuotaError) {
+        this.#confirms.reject(delivery, errorOf(ErrorCondition.RESOURCE_LIMIT_EXCEEDED, error.message));
+        return;
+      }
       // It may be stored or not: the client is to send it again.
       this.#connection.broke(error);
       this.#confirms.settle(delivery, RELEASED);

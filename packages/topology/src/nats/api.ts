@@ -19,7 +19,9 @@ export const ERROR = {
   clusterNoLeader: 10009,
   consumerNotFound: 10014,
   noMessage: 10037,
+  streamNameInUse: 10058,
   streamNotFound: 10059,
+  subjectsOverlap: 10065,
   wrongLastSequence: 10071,
   wrongLastSequenceUnknown: 10164,
 } as const;
@@ -71,6 +73,17 @@ export function sendBy(connection: NatsConnection): SendRequest {
     if (atOnce) void connection.flush().catch(() => undefined);
     return (await answering).string();
   };
+}
+
+/** Sends a request to JetStream's API. A refusal rejects with its `err_code` as `code`, and with `timeout: false`. */
+export type StreamApi = <T>(verb: string, body?: object) => Promise<T>;
+
+/** JetStream's API through the NATS client's own calls; `timeout` is in milliseconds. */
+export function streamApi(connection: NatsConnection, domain: string | undefined, timeout: number): StreamApi {
+  const prefix = domain === undefined ? "$JS.API" : `$JS.${domain}.API`;
+  const send = sendBy(connection);
+  return (verb, body) =>
+    request(send, `${prefix}.${verb}`, body === undefined ? "" : JSON.stringify(body), { timeout });
 }
 
 export interface RequestLimits {

@@ -29,6 +29,16 @@ export interface Terms {
   readonly mayWait?: boolean;
   /** Milliseconds since the epoch: later others may have what is locked for them. */
   readonly before?: number;
+  /** They are new messages, which must leave room in a limited stream: see quota.ts. */
+  readonly isSend?: boolean;
+}
+
+/** The stream's limits: see quota.ts. */
+export interface Limits {
+  /** Whether writes have to be admitted. */
+  mayDrop(): boolean;
+  /** Resolves to the stream's last sequence if the messages fit behind it. @throws JetStreamError */
+  admit(messages: readonly NewMessage[], isSend: boolean): Promise<number>;
 }
 
 /** Messages that are stored all or none. */
@@ -38,13 +48,19 @@ interface Unit {
   readonly deadline: number;
   /** {@link Terms.before} */
   readonly before: number;
+  readonly isSend: boolean;
   /** With the sequence of the last one; undefined where a message expects another last sequence on its subject. */
   readonly resolve: (last: number | undefined) => void;
   readonly reject: (error: unknown) => void;
 }
 
+/** A message expected another last sequence; `found` is the actual one, or 0 if NATS does not name it. */
+interface Conflict {
+  readonly found: number;
+}
+
 interface PubAck {
-  readonly seq?: number;
+  readonly seq: number;
   readonly error?: { readonly code: number; readonly err_code?: number; readonly description?: string };
 }
 
@@ -71,6 +87,7 @@ export class Batches {
   readonly #connection: Connection;
   readonly #timeout: number;
   readonly #knowsLocks: () => boolean;
+  readonly #limits: Limits;
   #waiting: Unit[] = [];
   #isStoring: boolean = false;
   /** How many units may share the next batch: fewer after a refusal, so that what is wrong with one keeps no others out. */
@@ -82,7 +99,8 @@ export class Batches {
    * @param timeout how long NATS may be silent, milliseconds
    * @param knowsLocks false while the server may have been started again, so that others may have what is locked here
    */
-  constructor(connection: Connection, timeout: number, knowsLocks: () => boolean) {
+  constructor(connection: Connection, timeout: number, knowsLocks: () => boolean, limits: Limits) {
+    this.#limits = limits;
     this.#connection = connection;
     this.#timeout = timeout;
     this.#knowsLocks = knowsLocks;
@@ -91,14 +109,14 @@ export class Batches {
   /** See {@link Store.append}. */
   append(
     messages: readonly NewMessage[],
-    { mayWait = false, before = Number.POSITIVE_INFINITY }: Terms,
+    { mayWait = false, isSend = false, before = Number.POSITIVE_INFINITY }: Terms,
   ): Promise<number | undefined> {
     if (messages.length > BATCH_MAX) throw new RangeError(`a batch of ${messages.length} messages`);
     if (messages.length === 0) throw new RangeError("a batch of no messages");
     return new Promise((resolve, reject) => {
       const deadline = mayWait ? performance.now() + this.#timeout : 0;
-      const unit = { messages, deadline, before, resolve, reject };
-      if (messages.length === 1 && !mayWait) {
+      const unit = { messages, deadline, before, isSend, resolve, reject };
+      if (messages.length === 1 && !mayWait && !this.#limits.mayDrop()) {
         void this.#store([unit]);
         return;
       }
@@ -121,7 +139,11 @@ export class Batches {
   }
 
   async #storeAll(): Promise<void> {
-    while (this.#waiting.length > 0) await atMost(LATE, this.#store(this.#next()));
+    while (this.#waiting.length > 0) {
+      const storing = this.#store(this.#next());
+      // A batch that is still being admitted would be overtaken.
+      await (this.#limits.mayDrop() ? storing : atMost(LATE, storing));
+    }
     this.#isStoring = false;
   }
 
@@ -145,7 +167,10 @@ export class Batches {
     let again = units;
     try {
       if (!this.#knowsLocks() && units.some(({ deadline }) => deadline === 0)) throw disconnected();
-      let last = await this.#commit(units.flatMap(({ messages }) => messages));
+      const answer = await (this.#limits.mayDrop()
+        ? this.#commitAdmitted(units)
+        : this.#commit(units.flatMap(({ messages }) => messages)));
+      let last = typeof answer === "number" ? answer : undefined;
       if (last !== undefined || units.length === 1) {
         this.#most = Math.min(BATCH_MAX, Math.max(this.#most, 2 * units.length));
         for (const { messages, resolve } of [...units].reverse()) {
@@ -176,8 +201,27 @@ export class Batches {
     return units.filter(({ deadline }) => deadline > now);
   }
 
+  /** Commits only onto the state of the stream that had room, and tries again if another write came in between. */
+  async #commitAdmitted(units: readonly Unit[]): Promise<number | Conflict> {
+    const messages = units.flatMap((unit) => unit.messages);
+    const [first, ...others] = messages as [NewMessage, ...NewMessage[]];
+    const isSend = units.some((unit) => unit.isSend);
+    const { serverId } = this.#connection;
+    const end = performance.now() + this.#timeout;
+    while (performance.now() < end) {
+      const sequence = await this.#limits.admit(messages, isSend);
+      if (units.some(({ before }) => before <= Date.now())) throw late();
+      if (serverId !== this.#connection.serverId) throw disconnected();
+      const headers = { ...first.headers, "Nats-Expected-Last-Sequence": String(sequence) };
+      const answer = await this.#commit([{ ...first, headers }, ...others]);
+      // NATS has one error for a wrong sequence of the stream and of a subject. Only the stream's can be above the expected one.
+      if (typeof answer === "number" || answer.found <= sequence) return answer;
+    }
+    throw new JetStreamError("other gateways kept writing to the limited stream", { code: 0, timeout: false });
+  }
+
   /** @throws JetStreamError */
-  async #commit(messages: readonly NewMessage[]): Promise<number | undefined> {
+  async #commit(messages: readonly NewMessage[]): Promise<number | Conflict> {
     const { wire, isUp, maxPayload } = this.#connection;
     if (!isUp) throw disconnected();
     const id = randomBytes(12).toString("hex");
@@ -198,7 +242,7 @@ export class Batches {
     return await this.#request(last.subject, last.payload, last.head);
   }
 
-  async #request(subject: string, payload: Uint8Array, headers: Uint8Array): Promise<number | undefined> {
+  async #request(subject: string, payload: Uint8Array, headers: Uint8Array): Promise<number | Conflict> {
     let end = (): void => undefined;
     const lost = new Promise<never>((_, reject) => {
       end = (): void => reject(new Error("the connection to NATS was lost"));
@@ -216,7 +260,9 @@ export class Batches {
     const { seq, error } = JSON.parse(answer) as PubAck;
     if (error === undefined) return seq;
     const code = error.err_code ?? error.code;
-    if (code === Code.wrongSequence || code === Code.wrongSequenceNow) return undefined;
+    if (code === Code.wrongSequence || code === Code.wrongSequenceNow) {
+      return { found: Number(/\d+$/.exec(error.description ?? "")?.[0] ?? 0) };
+    }
     throw new JetStreamError(`${subject}: ${error.description ?? "refused"}`, { code, timeout: false });
   }
 }

@@ -2,13 +2,17 @@
 // It has LIMITS retention: a message leaves it only by being deleted, so that all that is in the stream is owed. A consumer
 // for each entity hands messages out; its ack wait is the lock of last resort, for a replica that died.
 import { setTimeout as sleep } from "node:timers/promises";
+import type { Deployment, StreamSnapshot, StreamSpec } from "@amqp/topology";
 import { createInbox, type Msg, type NatsConnection } from "@nats-io/nats-core";
-import type { PublishSink, Pull, PullSink, StreamState } from "../../core/jetstream.ts";
+import type { PublishOutcome, PublishSink, Pull, PullSink, StreamState } from "../../core/jetstream.ts";
 import type { Log } from "../../logger.ts";
 import { BootError, BootRequests, Code, hasCode, JetStreamError, Requests, toBootError } from "../../nats/api.ts";
 import { Connections, type ConnectionUse } from "../../nats/connection/connection.ts";
 import { toAckSubject } from "../../nats/message.ts";
-import { Publisher } from "../../nats/publisher.ts";
+import { provisionStream } from "../../nats/provision/deployment.ts";
+import { StreamGuard } from "../../nats/provision/guard.ts";
+import { SERVICE_BUS_ROOT, serviceBusSpec } from "../../nats/provision/specs.ts";
+import { isFull, Publisher } from "../../nats/publisher.ts";
 import { Pulls } from "../../nats/pull.ts";
 import { readStreamState } from "../../nats/stream.ts";
 import { Announcements, type Follower } from "./announcements.ts";
@@ -16,12 +20,19 @@ import { Batches, type NewMessage, type Terms, ttlHeader } from "./batches.ts";
 import { Deletions } from "./deletions.ts";
 import { marksOf, withoutMarked, withoutRepeated } from "./marks.ts";
 import { Pings } from "./pings.ts";
+import { requireRoom } from "./quota.ts";
 
 export interface StoreOptions {
   /** Connections of its own: what clients leave unread on others must not hold it up. */
   readonly publishing: NatsConnection;
   readonly delivering: NatsConnection;
   readonly stream: string;
+  /** The deployment that the stream belongs to. */
+  readonly owner?: Deployment | undefined;
+  /** The stream is neither created nor changed. */
+  readonly visits?: boolean | undefined;
+  /** Single messages share atomic batches too, and with them the server's disk syncs. */
+  readonly groupCommit?: boolean | undefined;
   readonly replicas?: number | undefined;
   readonly domain?: string | undefined;
   /** Octets of a message that a client may send, where that is less than NATS takes. */
@@ -41,15 +52,13 @@ export interface StoredMessage {
 }
 
 /** The first token of every subject. */
-export const ROOT = "amqp-sb";
+export const ROOT: string = SERVICE_BUS_ROOT;
 /** Milliseconds that a request may take, and a pull may wait. */
 const TIMEOUT = 2_500;
 /** How long a pull that ends takes what comes without a pause, milliseconds: clients wait only 200 for a drain. */
 const FLOWING = 100;
 /** Octets of a message that the headers of JetStream may take. */
 const HEADERS = 1_024;
-/** The server's default is 1,000. */
-const MAX_CONSUMERS = 1_000_000;
 /** Octets of the headers that make a message part of a batch, at most. */
 const BATCH_HEADERS = 200;
 /** Pulls that wait on a consumer at once: one for each link that receives. */
@@ -65,18 +74,6 @@ const TERM = Buffer.from("+TERM");
 
 /** JetStream's `err_code`: there is no such message. */
 const NO_MESSAGE = 10037;
-
-const FLAGS = {
-  allow_direct: true,
-  allow_msg_ttl: true,
-  allow_msg_schedules: true,
-  allow_atomic: true,
-  allow_rollup_hdrs: true,
-} as const;
-
-interface StreamInfo {
-  readonly config: Readonly<Record<string, unknown>>;
-}
 
 interface ConsumerInfo {
   readonly delivered: { readonly consumer_seq: number; readonly stream_seq: number };
@@ -107,6 +104,10 @@ export class Store {
   readonly #pulls: Pulls;
   readonly #deletions: Deletions;
   readonly #pings: Pings;
+  readonly #spec: StreamSpec;
+  #guard: StreamGuard | undefined;
+  /** Calls of {@link publish} that wait in the batches; later ones must not overtake them. */
+  #batchedPublishes = 0;
   /** Called when the server, which is the only one, was started again: it has forgotten who holds which message. */
   restarted: () => void = () => undefined;
   /** How often that was. */
@@ -125,7 +126,10 @@ export class Store {
       { publishing, delivering },
       {
         disconnected: nothing,
-        reconnected: () => this.#follow(),
+        reconnected: () => {
+          void this.#guard?.check();
+          this.#follow();
+        },
         down: (use) => this.#changed(use, false),
         up: (use) => this.#changed(use, true),
         denied: (use, subject) => {
@@ -141,7 +145,11 @@ export class Store {
     this.#requests = new Requests(connection, { domain, writeTimeout: TIMEOUT, readTimeout: natsTimeout });
     const listener = { writable: nothing, leaderless: nothing, full: nothing };
     this.#publisher = new Publisher({ link, listener, inboxPrefix: "_INBOX", timeout: natsTimeout, log });
-    this.#batches = new Batches(link, natsTimeout, () => this.#connections.isUp);
+    this.#spec = serviceBusSpec(stream, options.owner, options.replicas);
+    this.#batches = new Batches(link, natsTimeout, () => this.#connections.isUp, {
+      mayDrop: () => this.#guard?.mayDrop === true,
+      admit: (messages, isSend) => this.#admit(messages, isSend),
+    });
     this.#deletions = new Deletions(connection, stream, (verb) => this.#requests.subject(verb), log);
     this.#pings = new Pings(connection.client);
     this.#pulls = new Pulls({
@@ -158,34 +166,24 @@ export class Store {
 
   /** Opens or makes the stream. @throws BootError */
   async open(): Promise<void> {
-    const { stream, domain, natsTimeout, replicas, log } = this.#options;
+    const { stream, domain, natsTimeout, visits, log } = this.#options;
     const requests = new BootRequests(this.#connections.delivering, domain, natsTimeout, log);
-    const wanted = {
-      name: stream,
-      description: "AMQP: the messages of Service Bus entities",
-      subjects: [`${ROOT}.>`],
-      storage: "file",
-      retention: "limits",
-      // The only policy that goes with schedules; without a limit nothing is dropped.
-      discard: "old",
-      max_consumers: MAX_CONSUMERS,
-      num_replicas: replicas ?? 1,
-      ...FLAGS,
-    };
-    try {
-      const present = await requests.read<StreamInfo>(`STREAM.INFO.${stream}`).catch((error: unknown) => {
-        if (hasCode(error, Code.streamNotFound)) return undefined;
-        throw error;
-      });
-      if (present === undefined) await requests.write(`STREAM.CREATE.${stream}`, wanted);
-      else this.#check(present.config, wanted);
-    } catch (error) {
-      throw toBootError(`stream ${stream}`, error);
-    }
+    const present =
+      visits === true
+        ? await requests.read<StreamSnapshot>(`STREAM.INFO.${stream}`).catch((error: unknown) => {
+            if (!hasCode(error, Code.streamNotFound)) throw toBootError(`stream ${stream}`, error);
+            throw new BootError(
+              `there is no stream ${stream}: start a gateway that serves Service Bus, which creates it`,
+            );
+          })
+        : await provisionStream(requests, this.#spec, log);
+    const connection = this.#connections.delivering.client;
+    this.#guard = new StreamGuard(this.#spec, present, { connection, requests: this.#requests, visits, log });
   }
 
   async close(): Promise<void> {
     this.#announcements?.close();
+    this.#guard?.close();
     this.#pings.close();
     await this.#pulls.close();
     this.#deletions.close();
@@ -223,7 +221,19 @@ export class Store {
 
   /** Stores a message without waiting, in the order of the calls; the sink is told. */
   publish(subject: string, payload: Uint8Array, sink: PublishSink, tag: number): void {
-    this.#publisher.publishBlock(subject, EMPTY_BLOCK, [payload], sink, tag);
+    if (this.#options.groupCommit !== true && this.#guard?.mayDrop !== true && this.#batchedPublishes === 0) {
+      this.#publisher.publishBlock(subject, EMPTY_BLOCK, [payload], sink, tag);
+      return;
+    }
+    const answer = (outcome: PublishOutcome): void => {
+      this.#batchedPublishes--;
+      sink.published(tag, outcome, subject);
+    };
+    this.#batchedPublishes++;
+    this.#batches.append([{ subject, payload }], { mayWait: true, isSend: true }).then(
+      () => answer("stored"),
+      (error: unknown) => answer(toOutcome(error)),
+    );
   }
 
   /**
@@ -461,14 +471,20 @@ export class Store {
     }
   }
 
-  #check(present: Readonly<Record<string, unknown>>, wanted: Readonly<Record<string, unknown>>): void {
-    const { stream } = this.#options;
-    for (const name of ["subjects", "retention", ...Object.keys(FLAGS)]) {
-      if (JSON.stringify(present[name]) === JSON.stringify(wanted[name])) continue;
-      throw new BootError(
-        `stream ${stream} belongs to something else (${name} is ${JSON.stringify(present[name])}): delete or rename it`,
-      );
-    }
+  /** See {@link Limits.admit}. */
+  async #admit(messages: readonly NewMessage[], isSend: boolean): Promise<number> {
+    const present = await this.#requests
+      .read<StreamSnapshot>(`STREAM.INFO.${this.#options.stream}`, undefined, TIMEOUT)
+      .catch((cause: unknown) => {
+        // Nothing was written, so the write may be repeated.
+        throw new JetStreamError("the size of the stream could not be read", {
+          code: Code.noResponders,
+          timeout: false,
+          cause,
+        });
+      });
+    requireRoom(this.#spec, present, messages, isSend);
+    return present.state.last_seq;
   }
 
   async #has(subject: string): Promise<boolean> {
@@ -522,6 +538,12 @@ export class Store {
 /** 204: no more messages; 404: none at all. */
 function isEnd(message: Msg): boolean {
   return message.headers !== undefined && message.headers.code !== 0;
+}
+
+function toOutcome(error: unknown): PublishOutcome {
+  if (!(error instanceof JetStreamError) || error.timeout) return "unknown";
+  if (error.code === Code.forbidden) return "denied";
+  return isFull(error.code, error.message) ? "full" : "refused";
 }
 
 function toStored(message: Msg): StoredMessage {

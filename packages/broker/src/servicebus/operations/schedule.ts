@@ -28,7 +28,7 @@ export const scheduleMessage: Operation = {
     const sequences: number[] = [];
     try {
       // A duplicate has no number: nothing is scheduled, and nothing can be cancelled.
-      for (const { copies } of messages) sequences.push((await store.append(copies)) ?? 0);
+      for (const { copies } of messages) sequences.push((await store.append(copies, { isSend: true })) ?? 0);
     } catch (error) {
       // All or none.
       await Promise.allSettled(sequences.map((sequence) => store.remove(sequence)));

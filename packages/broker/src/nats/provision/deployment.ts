@@ -1,0 +1,141 @@
+/**
+ * Provisions the streams of a deployment at boot, and inspects them for `amqp-gateway check`.
+ *
+ * All streams are surveyed before any is created or changed. The message stream comes first: an account can have only one
+ * stream on its subjects, so whoever owns it owns the deployment.
+ */
+import {
+  ownerOf,
+  Provisioner,
+  type StreamApi,
+  StreamRefused,
+  type StreamSnapshot,
+  type StreamSpec,
+  type StreamSurvey,
+  streamApi,
+} from "@amqp/topology";
+import { ROOT } from "@amqp/translator";
+import type { NatsConnection } from "@nats-io/nats-core";
+import type { Log } from "../../logger.ts";
+import { BootError, type BootRequests, toBootError } from "../api.ts";
+import { adoptionRefusal, withAdoptionLock } from "./adoption.ts";
+import { type DeploymentOptions, messageSpec, serviceBusSpec, serviceBusStream, topologySpec } from "./specs.ts";
+
+const INSPECT_TIMEOUT_MS = 5_000;
+
+/** Creates or updates the message stream and the bucket; a visitor only checks them. @throws BootError */
+export async function provisionDeployment(
+  requests: BootRequests,
+  options: DeploymentOptions & { readonly visits?: boolean | undefined },
+  log: Log,
+): Promise<{ readonly messages: StreamSnapshot; readonly topology: StreamSnapshot }> {
+  const api: StreamApi = (verb, body) => requests.write(verb, body);
+  const spec = messageSpec(options);
+  try {
+    const surveys = await survey(api, options);
+    for (const { refusal } of surveys) if (refusal !== undefined) throw new BootError(refusal);
+    const [messages, topology] = surveys.map(({ present }) => present);
+    if (options.visits === true) {
+      if (messages !== undefined && topology !== undefined) return { messages, topology };
+      const kind = messages === undefined ? "stream" : "bucket";
+      throw new BootError(
+        `there is no ${kind} ${options[kind]}: start a gateway, which creates it, or name another ${kind}`,
+      );
+    }
+    const provisioner = toProvisioner(requests, log);
+    if (messages === undefined) {
+      // Bindings that outlived a deleted stream name its sequences. The new stream starts above all of them: no stream stores
+      // a message in less than a microsecond.
+      await provisioner.create(spec, topology === undefined ? {} : { first_seq: Date.now() * 1_000 });
+    } else if (ownerOf(messages.config) === undefined) {
+      await withAdoptionLock(api, options, () => provisioner.update(spec, ["metadata"]));
+    }
+    return {
+      messages: await provisioner.update(spec),
+      topology: await provisionStream(requests, topologySpec(options), log),
+    };
+  } catch (error) {
+    throw explain(spec, error);
+  }
+}
+
+/** Creates or updates one more stream of a deployment that owns the message stream. @throws BootError */
+export async function provisionStream(requests: BootRequests, spec: StreamSpec, log: Log): Promise<StreamSnapshot> {
+  const provisioner = toProvisioner(requests, log);
+  try {
+    await provisioner.create(spec);
+    return await provisioner.update(spec);
+  } catch (error) {
+    throw explain(spec, error);
+  }
+}
+
+/** The settings that {@link inspectStorage} compares the streams with; see `BrokerOptions`. */
+export interface InspectOptions {
+  readonly stream: string;
+  readonly bucket: string;
+  readonly domain?: string | undefined;
+  readonly replicas?: number | undefined;
+  readonly maxBytes?: number | undefined;
+  /** Without it, a Service Bus stream is inspected only if it exists, and cannot prevent the start. */
+  readonly hasServiceBus?: boolean | undefined;
+}
+
+/** What a broker would find in one stream. Each text is one line. */
+export interface StorageReport {
+  /** The stream's name; `KV_…` for the bucket. */
+  readonly stream: string;
+  readonly exists: boolean;
+  /** Why the broker would not start. */
+  readonly refusal: string | undefined;
+  /** What it would change or warn of. */
+  readonly warnings: readonly string[];
+}
+
+/** What opening a broker would do to the message stream, the bucket and the Service Bus stream. Changes nothing. */
+export async function inspectStorage(
+  connection: NatsConnection,
+  options: InspectOptions,
+): Promise<readonly StorageReport[]> {
+  const api = streamApi(connection, options.domain, INSPECT_TIMEOUT_MS);
+  const surveys = await survey(api, { ...options, root: ROOT, hasServiceBus: true });
+  return surveys.flatMap(({ spec, present, refusal, changes, warnings, hazards }) => {
+    const isNeeded = options.hasServiceBus === true || spec.name !== serviceBusStream(options.stream);
+    if (!isNeeded && present === undefined) return [];
+    const pending = changes.map(({ setting, text }) => `${spec.label}: the next start changes ${setting} ${text}`);
+    return {
+      stream: spec.name,
+      exists: present !== undefined,
+      refusal: isNeeded ? refusal : undefined,
+      warnings: refusal === undefined ? [...hazards, ...warnings, ...pending] : isNeeded ? [] : [refusal],
+    };
+  });
+}
+
+type Surveyed = StreamSurvey & { readonly spec: StreamSpec };
+
+/** The message stream, the bucket and the Service Bus stream, in this order. */
+async function survey(api: StreamApi, options: DeploymentOptions): Promise<readonly Surveyed[]> {
+  const { stream, bucket, replicas, hasServiceBus } = options;
+  const specs = [messageSpec(options), topologySpec(options)];
+  if (hasServiceBus === true) specs.push(serviceBusSpec(serviceBusStream(stream), { stream, bucket }, replicas));
+  const surveys: Surveyed[] = [];
+  for (const spec of specs) {
+    const found = await new Provisioner(api).survey(spec);
+    const adopts = spec.name === stream && found.present !== undefined && ownerOf(found.present.config) === undefined;
+    const refusal = found.refusal ?? (adopts ? await adoptionRefusal(api, options) : undefined);
+    surveys.push({ ...found, ...(refusal !== undefined && { refusal }), spec });
+  }
+  return surveys;
+}
+
+function toProvisioner(requests: BootRequests, log: Log): Provisioner {
+  return new Provisioner(
+    (verb, body) => requests.write(verb, body),
+    (level, line) => log[level]({}, line),
+  );
+}
+
+function explain({ label }: StreamSpec, error: unknown): Error {
+  return error instanceof StreamRefused ? new BootError(error.message) : toBootError(label, error);
+}

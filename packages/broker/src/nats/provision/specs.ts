@@ -1,0 +1,71 @@
+/** What the broker needs of its streams. The rules that compare and apply these are in @amqp/topology. */
+import { bucketSpec, type Deployment, type StreamSpec } from "@amqp/topology";
+
+export interface DeploymentOptions extends Deployment {
+  /** The first token of every subject of the message stream. */
+  readonly root: string;
+  readonly replicas?: number | undefined;
+  readonly maxBytes?: number | undefined;
+  /** The Service Bus stream has to be usable too. */
+  readonly hasServiceBus?: boolean | undefined;
+}
+
+/** The first token of every subject of the Service Bus stream. */
+export const SERVICE_BUS_ROOT = "amqp-sb";
+
+const REMEDY = "use another NATS account, or set AMQP_STREAM to another name if the subjects do not overlap";
+const NO_EXPIRY = { retention: "limits", max_age: 0, max_msgs_per_subject: -1 } as const;
+
+export function messageSpec({ stream, bucket, root, replicas, maxBytes }: DeploymentOptions): StreamSpec {
+  return {
+    name: stream,
+    label: `stream ${stream}`,
+    subject: `${root}.>`,
+    description: "AMQP 0-9-1: everything published; queues are consumers of it (HIP-1326)",
+    owner: { stream, bucket },
+    replicas,
+    maxBytes,
+    maxConsumers: 100_000,
+    // NATS refuses to lift the limit per subject while discard_new_per_subject is set.
+    protective: { discard_new_per_subject: false, ...NO_EXPIRY, discard: "new" },
+    corrected: { max_msgs: -1, max_msg_size: -1, no_ack: false, allow_atomic: true },
+    defaults: {},
+    identifying: ["discard"],
+    remedy: REMEDY,
+    holds: "messages",
+  };
+}
+
+export function topologySpec({ stream, bucket, replicas }: DeploymentOptions): StreamSpec {
+  return { ...bucketSpec(bucket), owner: { stream, bucket }, replicas };
+}
+
+export function serviceBusStream(messageStream: string): string {
+  return `${messageStream}_SB`;
+}
+
+export function serviceBusSpec(name: string, owner: Deployment | undefined, replicas: number | undefined): StreamSpec {
+  const features = {
+    allow_direct: true,
+    allow_msg_ttl: true,
+    allow_msg_schedules: true,
+    allow_atomic: true,
+    allow_rollup_hdrs: true,
+  };
+  return {
+    name,
+    label: `stream ${name}`,
+    subject: `${SERVICE_BUS_ROOT}.>`,
+    description: "AMQP: the messages of Service Bus entities",
+    owner,
+    replicas,
+    maxConsumers: 1_000_000,
+    protective: NO_EXPIRY,
+    corrected: { ...features, no_ack: false },
+    // The only policy that NATS allows with schedules, so the gateway itself has to keep below a size limit.
+    defaults: { discard: "old" },
+    identifying: ["retention", ...Object.keys(features)],
+    remedy: REMEDY,
+    holds: "messages",
+  };
+}

@@ -1,0 +1,45 @@
+// Keeps the Service Bus stream below the size limits that an operator has set. NATS allows no `discard: new` on a stream with
+// schedules, so at a limit it would drop the oldest messages, the records of entities among them.
+// Each write is checked against the stream's state, and expects the last sequence of that state: so the check also holds when
+// several gateways write. New messages stop at the quota; the rest is left for locks, dead letters and due messages.
+import { planStream, type StreamSnapshot, type StreamSpec } from "@amqp/topology";
+import { Code, JetStreamError } from "../../nats/api.ts";
+import { encodeHeaders } from "../../nats/connection/reply-inbox.ts";
+import type { NewMessage } from "./batches.ts";
+
+/** An upper bound for the file store's record around a message, and the headers of a batch. */
+const RECORD_OVERHEAD_BYTES = 256;
+
+/** Nothing was stored, because NATS would have dropped messages. */
+export class QuotaError extends JetStreamError {
+  constructor(message: string) {
+    super(message, { code: Code.storageResources, timeout: false });
+  }
+}
+
+/** @param isSend the messages are new, as opposed to the broker's own writes for stored ones @throws QuotaError */
+export function requireRoom(
+  spec: StreamSpec,
+  present: StreamSnapshot,
+  messages: readonly NewMessage[],
+  isSend: boolean,
+): void {
+  const {
+    hazards: [hazard],
+    quota,
+  } = planStream(spec, present, {});
+  const { config, state } = present;
+  if (hazard !== undefined) throw new QuotaError(hazard);
+  if (quota === undefined) return;
+  const limit = isSend ? quota : { bytes: orUnlimited(config.max_bytes), messages: orUnlimited(config.max_msgs) };
+  let bytes = state.bytes;
+  for (const { subject, headers = {}, payload } of messages) {
+    bytes += Buffer.byteLength(subject) + encodeHeaders(headers).length + payload.length + RECORD_OVERHEAD_BYTES;
+  }
+  if (bytes <= limit.bytes && state.messages + messages.length <= limit.messages) return;
+  throw new QuotaError(`${spec.label} is full: receive messages, or raise its max_bytes and max_msgs`);
+}
+
+function orUnlimited(limit: number = -1): number {
+  return limit > 0 ? limit : Number.POSITIVE_INFINITY;
+}

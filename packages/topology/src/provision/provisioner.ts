@@ -1,0 +1,120 @@
+/** Applies the provisioning rules: the only code that creates or updates a stream. */
+import { ERROR, type StreamApi } from "../nats/api.ts";
+import {
+  type AccountLimits,
+  foreignOwner,
+  initialSettings,
+  ownerOf,
+  planStream,
+  type StreamChange,
+  type StreamPlan,
+  type StreamSettings,
+  type StreamSnapshot,
+  type StreamSpec,
+} from "./rules.ts";
+
+/** A stream cannot be used. The message is one line that names the remedy. */
+export class StreamRefused extends Error {}
+
+/** A stream and the result of the rules for it. */
+export interface StreamSurvey extends StreamPlan {
+  /** Undefined: the stream does not exist. */
+  readonly present: StreamSnapshot | undefined;
+}
+
+/** If NATS refuses one of these changes, provisioning fails; any other refusal is a warning. */
+const REQUIRED: readonly string[] = ["retention", "num_replicas", "allow_msg_ttl", "subject_delete_marker_ttl"];
+
+/** Reads, creates and updates streams by the provisioning rules. */
+export class Provisioner {
+  readonly #api: StreamApi;
+  readonly #report: (level: "info" | "warn", line: string) => void;
+
+  constructor(api: StreamApi, report: (level: "info" | "warn", line: string) => void = () => undefined) {
+    this.#api = api;
+    this.#report = report;
+  }
+
+  /** Changes nothing. */
+  async survey(spec: StreamSpec): Promise<StreamSurvey> {
+    const account = await this.#api<AccountLimits>("INFO");
+    const present = await this.#read(spec.name);
+    if (present !== undefined) return { ...planStream(spec, present, account), present };
+    const refusal = await this.#overlap(spec);
+    return { ...(refusal !== undefined && { refusal }), changes: [], warnings: [], hazards: [], present };
+  }
+
+  /** Creates the stream unless it exists; `extra` is added to its configuration. {@link update} tells whether it is usable. */
+  async create(spec: StreamSpec, extra: StreamSettings = {}): Promise<void> {
+    if ((await this.#read(spec.name)) !== undefined) return;
+    try {
+      await this.#api(`STREAM.CREATE.${spec.name}`, { ...initialSettings(spec, await this.#api("INFO")), ...extra });
+      this.#report("info", `created the ${spec.label}`);
+    } catch (error) {
+      // Another gateway was faster.
+      if (codeOf(error) !== ERROR.streamNameInUse && codeOf(error) !== ERROR.subjectsOverlap) throw error;
+    }
+  }
+
+  /**
+   * Makes the changes that the rules ask for, or those of the `only` settings; resolves to the stream afterwards.
+   * @throws StreamRefused
+   */
+  async update(spec: StreamSpec, only?: readonly string[]): Promise<StreamSnapshot> {
+    // One by one, so that a refused change does not prevent the others. An update replaces the whole configuration, so
+    // each starts from a fresh read.
+    for (const tried = new Set<string>(); ; ) {
+      const { present, refusal, changes } = await this.survey(spec);
+      if (refusal !== undefined) throw new StreamRefused(refusal);
+      if (present === undefined) throw new StreamRefused(`${spec.label} was deleted meanwhile: start again`);
+      const change = changes.find(({ setting }) => !tried.has(setting) && (only?.includes(setting) ?? true));
+      if (change === undefined) return present;
+      tried.add(change.setting);
+      await this.#change(spec, present.config, change);
+    }
+  }
+
+  async #change(
+    { name, label }: StreamSpec,
+    config: StreamSettings,
+    { setting, update, text }: StreamChange,
+  ): Promise<void> {
+    try {
+      await this.#api(`STREAM.UPDATE.${name}`, { ...config, ...update });
+      this.#report("info", `${label}: ${setting} changed ${text}`);
+    } catch (error) {
+      if (codeOf(error) === undefined || REQUIRED.includes(setting)) throw error;
+      // Servers that cannot change max_consumers have no default for it either.
+      if (setting === "max_consumers" && config.max_consumers === -1) return;
+      this.#report("warn", `${label}: ${setting} could not be changed ${text}: ${(error as Error).message}`);
+    }
+  }
+
+  /** The refusal if another stream has the subjects. */
+  async #overlap({ name, subject }: StreamSpec): Promise<string | undefined> {
+    const { streams } = await this.#api<{ streams: readonly string[] | null }>("STREAM.NAMES", { subject });
+    const other = streams?.find((each) => each !== name);
+    if (other === undefined) return undefined;
+    const owner = ownerOf((await this.#read(other))?.config ?? {});
+    if (owner !== undefined) return foreignOwner(`stream ${other}, which takes ${subject},`, owner);
+    return (
+      `another stream already takes part of ${subject} (${other}): if a gateway created it, use that gateway's ` +
+      "AMQP_STREAM and AMQP_BUCKET; otherwise use another NATS account"
+    );
+  }
+
+  async #read(name: string): Promise<StreamSnapshot | undefined> {
+    try {
+      return await this.#api<StreamSnapshot>(`STREAM.INFO.${name}`);
+    } catch (error) {
+      if (codeOf(error) === ERROR.streamNotFound) return undefined;
+      throw error;
+    }
+  }
+}
+
+/** Undefined if JetStream did not answer. */
+function codeOf(error: unknown): number | undefined {
+  const { code, timeout } = error as { readonly code?: number; readonly timeout?: boolean };
+  return timeout === false ? code : undefined;
+}

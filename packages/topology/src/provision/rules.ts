@@ -1,0 +1,258 @@
+/**
+ * The provisioning rules for every stream of a deployment, the bucket's included: pure functions from a stream's present
+ * configuration and its specification to refusals, changes and warnings.
+ */
+
+/** A stream's configuration in JetStream's API. Settings that are not listed are preserved. */
+export interface StreamSettings {
+  readonly [setting: string]: unknown;
+  readonly description?: string;
+  readonly storage?: string;
+  readonly discard?: string;
+  readonly max_bytes?: number;
+  readonly max_msgs?: number;
+  readonly max_consumers?: number;
+  readonly num_replicas?: number;
+  readonly metadata?: Readonly<Record<string, string>>;
+}
+
+/** JetStream's answer to `STREAM.INFO`. */
+export interface StreamSnapshot {
+  readonly config: StreamSettings;
+  readonly state: { readonly bytes: number; readonly messages: number; readonly last_seq: number };
+}
+
+/** JetStream's answer to `INFO`: the limits of the account, or of each of its tiers (`R1`, `R3`). */
+export interface AccountLimits {
+  readonly limits?: { readonly max_consumers?: number };
+  readonly tiers?: Readonly<Record<string, Pick<AccountLimits, "limits">>>;
+}
+
+/** The names that identify a deployment. */
+export interface Deployment {
+  readonly stream: string;
+  readonly bucket: string;
+}
+
+/** What a deployment needs of one stream. */
+export interface StreamSpec {
+  readonly name: string;
+  /** Its name in messages: `stream AMQP`, `bucket amqp`. */
+  readonly label: string;
+  readonly subject: string;
+  readonly description: string;
+  /** Undefined: the owner is neither checked nor recorded. */
+  readonly owner?: Deployment | undefined;
+  /** A minimum. Undefined: 1 for a new stream. */
+  readonly replicas?: number | undefined;
+  /** Undefined: no limit for a new stream; an existing one keeps its own. */
+  readonly maxBytes?: number | undefined;
+  /** Requested as far as the account allows. The server's default is 1,000, and -1 does not lift it. */
+  readonly maxConsumers: number;
+  /** Settings whose other values make NATS drop messages. They are restored at boot and while a gateway runs. */
+  readonly protective: StreamSettings;
+  /** Settings that are corrected at boot. */
+  readonly corrected: StreamSettings;
+  /** Settings that are applied only where the stream has none. */
+  readonly defaults: StreamSettings;
+  /** Settings whose other values show that a stream without a recorded owner belongs to another application. */
+  readonly identifying: readonly string[];
+  /** The advice for such a stream. */
+  readonly remedy: string;
+  /** Messages need purges and deletions; the topology needs file storage. */
+  readonly holds: "messages" | "topology";
+}
+
+/** One update of a stream. */
+export interface StreamChange {
+  readonly setting: string;
+  readonly update: StreamSettings;
+  /** `from 1 to 3` */
+  readonly text: string;
+}
+
+/** The result of the rules. Each text is one line that names the stream and the remedy. */
+export interface StreamPlan {
+  /** Why the stream cannot be used; there are no changes then. */
+  readonly refusal?: string;
+  readonly changes: readonly StreamChange[];
+  readonly warnings: readonly string[];
+  /** Why publishes must be refused with the present configuration. */
+  readonly hazards: readonly string[];
+  /** The size up to which clients may fill a stream whose limits drop the oldest messages. Undefined: it has none. */
+  readonly quota?: { readonly bytes: number; readonly messages: number };
+}
+
+const OWNER_STREAM = "amqp-stream";
+const OWNER_BUCKET = "amqp-bucket";
+/** Kept free below a limit at which NATS drops messages; half of a smaller limit. */
+const RESERVE_BYTES: number = 64 * 1024 * 1024;
+const RESERVE_MESSAGES = 10_000;
+
+/** The deployment that a stream's metadata names. */
+export function ownerOf({ metadata }: StreamSettings): Deployment | undefined {
+  const [stream, bucket] = [metadata?.[OWNER_STREAM], metadata?.[OWNER_BUCKET]];
+  return stream === undefined || bucket === undefined ? undefined : { stream, bucket };
+}
+
+/** The refusal for a stream of another deployment. */
+export function foreignOwner(label: string, { stream, bucket }: Deployment): string {
+  return (
+    `${label} belongs to the deployment with AMQP_STREAM=${stream} and AMQP_BUCKET=${bucket}: ` +
+    "use these settings to join it, or another NATS account for a separate deployment"
+  );
+}
+
+/** The configuration of a new stream. */
+export function initialSettings(spec: StreamSpec, account: AccountLimits): StreamSettings {
+  const { name, description, subject, owner, replicas = 1, maxBytes = -1 } = spec;
+  return {
+    name,
+    description,
+    subjects: [subject],
+    storage: "file",
+    num_replicas: replicas,
+    max_bytes: maxBytes,
+    max_consumers: Math.min(spec.maxConsumers, consumerLimit(account, replicas)),
+    ...spec.defaults,
+    ...spec.corrected,
+    ...spec.protective,
+    ...(owner && { metadata: toMetadata(owner) }),
+  };
+}
+
+/** Applies the rules to an existing stream. */
+export function planStream(spec: StreamSpec, { config, state }: StreamSnapshot, account: AccountLimits): StreamPlan {
+  const { label, owner, replicas, maxBytes } = spec;
+  const hazards = differing(config, spec.protective).map(
+    ([setting, value]) =>
+      `${label}: ${setting} is ${show(config[setting])}, which can drop messages: set it to ${value}`,
+  );
+  const quota = quotaOf(config);
+  const refusal = refusalOf(spec, config);
+  if (refusal !== undefined) return { refusal, changes: [], warnings: [], hazards, ...(quota && { quota }) };
+
+  const copies = config.num_replicas ?? 1;
+  const consumers = config.max_consumers ?? -1;
+  const allowed = consumerLimit(account, Math.max(copies, replicas ?? 1));
+  // The server refuses every update of a stream that asks for more consumers than the account has.
+  const clamped = consumers > allowed ? { max_consumers: allowed } : {};
+  const changes: StreamChange[] = [];
+  const change = (setting: string, value: unknown, text = `from ${show(config[setting])} to ${show(value)}`): void => {
+    changes.push({ setting, update: { ...clamped, [setting]: value }, text });
+  };
+  const warnings = storageWarnings(spec, config);
+
+  if (owner !== undefined && ownerOf(config) === undefined) {
+    const text = `to record its owner (AMQP_STREAM=${owner.stream}, AMQP_BUCKET=${owner.bucket})`;
+    change("metadata", { ...config.metadata, ...toMetadata(owner) }, text);
+  }
+  for (const [setting, value] of differing(config, { ...spec.protective, ...spec.corrected })) change(setting, value);
+  for (const [setting, value] of Object.entries(spec.defaults)) if (!config[setting]) change(setting, value);
+  if (maxBytes !== undefined && maxBytes !== config.max_bytes) {
+    // NATS enforces a lower limit by dropping the oldest messages, even with `discard: new`. Other gateways may publish meanwhile.
+    const safe = belowReserve(maxBytes, RESERVE_BYTES);
+    if (maxBytes > limitOf(config.max_bytes) || state.bytes <= safe) change("max_bytes", maxBytes);
+    else {
+      hazards.push(
+        `${label}: lowering max_bytes to ${maxBytes} could drop stored messages: ` +
+          `consume until it holds at most ${safe} bytes, or raise AMQP_STREAM_MAX_BYTES`,
+      );
+    }
+  }
+  const wantedConsumers = Math.min(spec.maxConsumers, allowed);
+  if (consumers < wantedConsumers) change("max_consumers", wantedConsumers);
+  // Last, since the stream elects a leader afterwards.
+  if (replicas !== undefined && replicas > copies) change("num_replicas", replicas);
+  if (replicas !== undefined && replicas < copies) warnings.push(`${label}: has ${copies} replicas and keeps them`);
+  if (quota !== undefined && spec.protective.discard === undefined) {
+    const sizes = Object.entries(quota).flatMap(([unit, most]) => (Number.isFinite(most) ? [`${most} ${unit}`] : []));
+    warnings.push(
+      `${label}: NATS drops its oldest messages at max_bytes or max_msgs, so sends are slower, and refused above ` +
+        `${sizes.join(" or ")}: set both to -1 to lift this`,
+    );
+  }
+  return { changes, warnings, hazards, ...(quota && { quota }) };
+}
+
+function refusalOf(spec: StreamSpec, config: StreamSettings): string | undefined {
+  const { label, owner, remedy } = spec;
+  const recorded = ownerOf(config);
+  if (owner && recorded && (recorded.stream !== owner.stream || recorded.bucket !== owner.bucket)) {
+    return foreignOwner(label, recorded);
+  }
+  const { sealed, mirror, sources, retention } = config;
+  const isTopology = spec.holds === "topology";
+  if (sealed === true) return `${label} is sealed, so nothing can be stored or removed: ${recreate(spec, "sealed")}`;
+  if (mirror !== undefined || (isTopology && sources !== undefined))
+    return `${label} is a copy of another one: ${remedy}`;
+  if (isTopology && config.storage !== "file") {
+    return `${label} is kept in memory and would be lost with the server: ${remedy}`;
+  }
+  // Earlier releases recorded no owner, but the same description.
+  const isOurs = recorded !== undefined || config.description === spec.description;
+  const checked = [
+    "subjects",
+    ...(retention === "workqueue" ? ["retention"] : []),
+    ...(isOurs ? [] : spec.identifying),
+  ];
+  const foreign = differing(config, initialSettings(spec, {}))
+    .filter(([setting]) => checked.includes(setting))
+    .map(([setting, value]) =>
+      isTopology && setting === "max_age"
+        ? "max_age expires all of its keys"
+        : `${setting} is ${show(config[setting])}, not ${show(value)}`,
+    );
+  if (foreign.length === 0) return undefined;
+  return isOurs
+    ? `${label} was edited (${foreign.join("; ")}): undo that with nats stream edit ${spec.name}`
+    : `${label} belongs to something else (${foreign.join("; ")}): ${remedy}`;
+}
+
+/** Settings that NATS cannot change back. They are no refusal, so that stored messages can still be consumed. */
+function storageWarnings(spec: StreamSpec, config: StreamSettings): string[] {
+  if (spec.holds !== "messages") return [];
+  const warnings = ["deny_purge", "deny_delete"]
+    .filter((setting) => config[setting] === true)
+    .map((setting) => `${spec.label}: ${setting} blocks the removal of consumed messages: ${recreate(spec, setting)}`);
+  if (config.storage !== "file")
+    warnings.push(`${spec.label} is stored in memory: a restart of NATS empties every queue`);
+  return warnings;
+}
+
+function recreate({ name }: StreamSpec, setting: string): string {
+  return `NATS cannot unset it; stop the gateways, back up ${name} with its consumers, and restore it with ${setting}: false`;
+}
+
+function quotaOf({ discard, max_bytes, max_msgs }: StreamSettings): StreamPlan["quota"] {
+  const [bytes, messages] = [limitOf(max_bytes), limitOf(max_msgs)];
+  if (discard === "new" || !Number.isFinite(Math.min(bytes, messages))) return undefined;
+  return { bytes: belowReserve(bytes, RESERVE_BYTES), messages: belowReserve(messages, RESERVE_MESSAGES) };
+}
+
+function belowReserve(limit: number, reserve: number): number {
+  return Math.max(Math.floor(limit / 2), limit - reserve);
+}
+
+function consumerLimit(account: AccountLimits, replicas: number): number {
+  return limitOf((account.tiers?.[`R${replicas}`] ?? account).limits?.max_consumers);
+}
+
+function limitOf(value: number | undefined): number {
+  return value !== undefined && value > 0 ? value : Number.POSITIVE_INFINITY;
+}
+
+function toMetadata({ stream, bucket }: Deployment): Record<string, string> {
+  return { [OWNER_STREAM]: stream, [OWNER_BUCKET]: bucket };
+}
+
+/** The wanted settings that have another value. The server omits values that are zero or false. */
+function differing(config: StreamSettings, wanted: StreamSettings): [string, unknown][] {
+  return Object.entries(wanted).filter(
+    ([name, value]) => JSON.stringify(config[name] || 0) !== JSON.stringify(value || 0),
+  );
+}
+
+function show(value: unknown): string {
+  return String(value ?? "unset");
+}
