@@ -14,6 +14,8 @@ export interface SendOptions {
   readonly messageFormat?: number;
   /** Its credit was taken by {@link Sender.reserve}. */
   readonly isReserved?: boolean;
+  /** Called when the message's last frame is in the output, which may wait for the session's window. Must not call the engine. */
+  readonly onWritten?: () => void;
   /** The transactional state, where a client sends in a transaction. */
   readonly state?: Input<"transactional-state">;
 }
@@ -29,6 +31,8 @@ export interface Session {
   /** The peer's container-id. */
   readonly peerContainer: string;
   readonly ended: boolean;
+  /** The ids of the transactions in which a message has arrived only in part, on any session of the connection. */
+  readonly partialTransactions: readonly Uint8Array[];
   /** The links of the session that are not over. */
   readonly links: readonly Link[];
   /** Asks the peer for a link on which this side sends; an `attached` event answers. */
@@ -102,9 +106,18 @@ export interface Sender extends LinkBase {
   send(tag: Uint8Array, message: Payload, context?: unknown, options?: SendOptions): OutgoingDelivery | undefined;
   /**
    * Takes the credit of a message that is sent later on. A peer that lowers its credit in between gets it nevertheless, as if it had
-   * been on its way. False where there is no credit.
+   * been on its way. The answer to a drain follows all reserved messages. False where there is no credit.
    */
   reserve(): boolean;
+  /** A reserved message will not be sent. Its credit stays used. */
+  cancelReservation(): void;
+  /**
+   * A detach, and the answer to the peer's end or close, wait until every reservation is sent or cancelled; the link has no credit
+   * meanwhile. For a host that cannot take a reserved message back.
+   */
+  awaitsReserved: boolean;
+  /** Whether a message of this size would be written at once, without waiting for the session's window. */
+  fitsWindow(bytes: number): boolean;
   /** There is nothing more to send for now: gives the credit back to a peer that drains the link. */
   drained(): void;
 }

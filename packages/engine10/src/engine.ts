@@ -42,6 +42,11 @@ export interface EngineOptions {
    * engine, the constructor too: schedule a turn in it.
    */
   readonly wake?: () => void;
+  /**
+   * Called when a transfer or disposition of a transaction is discarded without an event, for example because its link has ended.
+   * That transaction must not commit. Must not call the engine.
+   */
+  readonly transactionFailed?: (txnId: Uint8Array, reason: string) => void;
   /** Write trailing nulls too, since some clients read fields by their position; the default. */
   readonly padded?: boolean;
   /**
@@ -68,6 +73,7 @@ export class Engine {
   /** What the host has asked to open with before that could be. */
   #toOpen: OpenFields | undefined;
   #closed = false;
+  #peerClosed: boolean = false;
   #received = 0;
 
   constructor({
@@ -76,6 +82,7 @@ export class Engine {
     client,
     limits,
     wake = () => {},
+    transactionFailed = () => {},
     padded = true,
     initialSerial = 0,
   }: EngineOptions) {
@@ -92,6 +99,9 @@ export class Engine {
       links: 0,
       incoming: { count: 0 },
       outgoing: { count: 0 },
+      partial: new Map(),
+      isEnding: false,
+      transactionFailed,
       held: new Set<SessionEndpoint>(),
       fail: (condition, description) => this.#fail(errorOf(condition, description)),
     };
@@ -123,6 +133,11 @@ export class Engine {
     return this.#connection.outgoing.count;
   }
 
+  /** A link with `awaitsReserved` has reserved messages that the host has not sent yet. */
+  get owesReserved(): boolean {
+    return this.#sessions.some((session) => session?.owesReserved === true);
+  }
+
   /** The sessions that are not over. */
   get sessions(): readonly Session[] {
     return this.#sessions.filter((session) => session !== undefined && !session.ended) as Session[];
@@ -136,7 +151,7 @@ export class Engine {
    */
   feed(chunk: Uint8Array): void {
     this.#heard.moved++;
-    if (this.#closed || chunk.length === 0) return;
+    if (this.#closed || this.#peerClosed || chunk.length === 0) return;
     this.#received += chunk.length;
     this.#reader.push(chunk);
   }
@@ -147,7 +162,7 @@ export class Engine {
       const event = this.#outbox.nextEvent();
       if (event !== undefined) return event;
       try {
-        if (this.#closed || !this.#read()) return undefined;
+        if (this.#closed || this.#peerClosed || !this.#read()) return undefined;
       } catch (thrown) {
         this.#caught(thrown);
       }
@@ -223,6 +238,11 @@ export class Engine {
     return session;
   }
 
+  /** Prepares an orderly close: links with `awaitsReserved` have no more credit, so that {@link owesReserved} becomes false. */
+  stopReserving(): void {
+    this.#connection.isEnding = true;
+  }
+
   /** Closes the connection with all that is in it. */
   close(error?: ErrorInput): void {
     this.#close("host", error);
@@ -292,7 +312,12 @@ export class Engine {
         this.#peerBegan(frame, channel);
         return;
       case "close":
-        this.#close("peer", frame.error);
+        this.#peerClosed = true;
+        this.stopReserving();
+        this.#outbox.when(
+          () => !this.owesReserved,
+          () => this.#close("peer", frame.error),
+        );
         return;
       default:
         break;
@@ -302,8 +327,10 @@ export class Engine {
 
   #peerEnded(session: SessionEndpoint, channel: number, { error }: End): void {
     this.#peerSessions[channel] = undefined;
-    this.#sessions[session.channel] = undefined;
-    session.finish("peer", error);
+    session.afterReserved(() => {
+      this.#sessions[session.channel] = undefined;
+      session.finish("peer", error);
+    });
   }
 
   #peerOpened(open: Open): void {

@@ -3,6 +3,7 @@
 // that has detached drops what still comes, until the other has detached too.
 import {
   type Attach,
+  type DeliveryState,
   type Detach,
   ErrorCondition,
   type Input,
@@ -24,6 +25,7 @@ import type {
 import type { EndedBy, Event } from "./events.ts";
 import { type ErrorInput, errorOf, type StateInput } from "./inputs.ts";
 import type { Limits } from "./limits.ts";
+import type { Outbox } from "./outbox.ts";
 import type { LinkRegistry } from "./registry.ts";
 
 /** Has a flow to write at the end of the turn. */
@@ -51,12 +53,20 @@ export interface LinkSession extends Session {
 
   // --- where it sends ---
 
+  /** The session or its connection is about to end. */
+  readonly isEnding: boolean;
+  readonly outbox: Pick<Outbox, "when" | "recheck">;
+  fitsWindow(bytes: number): boolean;
   transmit(delivery: OutgoingDelivery, message: Payload, settled: boolean, options: SendOptions): void;
   transmitFlow(link: Sender, deliveryCount: number, credit: number, available: number, drain: boolean): void;
   settleOutgoing(delivery: OutgoingDelivery, state: StateInput | undefined): void;
 
   // --- where it receives ---
 
+  /** The transaction ids of the connection's unfinished messages, by link. */
+  readonly partial: Map<Receiver, Uint8Array>;
+  /** A transfer or disposition with this state never reaches the host. */
+  discarded(state: DeliveryState | undefined, reason: string): void;
   /** Counts octets of unfinished messages; false where they are too many, and then they are not counted. */
   assemble(octets: number): boolean;
   /** Has a receiver write its credit at the end of the turn. */
@@ -175,6 +185,11 @@ export abstract class LinkEndpoint implements LinkBase {
     this.drop();
     this.registry?.release(this);
     this.session.emit({ type: "detach", link: this.#link, by, closed, error, unsettled });
+  }
+
+  /** Runs `detach` when the link owes its peer no more transfers. */
+  afterTransfers(detach: () => void): void {
+    detach();
   }
 
   /** Forgets what is unfinished. */

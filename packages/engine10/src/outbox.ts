@@ -10,6 +10,12 @@ export interface Deferred {
   writeDeferred(): void;
 }
 
+/** A detach, end or close that waits for transfers. */
+interface Postponed {
+  readonly isReady: () => boolean;
+  readonly action: () => void;
+}
+
 export class Outbox {
   /** The most octets of a frame that the peer takes; open before it says so, since tokens of more than 512 are common. */
   frameSize: number = Number.POSITIVE_INFINITY;
@@ -21,6 +27,7 @@ export class Outbox {
   #deferred: Deferred[] = [];
   #events: Event[] = [];
   #taken = 0;
+  readonly #postponed: Set<Postponed> = new Set<Postponed>();
 
   constructor(padded: boolean, wake: () => void) {
     this.#writer = new FrameWriter({ padded });
@@ -81,7 +88,19 @@ export class Outbox {
     this.#call();
   }
 
+  /** Runs `action` now if it is ready, otherwise between two events as soon as it is. */
+  when(isReady: () => boolean, action: () => void): void {
+    if (isReady()) action();
+    else this.#postponed.add({ isReady, action });
+  }
+
+  /** Wakes the host if a postponed action may have become ready. */
+  recheck(): void {
+    if (this.#postponed.size > 0) this.#call();
+  }
+
   nextEvent(): Event | undefined {
+    if (this.#postponed.size > 0 && this.#events.length === 0) this.#runPostponed();
     const event = this.#events[this.#taken];
     if (event === undefined) return undefined;
     if (++this.#taken === this.#events.length) {
@@ -108,6 +127,14 @@ export class Outbox {
     if (deferred.length === 0) return;
     this.#deferred = [];
     for (const one of deferred) one.writeDeferred();
+  }
+
+  #runPostponed(): void {
+    for (const postponed of this.#postponed) {
+      if (!postponed.isReady()) continue;
+      this.#postponed.delete(postponed);
+      postponed.action();
+    }
   }
 
   #call(): void {

@@ -136,13 +136,20 @@ export class ReceiverEndpoint extends LinkEndpoint implements Receiver {
     const { length: size } = payload;
     if (!more && !this.#isOversized(size)) return new Incoming(this, id, tag, transfer, settled, size, payload);
     this.#unfinished = { id, tag, first: transfer, size: 0, message: new Assembly(), settled };
+    if (transfer.state?.type === "transactional-state") this.session.partial.set(this, transfer.state.txnId);
     return this.#continued(this.#unfinished, transfer, payload);
   }
 
   /** The link is over: what had begun to come is dropped. */
   override drop(): void {
+    this.session.discarded(this.#unfinished?.first.state, "a link ended before a message had arrived completely");
+    this.#release();
+  }
+
+  #release(): void {
     if (this.#unfinished === undefined) return;
     this.session.assemble(-this.#unfinished.message.length);
+    this.session.partial.delete(this);
     this.#unfinished = undefined;
   }
 
@@ -174,13 +181,13 @@ export class ReceiverEndpoint extends LinkEndpoint implements Receiver {
     if (!this.#keeps(unfinished, payload)) return undefined;
     unfinished.settled ||= settled === true;
     if (more) return undefined;
-    this.drop();
+    this.#release();
     return new Incoming(this, id, tag, first, unfinished.settled, unfinished.size, unfinished.message.take());
   }
 
   /** The peer has given up a message that it had begun: the host, which never saw it, has the room still. */
   #aborted(): undefined {
-    this.drop();
+    this.#release();
     this.#credit++;
     this.#tell();
   }
@@ -201,6 +208,12 @@ export class ReceiverEndpoint extends LinkEndpoint implements Receiver {
     }
     unfinished.message.add(payload);
     return true;
+  }
+
+  override fail(condition: string, description: string): void {
+    this.session.discarded(this.#unfinished?.first.state, description);
+    this.#release();
+    super.fail(condition, description);
   }
 
   #isOversized(size: number): boolean {

@@ -2,7 +2,8 @@
 // The host sends while there is credit; session.ts takes the transfers to the wire in their order.
 import { DELIVERY_TAG_MAX, type Payload, Role, SenderSettleMode } from "@amqp/codec10";
 import type { AttachFields, OutgoingDelivery, Sender, SendOptions } from "./endpoints.ts";
-import type { StateInput } from "./inputs.ts";
+import type { EndedBy } from "./events.ts";
+import type { ErrorInput, StateInput } from "./inputs.ts";
 import { LinkEndpoint } from "./link.ts";
 import { advance, remaining } from "./serial.ts";
 
@@ -28,14 +29,21 @@ class Outgoing implements OutgoingDelivery {
 export class SenderEndpoint extends LinkEndpoint implements Sender {
   readonly role: typeof Role.SENDER = Role.SENDER;
   available = 0;
+  awaitsReserved: boolean = false;
   #deliveryCount: number = this.session.initialSerial;
   #credit = 0;
   #drain = false;
   /** The peer drains the link, and has not been told yet that its credit is used up. */
   #owesDrained = false;
+  /** Messages that the delivery-count includes and the host has not sent yet: no flow may report that count before them. */
+  #reserved: number = 0;
+  /** Reserved messages that were sent and wait for the session's window. */
+  #unwritten: number = 0;
+  #isFlowPostponed: boolean = false;
+  #isDetaching: boolean = false;
 
   get credit(): number {
-    return this.attached ? Math.min(this.#credit, this.session.room) : 0;
+    return this.attached && !this.#isEnding ? Math.min(this.#credit, this.session.room) : 0;
   }
 
   get draining(): boolean {
@@ -54,16 +62,31 @@ export class SenderEndpoint extends LinkEndpoint implements Sender {
     options: SendOptions = USUAL,
   ): OutgoingDelivery | undefined {
     if (tag.length > DELIVERY_TAG_MAX) throw new RangeError(`a delivery-tag of ${tag.length} octets`);
-    if (!this.attached || !(options.isReserved || this.reserve())) return undefined;
+    if (!this.attached || !(options.isReserved || this.#takeCredit())) return undefined;
     const delivery = new Outgoing(this, tag, context);
-    this.session.transmit(delivery, message, options.settled ?? this.presettled, options);
-    // Others may have taken their credit before this one, and are still to come: then `drained` follows.
-    if (!options.isReserved) this.#answerDrain();
+    const settled = options.settled ?? this.presettled;
+    this.session.transmit(delivery, message, settled, options.isReserved ? this.#tracked(options) : options);
+    if (options.isReserved) this.#endReservation();
+    else this.#answerDrain();
     return delivery;
   }
 
   reserve(): boolean {
-    if (!this.attached || this.#credit === 0) return false;
+    if (!this.#takeCredit()) return false;
+    this.#reserved++;
+    return true;
+  }
+
+  cancelReservation(): void {
+    this.#endReservation();
+  }
+
+  fitsWindow(bytes: number): boolean {
+    return this.session.fitsWindow(bytes);
+  }
+
+  #takeCredit(): boolean {
+    if (!this.attached || this.#isEnding || this.#credit === 0) return false;
     this.#credit--;
     this.#deliveryCount = advance(this.#deliveryCount, 1);
     return true;
@@ -77,6 +100,22 @@ export class SenderEndpoint extends LinkEndpoint implements Sender {
   }
 
   // --- for the session ---
+
+  /** The end of the link has to wait for the host to send reserved messages. */
+  get owesReserved(): boolean {
+    return this.awaitsReserved && this.attached && this.#reserved > 0;
+  }
+
+  override afterTransfers(detach: () => void): void {
+    this.#isDetaching = true;
+    const isReady = (): boolean => !this.awaitsReserved || !this.attached || this.#reserved + this.#unwritten === 0;
+    this.session.outbox.when(isReady, detach);
+  }
+
+  override finish(by: EndedBy, error: ErrorInput | undefined, closed: boolean): void {
+    if (by !== "host") super.finish(by, error, closed);
+    else this.afterTransfers(() => super.finish(by, error, closed));
+  }
 
   /** The peer's flow (AMQP 2.6.7). */
   flowed(deliveryCount: number | undefined, linkCredit: number | undefined, drain: boolean, echo: boolean): void {
@@ -95,6 +134,28 @@ export class SenderEndpoint extends LinkEndpoint implements Sender {
     if (this.#credit > 0 || this.#drain) this.#react(false);
   }
 
+  get #isEnding(): boolean {
+    return this.awaitsReserved && (this.#isDetaching || this.session.isEnding);
+  }
+
+  #tracked(options: SendOptions): SendOptions {
+    this.#unwritten++;
+    const onWritten = (): void => {
+      this.#unwritten--;
+      options.onWritten?.();
+    };
+    return { ...options, onWritten };
+  }
+
+  #endReservation(): void {
+    if (this.#reserved === 0 || --this.#reserved > 0) return;
+    this.session.outbox.recheck();
+    if (!this.#isFlowPostponed || !this.attached) return;
+    this.#isFlowPostponed = false;
+    if (this.#drain) this.#answerDrain();
+    else this.#tell();
+  }
+
   #react(echo: boolean): void {
     if (this.#drain) this.#answerDrain();
     else if (echo) this.#tell();
@@ -104,11 +165,12 @@ export class SenderEndpoint extends LinkEndpoint implements Sender {
   /** Where the last of the credit is used up or given back (AMQP 2.6.7). */
   #answerDrain(): void {
     if (!this.#owesDrained || this.#credit > 0) return;
-    this.#owesDrained = false;
+    this.#owesDrained = this.#reserved > 0;
     this.#tell();
   }
 
   #tell(): void {
-    this.session.transmitFlow(this, this.#deliveryCount, this.#credit, this.available, this.#drain);
+    if (this.#reserved > 0) this.#isFlowPostponed = true;
+    else this.session.transmitFlow(this, this.#deliveryCount, this.#credit, this.available, this.#drain);
   }
 }

@@ -31,6 +31,7 @@ import { type ErrorInput, errorOf, type StateInput } from "./inputs.ts";
 import type { Limits } from "./limits.ts";
 import type { FlowDue, LinkSession } from "./link.ts";
 import { freeNumber } from "./numbering.ts";
+import { Orphans } from "./orphans.ts";
 import type { Outbox } from "./outbox.ts";
 import { ReceiverEndpoint } from "./receiver.ts";
 import { SenderEndpoint } from "./sender.ts";
@@ -54,6 +55,11 @@ export interface Connection {
   readonly outgoing: Tally;
   /** Sessions that wait for deliveries to be settled. */
   readonly held: Set<SessionEndpoint>;
+  /** The transaction ids of unfinished messages, by link. */
+  readonly partial: Map<Receiver, Uint8Array>;
+  /** The connection is about to close. */
+  isEnding: boolean;
+  readonly transactionFailed: (txnId: Uint8Array, reason: string) => void;
   /** The peer's open. */
   peer: Open | undefined;
   /** The peer broke a rule that is no single session's. */
@@ -88,6 +94,8 @@ export class SessionEndpoint implements LinkSession {
   /** Senders have no credit: messages wait for the peer's window, or too many are unsettled. */
   #held = false;
   #ended = false;
+  #isEnding: boolean = false;
+  readonly #orphans: Orphans = new Orphans();
 
   constructor(connection: Connection, channel: number) {
     const { outbox, limits, initialSerial } = connection;
@@ -109,6 +117,10 @@ export class SessionEndpoint implements LinkSession {
     return this.#links.filter((link) => link !== undefined && !link.detached) as AnyLink[];
   }
 
+  get partialTransactions(): readonly Uint8Array[] {
+    return [...this.partial.values()];
+  }
+
   sender(name: string, fields: AttachFields = {}): Sender {
     return this.#ask(new SenderEndpoint(this, name, freeNumber(this.#links, 0, 0)), fields);
   }
@@ -118,10 +130,20 @@ export class SessionEndpoint implements LinkSession {
   }
 
   end(error?: ErrorInput): void {
-    this.finish("host", error);
+    this.afterReserved(() => this.finish("host", error));
   }
 
   // --- for the engine ---
+
+  get owesReserved(): boolean {
+    return this.#links.some((link) => link?.role === Role.SENDER && link.owesReserved);
+  }
+
+  /** Runs `end` when the host has sent its reserved messages. The window is not awaited: a peer that has ended cannot open it. */
+  afterReserved(end: () => void): void {
+    this.#isEnding = true;
+    this.#outbox.when(() => !this.owesReserved, end);
+  }
 
   /** Writes this side's begin. */
   begin(remoteChannel?: number): void {
@@ -138,10 +160,16 @@ export class SessionEndpoint implements LinkSession {
 
   /** A frame on the session's channel. */
   receive(frame: Performative, payload: Uint8Array): void {
-    if (this.#ended) return; // on its way when this side ended
+    if (this.#ended) {
+      // The frame was on its way when this side ended.
+      if (frame.type === "transfer" || frame.type === "disposition") this.discarded(frame.state, "a session had ended");
+      return;
+    }
     switch (frame.type) {
       case "transfer":
         this.#transferred(frame, payload);
+        if (this.#peerLinks[frame.handle]?.detached !== false)
+          this.discarded(frame.state, "a message's link had ended");
         break;
       case "disposition":
         this.#disposed(frame);
@@ -203,6 +231,26 @@ export class SessionEndpoint implements LinkSession {
 
   get room(): number {
     return this.#held ? 0 : this.limits.unsettled - this.#connection.outgoing.count;
+  }
+
+  get isEnding(): boolean {
+    return this.#isEnding || this.#connection.isEnding;
+  }
+
+  get outbox(): Outbox {
+    return this.#outbox;
+  }
+
+  get partial(): Map<Receiver, Uint8Array> {
+    return this.#connection.partial;
+  }
+
+  fitsWindow(bytes: number): boolean {
+    return this.#transmission.fits(bytes);
+  }
+
+  discarded(state: DeliveryState | undefined, reason: string): void {
+    if (state?.type === "transactional-state") this.#connection.transactionFailed(state.txnId, reason);
   }
 
   emit(event: Event): void {
@@ -300,6 +348,7 @@ export class SessionEndpoint implements LinkSession {
       this.#incoming.remove((delivery) => delivery.link === link);
       lost.unshift(...this.#outgoing.remove((delivery) => delivery.link === link));
     }
+    for (const { id } of lost) if (id !== undefined) this.#orphans.add(id);
     this.#settled();
     return lost;
   }
@@ -349,8 +398,10 @@ export class SessionEndpoint implements LinkSession {
     const link = this.#linkOf(detach.handle);
     if (link === undefined) return;
     this.#peerLinks[detach.handle] = undefined;
-    link.peerDetached(detach);
-    if (!link.owesDetach) this.#free(link.handle);
+    link.afterTransfers(() => {
+      if (!this.#ended) link.peerDetached(detach);
+      if (!link.owesDetach) this.#free(link.handle);
+    });
   }
 
   #flowed(flow: Flow): void {
@@ -399,11 +450,16 @@ export class SessionEndpoint implements LinkSession {
 
   #disposed({ role, first, last = first, settled, state }: Disposition): void {
     if (!inOrder(first, last)) {
+      this.discarded(state, "a disposition had an invalid range");
       this.#fail(ErrorCondition.INVALID_FIELD, `a disposition from ${first} to ${last}, which comes before it`);
       return;
     }
     if (role === Role.RECEIVER) {
-      for (const [link, deliveries] of byLink(this.#outgoing.range(first, last, settled))) {
+      const live = this.#outgoing.range(first, last, settled);
+      if (state?.type === "transactional-state" && this.#orphans.overlaps(first, last, live.length)) {
+        this.discarded(state, "a message was settled after its link had ended");
+      }
+      for (const [link, deliveries] of byLink(live)) {
         if (settled) link.unsettled -= deliveries.length;
         const isOpen = state === undefined || state.type === "received";
         const known = settled && isOpen ? (link.peer?.source?.defaultOutcome ?? RELEASED) : state;

@@ -68,6 +68,12 @@ export class Transmission {
     if (this.waiting > 0 || !this.#write(message)) this.#queue.push(message);
   }
 
+  /** Whether a message of this size would be written at once. */
+  fits(bytes: number): boolean {
+    const frames = Math.ceil(bytes / (this.#outbox.frameSize - TRANSFER_HEAD_MAX - STATE_MAX));
+    return this.waiting === 0 && Math.max(1, frames) <= this.#windows.outgoing;
+  }
+
   /** A flow of a link that sends. */
   flow(link: Sender, deliveryCount: number, credit: number, available: number, drain: boolean): void {
     if (this.waiting > 0) this.#queue.push({ link, deliveryCount, credit, available, drain });
@@ -90,14 +96,14 @@ export class Transmission {
     this.#head = 0;
   }
 
-  /** Takes out what waits of a link, or of all; returns the messages of which nothing has left. */
+  /** Takes out what waits of a link, or of all; returns the messages that are not tracked as unsettled. */
   drop(link?: Link): OutgoingDelivery[] {
     const dropped: OutgoingDelivery[] = [];
     if (this.waiting === 0) return dropped;
     const kept: (Message | LinkFlow)[] = [];
     for (const one of this.#queue.slice(this.#head)) {
       if (link !== undefined && one.link !== link) kept.push(one);
-      else if (one.delivery !== undefined && one.sent === 0) dropped.push(one.delivery);
+      else if (one.delivery !== undefined && (one.sent === 0 || one.settled)) dropped.push(one.delivery);
     }
     this.#queue = kept;
     this.#head = 0;
@@ -137,7 +143,9 @@ export class Transmission {
       }
       this.#windows.sent();
       message.sent += size;
-      if (!more) return true;
+      if (more) continue;
+      options.onWritten?.();
+      return true;
     }
     return false;
   }

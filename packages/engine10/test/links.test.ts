@@ -248,6 +248,30 @@ describe("credit", () => {
     expect(server.answer()).toMatchObject([{ ...drained, deliveryCount: 4 }]);
   });
 
+  test.each([{ drain: true }, { echo: true }])("the answer to a flow with %o follows reserved messages", (fields) => {
+    const { server, sender } = sending();
+    server.answer(flow(2));
+    for (let n = 0; n < 2; n++) sender.reserve();
+    expect(server.answer(flow(2, fields))).toEqual([]);
+    for (let n = 0; n < 2; n++) sender.send(tag(n), Buffer.from("m"), undefined, { isReserved: true });
+    expect(server.answer().map(({ type }) => type)).toEqual(["transfer", "transfer", "flow"]);
+  });
+
+  test.each(["host", "peer"])("a detach by the %s follows reserved messages that wait for the window", (by) => {
+    const { server, sender } = sending();
+    sender.awaitsReserved = true;
+    server.answer(flow(5, { incomingWindow: 1 }));
+    for (let n = 0; n < 3; n++) sender.reserve();
+    if (by === "host") sender.detach();
+    expect(by === "host" ? server.answer() : server.answer({ type: "detach", handle: 1 })).toEqual([]);
+    expect(sender.reserve()).toBe(false);
+    for (let n = 0; n < 2; n++) sender.send(tag(n), Buffer.from("m"), undefined, { isReserved: true });
+    sender.cancelReservation();
+    expect(server.answer().map(({ type }) => type)).toEqual(["transfer"]);
+    const rest = server.answer(flow(undefined, { handle: undefined, nextIncomingId: 1 }));
+    expect(rest.map(({ type }) => type)).toEqual(["transfer", "detach"]);
+  });
+
   test("an answer to drain waits behind messages that wait for the session's window", () => {
     const { server, sender } = sending();
     server.answer(flow(5, { incomingWindow: 1, drain: true }));
