@@ -176,7 +176,13 @@ export class Replica {
       recover: async (queue) => (await this.leaderClient.call("sweep", { queue })).written,
       flagRedelivered: async (queue, upTo) => void (await this.leaderClient.call("doubt", { queue, upTo })),
     });
-    const replicas = new Replicas(topology, rpc, () => lease.id, log);
+    const replicas = new Replicas(
+      topology,
+      rpc,
+      () => lease.id,
+      log,
+      () => this.routing.flushed(),
+    );
     // A visitor leads where it has something to change, and nobody else could.
     const mayLead = (): boolean =>
       options.follows !== true && (!this.#visits || (options.opensOnDemand === true && replicas.serving.length === 0));
@@ -341,7 +347,7 @@ export class Replica {
     const { revision = 0, queue = "", name = "", floor = 0, sequences = [] } = (details ?? {}) as Partial<Details>;
     switch (question) {
       case "applied":
-        return this.context.topology.applied(revision);
+        return this.context.replicas.applied(revision);
       case "consuming":
         return this.context.localQueues.subscribed();
       case "holding":

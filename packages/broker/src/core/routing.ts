@@ -2,8 +2,8 @@
  * Where a message goes: usually to the subject of its exchange and key, and JetStream gives it to the queues.
  *
  * - A message that no queue of its exchange takes goes to the exchange's alternate exchange, if it has one.
- * - A message with several routing keys is stored once under its first key, and once more for each queue that only another key
- *   reaches: every queue gets it once.
+ * - A message with several routing keys is stored once under its first key if that key reaches all of its queues, and otherwise only as
+ *   one copy for each queue. Never both: a binding that is added meanwhile would give a queue the original and a copy.
  *
  * What the broker has routed itself is stored with its origin, so that clients are told the exchange and key of its publisher.
  */
@@ -32,6 +32,8 @@ const NO_QUEUES: ReadonlySet<string> = new Set();
 export class Routing {
   readonly #topology: Topology;
   readonly #jetstream: JetStream;
+  /** Messages of {@link publishToAll} that JetStream has not answered yet. */
+  readonly #inFlight: Set<Promise<void>> = new Set<Promise<void>>();
 
   constructor(topology: Topology, jetstream: JetStream) {
     this.#topology = topology;
@@ -80,28 +82,47 @@ export class Routing {
   }
 
   /**
-   * To every queue that one of the routes reaches, but for the excluded ones. To be called after a sync: a queue that is
-   * not known is reached by the first route only.
+   * To every queue that one of the routes reaches, but for the excluded ones. To be called after a sync, so that
+   * every confirmed binding is known.
    */
   publishToAll(
     routes: readonly [Route, ...Route[]],
     publish: Publish,
     excluded: ReadonlySet<string> = NO_QUEUES,
   ): void {
-    const [first, ...others] = routes;
-    const taken = this.#queuesOf(first);
-    const further = new Set(others.flatMap((route) => [...this.#queuesOf(route)]));
-    for (const queue of taken) further.delete(queue);
-    const isWhole = [...taken].every((queue) => !excluded.has(queue));
-    if (isWhole && further.size === 0) {
-      this.publish(first, publish);
+    const [first] = routes;
+    const reached = new Set(routes.flatMap((route) => [...this.#queuesOf(route)]));
+    const queues = [...reached].filter((queue) => !excluded.has(queue));
+    const tracked = this.#track(publish);
+    if (queues.length === reached.size && this.#queuesOf(first).size === reached.size) {
+      this.publish(first, tracked);
       return;
     }
-    const copies = [...(isWhole ? [] : taken), ...further].filter((queue) => !excluded.has(queue));
-    const sink = new AllStored(publish, copies.length + (isWhole ? 1 : 0));
-    if (isWhole) this.#store(first.subject, { ...publish, sink });
-    for (const queue of copies)
-      this.#store(implicitFilter(toName(queue), this.#topology.root), { ...publish, sink }, first.subject);
+    const copy = { ...tracked, sink: new AllStored(tracked, queues.length) };
+    for (const queue of queues) this.#store(implicitFilter(toName(queue), this.#topology.root), copy, first.subject);
+  }
+
+  /**
+   * Resolves when JetStream has answered all messages that {@link publishToAll} has routed so far. An unbind waits for this, because
+   * such a message may rely on the binding to reach a queue that another of its keys still matches. The deletion of a queue waits so
+   * that no late copy enters a new queue of the same name.
+   */
+  async flushed(): Promise<void> {
+    await Promise.all(this.#inFlight);
+  }
+
+  #track(publish: Publish): Publish {
+    let resolveAnswered = (): void => undefined;
+    const answered = new Promise<void>((resolve) => {
+      resolveAnswered = resolve;
+    });
+    this.#inFlight.add(answered);
+    const published: PublishSink["published"] = (tag, outcome, subject) => {
+      this.#inFlight.delete(answered);
+      resolveAnswered();
+      publish.sink.published(tag, outcome, subject);
+    };
+    return { ...publish, sink: { published } };
   }
 
   #isTaken({ exchange, routingKey, subject }: Route): boolean {

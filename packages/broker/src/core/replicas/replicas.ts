@@ -31,6 +31,7 @@ export class Replicas {
   readonly #rpc: ReplicaRpc;
   readonly #self: () => string;
   readonly #log: Log;
+  readonly #flushed: () => Promise<void>;
   #lostAt = Number.NEGATIVE_INFINITY;
   /** The bucket's revision when a lease was last seen to have expired. */
   #lastExpiry = 0;
@@ -41,8 +42,9 @@ export class Replicas {
 
   readonly #visitors: Set<string> = new Set<string>();
 
-  /** `self` is this replica's present id: it changes when its lease lapses. */
-  constructor(topology: Topology, rpc: ReplicaRpc, self: () => string, log: Log) {
+  /** `self` is this replica's present id: it changes when its lease lapses. `flushed`: see `Routing.flushed`. */
+  constructor(topology: Topology, rpc: ReplicaRpc, self: () => string, log: Log, flushed: () => Promise<void>) {
+    this.#flushed = flushed;
     this.#topology = topology;
     this.#rpc = rpc;
     this.#self = self;
@@ -188,9 +190,15 @@ export class Replicas {
     }
   }
 
+  /** Resolves when this replica has that revision, and has stored the messages that it routed by an earlier one. */
+  async applied(revision: number): Promise<void> {
+    await this.#topology.applied(revision);
+    await this.#flushed();
+  }
+
   /** Resolves when every live replica has applied that revision, or this one and `only`. */
   async barrier(revision: number, only?: string): Promise<void> {
-    await this.#topology.applied(revision);
+    await this.applied(revision);
     if (only === this.#self()) return;
     const { others } = this;
     const asked = only !== undefined && others.includes(only) ? [only] : others;
