@@ -217,6 +217,8 @@ function ofStreams(streams: readonly StreamStatus[], prefix: string): readonly M
 
 /** Of all queues together, or with the labels of each. */
 function ofVirtualHosts(virtualHosts: Report["virtualHosts"], prefix: string): readonly Metric[] {
+  // This gateway leads none, or JetStream did not answer: 0 would be a false count.
+  if (virtualHosts.length === 0) return [];
   const each = (read: (counts: QueueCounts) => number): readonly MetricValue[] =>
     virtualHosts.flatMap(({ vhost, queues }) =>
       queues.map((counts) => ({

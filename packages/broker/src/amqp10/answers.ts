@@ -30,7 +30,7 @@ export class Answers {
       this.#link.send(tag, next.answer, undefined, { settled: true });
       next.gone();
     }
-    this.#link.drained();
+    if (this.#waiting.length === 0) this.#link.drained();
   }
 
   /** The link has ended. */

@@ -234,6 +234,10 @@ class SubscriptionLink implements OutgoingLink, Subscriber {
     this.#link.detach(undefined, false);
   }
 
+  mayDelay(message: Pick<Delivery, "properties" | "body">): boolean {
+    return this.#consumer.mayDelay(message);
+  }
+
   deliver(delivery: Delivery): void {
     this.#consumer.deliver(delivery);
   }

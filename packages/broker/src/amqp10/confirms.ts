@@ -2,7 +2,7 @@
 // the client gets credit for another one.
 import type { ErrorInput, IncomingDelivery, Receiver, StateInput } from "@amqp/engine10";
 import type { PublishOutcome, PublishSink } from "../core/jetstream.ts";
-import type { Traffic } from "../traffic.ts";
+import type { LinkConnection } from "./link-connection.ts";
 import { inTransaction } from "./transactions.ts";
 
 /** Messages that a client may send before the first of them is stored. */
@@ -14,19 +14,21 @@ export const RELEASED: StateInput = { type: "released" };
 /** Why a message was not stored, but for `unknown`: then it may have been, and the client is to send it again. */
 export type NotStored = Readonly<Record<Exclude<PublishOutcome, "stored" | "unknown">, ErrorInput>>;
 
+type ConfirmsConnection = Pick<LinkConnection, "traffic" | "failTransaction">;
+
 export class Confirms implements PublishSink {
   readonly #link: Receiver;
   readonly #notStored: NotStored;
-  readonly #traffic: Traffic;
+  readonly #connection: ConfirmsConnection;
   readonly #unconfirmed: Map<number, IncomingDelivery> = new Map<number, IncomingDelivery>();
   #published = 0;
   /** Credit that is due to the client. */
   #due = 0;
 
-  constructor(link: Receiver, notStored: NotStored, traffic: Traffic) {
+  constructor(link: Receiver, notStored: NotStored, connection: ConfirmsConnection) {
     this.#link = link;
     this.#notStored = notStored;
-    this.#traffic = traffic;
+    this.#connection = connection;
   }
 
   /** The client may send. */
@@ -54,12 +56,14 @@ export class Confirms implements PublishSink {
 
   /** A client that wants no outcome learns by the end of the link that a message was not stored. */
   reject(delivery: IncomingDelivery, error: ErrorInput): void {
+    this.#failTransaction(delivery, error.description ?? error.condition);
     if (delivery.settled) this.#link.detach(error);
     else this.settle(delivery, { type: "rejected", error });
   }
 
   settle(delivery: IncomingDelivery, state: StateInput): void {
-    if (state === ACCEPTED && !delivery.settled) this.#traffic.confirmed++;
+    if (state === ACCEPTED && !delivery.settled) this.#connection.traffic.confirmed++;
+    if (state === RELEASED) this.#failTransaction(delivery, "a message could not be routed to any queue");
     delivery.settle(inTransaction(delivery.state, state));
     if (++this.#due < CREDIT / 2) return;
     // A grant costs a frame: not for each message.
@@ -70,5 +74,9 @@ export class Confirms implements PublishSink {
   /** The link has ended: nobody waits for an outcome. */
   forget(): void {
     this.#unconfirmed.clear();
+  }
+
+  #failTransaction({ state }: IncomingDelivery, reason: string): void {
+    if (state?.type === "transactional-state") this.#connection.failTransaction(state.txnId, reason);
   }
 }

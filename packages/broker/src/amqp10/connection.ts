@@ -91,6 +91,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
       refused: (refusal) => this.refused(refusal),
       broke: (error) => this.broke(error),
       finish: (work) => this.finish(work),
+      failTransaction: (txnId, reason) => this.failTransaction(txnId, reason),
     });
     const mechanisms = ["PLAIN", ...(isAnonymous ? ["ANONYMOUS", ...(nodes?.mechanisms ?? [])] : [])];
     if (certificateUser(services, transport) !== undefined) mechanisms.unshift("EXTERNAL");
@@ -107,6 +108,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
         assembling: limits.assembling,
         idleTimeOut: limits.heartbeat * 1000,
       },
+      transactionFailed: (txnId, reason) => this.failTransaction(txnId, reason),
       wake: () => this.#output.schedule(),
     });
     const late = (): void => this.fail(refuse("handshake-late", { present: `${limits.handshake}` }));
@@ -142,9 +144,16 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
    */
   async settled(): Promise<void> {
     this.#output.credit.end();
-    await atMostUntil(this.#services.limits.settling, () => this.#engine.outstanding === 0);
+    this.#engine.stopReserving();
+    await atMostUntil(
+      this.#services.limits.settling,
+      () => this.#engine.outstanding === 0 && !this.#engine.owesReserved,
+    );
     this.#isSettling = true;
-    await atMostUntil(SETTLING, () => this.#engine.unsettled === 0 || this.#engine.closed);
+    await atMostUntil(
+      SETTLING,
+      () => (this.#engine.unsettled === 0 && !this.#engine.owesReserved) || this.#engine.closed,
+    );
   }
 
   fail(refusal: Refusal): void {
@@ -248,6 +257,11 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
   finish(work: Promise<unknown>): void {
     const finished = work.catch((error: unknown) => this.broke(error)).finally(() => this.#finishing.delete(finished));
     this.#finishing.add(finished);
+  }
+
+  failTransaction(txnId: Uint8Array, reason: string): void {
+    this.transactions.fail(txnId, reason);
+    this.#nodes?.failTransaction?.(txnId, reason);
   }
 
   idle(): Promise<unknown> {

@@ -6,10 +6,14 @@ import { Credit } from "../core/credit.ts";
 import type { Delivery, Outcome } from "../core/message.ts";
 import type { Subscriber, Subscription } from "../core/virtual-host.ts";
 import { DeliveryEncoder } from "./delivered.ts";
+import { toError } from "./errors.ts";
 import type { LinkConnection, OutgoingLink } from "./link-connection.ts";
 
 /** Messages that are fetched at once for a link that is drained. */
 const BATCH = 100;
+/** Upper bounds for encoding a delivery: the growth of converted properties, and the added header and annotations. */
+const PROPERTIES_GROWTH_FACTOR = 4;
+const ANNOTATIONS_MAX_BYTES = 2_048;
 
 export class Consumer implements OutgoingLink, Subscriber {
   readonly #link: Sender;
@@ -54,10 +58,17 @@ export class Consumer implements OutgoingLink, Subscriber {
   }
 
   /** Subscriber. */
+  mayDelay({ properties, body }: Pick<Delivery, "properties" | "body">): boolean {
+    return !this.#link.fitsWindow(body.length + properties.length * PROPERTIES_GROWTH_FACTOR + ANNOTATIONS_MAX_BYTES);
+  }
+
+  /** Subscriber. */
   deliver(delivery: Delivery): void {
     const tag = Buffer.allocUnsafe(4);
     tag.writeUInt32BE(this.#delivered++ >>> 0);
-    if (this.#link.send(tag, this.#encoder.encode(delivery), delivery) === undefined) {
+    const options =
+      this.#link.presettled && delivery.isPending ? { onWritten: () => this.#complete(delivery) } : undefined;
+    if (this.#link.send(tag, this.#encoder.encode(delivery), delivery, options) === undefined) {
       delivery.settle("release");
       return;
     }
@@ -82,6 +93,7 @@ export class Consumer implements OutgoingLink, Subscriber {
       const later = toOutcome(state.outcome ?? ACCEPTED) ?? "complete";
       const error = this.#connection.transactions.settle(event, state, later);
       if (error === undefined) return;
+      this.#connection.failTransaction(state.txnId, error.description ?? error.condition);
       // The client does not hold any more what it has settled.
       if (settled) for (const { context } of deliveries) (context as Delivery).settle("requeue");
       this.#link.detach(error);
@@ -109,6 +121,11 @@ export class Consumer implements OutgoingLink, Subscriber {
     this.#ended();
   }
 
+  /** Removes a pre-settled message from its queue after this turn's output, which is written only under the lease. */
+  #complete(delivery: Delivery): void {
+    setImmediate(() => delivery.settle(this.#connection.virtualHost.holdsLease ? "complete" : "requeue"));
+  }
+
   /** The subscription's credit is the link's: what the client gave and the session has room for. */
   #follow(): void {
     const change = this.#link.credit - this.credit.left;
@@ -127,9 +144,9 @@ export class Consumer implements OutgoingLink, Subscriber {
         await this.#connection.ready();
       }
     } catch (error) {
-      // JetStream does not answer: there is nothing that can be delivered now.
-      this.#connection.broke(error);
-      isEmpty = true;
+      // Answering the drain would report an empty queue.
+      this.#link.detach(toError(this.#connection.broke(error)));
+      return;
     }
     this.#isDraining = false;
     if (isEmpty) this.#link.drained();

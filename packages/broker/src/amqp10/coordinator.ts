@@ -23,7 +23,7 @@ type Request =
 
 /** Whose transactions they are: a connection's, or those of other nodes on it. */
 export interface Transactor extends Pick<LinkConnection, "idle" | "finish" | "broke"> {
-  readonly transactions: Pick<Transactions, "declare" | "discharge" | "abandon">;
+  readonly transactions: Pick<Transactions, "declare" | "discharge" | "abandon" | "fail">;
 }
 
 export class Coordinator implements IncomingLink {
@@ -64,6 +64,9 @@ export class Coordinator implements IncomingLink {
 
   async #discharge(delivery: IncomingDelivery, txnId: Uint8Array, fail: boolean): Promise<void> {
     const { transactions } = this.#connection;
+    if (this.#link.session.partialTransactions.some((id) => Buffer.compare(id, txnId) === 0)) {
+      transactions.fail(txnId, "a message had not arrived completely at the discharge");
+    }
     try {
       // Messages of the transaction may wait until the topology is known.
       await this.#connection.idle();

@@ -22,6 +22,8 @@ export interface LinkConnection {
   /** Where its messages are counted. */
   readonly traffic: Traffic;
   readonly transactions: Transactions;
+  /** An operation of this transaction failed, so it can only roll back, whichever coordinator of the connection declared it. */
+  failTransaction(txnId: Uint8Array, reason: string): void;
   readonly keptSubscriptions: KeptSubscriptions;
   /** Tells the messages of this client, by its container-id, from those of others. */
   readonly clientMark: string;

@@ -29,14 +29,17 @@ export class Requests implements IncomingLink {
   }
 
   delivery(delivery: IncomingDelivery): void {
-    const { message } = delivery;
+    const { message, state } = delivery;
+    const txnId = state?.type === "transactional-state" ? state.txnId : undefined;
     delivery.settle({ type: "accepted" });
-    this.#latest = this.#latest.then(() => this.#answer(message));
+    this.#latest = this.#latest.then(() => this.#answer(message, txnId));
+    // A discharge waits for the result.
+    if (txnId !== undefined) this.#connection.finish(this.#latest);
   }
 
   detached(): void {}
 
-  async #answer(octets: Uint8Array): Promise<void> {
+  async #answer(octets: Uint8Array, txnId: Uint8Array | undefined): Promise<void> {
     let id: MessageId | undefined;
     let answered: Answer;
     try {
@@ -51,6 +54,9 @@ export class Requests implements IncomingLink {
     } catch (error) {
       if (error instanceof CodecError) answered = badRequest(`the request is malformed: ${error.message}`);
       else answered = { status: 500, body: this.#connection.broke(error).text };
+    }
+    if (txnId !== undefined && answered.status >= 400) {
+      this.#connection.failTransaction(txnId, `a management request was answered with status ${answered.status}`);
     }
     const link = this.#connection.responses.get(this.#link.name);
     // Not before the response has left: whoever does not read them must not fill the memory with them.

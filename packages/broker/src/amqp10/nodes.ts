@@ -13,11 +13,14 @@ export interface Nodes {
 export interface ConnectionNodes {
   /** Answers the attach, at once or later; false where the address is none of its own. */
   attach(link: Receiver | Sender): boolean;
+  /** See {@link LinkConnection.failTransaction}; for nodes that have their own transactions. */
+  failTransaction?(txnId: Uint8Array, reason: string): void;
   /** The connection is over; its links have been told. */
   closed(): void;
 }
 
-export interface NodeConnection extends Pick<LinkConnection, "traffic" | "ready" | "refused" | "broke" | "finish"> {
+export interface NodeConnection
+  extends Pick<LinkConnection, "traffic" | "ready" | "refused" | "broke" | "finish" | "failTransaction"> {
   /** The client's address. */
   readonly remote: string;
 }

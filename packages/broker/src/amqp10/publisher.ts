@@ -42,7 +42,7 @@ export class Publisher implements IncomingLink {
   constructor(link: Receiver, connection: LinkConnection, target: Address | undefined, ended: () => void) {
     this.#ended = ended;
     this.#link = link;
-    this.#confirms = new Confirms(link, NOT_STORED, connection.traffic);
+    this.#confirms = new Confirms(link, NOT_STORED, connection);
     this.#connection = connection;
     this.#target = target;
   }

@@ -2,7 +2,7 @@
 //
 //   open ──discharge──► committed          all of it, or nothing: `commit`
 //    │ └──discharge(fail)──► rolled back
-//    └──over a limit, or idle for too long──► failed ──discharge──► refused
+//    └──an operation fails, or it is idle for too long──► failed ──discharge──► refused
 //
 // A message that is published is answered at once, with an outcome that holds if the transaction is committed. A delivery that
 // is settled waits: after a rollback it goes back to its queue where the client has settled it, else it stays the client's. One
@@ -139,6 +139,16 @@ export class Transactions<M = RoutedMessage, D extends Endable = Delivery> {
     return undefined;
   }
 
+  /** An operation of the transaction failed: its commit is refused with the first such reason (AMQP 4.3). */
+  fail(txnId: Uint8Array, reason: string): void {
+    const transaction = this.#open.get(keyOf(txnId));
+    if (transaction === undefined) return;
+    transaction.failure ??= errorOf(
+      ErrorCondition.TRANSACTION_ROLLBACK,
+      `an operation of the transaction failed: ${reason}`,
+    );
+  }
+
   /** Ends one. Returns why it was rolled back though it was to be committed, if it was. */
   async discharge(id: Uint8Array, fail: boolean): Promise<ErrorInput | typeof IN_DOUBT | undefined> {
     const transaction = this.#open.get(keyOf(id));
@@ -151,11 +161,14 @@ export class Transactions<M = RoutedMessage, D extends Endable = Delivery> {
       rollBack(steps);
       return fail ? undefined : failure;
     }
-    const outcome = await this.#commit(messages, steps).finally(() => {
+    let outcome: CommitOutcome | undefined;
+    try {
+      outcome = await this.#commit(messages, steps);
+    } finally {
       this.#octets -= octets;
-    });
+      if (outcome !== "stored") rollBack(steps);
+    }
     if (outcome !== "stored") {
-      rollBack(steps);
       return outcome === "unknown" ? IN_DOUBT : errorOf(ErrorCondition.TRANSACTION_ROLLBACK, FAILURES[outcome]);
     }
     for (const { answer, state } of steps) answer?.(state);

@@ -8,6 +8,7 @@ import { hostname } from "node:os";
 import { hasOpen, type Queue } from "@amqp/topology";
 import { isFault, PREDECLARED, toName, toWord } from "@amqp/translator";
 import type { Clients } from "./clients.ts";
+import { readConsumerState } from "./consumer-state.ts";
 import type { ReplicaContext } from "./context.ts";
 import type { ConsumerState } from "./jetstream.ts";
 import { ownConsumers } from "./namespace.ts";
@@ -124,12 +125,15 @@ export class ReplicaInspector implements Inspector {
   }
 
   async queue(name: string): Promise<QueueDetails | undefined> {
-    const { topology, jetstream } = this.#context;
+    const { topology } = this.#context;
     const word = toWord("queue", name);
     if (topology.queue(word)?.state !== "ready") await topology.sync();
     // JetStream is not asked for what nobody can have declared: NATS ends the connection for a subject that is too long.
     if (topology.queue(word)?.state !== "ready") return undefined;
-    const [state, uses] = await Promise.all([jetstream.consumerState(word), this.#gather<QueueUse>("queues", word)]);
+    const [state, uses] = await Promise.all([
+      readConsumerState(this.#context, word),
+      this.#gather<QueueUse>("queues", word),
+    ]);
     const queue = topology.queue(word);
     if (queue?.state !== "ready") return undefined;
     const own = uses.items.filter((use) => use.queue === word);
@@ -287,6 +291,15 @@ export class ReplicaInspector implements Inspector {
   async #readNumbers(): Promise<QueueNumbers> {
     const [states, uses] = await Promise.all([ownConsumers(this.#context.jetstream), this.#gather<QueueUse>("queues")]);
     const consumers = new Map(states.map((state) => [state.queue, state]));
+    // The numbers of a consumer that is missing or has no leader are unknown, not 0: these requests wait for an election, or reject.
+    for (const { name, state, server } of [...this.#context.topology.queues()]) {
+      const listed = consumers.get(name);
+      if (state !== "ready" || (listed !== undefined && listed.isLeaderless !== true)) continue;
+      const read = await (server === undefined
+        ? readConsumerState(this.#context, name)
+        : this.#context.jetstream.consumerState(name, true));
+      if (read !== undefined) consumers.set(name, read);
+    }
     return { consumers, uses: sum(uses.items), missing: uses.missing };
   }
 

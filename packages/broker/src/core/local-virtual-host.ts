@@ -450,7 +450,7 @@ export class LocalVirtualHost implements VirtualHost {
   async get(
     client: Client,
     name: string,
-    options: { readonly acknowledge: boolean },
+    options: { readonly acknowledge: boolean; readonly isWanted?: () => boolean },
   ): Promise<Refusal | { readonly delivery: Delivery | undefined; readonly messages: number }> {
     const refusal = await this.#mayRead(name);
     if (refusal !== undefined) return refusal;
@@ -466,7 +466,7 @@ export class LocalVirtualHost implements VirtualHost {
         delivery.settle("release");
         return await this.get(client, name, options);
       }
-      if (!options.acknowledge) localQueue.complete(delivery);
+      if (!options.acknowledge && options.isWanted?.() !== false) localQueue.complete(delivery);
       return { delivery, messages };
     } catch (error) {
       delivery.settle("requeue");

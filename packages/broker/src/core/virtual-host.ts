@@ -72,6 +72,11 @@ export interface RoutedMessage {
 
 /** Receives the deliveries of one subscription. */
 export interface Subscriber {
+  /**
+   * Without acknowledgements: whether this message might not be written in this turn. If so, it stays in its queue until the
+   * subscriber settles the delivery.
+   */
+  mayDelay?(message: Pick<Delivery, "properties" | "body">): boolean;
   /** Must write the delivery within this call: the order of the calls is the order of the queue. */
   deliver(delivery: Delivery): void;
   /** The queue was deleted, or its exclusive owner has gone: nothing more comes. */
@@ -250,7 +255,8 @@ export interface VirtualHost {
   get(
     client: Client,
     queue: string,
-    options: { readonly acknowledge: boolean },
+    /** `isWanted`: false if the client has left meanwhile; the delivery then stays pending, for the caller to return. */
+    options: { readonly acknowledge: boolean; readonly isWanted?: () => boolean },
   ): Promise<Refusal | { readonly delivery: Delivery | undefined; readonly messages: number }>;
   /**
    * Requeues all of these; each queue delivers them again in their original order. Resolves when they are ready for every

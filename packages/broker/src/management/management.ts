@@ -6,6 +6,7 @@
  * others: exclusive queues of connections are closed to it. Separate from the front ends because nobody speaks AMQP here.
  */
 import { decodeProperties, encodeProperties, PROPERTIES } from "@amqp/codec";
+import { toWord } from "@amqp/translator";
 import { canonicalToJson, type JsonObject, tableToJson } from "../amqp091/json.ts";
 import { contentOf } from "../amqp091/outbox.ts";
 import { Credit } from "../core/credit.ts";
@@ -192,7 +193,8 @@ export class Management {
       const atOnce = Math.max(1, Math.floor(ROOM / this.#virtualHost.maxMessageSize));
       for (let room = ROOM; messages.length < count && room > 0; ) {
         const wanted = Math.min(atOnce, count - messages.length);
-        const read = (await browser.read(wanted)) ?? [];
+        const read = await browser.read(wanted);
+        if (read === undefined) return refuse("no-queue", { queue: toWord("queue", queue) });
         messages.push(...read.map(toMessage));
         room -= read.reduce((octets, delivery) => octets + sizeOf(delivery), 0);
         if (read.length < wanted) break;

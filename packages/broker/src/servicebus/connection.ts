@@ -30,7 +30,7 @@ import { isSessionId, SESSION_ID_TOO_LONG } from "./message.ts";
 import type { Store } from "./nats/store.ts";
 import { type EntityTransactions, Publisher } from "./publisher.ts";
 import type { Queue } from "./queue.ts";
-import { AnswerLinks, RequestLink, type RequestNode } from "./requests.ts";
+import { type Answer, AnswerLinks, RequestLink, type RequestNode } from "./requests.ts";
 import type { Authorization } from "./sas.ts";
 import type { Session, Sessions } from "./sessions.ts";
 
@@ -53,6 +53,8 @@ export class ServiceBusConnection implements ConnectionNodes {
   readonly #authorizations: Authorizations = new Authorizations();
   readonly #answers: AnswerLinks = new AnswerLinks();
   readonly #transactions: EntityTransactions;
+  /** Requests in transactions that are still running: a discharge waits for their results. */
+  readonly #enlisted: Set<Promise<void>> = new Set<Promise<void>>();
   /** Its client has shown that it is one of Service Bus. */
   #isOurs: boolean = false;
 
@@ -113,6 +115,18 @@ export class ServiceBusConnection implements ConnectionNodes {
     } else this.#attachEntity(link, node, path);
   }
 
+  failTransaction(txnId: Uint8Array, reason: string): void {
+    this.#transactions.fail(txnId, reason);
+  }
+
+  #enlist(txnId: Uint8Array, answer: Promise<Answer>): void {
+    const done = answer.then(({ status, description }) => {
+      this.#enlisted.delete(done);
+      if (status >= 400) this.#connection.failTransaction(txnId, description);
+    });
+    this.#enlisted.add(done);
+  }
+
   closed(): void {
     this.#authorizations.close();
   }
@@ -122,7 +136,7 @@ export class ServiceBusConnection implements ConnectionNodes {
     if (!this.#isOurs) return false;
     new Coordinator(link, {
       transactions: this.#transactions,
-      idle: () => Promise.resolve(),
+      idle: () => Promise.all(this.#enlisted),
       finish: (work) => this.#connection.finish(work),
       broke: (error) => this.#connection.broke(error),
     }).start();
@@ -131,7 +145,7 @@ export class ServiceBusConnection implements ConnectionNodes {
 
   #attachNode(link: Receiver | Sender, node: RequestNode): void {
     if (link.role) {
-      const requests = new RequestLink(link, node, this.#answers);
+      const requests = new RequestLink(link, node, this.#answers, (txnId, answer) => this.#enlist(txnId, answer));
       link.context = requests;
       link.accept();
       requests.start();

@@ -14,6 +14,7 @@ import type { OutgoingLink } from "../amqp10/link-connection.ts";
 import type { NodeConnection } from "../amqp10/nodes.ts";
 import type { TransactionalState } from "../amqp10/transactions.ts";
 import type { Pull, PulledMessage, PullSink } from "../core/jetstream.ts";
+import { refuse } from "../refusals.ts";
 import type { EntityTransactions } from "./publisher.ts";
 import type { HeldMessage, Queue, Taken } from "./queue.ts";
 import type { Session } from "./sessions.ts";
@@ -56,6 +57,9 @@ export class Consumer implements OutgoingLink, PullSink {
   /** Waits until the client has read enough for more messages. */
   #isHeldUp: boolean = false;
   #isDraining: boolean = false;
+  /** A pull request failed during the current drain. */
+  #hasDrainFailed: boolean = false;
+  #hasDeliveredSinceDrain: boolean = false;
   /** Called when nothing more comes of what was asked for without waiting. */
   #emptied: (() => void) | undefined;
   #isOver: boolean = false;
@@ -70,6 +74,7 @@ export class Consumer implements OutgoingLink, PullSink {
     session?: Session,
   ) {
     this.#link = link;
+    link.awaitsReserved = link.presettled;
     this.#transactions = transactions;
     this.#queue = queue;
     this.#connection = connection;
@@ -112,8 +117,10 @@ export class Consumer implements OutgoingLink, PullSink {
     this.#requested = Math.max(0, this.#requested - missing);
     // Otherwise later messages would come before what was on its way.
     if (why === "lost" && this.#session !== undefined) void this.#recall();
-    if (this.#isDraining) this.#emptied?.();
-    else if (why === "gone") {
+    if (this.#isDraining) {
+      this.#hasDrainFailed ||= why === "lost" || why === "gone";
+      this.#emptied?.();
+    } else if (why === "gone") {
       this.#link.detach(errorOf("amqp:link:detach-forced", "the queue's consumer was deleted; attach again"));
     } else this.#follow();
   }
@@ -219,6 +226,7 @@ export class Consumer implements OutgoingLink, PullSink {
 
   #give(taken: Taken): void {
     const { held, octets } = taken;
+    this.#hasDeliveredSinceDrain = true;
     if (this.#link.presettled) {
       this.#handDeleted(taken);
       return;
@@ -247,6 +255,7 @@ export class Consumer implements OutgoingLink, PullSink {
         this.#count(held, "deliveredConsumeAutoAck");
       } catch (error) {
         // Its credit is used up, and nobody knows whether it is deleted.
+        this.#link.cancelReservation();
         this.#link.detach(errorOf("amqp:internal-error", this.#connection.broke(error).text));
       }
     });
@@ -261,12 +270,13 @@ export class Consumer implements OutgoingLink, PullSink {
   /** Gives the client what is there, then the rest of its credit back (AMQP 2.6.7). */
   async #drain(): Promise<void> {
     this.#isDraining = true;
+    this.#hasDrainFailed = !this.#queue.isReachable;
     try {
       // Whoever has waited for messages has had all that there were.
       const hadWaited = this.#requested > 0;
       // What comes for a session's client later is kept for it.
-      if (this.#session === undefined) await this.#stopPull();
-      if (!hadWaited && this.#link.credit > 0) {
+      if (this.#session === undefined && !this.#hasDrainFailed) await this.#stopPull();
+      if (!hadWaited && !this.#hasDrainFailed && this.#link.credit > 0) {
         const emptied = new Promise<void>((resolve) => {
           this.#emptied = resolve;
         });
@@ -279,6 +289,12 @@ export class Consumer implements OutgoingLink, PullSink {
       this.#emptied = undefined;
       this.#isDraining = false;
     }
+    // After a delivery the next drain reports the failure: on an error, clients discard the batch that they have collected.
+    if (this.#hasDrainFailed && !this.#hasDeliveredSinceDrain) {
+      this.#link.detach(errorOf("amqp:internal-error", refuse("jetstream-silent").text));
+      return;
+    }
+    this.#hasDeliveredSinceDrain = false;
     this.#link.drained();
     this.credited();
   }
@@ -310,6 +326,7 @@ export class Consumer implements OutgoingLink, PullSink {
       const error =
         this.#refuses(outcome) ?? this.#transactions.end(held, state, "complete", settled ? undefined : KEPT);
       if (error !== undefined) {
+        this.#connection.failTransaction(state.txnId, error.description ?? error.condition);
         this.#link.detach(error);
         return;
       }

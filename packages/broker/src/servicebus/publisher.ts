@@ -72,7 +72,7 @@ export class Publisher implements IncomingLink {
     transactions: EntityTransactions,
     connection: NodeConnection,
   ) {
-    this.#confirms = new Confirms(link, NOT_STORED, connection.traffic);
+    this.#confirms = new Confirms(link, NOT_STORED, connection);
     this.#transactions = transactions;
     this.#target = target;
     this.#store = store;

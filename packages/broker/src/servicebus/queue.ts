@@ -341,6 +341,10 @@ export class Queue implements Target {
     await this.#store.deleteConsumer(this.#consumer);
   }
 
+  get isReachable(): boolean {
+    return this.#store.isConnected;
+  }
+
   pull(sink: PullSink): Pull {
     return this.#store.pull(this.#consumer, sink);
   }

@@ -102,13 +102,18 @@ export interface RequestNode {
   answer(request: Request): Promise<Answer>;
 }
 
+/** Receives the pending answer of each request that belongs to a transaction. */
+export type Enlist = (txnId: Uint8Array, answer: Promise<Answer>) => void;
+
 /** The link on which requests come. They are answered as they are done. */
 export class RequestLink implements IncomingLink {
   readonly #link: Receiver;
   readonly #node: RequestNode;
   readonly #answers: AnswerLinks;
+  readonly #enlist: Enlist;
 
-  constructor(link: Receiver, node: RequestNode, answers: AnswerLinks) {
+  constructor(link: Receiver, node: RequestNode, answers: AnswerLinks, enlist: Enlist) {
+    this.#enlist = enlist;
     this.#link = link;
     this.#node = node;
     this.#answers = answers;
@@ -121,12 +126,13 @@ export class RequestLink implements IncomingLink {
   delivery(delivery: IncomingDelivery): void {
     const { state, message } = delivery;
     delivery.settle(inTransaction(state, { type: "accepted" }));
-    void this.#answer(message, state?.type === "transactional-state" ? state : undefined);
+    if (state?.type === "transactional-state") this.#enlist(state.txnId, this.#answer(message, state));
+    else void this.#answer(message, undefined);
   }
 
   detached(): void {}
 
-  async #answer(octets: Uint8Array, transaction: TransactionalState | undefined): Promise<void> {
+  async #answer(octets: Uint8Array, transaction: TransactionalState | undefined): Promise<Answer> {
     let id: MessageId | undefined;
     let replyTo: string | undefined;
     let answer: Answer;
@@ -155,6 +161,7 @@ export class RequestLink implements IncomingLink {
     const gone = (): void => this.#link.grant(1);
     if (link === undefined) gone();
     else link.send(encode(id, answer, this.#node.names), gone);
+    return answer;
   }
 }
 

@@ -13,6 +13,7 @@ it("a commit that JetStream does not answer has no outcome: the link ends", asyn
     transactions: {
       declare: () => new Uint8Array(1),
       discharge: async (): Promise<typeof IN_DOUBT> => IN_DOUBT,
+      fail: () => undefined,
       abandon: () => undefined,
     },
     idle: () => Promise.resolve(),

@@ -26,6 +26,19 @@ function heapUsed(): number {
 /** Milliseconds. */
 const TIMEOUT = 60_000;
 
+it("a commit that throws returns the settled deliveries", async () => {
+  const sent = new Sent();
+  const transactions = new Transactions<never, Sent["context"]>(
+    () => Promise.reject(new Error("no sync")),
+    0,
+    () => undefined,
+  );
+  const txnId = transactions.declare({}) as Uint8Array;
+  transactions.end(sent.context, { type: "transactional-state", txnId, outcome: undefined }, "complete", undefined);
+  await expect(transactions.discharge(txnId, false)).rejects.toThrow("no sync");
+  expect(sent.ends).toEqual(["requeue"]);
+});
+
 function open(outcome: CommitOutcome = "stored", timeout = TIMEOUT) {
   const commits: unknown[] = [];
   const commit = async (messages: readonly string[], settlements: readonly { readonly outcome: string }[]) => {

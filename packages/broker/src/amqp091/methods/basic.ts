@@ -66,7 +66,10 @@ export const BASIC: Handlers<"basic"> = {
     if (isRefusal(queue)) return queue;
     await channel.published();
     const acknowledge = !fields.noAck;
-    const got = await channel.virtualHost.get(channel.connection.client, queue, { acknowledge });
+    const got = await channel.virtualHost.get(channel.connection.client, queue, {
+      acknowledge,
+      isWanted: () => channel.isOpen,
+    });
     if (isRefusal(got)) return got;
     const { delivery, messages } = got;
     if (delivery === undefined) {
@@ -78,7 +81,7 @@ export const BASIC: Handlers<"basic"> = {
       channel.traffic[acknowledge ? "deliveredGetManualAck" : "deliveredGetAutoAck"]++;
       if (delivery.redelivered) channel.traffic.redelivered++;
       channel.outbox.getOk(channel.number, tag, delivery, messages);
-    } else if (acknowledge) {
+    } else {
       delivery.settle("requeue");
     }
     return undefined;

@@ -5,9 +5,11 @@
  * replicas. `QueueLifecycle` creates and deletes the queue's JetStream consumer and its records; each of its steps may be
  * repeated after a crash.
  */
+
 import type { Binding, Owner, Queue, QueueRecord, Topology } from "@amqp/topology";
 import { checkName, implicitFilter, isWord, toName } from "@amqp/translator";
 import { isRefusal, type Refusal, refuse, refuseFault } from "../../refusals.ts";
+import { ConsumerMissing } from "../consumer-state.ts";
 import {
   checkQuorum,
   isForeign,
@@ -87,7 +89,14 @@ export class Queues {
       if (queue === undefined) return { messages: 0, removed: undefined };
       if (isForeign(asker.connection, queue)) return refuse("queue-locked", { queue: name });
       if (options.ifUnused && this.#subscriptions.has(name)) return refuse("queue-in-use", { queue: name });
-      const messages = await this.#context.localQueues.of(queue).ready();
+      const messages = await this.#context.localQueues
+        .of(queue)
+        .ready()
+        .catch((error: unknown) => {
+          // A damaged queue can still be deleted, unless the client requires it to be empty.
+          if (error instanceof ConsumerMissing && !options.ifEmpty) return 0;
+          throw error;
+        });
       if (options.ifEmpty && messages > 0) return refuse("queue-not-empty", { queue: name });
       return { messages, removed: await this.#remove(queue) };
     });

@@ -6,6 +6,7 @@
  * client has, and that no replica has acknowledged lately.
  */
 import { fromSubject } from "@amqp/translator";
+import { readConsumerState } from "../consumer-state.ts";
 import { Fetch } from "../fetch.ts";
 import type { ConsumerState, PulledMessage, StreamCursor } from "../jetstream.ts";
 import type { Delivery } from "../message.ts";
@@ -101,7 +102,7 @@ export class QueueBrowser implements Browser {
     if (this.#reading !== undefined) return this.#reading;
     const { jetstream, name } = this.#parts;
     this.#isStale = false;
-    const state = await jetstream.consumerState(name);
+    const state = await readConsumerState(this.#parts, name);
     if (state === undefined) return undefined;
     this.#last ??= (await this.#taken(state)) === undefined ? state.delivered : state.ackFloor;
     const { filters } = state;
@@ -122,8 +123,8 @@ export class QueueBrowser implements Browser {
   async #ready(messages: readonly PulledMessage[]): Promise<Delivery[]> {
     const ready: Delivery[] = [];
     if (messages.length === 0) return ready;
-    const { jetstream, name, topology, dispatcher, options, redelivered } = this.#parts;
-    const state = await jetstream.consumerState(name);
+    const { name, topology, dispatcher, options, redelivered } = this.#parts;
+    const state = await readConsumerState(this.#parts, name);
     if (state === undefined) return ready;
     const ttl = topology.queue(name)?.policy?.ttl;
     const hasDelivered = messages.some(({ sequence }) => sequence <= state.delivered);
@@ -165,6 +166,6 @@ export class QueueBrowser implements Browser {
   /** The cursor found nothing: its server may be behind the stream's leader. */
   async #isBehind({ filters }: Reading, lag: ConsumerLag): Promise<boolean> {
     const last = this.#last ?? 0;
-    return await lag.isBehind((until) => anyAbove(this.#parts.jetstream, filters, last, until));
+    return await lag.isBehindOrFail(this.#parts.name, (until) => anyAbove(this.#parts.jetstream, filters, last, until));
   }
 }

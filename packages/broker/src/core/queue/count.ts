@@ -4,6 +4,7 @@
  */
 import { isClosing } from "@amqp/topology";
 import { isDisjoint } from "@amqp/translator";
+import { readConsumerState } from "../consumer-state.ts";
 import type { ConsumerState, JetStream } from "../jetstream.ts";
 import { anyAbove, anyWithin, intervalsOf, type Segment, segmentsAbove } from "../stream-search.ts";
 import { ConsumerLag, type QueueParts } from "./operation.ts";
@@ -18,7 +19,8 @@ export async function countReady(parts: QueueParts, quick: boolean): Promise<num
     const { segments, messages } = await countOnce(parts, quick);
     // The server that counts may be behind the stream's leader.
     const isTold = quick || messages > 0 || segments.length === 0;
-    if (isTold || !(await lag.isBehind((until) => anyWithin(parts.jetstream, segments, until)))) return messages;
+    if (isTold || !(await lag.isBehindOrFail(parts.name, (until) => anyWithin(parts.jetstream, segments, until))))
+      return messages;
   }
 }
 
@@ -36,7 +38,7 @@ async function countOnce(
   await dispatcher.dispatched();
   // First, since the other replicas wait until JetStream has processed what their clients acknowledged.
   const [unackedElsewhere] = await Promise.all([options.unackedElsewhere(name), settlements.settled()]);
-  const state = await jetstream.consumerState(name);
+  const state = await readConsumerState(parts, name);
   if (state === undefined) return { messages: 0, segments: [] };
   const requeued = Math.max(0, state.ackPending - unacked.knownAt(state.deliveredSequence) - unackedElsewhere.size);
   const queue = topology.queue(name);

@@ -166,7 +166,8 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
       pull.refuse(message);
       return;
     }
-    const { acknowledge, subscriber } = subscription;
+    const { subscriber } = subscription;
+    const acknowledge = subscription.acknowledge || subscriber.mayDelay?.(message) === true;
     const unacked = this.toDelivery(message, acknowledge);
     if (unacked === undefined) {
       this.#settlements.ack(message);

@@ -6,6 +6,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { toName } from "@amqp/translator";
+import { readConsumerState } from "../consumer-state.ts";
 import { Fetch } from "../fetch.ts";
 import { isTimeout, JetStreamUnavailable, type PulledMessage } from "../jetstream.ts";
 import {
@@ -152,10 +153,10 @@ export class GetRequests {
     for (const message of messages) await this.#give(message, asked, invalidations, callers);
     if (reason === undefined) return "more";
     if (reason === "lost") return "lost";
-    const state = reason === "gone" ? undefined : await jetstream.consumerState(name);
+    const state = await readConsumerState(this.#parts, name);
     if (state === undefined) return "empty";
     // The consumer may be behind the stream.
-    if (await lag.isBehind((until) => hasUndelivered(this.#parts, state, until))) return "more";
+    if (await lag.isBehindOrFail(name, (until) => hasUndelivered(this.#parts, state, until))) return "more";
     if (reason === "empty") return "empty";
     // Other pulls wait too, so an empty answer says little: is there a message that no client has?
     const unackedElsewhere = (await options.unackedElsewhere(name)).size;

@@ -100,6 +100,7 @@ export class ConsumerLag {
   #pause = 1;
   /** When the consumer was last found behind. */
   #said = 0;
+  #hasTimedOut: boolean = false;
 
   /** `until`: the last sequence that counts; by default the stream's when first asked. */
   constructor(stream: StreamReader, until?: number, longest: number = LONGEST) {
@@ -120,10 +121,19 @@ export class ConsumerLag {
       this.#last = this.#end + this.#longest;
     } else if (now - this.#said > LONG_LOOK) this.#end = Math.min(now + this.#longest, this.#last);
     this.#until ??= await this.#stream.lastSequence();
-    if (now >= this.#end) return false;
+    this.#hasTimedOut = now >= this.#end;
+    if (this.#hasTimedOut) return false;
     await sleep(this.#pause);
     this.#pause = Math.min(this.#pause * 2, LONGEST_PAUSE);
     this.#said = performance.now();
     return true;
+  }
+
+  /** As {@link isBehind}, for a caller that would otherwise report an empty queue: rejects if the consumer never catches up. */
+  async isBehindOrFail(queue: string, holdsAny: (until: number | undefined) => Promise<boolean>): Promise<boolean> {
+    const isBehind = await this.isBehind(holdsAny);
+    if (this.#hasTimedOut)
+      throw new JetStreamUnavailable(`queue '${queue}' cannot be read: its consumer lags behind the stream`);
+    return isBehind;
   }
 }

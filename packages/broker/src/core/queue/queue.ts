@@ -427,9 +427,10 @@ export class LocalQueue {
       const delivery = await this.get();
       if (delivery === undefined) return;
       fetched++;
+      const staysPending = acknowledge || subscriber.mayDelay?.(delivery) === true;
       subscriber.deliver(delivery);
       // It is given back where its client takes no more meanwhile.
-      if (!acknowledge) this.complete(delivery);
+      if (!staysPending) this.complete(delivery);
     };
     await Promise.all(Array.from({ length: count }, take));
     return fetched;

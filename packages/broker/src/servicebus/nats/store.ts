@@ -3,7 +3,7 @@
 // for each entity hands messages out; its ack wait is the lock of last resort, for a replica that died.
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Deployment, StreamSnapshot, StreamSpec } from "@amqp/topology";
-import { createInbox, type Msg, type NatsConnection } from "@nats-io/nats-core";
+import type { NatsConnection } from "@nats-io/nats-core";
 import type { PublishOutcome, PublishSink, Pull, PullSink, StreamState } from "../../core/jetstream.ts";
 import type { Log } from "../../logger.ts";
 import { BootError, BootRequests, Code, hasCode, JetStreamError, Requests, toBootError } from "../../nats/api.ts";
@@ -17,6 +17,7 @@ import { Pulls } from "../../nats/pull.ts";
 import { readStreamState } from "../../nats/stream.ts";
 import { Announcements, type Follower } from "./announcements.ts";
 import { Batches, type NewMessage, type Terms, ttlHeader } from "./batches.ts";
+import { browse, type StoredMessage } from "./browse.ts";
 import { Deletions } from "./deletions.ts";
 import { marksOf, withoutMarked, withoutRepeated } from "./marks.ts";
 import { Pings } from "./pings.ts";
@@ -42,14 +43,7 @@ export interface StoreOptions {
   readonly log: Log;
 }
 
-/** A message as it lies in the stream. */
-export interface StoredMessage {
-  readonly subject: string;
-  readonly sequence: number;
-  /** When it was stored, milliseconds since the epoch. */
-  readonly time: number;
-  readonly payload: Uint8Array;
-}
+export type { StoredMessage };
 
 /** The first token of every subject. */
 export const ROOT: string = SERVICE_BUS_ROOT;
@@ -346,6 +340,10 @@ export class Store {
     return this.#pings.answered;
   }
 
+  get isConnected(): boolean {
+    return this.#connections.delivering.isUp;
+  }
+
   pull(consumer: string, sink: PullSink): Pull {
     return this.#pulls.open(consumer, sink);
   }
@@ -436,25 +434,12 @@ export class Store {
     }
   }
 
-  /** Up to `count` messages on a filter, from a sequence on. */
+  /** Up to `count` messages on a filter, from a sequence on. Empty only if the stream's leader has none. */
   async browse(filter: string, from: number, count: number): Promise<readonly StoredMessage[]> {
     const { client } = this.#connections.delivering;
-    const inbox = createInbox();
-    const found: StoredMessage[] = [];
-    const subscription = client.subscribe(inbox, { max: count + 1, timeout: this.#options.natsTimeout });
-    const request = JSON.stringify({ seq: Math.max(1, from), next_by_subj: filter, batch: count });
-    client.publish(this.#requests.subject(`DIRECT.GET.${this.#options.stream}`), request, { reply: inbox });
-    try {
-      for await (const message of subscription) {
-        if (isEnd(message)) break;
-        found.push(toStored(message));
-      }
-    } catch (error) {
-      throw new JetStreamError("messages were not read in time", { code: 0, timeout: true, cause: error });
-    } finally {
-      subscription.unsubscribe();
-    }
-    return found;
+    const directSubject = this.#requests.subject(`DIRECT.GET.${this.#options.stream}`);
+    const nextOnLeader = (seq: number): Promise<StoredMessage | undefined> => this.get({ seq, next_by_subj: filter });
+    return await browse({ client, directSubject, nextOnLeader }, filter, Math.max(1, from), count);
   }
 
   /** How many messages there are on each subject of a filter. */
@@ -535,23 +520,8 @@ export class Store {
   }
 }
 
-/** 204: no more messages; 404: none at all. */
-function isEnd(message: Msg): boolean {
-  return message.headers !== undefined && message.headers.code !== 0;
-}
-
 function toOutcome(error: unknown): PublishOutcome {
   if (!(error instanceof JetStreamError) || error.timeout) return "unknown";
   if (error.code === Code.forbidden) return "denied";
   return isFull(error.code, error.message) ? "full" : "refused";
-}
-
-function toStored(message: Msg): StoredMessage {
-  const { headers: block, data: payload } = message;
-  return {
-    subject: block?.get("Nats-Subject") ?? "",
-    sequence: Number(block?.get("Nats-Sequence")),
-    time: Date.parse(block?.get("Nats-Time-Stamp") ?? ""),
-    payload,
-  };
 }

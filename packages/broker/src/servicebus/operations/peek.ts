@@ -15,23 +15,27 @@ export const peekMessage: Operation = {
   right: "Listen",
   async run(body, entity) {
     const { queue, store } = entity;
-    const from = body.number("from-sequence-number");
+    let from = body.number("from-sequence-number");
     const count = Math.min(body.number("message-count", 1), MOST);
     const session = body.text("session-id");
     if (!isSessionId(session ?? "")) throw new BadArgument(SESSION_ID_TOO_LONG);
     const filter = session === undefined ? queue.all : entity.sessions.subjectOf(session);
-    const found = await store.browse(filter, from, count);
-    if (found.length === 0) return { status: 204, description: "there are no messages from that sequence number on" };
-    const recorded = await queue.records.list();
     const omitsBody = body.flag("omit-message-body");
     const messages: Value[] = [];
     let octets = 0;
-    for (const stored of found) {
-      const message = await show(queue, stored, recorded.has(stored.sequence), omitsBody);
-      if (message === undefined) continue;
-      messages.push(typed("map", [["message", message]]));
-      octets += message.length;
-      if (octets > OCTETS) break;
+    // A whole page may consist of messages that were moved: an empty answer would hide those behind it.
+    while (messages.length === 0) {
+      const found = await store.browse(filter, from, count);
+      if (found.length === 0) return { status: 204, description: "there are no messages from that sequence number on" };
+      const recorded = await queue.records.list();
+      for (const stored of found) {
+        from = stored.sequence + 1;
+        const message = await show(queue, stored, recorded.has(stored.sequence), omitsBody);
+        if (message === undefined) continue;
+        messages.push(typed("map", [["message", message]]));
+        octets += message.length;
+        if (octets > OCTETS) break;
+      }
     }
     return { ...OK, body: [["messages", messages]] };
   },

@@ -17,6 +17,12 @@ describe("a cursor's lag", () => {
     expect(await new ConsumerLag(bus).isBehind(async () => false)).toBe(false);
   });
 
+  it("that never ends is an error for get, browse and count", async () => {
+    const lag = new ConsumerLag(log(7).bus, undefined, 0);
+    expect(await lag.isBehindOrFail("q", async () => false)).toBe(false);
+    await expect(lag.isBehindOrFail("q", async () => true)).rejects.toThrow("queue 'q' cannot be read");
+  });
+
   it("is waited for far beyond the milliseconds of one server: an election of a cluster's takes seconds", async () => {
     const { bus } = log(7);
     const lag = new ConsumerLag(bus);

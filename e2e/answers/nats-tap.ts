@@ -1,0 +1,86 @@
+// A proxy between a gateway and nats-server that delays or redirects selected publishes, so that a test can force a race.
+import { once } from "node:events";
+import { type AddressInfo, connect, createServer, type Socket } from "node:net";
+
+export class NatsTap {
+  url: string = "";
+  #holding: RegExp | undefined;
+  #redirect: readonly [RegExp, string] | undefined;
+  #isCut: boolean = false;
+  readonly #held: (() => void)[] = [];
+  readonly #sockets: Set<Socket> = new Set<Socket>();
+
+  static async start(natsPort: number): Promise<NatsTap> {
+    const tap = new NatsTap();
+    const server = createServer((near) => tap.#forward(near, natsPort)).unref();
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    tap.url = `nats://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    return tap;
+  }
+
+  get heldCount(): number {
+    return this.#held.length;
+  }
+
+  /** Delays publishes on matching subjects until {@link release}; others pass them. */
+  hold(subjects: RegExp): void {
+    this.#holding = subjects;
+  }
+
+  /** Publishes on matching subjects go to another one. Without a subscriber there, the server answers 503. */
+  redirect(subjects: RegExp, to: string = "nobody"): void {
+    this.#redirect = [subjects, to];
+  }
+
+  /** Drops all connections, and new ones until {@link release}. */
+  cut(): void {
+    this.#isCut = true;
+    for (const socket of this.#sockets) socket.destroy();
+  }
+
+  release(): void {
+    this.#holding = undefined;
+    this.#redirect = undefined;
+    this.#isCut = false;
+    for (const send of this.#held.splice(0)) send();
+  }
+
+  #forward(near: Socket, natsPort: number): void {
+    if (this.#isCut) {
+      near.destroy();
+      return;
+    }
+    const far = connect(natsPort, "127.0.0.1");
+    this.#sockets.add(near);
+    for (const socket of [near, far]) {
+      socket
+        .setNoDelay(true)
+        .on("error", () => undefined)
+        .on("close", () => {
+          this.#sockets.delete(near);
+          near.destroy();
+          far.destroy();
+        });
+    }
+    far.pipe(near);
+    let pending = "";
+    near.setEncoding("latin1").on("data", (chunk: string) => {
+      pending += chunk;
+      for (let end = pending.indexOf("\r\n"); end >= 0; end = pending.indexOf("\r\n")) {
+        const [verb = "", subject = "", ...rest] = pending.slice(0, end).split(" ");
+        const isPublish = verb.endsWith("PUB");
+        const length = end + 2 + (isPublish ? Number(rest.at(-1)) + 2 : 0);
+        if (pending.length < length) return;
+        if (isPublish) this.#publish(far, subject, pending.slice(0, length));
+        else far.write(pending.slice(0, length), "latin1");
+        pending = pending.slice(length);
+      }
+    });
+  }
+
+  #publish(far: Socket, subject: string, command: string): void {
+    const sent = this.#redirect?.[0].test(subject) ? command.replace(subject, this.#redirect[1]) : command;
+    if (this.#holding?.test(subject)) this.#held.push(() => far.write(sent, "latin1"));
+    else far.write(sent, "latin1");
+  }
+}

@@ -1,0 +1,73 @@
+// Reads a run of stored messages without a consumer. A direct get is fast, but any replica may answer it, also one that lags,
+// and its answer may break off. So it only supplies the start of the run: the stream's leader decides where the run ends.
+import type { Msg, NatsConnection } from "@nats-io/nats-core";
+
+/** A message as it is stored in the stream. */
+export interface StoredMessage {
+  readonly subject: string;
+  readonly sequence: number;
+  /** When it was stored, milliseconds since the epoch. */
+  readonly time: number;
+  readonly payload: Uint8Array;
+}
+
+export interface BrowseSource {
+  readonly client: NatsConnection;
+  readonly directSubject: string;
+  /** The first matching message from a sequence on, according to the stream's leader. Rejects if that is unreachable. */
+  nextOnLeader(from: number): Promise<StoredMessage | undefined>;
+}
+
+/** The server's default limit for a batch is the backlog at which it disconnects a slow consumer. */
+const MAX_BATCH_BYTES: number = 8 * 1024 * 1024;
+const DIRECT_GET_TIMEOUT_MS = 2_500;
+
+/** Returns fewer than `count` messages only at the end of the stream, or after {@link MAX_BATCH_BYTES}. */
+export async function browse(
+  source: BrowseSource,
+  filter: string,
+  from: number,
+  count: number,
+): Promise<readonly StoredMessage[]> {
+  const found = await readDirect(source, filter, from, count);
+  let bytes = found.reduce((sum, { payload }) => sum + payload.length, 0);
+  while (found.length < count && bytes < MAX_BATCH_BYTES) {
+    const last = found.at(-1);
+    const next = await source.nextOnLeader(last === undefined ? from : last.sequence + 1);
+    if (next === undefined) break;
+    found.push(next);
+    bytes += next.payload.length;
+  }
+  return found;
+}
+
+/** The messages that arrive before the first status, gap or failure. */
+async function readDirect(
+  { client, directSubject }: BrowseSource,
+  filter: string,
+  from: number,
+  count: number,
+): Promise<StoredMessage[]> {
+  const found: StoredMessage[] = [];
+  const request = JSON.stringify({ seq: from, next_by_subj: filter, batch: count, max_bytes: MAX_BATCH_BYTES });
+  const options = { strategy: "count", maxMessages: count + 1, maxWait: DIRECT_GET_TIMEOUT_MS, noMux: true } as const;
+  try {
+    for await (const message of await client.requestMany(directSubject, request, options)) {
+      if (message.headers?.code !== 0) break;
+      if (Number(message.headers.last("Nats-Last-Sequence")) !== (found.at(-1)?.sequence ?? 0)) break;
+      found.push(toStored(message));
+    }
+  } catch {
+    // The request to the leader reports a failure that persists.
+  }
+  return found;
+}
+
+function toStored({ headers, data: payload }: Msg): StoredMessage {
+  return {
+    subject: headers?.get("Nats-Subject") ?? "",
+    sequence: Number(headers?.get("Nats-Sequence")),
+    time: Date.parse(headers?.get("Nats-Time-Stamp") ?? ""),
+    payload,
+  };
+}
