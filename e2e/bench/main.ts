@@ -20,6 +20,7 @@ import { DELETION } from "./own/deletion.ts";
 import { IDLE_CONNECTIONS } from "./own/idle-connections.ts";
 import { IDLE_QUEUES } from "./own/idle-queues.ts";
 import { SERVICE_BUS } from "./own/service-bus.ts";
+import { syncRow } from "./own/sync.ts";
 import { UNROUTABLE } from "./own/unroutable.ts";
 import { WORKERS_ROW } from "./own/workers.ts";
 import type { Effort, OwnRow } from "./row.ts";
@@ -103,7 +104,7 @@ async function main(how: Effort): Promise<void> {
     for (const part of values.reference ? PARTS : []) {
       await compare({ ...part, rows: chosen(part.rows) }, load, how);
     }
-    for (const row of chosen(OWN)) {
+    for (const row of chosen([...OWN, syncRow(values.reference)])) {
       console.log(`\n${row.name} (${row.must})`);
       try {
         const { lines, met } = await row.measure(load, how);

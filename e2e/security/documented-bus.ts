@@ -54,7 +54,12 @@ export class DocumentedBus {
 
   /** Has it read its configuration again, with `other` in the place of the first `text`, until the next call. */
   replace(text: string, other: string): void {
-    writeFileSync(join(this.folder, "users.conf"), configuration().replace(text, other));
+    this.edit((whole) => whole.replace(text, other));
+  }
+
+  /** As {@link replace}, with any change. */
+  edit(change: (configuration: string) => string): void {
+    writeFileSync(join(this.folder, "users.conf"), change(configuration()));
     process.kill(this.server.pid, "SIGHUP");
   }
 }

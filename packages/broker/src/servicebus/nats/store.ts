@@ -226,7 +226,11 @@ export class Store {
     this.#batchedPublishes++;
     this.#batches.append([{ subject, payload }], { mayWait: true, isSend: true }).then(
       () => answer("stored"),
-      (error: unknown) => answer(toOutcome(error)),
+      (error: unknown) => {
+        const outcome = toOutcome(error);
+        if (outcome === "refused") this.#options.log.warn({ err: error }, `publish on ${subject} was refused`);
+        answer(outcome);
+      },
     );
   }
 

@@ -1,0 +1,63 @@
+import fc from "fast-check";
+import { expect, it } from "vitest";
+import { bucketSpec } from "../src/provision/bucket-spec.ts";
+import { initialSettings, planStream, type StreamSettings } from "../src/provision/rules.ts";
+
+const SEEDED = { seed: 1, numRuns: 300 };
+const OWNED = { ...bucketSpec("amqp"), owner: { stream: "AMQP", bucket: "amqp" } };
+const size = fc.integer({ min: 1, max: 2 ** 28 });
+const limit = fc.oneof(fc.constant(-1), size);
+const replicas = fc.integer({ min: 1, max: 5 });
+
+const cases = fc
+  .record({
+    wanted: fc.record({ replicas, maxBytes: size }, { requiredKeys: [] }),
+    edits: fc.record({
+      num_replicas: replicas,
+      max_bytes: limit,
+      max_consumers: limit,
+      max_age: fc.nat(2),
+      discard: fc.constantFrom("old", "new"),
+    }),
+    bytes: size,
+    allowed: limit,
+  })
+  .map(({ wanted, edits, bytes, allowed }) => ({
+    spec: { ...OWNED, ...wanted },
+    config: { ...initialSettings(OWNED, {}), ...edits },
+    state: { bytes: edits.max_bytes > 0 ? Math.min(bytes, edits.max_bytes) : bytes, messages: 1, last_seq: 1 },
+    account: { limits: { max_consumers: allowed } },
+  }));
+
+it("plans changes that are complete, keep replicas and stored bytes, and stay within the account", () => {
+  const property = fc.property(cases, ({ spec, config, state, account }) => {
+    let changed: StreamSettings = config;
+    for (const { update } of planStream(spec, { config, state }, account).changes) {
+      changed = { ...changed, ...update };
+      if (account.limits.max_consumers > 0)
+        expect(changed.max_consumers).toBeLessThanOrEqual(account.limits.max_consumers);
+      if (changed.max_bytes !== -1) expect(changed.max_bytes).toBeGreaterThanOrEqual(state.bytes);
+    }
+    expect(changed).toMatchObject({
+      ...spec.protective,
+      num_replicas: Math.max(config.num_replicas, spec.replicas ?? 1),
+    });
+    const { changes, hazards } = planStream(spec, { config: changed, state }, account);
+    expect(changes).toEqual([]);
+    expect(hazards).toHaveLength(spec.maxBytes === undefined || spec.maxBytes === changed.max_bytes ? 0 : 1);
+  });
+  fc.assert(property, SEEDED);
+});
+
+it("plans no change for another owner", () => {
+  const property = fc.property(cases, fc.constantFrom("stream", "bucket"), ({ spec, account, ...present }, name) => {
+    const plan = planStream({ ...spec, owner: { ...spec.owner, [name]: "other" } }, present, account);
+    expect(plan).toMatchObject({ changes: [], refusal: expect.stringContaining("AMQP_BUCKET=amqp") });
+  });
+  fc.assert(property, SEEDED);
+});
+
+it("takes the consumer limit from the tier of the replicas", () => {
+  const tiers = { R1: { limits: { max_consumers: 50 } }, R3: { limits: { max_consumers: 10 } } };
+  expect(initialSettings({ ...OWNED, replicas: 3 }, { tiers }).max_consumers).toBe(10);
+});
