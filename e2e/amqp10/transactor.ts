@@ -44,7 +44,7 @@ export class Transactor {
   #coordinator: Sender | undefined;
   #tag = 0;
 
-  private constructor(port: number, user: string, password: string) {
+  private constructor(port: number, user: string, password: string, virtualHost?: string) {
     this.#engine = new Engine({
       containerId: "transactor",
       client: { mechanism: "PLAIN", response: Buffer.from(`\0${user}\0${password}`) },
@@ -60,16 +60,16 @@ export class Transactor {
       this.#engine.feed(chunk);
       this.#turn();
     });
-    this.#engine.open();
+    this.#engine.open(virtualHost === undefined ? {} : { hostname: `vhost:${virtualHost}` });
   }
 
   /** `prepare` is done before there is a coordinator. */
   static async connect(
     port: number,
     prepare?: (client: Transactor) => Promise<void>,
-    { user, password } = GUEST,
+    { user, password, virtualHost }: typeof GUEST & { readonly virtualHost?: string } = GUEST,
   ): Promise<Transactor> {
-    const client = new Transactor(port, user, password);
+    const client = new Transactor(port, user, password, virtualHost);
     await client.#until((event) => event.type === "open");
     await prepare?.(client);
     client.#coordinator = await client.#attach("sender", { target: { type: "coordinator" } });

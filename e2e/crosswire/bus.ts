@@ -38,8 +38,8 @@ export interface Bus {
 }
 
 /** Connects to the bus. */
-export async function openBus(url: string): Promise<Bus> {
-  const nats = await connect({ servers: url.split(","), maxReconnectAttempts: -1 });
+export async function openBus(url: string, login?: { readonly user: string; readonly pass: string }): Promise<Bus> {
+  const nats = await connect({ ...login, servers: url.split(","), maxReconnectAttempts: -1 });
   const stream = jetstream(nats);
   const manager = await jetstreamManager(nats);
   const consumer = async (queue: string): Promise<ConsumerConfig> =>

@@ -1,12 +1,12 @@
 // Actors of AMQP 1.0, under the same laws and on the same queues as those of AMQP 0-9-1: one publishes where each message
 // says, one consumes and settles in every way. Separate from the others because a link is asked nothing while it works.
-import { encodeMessage, Message } from "@amqp/codec10";
+import { encodeMessage, Message, SenderSettleMode } from "@amqp/codec10";
 import type { IncomingDelivery, Receiver, Sender, StateInput } from "@amqp/engine10";
 import { Client10 } from "./client10.ts";
 import { type Delivery, type Life, now, type Publish, type Settlement } from "./history.ts";
 import { bodyOf, idOf } from "./publisher.ts";
 import type { Random } from "./random.ts";
-import { CONSUMED_QUEUES, EXCHANGES, QUEUES, ROUTING_KEYS, type World } from "./world.ts";
+import { CONSUMED_QUEUES, EXCHANGES, NO_ACK_QUEUES, QUEUES, QUICK_QUEUE, type World } from "./world.ts";
 
 export async function publisher10(world: World, random: Random, name: string, perSecond: number): Promise<void> {
   let total = 0;
@@ -34,7 +34,7 @@ export async function publisher10(world: World, random: Random, name: string, pe
       const batch = random.integer(1, 20);
       for (let left = batch; left > 0 && link.credit > 0; left--) {
         const exchange = random.chance(0.25) ? "" : random.pick(Object.keys(EXCHANGES));
-        const routingKey = random.pick(exchange === "" ? QUEUES : (ROUTING_KEYS[exchange] ?? [""]));
+        const routingKey = exchange === "" ? random.pick(QUEUES) : world.routingKey(random, exchange);
         const which = { id: `${name}-${total++}`, channel: `${name}/${life}`, place: ++place, exchange, routingKey };
         const publish: Publish = { ...which, mandatory: false, gateway, sent: now(), outcome: "unknown" };
         world.history.publishes.push(publish);
@@ -80,14 +80,19 @@ export function publishesOf({ history: { publishes } }: World): (id: string) => 
   };
 }
 
-export async function consumer10(world: World, random: Random, name: string): Promise<void> {
+/** With `noAck` the broker sends its transfers settled. */
+export async function consumer10(world: World, random: Random, name: string, noAck = false): Promise<void> {
   const publishOf = publishesOf(world);
   for (let number = 0; !world.isStopping; number++) {
-    const [queue, gateway] = [random.pick(CONSUMED_QUEUES), random.integer(0, world.gateways - 1)];
+    const [queue, gateway] = [
+      random.pick(noAck ? NO_ACK_QUEUES : CONSUMED_QUEUES),
+      random.integer(0, world.gateways - 1),
+    ];
     const held = new Map<IncomingDelivery, Delivery>();
-    const life: Life = { consumer: `${name}/${number}`, queue, noAck: false, gateway, from: now(), inOrder: false };
+    const life: Life = { consumer: `${name}/${number}`, queue, noAck, gateway, from: now(), inOrder: false };
     world.history.lives.push(life);
-    const client = await Client10.attach(world, gateway, "receiver", { source: { address: queue } }, (event) => {
+    const fields = { source: { address: queue }, ...(noAck ? { sndSettleMode: SenderSettleMode.SETTLED } : {}) };
+    const client = await Client10.attach(world, gateway, "receiver", fields, (event) => {
       if (event.type !== "delivery") return;
       const message = new Message(event.message);
       const id = idOf(Buffer.from(message.data ?? []));
@@ -101,16 +106,24 @@ export async function consumer10(world: World, random: Random, name: string): Pr
       const about = { id, queue, exchange, routingKey, redelivered, gateway, consumer: life.consumer };
       const delivery: Delivery = { ...about, consumerSent: life.from, at: now() };
       world.history.deliveries.push(delivery);
-      held.set(event, delivery);
+      if (noAck) {
+        delivery.settlement = "sent";
+        delivery.settledAt = delivery.at;
+        if (life.leaving === undefined) event.link.grant(1);
+      } else held.set(event, delivery);
     });
     if (client !== undefined) {
       void client.ended.then((inOrder) => end(life, inOrder));
       await work(world, random, client, held);
       life.leaving ??= now();
-      if (random.chance(0.7)) await client.detach();
-      else client.destroy();
+      if (random.chance(0.7) || queue === QUICK_QUEUE) {
+        // A client drops the transfers that arrive after its detach, and settled ones do not come again.
+        if (noAck) await client.drain();
+        await client.detach();
+      } else client.destroy();
     }
-    end(life, false);
+    // A link that never attached had no credit, so no message was lost with it.
+    end(life, noAck && client === undefined);
     await world.pause(100);
   }
 }

@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { NatsCluster } from "../cluster/servers.ts";
 import { type NatsServer, startNats } from "../harness/nats-server.ts";
+import type { Namespace } from "./namespaces.ts";
 
 const STREAMS: readonly string[] = ["AMQP", "KV_amqp"];
 
@@ -10,24 +11,22 @@ const STREAMS: readonly string[] = ["AMQP", "KV_amqp"];
 export interface BusProcesses {
   /** `NATS_URL` of a gateway on it. */
   readonly urls: string;
-  /** One of its servers. */
-  readonly url: string;
   /** What a gateway on it is told besides. */
   readonly env: Readonly<Record<string, string>>;
   readonly faultKind: "bus-kill" | "server-kill";
   /** SIGKILL for one server, the whole bus where there is but one; resolves when all is as it was. */
-  strike(away: number, draw: number): Promise<void>;
+  strike(away: number, draw: number, whileDead?: () => Promise<void>): Promise<void>;
   stop(): Promise<void>;
 }
 
 export function oneServer(nats: NatsServer): BusProcesses {
   return {
     urls: nats.url,
-    url: nats.url,
     env: {},
     faultKind: "bus-kill",
-    strike: async (away) => {
+    strike: async (away, _draw, whileDead) => {
       await nats.kill();
+      await whileDead?.();
       await sleep(away);
       await nats.restart();
     },
@@ -36,17 +35,16 @@ export function oneServer(nats: NatsServer): BusProcesses {
 }
 
 /** Killed one at a time: the next one after all copies are up to date, as docs/cluster.md asks of whoever rolls servers. */
-async function threeServers(streams: readonly string[]): Promise<BusProcesses> {
-  const cluster = await NatsCluster.start();
-  const [first] = cluster.servers;
+async function threeServers({ nats }: Namespace, streams: readonly string[]): Promise<BusProcesses> {
+  const cluster = await NatsCluster.start(nats);
   return {
     urls: cluster.urls,
-    url: first?.url ?? "",
     env: { AMQP_STREAM_REPLICAS: String(cluster.servers.length) },
     faultKind: "server-kill",
-    strike: async (away, draw) => {
+    strike: async (away, draw, whileDead) => {
       const victim = cluster.servers[Math.floor(draw * cluster.servers.length)];
       await victim?.kill();
+      await whileDead?.();
       // An election takes five to nine seconds.
       await sleep(away * 2);
       await victim?.start();
@@ -57,6 +55,13 @@ async function threeServers(streams: readonly string[]): Promise<BusProcesses> {
 }
 
 /** `streams`: those of which three servers must have all copies before the next one is killed. */
-export async function startBus(servers: 1 | 3, streams: readonly string[] = STREAMS): Promise<BusProcesses> {
-  return servers === 3 ? threeServers(streams) : oneServer(await startNats());
+export async function startBus(
+  servers: 1 | 3,
+  namespace: Namespace,
+  storage: { readonly storeDir: string; readonly conf: string } | undefined,
+  streams: readonly string[] = STREAMS,
+): Promise<BusProcesses> {
+  if (servers === 3) return await threeServers(namespace, streams);
+  const conf = `${namespace.nats?.conf ?? ""}\n${storage?.conf ?? ""}`;
+  return oneServer(await startNats(storage === undefined ? { conf } : { conf, storeDir: storage.storeDir }));
 }

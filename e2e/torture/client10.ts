@@ -2,9 +2,9 @@
 // because none of this decides anything.
 import { connect, type Socket } from "node:net";
 import { type AttachFields, Engine, type Event, type Receiver, type Sender } from "@amqp/engine10";
+import { until } from "../harness/patience.ts";
 import type { World } from "./world.ts";
 
-const LOGIN = { mechanism: "PLAIN", response: Buffer.from("\0guest\0guest") };
 /** How long a gateway may take to open a link: a stopped one's port still accepts. */
 const OPENING = 15_000;
 /** What a correct broker may refuse a link or connection with here: the queue is gone, or the gateway stops. */
@@ -35,7 +35,9 @@ export class Client10 {
     this.ended = new Promise((resolve) => {
       this.#end = resolve;
     });
-    this.#engine = new Engine({ containerId: "torture", client: LOGIN, wake: () => setImmediate(() => this.#turn()) });
+    const { user, password, virtualHost } = world.namespace.login;
+    const client = { mechanism: "PLAIN", response: Buffer.from(`\0${user}\0${password}`) };
+    this.#engine = new Engine({ containerId: "torture", client, wake: () => setImmediate(() => this.#turn()) });
     this.#socket = connect(port, "127.0.0.1");
     this.#socket.on("error", () => undefined);
     this.#socket.on("close", () => this.#over(false));
@@ -43,7 +45,7 @@ export class Client10 {
       this.#engine.feed(chunk);
       this.#turn();
     });
-    this.#engine.open();
+    this.#engine.open(virtualHost === undefined ? {} : { hostname: `vhost:${virtualHost}` });
   }
 
   /** Attaches a link at that gateway; undefined where it is refused, or nobody answers. */
@@ -66,6 +68,13 @@ export class Client10 {
     if (client.link !== undefined && client.isOpen) return client;
     client.destroy();
     return undefined;
+  }
+
+  /** Drains a receiver's credit and waits for the answer, after which no transfer may be in flight (AMQP 1.0, 2.6.7). */
+  async drain(): Promise<void> {
+    const link = this.link as Receiver;
+    if (this.isOpen) link.drain();
+    await until(() => link.credit === 0 || !this.isOpen);
   }
 
   /** Detaches, and waits for the answer. */

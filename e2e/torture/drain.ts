@@ -1,28 +1,35 @@
 // The end of a torture run: empties what is left through an ordinary client, deletes everything, and looks at what the
 // bus still keeps. Separate from the consumers, whose work is to be unpredictable.
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Bus, openBus } from "../crosswire/bus.ts";
+import type { Bus } from "../crosswire/bus.ts";
+import { until } from "../harness/patience.ts";
 import { type Leftovers, now } from "./history.ts";
 import { idOf } from "./publisher.ts";
 import type { Random } from "./random.ts";
+import { insistent } from "./reader.ts";
 import { deleteExchange, deleteQueue } from "./topologist.ts";
 import { EXCHANGES, QUEUES, type World } from "./world.ts";
 
 /** What was in nobody's hands comes again within this: HIP-1326 as this project reads it, a dead replica's 15 s. */
 const HEALED = 20_000;
+const DRAIN_CONCURRENCY = 32;
 
 /** Consumes every queue until the bus says that it is empty, and notes which ones are. */
-export async function drain(world: World, random: Random, natsUrl: string): Promise<void> {
-  const bus = await openBus(natsUrl);
-  try {
-    await Promise.all(QUEUES.map((queue) => drainQueue(world, random, bus, queue)));
-  } finally {
-    await bus.close();
-  }
+export async function drain(world: World, random: Random, bus: Bus): Promise<void> {
+  const queues = [...QUEUES, ...world.parked].values();
+  const worker = async (): Promise<void> => {
+    for (const queue of queues) {
+      await until(() => drainQueue(world, random, bus, queue));
+    }
+  };
+  await Promise.all(Array.from({ length: DRAIN_CONCURRENCY }, worker));
 }
 
-async function drainQueue(world: World, random: Random, bus: Bus, queue: string): Promise<void> {
+/** Resolves to false if the connection was lost, as it can be after the last fault. */
+async function drainQueue(world: World, random: Random, bus: Bus, queue: string): Promise<boolean> {
   const { history } = world;
+  const { tenant } = world.namespace;
+  const consumer = tenant === undefined ? queue : `${tenant}@${queue}`;
   let began = 0;
   const peer = await world.connect(random, {
     delivered: (_channel, { deliveryTag, redelivered, exchange, routingKey }, body) => {
@@ -45,7 +52,7 @@ async function drainQueue(world: World, random: Random, bus: Bus, queue: string)
       peer?.send(1, "basic.ack", { deliveryTag });
     },
   });
-  if (peer === undefined) return;
+  if (peer === undefined) return false;
   await peer.ask(1, "channel.open", {});
   await peer.ask(1, "basic.qos", { prefetchCount: 200 });
   began = now();
@@ -55,9 +62,9 @@ async function drainQueue(world: World, random: Random, bus: Bus, queue: string)
   if (answer.kind === "ok") {
     let least = Number.POSITIVE_INFINITY;
     let progress = now();
-    for (;;) {
-      await sleep(250);
-      const info = await bus.manager.consumers.info("AMQP", queue);
+    while (peer.isOpen) {
+      await sleep(100);
+      const info = await insistent(() => bus.manager.consumers.info("AMQP", consumer));
       if (info.num_pending === 0 && info.num_ack_pending === 0) {
         history.drained.set(queue, now());
         break;
@@ -73,37 +80,36 @@ async function drainQueue(world: World, random: Random, bus: Bus, queue: string)
       }
     }
   }
+  const { isOpen } = peer;
   peer.destroy();
+  return isOpen;
 }
 
 /** Deletes every queue and exchange, and waits a little until the bus keeps nothing. */
-export async function deleteAll(world: World, random: Random, natsUrl: string, live: number): Promise<void> {
+export async function deleteAll(world: World, random: Random, bus: Bus, live: number): Promise<void> {
   const peer = await world.connect(random, {});
   if (peer === undefined) return;
   await peer.ask(1, "channel.open", {});
-  for (const queue of QUEUES) await deleteQueue(world, peer, queue);
+  for (const queue of [...QUEUES, ...world.parked]) await deleteQueue(world, peer, queue);
   for (const exchange of Object.keys(EXCHANGES)) await deleteExchange(world, peer, exchange);
   peer.destroy();
-  const bus = await openBus(natsUrl);
-  try {
-    for (let looks = 0; looks < 60; looks++) {
-      world.history.leftovers = await look(bus, live);
-      const { messages, consumers, keys, leases } = world.history.leftovers;
-      if (messages === 0 && consumers.length === 0 && keys.length === 0 && leases === live) break;
-      await sleep(500);
-    }
-  } finally {
-    await bus.close();
+  for (let looks = 0; looks < 60; looks++) {
+    world.history.leftovers = await look(bus, live, world.namespace.tenant);
+    const { messages, consumers, keys, leases } = world.history.leftovers;
+    if (messages === 0 && consumers.length === 0 && keys.length === 0 && leases === live) break;
+    await sleep(500);
   }
 }
 
-async function look(bus: Bus, live: number): Promise<Leftovers> {
+async function look(bus: Bus, live: number, tenant: string | undefined): Promise<Leftovers> {
   const keys: string[] = [];
   for (const key of await bus.keys("")) if (await isThere(bus, key)) keys.push(key);
   return {
     messages: await bus.messages(),
     consumers: await bus.consumers(),
-    keys: keys.filter((key) => !key.startsWith("r.") && !["fleet", "leader"].includes(key) && !isPredeclared(key)),
+    keys: keys
+      .map((key) => key.replace(`o.${tenant}.`, ""))
+      .filter((key) => !key.startsWith("r.") && !["fleet", "leader"].includes(key) && !isPredeclared(key)),
     leases: keys.filter((key) => key.startsWith("r.")).length,
     live,
   };

@@ -133,6 +133,19 @@ export interface Fault {
   until: number;
 }
 
+/** The data that a storage fault is allowed to lose. Deliveries and acknowledgements may always be forgotten. */
+export interface StorageLoss {
+  readonly mayLoseMessages: boolean;
+  readonly mayLoseTopology: boolean;
+}
+
+export interface StorageFailure extends StorageLoss {
+  /** When nats-server was dead. */
+  readonly from: number;
+  /** When all processes ran again. */
+  until: number;
+}
+
 /** What the broker's storage held when everything was drained and deleted. */
 export interface Leftovers {
   readonly messages: number;
@@ -173,6 +186,9 @@ export interface History {
   readonly complaints: Complaint[];
   /** Queues that were drained at the end until nothing came any more, and when they were: then all is deleted. */
   readonly drained: Map<string, number>;
+  /** Number of reply queues that were declared. */
+  replyQueues: number;
+  storageFailure?: StorageFailure;
   leftovers?: Leftovers;
   reading?: Reading;
 }
@@ -194,5 +210,6 @@ export function emptyHistory(exchanges: History["exchanges"]): History {
     faults: [],
     complaints: [],
     drained: new Map(),
+    replyQueues: 0,
   };
 }

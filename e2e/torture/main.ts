@@ -1,8 +1,8 @@
 // The torture by hand, as long as one likes:
 //   node e2e/torture/main.ts --seed 1 --seconds 600 --faults gateway,bus [--gateways 3] [--servers 1|3]
-//     [--rate 200] [--runs 1] [--out FOLDER]
+//     [--rate 200] [--runs 1] [--out FOLDER] [--set NAME=VALUE,...] [--program FILE]
 // Each further run takes the next seed. Needs the product built (it is run as `npm start` runs it) and NATS_SERVER_BIN.
-// Exit code 1 where a law was broken. `--out` keeps the history and the gateways' logs of a run that failed.
+// Exit code 1 where a law was broken. `--out` keeps the history and the gateways' logs of each run.
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
@@ -18,6 +18,8 @@ const { values } = parseArgs({
     gateways: { type: "string", default: "3" },
     servers: { type: "string", default: "1" },
     rate: { type: "string", default: "200" },
+    set: { type: "string" },
+    program: { type: "string" },
     runs: { type: "string", default: "1" },
     out: { type: "string" },
   },
@@ -33,15 +35,15 @@ for (let run = 0; run < Number(values.runs); run++) {
     faults: parseFaults(values.faults),
     gateways: Number(values.gateways),
     servers: values.servers === "3" ? 3 : 1,
+    set: values.set,
+    program: values.program,
     rate: Number(values.rate),
   };
   try {
     const result = await torture(options);
     console.log(`seed ${options.seed}: ${report(options, result)}`);
-    if (result.violations.length > 0) {
-      process.exitCode = 1;
-      if (values.out !== undefined) keep(values.out, options.seed, result);
-    }
+    if (result.violations.length > 0) process.exitCode = 1;
+    if (values.out !== undefined) keep(values.out, options.seed, result);
   } catch (error) {
     console.error(`seed ${options.seed}:`, error);
     process.exitCode = 1;

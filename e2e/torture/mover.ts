@@ -18,7 +18,10 @@ export async function mover(world: World, random: Random, name: string): Promise
   for (let life = 0; !world.isStopping; life++) {
     const gateway = random.integer(0, world.gateways - 1);
     const port = world.portOf(gateway);
-    const client = port === undefined ? undefined : await Transactor.connect(port).catch(() => undefined);
+    const client =
+      port === undefined
+        ? undefined
+        : await Transactor.connect(port, undefined, world.namespace.login).catch(() => undefined);
     if (client !== undefined) {
       const crash = (): void => client.destroy();
       const lasts = setTimeout(crash, random.integer(500, 15_000));

@@ -4,6 +4,14 @@
 import { type FieldsInput, type FieldsOf, fromPlain, type MethodName, PROTOCOL_HEADER } from "@amqp/codec";
 import { AmqpSocket, type Received } from "../harness/socket.ts";
 
+export interface Login {
+  readonly user: string;
+  readonly password: string;
+  readonly virtualHost?: string;
+}
+
+export const GUEST: Login = { user: "guest", password: "guest" };
+
 /** What became of a question. */
 export type Answer =
   | { readonly kind: "ok"; readonly name: MethodName; readonly fields: Readonly<Record<string, unknown>> }
@@ -53,7 +61,12 @@ export class Peer {
   }
 
   /** Undefined: nobody listens there, or does not answer. */
-  static async open(port: number, gateway: number, listener: PeerListener): Promise<Peer | undefined> {
+  static async open(
+    port: number,
+    gateway: number,
+    listener: PeerListener,
+    login: Login = GUEST,
+  ): Promise<Peer | undefined> {
     const socket = AmqpSocket.connect({ host: "127.0.0.1", port });
     try {
       socket.write(Buffer.from(PROTOCOL_HEADER));
@@ -61,12 +74,12 @@ export class Peer {
       socket.send(0, "connection.start-ok", {
         clientProperties: fromPlain({ product: "torture", capabilities: CAPABILITIES }),
         mechanism: "PLAIN",
-        response: "\0guest\0guest",
+        response: `\0${login.user}\0${login.password}`,
         locale: "en_US",
       });
       await socket.expect("connection.tune", GREETING);
       socket.tune();
-      socket.send(0, "connection.open", { virtualHost: "/" });
+      socket.send(0, "connection.open", { virtualHost: login.virtualHost ?? "/" });
       await socket.expect("connection.open-ok", GREETING);
       return new Peer(socket, gateway, listener);
     } catch {

@@ -1,7 +1,7 @@
 // The processes of a torture run: some gateways on one bus, and what may be done to them. Used by the run and by
 // the soak. Separate from the faults' schedule, which only decides when.
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Gateway, startGateway } from "../harness/gateway.ts";
+import { BIN, type Gateway, startGateway } from "../harness/gateway.ts";
 import type { BusProcesses } from "./bus.ts";
 import { type Fault, now } from "./history.ts";
 
@@ -17,10 +17,12 @@ export class Processes {
   readonly #gateways: (Gateway | undefined)[] = [];
   readonly #faults: Fault[];
   readonly #env: Readonly<Record<string, string>>;
+  readonly #program: string;
   readonly #logs: { readonly gateway: number; readonly at: number; readonly text: string }[] = [];
   readonly #read: WeakMap<Gateway, number> = new WeakMap<Gateway, number>();
 
-  private constructor(bus: BusProcesses, faults: Fault[], env: Readonly<Record<string, string>>) {
+  private constructor(bus: BusProcesses, faults: Fault[], env: Readonly<Record<string, string>>, program: string) {
+    this.#program = program;
     this.#bus = bus;
     this.#faults = faults;
     this.#env = { ...bus.env, ...env };
@@ -32,8 +34,9 @@ export class Processes {
     bus: BusProcesses,
     faults: Fault[],
     env: Readonly<Record<string, string>> = {},
+    program: string = BIN,
   ): Promise<Processes> {
-    const processes = new Processes(bus, faults, env);
+    const processes = new Processes(bus, faults, env, program);
     for (let gateway = 0; gateway < count; gateway++) await processes.#start(gateway);
     return processes;
   }
@@ -91,6 +94,15 @@ export class Processes {
     fault.until = now();
   }
 
+  /** Kills nats-server, and all gateways too if `killsGateways`. Starts them again after `whileDead`. */
+  async outage(killsGateways: boolean, whileDead: () => Promise<void>): Promise<void> {
+    const numbers = killsGateways ? [...this.#gateways.keys()] : [];
+    const faults = [this.#begin(this.#bus.faultKind, -1), ...numbers.map((each) => this.#begin("gateway-kill", each))];
+    await Promise.all([...numbers.map((each) => this.#take(each)?.kill("SIGKILL")), this.#bus.strike(0, 0, whileDead)]);
+    await Promise.all(numbers.map((each) => this.#start(each)));
+    for (const fault of faults) fault.until = now();
+  }
+
   /** What every gateway has logged so far, in the order in which it was logged. */
   logs(): readonly { readonly gateway: number; readonly at: number; readonly text: string }[] {
     this.#gateways.forEach((gateway, number) => {
@@ -128,10 +140,14 @@ export class Processes {
   }
 
   async #start(number: number): Promise<void> {
-    const env = { LOG_LEVEL: "info", ...this.#env, NATS_URL: this.#bus.urls };
+    const env = { LOG_LEVEL: process.env.LOG_LEVEL === "debug" ? "debug" : "info", ...this.#env, NATS_URL: this.#bus.urls };
     for (let tries = 1; ; tries++) {
       try {
-        this.#gateways[number] = await startGateway({ env, timeout: 40_000 });
+        this.#gateways[number] = await startGateway({
+          env,
+          program: [process.execPath, this.#program],
+          timeout: 40_000,
+        });
         return;
       } catch (error) {
         // The bus may be away just then: a boot that fails closed is right (HIP §5), and an orchestrator tries again.

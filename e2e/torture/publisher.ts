@@ -5,7 +5,7 @@ import type { Publish } from "./history.ts";
 import { now } from "./history.ts";
 import type { Peer, PeerListener } from "./peer.ts";
 import type { Random } from "./random.ts";
-import { EXCHANGES, QUEUES, ROUTING_KEYS, type World } from "./world.ts";
+import { EXCHANGES, QUEUES, type World } from "./world.ts";
 
 /** Most messages without an answer. */
 const WINDOW = 200;
@@ -47,7 +47,7 @@ export async function publisher(world: World, random: Random, name: string, perS
     function publishOne(to: Peer, draw: Random, which: { id: string; channel: string; place: number }): void {
       const exchange = draw.chance(0.25) ? "" : draw.pick(Object.keys(EXCHANGES));
       const named = world.owned.size > 0 && draw.chance(0.3) ? [...world.owned] : QUEUES;
-      const routingKey = draw.pick(exchange === "" ? named : (ROUTING_KEYS[exchange] ?? [""]));
+      const routingKey = exchange === "" ? draw.pick(named) : world.routingKey(draw, exchange);
       const mandatory = draw.chance(0.4);
       const size = draw.chance(0.01) ? LARGE : draw.integer(0, 1_000);
       const publish: Publish = {
@@ -68,7 +68,11 @@ export async function publisher(world: World, random: Random, name: string, perS
 }
 
 /** Confirm tags are places: one channel, counted from 1. */
-function confirmsTo(unanswered: Map<number, Publish>, byId: ReadonlyMap<string, Publish>, world: World): PeerListener {
+export function confirmsTo(
+  unanswered: Map<number, Publish>,
+  byId: ReadonlyMap<string, Publish>,
+  world: World,
+): PeerListener {
   return {
     confirmed: (kind, tag, multiple) => {
       const answered = now();

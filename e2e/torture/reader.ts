@@ -3,8 +3,8 @@
 // Used by run.ts. Separate from the consumers, whose messages one cannot count so exactly.
 import { setTimeout as sleep } from "node:timers/promises";
 import type { JsMsg } from "@nats-io/jetstream";
-import { AckPolicy } from "@nats-io/jetstream";
-import { type Bus, openBus } from "../crosswire/bus.ts";
+import { AckPolicy, DeliverPolicy } from "@nats-io/jetstream";
+import type { Bus } from "../crosswire/bus.ts";
 import type { Reading } from "./history.ts";
 import type { Random } from "./random.ts";
 
@@ -19,6 +19,8 @@ export class Reader {
   readonly #bus: Bus;
   readonly #random: Random;
   readonly #seen: Set<number> = new Set();
+  /** The first sequence that the reader must receive. */
+  #start = 1;
   #first = 0;
   #trims = 0;
   #isStopping: boolean = false;
@@ -29,11 +31,16 @@ export class Reader {
     this.#random = random;
   }
 
-  static async start(urls: string, random: Random): Promise<Reader> {
-    const reader = new Reader(await openBus(urls), random);
+  /** Reads the messages that are published from now on. */
+  static async start(bus: Bus, random: Random): Promise<Reader> {
+    const reader = new Reader(bus, random);
     const config = { durable_name: NAME, ack_policy: AckPolicy.Explicit, headers_only: true, max_ack_pending: -1 };
-    await reader.#bus.manager.consumers.add(STREAM, { ...config, ack_wait: 10_000_000_000 });
+    const { delivered } = await insistent(() =>
+      bus.manager.consumers.add(STREAM, { ...config, deliver_policy: DeliverPolicy.New, ack_wait: 10_000_000_000 }),
+    );
+    reader.#start = delivered.stream_seq + 1;
     reader.#reading = reader.#read();
+    reader.#reading.catch(() => undefined); // `stop` throws the error
     return reader;
   }
 
@@ -43,10 +50,9 @@ export class Reader {
     await this.#reading;
     const { manager } = this.#bus;
     await insistent(() => manager.consumers.delete(STREAM, NAME));
-    await this.#bus.close();
     const missing: number[] = [];
     const last = [...this.#seen].reduce((most, each) => Math.max(most, each), 0);
-    for (let sequence = 1; sequence < last; sequence++) if (!this.#seen.has(sequence)) missing.push(sequence);
+    for (let sequence = this.#start; sequence < last; sequence++) if (!this.#seen.has(sequence)) missing.push(sequence);
     return { read: this.#seen.size, missing, trims: this.#trims };
   }
 
@@ -74,7 +80,7 @@ export class Reader {
 }
 
 /** The bus is killed now and then. */
-async function insistent<T>(ask: () => Promise<T>): Promise<T> {
+export async function insistent<T>(ask: () => Promise<T>): Promise<T> {
   for (const end = performance.now() + PATIENCE; ; await sleep(250)) {
     try {
       return await ask();

@@ -1,35 +1,35 @@
 // One torture run from beginning to end: processes, actors, faults, drain, verdict. Used by main.ts and torture.slow.test.ts,
 // which differ in how long they let it run and how they report. Separate so that both are the same run.
 
+import { openBus } from "../crosswire/bus.ts";
 import { consumer10, publisher10 } from "./actors10.ts";
+import { bulkClient } from "./bulk-client.ts";
 import { startBus } from "./bus.ts";
 import { consumer } from "./consumer.ts";
 import { deleteAll, drain } from "./drain.ts";
-import { dealers, dealFaults, type FaultKind } from "./faults.ts";
 import { forgetful } from "./forgetful.ts";
-import type { History } from "./history.ts";
+import { type History, now } from "./history.ts";
 import { check, explain } from "./laws/check.ts";
 import type { Violation } from "./laws/violation.ts";
 import { mover } from "./mover.ts";
+import { createNamespace } from "./namespaces.ts";
 import { noAckConsumer } from "./no-ack-consumer.ts";
 import { owner } from "./owner.ts";
+import { prepare } from "./prepare.ts";
 import { Processes } from "./processes.ts";
 import { publisher } from "./publisher.ts";
 import { purger } from "./purger.ts";
-import { randomOf } from "./random.ts";
+import { type Random, randomOf } from "./random.ts";
 import { Reader } from "./reader.ts";
-import { declareExchange, declareQueue, topologist } from "./topologist.ts";
-import { EXCHANGES, PATIENCE, PATIENCE_OF_THREE, PURGED_QUEUES, QUEUES, World } from "./world.ts";
+import { replyClient } from "./reply-client.ts";
+import { argumentsOf, playSchedule, type RunOptions } from "./schedule.ts";
+import { DIMENSIONS, describeSetup, drawSetup } from "./setup.ts";
+import { createStorage } from "./storage.ts";
+import { topologist } from "./topologist.ts";
+import { PATIENCE, PATIENCE_OF_THREE, PURGED_QUEUES, World } from "./world.ts";
 
-/** What to run. The seed decides operations and faults; their timing against each other varies. */
-export interface TortureOptions {
-  readonly seed: number;
-  /** How long the actors work; boot, drain and verdict come on top. */
-  readonly seconds: number;
-  readonly faults: readonly FaultKind[];
+export interface TortureOptions extends RunOptions {
   readonly gateways?: number;
-  /** nats-servers: one, or a cluster of three with three copies. */
-  readonly servers?: 1 | 3;
   /** Messages a second, all publishers together. */
   readonly rate?: number;
 }
@@ -55,56 +55,92 @@ const TOPOLOGISTS = 2;
 
 /** Runs it; throws only where it cannot be run at all. */
 export async function torture(options: TortureOptions): Promise<TortureResult> {
-  const { seed, seconds, faults, gateways = 3, servers = 1, rate = 200 } = options;
-  const random = (name: string): ReturnType<typeof randomOf> => randomOf(seed, name);
-  let processes: Processes | undefined;
-  const world = new World(gateways, servers === 3 ? PATIENCE_OF_THREE : PATIENCE, (gateway) =>
-    processes?.portOf(gateway),
-  );
-  const bus = await startBus(servers);
-  processes = await Processes.start(gateways, bus, world.history.faults);
+  const { seed, gateways = 3, servers = 1, rate = 200, program } = options;
+  const random = (name: string): Random => randomOf(seed, name);
+  const setup = drawSetup(DIMENSIONS, options);
+  const namespace = await createNamespace(setup.namespace);
+  const storage = await createStorage(setup, seed);
+  const patience = servers === 3 ? PATIENCE_OF_THREE : PATIENCE;
+  const world: World = new World(setup, namespace, gateways, patience, (gateway) => processes.portOf(gateway));
+  const { history } = world;
+  const bus = await startBus(servers, namespace, storage);
+  const processes = await Processes.start(gateways, bus, history.faults, namespace.env, program);
+  const observer = await openBus(bus.urls, namespace.nats?.login);
+  let reader: Reader | undefined;
+  const startReader = async (): Promise<void> => {
+    if (setup.nativeReader) reader = await Reader.start(observer, random("reader"));
+  };
   try {
-    const reader = await Reader.start(bus.urls, random("reader"));
-    await prepare(world);
-    const actors = [
-      ...times(PUBLISHERS, (n) => publisher(world, random(`publisher ${n}`), `p${n}`, rate / PUBLISHERS)),
-      ...times(CONSUMERS, (n) => consumer(world, random(`consumer ${n}`), `c${n}`)),
-      ...times(NO_ACK_CONSUMERS, (n) => noAckConsumer(world, random(`no-ack consumer ${n}`), `n${n}`)),
-      ...times(FORGETFUL, (n) => forgetful(world, random(`forgetful consumer ${n}`), `f${n}`)),
-      ...times(PUBLISHERS_10, (n) => publisher10(world, random(`publisher of 1.0 ${n}`), `P${n}`, rate / PUBLISHERS)),
-      ...times(CONSUMERS_10, (n) => consumer10(world, random(`consumer of 1.0 ${n}`), `C${n}`)),
-      ...times(MOVERS, (n) => mover(world, random(`mover ${n}`), `m${n}`)),
-      ...times(OWNERS, (n) => owner(world, random(`owner ${n}`), `o${n}`)),
-      ...PURGED_QUEUES.map((queue, n) => purger(world, random(`purger ${n}`), `u${n}`, queue)),
-      ...times(TOPOLOGISTS, (n) => topologist(world, random(`topologist ${n}`))),
-    ];
-    const end = setTimeout(() => world.stopping.abort(), seconds * 1_000);
-    await Promise.all([...actors, ...dealers(servers, faults).map(deal)]);
-    clearTimeout(end);
-    world.history.reading = await reader.stop();
-    await drain(world, random("drain"), bus.url);
-    await deleteAll(world, random("delete"), bus.url, processes.live);
+    await prepare(world, random("prepare"), "parked");
+    await churnAlone(world, random, options.seconds);
+    // A storage fault would leave gaps in the reader's sequences, so the reader starts after it.
+    if (storage === undefined) await startReader();
+    const schedule = playSchedule(options, processes, storage, {
+      failed: ({ mayLoseMessages, mayLoseTopology }) => {
+        history.storageFailure = { mayLoseMessages, mayLoseTopology, from: now(), until: Number.POSITIVE_INFINITY };
+      },
+      restarted: async () => {
+        if (history.storageFailure !== undefined) history.storageFailure.until = now();
+        await prepare(world, random("prepare again"), "parked-again");
+        await startReader();
+      },
+    });
+    await Promise.all([...startActors(world, random, rate), schedule.then(() => world.stopping.abort())]);
+    if (reader !== undefined) history.reading = await reader.stop();
+    await drain(world, random("drain"), observer);
+    await deleteAll(world, random("delete"), observer, processes.live);
+  } catch (error) {
+    world.complain(`the run ended early: ${error instanceof Error ? error.stack : error}`);
   } finally {
+    world.stopping.abort();
+    await observer.close();
     await processes.stop();
   }
   const logs = processes.logs();
-  return { history: world.history, violations: check(world.history), logs };
-
-  function deal(kinds: readonly FaultKind[], n: number): Promise<void> {
-    if (processes === undefined) throw new Error("no processes");
-    const blows = dealFaults(processes, random(n === 0 ? "faults" : `faults ${n}`), kinds, world);
-    // What cannot be brought back ends the run.
-    return blows.finally(() => kinds.length > 0 && world.stopping.abort());
-  }
+  return { history, violations: check(history), logs };
 }
 
-async function prepare(world: World): Promise<void> {
-  const peer = await world.connect(randomOf(0, "prepare"), {}, 0);
-  if (peer === undefined) throw new Error("no gateway answers");
-  await peer.ask(1, "channel.open", {});
-  for (const exchange of Object.keys(EXCHANGES)) await declareExchange(world, peer, exchange);
-  for (const queue of QUEUES) await declareQueue(world, peer, queue);
-  peer.destroy();
+/**
+ * Compacts the stream around the parked backlogs while reply queues come and go. The leader pauses in proportion to the duration
+ * of a compaction, so under the full load it compacts only about twice a minute.
+ */
+async function churnAlone(world: World, random: (name: string) => Random, seconds: number): Promise<void> {
+  const { parkedQueues, replyClients } = world.setup;
+  if (parkedQueues === 0 || replyClients === 0) return;
+  const stop = AbortSignal.timeout(seconds * 1_000);
+  await Promise.all([
+    bulkClient(world, random("bulk client"), stop),
+    ...times(replyClients, (n) => replyClient(world, random(`early reply client ${n}`), stop)),
+  ]);
+}
+
+function startActors(world: World, random: (name: string) => Random, rate: number): Promise<void>[] {
+  const { protocol, settle, replyClients } = world.setup;
+  const noAckConsumers = settle === "mixed" ? NO_ACK_CONSUMERS : 0;
+  const actors = [
+    ...times(OWNERS, (n) => owner(world, random(`owner ${n}`), `o${n}`)),
+    ...PURGED_QUEUES.map((queue, n) => purger(world, random(`purger ${n}`), `u${n}`, queue)),
+    ...times(TOPOLOGISTS, (n) => topologist(world, random(`topologist ${n}`))),
+    ...times(replyClients, (n) => replyClient(world, random(`reply client ${n}`), world.stopping.signal)),
+  ];
+  if (protocol !== "1.0") {
+    actors.push(
+      ...times(PUBLISHERS, (n) => publisher(world, random(`publisher ${n}`), `p${n}`, rate / PUBLISHERS)),
+      ...times(CONSUMERS, (n) => consumer(world, random(`consumer ${n}`), `c${n}`)),
+      ...times(noAckConsumers, (n) => noAckConsumer(world, random(`no-ack consumer ${n}`), `n${n}`)),
+      ...times(FORGETFUL, (n) => forgetful(world, random(`forgetful consumer ${n}`), `f${n}`)),
+    );
+  }
+  if (protocol !== "0-9-1") {
+    const [publishers, consumers] = protocol === "both" ? [PUBLISHERS_10, CONSUMERS_10] : [PUBLISHERS, CONSUMERS];
+    actors.push(
+      ...times(publishers, (n) => publisher10(world, random(`publisher of 1.0 ${n}`), `P${n}`, rate / PUBLISHERS)),
+      ...times(consumers, (n) => consumer10(world, random(`consumer of 1.0 ${n}`), `C${n}`)),
+      ...times(noAckConsumers, (n) => consumer10(world, random(`settled consumer of 1.0 ${n}`), `N${n}`, true)),
+      ...times(MOVERS, (n) => mover(world, random(`mover ${n}`), `m${n}`)),
+    );
+  }
+  return actors;
 }
 
 function times<T>(count: number, make: (n: number) => T): T[] {
@@ -112,11 +148,8 @@ function times<T>(count: number, make: (n: number) => T): T[] {
 }
 
 /** What a failed run prints: every law that was broken, the first breaches of each with their history, and the seed. */
-export function report(
-  { seed, seconds, faults, servers }: TortureOptions,
-  { history, violations }: TortureResult,
-): string {
-  const lines: string[] = [summary(history)];
+export function report(options: TortureOptions, { history, violations }: TortureResult): string {
+  const lines: string[] = [describeSetup(drawSetup(DIMENSIONS, options)), summary(history)];
   const byLaw = groupBy(violations, ({ law }) => law);
   for (const [law, all] of byLaw) {
     lines.push(`\n${law}: ${all.length}`);
@@ -132,8 +165,7 @@ export function report(
     }
   }
   if (violations.length > 0) {
-    const again = `--seed ${seed} --seconds ${seconds} --faults ${faults.join(",") || "none"}${servers === 3 ? " --servers 3" : ""}`;
-    lines.push(`\n${violations.length} breaches; run it again by: node e2e/torture/main.ts ${again}`);
+    lines.push(`\n${violations.length} breaches; run it again by: node e2e/torture/main.ts ${argumentsOf(options)}`);
   }
   return lines.join("\n");
 }
@@ -157,7 +189,8 @@ export function summary(history: History): string {
     `${ownerships.length} exclusive queues`,
     `${operations.length} operations (${unknown} unknown)`,
     `${drained.size} queues drained`,
-    `${reading?.trims} trims seen by who read ${reading?.read}`,
+    `${history.replyQueues} reply queues`,
+    reading === undefined ? "no native reader" : `${reading.read} read natively during ${reading.trims} trims`,
     kinds.length === 0 ? "no faults" : kinds.join(", "),
   ].join("; ");
 }

@@ -1,9 +1,9 @@
 // An actor that changes the topology: binds, unbinds, declares and deletes on any gateway, while others publish and
 // consume. Separate from the other actors because its operations are what decides where messages belong.
-import type { OperationKind } from "./history.ts";
+import type { Operation, OperationKind } from "./history.ts";
 import type { Answer, Peer } from "./peer.ts";
 import type { Random } from "./random.ts";
-import { BINDING_KEYS, CHURNED_EXCHANGE, CHURNED_QUEUES, EXCHANGES, QUEUES, type World } from "./world.ts";
+import { CHURNED_EXCHANGE, CHURNED_QUEUES, EXCHANGES, QUEUES, type World } from "./world.ts";
 
 export async function topologist(world: World, random: Random): Promise<void> {
   while (!world.isStopping) {
@@ -34,11 +34,17 @@ async function changeSomething(world: World, peer: Peer, random: Random): Promis
 function bind(world: World, peer: Peer, random: Random, kind: Extract<OperationKind, "bind" | "unbind">) {
   const queue = random.pick(QUEUES);
   const exchange = random.pick(Object.keys(EXCHANGES));
-  const key = random.pick(BINDING_KEYS[exchange] ?? [""]);
+  return bindQueue(world, peer, { queue, exchange, key: world.bindingKey(random, exchange) }, kind);
+}
+
+export function bindQueue(
+  world: World,
+  peer: Peer,
+  { queue, exchange, key }: Pick<Operation, "queue" | "exchange" | "key">,
+  kind: "bind" | "unbind" = "bind",
+): Promise<Answer> {
   return operated(world, peer, kind, { queue, exchange, key }, () =>
-    kind === "bind"
-      ? peer.ask(1, "queue.bind", { queue, exchange, routingKey: key })
-      : peer.ask(1, "queue.unbind", { queue, exchange, routingKey: key }),
+    peer.ask(1, `queue.${kind}`, { queue, exchange, routingKey: key }),
   );
 }
 

@@ -2,8 +2,10 @@
 // Separate from the run, which makes it and lets the actors loose.
 import { setTimeout as sleep } from "node:timers/promises";
 import { emptyHistory, type History, now, type Operation, type OperationKind } from "./history.ts";
+import type { Namespace } from "./namespaces.ts";
 import { type Answer, Peer, type PeerListener } from "./peer.ts";
 import type { Random } from "./random.ts";
+import type { Setup } from "./setup.ts";
 
 /** Name → kind. The last one comes and goes. */
 export const EXCHANGES = {
@@ -40,18 +42,19 @@ export const QUEUES: readonly string[] = [
 export const OWNED_NAMES: readonly string[] = ["own-0", "own-1"];
 
 /** What is bound, and what is published: some overlap, some match nothing. */
-export const BINDING_KEYS: Readonly<Record<string, readonly string[]>> = {
+const BINDING_KEYS: Readonly<Record<string, readonly string[]>> = {
   "t-direct": ["a", "b", "c"],
   "t-fanout": ["", "k"],
   "t-topic": ["a.*", "*.b", "#", "a.#", "a.b", "c.d.e"],
   "t-churn": ["", "k"],
 };
-export const ROUTING_KEYS: Readonly<Record<string, readonly string[]>> = {
+const ROUTING_KEYS: Readonly<Record<string, readonly string[]>> = {
   "t-direct": ["a", "b", "c", "d"],
   "t-fanout": ["", "a"],
   "t-topic": ["a.b", "a.c", "b.b", "a.b.c", "c.d.e"],
   "t-churn": ["", "z"],
 };
+const ID_BINDING_KEYS: readonly string[] = ["order.*.failed", "order.*.ok", "order.#"];
 
 /** What an operation is about, and who asks where that matters. */
 interface Asked {
@@ -75,10 +78,23 @@ export class World {
   /** Undefined while the gateway is down. */
   readonly portOf: (gateway: number) => number | undefined;
   readonly gateways: number;
+  readonly setup: Setup;
+  readonly namespace: Namespace;
+  /** Queues whose backlog waits until the end. Their names sort after those of reply queues. */
+  readonly parked: readonly string[];
   readonly #patience: number;
 
   /** `patience`: what a question may take, milliseconds. */
-  constructor(gateways: number, patience: number, portOf: (gateway: number) => number | undefined) {
+  constructor(
+    setup: Setup,
+    namespace: Namespace,
+    gateways: number,
+    patience: number,
+    portOf: (gateway: number) => number | undefined,
+  ) {
+    this.setup = setup;
+    this.namespace = namespace;
+    this.parked = Array.from({ length: setup.parkedQueues }, (_, n) => `parked-${n}`);
     this.gateways = gateways;
     this.#patience = patience;
     this.portOf = portOf;
@@ -86,6 +102,17 @@ export class World {
 
   get isStopping(): boolean {
     return this.stopping.signal.aborted;
+  }
+
+  bindingKey(random: Random, exchange: string): string {
+    const hasId = this.setup.routingKeys === "ids" && exchange === "t-topic" && random.chance(0.5);
+    return random.pick(hasId ? ID_BINDING_KEYS : (BINDING_KEYS[exchange] ?? [""]));
+  }
+
+  routingKey(random: Random, exchange: string): string {
+    const hasId = this.setup.routingKeys === "ids" && exchange !== "t-direct" && random.chance(0.8);
+    if (hasId) return `order.${random.integer(0, 1e9)}.${random.chance(0.1) ? "failed" : "ok"}`;
+    return random.pick(ROUTING_KEYS[exchange] ?? [""]);
   }
 
   /** A pause that the end of the work cuts short. */
@@ -99,7 +126,7 @@ export class World {
     for (let tries = 0; tries < 600; tries++) {
       const gateway = tries === 0 && named !== undefined ? named : random.integer(0, this.gateways - 1);
       const port = this.portOf(gateway);
-      const peer = port === undefined ? undefined : await Peer.open(port, gateway, listener);
+      const peer = port === undefined ? undefined : await Peer.open(port, gateway, listener, this.namespace.login);
       if (peer !== undefined) {
         void peer.closed.then(() => this.#judge(peer));
         return peer;

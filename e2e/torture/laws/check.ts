@@ -16,12 +16,29 @@ import { exclusiveIsExclusive, ownersGone } from "./ownership.ts";
 import { Purges, purgeCountsWhatItTook, purgedIsGone } from "./purge.ts";
 import { nothingIsLeft, orderIsKept, secondIsFlagged, settledIsSettled } from "./settlement.ts";
 import { keyMatches, Spans } from "./spans.ts";
+import { afterFailure, beforeFailure } from "./storage.ts";
 import { allOrNothing } from "./transactions.ts";
 import { wantedIsNotTrimmed } from "./trim.ts";
 import type { Violation } from "./violation.ts";
 
+/** Laws that hold across a storage fault: always, and if the fault must lose no message. */
+const INTEGRITY_LAWS: readonly string[] = ["delivered as published"];
+const LOSS_LAWS: readonly string[] = ["confirmed is delivered", "handed back comes again"];
+
 /** Every breach of every law. */
-export function check(recorded: History): Violation[] {
+export function check(history: History): Violation[] {
+  const failure = history.storageFailure;
+  if (failure === undefined) return checkAll(history);
+  const across = failure.mayLoseMessages ? INTEGRITY_LAWS : [...INTEGRITY_LAWS, ...LOSS_LAWS];
+  const violations = [
+    ...checkAll(beforeFailure(history, failure)),
+    ...checkAll(afterFailure(history, failure)),
+    ...checkAll(history).filter(({ law }) => across.includes(law)),
+  ];
+  return [...new Map(violations.map((each) => [each.text, each])).values()];
+}
+
+function checkAll(recorded: History): Violation[] {
   const history = { ...recorded, operations: [...recorded.operations, ...ownersGone(recorded)] };
   const spans = new Spans(history);
   const published = byId(history.publishes);
@@ -94,6 +111,9 @@ export function explain(history: History, { message, queue, at }: Violation): st
     if (times.length > 0 && (from > last || until < first)) continue;
     lines.push({ at: from, text: `${span(from, until)} ${kind} ${target < 0 ? "" : target}` });
   }
+  const failure = history.storageFailure;
+  if (failure !== undefined)
+    lines.push({ at: failure.from, text: `${span(failure.from, failure.until)} storage fault` });
   return lines.sort((a, b) => a.at - b.at).map(({ text }) => text.trimEnd());
 }
 

@@ -25,7 +25,7 @@ export interface Place {
 export type Work = (place: Place) => Promise<void>;
 
 /** The same on Microsoft's SDK, with a client of its own. */
-type SdkWork = (client: ServiceBusClient, place: Place) => Promise<void>;
+export type SdkWork = (client: ServiceBusClient, place: Place) => Promise<void>;
 
 export function onSdk(work: SdkWork): Work {
   return async (place) => {
@@ -174,7 +174,7 @@ async function completeLate(...what: Parameters<typeof complete>): Promise<void>
 export async function drain(client: ServiceBusClient, place: Place, end: number): Promise<void> {
   const { gateway, ledger } = place;
   const receiver = client.createReceiver(QUEUE, NO_RENEWAL);
-  for (let isEmpty = false; (!isEmpty || ledger.owed.length > 0) && Date.now() < end; ) {
+  for (let isEmpty = false; (!isEmpty || ledger.owed.some(({ queue }) => queue === undefined)) && Date.now() < end; ) {
     // Longer than a lock of a killed gateway lasts.
     const messages = await receiver.receiveMessages(10, { maxWaitTimeInMs: 10_000 });
     isEmpty = messages.length === 0;

@@ -4,6 +4,7 @@
 //   - the messages of a session come in order;
 //   - what was sent is completed in the end, deferred messages included;
 //   - a transaction is whole or not at all, also where nobody was told its outcome.
+// Messages sent before a storage fault may come again, and may be missing unless the fault must lose none.
 // Clients tell it what they do, before and after they do it. Only what is certain from that is a violation.
 import type { ServiceBusReceivedMessage } from "@azure/service-bus";
 
@@ -36,6 +37,12 @@ export interface Entry {
   isCompleted: boolean;
   /** A client has begun to complete it: that may have been done though nobody was told. */
   isAsked: boolean;
+  /** A storage fault may have undone its settlement. */
+  mayRepeat?: boolean;
+  /** A storage fault may have removed it, or it was in flight to a receive-and-delete client that lost its link. */
+  mayBeLost?: boolean;
+  /** Its queue, unless that is one of the two shared queues. */
+  queue?: string;
   /** How often it has come. */
   deliveries: number;
   deferred: NonNullable<ServiceBusReceivedMessage["sequenceNumber"]> | undefined;
@@ -76,6 +83,14 @@ export class Ledger {
     return [...this.#entries.values()].filter(isOwed);
   }
 
+  /** The store is being damaged. The laws still apply in full to all later messages. */
+  storageFailed(mayLoseMessages: boolean): void {
+    for (const entry of this.#entries.values()) {
+      entry.mayRepeat = true;
+      entry.mayBeLost ||= mayLoseMessages;
+    }
+  }
+
   /** A message is about to be sent. */
   sending(session?: string, due = 0): Entry {
     const others = session === undefined ? undefined : (this.#sessions.get(session) ?? []);
@@ -96,8 +111,8 @@ export class Ledger {
     const entry = sent.sequence === `${sequenceNumber}` ? sent : this.#again(sent, `${sequenceNumber}`, gateway);
     const now = Date.now();
     const what = `${entry.id} (sequence ${sequenceNumber}, delivery ${deliveryCount}, at ${now - this.#begun} ms)`;
-    if (entry.isCompleted) this.violations.push(`${what} came again after it was completed`);
-    if (this.#isLocked(entry.lockedUntil, entry.lockedAt, now) && entry.session === undefined) {
+    if (entry.isCompleted && !entry.mayRepeat) this.violations.push(`${what} came again after it was completed`);
+    if (this.#isLocked(entry.lockedUntil, entry.lockedAt, now) && entry.session === undefined && !entry.mayRepeat) {
       this.violations.push(`${what} came ${entry.lockedUntil - now} ms before its lock ended`);
     }
     if (now < entry.due) this.violations.push(`${what} came ${entry.due - now} ms early`);
@@ -179,7 +194,9 @@ export class Ledger {
 
   /** The transactions of which a part was done, after all queues are empty. */
   get torn(): readonly string[] {
-    return this.#transactions.flatMap(({ taken, sent, outcome }) => {
+    return this.#transactions.flatMap(({ taken: all, sent, outcome }) => {
+      if (sent.some(({ mayBeLost }) => mayBeLost)) return [];
+      const taken = all.filter(([{ mayRepeat }]) => !mayRepeat);
       const came = sent.filter(({ deliveries }) => deliveries > 0).length;
       const back = taken.filter(([entry, deliveries]) => entry.deliveries > deliveries).length;
       const isWhole = came === sent.length && back === 0;
@@ -196,6 +213,6 @@ export class Ledger {
   }
 }
 
-function isOwed({ isStored, isCompleted, isAsked }: Entry): boolean {
-  return isStored && !isCompleted && !isAsked;
+function isOwed({ isStored, isCompleted, isAsked, mayBeLost }: Entry): boolean {
+  return isStored && !isCompleted && !isAsked && !mayBeLost;
 }

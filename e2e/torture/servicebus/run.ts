@@ -2,13 +2,17 @@
 // torture of AMQP because its clients have locks instead of deliveries, and its laws are about these.
 import { setTimeout as sleep } from "node:timers/promises";
 import { ServiceBusClient } from "@azure/service-bus";
-import { PATIENCE } from "../../harness/patience.ts";
+import { PATIENCE, until } from "../../harness/patience.ts";
 import { connectionString, entityFile } from "../../servicebus/entity-file.ts";
 import { startBus } from "../bus.ts";
-import { dealers, dealFaults, type FaultKind } from "../faults.ts";
 import type { Fault } from "../history.ts";
+import { createNamespace } from "../namespaces.ts";
 import { Processes } from "../processes.ts";
 import { randomOf } from "../random.ts";
+import { playSchedule, type RunOptions } from "../schedule.ts";
+import { describeSetup, drawSetup, SERVICE_BUS_DIMENSIONS } from "../setup.ts";
+import { createStorage } from "../storage.ts";
+import { drainBacklogs, park, receiveAndDelete } from "./backlogs.ts";
 import {
   drain,
   move,
@@ -26,19 +30,19 @@ import { Ledger, LOCK } from "./ledger.ts";
 
 const GATEWAYS = 2;
 
-export interface ServiceBusTorture {
-  /** Decides the faults. */
-  readonly seed: number;
-  readonly seconds: number;
-  readonly faults: readonly FaultKind[];
-  readonly servers: 1 | 3;
-}
-
 /** Returns what broke a law, and what was done, in one line. */
-export async function tortureServiceBus({ seed, seconds, faults, servers }: ServiceBusTorture): Promise<{
+export async function tortureServiceBus(options: RunOptions): Promise<{
   readonly violations: readonly string[];
   readonly summary: string;
+  /** The gateways' logs. */
+  readonly log: string;
 }> {
+  const { seed, servers = 1, program } = options;
+  const setup = drawSetup(SERVICE_BUS_DIMENSIONS, options);
+  const namespace = await createNamespace(setup.namespace, true);
+  const storage = await createStorage(setup, seed);
+  const parked = Array.from({ length: setup.parkedQueues }, (_, n) => `parked-${n}`);
+  const deleting = Array.from({ length: setup.settle === "mixed" ? GATEWAYS : 0 }, (_, n) => `deleting-${n}`);
   const dealt: Fault[] = [];
   // A nats-server that runs alone forgets all locks when it is killed, and a gateway that is stopped in order gives up its own.
   // Microsoft's SDK closes the link of a session, and so gives it up, where its gateway stands still.
@@ -53,54 +57,69 @@ export async function tortureServiceBus({ seed, seconds, faults, servers }: Serv
   const ledger = new Ledger(isForgotten);
   const Properties = { LockDuration: `PT${LOCK / 1_000}S`, MaxDeliveryCount: 2_000 };
   const entities = [
-    { Name: QUEUE, Properties },
+    ...[QUEUE, ...parked, ...deleting].map((Name) => ({ Name, Properties })),
     { Name: SESSIONS, Properties: { ...Properties, RequiresSession: true } },
   ];
-  const bus = await startBus(servers, ["AMQP", "KV_amqp", "AMQP_SB"]);
-  const env = { AMQP_SERVICEBUS_CONFIG: entityFile(entities) };
-  const processes = await Processes.start(GATEWAYS, bus, dealt, env);
+  const bus = await startBus(servers, namespace, storage, ["AMQP", "KV_amqp", "AMQP_SB"]);
+  const env = { ...namespace.env, AMQP_SERVICEBUS_CONFIG: entityFile(entities) };
+  const processes = await Processes.start(GATEWAYS, bus, dealt, env, program);
   const stopping = new AbortController();
+  const placeAt = (gateway: number): Place => ({
+    gateway,
+    port: processes.portOf(gateway) ?? 0,
+    ledger,
+    stop: stopping.signal,
+  });
+  const wasDisturbed = (gateway: number, since: number): boolean => {
+    processes.logs(); // records the lapsed leases
+    return dealt.some(({ target, until }) => (target === gateway || target < 0) && until >= since);
+  };
+  const deleters = deleting.map((queue) => onSdk(receiveAndDelete(queue, randomOf(seed, queue), wasDisturbed)));
   try {
+    await park(placeAt(0), parked);
     const peers = Array.from({ length: GATEWAYS }, (_, gateway) =>
       [
         ...[send, receive, receive, sendToSessions(`g${gateway}`), receiveSessions, receiveSessions].map(onSdk),
         move,
+        ...deleters.slice(gateway, gateway + 1),
       ].map((work) => persist(processes, work, { gateway, ledger, stop: stopping.signal })),
     );
-    const end = setTimeout(() => stopping.abort(), seconds * 1_000);
-    const world = {
-      gateways: GATEWAYS,
-      get isStopping() {
-        return stopping.signal.aborted;
-      },
-      pause: (milliseconds: number) =>
-        sleep(milliseconds, undefined, { signal: stopping.signal }).catch(() => undefined),
-    };
-    const blows = dealers(servers, faults).map((kinds, n) =>
-      dealFaults(processes, randomOf(seed, `faults ${n}`), kinds, world),
-    );
-    await Promise.all([...peers.flat(), ...blows]).finally(() => stopping.abort());
-    clearTimeout(end);
-    const place = { gateway: 0, port: processes.portOf(0) ?? 0, ledger, stop: stopping.signal };
+    const schedule = playSchedule(options, processes, storage, {
+      failed: ({ mayLoseMessages }) => ledger.storageFailed(mayLoseMessages),
+      restarted: () => park(placeAt(0), parked),
+    });
+    await Promise.all([...peers.flat(), schedule.then(() => stopping.abort())]);
+    // Once more without faults, which excuse losses.
+    await Promise.all(deleters.map((work, gateway) => until(() => work(placeAt(gateway)).catch(() => false))));
+    const place = placeAt(0);
     const client = new ServiceBusClient(connectionString(place.port)); // tries again
-    await drain(client, place, Date.now() + PATIENCE);
-    await client.close();
+    await Promise.all([drain(client, place, Date.now() + PATIENCE), drainBacklogs(place)]).finally(() =>
+      client.close(),
+    );
+  } catch (error) {
+    ledger.violations.push(`the run ended early: ${error instanceof Error ? error.stack : error}`);
   } finally {
+    stopping.abort();
     await processes.stop();
   }
-  const missing = ledger.owed.map(({ id, session }) => `${id} of ${session ?? "no session"} is missing`);
+  const missing = ledger.owed.map(({ id, session, queue }) => `${id} of ${session ?? queue ?? QUEUE} is missing`);
   const kinds = [...new Set(dealt.map(({ kind }) => kind))];
   const counts = kinds.map((kind) => `${dealt.filter((fault) => fault.kind === kind).length} ${kind}`);
   const { transactions, torn } = ledger;
   const ends = Object.entries(transactions).map(([outcome, count]) => `${count} ${outcome}`);
   const summary = [
+    describeSetup(setup),
     `${ledger.size} messages, ${missing.length} missing`,
     `transactions: ${ends.join(", ")}`,
     counts.join(", ") || "no faults",
   ].join("; ");
   // A run in which nothing happened says nothing.
   const idle = transactions.committed === 0 ? ["no transaction was committed"] : [];
-  return { violations: [...ledger.violations, ...torn, ...missing, ...idle], summary };
+  const log = processes
+    .logs()
+    .map(({ gateway, text }) => `${gateway} ${text}`)
+    .join("\n");
+  return { log, violations: [...ledger.violations, ...torn, ...missing, ...idle], summary };
 }
 
 /** Does the work until it fails, then again. */
