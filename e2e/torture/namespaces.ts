@@ -57,9 +57,12 @@ function deploymentPermissions(hasServiceBus: boolean): string {
   if (block === undefined) throw new Error("docs/deployment.md has no permissions block");
   if (!hasServiceBus) return block;
   const [, publish, subscribe] = /Service Bus.{0,60}to publish to(.*?)to subscribe to(.*?`)\.\s/s.exec(document) ?? [];
-  if (publish === undefined || subscribe === undefined) throw new Error("docs/deployment.md has no permissions for Service Bus");
+  if (publish === undefined || subscribe === undefined)
+    throw new Error("docs/deployment.md has no permissions for Service Bus");
   const subjects = (text: string): string => (text.match(/`.+?`/g) ?? []).join(", ").replaceAll("`", '"');
-  return block.replace("publish: [", (start) => `${start}${subjects(publish)},`).replace("subscribe: [", (start) => `${start}${subjects(subscribe)},`);
+  return block
+    .replace("publish: [", (start) => `${start}${subjects(publish)},`)
+    .replace("subscribe: [", (start) => `${start}${subjects(subscribe)},`);
 }
 
 function jsonFile(text: string): string {

@@ -140,7 +140,11 @@ export class Processes {
   }
 
   async #start(number: number): Promise<void> {
-    const env = { LOG_LEVEL: process.env.LOG_LEVEL === "debug" ? "debug" : "info", ...this.#env, NATS_URL: this.#bus.urls };
+    const env = {
+      LOG_LEVEL: process.env.LOG_LEVEL === "debug" ? "debug" : "info",
+      ...this.#env,
+      NATS_URL: this.#bus.urls,
+    };
     for (let tries = 1; ; tries++) {
       try {
         this.#gateways[number] = await startGateway({

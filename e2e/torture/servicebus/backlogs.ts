@@ -14,7 +14,6 @@ const BURST_MESSAGES = 500;
 const SHORT_WAITS_PER_BURST = 10;
 const QUEUE_CONCURRENCY = 16;
 const RETRY_DELAY_MS = 250;
-const RECEIVE_AND_DELETE = { receiveMode: "receiveAndDelete" } as const;
 
 export async function park({ port, ledger }: Place, queues: readonly string[]): Promise<void> {
   await forEachQueue(port, queues, (client, queue) => fill(client, ledger, queue, PARKED_MESSAGES));
@@ -33,7 +32,7 @@ export function receiveAndDelete(
     const began = now();
     let hasFailed = true;
     try {
-      const receiver = client.createReceiver(queue, RECEIVE_AND_DELETE);
+      const receiver = client.createReceiver(queue, { receiveMode: "receiveAndDelete" });
       for (let round = 0; exposed.some(({ isCompleted }) => !isCompleted); round++) {
         const isShort = round < SHORT_WAITS_PER_BURST;
         const maxWaitTimeInMs = isShort ? random.pick([5, 20, 50, 100]) : 2_000;
@@ -54,7 +53,7 @@ export async function drainBacklogs({ port, gateway, ledger }: Place): Promise<v
   const queues = new Set(ledger.owed.flatMap(({ queue }) => queue ?? []));
   let progress = now();
   await forEachQueue(port, [...queues], async (client, queue) => {
-    const receiver = client.createReceiver(queue, RECEIVE_AND_DELETE);
+    const receiver = client.createReceiver(queue, { receiveMode: "receiveAndDelete" });
     for (
       let owed = owedBy(ledger, queue);
       owed.length > 0 && now() < progress + PATIENCE;

@@ -87,6 +87,20 @@ it("the messages of a session come in order, to one client", () => {
   expect(ledger.violations.length).toBe(2);
 });
 
+it.each([true, false])("a storage fault excuses only earlier messages (may lose them: %s)", (mayLose) => {
+  const ledger = new Ledger(never);
+  const [waiting, done] = [stored(ledger), stored(ledger)];
+  done.isCompleted = true;
+  ledger.storageFailed(mayLose);
+  const later = stored(ledger);
+  expect(ledger.owed).toEqual(mayLose ? [later] : [waiting, later]);
+  ledger.received(message(done), 0);
+  expect(ledger.violations).toEqual([]);
+  later.isCompleted = true;
+  ledger.received(message(later), 0);
+  expect(ledger.violations).toEqual([expect.stringMatching(/again/)]);
+});
+
 describe("a transaction", () => {
   const [ALL, NOTHING, PART] = ["all of it", "nothing", "a part of it"];
 

@@ -1,0 +1,10 @@
+// The seeds that CI runs. setup.test.ts checks that they cover the dimensions, so a new value may need another seed.
+// They are grouped by test file, because files run in parallel.
+
+export const CI_SEEDS = {
+  processFaults: [2753, 273],
+  powerCuts: [1180, 166],
+  damagedFiles: [7852, 60, 1497, 471],
+} as const;
+
+export const SERVICE_BUS_CI_SEEDS = [2, 88, 155, 1971] as const;

@@ -1,0 +1,37 @@
+// The drawing of setups, and the coverage of the seeds that CI runs.
+import { expect, it } from "vitest";
+import { CI_SEEDS, SERVICE_BUS_CI_SEEDS } from "./seeds.ts";
+import { DIMENSIONS, describeSetup, drawSetup, SERVICE_BUS_DIMENSIONS, type Setup } from "./setup.ts";
+
+const setups = Object.values(CI_SEEDS)
+  .flat()
+  .map((seed) => drawSetup(DIMENSIONS, { seed }));
+
+it.each(Object.keys(DIMENSIONS) as (keyof Setup)[])("CI covers the dimension %s", (name) => {
+  // Queue counts are covered by the page sizes that they exceed.
+  const kind = (value: unknown): unknown =>
+    name === "parkedQueues" ? [0, 256, 1_024].findLast((size) => Number(value) > size) : value;
+  expect(new Set(setups.map((setup) => kind(setup[name])))).toEqual(new Set(DIMENSIONS[name].map(kind)));
+});
+
+it.each(["namespace", "settle", "storage", "outage"] as const)("CI covers Service Bus's dimension %s", (name) => {
+  const drawn = SERVICE_BUS_CI_SEEDS.map((seed) => drawSetup(SERVICE_BUS_DIMENSIONS, { seed })[name]);
+  expect(new Set(drawn)).toEqual(new Set(SERVICE_BUS_DIMENSIONS[name]));
+});
+
+it("a setup survives a new dimension, and its description reproduces it", () => {
+  for (let seed = 0; seed < 200; seed++) {
+    const setup = drawSetup(DIMENSIONS, { seed });
+    expect(drawSetup({ added: [1, 2], ...DIMENSIONS }, { seed })).toMatchObject(setup);
+    expect(drawSetup(DIMENSIONS, { seed: seed + 1, set: describeSetup(setup) })).toEqual(setup);
+  }
+});
+
+it.each([
+  ["colour=red", 1, /unknown dimension colour/],
+  ["namespace=x", 1, /invalid namespace=x: use root/],
+  ["storage=none,bucket=older", 1, /without storage=files/],
+  ["storage=files", 3, /on three servers/],
+] as const)("refuses %s", (set, servers, error) => {
+  expect(() => drawSetup(DIMENSIONS, { seed: 1, set, servers })).toThrow(error);
+});

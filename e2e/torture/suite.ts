@@ -1,0 +1,39 @@
+// Defines one test for each seed. AMQP_TORTURE_SEED is added to every seed, and AMQP_TORTURE_SECONDS replaces the duration.
+import { afterEach, expect, it } from "vitest";
+import { releaseAll } from "../harness/owned.ts";
+import { PATIENCE } from "../harness/patience.ts";
+import { report, type TortureOptions, torture } from "./run.ts";
+import { DIMENSIONS, drawSetup } from "./setup.ts";
+import { whyUnsupported } from "./storage.ts";
+
+export function testSeeds(seeds: readonly number[], defaultSeconds: number): void {
+  const seconds = Number(process.env.AMQP_TORTURE_SECONDS ?? defaultSeconds);
+  const offset = Number(process.env.AMQP_TORTURE_SEED ?? 0);
+  const timeout = 2 * seconds * 1_000 + 4 * PATIENCE;
+  afterEach(releaseAll);
+
+  it.for(seeds.map((seed) => seed + offset))("keeps every law with seed %i", { timeout }, async (seed, { skip }) => {
+    const options: TortureOptions = { seed, seconds, faults: ["kill", "stop", "restart", "bus"] };
+    const setup = drawSetup(DIMENSIONS, options);
+    const reason = await whyUnsupported(setup);
+    skip(reason !== undefined, reason);
+    const result = await torture(options);
+    expect(result.violations.length, report(options, result)).toBe(0);
+
+    // A run in which nothing happened says nothing.
+    const { history } = result;
+    const confirmed = history.publishes.filter(({ outcome }) => outcome === "acked");
+    expect(confirmed.length).toBeGreaterThan(seconds * 20);
+    expect(confirmed.at(-1)?.sent).toBeGreaterThan(history.storageFailure?.until ?? 0);
+    expect(history.storageFailure !== undefined).toBe(setup.storage !== "none");
+    expect(history.drained.size).toBeGreaterThan(setup.parkedQueues);
+    expect(history.faults.length).toBeGreaterThan(0);
+    expect(history.operations.some(({ messages = 0 }) => messages > 0)).toBe(true);
+    expect(history.ownerships.length).toBeGreaterThan(0);
+    if (setup.replyClients > 0) expect(history.replyQueues).toBeGreaterThan(0);
+    if (setup.nativeReader) expect(history.reading?.trims).toBeGreaterThan(0);
+    if (setup.settle === "mixed") expect(history.deliveries.some(({ settlement }) => settlement === "sent")).toBe(true);
+    if (setup.protocol !== "0-9-1")
+      expect(history.transactions.some(({ outcome }) => outcome === "committed")).toBe(true);
+  });
+}
