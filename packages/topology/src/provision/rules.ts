@@ -150,7 +150,8 @@ export function planStream(spec: StreamSpec, { config, state }: StreamSnapshot, 
   for (const [setting, value] of differing(config, { ...spec.protective, ...spec.corrected })) change(setting, value);
   for (const [setting, value] of Object.entries(spec.defaults)) if (!config[setting]) change(setting, value);
   if (maxBytes !== undefined && maxBytes !== config.max_bytes) {
-    // NATS enforces a lower limit by dropping the oldest messages, even with `discard: new`. Other gateways may publish meanwhile.
+    // Before 2.15.1, NATS can enforce a lower limit by dropping the oldest messages, even with `discard: new`. The reserve is
+    // for other gateways, which may publish meanwhile.
     const safe = belowReserve(maxBytes, RESERVE_BYTES);
     if (maxBytes > limitOf(config.max_bytes) || state.bytes <= safe) change("max_bytes", maxBytes);
     else {
