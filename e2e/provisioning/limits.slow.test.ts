@@ -115,20 +115,24 @@ it("refuses the publishes of a NATS account's logins while it may not restore a 
   await gateway.stop();
 });
 
-it("lowers AMQP_STREAM_MAX_BYTES only once the stored messages fit", async () => {
-  const site = await openSite();
-  const first = await site.boot();
-  await orders(first, LARGE);
-  await first.stop();
-  const gateway = await site.boot({ AMQP_STREAM_MAX_BYTES: "100000" });
-  expect(await site.bus.messages()).toBe(LARGE.length);
-  const channel = await orders(gateway);
-  await expect(publish(channel, "", "orders", "more")).rejects.toThrow("nacked");
-  expect(await drain(channel, "orders")).toEqual(LARGE);
-  await untilLogged(gateway, /publishes are accepted again/);
-  await expect.poll(site.bus.streamConfig).toMatchObject({ max_bytes: 100_000 });
-  await publish(channel, "", "orders", "more");
-});
+it.each(["new", "old"] as const)(
+  "keeps the messages above a lower AMQP_STREAM_MAX_BYTES where discard was %s",
+  async (discard) => {
+    const site = await openSite();
+    const first = await site.boot();
+    await orders(first, LARGE);
+    await first.stop();
+    await site.bus.manager.streams.update("AMQP", { discard });
+    const gateway = await site.boot({ AMQP_STREAM_MAX_BYTES: "100000" });
+    expect(await site.bus.messages()).toBe(LARGE.length);
+    const channel = await orders(gateway);
+    await expect(publish(channel, "", "orders", "more")).rejects.toThrow("nacked");
+    expect(await drain(await orders(gateway), "orders")).toEqual(LARGE);
+    await untilLogged(gateway, /the stream has room again/);
+    await expect.poll(site.bus.streamConfig).toMatchObject({ max_bytes: 100_000 });
+    await publish(channel, "", "orders", "more");
+  },
+);
 
 it.each([
   ["AMQP", "deny_purge", 0],

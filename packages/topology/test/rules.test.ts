@@ -32,11 +32,13 @@ const cases = fc
 it("plans changes that are complete, keep replicas and stored bytes, and stay within the account", () => {
   const property = fc.property(cases, ({ spec, config, state, account }) => {
     let changed: StreamSettings = config;
-    for (const { update } of planStream(spec, { config, state }, account).changes) {
+    for (let step = 0; step < 10; step++) {
+      const update = planStream(spec, { config: changed, state }, account).changes[0]?.update;
+      if (update === undefined) break;
       changed = { ...changed, ...update };
       if (account.limits.max_consumers > 0)
         expect(changed.max_consumers).toBeLessThanOrEqual(account.limits.max_consumers);
-      if (changed.max_bytes !== -1) expect(changed.max_bytes).toBeGreaterThanOrEqual(state.bytes);
+      if (update.max_bytes !== undefined) expect(changed.discard).toBe("new");
     }
     expect(changed).toMatchObject({
       ...spec.protective,
@@ -44,7 +46,8 @@ it("plans changes that are complete, keep replicas and stored bytes, and stay wi
     });
     const { changes, hazards } = planStream(spec, { config: changed, state }, account);
     expect(changes).toEqual([]);
-    expect(hazards).toHaveLength(spec.maxBytes === undefined || spec.maxBytes === changed.max_bytes ? 0 : 1);
+    expect(hazards).toEqual([]);
+    expect(changed.max_bytes).toBe(spec.maxBytes ?? config.max_bytes);
   });
   fc.assert(property, SEEDED);
 });

@@ -84,8 +84,6 @@ export class Provisioner {
       this.#report("info", `${label}: ${setting} changed ${text}`);
     } catch (error) {
       if (codeOf(error) === undefined || REQUIRED.includes(setting)) throw error;
-      // Servers that cannot change max_consumers have no default for it either.
-      if (setting === "max_consumers" && config.max_consumers === -1) return;
       this.#report("warn", `${label}: ${setting} could not be changed ${text}: ${(error as Error).message}`);
     }
   }

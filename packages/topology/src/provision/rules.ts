@@ -122,7 +122,7 @@ export function initialSettings(spec: StreamSpec, account: AccountLimits): Strea
 }
 
 /** Applies the rules to an existing stream. */
-export function planStream(spec: StreamSpec, { config, state }: StreamSnapshot, account: AccountLimits): StreamPlan {
+export function planStream(spec: StreamSpec, { config }: StreamSnapshot, account: AccountLimits): StreamPlan {
   const { label, owner, replicas, maxBytes } = spec;
   const hazards = differing(config, spec.protective).map(
     ([setting, value]) =>
@@ -150,16 +150,9 @@ export function planStream(spec: StreamSpec, { config, state }: StreamSnapshot, 
   for (const [setting, value] of differing(config, { ...spec.protective, ...spec.corrected })) change(setting, value);
   for (const [setting, value] of Object.entries(spec.defaults)) if (!config[setting]) change(setting, value);
   if (maxBytes !== undefined && maxBytes !== config.max_bytes) {
-    // Before 2.15.1, NATS can enforce a lower limit by dropping the oldest messages, even with `discard: new`. The reserve is
-    // for other gateways, which may publish meanwhile.
-    const safe = belowReserve(maxBytes, RESERVE_BYTES);
-    if (maxBytes > limitOf(config.max_bytes) || state.bytes <= safe) change("max_bytes", maxBytes);
-    else {
-      hazards.push(
-        `${label}: lowering max_bytes to ${maxBytes} could drop stored messages: ` +
-          `consume until it holds at most ${safe} bytes, or raise AMQP_STREAM_MAX_BYTES`,
-      );
-    }
+    // Only with `discard: new` does NATS keep the stored messages that exceed a new limit.
+    if (config.discard === "new") change("max_bytes", maxBytes);
+    else warnings.push(`${label}: AMQP_STREAM_MAX_BYTES is applied at a start after discard has been set to new`);
   }
   const wantedConsumers = Math.min(spec.maxConsumers, allowed);
   if (consumers < wantedConsumers) change("max_consumers", wantedConsumers);

@@ -22,7 +22,7 @@ export interface StreamGuardOptions {
 export class StreamGuard {
   readonly #options: StreamGuardOptions;
   readonly #advisories: Subscription;
-  #spec: StreamSpec;
+  readonly #spec: StreamSpec;
   #plan: StreamPlan = { changes: [], warnings: [], hazards: [] };
   /** The lines that were logged for the present plan. */
   #logged: Set<string> = new Set();
@@ -75,7 +75,7 @@ export class StreamGuard {
     if (this.#isClosed) return;
     const { requests, visits, log } = this.#options;
     this.#evaluate(await requests.read<StreamSnapshot>(`STREAM.INFO.${this.#spec.name}`));
-    const enforced = [...Object.keys(this.#spec.protective), "max_bytes"];
+    const enforced = Object.keys(this.#spec.protective);
     if (this.#isClosed || visits === true || !this.#plan.changes.some(({ setting }) => enforced.includes(setting)))
       return;
     const provisioner = new Provisioner(
@@ -86,8 +86,6 @@ export class StreamGuard {
   }
 
   #evaluate(present: StreamSnapshot): void {
-    // The size limit is applied once: an operator, or a gateway that starts later, may set another.
-    if (present.config.max_bytes === this.#spec.maxBytes) this.#spec = { ...this.#spec, maxBytes: undefined };
     const wasRefusing = this.refusesPublishes;
     const plan = planStream(this.#spec, present, {});
     this.#plan = plan;
