@@ -16,7 +16,7 @@ const DRAIN_CONCURRENCY = 32;
 
 /** Consumes every queue until the bus says that it is empty, and notes which ones are. */
 export async function drain(world: World, random: Random, bus: Bus): Promise<void> {
-  const queues = [...QUEUES, ...world.parked].values();
+  const queues = [...QUEUES, ...world.parked, ...world.late].values();
   const worker = async (): Promise<void> => {
     for (const queue of queues) {
       await until(() => drainQueue(world, random, bus, queue));
@@ -90,7 +90,7 @@ export async function deleteAll(world: World, random: Random, bus: Bus, live: nu
   const peer = await world.connect(random, {});
   if (peer === undefined) return;
   await peer.ask(1, "channel.open", {});
-  for (const queue of [...QUEUES, ...world.parked]) await deleteQueue(world, peer, queue);
+  for (const queue of [...QUEUES, ...world.parked, ...world.late]) await deleteQueue(world, peer, queue);
   for (const exchange of Object.keys(EXCHANGES)) await deleteExchange(world, peer, exchange);
   peer.destroy();
   for (let looks = 0; looks < 60; looks++) {

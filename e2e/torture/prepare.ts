@@ -12,12 +12,12 @@ const BACKLOG_MESSAGES = 3;
 const RETRY_DELAY_MS = 250;
 
 /** `name` is unique to the call, and prefixes its message ids. Throws if the broker makes no progress. */
-export async function prepare(world: World, random: Random, name: string): Promise<void> {
+export async function prepare(world: World, random: Random, name: string, parked: readonly string[]): Promise<void> {
   const hasIds = world.setup.routingKeys === "ids";
-  const parkedBindings = hasIds ? world.parked.map((queue) => ({ queue, exchange: "t-topic", key: `${queue}.*` })) : [];
+  const parkedBindings = hasIds ? parked.map((queue) => ({ queue, exchange: "t-topic", key: `${queue}.*` })) : [];
   const steps: ((peer: Peer) => Promise<Answer>)[] = [
     ...Object.keys(EXCHANGES).map((exchange) => (peer: Peer) => declareExchange(world, peer, exchange)),
-    ...[...QUEUES, ...world.parked].map((queue) => (peer: Peer) => declareQueue(world, peer, queue)),
+    ...[...QUEUES, ...parked].map((queue) => (peer: Peer) => declareQueue(world, peer, queue)),
     ...[...lastingBindings(world), ...parkedBindings].map((binding) => (peer: Peer) => bindQueue(world, peer, binding)),
   ];
   let peer: Peer | undefined;
@@ -35,7 +35,7 @@ export async function prepare(world: World, random: Random, name: string): Promi
   }
   peer?.destroy();
   let attempt = 0;
-  await retry(() => park(world, random, `${name}/${attempt++}`), "confirm the parked backlogs");
+  await retry(() => park(world, random, `${name}/${attempt++}`, parked), "confirm the parked backlogs");
 }
 
 /** The bindings that were made and not removed, between queues and exchanges that no actor deletes. */
@@ -50,13 +50,13 @@ function lastingBindings({ history }: World): Operation[] {
 }
 
 /** Resolves to whether every message was confirmed. */
-async function park(world: World, random: Random, channel: string): Promise<boolean> {
+async function park(world: World, random: Random, channel: string, parked: readonly string[]): Promise<boolean> {
   const unanswered = new Map<number, Publish>();
   const peer = await world.connect(random, confirmsTo(unanswered, new Map(), world));
   if (peer === undefined) return false;
   await peer.ask(1, "channel.open", {});
   await peer.ask(1, "confirm.select", {});
-  for (const queue of world.parked.flatMap((each) => Array<string>(BACKLOG_MESSAGES).fill(each))) {
+  for (const queue of parked.flatMap((each) => Array<string>(BACKLOG_MESSAGES).fill(each))) {
     const place = unanswered.size + 1;
     const to =
       world.setup.routingKeys === "ids"

@@ -71,17 +71,19 @@ export async function torture(options: TortureOptions): Promise<TortureResult> {
     if (setup.nativeReader) reader = await Reader.start(observer, random("reader"));
   };
   try {
-    await prepare(world, random("prepare"), "parked");
+    await prepare(world, random("prepare"), "parked", world.parked);
     await churnAlone(world, random, options.seconds);
     // A storage fault would leave gaps in the reader's sequences, so the reader starts after it.
     if (storage === undefined) await startReader();
     const schedule = playSchedule(options, processes, storage, {
+      approaching: () => prepare(world, random("late"), "late", world.late),
       failed: ({ mayLoseMessages, mayLoseTopology }) => {
         history.storageFailure = { mayLoseMessages, mayLoseTopology, from: now(), until: Number.POSITIVE_INFINITY };
       },
       restarted: async () => {
         if (history.storageFailure !== undefined) history.storageFailure.until = now();
-        await prepare(world, random("prepare again"), "parked-again");
+        await prepare(world, random("late again"), "late-again", world.late);
+        await prepare(world, random("prepare again"), "parked-again", world.parked);
         await startReader();
       },
     });

@@ -16,6 +16,8 @@ export interface RunOptions extends SetupOptions {
 }
 
 export interface StorageFaultListener {
+  /** The last work before the fault. */
+  approaching?(): Promise<void>;
   /** nats-server is dead, and its store is about to be damaged. */
   failed(storage: FaultyStorage): void;
   /** All processes run again. */
@@ -33,6 +35,7 @@ export async function playSchedule(
   await processFaults("early faults", seconds / 3);
   await storage.checkpoint(processes);
   await sleep(randomOf(seed, "storage fault").integer(3_000, 6_000));
+  await listener.approaching?.();
   await processes.outage(storage.killsGateways, async () => {
     listener.failed(storage);
     await storage.fail();

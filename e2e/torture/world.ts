@@ -82,6 +82,8 @@ export class World {
   readonly namespace: Namespace;
   /** Queues whose backlog waits until the end. Their names sort after those of reply queues. */
   readonly parked: readonly string[];
+  /** Parked queues that are declared just before a storage fault, so that their bindings begin in the part that it undoes. */
+  readonly late: readonly string[];
   readonly #patience: number;
 
   /** `patience`: what a question may take, milliseconds. */
@@ -95,6 +97,7 @@ export class World {
     this.setup = setup;
     this.namespace = namespace;
     this.parked = Array.from({ length: setup.parkedQueues }, (_, n) => `parked-${n}`);
+    this.late = setup.storage === "none" ? [] : ["late-0", "late-1"];
     this.gateways = gateways;
     this.#patience = patience;
     this.portOf = portOf;

@@ -30,21 +30,17 @@ export function receiveAndDelete(
     // A fault excuses only this burst. Older messages that are still owed were lost earlier.
     const exposed = owedBy(ledger, queue).slice(-BURST_MESSAGES);
     const began = now();
-    let hasFailed = true;
-    try {
-      const receiver = client.createReceiver(queue, { receiveMode: "receiveAndDelete" });
-      for (let round = 0; exposed.some(({ isCompleted }) => !isCompleted); round++) {
-        const isShort = round < SHORT_WAITS_PER_BURST;
-        const maxWaitTimeInMs = isShort ? random.pick([5, 20, 50, 100]) : 2_000;
-        const messages = await receiver.receiveMessages(random.pick([100, 500, 1_000]), { maxWaitTimeInMs });
-        for (const message of messages) ledger.received(message, gateway).isCompleted = true;
-        if (!isShort && messages.length === 0) break;
-        await sleep(random.integer(0, 200));
-      }
-      hasFailed = false;
-    } finally {
-      if (hasFailed || wasDisturbed(gateway, began)) for (const entry of exposed) entry.mayBeLost = true;
+    for (const entry of exposed) entry.mayBeLost = true;
+    const receiver = client.createReceiver(queue, { receiveMode: "receiveAndDelete" });
+    for (let round = 0; exposed.some(({ isCompleted }) => !isCompleted); round++) {
+      const isShort = round < SHORT_WAITS_PER_BURST;
+      const maxWaitTimeInMs = isShort ? random.pick([5, 20, 50, 100]) : 2_000;
+      const messages = await receiver.receiveMessages(random.pick([100, 500, 1_000]), { maxWaitTimeInMs });
+      for (const message of messages) ledger.received(message, gateway).isCompleted = true;
+      if (!isShort && messages.length === 0) break;
+      await sleep(random.integer(0, 200));
     }
+    if (!wasDisturbed(gateway, began)) for (const entry of exposed) entry.mayBeLost = false;
   };
 }
 

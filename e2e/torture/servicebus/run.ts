@@ -126,8 +126,14 @@ export async function tortureServiceBus(options: RunOptions): Promise<{
 async function persist(processes: Processes, work: Work, place: Omit<Place, "port">): Promise<void> {
   while (!place.stop.aborted) {
     const port = processes.portOf(place.gateway);
-    // What it was connected to was killed, or no session has messages.
-    if (port !== undefined) await work({ ...place, port }).catch(() => undefined);
-    await sleep(200);
+    let isOver = port === undefined;
+    const end = (): void => {
+      isOver = true;
+    };
+    // It fails if its gateway was killed, or if no session has messages.
+    if (port !== undefined) work({ ...place, port }).then(end, end);
+    // The SDK can wait a minute for a dead gateway, so a client is abandoned once that gateway has been replaced.
+    do await sleep(200);
+    while (!isOver && (processes.portOf(place.gateway) ?? port) === port);
   }
 }
