@@ -96,7 +96,8 @@ export class Client10 {
       if (event.type === "detached") this.#over(true);
       if ((event.type === "detach" || event.type === "close") && event.by !== "host" && event.by !== "transport") {
         const { condition = "no error", description = "" } = event.error ?? {};
-        if (!ALLOWED.includes(condition)) this.#world.complain(`AMQP 1.0: ${condition} ${description}`);
+        const isTemporary = description.endsWith("SASL code 4"); // sys-temp: the login could not be checked
+        if (!ALLOWED.includes(condition) && !isTemporary) this.#world.complain(`AMQP 1.0: ${condition} ${description}`);
         this.#over(true);
       }
       this.#handle(event);
