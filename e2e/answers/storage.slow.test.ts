@@ -86,3 +86,18 @@ it("a queue whose consumer is missing is not reported as empty, and can be delet
   await expect((await openChannel(gateway.url)).get("plain")).rejects.toThrow();
   await channel.deleteQueue("plain");
 });
+
+it("deferred messages that were deleted reach their receiver although a later deletion fails", async () => {
+  const { sdk, tap } = await startStage(IMPATIENT);
+  await sdk.createSender("entity").sendMessages([{ body: "a" }, { body: "b" }]);
+  const locking = sdk.createReceiver("entity");
+  const messages = [...(await locking.receiveMessages(1)), ...(await locking.receiveMessages(1))];
+  for (const message of messages) await locking.deferMessage(message);
+  const deleting = sdk.createReceiver("entity", { receiveMode: "receiveAndDelete" });
+  tap.hold(/MSG\.DELETE\.AMQP_SB/);
+  const received = deleting.receiveDeferredMessages(messages.flatMap(({ sequenceNumber }) => sequenceNumber ?? []));
+  await until(() => tap.heldCount > 0);
+  tap.release();
+  tap.redirect(/MSG\.DELETE\.AMQP_SB/, "$JS.API.STREAM.MSG.DELETE.missing");
+  expect(await received).toMatchObject([{ body: "a" }, { body: "b" }]);
+});

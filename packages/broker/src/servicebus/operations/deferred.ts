@@ -31,14 +31,28 @@ export const receiveBySequenceNumber: Operation = {
       if ("status" in each) return giveUp(each);
       received.push(each);
     }
-    if (!isLocked) for (const { held } of received) await held.queue.complete(held);
-    const messages = received.map(
+    const messages = (isLocked ? received : await deleteAll(received)).map(
       ({ octets, token }): Value =>
         typed("map", [["message", octets], ...(isLocked ? [["lock-token", typed("uuid", token)] as const] : [])]),
     );
     return { ...OK, body: [["messages", messages]] };
   },
 };
+
+/** Resolves to the messages that were deleted. If a deletion fails, an error in their place would lose the earlier ones. */
+async function deleteAll(received: readonly Received[]): Promise<readonly Received[]> {
+  for (const [index, { held }] of received.entries()) {
+    try {
+      await held.queue.complete(held);
+    } catch (error) {
+      for (const { held: later } of received.slice(index + 1)) later.queue.release(later);
+      if (index === 0) throw error;
+      // The failed deletion may have been carried out.
+      return received.slice(0, index + 1);
+    }
+  }
+  return received;
+}
 
 async function receive({ queue, store, holderOf }: Entity, sequence: number): Promise<Received | Answer> {
   const missing = notFound(
