@@ -26,6 +26,8 @@ import type { ConnectionNodes, Nodes } from "./nodes.ts";
 import { Output, type OutputOwner } from "./output.ts";
 import { Transactions } from "./transactions.ts";
 
+const LOGIN_UNAVAILABLE = "the credentials cannot be checked now";
+
 const NOTHING = new Uint8Array(0);
 /** How long a gateway that stops waits for JetStream to store what a client has sent, milliseconds. */
 const SETTLING = 2_000;
@@ -341,7 +343,9 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     const refused = credentials === undefined ? "its response is malformed" : await this.#logIn(credentials);
     if (refused !== undefined)
       this.#services.log.warn({ ...this.#fields(), mechanism, reason: refused }, "login refused");
-    this.#engine.authenticated(refused === undefined ? SaslCode.OK : SaslCode.AUTH);
+    // Clients retry after a temporary failure, but not after bad credentials.
+    const failure = refused === LOGIN_UNAVAILABLE ? SaslCode.SYS_TEMP : SaslCode.AUTH;
+    this.#engine.authenticated(refused === undefined ? SaslCode.OK : failure);
     this.#handleEvents();
   }
 
@@ -353,7 +357,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
       return answer?.refused;
     } catch (error) {
       this.broke(error);
-      return "nobody could be asked";
+      return LOGIN_UNAVAILABLE;
     }
   }
 
