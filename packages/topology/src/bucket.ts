@@ -17,6 +17,11 @@ export class BucketSilent extends Error {
   readonly timeout: boolean = true;
 }
 
+/** The bucket has lost revisions that the cache had seen, after a power cut or a restore. Open the topology again. */
+export class BucketRolledBack extends Error {
+  override readonly name: string = "BucketRolledBack";
+}
+
 /** One entry of the bucket's log. */
 export interface Entry {
   readonly key: string;

@@ -26,6 +26,19 @@ export interface TopologyListener {
   leaderChanged?(id: string | undefined): void;
 }
 
+/** The queues and bindings of one namespace, read-only. */
+export interface NamespaceRecords {
+  /** The prefix of the namespace's subjects. */
+  readonly root: string;
+  queue(name: string): Queue | undefined;
+  queues(): Iterable<Queue>;
+  bindingsOf(queue: string): readonly Binding[];
+  filters(queue: string): string[];
+}
+
+/** The key of an exchange, a queue or a binding, after an optional tenant prefix. */
+const RECORD_KEY = /^(?:o\.([^.]+)\.)?([xqb]\..+)$/;
+
 /** A key's latest value, kept to write back what this version does not know. */
 interface Held {
   readonly raw: RawRecord;
@@ -47,7 +60,9 @@ const PREDECLARED_EXCHANGES: ReadonlyMap<string, Exchange> = new Map(
 export class TopologyCache {
   /** Told of changes; absent until somebody cares. */
   listener: TopologyListener | undefined;
-  readonly #root: string;
+  /** {@link Topology.lastChange}. */
+  lastChange: Entry | undefined;
+  readonly root: string;
   readonly #unreadable: (key: string) => void;
   readonly #records = new Map<string, Held>();
   readonly #exchanges = new Map<string, Exchange>();
@@ -59,6 +74,7 @@ export class TopologyCache {
   readonly #intervals = new Map<string, Intervals>();
   readonly #replicas = new Map<string, ReplicaRecord>();
   readonly #tenantReplicas = new Map<string, ReplicaRecord>();
+  readonly #tenants = new Map<string, TopologyCache>();
   readonly #routes: Routes;
   #leader: string | undefined;
   #version = 0;
@@ -66,7 +82,7 @@ export class TopologyCache {
 
   /** `root` is the first word of every subject; `unreadable` is told of a record that no version could have written. */
   constructor(root: string, unreadable: (key: string) => void = () => {}) {
-    this.#root = root;
+    this.root = root;
     this.#unreadable = unreadable;
     this.#routes = new Routes(root, ({ binding, interval }) => {
       const queue = this.#queues.get(binding.queue);
@@ -129,6 +145,11 @@ export class TopologyCache {
     return this.#tenantReplicas;
   }
 
+  /** {@link Topology.tenants}. */
+  tenants(): ReadonlyMap<string, NamespaceRecords> {
+    return this.#tenants;
+  }
+
   /** The replica that holds the leader's lease. */
   leader(): string | undefined {
     return this.#leader;
@@ -172,12 +193,15 @@ export class TopologyCache {
 
   /** {@link Topology.filters}. */
   filters(queue: string): string[] {
-    return (this.#intervals.get(queue) ?? new Intervals(queue, this.#root)).filters();
+    return (this.#intervals.get(queue) ?? new Intervals(queue, this.root)).filters();
   }
 
   /** Applies one entry of the bucket's log; entries come in the stream's order. */
   apply(entry: Entry): void {
     if (entry.revision > this.#revision) this.#revision = entry.revision;
+    const [, tenant, key] = RECORD_KEY.exec(entry.key) ?? [];
+    if (key !== undefined) this.lastChange = entry;
+    if (key !== undefined && tenant !== undefined) this.#applyToTenant(tenant, { ...entry, key });
     const parsed = parseKey(entry.key);
     if (parsed === undefined) return;
     const raw = entry.value === undefined ? undefined : decodeRecord(entry.value);
@@ -185,6 +209,13 @@ export class TopologyCache {
     else this.#records.set(entry.key, { raw, revision: entry.revision });
     const readable = this.#applyTo(parsed, entry, raw);
     if (entry.value !== undefined && !readable) this.#unreadable(entry.key);
+  }
+
+  #applyToTenant(name: string, entry: Entry): void {
+    const tenant = this.#tenants.get(name) ?? new TopologyCache(`${this.root}.@${name}`);
+    tenant.apply(entry);
+    if (tenant.#records.size === 0) this.#tenants.delete(name);
+    else this.#tenants.set(name, tenant);
   }
 
   /** Whether the record could be read; an unreadable one counts as absent. */
@@ -284,7 +315,7 @@ export class TopologyCache {
   #intervalsOf(queue: string): Intervals {
     let intervals = this.#intervals.get(queue);
     if (intervals === undefined) {
-      intervals = new Intervals(queue, this.#root);
+      intervals = new Intervals(queue, this.root);
       this.#intervals.set(queue, intervals);
     }
     return intervals;

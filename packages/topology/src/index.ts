@@ -5,13 +5,14 @@
 export {
   type Bucket,
   type BucketListener,
+  BucketRolledBack,
   BucketSilent,
   type Entry,
   type LeaseCheck,
   type Watch,
   type Written,
 } from "./bucket.ts";
-export type { TopologyListener } from "./cache.ts";
+export type { NamespaceRecords, TopologyListener } from "./cache.ts";
 export type {
   Binding,
   BindingRecord,

@@ -4,8 +4,8 @@
  * It stores and decides nothing. Every write is a compare-and-set and resolves when the local cache has it, so whoever is
  * answered next sees it (HIP §1).
  */
-import type { Bucket, LeaseCheck, Watch, Written } from "./bucket.ts";
-import { TopologyCache, type TopologyListener } from "./cache.ts";
+import { type Bucket, BucketRolledBack, type Entry, type LeaseCheck, type Watch, type Written } from "./bucket.ts";
+import { type NamespaceRecords, TopologyCache, type TopologyListener } from "./cache.ts";
 import type {
   Binding,
   Exchange,
@@ -57,7 +57,9 @@ export class Topology {
       const last = await latestRevision(() => bucket.lastRevision(), seen);
       if (last < seen) {
         // What was answered from revisions that no longer exist cannot be taken back: fail closed (HIP §5).
-        const error = new Error(`the bucket went back from revision ${seen} to ${last}: was its stream restored?`);
+        const error = new BucketRolledBack(
+          `the bucket went back from revision ${seen} to ${last}: was its stream restored?`,
+        );
         lost(error);
         throw error;
       }
@@ -137,6 +139,22 @@ export class Topology {
   /** As {@link replicas}, of every namespace inside this one. */
   tenantReplicas(): ReadonlyMap<string, ReplicaRecord> {
     return this.#cache.tenantReplicas();
+  }
+
+  /** The records of every namespace inside this one, by its name, whether or not a replica has it open. */
+  tenants(): ReadonlyMap<string, NamespaceRecords> {
+    return this.#cache.tenants();
+  }
+
+  /** The latest write of an exchange, a queue or a binding that the cache has seen, tenants included. */
+  get lastChange(): Entry | undefined {
+    return this.#cache.lastChange;
+  }
+
+  /** Whether the bucket has the deletion marker of this queue. A marker expires after an hour. */
+  async wasDeleted(queue: string): Promise<boolean> {
+    const { value, revision } = await this.#bucket.read(queueKey(queue));
+    return value === undefined && revision > 0;
   }
 
   /** The replica that holds the leader's lease, if any does. */

@@ -40,6 +40,7 @@ export class ApiError extends Error {
 }
 
 interface Answer {
+  readonly cluster?: { readonly leader?: string };
   readonly error?: { readonly err_code?: number; readonly description?: string };
 }
 
@@ -119,6 +120,9 @@ export async function request<T>(
         atOnce: leaseCheck !== undefined,
       };
       const answer = JSON.parse(await send(subject, payload, options)) as T & Answer;
+      // Without a leader every member of the stream's group answers STREAM.INFO, each with its own outdated state.
+      if (answer.cluster !== undefined && !answer.cluster.leader)
+        throw new ApiError(ERROR.clusterNoLeader, "no leader");
       if (answer.error === undefined) return answer;
       throw new ApiError(answer.error.err_code ?? 0, answer.error.description ?? "refused by JetStream");
     } catch (error) {

@@ -16,7 +16,7 @@
  */
 import { AckPolicy, DeliverPolicy, type JetStreamManager, ReplayPolicy } from "@nats-io/jetstream";
 import { createInbox, type Msg, type NatsConnection, nanos, nuid, type Subscription } from "@nats-io/nats-core";
-import type { BucketListener, Watch } from "../bucket.ts";
+import { type BucketListener, BucketRolledBack, type Watch } from "../bucket.ts";
 import { latestRevision } from "../sync.ts";
 import { ERROR, isDeleted, isGone, positionOf } from "./api.ts";
 import { Waiters } from "./waiters.ts";
@@ -116,7 +116,7 @@ export class BucketWatch implements Watch {
     const last = await latestRevision(() => this.#bucket.lastRevision(), reached);
     if (generation !== this.#generation) return;
     // What was answered from revisions that no longer exist cannot be taken back: fail closed (HIP §5).
-    if (last < reached) throw new BucketGone(`the bucket went back from revision ${reached} to ${last}`);
+    if (last < reached) throw new BucketRolledBack(`the bucket went back from revision ${reached} to ${last}`);
     const inbox = createInbox();
     this.#delivered = 0;
     this.#position = 0;
@@ -158,7 +158,7 @@ export class BucketWatch implements Watch {
       } catch (error) {
         if (generation !== this.#generation) return;
         this.#inbox?.unsubscribe();
-        if (error instanceof BucketGone) this.#lose(error);
+        if (error instanceof BucketGone || error instanceof BucketRolledBack) this.#lose(error);
         else if (codeOf(error) === ERROR.streamNotFound) this.#lose(new BucketGone("the bucket's stream was deleted"));
         else await elapsed(pause);
       }
