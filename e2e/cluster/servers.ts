@@ -19,6 +19,7 @@ export interface ClusterServer {
   readonly name: string;
   readonly url: string;
   readonly port: number;
+  readonly storeDir: string;
   readonly pid: number;
   readonly running: boolean;
   /** The names of the clients that are connected to it. */
@@ -201,6 +202,7 @@ interface Ports {
 class Server implements ClusterServer {
   readonly name: string;
   readonly port: number;
+  readonly storeDir: string;
   readonly #folder: string;
   readonly #configuration: string;
   readonly #monitor: string;
@@ -213,6 +215,7 @@ class Server implements ClusterServer {
     this.port = ports.client;
     this.#monitor = `http://127.0.0.1:${ports.monitor}`;
     this.#folder = folder;
+    this.storeDir = join(folder, name);
     this.#configuration = join(folder, `${name}.conf`);
     writeFileSync(
       this.#configuration,
@@ -221,7 +224,7 @@ host: 127.0.0.1
 port: ${ports.client}
 http: 127.0.0.1:${ports.monitor}
 jetstream {
-  store_dir: ${JSON.stringify(join(folder, name))}
+  store_dir: ${JSON.stringify(this.storeDir)}
   ${options.jetstream ?? ""}
 }
 cluster { name: amqp, host: 127.0.0.1, port: ${ports.route}, routes: [${routes.join(", ")}] }

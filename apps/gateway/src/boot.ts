@@ -17,6 +17,7 @@ import { findNatsServer } from "./nats-server.ts";
 import type { Reporting } from "./ops/listener.ts";
 import { report } from "./ops/report.ts";
 import { openPorts, type Ports, probePorts, type Served } from "./ports.ts";
+import { serveReopening } from "./reopen.ts";
 import { Steps } from "./steps.ts";
 import { startTracing } from "./tracing.ts";
 import { bootWorkers } from "./workers.ts";
@@ -85,16 +86,21 @@ export async function boot(config: Config, log: Logger, signal?: AbortSignal): P
 }
 
 async function bootAlone(config: ConfigOnNats, log: Logger, steps: Steps): Promise<Served> {
-  const connect = (nats: NatsAddress): Promise<NatsConnections> =>
-    steps.takeLong(
-      () => connectNats(nats, log, config.natsTimeout),
-      (opened) => opened.close(),
-    );
   const tracing = await steps.take(
     () => startTracing(process.env, log),
     async (started) => started?.stop(),
   );
   const told = { log, tracer: tracing?.tracer };
+  return await serveReopening(config, (current, nested) => openAndListen(current, told, nested), log, steps);
+}
+
+async function openAndListen(config: ConfigOnNats, told: Told, steps: Steps): Promise<Served> {
+  const { log } = told;
+  const connect = (nats: NatsAddress): Promise<NatsConnections> =>
+    steps.takeLong(
+      () => connectNats(nats, log, config.natsTimeout),
+      (opened) => opened.close(),
+    );
   const open = await (config.auth.kind === "nats" ? overAccounts(config, told) : overOne(config, told, connect));
   const broker = await steps.takeLong(
     () => open().catch(explained(config)),

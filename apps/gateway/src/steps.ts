@@ -8,12 +8,15 @@ import type { Logger } from "./log.ts";
 
 /** What one undoing may take, in milliseconds: the next ones still have to be done before an orchestrator kills us. */
 const PATIENCE = 10_000;
+/** Each nested step has its own timeout. */
+const NESTED_TIMEOUT_MS = 60_000;
 
 /** What was done so far, and how to undo it. */
 export class Steps {
   readonly #log: Logger;
   readonly #signal: AbortSignal | undefined;
   readonly #undos: { readonly undo: () => Promise<unknown>; readonly patience: number }[] = [];
+  readonly #undoing: AbortController = new AbortController();
   #undone: Promise<void> | undefined;
 
   /** @param signal aborted: no further step begins, and the signal's reason is thrown */
@@ -33,7 +36,9 @@ export class Steps {
   ): Promise<T> {
     this.#signal?.throwIfAborted();
     const value = await start();
-    if (undo !== undefined) this.#undos.push({ undo: () => undo(value), patience });
+    // The other steps were undone while this one ran.
+    if (this.#undone !== undefined) await undo?.(value);
+    else if (undo !== undefined) this.#undos.push({ undo: () => undo(value), patience });
     return value;
   }
 
@@ -58,6 +63,18 @@ export class Steps {
     }
   }
 
+  /** Steps that can be undone on their own. They are aborted and undone with these at the latest. */
+  nested(): Steps {
+    const signal = AbortSignal.any([this.#undoing.signal, ...(this.#signal === undefined ? [] : [this.#signal])]);
+    const steps = new Steps(this.#log, signal);
+    this.#undos.push({ undo: () => steps.undo(), patience: NESTED_TIMEOUT_MS });
+    return steps;
+  }
+
+  get isAborted(): boolean {
+    return this.#signal?.aborted === true;
+  }
+
   /** Throws where a signal came during the last step. */
   done(): void {
     this.#signal?.throwIfAborted();
@@ -65,6 +82,7 @@ export class Steps {
 
   /** Undoes all, the last first; once, and never rejects: what cannot be undone is logged, for the rest still has to be. */
   undo(): Promise<void> {
+    this.#undoing.abort();
     this.#undone ??= this.#undo();
     return this.#undone;
   }

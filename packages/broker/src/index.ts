@@ -47,7 +47,7 @@ export type { BrokerStatistics, StreamStatus, VirtualHostStatus } from "./monito
 export { WINDOW_OCTETS as UNCONFIRMED_OCTETS } from "./nats/in-flight.ts";
 export type { LatencyCounts } from "./nats/latency.ts";
 export { type InspectOptions, inspectStorage, type StorageReport } from "./nats/provision/deployment.ts";
-
+export { StorageRolledBack } from "./nats/rollback.ts";
 export {
   type AuthOptions,
   type BrokerOptions,

@@ -5,7 +5,7 @@
  * virtual host needs, whichever way its users log in. Used by: the package's index, open-accounts.
  * Separate because, with open-accounts, it is the only place that knows core, front ends and NATS together.
  */
-import { openBucket } from "@amqp/topology";
+import { BucketRolledBack, openBucket } from "@amqp/topology";
 import { type NameRule, ROOT } from "@amqp/translator";
 import { amqp10 } from "./amqp10/connection.ts";
 import { ttlOf } from "./amqp10/stored-message.ts";
@@ -27,10 +27,11 @@ import type { Tracer } from "./core/tracer.ts";
 import { childLogger, type Log } from "./logger.ts";
 import { type BrokerStatistics, Monitor, Monitored, type StreamStatus, type VirtualHostStatus } from "./monitor.ts";
 import { BootError, retryUnanswered } from "./nats/api.ts";
-import type { NatsConnections } from "./nats/connection/connection.ts";
+import { type NatsConnections, unguarded } from "./nats/connection/connection.ts";
 import { type JetStreamOptions, type NatsJetStream, openJetStream } from "./nats/jetstream.ts";
 import { serviceBusStream } from "./nats/provision/specs.ts";
 import { NatsReplies } from "./nats/replies.ts";
+import { RollbackGuard } from "./nats/rollback.ts";
 import { NatsRpc } from "./nats/rpc.ts";
 import { type BrokerManagement, managing, type VirtualHosts } from "./open-management.ts";
 import type { Protocol } from "./server/protocol.ts";
@@ -155,7 +156,8 @@ export interface RunningBroker extends BrokerManagement {
   /** Entities of Azure Service Bus; undefined where it is not served. */
   readonly serviceBus?: ServiceBusAdministration;
   /**
-   * Resolves when the stream or the topology's bucket was deleted, or the bucket set back. Close it, and open another one.
+   * Resolves when the stream or the topology's bucket was deleted, or with a `StorageRolledBack` when NATS has lost data.
+   * Close it, and open another one.
    * Never with NATS accounts: each is opened again by itself.
    */
   readonly lost: Promise<Error>;
@@ -176,7 +178,7 @@ export async function openBroker(options: OpenOptions): Promise<RunningBroker> {
       await opened.close();
       await jetstream.close();
     };
-    const serviceBus = await closeOnFailure(openServiceBus(options, opened.virtualHost), { close });
+    const serviceBus = await closeOnFailure(openServiceBus(options, opened.virtualHost, lose), { close });
     const closeAll = async (): Promise<void> => {
       await serviceBus?.close();
       await close();
@@ -272,6 +274,7 @@ async function openNamed(storage: Storage, names: readonly string[]): Promise<Ot
 async function openServiceBus(
   { serviceBus, ...options }: OpenOptions,
   virtualHost: LocalVirtualHost,
+  rolledBack: (error: Error) => void,
 ): Promise<ServiceBus | undefined> {
   if (serviceBus === undefined) return undefined;
   const {
@@ -287,6 +290,7 @@ async function openServiceBus(
   const { keys, tokens, ...others } = serviceBus;
   const opened = await ServiceBus.open({
     ...others,
+    rolledBack,
     keys,
     identify: tokens === undefined ? undefined : await openIdentities(tokens, log),
     virtualHost,
@@ -364,7 +368,16 @@ export async function openStorage(
   const { stream = "AMQP", bucket: bucketName = "amqp", natsTimeout = 30_000 } = options;
   const { replicas, maxBytes, keep, domain, unconfirmed, visits } = options;
   const listener = new JetStreamListeners();
+  const guard = new RollbackGuard({
+    connection: unguarded(publishing),
+    stream,
+    bucket: bucketName,
+    domain,
+    rolledBack: lose,
+    log,
+  });
   const streamOptions = {
+    rollback: guard,
     stream,
     root: ROOT,
     bucket: bucketName,
@@ -408,7 +421,12 @@ export async function openStorage(
     visits,
     tracer: options.tracer,
     log,
-    lost: lose,
+    witness: guard,
+    // After a restart the watch of the bucket can notice the loss before the guard does.
+    lost: (error: Error) =>
+      error instanceof BucketRolledBack || (guard.isChecking && !publishing.isClosed())
+        ? guard.trip(error.message)
+        : lose(error),
     listener,
     natsTimeout,
   };

@@ -3,7 +3,7 @@
  *
  * Everything that core/ needs of JetStream, without the NATS client. Implemented by nats/.
  */
-import type { LeaseCheck, ServerRun } from "@amqp/topology";
+import type { LeaseCheck, ServerRun, Topology } from "@amqp/topology";
 import type { MessageFormat, Properties } from "./message.ts";
 
 /**
@@ -101,6 +101,8 @@ export interface ConsumerSpec {
   readonly queueId: number;
   /** Kept by one server only, in memory, on a cluster. */
   readonly isSingleCopy?: boolean;
+  /** Starts at the first stored message instead of the stream's end: the consumer replaces a damaged one. */
+  readonly deliversAll?: boolean;
 }
 
 /** A queue's consumer as it is. */
@@ -397,6 +399,17 @@ export interface Permissions {
  * servers takes 5 to 9 s (measured); then leases are taken and the topology is reconciled.
  */
 export const ELECTION_TIMEOUT = 18_000;
+
+/** How long a cluster must report a lower sequence before data counts as lost: a deposed leader can still answer briefly. */
+export const STALE_LEADER_MS = 3_000;
+
+/** Learns what a replica relies on, to detect that NATS has lost it. Implemented by nats/rollback.ts. */
+export interface StorageWitness {
+  /** The stream has reached this sequence. */
+  sawSequence(sequence: number): void;
+  /** The cache of the whole bucket. */
+  follow(topology: Pick<Topology, "revision" | "lastChange">): void;
+}
 
 /** Whether there was no answer in time: the outcome is unknown. */
 export function isTimeout(error: unknown): boolean {

@@ -50,12 +50,6 @@ export async function ownConsumers(jetstream: JetStream): Promise<readonly Consu
   return (await jetstream.queueConsumers()).filter(({ queue }) => isWord("queue", queue));
 }
 
-/** Whether the consumer of that name is no queue's, but a NATS client's. False if it does not answer. */
-export async function isNative(jetstream: JetStream, name: string): Promise<boolean> {
-  const state = await jetstream.consumerState(name, true).catch(() => undefined);
-  return state?.queueId === 0;
-}
-
 /** JetStream as a namespace sees it. Filters and subjects already have the namespace's root. */
 export class NamespacedJetStream implements JetStream {
   readonly #jetstream: JetStream;

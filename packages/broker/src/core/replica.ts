@@ -11,7 +11,7 @@ import { Clients } from "./clients.ts";
 import type { ReplicaContext } from "./context.ts";
 import type { Health } from "./health.ts";
 import { ReplicaInspector } from "./inspector.ts";
-import { type JetStream, JetStreamUnavailable } from "./jetstream.ts";
+import { type JetStream, JetStreamUnavailable, type StorageWitness } from "./jetstream.ts";
 import { KeyedMutex } from "./keyed-mutex.ts";
 import { Leader } from "./leader/leader.ts";
 import type { PropertyCodec } from "./message.ts";
@@ -25,6 +25,7 @@ import { Replicas } from "./replicas/replicas.ts";
 import type { Holding, ReplicaRpc } from "./replicas/rpc.ts";
 import type { TrimOptions } from "./retention/trim.ts";
 import { Routing } from "./routing.ts";
+import { highestSequence } from "./stream-search.ts";
 import type { Tracer } from "./tracer.ts";
 
 export interface ReplicaOptions {
@@ -33,6 +34,7 @@ export interface ReplicaOptions {
   readonly jetstream: JetStream;
   /** Set on the one virtual host that trims the stream: the one without a namespace. */
   readonly trim?: TrimOptions | undefined;
+  readonly witness?: StorageWitness | undefined;
   readonly bucket: Bucket;
   readonly rpc: ReplicaRpc;
   /** It is never the leader: another replica is, with permissions that this one's login may lack. */
@@ -117,6 +119,7 @@ export class Replica {
         options.lost(error);
       },
     });
+    if (options.trim !== undefined) options.witness?.follow(topology);
     const names = options.names ?? (visits ? namesOf(topology) : "strict");
     const lease = new ReplicaLease(bucket, topology, names, log, visits);
     try {
@@ -136,6 +139,8 @@ export class Replica {
       if (!visits) {
         await replica.#election.campaign();
         await replica.leaderClient.call("ready", null);
+        // The records are repaired now, so the stream's end covers all their sequences.
+        options.witness?.sawSequence(await jetstream.lastSequence());
       }
       replica.#election.logRole();
       replica.#starting = false;
@@ -201,10 +206,12 @@ export class Replica {
     this.leaderClient = new LeaderClient(topology, election, replicas, rpc, this.leader.operations);
     topology.listen({
       queueChanged: (name, queue) => {
+        options.witness?.sawSequence(queue?.from ?? 0);
         localQueues.queueChanged(name, queue);
         this.leader.queueChanged(name, queue);
       },
       bindingChanged: (queue, binding) => {
+        options.witness?.sawSequence(highestSequence(binding?.intervals ?? []));
         localQueues.bindingChanged(queue);
         if (binding !== undefined && isClosing(binding)) this.leader.bindingClosing(queue);
       },
@@ -225,6 +232,7 @@ export class Replica {
       reconnected: (restarted) => {
         if (restarted) replicas.jetstreamRestarted();
         localQueues.reconnected(restarted);
+        if (restarted) this.leader.jetstreamRestarted();
       },
       consumerLeaderChanged: (queue) => localQueues.find(queue)?.consumerLeaderChanged(),
       trimming: (isRunning) => trims.trimming(isRunning),
@@ -240,8 +248,10 @@ export class Replica {
    * leases.
    */
   async close(): Promise<void> {
-    const { replicas, topology } = this.context;
+    const { replicas, topology, jetstream } = this.context;
     await this.#end(async () => {
+      // Unacknowledged messages could not be requeued, so this stop is not a clean one.
+      if (!jetstream.isConnected) return;
       // Of several that stop at once, the last one to release its lease sees that it is the last.
       await topology.sync();
       if (!this.#visits && replicas.serving.length === 0) await this.#markFleet(true);

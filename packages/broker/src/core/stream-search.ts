@@ -5,7 +5,7 @@
  * A consumer's numbers, and a fetch that finds nothing, may be a little behind a PubAck (measured on a busy machine: 1 in 30
  * states, 1 in 300 fetches): get, purge and count check them here.
  */
-import type { Queue, Topology } from "@amqp/topology";
+import type { Interval, Queue, Topology } from "@amqp/topology";
 import { antichain, implicitFilter, isFault, toFilters, toName } from "@amqp/translator";
 import type { StreamReader } from "./jetstream.ts";
 
@@ -41,6 +41,11 @@ export function intervalsOf(topology: QueueBindings, queue: Queue): FilterInterv
     }
   }
   return intervals;
+}
+
+/** The highest stream sequence that these intervals name. */
+export function highestSequence(intervals: readonly Interval[]): number {
+  return intervals.reduce((max, { from, until = 0 }) => Math.max(max, from, until), 0);
 }
 
 /** The segments above `start`, ascending and without gaps; the last one has no end. */

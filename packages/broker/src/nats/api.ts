@@ -8,10 +8,11 @@ import type { LeaseCheck } from "@amqp/topology";
 import { errors, type Msg } from "@nats-io/nats-core";
 import { isJetStreamFailure, type JetStreamFailure } from "../core/jetstream.ts";
 import type { Log } from "../logger.ts";
-import type { Connection } from "./connection/connection.ts";
+import type { Connection, RequestConnection } from "./connection/connection.ts";
 import type { Latency } from "./latency.ts";
 
 interface ApiReply {
+  readonly cluster?: { readonly leader?: string };
   readonly error?: { readonly code: number; readonly err_code?: number; readonly description?: string };
 }
 
@@ -32,13 +33,13 @@ const FIRST_ATTEMPT_MS = 1_500;
 const LONGEST_ATTEMPT_MS = 5_000;
 
 export class Requests {
-  readonly #connection: Connection;
+  readonly #connection: RequestConnection;
   readonly #prefix: string;
   readonly #options: RequestsOptions;
   /** Called when the connection goes down or comes up. */
   readonly #waiting: Set<() => void> = new Set();
 
-  constructor(connection: Connection, options: RequestsOptions) {
+  constructor(connection: RequestConnection, options: RequestsOptions) {
     this.#connection = connection;
     this.#options = options;
     this.#prefix = options.domain === undefined ? "$JS.API" : `$JS.${options.domain}.API`;
@@ -181,6 +182,9 @@ export class Requests {
 /** Throws {@link JetStreamError} if the reply is an error. */
 function readReply<T>(what: string, text: string): T {
   const reply = JSON.parse(text) as T & ApiReply;
+  // Without a leader every member of the stream's group answers STREAM.INFO, each with its own outdated state.
+  if (reply.cluster !== undefined && !reply.cluster.leader && what.startsWith("STREAM.INFO."))
+    throw new JetStreamError(`${what}: the stream has no leader`, { code: Code.clusterNoLeader, timeout: false });
   if (reply.error === undefined) return reply;
   throw new JetStreamError(`${what}: ${reply.error.description ?? "refused"}`, {
     code: reply.error.err_code ?? reply.error.code,
@@ -299,6 +303,8 @@ export const Code = {
   streamOffline: 10118,
   /** The only server of the consumer was stopped. */
   consumerOffline: 10119,
+  /** The server cannot run the consumer, for example after a downgrade. */
+  consumerUnsupported: 10195,
   /** There is a message on a subject where none was expected; the second: or one is being stored. */
   wrongSequence: 10071,
   wrongSequenceNow: 10164,

@@ -42,6 +42,7 @@ interface EncodedMessage {
 }
 
 interface PubAck {
+  readonly seq: number;
   readonly duplicate?: boolean;
   readonly error?: { readonly code: number; readonly err_code?: number; readonly description?: string };
 }
@@ -91,12 +92,16 @@ export class Batches {
       log.warn({}, `a batch has a message of ${size} octets, where NATS takes ${connection.maxPayload}`);
       return "refused";
     }
+    const known = connection.guard?.highest ?? 0;
     const last = encoded.pop() as EncodedMessage;
     try {
       for (const { subject, head, payload } of encoded) connection.wire.publish(subject, "", payload, head);
       const options = { headers: last.head, timeout: ATTEMPT, atOnce: true };
       const answer = await connection.request(last.subject, last.payload, options);
-      return this.#read(JSON.parse(answer) as PubAck, messages);
+      const ack = JSON.parse(answer) as PubAck;
+      const isNew = ack.error === undefined && ack.duplicate !== true;
+      if (isNew && connection.guard?.mayConfirm(ack.seq, messages.length, known) === false) return "unknown";
+      return this.#read(ack, messages);
     } catch (error) {
       if (messages.some(({ subject }) => this.#denied.has(subject))) return "denied";
       log.debug({ err: error }, "a batch of publishes was not answered; asking again");

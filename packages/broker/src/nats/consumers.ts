@@ -6,9 +6,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { LeaseCheck } from "@amqp/topology";
 import { nuid } from "@nats-io/nats-core";
 import type { ConsumerSpec, ConsumerState, CreatedConsumer, StoredMessage } from "../core/jetstream.ts";
-import { Code, hasCode, isLeaderless, JetStreamError, type Requests } from "./api.ts";
+import { Code, hasCode, isTransient, JetStreamError, type Requests } from "./api.ts";
 import { type RaftGroup, untilCaughtUp, untilCreated } from "./cluster.ts";
+import { createOverLeftovers } from "./consumer-files.ts";
 import { readAckSubject } from "./message.ts";
+import { readAllPages } from "./paging.ts";
 import { canPurge } from "./servers.ts";
 
 const SECOND = 1_000_000_000;
@@ -72,9 +74,17 @@ export class Consumers {
   readonly #requests: Requests;
   readonly #stream: string;
   readonly #isClustered: () => boolean;
+  readonly #isBeyondEnd: (sequence: number) => Promise<boolean>;
 
-  constructor(requests: Requests, stream: string, isClustered: () => boolean) {
+  /** @param isBeyondEnd whether a sequence is above the stream's last one */
+  constructor(
+    requests: Requests,
+    stream: string,
+    isClustered: () => boolean,
+    isBeyondEnd: (sequence: number) => Promise<boolean>,
+  ) {
     this.#isClustered = isClustered;
+    this.#isBeyondEnd = isBeyondEnd;
     this.#requests = requests;
     this.#stream = stream;
   }
@@ -82,12 +92,14 @@ export class Consumers {
   async create(spec: ConsumerSpec, leaseCheck?: LeaseCheck): Promise<CreatedConsumer> {
     const request = { stream_name: this.#stream, config: toConfig(spec), action: "create" };
     const timeout = spec.isSingleCopy === true ? SINGLE_COPY_MS : undefined;
-    const info = await this.#requests.write<ConsumerInfo>(
-      this.#verb("CREATE", spec.queue),
-      request,
+    const info = await createOverLeftovers(this.#requests, {
+      stream: this.#stream,
+      name: spec.queue,
+      create: () => this.#requests.write<ConsumerInfo>(this.#verb("CREATE", spec.queue), request, leaseCheck, timeout),
+      isMisplaced: async ({ delivered }) =>
+        (spec.deliversAll === true && delivered.consumer_seq > 0) || (await this.#isBeyondEnd(delivered.stream_seq)),
       leaseCheck,
-      timeout,
-    );
+    });
     if (spec.isSingleCopy === true) return { server: info.cluster?.leader, from: info.delivered.stream_seq };
     if (!this.#isClustered()) return info.delivered.consumer_seq > 0 ? {} : { from: info.delivered.stream_seq };
     await untilCreated(this.#requests, this.#stream, spec.queue, info);
@@ -102,6 +114,9 @@ export class Consumers {
       return true;
     } catch (error) {
       if (hasCode(error, Code.consumerDoesNotExist, Code.consumerNotFound)) return false;
+      // An update must repeat the consumer's deliver policy, and a rebuilt consumer has another one.
+      if (spec.deliversAll !== true && error instanceof JetStreamError && error.message.includes("deliver policy"))
+        return await this.update({ ...spec, deliversAll: true }, leaseCheck);
       throw error;
     }
   }
@@ -139,13 +154,15 @@ export class Consumers {
   }
 
   /**
-   * Every durable consumer of the stream. On a cluster each is read by itself: JetStream's list omits consumers without
-   * a leader, and waits four seconds for them.
+   * Every durable consumer that exists throughout the call. The list of names decides which exist; JetStream's list of states
+   * only saves requests, because it omits offline consumers and those at the seam of two pages. On a cluster it is not used: it
+   * waits four seconds for consumers without a leader.
    */
   async durable(): Promise<readonly ConsumerState[]> {
-    if (!this.#isClustered()) return await this.#listAtOnce();
-    const names = await this.names();
-    const states: ConsumerState[] = [];
+    const all = await this.names();
+    const listed = this.#isClustered() ? new Map<string, ConsumerInfo>() : await this.#listStates();
+    const names = all.filter((name) => !listed.has(name));
+    const states = [...listed.values()].filter(({ config }) => config.durable_name !== undefined).map(toState);
     let next = 0;
     const worker = async (): Promise<void> => {
       for (let name = names[next++]; name !== undefined; name = names[next++]) {
@@ -166,31 +183,29 @@ export class Consumers {
     } catch (error) {
       if (hasCode(error, Code.consumerNotFound)) return undefined;
       if (!(error instanceof JetStreamError)) throw error;
-      if (!error.timeout && error.code !== Code.noResponders && !isLeaderless(error.code)) throw error;
+      if (!error.timeout && !isTransient(error.code) && error.code !== Code.consumerUnsupported) throw error;
       return { ...NOTHING, queue: name };
     }
   }
 
-  /** Of all consumers, also of those that are not durable. */
+  /** Of all consumers, also of those that are not durable, except the broker's temporary ones. */
   async names(): Promise<readonly string[]> {
-    const names: string[] = [];
-    for (;;) {
-      const offset = names.length;
-      const page = await this.#requests.read<NamesPage>(`CONSUMER.NAMES.${this.#stream}`, { offset });
-      names.push(...(page.consumers ?? []));
-      if (names.length === offset || names.length >= page.total) return names;
-    }
+    const names = await readAllPages(async (offset) => {
+      const { consumers, total } = await this.#requests.read<NamesPage>(`CONSUMER.NAMES.${this.#stream}`, { offset });
+      return { entries: (consumers ?? []).map((name) => [name, true] as const), total };
+    });
+    return [...names.keys()].filter((name) => ![COUNTING, CURSOR, LISTING].some((prefix) => name.startsWith(prefix)));
   }
 
-  async #listAtOnce(): Promise<readonly ConsumerState[]> {
-    const states: ConsumerState[] = [];
-    let offset = 0;
-    for (;;) {
+  /** Possibly incomplete: see {@link durable}. */
+  async #listStates(): Promise<ReadonlyMap<string, ConsumerInfo>> {
+    const listed = new Map<string, ConsumerInfo>();
+    for (let offset = 0; ; ) {
       const page = await this.#requests.read<ConsumerPage>(`CONSUMER.LIST.${this.#stream}`, { offset });
       const consumers = page.consumers ?? [];
-      for (const info of consumers) if (info.config.durable_name !== undefined) states.push(toState(info));
+      for (const info of consumers) listed.set(info.name, info);
       offset += consumers.length;
-      if (consumers.length === 0 || offset >= page.total) return states;
+      if (consumers.length === 0 || offset >= page.total) return listed;
     }
   }
 
@@ -278,7 +293,7 @@ function toConfig(spec: ConsumerSpec): object {
     durable_name: spec.queue,
     ack_policy: "explicit",
     ack_wait: ACK_WAIT,
-    deliver_policy: "new",
+    deliver_policy: spec.deliversAll === true ? "all" : "new",
     replay_policy: "instant",
     max_ack_pending: -1,
     max_deliver: -1,

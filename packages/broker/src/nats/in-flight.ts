@@ -8,6 +8,8 @@ export interface Publish extends Outgoing {
   readonly tag: number;
   /** Of the last time it was sent. */
   number: number;
+  /** The highest stream sequence known when it was sent: it must be stored above that. */
+  floor: number;
 }
 
 /** The most in flight, so that the server does not answer 429. */

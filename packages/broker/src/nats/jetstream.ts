@@ -44,6 +44,7 @@ import { StreamGuard } from "./provision/guard.ts";
 import { messageSpec, topologySpec } from "./provision/specs.ts";
 import { Publisher } from "./publisher.ts";
 import { Pulls } from "./pull.ts";
+import type { RollbackGuard } from "./rollback.ts";
 import { TrimCalls } from "./rpc.ts";
 import { askServers, checkServer } from "./servers.ts";
 import {
@@ -87,6 +88,8 @@ export interface JetStreamOptions extends NatsConnections {
   readonly log: Log;
   /** Called once: the stream was deleted. */
   readonly lost?: ((error: Error) => void) | undefined;
+  /** Detects that the stream has lost data while it was open. Shared by all logins on the stream. */
+  readonly rollback?: RollbackGuard | undefined;
   /** How long a publish may wait for a leader or an answer, and a read for its answer, milliseconds. */
   readonly natsTimeout?: number;
   /** Octets of unconfirmed publishes above which there is no capacity; the window of {@link InFlight} by default. */
@@ -158,7 +161,7 @@ export class NatsJetStream implements JetStream, TrimmedStream {
       up: (use: ConnectionUse) => this.#up(use),
       denied: (use: ConnectionUse, subject: string) => this.#denied(use, subject),
     };
-    this.#connections = new Connections(options, connectionsListener, log);
+    this.#connections = new Connections(options, connectionsListener, log, options.rollback);
     const { publishing, delivering, api } = this.#connections;
     delivering.wire.mayWrite = () => listener.mayWrite?.() ?? true;
     const requesting = {
@@ -217,8 +220,15 @@ export class NatsJetStream implements JetStream, TrimmedStream {
     this.#pulls = new Pulls({ ...pulling, connection: delivering });
     this.#cursorPulls = api === delivering ? this.#pulls : new Pulls({ ...pulling, connection: api });
     const isClustered = (): boolean => this.isClustered;
-    this.#consumers = new Consumers(this.#requests, stream, isClustered);
-    this.#infoCache = new StreamInfoCache(() => readStreamState(this.#requests, stream));
+    const isBeyondEnd = async (sequence: number): Promise<boolean> =>
+      sequence > (options.rollback?.highest ?? 0) && sequence > (await this.lastSequence());
+    this.#consumers = new Consumers(this.#requests, stream, isClustered, isBeyondEnd);
+    this.#infoCache = new StreamInfoCache(async () => {
+      const known = options.rollback?.highest ?? 0;
+      const state = await readStreamState(this.#requests, stream);
+      await options.rollback?.sawEnd(state.lastSequence, known);
+      return state;
+    });
     this.#elections = new Elections({
       connection: api.client,
       stream,

@@ -120,7 +120,7 @@ export class Publisher {
   publishBlock(subject: string, head: Uint8Array, body: readonly Uint8Array[], sink: PublishSink, tag: number): void {
     let size = head.length;
     for (const piece of body) size += piece.length;
-    const publish: Publish = { subject, head, body, size, sink, tag, number: 0 };
+    const publish: Publish = { subject, head, body, size, sink, tag, number: 0, floor: 0 };
     if (this.#held.length > 0 || !this.#maySend()) {
       this.#held.push(publish);
       this.#hasCapacity = false;
@@ -179,6 +179,7 @@ export class Publisher {
 
   #send(publish: Publish): void {
     const number = this.#inFlight.add(publish);
+    publish.floor = this.#options.link.guard?.highest ?? 0;
     if (this.#inFlight.isFull()) this.#hasCapacity = false;
     if (this.#timed === 0) {
       this.#timed = number;
@@ -207,8 +208,14 @@ export class Publisher {
     if (publish === undefined) return;
     const batch = this.#groups?.takeBatch(number);
     if (isStored(message.body)) {
-      if (batch === undefined) this.#answer(publish, "stored");
-      else for (const each of batch) this.#answer(each, "stored");
+      const isSafe = this.#options.link.guard?.mayConfirm(
+        readSequence(message.body),
+        batch?.length ?? 1,
+        publish.floor,
+      );
+      const outcome = isSafe === false ? "unknown" : "stored";
+      if (batch === undefined) this.#answer(publish, outcome);
+      else for (const each of batch) this.#answer(each, outcome);
       if (this.#state === "stalled") this.#resume();
       if (!this.#hasCapacity || this.#held.length > 0) this.#flush();
     } else if (batch === undefined) this.#failed(publish, number, message);
@@ -383,6 +390,19 @@ export interface PublishRefusal {
 /** A PubAck begins with `{"stream"`, an error with `{"error"`; a status has no payload. */
 export function isStored(payload: Uint8Array): boolean {
   return payload.length > 10 && payload[0] === 0x7b && payload[2] === 0x73;
+}
+
+/** The sequence in a PubAck, `{"stream":"AMQP","seq":7}`, without parsing the JSON: the digits after the first `q":`. */
+export function readSequence(payload: Uint8Array): number {
+  let at = '{"stream":"'.length;
+  while (at < payload.length && !(payload[at] === 0x71 && payload[at + 1] === 0x22 && payload[at + 2] === 0x3a)) at++;
+  let sequence = 0;
+  for (at += 3; at < payload.length; at++) {
+    const digit = (payload[at] as number) - 0x30;
+    if (digit < 0 || digit > 9) break;
+    sequence = sequence * 10 + digit;
+  }
+  return sequence;
 }
 
 export function readRefusal(message: Frame): PublishRefusal {

@@ -180,6 +180,7 @@ export class NatsPull implements Pull, RequestOwner, BudgetWaiter {
     this.#idle = false;
     this.#lastActivity = performance.now();
     this.#sizes.saw(octets);
+    this.#context.connection.guard?.sawMessage(message);
     this.#sink.message(message);
     if (this.#want > 0) this.#pump();
   }

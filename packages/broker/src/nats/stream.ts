@@ -6,6 +6,7 @@ import type { ReadMessage, StreamState } from "../core/jetstream.ts";
 import type { Log } from "../logger.ts";
 import { Code, hasCode, type Requests } from "./api.ts";
 import { formatOf, NO_PROPERTIES, readProps } from "./message.ts";
+import { readAllPages } from "./paging.ts";
 import { canPurge } from "./servers.ts";
 
 interface StreamInfo {
@@ -52,15 +53,10 @@ export async function readSubjects(
   stream: string,
   filter: string = ">",
 ): Promise<ReadonlyMap<string, number>> {
-  const subjects = new Map<string, number>();
-  for (let offset = 0; ; ) {
-    const page = { subjects_filter: filter, offset };
-    const { total = 0, state } = await requests.read<SubjectsPage>(`STREAM.INFO.${stream}`, page);
-    const more = Object.entries(state.subjects ?? {});
-    for (const [subject, messages] of more) subjects.set(subject, messages);
-    offset += more.length;
-    if (more.length === 0 || offset >= total) return subjects;
-  }
+  return await readAllPages(async (offset) => {
+    const page = await requests.read<SubjectsPage>(`STREAM.INFO.${stream}`, { subjects_filter: filter, offset });
+    return { entries: Object.entries(page.state.subjects ?? {}), total: page.total ?? 0 };
+  });
 }
 
 /** Removes every message up to that sequence, in one request. */

@@ -115,6 +115,7 @@ export class Consumer implements OutgoingLink, PullSink {
   /** PullSink. */
   ended(missing: number, why: "empty" | "expired" | "gone" | "lost"): void {
     this.#requested = Math.max(0, this.#requested - missing);
+    if (why === "gone") this.#queue.consumerGone();
     // Otherwise later messages would come before what was on its way.
     if (why === "lost" && this.#session !== undefined) void this.#recall();
     if (this.#isDraining) {

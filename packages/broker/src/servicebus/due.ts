@@ -24,6 +24,7 @@ export class DueMessages implements PullSink {
   /** The entity whose messages are published on that subject. */
   readonly #find: (subject: string) => Target | undefined;
   #pull: Pull | undefined;
+  #isClosed: boolean = false;
   #latest: Promise<void> = Promise.resolve();
 
   constructor(store: Store, log: Log, find: (subject: string) => Target | undefined) {
@@ -35,11 +36,13 @@ export class DueMessages implements PullSink {
 
   async open(): Promise<void> {
     await this.#store.openConsumer(CONSUMER, `${ROOT}.*.m.due`, ACK_WAIT);
+    if (this.#isClosed) return;
     this.#pull = this.#store.pull(CONSUMER, this);
     this.#pull.request(AT_ONCE, true);
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true;
     await this.#pull?.drain();
     await this.#latest;
   }
@@ -59,8 +62,22 @@ export class DueMessages implements PullSink {
   }
 
   /** PullSink. */
-  ended(missing: number): void {
-    this.#pull?.request(missing, true);
+  ended(missing: number, why: string): void {
+    const pull = this.#pull;
+    if (why !== "gone") pull?.request(missing, true);
+    else if (pull !== undefined) {
+      this.#pull = undefined;
+      void pull.drain().then(() => this.#reopen());
+    }
+  }
+
+  /** The consumer was deleted, or a restarted server could not load it. */
+  #reopen(): void {
+    if (this.#isClosed) return;
+    this.open().catch((error: unknown) => {
+      this.#log.warn({ err: error }, "the consumer of scheduled messages could not be created; trying again");
+      setTimeout(() => this.#reopen(), PAUSE).unref();
+    });
   }
 
   async #send({ sequence, attempts, subject, body }: PulledMessage): Promise<void> {

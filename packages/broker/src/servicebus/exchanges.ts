@@ -122,7 +122,7 @@ export class TopicExchanges implements Subscriber {
   /** Undefined where no subscription is to have it. */
   #read(delivery: Delivery): Sent | undefined {
     const { entities, store, log } = this.#options;
-    const { exchange, routingKey, sequence } = delivery;
+    const { exchange, routingKey, sequence, time } = delivery;
     const { target, queue, links } = entities.find(pathOf(exchange)) ?? {};
     if (target === undefined || queue !== undefined) return undefined; // the topic was deleted a moment ago
     links?.touch();
@@ -135,7 +135,8 @@ export class TopicExchanges implements Subscriber {
     }
     const copies = copiesOf(target, message);
     if (copies.length === 0) return undefined;
-    return { delivery, copies: marked(copies, toMark(`${ROOT}.$exchange.${sequence}`, KNOWN)) };
+    // With the time, because a stream that has lost data assigns sequences again.
+    return { delivery, copies: marked(copies, toMark(`${ROOT}.$exchange.${sequence}-${time}`, KNOWN)) };
   }
 
   /** Copies all that wait, in order. */

@@ -369,7 +369,16 @@ export class Queue implements Target {
   loseLocks(): void {
     this.#locks.close();
     this.#holders.clear();
-    if (this.#opening !== undefined) this.#finish(this.records.refresh());
+    if (this.#opening === undefined) return;
+    this.#finish(this.records.refresh());
+    // The restarted server may have been unable to load the consumer.
+    this.#finish(this.#openConsumer());
+  }
+
+  /** The consumer no longer exists: the next link creates it again. */
+  consumerGone(): void {
+    this.#opening = undefined;
+    this.#recovered = 0;
   }
 
   // --- out ---

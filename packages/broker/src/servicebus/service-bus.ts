@@ -94,6 +94,7 @@ export class ServiceBus implements Nodes {
     const store = new Store(options);
     try {
       await store.open();
+      await store.repairConsumers();
       const records = new EntityRecords(store);
       const entities = new Entities(records, { store, log });
       const idle = new IdleEntities({ entities, records, store, log, now: Date.now });

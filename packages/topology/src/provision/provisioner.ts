@@ -44,11 +44,11 @@ export class Provisioner {
     return { ...(refusal !== undefined && { refusal }), changes: [], warnings: [], hazards: [], present };
   }
 
-  /** Creates the stream unless it exists; `extra` is added to its configuration. {@link update} tells whether it is usable. */
-  async create(spec: StreamSpec, extra: StreamSettings = {}): Promise<void> {
+  /** Creates the stream unless it exists. {@link update} tells whether it is usable. */
+  async create(spec: StreamSpec): Promise<void> {
     if ((await this.#read(spec.name)) !== undefined) return;
     try {
-      await this.#api(`STREAM.CREATE.${spec.name}`, { ...initialSettings(spec, await this.#api("INFO")), ...extra });
+      await this.#api(`STREAM.CREATE.${spec.name}`, initialSettings(spec, await this.#api("INFO")));
       this.#report("info", `created the ${spec.label}`);
     } catch (error) {
       // Another gateway was faster.

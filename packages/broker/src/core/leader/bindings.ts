@@ -54,9 +54,9 @@ export interface QueueCleanup {
   scheduleLater(queue: string, pause: number): void;
 }
 
-/** Creates the missing consumer of a queue. */
+/** Replaces the missing or damaged consumer of a queue. */
 export interface ConsumerRestorer {
-  restoreConsumer(queue: Queue): Promise<void>;
+  restoreConsumer(queue: Queue, damage?: string): Promise<void>;
 }
 
 /** The filters of all messages that are published to an exchange. */

@@ -112,10 +112,7 @@ export class Cleanup {
       queue = this.#context.topology.queue(name);
     }
     if (queue === undefined) {
-      // The consumer of an interrupted deletion or declaration; or a NATS client's, which had no leader when it was listed.
-      const { jetstream, election } = this.#context;
-      const state = await jetstream.consumerState(name);
-      if (state !== undefined && state.queueId > 0) await jetstream.deleteConsumer(name, election.leaseCheck);
+      await this.#deleteOrphan(name);
       return true;
     }
     if (queue.state === "ready") {
@@ -124,6 +121,24 @@ export class Cleanup {
     }
     await this.#lifecycle.finishDeletion(queue);
     return true;
+  }
+
+  /**
+   * Deletes the consumer of an interrupted deletion or declaration. A consumer with messages is deleted only if the bucket
+   * proves that its queue was: the record may have been lost instead.
+   */
+  async #deleteOrphan(name: string): Promise<void> {
+    const { jetstream, topology, election, log } = this.#context;
+    const state = await jetstream.consumerState(name);
+    // A NATS client's consumer is listed among the queues while it has no leader.
+    if (state === undefined || state.queueId === 0) return;
+    const hasMessages = state.ackPending > 0 || (await anyAbove(jetstream, state.filters, state.delivered, undefined));
+    if (!hasMessages || (await topology.wasDeleted(name))) await jetstream.deleteConsumer(name, election.leaseCheck);
+    else
+      log.warn(
+        { queue: name, messages: state.pending + state.ackPending },
+        "a consumer has messages but its queue has no record; they are kept until the bucket is restored, or the consumer is deleted or replaced by declaring the queue",
+      );
   }
 
   /**

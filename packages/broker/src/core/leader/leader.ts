@@ -14,8 +14,11 @@ import { Expiry } from "./expiry.ts";
 import { QueueLifecycle, Queues } from "./queues.ts";
 import { reconcile } from "./reconcile.ts";
 import { Recovery } from "./recovery.ts";
+import { Repair } from "./repair.ts";
 import { SingleCopyQueues } from "./single-copy.ts";
 import { SubscriptionRegistry } from "./subscriptions.ts";
+
+const REPAIR_RETRY_MS = 2_000;
 
 export class Leader {
   readonly exchanges: Exchanges;
@@ -29,6 +32,7 @@ export class Leader {
   readonly #queues: Queues;
   readonly #subscriptions: SubscriptionRegistry = new SubscriptionRegistry();
   readonly #expiry: Expiry;
+  readonly #repair: Repair;
   readonly #recovery: Recovery;
   readonly #deadReplicas: DeadReplicas;
   readonly #trim: Trim | undefined;
@@ -47,13 +51,14 @@ export class Leader {
       });
     });
     const bindings = new Bindings(context, this.#filters, this.#closer, this.#cleanup, this.#lifecycle);
-    this.#recovery = new Recovery(context);
+    this.#repair = new Repair(context, this.#filters, this.#lifecycle, (queue) => this.#queues.remove(queue));
+    this.#recovery = new Recovery(context, this.#repair);
     this.exchanges = new Exchanges(context, bindings);
     this.#queues = new Queues(context, this.#lifecycle, this.exchanges, this.#subscriptions, this.#cleanup);
     this.#deadReplicas = new DeadReplicas(context, this.#queues, this.#recovery);
     this.#expiry = new Expiry(context, codec, this.#subscriptions, (queue) => this.#queues.remove(queue));
-    this.#trim = trim && new Trim(context, trim, this.#filters, (queue) => this.#queues.restore(queue));
-    this.operations = toOperations(this.exchanges, this.#queues, bindings, this.#recovery, this.#expiry);
+    this.#trim = trim && new Trim(context, trim, this.#filters);
+    this.operations = toOperations(this.exchanges, this.#queues, bindings, this.#recovery, this.#expiry, this.#repair);
   }
 
   /** Runs before this replica leads, while it is the only one that may write. */
@@ -65,6 +70,7 @@ export class Leader {
       closer: this.#closer,
       exchanges: this.exchanges,
       cleanup: this.#cleanup,
+      repair: this.#repair,
       subscriptions: this.#subscriptions,
       subscribed,
     };
@@ -81,6 +87,15 @@ export class Leader {
   /** As {@link Trim.heldBy}. */
   get streamHeldBy(): string | undefined {
     return this.#trim?.heldBy;
+  }
+
+  /** A NATS server restarted, and may not have loaded every consumer. A new leader checks them when it reconciles. */
+  jetstreamRestarted(): void {
+    if (!this.#context.election.mayWrite) return;
+    this.#repair.consumers().catch((error: unknown) => {
+      this.#context.log.warn({ err: error }, "checking the consumers after a NATS restart failed; trying again");
+      setTimeout(() => this.jetstreamRestarted(), REPAIR_RETRY_MS).unref();
+    });
   }
 
   /** A queue's record changed. */
@@ -135,9 +150,14 @@ function toOperations(
   bindings: Bindings,
   recovery: Recovery,
   expiry: Expiry,
+  repair: Repair,
 ): LeaderOperations {
   return {
-    ready: async () => true,
+    ready: async () => {
+      // The calling replica is about to accept publishes, and may have started before this one noticed a rollback.
+      await repair.records();
+      return true;
+    },
     declareExchange: (spec) => exchanges.declare(spec),
     deleteExchange: ({ name, ifUnused }) => exchanges.delete(name, { ifUnused }),
     declareQueue: ({ asker, spec }) => {

@@ -20,8 +20,7 @@ import {
   usableQueue,
 } from "../context.ts";
 import { firstDifference } from "../difference.ts";
-import { type CreatedConsumer, ELECTION_TIMEOUT, isUnanswered } from "../jetstream.ts";
-import { isNative } from "../namespace.ts";
+import { type ConsumerSpec, type CreatedConsumer, ELECTION_TIMEOUT, isUnanswered } from "../jetstream.ts";
 import type { Done } from "../replicas/rpc.ts";
 import type { QueueSpec } from "../virtual-host.ts";
 import type { ConsumerFilters, QueueCleanup } from "./bindings.ts";
@@ -129,29 +128,9 @@ export class Queues {
     await this.#removeIf(name, (queue) => queue.id === id);
   }
 
-  /** Somebody may have deleted this queue's consumer: creates it again, or deletes a queue that had a single copy. */
-  async restore(queue: Queue): Promise<void> {
-    const { topology, jetstream } = this.#context;
-    const isLost = await this.#locked(queue.name, async () => {
-      const present = topology.queue(queue.name);
-      if (present?.state !== "ready" || present.id !== queue.id) return false;
-      if ((await jetstream.consumerState(queue.name, present.server !== undefined)) !== undefined) return false;
-      if (present.server === undefined) await this.#lifecycle.restoreConsumer(present);
-      return present.server !== undefined;
-    });
-    if (isLost) await this.remove(queue);
-  }
-
   /** Stored in the record, since a replica that starts later must know what the others had delivered. */
   async flagRedelivered(name: string, upTo: number): Promise<void> {
-    const { topology, mutex } = this.#context;
-    await mutex.run(queueLock(name), () =>
-      retryConflicts(this.#context, async () => {
-        const queue = topology.queue(name);
-        if (queue?.state !== "ready" || (queue.suspect ?? 0) >= upTo) return undefined;
-        return topology.updateQueue(queue, { suspect: upTo });
-      }),
-    );
+    await this.#context.mutex.run(queueLock(name), () => flagRedelivered(this.#context, name, upTo));
   }
 
   /** What a replica owned under its old id belongs to its new one. */
@@ -325,6 +304,15 @@ export class Queues {
   }
 }
 
+/** The caller holds the queue's mutex. */
+async function flagRedelivered(context: ReplicaContext, name: string, upTo: number): Promise<void> {
+  await retryConflicts(context, async () => {
+    const queue = context.topology.queue(name);
+    if (queue?.state !== "ready" || (queue.suspect ?? 0) >= upTo) return undefined;
+    return context.topology.updateQueue(queue, { suspect: upTo });
+  });
+}
+
 /** In RabbitMQ's order: exclusive owner, then durable, auto_delete, arguments. */
 function difference(asker: Owner, spec: QueueSpec, present: Queue): Refusal | undefined {
   const queue = present.name;
@@ -437,7 +425,7 @@ export class QueueLifecycle {
     for (let tries = 1; ; tries++) {
       const isSingleCopy = tries < CREATIONS && this.#singleCopies.takes(record);
       try {
-        return await this.#create(queue, filters, isSingleCopy);
+        return await this.#create(queue, { filters, isSingleCopy });
       } catch (error) {
         if (tries === CREATIONS) throw error;
         // Creating the same consumer again does not change it; another one might need an election too.
@@ -445,33 +433,45 @@ export class QueueLifecycle {
         await topology.sync();
         // An earlier leader has just created that queue.
         if (topology.queue(queue.name) !== undefined) throw error;
-        if (await isNative(jetstream, queue.name)) return refuse("native-consumer", { queue: queue.name });
+        // Only the single copy that was just requested may be deleted unseen: any other could be a NATS client's.
+        const present = isUnanswered(error)
+          ? await jetstream.consumerState(queue.name, true).catch(() => undefined)
+          : await jetstream.consumerState(queue.name);
+        if (present?.queueId === 0) return refuse("native-consumer", { queue: queue.name });
         await jetstream.deleteConsumer(queue.name, election.leaseCheck);
       }
     }
   }
 
-  async #create(queue: QueueLife, filters: readonly string[], isSingleCopy: boolean): Promise<CreatedConsumer> {
+  async #create(
+    queue: QueueLife,
+    options: Pick<ConsumerSpec, "filters" | "isSingleCopy" | "deliversAll">,
+  ): Promise<CreatedConsumer> {
     const { jetstream, election } = this.#context;
-    const spec = { queue: queue.name, filters, revision: queue.revision, queueId: queue.id, isSingleCopy };
+    const spec = { ...options, queue: queue.name, revision: queue.revision, queueId: queue.id };
     const made = await jetstream.createConsumer(spec, election.leaseCheck);
-    this.#filters.note(queue.name, queue.id, filters);
+    this.#filters.note(queue.name, queue.id, spec.filters);
     return made;
   }
 
-  /** Creates the missing consumer of a queue. What the queue held was known to that consumer only. */
-  async restoreConsumer(queue: Queue): Promise<void> {
-    this.#context.log.error(
-      { queue: queue.name },
-      "a queue's consumer was missing and was created again; its messages are lost",
-    );
+  /**
+   * Rebuilds a queue's consumer from its bindings. Only the old consumer knew which messages were acknowledged, so all that are
+   * still stored are delivered, flagged as redelivered. The caller holds the queue's mutex.
+   */
+  async restoreConsumer(queue: Queue, damage: string = "was missing"): Promise<void> {
+    const { jetstream, log } = this.#context;
+    await flagRedelivered(this.#context, queue.name, await jetstream.lastSequence());
     await this.#replaceConsumer(queue);
+    log.error(
+      { queue: queue.name },
+      `a queue's consumer ${damage} and was rebuilt; acknowledged messages may be delivered again`,
+    );
   }
 
   async #replaceConsumer(queue: Queue): Promise<void> {
     const { jetstream, election, topology } = this.#context;
     await jetstream.deleteConsumer(queue.name, election.leaseCheck);
-    await this.#create(queue, topology.filters(queue.name), false);
+    await this.#create(queue, { filters: topology.filters(queue.name), deliversAll: true });
   }
 
   /** From `deleting` (or `making`, after a crash) to deleted; resolves to the auto-delete exchanges it was bound to. */

@@ -8,13 +8,14 @@
 import type { Queue } from "@amqp/topology";
 import { hasOpen } from "@amqp/topology";
 import { exchangeLock, queueLock, type ReplicaContext } from "../context.ts";
-import type { ConsumerState } from "../jetstream.ts";
+import { type ConsumerState, isUnanswered } from "../jetstream.ts";
 import { ownConsumers } from "../namespace.ts";
 import type { Subscribed } from "../replicas/rpc.ts";
 import type { ConsumerFilters, IntervalCloser } from "./bindings.ts";
 import type { Cleanup } from "./cleanup.ts";
 import type { Exchanges } from "./exchanges.ts";
 import type { QueueLifecycle } from "./queues.ts";
+import type { Repair } from "./repair.ts";
 import type { SubscriptionRegistry } from "./subscriptions.ts";
 
 /** Milliseconds until a queue whose consumer has no leader is tried again. */
@@ -29,6 +30,7 @@ export interface ReconcileParts {
   readonly closer: IntervalCloser;
   readonly exchanges: Exchanges;
   readonly cleanup: Cleanup;
+  readonly repair: Repair;
   readonly subscriptions: SubscriptionRegistry;
   /** This replica's own subscriptions. */
   subscribed(): readonly Subscribed[];
@@ -38,14 +40,28 @@ export interface ReconcileParts {
 export async function reconcile(parts: ReconcileParts, starting: boolean): Promise<void> {
   const { context } = parts;
   parts.filters.forgetAll();
+  await parts.repair.records();
   await learnSubscriptions(parts);
   /** Exchanges that lost a binding here. */
   const unbound = new Set<string>();
   const states = new Map((await ownConsumers(context.jetstream)).map((state) => [state.queue, state]));
   await eachOf([...context.topology.queues()], async (queue) => {
     const state = states.get(queue.name);
-    if (state?.isLeaderless === true) void reconcileLater(parts, queue, starting);
-    else await context.mutex.run(queueLock(queue.name), () => reconcileQueue(parts, queue, state, starting, unbound));
+    try {
+      if (state?.isLeaderless !== true)
+        return await context.mutex.run(queueLock(queue.name), () =>
+          reconcileQueue(parts, queue, state, starting, unbound),
+        );
+      if (queue.server === undefined)
+        context.log.warn(
+          { queue: queue.name },
+          "a queue's consumer has no leader; the queue is available when it has one",
+        );
+    } catch (error) {
+      // A failure of this queue alone must not stop the others.
+      if (isUnanswered(error) || !context.election.mayWrite) throw error;
+    }
+    void reconcileLater(parts, queue, starting);
   });
   for (const exchange of [...context.topology.exchanges()]) {
     if (exchange.state === "deleting")
@@ -57,7 +73,7 @@ export async function reconcile(parts: ReconcileParts, starting: boolean): Promi
 }
 
 /**
- * A queue whose consumer has no leader now is reconciled when it has one, while the others go on. Its mutex is held
+ * A queue whose consumer has no leader, or could not be repaired, is retried while the others go on. Its mutex is held
  * until then, so that nothing changes it before; except where its only server may be gone: then it is deleted under the
  * mutex.
  */
@@ -66,11 +82,6 @@ async function reconcileLater(parts: ReconcileParts, queue: Queue, starting: boo
   const unbound = new Set<string>();
   try {
     if (queue.server !== undefined) await context.jetstream.consumerState(queue.name);
-    else
-      context.log.warn(
-        { queue: queue.name },
-        "a queue's consumer has no leader; the queue is available when it has one",
-      );
     await context.mutex.run(queueLock(queue.name), async () => {
       const state = await context.jetstream.consumerState(queue.name);
       const present = context.topology.queue(queue.name);
@@ -78,7 +89,7 @@ async function reconcileLater(parts: ReconcileParts, queue: Queue, starting: boo
     });
     for (const exchange of unbound) await parts.exchanges.bindingsRemoved(exchange);
   } catch (error) {
-    context.log.warn({ err: error, queue: queue.name }, "reconciling a queue whose consumer had no leader failed");
+    context.log.warn({ err: error, queue: queue.name }, "reconciling a queue failed; trying again");
     if (context.election.mayWrite) setTimeout(() => void reconcileLater(parts, queue, starting), RETRY_PAUSE).unref();
   }
 }
@@ -102,7 +113,7 @@ async function reconcileQueue(
   starting: boolean,
   unbound: Set<string>,
 ): Promise<void> {
-  const { context, filters, lifecycle, closer, cleanup } = parts;
+  const { context, repair, closer, cleanup } = parts;
   const { topology } = context;
   // A declaration that began before this replica lost the lead, and has it again, may have made the consumer since.
   const isCurrent = listed?.queueId === queue.id;
@@ -118,13 +129,7 @@ async function reconcileQueue(
   // declare.
   if (starting && queue.consumed) await topology.updateQueue(queue, { consumed: false });
   for (const exchange of await closer.finish(queue)) unbound.add(exchange);
-  const wanted = topology.filters(queue.name);
-  if (isLost) {
-    await lifecycle.restoreConsumer(queue);
-    return;
-  }
-  filters.note(queue.name, queue.id, state.filters);
-  await filters.write(queue, wanted, topology.revision);
+  await repair.consumerLocked(queue, state);
   if (topology.bindingsOf(queue.name).some(({ intervals }) => intervals.some(({ until }) => until !== undefined)))
     cleanup.schedule(queue.name);
 }

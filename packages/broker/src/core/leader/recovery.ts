@@ -9,6 +9,7 @@ import { type ReplicaContext, readyQueue } from "../context.ts";
 import { ownConsumers } from "../namespace.ts";
 import { withRequeued } from "../replicas/replica-lease.ts";
 import type { Holding } from "../replicas/rpc.ts";
+import type { Repair } from "./repair.ts";
 
 /** Milliseconds until a queue whose consumer has no leader is tried again. */
 const RETRY_PAUSE = 2_000;
@@ -17,6 +18,7 @@ const AT_ONCE = 8;
 
 export class Recovery {
   readonly #context: ReplicaContext;
+  readonly #repair: Repair;
   /** Queue → the recovery that waits for the running one, and the running one. */
   readonly #waiting: Map<string, Promise<number>> = new Map<string, Promise<number>>();
   readonly #running: Map<string, Promise<unknown>> = new Map<string, Promise<unknown>>();
@@ -25,7 +27,8 @@ export class Recovery {
   /** The last revision that was added to {@link Fleet.requeued}. */
   #disowned = -1;
 
-  constructor(context: ReplicaContext) {
+  constructor(context: ReplicaContext, repair: Repair) {
+    this.#repair = repair;
     this.#context = context;
   }
 
@@ -103,6 +106,9 @@ export class Recovery {
     const queue = await readyQueue(this.#context, name);
     if (queue === undefined) return 0;
     const { replicas, jetstream, election } = this.#context;
+    // Replicas recover a queue after a NATS restart before they pull, so no damaged consumer delivers.
+    await this.#repair.consumer(queue, await jetstream.consumerState(name));
+    if (this.#context.topology.queue(name)?.id !== queue.id) return 0;
     const localQueue = this.#context.localQueues.of(queue);
     try {
       for (;;) {

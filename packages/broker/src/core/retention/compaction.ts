@@ -11,6 +11,7 @@ import type { ConsumerState, StreamState, TrimmedStream } from "../jetstream.ts"
 import { recordFilter, recordsLike } from "../transaction.ts";
 import { type FirstWanted, type Removable, removable, settledTo, type WantedInterval } from "./removable.ts";
 import { ScatteredMessages } from "./scattered.ts";
+import type { RetentionView } from "./view.ts";
 
 /** What must have been published since the last compaction, in messages or octets, unless there is little traffic. */
 const MESSAGES = 10_000;
@@ -83,16 +84,9 @@ export class Compaction {
     return isMore || bytes > maxBytes * NEARLY_FULL;
   }
 
-  /**
-   * `read` is the stream before any consumer was read, up to what may be removed; that began at `began`. `states` are
-   * all consumers, `wanted` what they may still need.
-   */
-  async run(
-    read: StreamState,
-    states: readonly ConsumerState[],
-    wanted: readonly WantedBy[],
-    began: number,
-  ): Promise<void> {
+  /** `wanted`: what the view's consumers may still need. `began`: when reading the view began. */
+  async run(view: RetentionView, wanted: readonly WantedBy[], began: number): Promise<void> {
+    const { stream: read, consumers: states } = view;
     if (this.#left?.created !== read.created) {
       this.#left = undefined;
       this.#purged = new Map();
@@ -106,16 +100,14 @@ export class Compaction {
       old,
     );
     const present = await this.#stream.streamState();
-    // A stream that was created again counts from 1, and what was read does not apply to it.
-    if (present.created !== read.created || present.lastSequence < read.lastSequence) return;
     const canPurge = read.canPurge && states.every((state) => state.canPurge !== false);
     // A purge makes the servers forget the naks of consumers whose filters it meets, and later messages may overtake
     // those. So while there is time, it spares consumers that may have any.
     const spared = this.#isMuch(present) ? [] : states.filter(({ ackPending }) => ackPending > 0);
     const removed = new Map<string, number>();
     try {
-      if (canPurge) await this.#purge(plan.filter(meetsNone(spared)), read, removed);
-      const scattered = this.#areScattered(plan, read) ? await this.#scattered.remove(read, states) : 0;
+      if (canPurge) await this.#purge(plan.filter(meetsNone(spared)), view, removed);
+      const scattered = this.#areScattered(plan, read) ? await this.#scattered.remove(view) : 0;
       if (scattered > 0) removed.set("scattered", scattered);
     } finally {
       this.#pause(began, removed.size > 0);
@@ -151,12 +143,8 @@ export class Compaction {
   }
 
   /** `removed` receives the number of messages that each purge removed, if any. */
-  async #purge(
-    plan: readonly Removable[],
-    { firstSequence }: StreamState,
-    removed: Map<string, number>,
-  ): Promise<void> {
-    const { leaseCheck } = this.#context.election;
+  async #purge(plan: readonly Removable[], view: RetentionView, removed: Map<string, number>): Promise<void> {
+    const { firstSequence } = view.stream;
     const purged = new Map(plan.map(({ filter }) => [filter, this.#purged.get(filter) ?? firstSequence]));
     this.#purged = purged;
     const worth = plan
@@ -165,7 +153,7 @@ export class Compaction {
       .slice(0, PURGES);
     try {
       for (const { filter, below } of worth) {
-        const messages = await this.#stream.purge(filter, below, leaseCheck);
+        const messages = await view.purge(filter, below);
         if (messages > 0) removed.set(filter, messages);
         purged.set(filter, below);
       }

@@ -6,10 +6,10 @@
  * a consumer is done with only grows, and this leader knows which filters it has. Of others' consumers it does not, and always
  * reads them.
  */
+import type { Queue } from "@amqp/topology";
 import { FilterIndex } from "@amqp/translator";
 import type { ReplicaContext } from "../context.ts";
 import type { ConsumerState, StreamState, TrimmedStream } from "../jetstream.ts";
-import type { ConsumerFilters } from "../leader/bindings.ts";
 import { recordFilter, recordsLike } from "../transaction.ts";
 
 /** Up to so many consumers are all read each time. */
@@ -20,6 +20,12 @@ const SUBJECTS_A_CONSUMER = 10;
 const PART = 0.3;
 /** Read at once. */
 const AT_ONCE = 16;
+
+/** The leader's knowledge of the filters that it has written. */
+export interface ConsumerFilters {
+  /** Whether the queue's consumer is known to have exactly these filters. */
+  match(queue: Queue, filters: readonly string[]): boolean;
+}
 
 export class ConsumerStates {
   readonly #context: ReplicaContext;

@@ -5,10 +5,10 @@
  * Consumers forget nothing by them. What is needed is determined as for the trim (docs/design-notes.md).
  */
 import type { ReplicaContext } from "../context.ts";
-import type { ConsumerState, StreamState, TrimmedStream } from "../jetstream.ts";
+import type { TrimmedStream } from "../jetstream.ts";
 import { recordsLike } from "../transaction.ts";
-import { wantedBy } from "./removable.ts";
 import { neededBy } from "./settled.ts";
+import type { RetentionView } from "./view.ts";
 
 /** How many messages are read at a time. */
 const BATCH = 2_000;
@@ -26,16 +26,11 @@ export class ScatteredMessages {
     this.#stream = stream;
   }
 
-  /**
-   * `read` is the stream before any consumer was read, up to what may be removed, `states` are all consumers. Resolves to the
-   * number of messages removed.
-   */
-  async remove(read: StreamState, states: readonly ConsumerState[]): Promise<number> {
-    const { topology, election } = this.#context;
-    const isNeeded = neededBy(states, new Map(), (state) => {
-      const queue = topology.queue(state.queue);
-      return wantedBy(state, topology, queue?.id === state.queueId ? queue : undefined);
-    });
+  /** Resolves to the number of messages removed. */
+  async remove(view: RetentionView): Promise<number> {
+    const { topology } = this.#context;
+    const read = view.stream;
+    const isNeeded = neededBy(view.consumers, new Map(), (state) => view.wantedBy(state));
     if (this.#readTo >= read.lastSequence) this.#readTo = 0;
     const end = performance.now() + LONGEST;
     let removed = 0;
@@ -45,10 +40,7 @@ export class ScatteredMessages {
         .filter(({ sequence, subject }) => sequence <= read.lastSequence && recordsLike(subject) === undefined)
         .filter((message) => !isNeeded(message))
         .map(({ sequence }) => sequence);
-      const present = await this.#stream.streamState();
-      // A stream that was created again counts from 1, and what was read does not apply to it.
-      if (present.created !== read.created) break;
-      await this.#stream.remove(unneeded, election.leaseCheck);
+      await view.remove(unneeded);
       removed += unneeded.length;
       this.#readTo = messages.at(-1)?.sequence ?? read.lastSequence;
     }

@@ -8,7 +8,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { FilterIndex } from "@amqp/translator";
 import type { ReplicaContext } from "../context.ts";
 import type { ConsumerState, Held, StoredMessage, StreamState, TrimmedStream } from "../jetstream.ts";
-import { type WantedInterval, wantedBy } from "./removable.ts";
+import type { WantedInterval } from "./removable.ts";
+import type { RetentionView } from "./view.ts";
 
 /** How much a queue must have settled above a held message, in messages or octets. */
 const MESSAGES = 1_000;
@@ -62,18 +63,15 @@ export class SettledMessages {
     return performance.now() >= this.#next;
   }
 
-  /**
-   * Removes such messages in the background; returns whether it does. `read` is the stream before any consumer was read,
-   * up to what may be removed, `states` are all consumers.
-   */
-  run(read: StreamState, states: readonly ConsumerState[]): boolean {
+  /** Removes such messages in the background; returns whether it does. */
+  run(view: RetentionView): boolean {
     if (this.#running !== undefined) return true;
     this.#next = Number.POSITIVE_INFINITY;
-    const worthwhile = states.filter((state) => this.#isWorthwhile(state, read)).slice(0, QUEUES);
+    const worthwhile = view.consumers.filter((state) => this.#isWorthwhile(state, view.stream)).slice(0, QUEUES);
     if (worthwhile.length === 0) return false;
-    this.#running = this.#removeOf(worthwhile, read, states)
+    this.#running = this.#removeOf(worthwhile, view)
       .catch((error: unknown) => {
-        this.#context.log.debug({ err: error }, "removing settled messages failed; trying again");
+        this.#context.log.warn({ err: error }, "removing settled messages failed; trying again");
       })
       .finally(() => {
         this.#running = undefined;
@@ -98,11 +96,8 @@ export class SettledMessages {
     return last?.ackFloor === ackFloor ? last.removed : 0;
   }
 
-  async #removeOf(
-    queues: readonly ConsumerState[],
-    read: StreamState,
-    states: readonly ConsumerState[],
-  ): Promise<void> {
+  async #removeOf(queues: readonly ConsumerState[], view: RetentionView): Promise<void> {
+    const states = view.consumers;
     for (const name of this.#examined.keys())
       if (!states.some(({ queue }) => queue === name)) this.#examined.delete(name);
     const held = new Map<string, Held>();
@@ -111,13 +106,10 @@ export class SettledMessages {
       const found = await this.#stream.held(state.queue);
       if (found !== undefined) held.set(state.queue, found);
     }
-    const isNeeded = neededBy(states, held, (state) => {
-      const queue = this.#context.topology.queue(state.queue);
-      return wantedBy(state, this.#context.topology, queue?.id === state.queueId ? queue : undefined);
-    });
+    const isNeeded = neededBy(states, held, (state) => view.wantedBy(state));
     for (const state of queues) {
       const known = held.get(state.queue);
-      const removed = known === undefined ? 0 : await this.#remove(state, known, read, isNeeded);
+      const removed = known === undefined ? 0 : await this.#remove(state, known, view, isNeeded);
       if (removed === 0) continue;
       this.#note(state, removed);
       this.#next = performance.now() + PAUSE;
@@ -139,11 +131,10 @@ export class SettledMessages {
   async #remove(
     { filters, ackFloor }: ConsumerState,
     held: Held,
-    read: StreamState,
+    view: RetentionView,
     isNeeded: (message: StoredMessage) => boolean,
   ): Promise<number> {
-    const { election } = this.#context;
-    const upTo = Math.min(held.upTo, read.lastSequence);
+    const upTo = Math.min(held.upTo, view.stream.lastSequence);
     let removed = 0;
     for (let above = ackFloor; above < upTo && !this.#isClosed; ) {
       const began = performance.now();
@@ -155,15 +146,12 @@ export class SettledMessages {
       const settled = messages.filter((message) => message.sequence <= upTo && !isNeeded(message));
       // Others need this part, and probably what follows.
       if (settled.length === 0) break;
-      const present = await this.#stream.streamState();
-      // A stream that was created again counts from 1, and what was read does not apply to it.
-      if (present.created !== read.created) break;
-      const sequences = settled.map(({ sequence }) => sequence);
-      await this.#stream.remove(sequences, election.leaseCheck);
+      await view.remove(settled.map(({ sequence }) => sequence));
       removed += settled.length;
       above = last;
       // Half of the time, unless publishers may wait for room.
-      if (!isNearlyFull(present)) await sleep(performance.now() - began, undefined, { ref: false });
+      if (!isNearlyFull(await this.#stream.streamState()))
+        await sleep(performance.now() - began, undefined, { ref: false });
     }
     return removed;
   }

@@ -1,22 +1,20 @@
 /**
  * Trimming the stream: removing from its head what every consumer is done with, native readers' consumers included.
  *
- * What makes it safe is the order: first the stream's last sequence, then the consumers, then what each of them needs. The
- * argument is in docs/design-notes.md, "The trim". `trim-pace.ts` decides when.
+ * `view.ts` proves what may be deleted, and `trim-pace.ts` decides when.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Queue } from "@amqp/topology";
 import { FilterIndex, intersects } from "@amqp/translator";
 import type { ReplicaContext } from "../context.ts";
 import type { ConsumerState, StreamState, TrimmedStream } from "../jetstream.ts";
-import type { ConsumerFilters } from "../leader/bindings.ts";
 import { FORMAT } from "../replicas/replica-lease.ts";
 import { Compaction, type WantedBy } from "./compaction.ts";
-import { ConsumerStates } from "./consumer-states.ts";
+import { type ConsumerFilters, ConsumerStates } from "./consumer-states.ts";
 import { CONSUMER, cheapestPurges, EVERYTHING, readingCost } from "./purges.ts";
-import { settledTo, wantedBy } from "./removable.ts";
+import { settledTo } from "./removable.ts";
 import { SettledMessages } from "./settled.ts";
 import { type Keep, KeptHistory, TrimPace } from "./trim-pace.ts";
+import { IncompleteView, RetentionView } from "./view.ts";
 
 /** Between two checks, milliseconds: under traffic, while the stream is nearly full, and at most. */
 const PAUSE = 1_000;
@@ -48,8 +46,7 @@ interface Floor {
   readonly sequence: number;
   /** The consumer that needs the next message; undefined if none does. */
   readonly holder: ConsumerState | undefined;
-  /** Every consumer, and what they may still need of the stream as it was read. */
-  readonly states: readonly ConsumerState[];
+  /** What the consumers may still need of the stream as it was read. */
   readonly wanted: readonly WantedBy[];
 }
 
@@ -61,25 +58,22 @@ export class Trim {
   readonly #compaction: Compaction;
   readonly #settled: SettledMessages;
   readonly #kept: KeptHistory | undefined;
-  readonly #missing: (queue: Queue) => Promise<void>;
   /** The consumer that needed the stream's first message at the last check. */
   #holder: ConsumerState | undefined;
   #heldBy: string | undefined;
   /** Replicas of older versions, which prevent the trim. */
   #older: string = "";
+  /** Checks that have failed since the last complete one, and the reason that was logged last. */
+  #failures = 0;
+  #warned: string = "";
+  /** The missing consumers that were logged last. */
+  #missing: string = "";
   #timer: NodeJS.Timeout | undefined;
   #looking: Promise<void> = Promise.resolve();
   #isClosed: boolean = false;
 
-  /** `missing` is called for a queue whose consumer does not seem to exist. */
-  constructor(
-    context: ReplicaContext,
-    { stream, keep }: TrimOptions,
-    filters: ConsumerFilters,
-    missing: (queue: Queue) => Promise<void>,
-  ) {
+  constructor(context: ReplicaContext, { stream, keep }: TrimOptions, filters: ConsumerFilters) {
     this.#context = context;
-    this.#missing = missing;
     this.#kept = keep && new KeptHistory(keep);
     this.#stream = stream;
     this.#consumers = new ConsumerStates(context, stream, filters);
@@ -118,9 +112,17 @@ export class Trim {
     try {
       if (await this.#look()) return this.#pace.isBounded ? PAUSE : Math.min(Math.max(pause, PAUSE) * 2, LONGEST_PAUSE);
     } catch (error) {
-      this.#context.log.debug({ err: error }, "trimming the stream failed; trying again");
+      this.#failed(error);
     }
     return this.#pace.isFull ? PAUSE_WHEN_FULL : PAUSE;
+  }
+
+  /** A single failure is normal during an election. From the second on, each reason is logged once. */
+  #failed(error: unknown): void {
+    const reason = error instanceof Error ? error.message : String(error);
+    const level = ++this.#failures > 1 && reason !== this.#warned ? "warn" : "debug";
+    if (level === "warn") this.#warned = reason;
+    this.#context.log[level]({}, `the stream is not trimmed and keeps consumed messages: ${reason}`);
   }
 
   /** Resolves to whether nothing can be removed, as the time before. */
@@ -131,7 +133,6 @@ export class Trim {
     const mayRemove = this.#pace.isFull || this.#settled.isDue;
     if (isHeld && !mayRemove && !this.#compaction.isDue(await this.#stream.streamState())) return true;
     this.#holder = undefined;
-    const queues = this.#queues();
     // A consumer created after this needs only what lies above it.
     const stream = await this.#stream.streamState();
     const began = performance.now();
@@ -143,23 +144,33 @@ export class Trim {
     const limit = this.#kept?.limit(stream, began) ?? stream.lastSequence;
     if (limit < stream.firstSequence) return this.#pace.isQuiet;
     if (!(isHeld || this.#pace.mayRead(began)) || this.#hasOlder()) return false;
-    const floor = await this.#floor(stream, queues);
-    this.#pace.wasRead(performance.now(), performance.now() - began);
-    if (floor === undefined) return false;
+    let view: RetentionView;
+    let floor: Floor;
+    try {
+      view = await this.#readView(stream);
+      floor = await this.#leastWanted(view);
+    } finally {
+      this.#pace.wasRead(performance.now(), performance.now() - began);
+    }
     const last = Math.min(floor.sequence, limit);
     if (last >= stream.firstSequence) {
       if (!this.#pace.mayTrim(performance.now(), last === stream.lastSequence)) return false;
-      if (!(await this.#trim(last, stream, floor.states))) return false;
+      await this.#trim(last, view);
     }
     this.#holder = floor.holder;
     this.#heldBy = floor.holder?.queue;
-    if (floor.holder === undefined) return false;
-    const isDue = this.#compaction.isDue(await this.#stream.streamState());
-    const read = { ...stream, lastSequence: limit };
-    // First what is settled, since the compaction logs which queue keeps the rest.
-    if ((isDue || mayRemove) && this.#settled.run(read, floor.states)) return false;
-    if (isDue) await this.#compaction.run(read, floor.states, floor.wanted, began);
+    if (floor.holder !== undefined) await this.#compact(view.upTo(limit), floor, mayRemove, began);
+    this.#failures = 0;
+    this.#warned = "";
     return false;
+  }
+
+  /** Deletes unneeded messages above the one that holds the head. */
+  async #compact(view: RetentionView, floor: Floor, mayRemove: boolean, began: number): Promise<void> {
+    const isDue = this.#compaction.isDue(await this.#stream.streamState());
+    // First what is settled, since the compaction logs which queue keeps the rest.
+    if ((isDue || mayRemove) && this.#settled.run(view)) return;
+    if (isDue) await this.#compaction.run(view, floor.wanted, began);
   }
 
   /**
@@ -191,45 +202,32 @@ export class Trim {
     );
   }
 
-  /** The queues that have a consumer: name → id. */
-  #queues(): ReadonlyMap<string, number> {
-    const ready = [...this.#context.topology.queues()].filter(({ state }) => state === "ready");
-    return new Map(ready.map(({ name, id }) => [name, id]));
-  }
-
-  /**
-   * Up to where every consumer is done with the stream as it was before any consumer was read; undefined if one does
-   * not answer. `queues` had a consumer before that.
-   */
-  async #floor(stream: StreamState, queues: ReadonlyMap<string, number>): Promise<Floor | undefined> {
-    const { topology } = this.#context;
-    const states = await this.#consumers.read(stream);
-    const unknown = new Map(queues);
-    for (const { queue, isLeaderless } of states) {
-      if (isLeaderless === true) return undefined;
-      unknown.delete(queue);
-      if (queue === KEEPER) await this.#context.jetstream.deleteConsumer(queue, this.#context.election.leaseCheck);
-    }
-    // The server that answered is behind, or somebody deleted the consumer, unless the queue was deleted meanwhile.
-    for (const [name, id] of unknown) {
-      const queue = topology.queue(name);
-      if (queue?.state !== "ready" || queue.id !== id) continue;
-      await this.#missing(queue);
-      return undefined;
-    }
-    return await this.#leastWanted(stream, states);
+  async #readView(stream: StreamState): Promise<RetentionView> {
+    const { jetstream, election, log } = this.#context;
+    const view = await RetentionView.read(this.#context, this.#stream, this.#consumers, stream);
+    if (view.consumers.some(({ queue }) => queue === KEEPER))
+      await jetstream.deleteConsumer(KEEPER, election.leaseCheck);
+    const { missing } = view;
+    if (missing.length > 0 && `${missing}` !== this.#missing)
+      log.warn(
+        { consumers: missing },
+        "queues have lost their consumers; their messages are kept until they are rebuilt",
+      );
+    this.#missing = `${missing}`;
+    // The leader of each virtual host recovers these queues, which rebuilds their consumers.
+    this.#stream.announceTrim(missing);
+    return view;
   }
 
   /**
    * Up to where no consumer needs anything. A consumer's own numbers may be behind the stream, so the stream's leader
    * is asked for the first message of each filter, for the consumer that is least far.
    */
-  async #leastWanted(stream: StreamState, states: readonly ConsumerState[]): Promise<Floor> {
-    const { topology } = this.#context;
+  async #leastWanted(view: RetentionView): Promise<Floor> {
+    const { stream } = view;
     const all = new Map<string, WantedBy>();
-    for (const by of states) {
-      const queue = topology.queue(by.queue);
-      for (const wanted of wantedBy(by, topology, queue?.id === by.queueId ? queue : undefined)) {
+    for (const by of view.consumers) {
+      for (const wanted of view.wantedBy(by)) {
         const key = `${wanted.filter} ${wanted.until ?? ""}`;
         const least = all.get(key);
         if (wanted.above < Math.min(least?.above ?? stream.lastSequence, stream.lastSequence))
@@ -237,11 +235,12 @@ export class Trim {
       }
     }
     let left = [...all.values()].sort((a, b) => a.above - b.above);
-    if (stream.subjects < left.length * SUBJECTS_A_FILTER) {
+    const areListed = stream.subjects < left.length * SUBJECTS_A_FILTER;
+    if (areListed) {
       const present = matched(left, await this.#stream.subjects());
       left = left.filter(({ filter }) => present.has(filter));
     }
-    let floor: Floor = { sequence: stream.lastSequence, holder: undefined, states, wanted: left };
+    let floor: Floor = { sequence: stream.lastSequence, holder: undefined, wanted: left };
     let next = 0;
     const worker = async (): Promise<void> => {
       for (let wanted = left[next++]; wanted !== undefined; wanted = left[next++]) {
@@ -249,6 +248,9 @@ export class Trim {
         // Consumers that are further need nothing before that either.
         if (above >= floor.sequence) return;
         const first = await this.#stream.nextAbove(filter, above);
+        // The server also answers "no message found" when it cannot read a block.
+        if (first === undefined && areListed && above < stream.firstSequence)
+          throw new IncompleteView(`JetStream lists messages on ${filter} but cannot read them`);
         if (first !== undefined && first <= Math.min(until, floor.sequence))
           floor = { ...floor, sequence: first - 1, holder: by };
       }
@@ -257,18 +259,14 @@ export class Trim {
     return floor;
   }
 
-  /** Resolves to whether the stream is still the one that was read. */
-  async #trim(sequence: number, read: StreamState, states: readonly ConsumerState[]): Promise<boolean> {
-    const filters = await this.#purges(sequence, read, states);
-    const present = await this.#stream.streamState();
-    // A stream that was created again counts from 1, and what was read does not apply to it.
-    if (present.created !== read.created || present.lastSequence < read.lastSequence) return false;
+  async #trim(sequence: number, view: RetentionView): Promise<void> {
+    const filters = await this.#purges(sequence, view);
     const began = performance.now();
     let stall: number | undefined;
     try {
       stall = filters.includes(EVERYTHING)
-        ? await this.#purgeAll(sequence, states.length)
-        : await this.#purge(filters, sequence, read);
+        ? await this.#purgeAll(sequence, view)
+        : await this.#purge(filters, sequence, view);
     } finally {
       // Also without an answer.
       this.#pace.wasTrimmed(performance.now(), stall ?? performance.now() - began);
@@ -276,11 +274,10 @@ export class Trim {
     }
     const milliseconds = Math.round(performance.now() - began);
     this.#context.log.debug({ upTo: sequence, purges: filters.length, milliseconds }, "trimmed the stream");
-    return true;
   }
 
   /** The filters of the purges that remove the head. The stream's subjects are read after its end. */
-  async #purges(sequence: number, read: StreamState, states: readonly ConsumerState[]): Promise<readonly string[]> {
+  async #purges(sequence: number, { stream: read, consumers: states }: RetentionView): Promise<readonly string[]> {
     const canPurge = read.canPurge && states.every((state) => state.canPurge !== false);
     if (!canPurge || states.length < MANY || read.subjects > states.length * SUBJECTS_A_FILTER) return [EVERYTHING];
     const consumers = states.flatMap(({ filters }) => (filters.length === 0 ? [EVERYTHING] : filters));
@@ -288,15 +285,16 @@ export class Trim {
   }
 
   /** Resolves to how long it disturbs publishes, milliseconds. */
-  async #purgeAll(sequence: number, consumers: number): Promise<number> {
+  async #purgeAll(sequence: number, view: RetentionView): Promise<number> {
     const began = performance.now();
-    await this.#stream.trim(sequence, this.#context.election.leaseCheck);
+    await view.trim(sequence);
     // The consumers may still be writing their states.
-    return Math.max(performance.now() - began, (consumers * CONSUMER) / 1_000);
+    return Math.max(performance.now() - began, (view.consumers.length * CONSUMER) / 1_000);
   }
 
   /** As {@link #purgeAll}, in steps with pauses, since publishes wait while a purge reads. */
-  async #purge(filters: readonly string[], sequence: number, read: StreamState): Promise<number> {
+  async #purge(filters: readonly string[], sequence: number, view: RetentionView): Promise<number> {
+    const read = view.stream;
     const steps = Math.ceil(readingCost(read, sequence) / 1_000 / STALL);
     const step = Math.ceil((sequence - read.firstSequence + 1) / steps);
     let longest = 0;
@@ -304,7 +302,7 @@ export class Trim {
       last = Math.min(last + step, sequence);
       for (const filter of filters) {
         const began = performance.now();
-        await this.#stream.purge(filter, last + 1, this.#context.election.leaseCheck);
+        await view.purge(filter, last + 1);
         const took = performance.now() - began;
         longest = Math.max(longest, took);
         await sleep(took, undefined, { ref: false });

@@ -5,7 +5,7 @@
  * JetStream counts as disconnected while any of the connections is down.
  */
 import { type NatsConnection, PermissionViolationError } from "@nats-io/nats-core";
-import type { JetStreamListener } from "../../core/jetstream.ts";
+import type { JetStreamListener, PulledMessage } from "../../core/jetstream.ts";
 import type { Log } from "../../logger.ts";
 import { clientInternals, RawWire } from "./raw-wire.ts";
 import { ReplyInbox, type RequestOptions } from "./reply-inbox.ts";
@@ -31,16 +31,47 @@ export interface NatsConnections {
   readonly api?: NatsConnection | undefined;
 }
 
+/** The part of a connection that requests use. */
+export type RequestConnection = Pick<Connection, "client" | "isUp" | "request">;
+
+/** Keeps connections from being used on storage that has lost data. Implemented by ../rollback.ts. */
+export interface ConnectionGuard {
+  /** The highest sequence that the stream is known to have reached. */
+  readonly highest: number;
+  /** Called when the storage has lost data. */
+  readonly listeners: Set<() => void>;
+  sawMessage(message: Pick<PulledMessage, "sequence" | "time">): void;
+  /** Whether `count` messages, stored up to sequence `last`, may be confirmed. `known` was {@link highest} when they were sent. */
+  mayConfirm(last: number, count: number, known: number): boolean;
+  /** Resolves to true if NATS still has everything that was seen; to false if not, or once the connection is down. */
+  check(connection: RequestConnection): Promise<boolean>;
+}
+
+/** A guard, and the connection whose login may make its API requests. */
+interface Guarding {
+  readonly guard: ConnectionGuard;
+  readonly api: NatsConnection;
+}
+
 export class Connections {
   readonly publishing: Connection;
   readonly delivering: Connection;
   /** `delivering` if API requests have no connection of their own. */
   readonly api: Connection;
   readonly #listener: ConnectionsListener;
+  readonly #guard: ConnectionGuard | undefined;
+  readonly #apiClient: NatsConnection | undefined;
   #isUp: boolean = true;
   #serverRuns: string;
 
-  constructor({ publishing, delivering, api }: NatsConnections, listener: ConnectionsListener, log: Log) {
+  constructor(
+    { publishing, delivering, api }: NatsConnections,
+    listener: ConnectionsListener,
+    log: Log,
+    guard?: ConnectionGuard,
+  ) {
+    this.#guard = guard;
+    this.#apiClient = api;
     this.#listener = listener;
     this.publishing = this.#open(publishing, "publishing", log);
     this.delivering = this.#open(delivering, "delivering", log);
@@ -82,6 +113,7 @@ export class Connections {
         denied: (subject) => listener.denied(use, subject),
       },
       log,
+      this.#guard && { guard: this.#guard, api: this.#apiClient ?? connection },
     );
   }
 
@@ -111,25 +143,38 @@ export interface ConnectionListener {
  * as long as the client's options say: a new connection to it would only cost what is under way.
  */
 const SILENT_PINGS = 2;
+/** A reconnect to a cluster within this time is a failover to a running server, not a restart of all. */
+const FAILOVER_MAX_MS = 2_000;
 
 export class Connection {
   readonly client: NatsConnection;
   /** The same connection, for publishes and deliveries. */
   readonly wire: Wire;
+  readonly guard: ConnectionGuard | undefined;
+  readonly #api: NatsConnection;
+  readonly #rolledBack = (): void => {
+    this.#down("NATS has lost data");
+    this.close();
+  };
   readonly #replies: ReplyInbox;
   readonly #name: string;
   readonly #listener: ConnectionListener;
   readonly #log: Log;
   #isConnected: boolean = true;
   #closing: boolean = false;
+  #disconnects = 0;
+  #disconnectedAt = 0;
   #serverId: string;
   #maxPayload: number;
   /** What the server had sent at the latest ping, and how many pings before it had brought nothing. */
   #received: number | undefined;
   #silentPings = 0;
 
-  constructor(connection: NatsConnection, name: string, listener: ConnectionListener, log: Log) {
+  constructor(connection: NatsConnection, name: string, listener: ConnectionListener, log: Log, guarding?: Guarding) {
     this.client = connection;
+    this.guard = guarding?.guard;
+    this.guard?.listeners.add(this.#rolledBack);
+    this.#api = guarding?.api ?? connection;
     const { wire, replies } = sharedBy(connection);
     this.wire = wire;
     this.#replies = replies;
@@ -169,13 +214,14 @@ export class Connection {
   /** Reports nothing more. The caller closes the connection. */
   close(): void {
     this.#closing = true;
+    this.guard?.listeners.delete(this.#rolledBack);
   }
 
   async #watch(): Promise<void> {
     for await (const status of this.client.status()) {
       if (this.#closing) return;
       if (status.type === "disconnect" || status.type === "close") this.#down(status.type);
-      else if (status.type === "reconnect") this.#restored();
+      else if (status.type === "reconnect") void this.#reconnected();
       else if (status.type === "error") this.#failed(status.error);
       else if (status.type === "ping") this.#pinged();
       else if (status.type === "staleConnection") this.wire.abandon();
@@ -188,7 +234,7 @@ export class Connection {
     const { received } = this.wire;
     this.#silentPings = received !== undefined && received === this.#received ? this.#silentPings + 1 : 0;
     this.#received = received;
-    if (!this.isUp || !this.isClustered || this.#silentPings < SILENT_PINGS) return;
+    if (!this.isClustered || this.#silentPings < SILENT_PINGS) return;
     this.#log.warn({}, `NATS connection (${this.#name}): the server is silent; connecting to another one`);
     this.wire.abandon();
   }
@@ -201,10 +247,25 @@ export class Connection {
   }
 
   #down(reason: string): void {
+    this.#disconnects++;
     if (!this.#isConnected) return;
     this.#isConnected = false;
+    this.#disconnectedAt = performance.now();
     this.#log.warn({}, `NATS connection (${this.#name}): connection lost (${reason})`);
     this.#listener.down();
+  }
+
+  /** After a server restart the connection stays down until the guard has checked the storage. */
+  async #reconnected(): Promise<void> {
+    if (this.guard !== undefined && this.client.info?.server_id !== this.#serverId) {
+      const disconnects = this.#disconnects;
+      const isCurrent = (): boolean => disconnects === this.#disconnects && !this.#closing;
+      const checked = this.guard.check(unguarded(this.#api, isCurrent));
+      // A failover must not wait for the election that the check needs.
+      const isFailover = this.isClustered && performance.now() - this.#disconnectedAt < FAILOVER_MAX_MS;
+      if (!isFailover && !((await checked) && isCurrent())) return;
+    }
+    this.#restored();
   }
 
   #restored(): void {
@@ -239,6 +300,17 @@ function sharedBy(connection: NatsConnection): Shared {
     shared.set(connection, found);
   }
   return found;
+}
+
+/** For the requests of a guard, which no guard holds back. It is down once `isWanted` is false or the client is closed. */
+export function unguarded(client: NatsConnection, isWanted: () => boolean = () => true): RequestConnection {
+  return {
+    client,
+    get isUp() {
+      return isWanted() && !client.isClosed();
+    },
+    request: (subject, payload, options) => sharedBy(client).replies.request(subject, payload, options),
+  };
 }
 
 /** The fastest implementation that works with this version of the client. */

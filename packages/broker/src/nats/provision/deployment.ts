@@ -44,9 +44,8 @@ export async function provisionDeployment(
     }
     const provisioner = toProvisioner(requests, log);
     if (messages === undefined) {
-      // Bindings that outlived a deleted stream name its sequences. The new stream starts above all of them: no stream stores
-      // a message in less than a microsecond.
-      await provisioner.create(spec, topology === undefined ? {} : { first_seq: Date.now() * 1_000 });
+      // No `first_seq`: it would purge the messages of a stream whose configuration file alone was lost.
+      await provisioner.create(spec);
     } else if (ownerOf(messages.config) === undefined) {
       await withAdoptionLock(api, options, () => provisioner.update(spec, ["metadata"]));
     }

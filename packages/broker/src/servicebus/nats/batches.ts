@@ -222,7 +222,7 @@ export class Batches {
 
   /** @throws JetStreamError */
   async #commit(messages: readonly NewMessage[]): Promise<number | Conflict> {
-    const { wire, isUp, maxPayload } = this.#connection;
+    const { wire, isUp, maxPayload, guard } = this.#connection;
     if (!isUp) throw disconnected();
     const id = randomBytes(12).toString("hex");
     const encoded = messages.map((message, index) => {
@@ -239,7 +239,11 @@ export class Batches {
     if (largest > maxPayload) throw new TooLargeError(largest, maxPayload);
     const last = encoded.pop() as (typeof encoded)[number];
     for (const { subject, payload, head } of encoded) wire.publish(subject, "", payload, head);
-    return await this.#request(last.subject, last.payload, last.head);
+    const known = guard?.highest ?? 0;
+    const stored = await this.#request(last.subject, last.payload, last.head);
+    if (typeof stored === "number" && guard?.mayConfirm(stored, messages.length, known) === false)
+      throw new JetStreamError("NATS has lost data; send again", { code: 0, timeout: true });
+    return stored;
   }
 
   async #request(subject: string, payload: Uint8Array, headers: Uint8Array): Promise<number | Conflict> {

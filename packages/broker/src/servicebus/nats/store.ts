@@ -7,14 +7,17 @@ import type { NatsConnection } from "@nats-io/nats-core";
 import type { PublishOutcome, PublishSink, Pull, PullSink, StreamState } from "../../core/jetstream.ts";
 import type { Log } from "../../logger.ts";
 import { BootError, BootRequests, Code, hasCode, JetStreamError, Requests, toBootError } from "../../nats/api.ts";
-import { Connections, type ConnectionUse } from "../../nats/connection/connection.ts";
+import { Connections, type ConnectionUse, unguarded } from "../../nats/connection/connection.ts";
+import { createOverLeftovers } from "../../nats/consumer-files.ts";
+import { Consumers } from "../../nats/consumers.ts";
 import { toAckSubject } from "../../nats/message.ts";
 import { provisionStream } from "../../nats/provision/deployment.ts";
 import { StreamGuard } from "../../nats/provision/guard.ts";
 import { SERVICE_BUS_ROOT, serviceBusSpec } from "../../nats/provision/specs.ts";
 import { isFull, Publisher } from "../../nats/publisher.ts";
 import { Pulls } from "../../nats/pull.ts";
-import { readStreamState } from "../../nats/stream.ts";
+import { RollbackGuard } from "../../nats/rollback.ts";
+import { readStreamState, readSubjects } from "../../nats/stream.ts";
 import { Announcements, type Follower } from "./announcements.ts";
 import { Batches, type NewMessage, type Terms, ttlHeader } from "./batches.ts";
 import { browse, type StoredMessage } from "./browse.ts";
@@ -40,6 +43,8 @@ export interface StoreOptions {
   readonly messageSize?: number | undefined;
   /** How long NATS may be silent, milliseconds. */
   readonly natsTimeout: number;
+  /** Called once: NATS has lost data, and the store must be opened again. */
+  readonly rolledBack?: (error: Error) => void;
   readonly log: Log;
 }
 
@@ -59,6 +64,8 @@ const BATCH_HEADERS = 200;
 const MAX_WAITING = 65_536;
 /** Milliseconds between two looks whether a server has caught up with the others. */
 const CATCHING_UP = 100;
+/** A consumer of at most this age was created by the request that reports it. */
+const NEW_CONSUMER_MS = 250;
 /** No headers. */
 const EMPTY_BLOCK = Buffer.from("NATS/1.0\r\n\r\n");
 /** The header of a message that is stored only where its subject's last one has that sequence. */
@@ -70,7 +77,10 @@ const TERM = Buffer.from("+TERM");
 const NO_MESSAGE = 10037;
 
 interface ConsumerInfo {
-  readonly delivered: { readonly consumer_seq: number; readonly stream_seq: number };
+  readonly created: string;
+  /** The server's clock. */
+  readonly ts: string;
+  readonly delivered: { readonly consumer_seq: number; readonly stream_seq: number; readonly last_active?: string };
   readonly ack_floor: { readonly stream_seq: number };
   /** Messages that it has handed out and that are not settled. */
   readonly num_ack_pending: number;
@@ -92,6 +102,7 @@ interface RawMessage {
 export class Store {
   readonly #options: StoreOptions;
   readonly #connections: Connections;
+  readonly #rollback: RollbackGuard | undefined;
   readonly #requests: Requests;
   readonly #publisher: Publisher;
   readonly #batches: Batches;
@@ -116,6 +127,10 @@ export class Store {
     this.#options = options;
     const { publishing, delivering, stream, domain, natsTimeout, log } = options;
     const nothing = (): void => undefined;
+    const { rolledBack } = options;
+    const guard =
+      rolledBack && new RollbackGuard({ connection: unguarded(delivering), stream, domain, rolledBack, log });
+    this.#rollback = guard;
     this.#connections = new Connections(
       { publishing, delivering },
       {
@@ -131,6 +146,7 @@ export class Store {
         },
       },
       log,
+      guard,
     );
     const { publishing: link, delivering: connection } = this.#connections;
     this.#server = connection.serverId;
@@ -300,8 +316,46 @@ export class Store {
       max_waiting: MAX_WAITING,
       ...(idle > 0 && { inactive_threshold: idle * 1_000_000 }),
     };
-    // The same request twice has the same effect.
-    return await this.#requests.read(`CONSUMER.CREATE.${stream}.${name}`, { stream_name: stream, config, action: "" });
+    return await createOverLeftovers<ConsumerInfo>(this.#requests, {
+      stream,
+      name,
+      // The same request twice has the same effect.
+      create: () =>
+        this.#requests.read(`CONSUMER.CREATE.${stream}.${name}`, { stream_name: stream, config, action: "" }),
+      isMisplaced: async (info) =>
+        (await this.#isBeyondEnd(info.delivered.stream_seq)) || (await this.#skips(info, filter)),
+    });
+  }
+
+  /**
+   * Deletes the consumers that stand beyond the end of a stream that has lost data, and would skip new messages. Runs before
+   * anything is stored. They are created again on demand; settled messages are deleted, so a new consumer repeats none.
+   */
+  async repairConsumers(): Promise<void> {
+    const { stream, log } = this.#options;
+    const isClustered = (): boolean => this.#connections.delivering.isClustered;
+    const consumers = new Consumers(this.#requests, stream, isClustered, (sequence) => this.#isBeyondEnd(sequence));
+    const states = await consumers.durable();
+    const { lastSequence } = await this.state();
+    for (const { queue: consumer, delivered } of states) {
+      if (delivered <= lastSequence || !(await this.#isBeyondEnd(delivered))) continue;
+      log.error(
+        { consumer },
+        `the stream ${stream} went back from sequence ${delivered} or higher to ${lastSequence}: messages above ${lastSequence} may be missing`,
+      );
+      await this.deleteConsumer(consumer);
+    }
+  }
+
+  /** Whether a consumer that was just created has inherited an old position from leftover files, above a stored message. */
+  async #skips({ created, ts, delivered }: ConsumerInfo, filter: string): Promise<boolean> {
+    const isNew = Date.parse(ts) - Date.parse(created) < NEW_CONSUMER_MS && delivered.last_active === undefined;
+    if (!isNew || delivered.consumer_seq === 0) return false;
+    return ((await this.first(filter)) ?? Number.POSITIVE_INFINITY) <= delivered.stream_seq;
+  }
+
+  async #isBeyondEnd(sequence: number): Promise<boolean> {
+    return sequence > (this.#rollback?.highest ?? 0) && sequence > (await this.state()).lastSequence;
   }
 
   /**
@@ -418,7 +472,10 @@ export class Store {
   }
 
   async state(): Promise<StreamState> {
-    return await readStreamState(this.#requests, this.#options.stream);
+    const known = this.#rollback?.highest ?? 0;
+    const state = await readStreamState(this.#requests, this.#options.stream);
+    await this.#rollback?.sawEnd(state.lastSequence, known);
+    return state;
   }
 
   /** The sequence of the first message on a subject; undefined where there is none. */
@@ -430,6 +487,7 @@ export class Store {
   async get(which: Wanted): Promise<StoredMessage | undefined> {
     try {
       const { message } = await this.#requests.read<RawMessage>(`STREAM.MSG.GET.${this.#options.stream}`, which);
+      this.#rollback?.sawSequence(message.seq);
       const payload = Buffer.from(message.data ?? "", "base64");
       return { subject: message.subject, sequence: message.seq, time: Date.parse(message.time), payload };
     } catch (error) {
@@ -448,16 +506,7 @@ export class Store {
 
   /** How many messages there are on each subject of a filter. */
   async subjects(filter: string): Promise<ReadonlyMap<string, number>> {
-    const subjects = new Map<string, number>();
-    for (let offset = 0; ; offset = subjects.size) {
-      const { state, total = 0 } = await this.#requests.read<{
-        readonly total?: number;
-        readonly state: { readonly subjects?: Readonly<Record<string, number>> };
-      }>(`STREAM.INFO.${this.#options.stream}`, { subjects_filter: filter, offset });
-      const page = Object.entries(state.subjects ?? {});
-      for (const [subject, count] of page) subjects.set(subject, count);
-      if (page.length === 0 || subjects.size >= total) return subjects;
-    }
+    return await readSubjects(this.#requests, this.#options.stream, filter);
   }
 
   /** See {@link Limits.admit}. */

@@ -291,15 +291,15 @@ test("what was handed back before a trim is there for the next client right afte
   await expect.poll(() => drain(broker, session, "q"), { timeout: 5_000 }).toEqual(["one", "two", "three"]);
 });
 
-test("a queue whose consumer somebody deleted has another one soon, and takes messages again", async () => {
+test("a queue whose consumer somebody deleted has another one soon, with its messages", async () => {
   const { broker, bus } = rig;
   const session = broker.openClient();
   await broker.declareQueue(session, queueSpec("q"));
   await bus.deleteConsumer("q");
-  await publish(broker, "", "q", "lost");
+  await publish(broker, "", "q", "meanwhile");
   await expect.poll(async () => (await bus.consumerState("q"))?.filters).toEqual(["amqp._.q"]);
   await publish(broker, "", "q", "kept");
-  expect(await drain(broker, session, "q")).toEqual(["kept"]);
+  expect(await drain(broker, session, "q")).toEqual(["meanwhile", "kept"]);
 });
 
 test("what is published and requeued while all that there was is trimmed is there for the next client", async () => {

@@ -1,0 +1,139 @@
+/**
+ * The proof on which every deletion rests: a complete view of who needs which messages. Only a view can delete.
+ *
+ * The order of the reads makes it safe: the stream's end, then the records of all namespaces, then the consumers. See
+ * docs/design-notes.md, "The trim".
+ */
+import type { Queue, Topology } from "@amqp/topology";
+import type { ReplicaContext } from "../context.ts";
+import type { ConsumerState, StreamState, TrimmedStream } from "../jetstream.ts";
+import type { QueueBindings } from "../stream-search.ts";
+import type { ConsumerStates } from "./consumer-states.ts";
+import { type WantedInterval, wantedBy } from "./removable.ts";
+
+/** Nothing may be deleted now. The message names the reason. */
+export class IncompleteView extends Error {
+  override readonly name: string = "IncompleteView";
+}
+
+interface RecordedQueue {
+  readonly queue: Queue;
+  readonly namespace: QueueBindings;
+}
+
+/** The position of a consumer that has settled nothing. */
+const AT_START = { pending: 0, ackPending: 0, ackFloor: 0, delivered: 0, deliveredSequence: 0 } as const;
+
+export class RetentionView {
+  /** The stream before anything else was read. No message above its last sequence is deleted. */
+  readonly stream: StreamState;
+  /** Every durable consumer. A queue that has lost its consumer is listed as one that has settled nothing. */
+  readonly consumers: readonly ConsumerState[];
+  /** The consumer names of those queues. */
+  readonly missing: readonly string[];
+  readonly #context: ReplicaContext;
+  readonly #jetstream: TrimmedStream;
+
+  /** @throws IncompleteView */
+  static async read(
+    context: ReplicaContext,
+    jetstream: TrimmedStream,
+    states: ConsumerStates,
+    stream: StreamState,
+  ): Promise<RetentionView> {
+    const { topology } = context;
+    await topology.sync();
+    const unlisted = readyQueues(topology);
+    const consumers = [...(await states.read(stream))];
+    for (const { queue: name, queueId, isLeaderless } of consumers) {
+      if (isLeaderless === true) throw new IncompleteView(`the consumer ${name} is offline or has no leader`);
+      if (unlisted.get(name) === queueId) unlisted.delete(name);
+    }
+    // Most unlisted queues were deleted while the consumers were read.
+    if (unlisted.size > 0) await topology.sync();
+    const missing: string[] = [];
+    for (const [name, queueId] of unlisted) {
+      const recorded = findQueue(topology, name, queueId);
+      if (recorded?.queue.state !== "ready") continue;
+      const state = await jetstream.durableConsumer(name);
+      if (state?.queueId === queueId || state?.isLeaderless === true)
+        throw new IncompleteView(`JetStream's list of consumers lacks ${name}`);
+      missing.push(name);
+      const filters = recorded.namespace.filters(recorded.queue.name);
+      consumers.push({ ...AT_START, queue: name, queueId, revision: 0, filters });
+    }
+    return new RetentionView(context, jetstream, { stream, consumers, missing });
+  }
+
+  private constructor(
+    context: ReplicaContext,
+    jetstream: TrimmedStream,
+    { stream, consumers, missing }: Pick<RetentionView, "stream" | "consumers" | "missing">,
+  ) {
+    this.#context = context;
+    this.#jetstream = jetstream;
+    this.stream = stream;
+    this.consumers = consumers;
+    this.missing = missing;
+  }
+
+  /** The same view, limited to the messages up to that sequence. */
+  upTo(lastSequence: number): RetentionView {
+    return new RetentionView(this.#context, this.#jetstream, { ...this, stream: { ...this.stream, lastSequence } });
+  }
+
+  /** The intervals of the stream that a consumer may still need. */
+  wantedBy(state: ConsumerState): readonly WantedInterval[] {
+    const { topology } = this.#context;
+    const recorded = findQueue(topology, state.queue, state.queueId);
+    if (recorded === undefined) return wantedBy(state, topology, undefined);
+    // A consumer that has delivered nothing has settled nothing, wherever it stands: it may have lost its state file.
+    const position = state.deliveredSequence === 0 ? { ...state, ...AT_START } : state;
+    return wantedBy(position, recorded.namespace, recorded.queue);
+  }
+
+  /** Deletes every message up to that sequence. */
+  async trim(sequence: number): Promise<void> {
+    await this.#requireCovered(sequence);
+    await this.#jetstream.trim(sequence, this.#context.election.leaseCheck);
+  }
+
+  /** Deletes the messages that match the filter below that sequence; resolves to their number. */
+  async purge(filter: string, below: number): Promise<number> {
+    await this.#requireCovered(below - 1);
+    return await this.#jetstream.purge(filter, below, this.#context.election.leaseCheck);
+  }
+
+  /** Deletes single messages, given in ascending order. */
+  async remove(sequences: readonly number[]): Promise<void> {
+    await this.#requireCovered(sequences.at(-1) ?? 0);
+    await this.#jetstream.remove(sequences, this.#context.election.leaseCheck);
+  }
+
+  /** A stream that was recreated or rolled back reuses sequences, and a purge beyond its end would delete everything. */
+  async #requireCovered(sequence: number): Promise<void> {
+    const { created, lastSequence } = this.stream;
+    if (sequence > lastSequence) throw new RangeError(`sequence ${sequence} is beyond the view's end ${lastSequence}`);
+    const present = await this.#jetstream.streamState();
+    if (present.created !== created || present.lastSequence < lastSequence)
+      throw new IncompleteView("the stream was replaced while its consumers were read");
+  }
+}
+
+/** Consumer name → queue id, for all namespaces. */
+function readyQueues(topology: Topology): Map<string, number> {
+  const queues = new Map<string, number>();
+  const add = (prefix: string, all: Iterable<Queue>): void => {
+    for (const { name, id, state } of all) if (state === "ready") queues.set(prefix + name, id);
+  };
+  add("", topology.queues());
+  for (const [name, tenant] of topology.tenants()) add(`${name}@`, tenant.queues());
+  return queues;
+}
+
+function findQueue(topology: Topology, consumer: string, queueId: number): RecordedQueue | undefined {
+  const at = consumer.indexOf("@");
+  const namespace = at < 0 ? topology : topology.tenants().get(consumer.slice(0, at));
+  const queue = namespace?.queue(consumer.slice(at + 1));
+  return namespace !== undefined && queue?.id === queueId ? { queue, namespace } : undefined;
+}

@@ -1,0 +1,176 @@
+/**
+ * Detects that NATS has lost data under an open broker, as after a power cut of its machine.
+ *
+ * The stream then assigns sequences again, so every sequence in this process is void: an old acknowledgement would settle a new
+ * message, and a binding would discard one. The guard takes the connections down for good, and the broker is opened again, which
+ * repairs the stored records (core/leader/repair.ts).
+ */
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Topology } from "@amqp/topology";
+import { type PulledMessage, STALE_LEADER_MS, type StorageWitness } from "../core/jetstream.ts";
+import type { Log } from "../logger.ts";
+import { Code, hasCode, Requests } from "./api.ts";
+import type { ConnectionGuard, RequestConnection } from "./connection/connection.ts";
+import { nextAbove, publishedAt, readStreamState } from "./stream.ts";
+
+/** NATS has lost data that the broker had seen. Close the broker and open another one, which repairs the storage. */
+export class StorageRolledBack extends Error {
+  override readonly name: string = "StorageRolledBack";
+}
+
+export interface RollbackGuardOptions {
+  /** Used by checks that no reconnect has caused. */
+  readonly connection: RequestConnection;
+  readonly stream: string;
+  /** The bucket whose records belong to the stream, if any. */
+  readonly bucket?: string;
+  readonly domain: string | undefined;
+  /** Called once. */
+  rolledBack(error: StorageRolledBack): void;
+  readonly log: Log;
+}
+
+type BucketPosition = Pick<Topology, "revision" | "lastChange">;
+
+/** What NATS must still have. */
+interface Known extends BucketPosition {
+  readonly highest: number;
+  readonly deliveredSequence: number;
+  readonly deliveredTime: number;
+}
+
+const REQUEST_TIMEOUT_MS = 5_000;
+const RETRY_DELAY_MS = 100;
+/** A delivery and a stream read round a message's timestamp differently. */
+const TIMESTAMP_TOLERANCE_MS = 1;
+
+export class RollbackGuard implements StorageWitness, ConnectionGuard {
+  /** The highest sequence that the stream is known to have reached. */
+  highest: number = 0;
+  readonly listeners: Set<() => void> = new Set();
+  readonly #options: RollbackGuardOptions;
+  /** The newest delivered message. It reveals a rollback after other publishers have refilled the stream. */
+  #deliveredSequence = 0;
+  #deliveredTime = 0;
+  #bucket: BucketPosition = { revision: 0, lastChange: undefined };
+  #checks = 0;
+  #isRolledBack: boolean = false;
+
+  constructor(options: RollbackGuardOptions) {
+    this.#options = options;
+  }
+
+  /** Whether a check is running, as it is after a NATS restart. */
+  get isChecking(): boolean {
+    return this.#checks > 0;
+  }
+
+  follow(topology: BucketPosition): void {
+    this.#bucket = topology;
+  }
+
+  sawSequence(sequence: number): void {
+    if (sequence > this.highest) this.highest = sequence;
+  }
+
+  sawMessage({ sequence, time }: Pick<PulledMessage, "sequence" | "time">): void {
+    if (sequence <= this.#deliveredSequence) return;
+    this.#deliveredSequence = sequence;
+    this.#deliveredTime = time;
+    this.sawSequence(sequence);
+  }
+
+  /** The stream reported its end. `known` was {@link highest} before the request. Checks the storage if the end is lower. */
+  async sawEnd(end: number, known: number): Promise<void> {
+    this.sawSequence(end);
+    if (end < known) await this.check(this.#options.connection);
+  }
+
+  mayConfirm(last: number, count: number, known: number): boolean {
+    if (last - count < known) this.trip(this.#lostTail(known, last - count));
+    this.sawSequence(last);
+    return !this.#isRolledBack;
+  }
+
+  async check(connection: RequestConnection): Promise<boolean> {
+    const { domain, log } = this.#options;
+    const requests = new Requests(connection, { domain, writeTimeout: 0, readTimeout: REQUEST_TIMEOUT_MS });
+    const { revision, lastChange } = this.#bucket;
+    const delivered = { deliveredSequence: this.#deliveredSequence, deliveredTime: this.#deliveredTime };
+    const known = { highest: this.highest, ...delivered, revision, lastChange };
+    let suspectedAt: number | undefined;
+    this.#checks++;
+    try {
+      for (let failures = 0; !this.#isRolledBack && connection.isUp; await sleep(RETRY_DELAY_MS)) {
+        try {
+          const loss = await this.#findLoss(requests, known);
+          if (loss === undefined) return !this.#isRolledBack;
+          suspectedAt ??= performance.now();
+          const isClustered = connection.client.info?.cluster !== undefined;
+          if (!isClustered || performance.now() - suspectedAt > STALE_LEADER_MS) this.trip(loss);
+        } catch (error) {
+          log[++failures === 2 ? "warn" : "debug"]({ err: error }, "cannot check yet whether NATS has lost data");
+        }
+      }
+      return false;
+    } finally {
+      this.#checks--;
+    }
+  }
+
+  /** Reports a rollback, and takes the guarded connections down. */
+  trip(loss: string): void {
+    if (this.#isRolledBack) return;
+    this.#isRolledBack = true;
+    this.#options.log.error({}, `NATS has lost data: ${loss}`);
+    // Not inside the handling of a PubAck.
+    queueMicrotask(() => {
+      for (const listener of this.listeners) listener();
+    });
+    this.#options.rolledBack(new StorageRolledBack(loss));
+  }
+
+  async #findLoss(requests: Requests, known: Known): Promise<string | undefined> {
+    try {
+      const [inStream, inBucket] = await Promise.all([
+        this.#streamLoss(requests, known),
+        this.#bucketLoss(requests, known),
+      ]);
+      return inStream ?? inBucket;
+    } catch (error) {
+      if (hasCode(error, Code.streamNotFound)) return (error as Error).message;
+      throw error;
+    }
+  }
+
+  async #streamLoss(
+    requests: Requests,
+    { highest, deliveredSequence, deliveredTime }: Known,
+  ): Promise<string | undefined> {
+    if (highest === 0) return undefined;
+    const { stream } = this.#options;
+    const { firstSequence, lastSequence } = await readStreamState(requests, stream);
+    if (lastSequence < highest) return this.#lostTail(highest, lastSequence);
+    if (deliveredSequence === 0 || deliveredSequence < firstSequence) return undefined;
+    const time = await publishedAt(requests, stream, deliveredSequence);
+    if (time === undefined || Math.abs(time - deliveredTime) <= TIMESTAMP_TOLERANCE_MS) return undefined;
+    return `the stream ${stream} has assigned sequence ${deliveredSequence} again; its latest messages may be missing`;
+  }
+
+  async #bucketLoss(requests: Requests, { revision, lastChange }: Known): Promise<string | undefined> {
+    if (revision === 0) return undefined;
+    const { bucket } = this.#options;
+    const loss = `the bucket ${bucket} went back from revision ${revision}; the latest declarations may be missing`;
+    if ((await readStreamState(requests, `KV_${bucket}`)).lastSequence < revision) return loss;
+    // Leases soon raise the revision again, so the latest record is checked too.
+    if (lastChange === undefined) return undefined;
+    const stored = await nextAbove(requests, `KV_${bucket}`, `$KV.${bucket}.${lastChange.key}`, 0);
+    // The marker of a deletion expires.
+    const isIntact = stored === undefined ? lastChange.value === undefined : stored >= lastChange.revision;
+    return isIntact ? undefined : loss;
+  }
+
+  #lostTail(from: number, to: number): string {
+    return `the stream ${this.#options.stream} went back from sequence ${from} to ${to}; messages above ${to} may be missing`;
+  }
+}
