@@ -11,6 +11,7 @@ for (const old of globSync("dist/**/*.{js,js.map}")) rmSync(old);
 await build({
   entryPoints: process.argv.slice(2).map((name) => `src/${name}.ts`),
   outdir: "dist",
+  entryNames: "[name]",
   bundle: true,
   splitting: true,
   packages: "external",

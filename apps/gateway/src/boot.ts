@@ -5,15 +5,15 @@
  */
 import { type BrokerOptions, openAccounts, openBroker, type RunningBroker } from "@amqp/broker";
 import { BootError } from "./boot-error.ts";
+import { readCertificate } from "./certificate/certificate.ts";
 import { ensureCertificate } from "./certificate/development-ca.ts";
-import { readCertificate } from "./certificate.ts";
 import { readAccounts } from "./config/accounts.ts";
+import type { Config, ConfigOnNats } from "./config/config.ts";
 import { readServiceBus } from "./config/service-bus.ts";
-import type { Config, ConfigOnNats } from "./config.ts";
-import { EmbeddedServer } from "./embedded.ts";
+import { EmbeddedServer } from "./embedded/embedded.ts";
 import type { Logger } from "./log.ts";
-import { checkLogins, connectNats, dialer, explain, type NatsAddress, type NatsConnections } from "./nats.ts";
-import { findNatsServer } from "./nats-server.ts";
+import { checkLogins, connectNats, dialer, explain, type NatsAddress, type NatsConnections } from "./nats/nats.ts";
+import { findNatsServer } from "./nats-server/nats-server.ts";
 import type { Reporting } from "./ops/listener.ts";
 import { report } from "./ops/report.ts";
 import { openPorts, type Ports, probePorts, type Served } from "./ports.ts";

@@ -7,7 +7,7 @@ import { createRequire } from "node:module";
 import process from "node:process";
 import { type DestinationStream, type Logger, pino } from "pino";
 import type { PrettyOptions } from "pino-pretty";
-import type { LogLevel } from "./config.ts";
+import type { LogLevel } from "./config/config.ts";
 
 export type { Logger } from "pino";
 

@@ -4,8 +4,8 @@
  */
 import { findFreePort, type Listening, type ListenOptions, type RunningBroker, type TlsOptions } from "@amqp/broker";
 import { BootError } from "./boot-error.ts";
-import { CertificateWatch, readCertificate } from "./certificate.ts";
-import type { Config, ServiceBusConfig, TlsConfig } from "./config.ts";
+import { CertificateWatch, readCertificate } from "./certificate/certificate.ts";
+import type { Config, ServiceBusConfig, TlsConfig } from "./config/config.ts";
 import { codeOf, refuseListen } from "./listen-error.ts";
 import type { Logger } from "./log.ts";
 import type { Reporting } from "./ops/listener.ts";

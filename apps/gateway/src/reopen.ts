@@ -3,7 +3,7 @@
  * reconnect as after a restart of the broker.
  */
 import { StorageRolledBack } from "@amqp/broker";
-import type { ConfigOnNats } from "./config.ts";
+import type { ConfigOnNats } from "./config/config.ts";
 import type { Logger } from "./log.ts";
 import type { Served } from "./ports.ts";
 import type { Steps } from "./steps.ts";

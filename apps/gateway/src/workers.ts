@@ -13,7 +13,7 @@ import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { BootError } from "./boot-error.ts";
-import type { ConfigOnNats } from "./config.ts";
+import type { ConfigOnNats } from "./config/config.ts";
 import type { Logger } from "./log.ts";
 import type { Reporting } from "./ops/listener.ts";
 import type { Detail, Report } from "./ops/report.ts";

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
+import { parseConfig } from "../src/config/config.ts";
 import { SETTINGS } from "../src/config/settings.ts";
-import { parseConfig } from "../src/config.ts";
 import { config, type Env, error, machine } from "./parsed.ts";
 
 describe("defaults", () => {

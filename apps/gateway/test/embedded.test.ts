@@ -11,11 +11,11 @@ import type { NatsConnection } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { until } from "../../../e2e/harness/patience.ts";
+import { EmbeddedServer } from "../src/embedded/embedded.ts";
 import { identityOf, stillRuns } from "../src/embedded/identity.ts";
 import { environmentOf } from "../src/embedded/process.ts";
-import { EmbeddedServer } from "../src/embedded.ts";
 import { createLog, type Logger } from "../src/log.ts";
-import { findNatsServer } from "../src/nats-server.ts";
+import { findNatsServer } from "../src/nats-server/nats-server.ts";
 
 let folder: string;
 let lines: string[];

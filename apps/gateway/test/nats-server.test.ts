@@ -18,9 +18,9 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { aptSources } from "../src/nats-server/debian.ts";
+import { type Fetcher, type FindOptions, findNatsServer } from "../src/nats-server/nats-server.ts";
 import { fetchRelease, RELEASE } from "../src/nats-server/release.ts";
 import { compareVersions, newEnough } from "../src/nats-server/version.ts";
-import { type Fetcher, type FindOptions, findNatsServer } from "../src/nats-server.ts";
 
 let folder: string;
 let told: string[];

@@ -6,11 +6,11 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { BootError } from "../src/boot-error.ts";
-import type { Login } from "../src/config.ts";
+import type { Login } from "../src/config/config.ts";
 import { type Serving, serveNats } from "../src/embedded/process.ts";
 import { createLog } from "../src/log.ts";
-import { connectNats } from "../src/nats.ts";
-import { findNatsServer } from "../src/nats-server.ts";
+import { connectNats } from "../src/nats/nats.ts";
+import { findNatsServer } from "../src/nats-server/nats-server.ts";
 
 const { path: binary } = await findNatsServer();
 let folder: string;

@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach } from "vitest";
 import { type Serving, serveNats } from "../src/embedded/process.ts";
 import { createLog } from "../src/log.ts";
-import { findNatsServer } from "../src/nats-server.ts";
+import { findNatsServer } from "../src/nats-server/nats-server.ts";
 import { Program } from "./program.ts";
 
 const { path: binary } = await findNatsServer();

@@ -6,9 +6,20 @@
  */
 
 export type { NameRule } from "@amqp/translator";
-export type { JsonObject } from "./amqp091/json.ts";
 export { type Credentials, isLoginRefused, type LoginRefused } from "./auth/authenticator.ts";
 export { ALGORITHMS as TOKEN_ALGORITHMS } from "./auth/jwt.ts";
+export type { BrokerStatistics, StreamStatus, VirtualHostStatus } from "./boot/monitor.ts";
+export {
+  type AuthOptions,
+  type BrokerOptions,
+  type OpenOptions,
+  openBroker,
+  type RunningBroker,
+  type ServiceBusSettings,
+  type ServiceBusTokens,
+} from "./boot/open.ts";
+export { type AccountsOptions, type NatsLogin, type NatsPair, openAccounts } from "./boot/open-accounts.ts";
+export type { BrokerManagement, ManagementUser } from "./boot/open-management.ts";
 export type {
   ChannelReport,
   ConnectionReport,
@@ -20,9 +31,9 @@ export type {
   QueueDetails,
   QueueReport,
   RefusalReport,
-} from "./core/reports.ts";
+} from "./core/monitoring/reports.ts";
+export type { TracedMessage, Tracer } from "./core/monitoring/tracer.ts";
 export type { Keep } from "./core/retention/trim-pace.ts";
-export type { TracedMessage, Tracer } from "./core/tracer.ts";
 export type { BindingSpec, QueueCounts } from "./core/virtual-host.ts";
 export type { Log, LogLine } from "./logger.ts";
 export {
@@ -43,22 +54,11 @@ export type {
 } from "./management/management.ts";
 export { NotStored } from "./management/management.ts";
 export type { Preview, Previewer } from "./management/preview.ts";
-export type { BrokerStatistics, StreamStatus, VirtualHostStatus } from "./monitor.ts";
+export type { JsonObject } from "./message/json.ts";
 export { WINDOW_OCTETS as UNCONFIRMED_OCTETS } from "./nats/in-flight.ts";
 export type { LatencyCounts } from "./nats/latency.ts";
 export { type InspectOptions, inspectStorage, type StorageReport } from "./nats/provision/deployment.ts";
 export { StorageRolledBack } from "./nats/rollback.ts";
-export {
-  type AuthOptions,
-  type BrokerOptions,
-  type OpenOptions,
-  openBroker,
-  type RunningBroker,
-  type ServiceBusSettings,
-  type ServiceBusTokens,
-} from "./open.ts";
-export { type AccountsOptions, type NatsLogin, type NatsPair, openAccounts } from "./open-accounts.ts";
-export type { BrokerManagement, ManagementUser } from "./open-management.ts";
 export {
   isRefusal,
   type NotImplemented,
@@ -83,12 +83,12 @@ export {
   type RuntimeCounts,
   type ServiceBusAdministration,
 } from "./servicebus/administration.ts";
+export type { Identity } from "./servicebus/auth/identities.ts";
+export { RIGHTS as SERVICE_BUS_RIGHTS, type Right, type SharedAccessKey } from "./servicebus/auth/sas.ts";
 export { splitSubscription, subscriptionPath } from "./servicebus/entities/addresses.ts";
 export type { EntityStatus, MessageCounts } from "./servicebus/entities/counts.ts";
 export type { EntityDescription, EntityKind, Properties } from "./servicebus/entities/description.ts";
 export { type EntityFile, EntityFileError, parseEntityFile } from "./servicebus/entities/file.ts";
 export type { CorrelationFilter, RuleDescription } from "./servicebus/entities/rule.ts";
 export type { Parameters, PropertyValue, TypedText } from "./servicebus/entities/rule-values.ts";
-export type { Identity } from "./servicebus/identities.ts";
-export { RIGHTS as SERVICE_BUS_RIGHTS, type Right, type SharedAccessKey } from "./servicebus/sas.ts";
 export type { TrafficCounts } from "./traffic.ts";

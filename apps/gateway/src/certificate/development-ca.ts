@@ -14,8 +14,8 @@ import { hostname } from "node:os";
 import { dirname, join } from "node:path";
 import type { pki } from "node-forge";
 import { BootError } from "../boot-error.ts";
+import type { DevelopmentTls } from "../config/config.ts";
 import { isAddress } from "../config/values.ts";
-import type { DevelopmentTls } from "../config.ts";
 import type { Logger } from "../log.ts";
 import { makeFolder } from "../make-folder.ts";
 

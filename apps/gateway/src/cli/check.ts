@@ -1,7 +1,7 @@
 /** `amqp-gateway check`: whether a gateway could serve with these settings, and what would fail. */
 import type { GatewayReport, RunningBroker, Gathered as Told } from "@amqp/broker";
+import { readStreamSize } from "../config/config.ts";
 import type { Gathered } from "../config/gather.ts";
-import { readStreamSize } from "../config.ts";
 import { checkNats, type Finding, type Note } from "../nats/check.ts";
 import { print, printJson, styled } from "./output.ts";
 import { type Place, visit, withNats } from "./visit.ts";

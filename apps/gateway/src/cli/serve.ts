@@ -5,7 +5,7 @@
 import process from "node:process";
 import { boot, type Gateway } from "../boot.ts";
 import { BootError } from "../boot-error.ts";
-import type { Config } from "../config.ts";
+import type { Config } from "../config/config.ts";
 import { tuneHeap } from "../heap.ts";
 import { createLog, type Logger } from "../log.ts";
 

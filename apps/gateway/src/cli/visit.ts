@@ -7,16 +7,16 @@ import process from "node:process";
 import { isRefusal, type Management, openBroker, type Refusal, type RunningBroker } from "@amqp/broker";
 import type { Command } from "commander";
 import { BootError } from "../boot-error.ts";
+import { type LogLevel, type NatsConfig, readLogLevel, readNatsConfig } from "../config/config.ts";
 import type { Machine } from "../config/folders.ts";
 import { gatherSettings, unknownVariables } from "../config/gather.ts";
 import { nearest } from "../config/nearest.ts";
 import { addSettings, settingFlags } from "../config/options.ts";
 import type { SettingName } from "../config/settings.ts";
 import { required, word } from "../config/values.ts";
-import { type LogLevel, type NatsConfig, readLogLevel, readNatsConfig } from "../config.ts";
 import { portServedFrom } from "../embedded/process.ts";
 import { createErrorLog } from "../log.ts";
-import { connectNats, explain, type NatsConnections } from "../nats.ts";
+import { connectNats, explain, type NatsConnections } from "../nats/nats.ts";
 import { warn } from "./output.ts";
 
 /** The settings that say where a broker is, and what is logged meanwhile. */

@@ -17,7 +17,7 @@ import {
   type SharedAccessKey,
 } from "@amqp/broker";
 import { BootError } from "../boot-error.ts";
-import type { ServiceBusConfig } from "../config.ts";
+import type { ServiceBusConfig } from "./config.ts";
 import { isObject, type NamedFile, readEntries, readNamedFile } from "./named-file.ts";
 
 const REMEDY = 'write { "<name>": { "key": "…", "rights": ["Listen", "Send"] } }';

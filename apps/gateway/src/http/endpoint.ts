@@ -3,7 +3,7 @@
  * Service Bus its administration. HIP §7: the packages serve no HTTP. Used by ports.ts.
  */
 import { DEFAULT_LIMITS, type RunningBroker, type SharedProtocol } from "@amqp/broker";
-import type { Config } from "../config.ts";
+import type { Config } from "../config/config.ts";
 import { AdministrationApi } from "../servicebus/administration.ts";
 import { Health } from "../servicebus/health.ts";
 import { type HttpHandlers, HttpProtocol } from "./connection.ts";

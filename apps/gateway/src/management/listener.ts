@@ -7,8 +7,8 @@
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { NotStored, type RunningBroker } from "@amqp/broker";
+import type { AuthConfig, ManagementConfig } from "../config/config.ts";
 import { isLoopback } from "../config/values.ts";
-import type { AuthConfig, ManagementConfig } from "../config.ts";
 import { readBody } from "../http/body.ts";
 import { HttpPort } from "../http/port.ts";
 import { targetOf } from "../http/target.ts";

@@ -4,7 +4,7 @@
  * `*` stands for a name, percent-encoded as one part of the path: the virtual host `/` is `%2F`.
  */
 import type { RunningBroker } from "@amqp/broker";
-import type { AuthConfig } from "../config.ts";
+import type { AuthConfig } from "../config/config.ts";
 import { type Answer, badRequest, Failure, NO_CONTENT, notFound, ok } from "./answer.ts";
 import type { Body } from "./body.ts";
 import { readDefinitions, writeDefinitions } from "./definitions.ts";

@@ -10,7 +10,7 @@
  * It is the application's: the packages register no HTTP route (HIP §7).
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
-import type { OpsConfig } from "../config.ts";
+import type { OpsConfig } from "../config/config.ts";
 import { HttpPort } from "../http/port.ts";
 import { targetOf } from "../http/target.ts";
 import { codeOf, refuseListen } from "../listen-error.ts";

@@ -22,7 +22,6 @@ import {
   PROTOCOL_HEADER,
   parseProtocolHeader,
 } from "@amqp/codec";
-import { atMost, atMostUntil } from "../at-most.ts";
 import type { PublishOutcome } from "../core/jetstream.ts";
 import type { Delivery } from "../core/message.ts";
 import type { Client, VirtualHost } from "../core/virtual-host.ts";
@@ -32,8 +31,10 @@ import { ReadPauses } from "../server/flow-control.ts";
 import type { Limits } from "../server/limits.ts";
 import { certificateUser, Login, type LoginOwner } from "../server/login.ts";
 import type { Protocol, ProtocolConnection, Services } from "../server/protocol.ts";
+import { Quota } from "../server/quota.ts";
 import type { Transport } from "../server/transport.ts";
 import type { Traffic } from "../traffic.ts";
+import { atMost, atMostUntil } from "../util/at-most.ts";
 import { AckTimeout } from "./channel/ack-timeout.ts";
 import { Channel, type ChannelConnection } from "./channel/channel.ts";
 import { InboundLimits, type Outcome } from "./channel/command-queue.ts";
@@ -42,7 +43,6 @@ import { Handshake, type HandshakeConnection, type Tuning } from "./handshake.ts
 import { Heartbeat } from "./heartbeat.ts";
 import { dispatch } from "./methods/table.ts";
 import { Outbox, type OutboxOwner } from "./outbox.ts";
-import { Quota } from "./quota.ts";
 import { type CloseReason, toCloseReason, toRefusal } from "./reply.ts";
 
 const NOTHING: Buffer = Buffer.alloc(0);

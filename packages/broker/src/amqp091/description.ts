@@ -1,11 +1,11 @@
 /** A connection of AMQP 0-9-1, as its virtual host shows it to whoever wants to see it. */
 import type { FieldTable } from "@amqp/codec";
 import type { DescribedConnection } from "../core/virtual-host.ts";
+import { tableToJson } from "../message/json.ts";
 import { type Refusal, refuse } from "../refusals.ts";
 import type { Traffic } from "../traffic.ts";
 import type { Channel } from "./channel/channel.ts";
 import type { Tuning } from "./handshake.ts";
-import { tableToJson } from "./json.ts";
 
 export interface Describable {
   readonly vhost: string;

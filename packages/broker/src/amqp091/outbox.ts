@@ -16,9 +16,9 @@ import {
   type Shortstr,
   Writer,
 } from "@amqp/codec";
-import { type Content, toAmqp091 } from "../amqp10/convert.ts";
 import type { Credit } from "../core/credit.ts";
 import type { Delivery } from "../core/message.ts";
+import { type Content, toAmqp091 } from "../message/convert.ts";
 import { SocketCredit } from "../server/flow-control.ts";
 import type { Limits } from "../server/limits.ts";
 import { SentBodies } from "../server/sent-bodies.ts";

@@ -11,8 +11,8 @@ import {
   toDescribed,
 } from "@amqp/codec10";
 import { type ErrorInput, errorOf, type Receiver, type Sender } from "@amqp/engine10";
+import { type Address, isAddress, parseAddress } from "../message/addresses.ts";
 import { isRefusal, type Refusal, refuse } from "../refusals.ts";
-import { type Address, isAddress, parseAddress } from "./addresses.ts";
 import { attachSubscription, recoverSubscription } from "./attach-subscription.ts";
 import { BrowsingLink } from "./browsing-link.ts";
 import { Consumer } from "./consumer.ts";

@@ -2,8 +2,8 @@
 // header that tells of this delivery (AMQP 3.2.1). The body is passed on as it is.
 import { dataSectionHead, encodeMessage, type Header, Message } from "@amqp/codec10";
 import type { Delivery } from "../core/message.ts";
-import { toAmqp10 } from "./convert.ts";
-import { type OpenedMessage, openStored } from "./stored-message.ts";
+import { toAmqp10 } from "../message/convert.ts";
+import { type OpenedMessage, openStored } from "../message/stored-message.ts";
 
 const DEFAULT_PRIORITY = 4;
 const NOTHING = new Uint8Array(0);

@@ -2,10 +2,10 @@
 // 0-9-1, and the links on which it receives from queues are the consumers.
 import { typed } from "@amqp/codec10";
 import type { Engine, Sender, Session } from "@amqp/engine10";
-import { tableToJson } from "../amqp091/json.ts";
 import type { ConnectionDescription, DescribedConnection } from "../core/virtual-host.ts";
+import { toField } from "../message/convert.ts";
+import { tableToJson } from "../message/json.ts";
 import type { Traffic } from "../traffic.ts";
-import { toField } from "./convert.ts";
 import type { OutgoingLink } from "./link-connection.ts";
 
 interface Consuming {

@@ -19,8 +19,8 @@ import { type ErrorInput, errorOf } from "@amqp/engine10";
 import { compileSelector, SelectorError } from "@amqp/selector";
 import type { ExchangeKind } from "@amqp/translator";
 import type { Published } from "../core/virtual-host.ts";
-import { toAmqp10 } from "./convert.ts";
-import { openStored, publisherOf } from "./stored-message.ts";
+import { toAmqp10 } from "../message/convert.ts";
+import { openStored, publisherOf } from "../message/stored-message.ts";
 import type { Terms } from "./subscriptions.ts";
 
 const DIRECT_BINDING = { code: 0x0000_468c_0000_0000n, name: "apache.org:legacy-amqp-direct-binding:string" };

@@ -1,10 +1,10 @@
 // What a link needs of its connection, and what the connection tells it.
 import type { Value } from "@amqp/codec10";
 import type { DetachEvent, IncomingDelivery, OutcomeEvent } from "@amqp/engine10";
-import type { Quota } from "../amqp091/quota.ts";
 import type { Credit } from "../core/credit.ts";
 import type { Client, VirtualHost } from "../core/virtual-host.ts";
 import type { Refusal } from "../refusals.ts";
+import type { Quota } from "../server/quota.ts";
 import type { Traffic } from "../traffic.ts";
 import type { KeptSubscriptions } from "./kept-subscriptions.ts";
 import type { Transactions } from "./transactions.ts";

@@ -2,11 +2,11 @@
 import { createHash } from "node:crypto";
 import type { FieldTable } from "@amqp/codec";
 import { arrayOf, type Entries, textOf, typed, type Value } from "@amqp/codec10";
-import { canonical, exchangeArguments, queueArguments } from "../amqp091/methods/arguments.ts";
+import { canonical, exchangeArguments, queueArguments } from "../arguments/arguments.ts";
 import type { BindingSpec, QueueCounts, QueueDescription } from "../core/virtual-host.ts";
+import { queueNamed } from "../message/addresses.ts";
+import { toField } from "../message/convert.ts";
 import { isRefusal, type Refusal, refuse } from "../refusals.ts";
-import { queueNamed } from "./addresses.ts";
-import { toField } from "./convert.ts";
 import type { LinkConnection } from "./link-connection.ts";
 
 /** A response: the text of an error, a value, or nothing. */

@@ -6,12 +6,12 @@ import { type ErrorInput, errorOf, type IncomingDelivery, type Receiver } from "
 import { checkSize } from "../core/message.ts";
 import type { Route } from "../core/virtual-host.ts";
 import { Freeing, LEAST_FREED } from "../free.ts";
+import { type Address, isAddress, parseAddress } from "../message/addresses.ts";
+import { type StoredMessage, toStored } from "../message/stored-message.ts";
 import { isRefusal, type Refusal, refuse } from "../refusals.ts";
-import { type Address, isAddress, parseAddress } from "./addresses.ts";
 import { ACCEPTED, Confirms, type NotStored, RELEASED } from "./confirms.ts";
 import { toError } from "./errors.ts";
 import type { IncomingLink, LinkConnection } from "./link-connection.ts";
-import { type StoredMessage, toStored } from "./stored-message.ts";
 
 /** A destination of the type Topic, in the annotation `x-opt-jms-dest`. */
 const JMS_TOPIC = 1;

@@ -18,22 +18,22 @@ import {
   toName,
   toWord,
 } from "@amqp/translator";
-import { atMost } from "../at-most.ts";
 import { isRefusal, type Refusal, refuse, refuseFault } from "../refusals.ts";
+import { atMost } from "../util/at-most.ts";
+import { KeyedMutex } from "../util/keyed-mutex.ts";
 import { queueLock, usableQueue } from "./context.ts";
 import type { Permissions, PublishSink, StreamState } from "./jetstream.ts";
-import { KeyedMutex } from "./keyed-mutex.ts";
 import { bindingFilters } from "./leader/bindings.ts";
 import type { Delivery, MessageFormat, Properties } from "./message.ts";
+import type { DescribedConnection, Inspector } from "./monitoring/reports.ts";
+import type { Tracer } from "./monitoring/tracer.ts";
 import { Names } from "./names.ts";
 import type { QueueSubscription } from "./queue/queue.ts";
 import { Replica, type ReplicaOptions } from "./replica.ts";
 import { uniqueId } from "./replicas/replica-lease.ts";
 import type { ReplyTransport } from "./replicas/rpc.ts";
 import { Replies } from "./replies.ts";
-import type { DescribedConnection, Inspector } from "./reports.ts";
-import { ORIGIN_ROOM } from "./routing.ts";
-import type { Tracer } from "./tracer.ts";
+import { ORIGIN_ROOM } from "./routing/routing.ts";
 import { type CommitOutcome, commit, type Settlement } from "./transaction.ts";
 import {
   type BindingSpec,

@@ -5,16 +5,17 @@
  */
 import { type Bucket, isClosing, Topology } from "@amqp/topology";
 import type { NameRule } from "@amqp/translator";
-import { atMostUntil } from "../at-most.ts";
 import type { Log } from "../logger.ts";
-import { Clients } from "./clients.ts";
+import { atMostUntil } from "../util/at-most.ts";
+import { KeyedMutex } from "../util/keyed-mutex.ts";
 import type { ReplicaContext } from "./context.ts";
 import type { Health } from "./health.ts";
-import { ReplicaInspector } from "./inspector.ts";
 import { type JetStream, JetStreamUnavailable, type StorageWitness } from "./jetstream.ts";
-import { KeyedMutex } from "./keyed-mutex.ts";
 import { Leader } from "./leader/leader.ts";
 import type { PropertyCodec } from "./message.ts";
+import { Clients } from "./monitoring/clients.ts";
+import { ReplicaInspector } from "./monitoring/inspector.ts";
+import type { Tracer } from "./monitoring/tracer.ts";
 import { DeadLetters } from "./queue/dead-letters.ts";
 import { LocalQueues } from "./queue/queue.ts";
 import { Trims } from "./queue/trims.ts";
@@ -24,9 +25,8 @@ import { type Absence, ReplicaLease, type ReplicaLeaseListener, wasRequeued } fr
 import { Replicas } from "./replicas/replicas.ts";
 import type { Holding, ReplicaRpc } from "./replicas/rpc.ts";
 import type { TrimOptions } from "./retention/trim.ts";
-import { Routing } from "./routing.ts";
+import { Routing } from "./routing/routing.ts";
 import { highestSequence } from "./stream-search.ts";
-import type { Tracer } from "./tracer.ts";
 
 export interface ReplicaOptions {
   /** The prefix of every subject: `amqp`, or a namespace's own. */

@@ -9,11 +9,11 @@ import type { Refusal } from "../refusals.ts";
 import type { Credit } from "./credit.ts";
 import type { PublishSink } from "./jetstream.ts";
 import type { Delivery, MessageFormat, Properties } from "./message.ts";
-import type { DescribedConnection, Inspector } from "./reports.ts";
+import type { DescribedConnection, Inspector } from "./monitoring/reports.ts";
 import type { BindingSpec, ExchangeSpec, QueueSpec } from "./specs.ts";
 import type { CommitOutcome, Settlement } from "./transaction.ts";
 
-export type { ConnectionDescription, DescribedConnection } from "./reports.ts";
+export type { ConnectionDescription, DescribedConnection } from "./monitoring/reports.ts";
 export type { BindingSpec, ExchangeSpec, QueueSpec } from "./specs.ts";
 export type { CommitOutcome, Settlement } from "./transaction.ts";
 

@@ -5,10 +5,10 @@
  */
 import { type FieldTable, fromPlain, type PlainTable } from "@amqp/codec";
 import { toName } from "@amqp/translator";
-import type { JsonObject } from "../amqp091/json.ts";
-import { canonical, exchangeArguments, queueArguments } from "../amqp091/methods/arguments.ts";
-import type { QueueReport } from "../core/reports.ts";
+import { canonical, exchangeArguments, queueArguments } from "../arguments/arguments.ts";
+import type { QueueReport } from "../core/monitoring/reports.ts";
 import type { BindingSpec, ExchangeSpec, QueueSpec } from "../core/specs.ts";
+import type { JsonObject } from "../message/json.ts";
 import { isRefusal, type Refusal } from "../refusals.ts";
 
 /** What an exchange is declared with; what is absent has the default of AMQP. */

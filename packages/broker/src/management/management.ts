@@ -7,13 +7,13 @@
  */
 import { decodeProperties, encodeProperties, PROPERTIES } from "@amqp/codec";
 import { toWord } from "@amqp/translator";
-import { canonicalToJson, type JsonObject, tableToJson } from "../amqp091/json.ts";
 import { contentOf } from "../amqp091/outbox.ts";
 import { Credit } from "../core/credit.ts";
 import type { PublishOutcome } from "../core/jetstream.ts";
 import { checkSize, type Delivery } from "../core/message.ts";
-import type { ExchangeReport, Gathered, Inspector, QueueDetails, QueueReport } from "../core/reports.ts";
+import type { ExchangeReport, Gathered, Inspector, QueueDetails, QueueReport } from "../core/monitoring/reports.ts";
 import type { BindingSpec, Client, Published, QueueCounts, Subscriber, VirtualHost } from "../core/virtual-host.ts";
+import { canonicalToJson, type JsonObject, tableToJson } from "../message/json.ts";
 import { isRefusal, type Refusal, refuse } from "../refusals.ts";
 import {
   type BindingDeclaration,

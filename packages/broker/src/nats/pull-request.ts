@@ -9,10 +9,10 @@
 import { Buffer } from "node:buffer";
 import type { PulledMessage } from "../core/jetstream.ts";
 import type { Log } from "../logger.ts";
+import { Fifo } from "../util/fifo.ts";
 import type { Connection } from "./connection/connection.ts";
 import { type Frame, readHeader, readStatus } from "./connection/frame.ts";
 import type { WireSubscription } from "./connection/wire.ts";
-import { Fifo } from "./fifo.ts";
 import type { Latency } from "./latency.ts";
 import { toPulledMessage } from "./message.ts";
 

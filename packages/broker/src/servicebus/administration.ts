@@ -2,7 +2,7 @@
 // XML. All replicas see a change at once, and links that are open follow it.
 import { setTimeout as sleep } from "node:timers/promises";
 import { SelectorError } from "@amqp/selector";
-import type { Shared } from "./connection.ts";
+import { covers, type Right } from "./auth/sas.ts";
 import {
   inNamespace,
   namespaceOf,
@@ -28,9 +28,9 @@ import { checkForwarding } from "./entities/forwarding.ts";
 import type { EntityRecord } from "./entities/records.ts";
 import { checkRule, DEFAULT_RULE, type RuleDescription } from "./entities/rule.ts";
 import { SubscriptionRules } from "./entities/subscription-rules.ts";
+import type { Shared } from "./links/connection.ts";
 import { TooLargeError } from "./nats/batches.ts";
 import { ROOT } from "./nats/store.ts";
-import { covers, type Right } from "./sas.ts";
 
 /** Why something is not done: 404, 409, 400, 409 with another one's change under way, and 403 for what is too large. */
 export type AdministrationFailure = "not-found" | "already-exists" | "invalid" | "conflict" | "quota-exceeded";

@@ -7,7 +7,7 @@ import type { Target } from "./entities/target.ts";
 import { readMessage, withId } from "./message.ts";
 import { BATCH_MAX } from "./nats/batches.ts";
 import { ROOT, type Store } from "./nats/store.ts";
-import { Records } from "./records.ts";
+import { Records } from "./queue/records.ts";
 
 const CONSUMER = "$due";
 /** How long a replica may take for a message before another one has it, milliseconds. */

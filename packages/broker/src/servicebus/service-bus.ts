@@ -22,7 +22,14 @@ import type { ConnectionNodes, NodeConnection, Nodes } from "../amqp10/nodes.ts"
 import type { StreamState } from "../core/jetstream.ts";
 import type { VirtualHost } from "../core/virtual-host.ts";
 import { Administration, type ServiceBusAdministration } from "./administration.ts";
-import { ServiceBusConnection, type Shared } from "./connection.ts";
+import type { Authorize } from "./auth/identities.ts";
+import {
+  type Authorization,
+  authorize as authorizeSigned,
+  EMULATOR_KEYS,
+  isEmulators,
+  type SharedAccessKey,
+} from "./auth/sas.ts";
 import { DueMessages } from "./due.ts";
 import { pathOf, tokenOf } from "./entities/addresses.ts";
 import { applyFile } from "./entities/apply-file.ts";
@@ -35,15 +42,8 @@ import { IDLE_INTERVAL, IdleEntities } from "./entities/idle.ts";
 import { Namespaces } from "./entities/namespaces.ts";
 import { EntityRecords } from "./entities/records.ts";
 import { TopicExchanges } from "./exchanges.ts";
-import type { Authorize } from "./identities.ts";
+import { ServiceBusConnection, type Shared } from "./links/connection.ts";
 import { ROOT, Store, type StoreOptions } from "./nats/store.ts";
-import {
-  type Authorization,
-  authorize as authorizeSigned,
-  EMULATOR_KEYS,
-  isEmulators,
-  type SharedAccessKey,
-} from "./sas.ts";
 
 export interface ServiceBusOptions extends StoreOptions {
   /** Applied when it starts; without it there are those that were made before. */

@@ -3,8 +3,8 @@ import { encodeProperties } from "@amqp/codec";
 import { type Entries, encodeMessage, Message, symbol, typed, type Value } from "@amqp/codec10";
 import { describe, expect, it } from "vitest";
 import { type Filters, readFilters, toAccepts, toFilters } from "../../src/amqp10/filters.ts";
-import { toStored } from "../../src/amqp10/stored-message.ts";
 import type { Published } from "../../src/core/virtual-host.ts";
+import { toStored } from "../../src/message/stored-message.ts";
 
 const described = (descriptor: Value, value: Value): Value => ({ type: "described", descriptor, value });
 const SELECTOR = symbol("apache.org:selector-filter:string");

@@ -1,7 +1,6 @@
 import { Buffer } from "node:buffer";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { Fifo } from "../../src/nats/fifo.ts";
 import {
   type AckFacts,
   base64Length,
@@ -14,6 +13,7 @@ import {
 } from "../../src/nats/message.ts";
 import { isStored } from "../../src/nats/publisher.ts";
 import { type BudgetWaiter, MessageSizes, MOST_SHARE, PULL_OCTETS, PullBudget } from "../../src/nats/pull-request.ts";
+import { Fifo } from "../../src/util/fifo.ts";
 
 const name = fc.stringMatching(/^[A-Za-z0-9_-]{1,20}$/);
 const number = fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER });

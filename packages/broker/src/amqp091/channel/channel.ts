@@ -17,15 +17,15 @@ import {
   type MethodOf,
   methodName,
 } from "@amqp/codec";
-import { atMost } from "../../at-most.ts";
 import type { PublishOutcome } from "../../core/jetstream.ts";
 import type { Delivery } from "../../core/message.ts";
 import type { Client, VirtualHost } from "../../core/virtual-host.ts";
 import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
 import type { Limits } from "../../server/limits.ts";
+import type { Quota } from "../../server/quota.ts";
 import type { Traffic } from "../../traffic.ts";
+import { atMost } from "../../util/at-most.ts";
 import type { Outbox } from "../outbox.ts";
-import type { Quota } from "../quota.ts";
 import { toCloseReason } from "../reply.ts";
 import { CommandQueue, type Content, type InboundLimits, type Outcome } from "./command-queue.ts";
 import { Confirms } from "./confirms.ts";

@@ -1,12 +1,12 @@
 /** Class basic (60): publishing (see channel/publish), consuming, getting, settling. */
 import { randomBytes } from "node:crypto";
 import type { FieldsOf } from "@amqp/codec";
+import { consumerArguments } from "../../arguments/arguments.ts";
 import type { Outcome as SettleOutcome } from "../../core/message.ts";
 import { REPLY_TO } from "../../core/virtual-host.ts";
 import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
 import type { Channel } from "../channel/channel.ts";
 import { Consumer, type UnackedDelivery } from "../channel/consumer.ts";
-import { consumerArguments } from "./arguments.ts";
 import type { Handlers } from "./handlers.ts";
 
 export const BASIC: Handlers<"basic"> = {

@@ -1,6 +1,7 @@
 /** Class exchange (40). Each method waits for the channel's publishes before it changes where they go. */
+
+import { exchangeArguments } from "../../arguments/arguments.ts";
 import { isRefusal, refuse } from "../../refusals.ts";
-import { exchangeArguments } from "./arguments.ts";
 import type { Handlers } from "./handlers.ts";
 
 export const EXCHANGE: Handlers<"exchange"> = {

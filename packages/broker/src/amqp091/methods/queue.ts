@@ -3,10 +3,10 @@
  */
 import type { FieldsOf } from "@amqp/codec";
 import { toWord } from "@amqp/translator";
+import { canonical, queueArguments } from "../../arguments/arguments.ts";
 import { type BindingSpec, isReplyAddress, type QueueCounts, REPLY_TO } from "../../core/virtual-host.ts";
 import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
 import type { Channel } from "../channel/channel.ts";
-import { canonical, queueArguments } from "./arguments.ts";
 import type { Handlers } from "./handlers.ts";
 
 export const QUEUE: Handlers<"queue"> = {

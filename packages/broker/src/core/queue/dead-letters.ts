@@ -11,7 +11,7 @@ import { isFault, toName, toWord } from "@amqp/translator";
 import type { Log } from "../../logger.ts";
 import type { PublishOutcome } from "../jetstream.ts";
 import type { DeathReason, PastDeath, PropertyCodec } from "../message.ts";
-import type { Routing } from "../routing.ts";
+import type { Routing } from "../routing/routing.ts";
 import type { Route } from "../virtual-host.ts";
 import type { UnackedDelivery } from "./unacked.ts";
 

@@ -12,7 +12,7 @@ import type { Credit, CreditWaiter } from "../credit.ts";
 import { Fetch } from "../fetch.ts";
 import type { JetStream, PulledMessage } from "../jetstream.ts";
 import type { DeathReason, Outcome, PropertyCodec } from "../message.ts";
-import type { Tracer } from "../tracer.ts";
+import type { Tracer } from "../monitoring/tracer.ts";
 import type { Published, SubscribeOptions, Subscriber } from "../virtual-host.ts";
 import { BindingFilter, type BindingFilterSink } from "./binding-filter.ts";
 import type { DeadLetters } from "./dead-letters.ts";

@@ -6,7 +6,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Queue, Topology } from "@amqp/topology";
-import { atMost } from "../../at-most.ts";
+import { atMost } from "../../util/at-most.ts";
 import { Fetch } from "../fetch.ts";
 import type { JetStream } from "../jetstream.ts";
 import type { Subscribed } from "../replicas/rpc.ts";

@@ -1,10 +1,10 @@
 // The entities that there are, by their addresses, as this replica serves them. They follow their records: what is made is
 // served at once, what is changed changes for the links that are open, and what is deleted ends them.
 import { ErrorCondition } from "@amqp/codec10";
-import { Duplicates } from "../duplicates.ts";
 import { ROOT } from "../nats/store.ts";
-import { Queue, type QueueContext, type QueueSettings } from "../queue.ts";
-import { Sessions } from "../sessions.ts";
+import { Duplicates } from "../queue/duplicates.ts";
+import { Queue, type QueueContext, type QueueSettings } from "../queue/queue.ts";
+import { Sessions } from "../queue/sessions.ts";
 import { pathOf, splitSubscription, tokenOf, withoutNamespace } from "./addresses.ts";
 import { type EntityOptions, readOptions, type Status } from "./description.ts";
 import { EntityLinks } from "./links.ts";

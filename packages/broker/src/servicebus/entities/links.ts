@@ -1,6 +1,6 @@
 // The links that clients have to one entity here: they end when it is deleted or disabled, and tell whether it is used.
 import { errorOf, type Link } from "@amqp/engine10";
-import type { Right } from "../sas.ts";
+import type { Right } from "../auth/sas.ts";
 
 export class EntityLinks {
   readonly #links: Map<Link, Right> = new Map<Link, Right>();

@@ -3,7 +3,7 @@
 import type { Message } from "@amqp/codec10";
 import { type NewMessage, TooLargeError } from "../nats/batches.ts";
 import type { Store } from "../nats/store.ts";
-import type { Queue } from "../queue.ts";
+import type { Queue } from "../queue/queue.ts";
 import { compileRule, type Rule, type RuleDescription } from "./rule.ts";
 import type { Target } from "./target.ts";
 

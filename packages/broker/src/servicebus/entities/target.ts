@@ -1,8 +1,8 @@
 // What clients can send to, and entities forward to: a queue or a topic.
 import type { Message } from "@amqp/codec10";
-import type { Duplicates } from "../duplicates.ts";
 import { BATCH_MAX, type NewMessage } from "../nats/batches.ts";
 import { marked, marksOf } from "../nats/marks.ts";
+import type { Duplicates } from "../queue/duplicates.ts";
 
 export interface Target {
   readonly name: string;

@@ -1,9 +1,9 @@
 // A topic: each of its subscriptions is a queue that gets copies of the messages that its rules take. They are copied when a
 // message is sent, all in one atomic batch, so that what does not match is nowhere counted or seen.
 import type { Message } from "@amqp/codec10";
-import type { Duplicates } from "../duplicates.ts";
 import type { NewMessage } from "../nats/batches.ts";
 import { marked } from "../nats/marks.ts";
+import type { Duplicates } from "../queue/duplicates.ts";
 import type { Subscription } from "./subscription.ts";
 import type { Target } from "./target.ts";
 

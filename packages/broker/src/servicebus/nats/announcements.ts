@@ -3,7 +3,7 @@
 // one that does not answer any more is forgotten.
 import { randomBytes } from "node:crypto";
 import { createInbox, type Msg, type NatsConnection, type Subscription } from "@nats-io/nats-core";
-import { atMost } from "../../at-most.ts";
+import { atMost } from "../../util/at-most.ts";
 
 /** `here`, `gone`: a replica has come, or goes. `changed`: that entity, or any where none is named. `idle`: for how long it is. */
 interface Announcement {

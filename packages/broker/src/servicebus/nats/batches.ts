@@ -4,10 +4,10 @@
 // send waits until NATS is there again. All else was decided by somebody who holds a lock, which others may have by then.
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { atMost } from "../../at-most.ts";
 import { Code, isTransient, JetStreamError, toBusError } from "../../nats/api.ts";
 import type { Connection } from "../../nats/connection/connection.ts";
 import { encodeHeaders } from "../../nats/connection/reply-inbox.ts";
+import { atMost } from "../../util/at-most.ts";
 
 /** A message to be stored. */
 export interface NewMessage {

@@ -1,9 +1,9 @@
 // Receives deferred messages by their sequence numbers: locked, or deleted at once.
 import { typed, type Value } from "@amqp/codec10";
 import { MessageState } from "../annotations.ts";
+import type { Answer } from "../links/requests.ts";
 import { readMessage, toDelivered } from "../message.ts";
-import { HeldMessage } from "../queue.ts";
-import type { Answer } from "../requests.ts";
+import { HeldMessage } from "../queue/queue.ts";
 import { type Entity, notFound, OK, type Operation } from "./operation.ts";
 import { LOST } from "./sessions.ts";
 

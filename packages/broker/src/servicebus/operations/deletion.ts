@@ -3,7 +3,7 @@
 
 import { Fetch } from "../../core/fetch.ts";
 import type { PulledMessage } from "../../core/jetstream.ts";
-import type { Queue } from "../queue.ts";
+import type { Queue } from "../queue/queue.ts";
 import { OK, type Operation } from "./operation.ts";
 import { LOST } from "./sessions.ts";
 

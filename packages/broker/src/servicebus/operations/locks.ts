@@ -1,7 +1,7 @@
 // Locks over $management: renewing them, and settling messages whose link is gone or which were deferred.
 import { ACCEPTED, arrayOf, fields, type Outcome } from "@amqp/codec10";
-import { LOCK_LOST } from "../consumer.ts";
-import type { Answer } from "../requests.ts";
+import { LOCK_LOST } from "../links/consumer.ts";
+import type { Answer } from "../links/requests.ts";
 import { type Arguments, BadArgument, OK, type Operation } from "./operation.ts";
 
 const LOST: Answer = {

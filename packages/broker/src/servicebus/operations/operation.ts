@@ -1,13 +1,13 @@
 // What an operation of $management is, and how it reads the body of its request: a map whose values clients type in different
 // ways, a number as int or uint, several ones as an array or a list.
 import { type Entries, elements, lookup, type Outcome, textOf, type Value } from "@amqp/codec10";
+import type { Right } from "../auth/sas.ts";
 import type { SubscriptionRules } from "../entities/subscription-rules.ts";
 import type { Target } from "../entities/target.ts";
+import type { Answer } from "../links/requests.ts";
 import type { Store, StoredMessage } from "../nats/store.ts";
-import type { HeldMessage, Queue } from "../queue.ts";
-import type { Answer } from "../requests.ts";
-import type { Right } from "../sas.ts";
-import type { Session, Sessions } from "../sessions.ts";
+import type { HeldMessage, Queue } from "../queue/queue.ts";
+import type { Session, Sessions } from "../queue/sessions.ts";
 
 /** The entity whose $management is asked. */
 export interface Entity {

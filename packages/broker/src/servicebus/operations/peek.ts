@@ -3,7 +3,7 @@ import { encodeMessage, Message, typed, type Value } from "@amqp/codec10";
 import { MessageState } from "../annotations.ts";
 import { isSessionId, readMessage, SESSION_ID_TOO_LONG, toDelivered } from "../message.ts";
 import type { StoredMessage } from "../nats/store.ts";
-import type { Queue } from "../queue.ts";
+import type { Queue } from "../queue/queue.ts";
 import { BadArgument, OK, type Operation } from "./operation.ts";
 
 /** Messages of one answer. */

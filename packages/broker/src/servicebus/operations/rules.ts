@@ -6,7 +6,7 @@ import { DescriptionError } from "../entities/description-error.ts";
 import { missing } from "../entities/entities.ts";
 import type { CorrelationFilter, RuleDescription } from "../entities/rule.ts";
 import { type PropertyValue, toComparable, toPropertyValue, toValue } from "../entities/rule-values.ts";
-import type { Answer } from "../requests.ts";
+import type { Answer } from "../links/requests.ts";
 import { type Arguments, BadArgument, notFound, OK, type Operation } from "./operation.ts";
 
 const Descriptor = {

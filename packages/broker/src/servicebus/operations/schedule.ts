@@ -1,8 +1,8 @@
 // Schedules messages, and cancels what is scheduled.
 import { arrayOf, ErrorCondition } from "@amqp/codec10";
+import type { Answer } from "../links/requests.ts";
 import { scheduledTime, toStored } from "../message.ts";
-import type { Answer } from "../requests.ts";
-import { toScheduled } from "../schedule.ts";
+import { toScheduled } from "../queue/schedule.ts";
 import { BadArgument, notFound, OK, type Operation } from "./operation.ts";
 
 export const scheduleMessage: Operation = {

@@ -1,0 +1,645 @@
+/**
+ * What the gateway is told to be: the gathered settings read into one `Config`, or one line that names what is wrong.
+ * Nothing is looked up, and no file is opened but the configuration file. Used by the commands `serve` and `config`, and
+ * by boot.ts, which builds.
+ */
+import { join, resolve } from "node:path";
+import {
+  type AuthOptions as BrokerAuth,
+  type Keep,
+  type Limits,
+  type NameRule,
+  parseNetwork,
+  type ServiceBusTokens,
+  TOKEN_ALGORITHMS,
+} from "@amqp/broker";
+import { CommanderError, Command as CommandLine } from "commander";
+import { dataFolder, type Machine } from "./folders.ts";
+import { BadSetting, type Gathered, type Given, gatherSettings, unknownVariables } from "./gather.ts";
+import { type NamedFile, toFile } from "./named-file.ts";
+import { addSettings, explainUsage, settingFlags } from "./options.ts";
+import { SETTING_NAMES, SETTINGS, type SettingName } from "./settings.ts";
+import { amount, bad, integer, isLoopback, quoted, required, toggle, word } from "./values.ts";
+
+/** How the gateway proves itself to NATS. `seed` is a seed or the path of the file that holds it, and `from` what gives it. */
+export type Login =
+  | { readonly kind: "none" }
+  | { readonly kind: "creds"; readonly file: NamedFile }
+  | { readonly kind: "user"; readonly user: string; readonly password: string }
+  | { readonly kind: "token"; readonly token: string }
+  | { readonly kind: "nkey"; readonly seed: string; readonly from: string };
+
+/** NATS: a nats-server of the gateway's own, or servers that run elsewhere (`servers` hold no credentials). */
+export type NatsConfig =
+  | { readonly kind: "embedded"; readonly port: number; readonly dataDir: string }
+  | {
+      readonly kind: "servers";
+      readonly servers: readonly string[];
+      /** Undefined: TLS where the servers ask for it, by the authorities of this machine. */
+      readonly tls: NatsTls | undefined;
+      readonly login: Login;
+      readonly domain: string | undefined;
+    };
+
+/** Demands TLS of NATS. The files are PEM. */
+export interface NatsTls {
+  /** Authorities of its certificate; undefined: this machine's. */
+  readonly ca: NamedFile | undefined;
+  /** The gateway's own certificate and its key. */
+  readonly identity: { readonly cert: NamedFile; readonly key: NamedFile } | undefined;
+  /** The handshake comes before the server says anything. */
+  readonly first: boolean;
+}
+
+/** AMQP over TLS. The files are PEM. */
+export interface TlsConfig {
+  /** 0: any free one. */
+  readonly port: number;
+  readonly cert: NamedFile;
+  readonly key: NamedFile;
+  readonly ca: NamedFile | undefined;
+  /** Clients must have a certificate that `ca` signed. */
+  readonly verify: boolean;
+  /** The gateway makes the certificate itself. */
+  readonly development?: DevelopmentTls;
+}
+
+/** A certificate that the gateway makes for itself. Paths of PEM files. */
+export interface DevelopmentTls {
+  /** The authority that clients trust. */
+  readonly ca: string;
+  /** The certificate, and its key. */
+  readonly server: string;
+  /** What clients call this machine beside localhost and its own name. */
+  readonly names: readonly string[];
+}
+
+/** The listener of health checks and metrics. */
+export interface OpsConfig {
+  readonly host: string;
+  readonly port: number;
+  /** The port was set, and is not merely the default. */
+  readonly isNamed: boolean;
+}
+
+/** The listener of the management API. */
+export interface ManagementConfig {
+  readonly host: string;
+  readonly port: number;
+}
+
+/** Who may connect. Of `nats` the file is not read yet. */
+export type AuthConfig = BrokerAuth | { readonly kind: "nats"; readonly accountsFile: NamedFile };
+
+/** The files that say what clients of Azure Service Bus find. */
+export interface ServiceBusConfig {
+  readonly entitiesFile: NamedFile;
+  /** Undefined: the emulator's key, from this machine alone. */
+  readonly keysFile: NamedFile | undefined;
+  /** Of Microsoft Entra or another issuer; undefined: no tokens but those that a key signs. */
+  readonly tokens: Omit<ServiceBusTokens, "identities"> | undefined;
+  /** A port beside those of AMQP; undefined: the emulator's, where it is free. */
+  readonly adminPort: number | "none" | undefined;
+}
+
+/** AMQP over WebSocket. */
+export interface WebSocketConfig {
+  /** Pages that may connect; `*`: any. */
+  readonly origins: readonly string[];
+}
+
+const LOG_LEVELS = ["fatal", "error", "warn", "info", "debug", "trace", "silent"] as const;
+/** The least severe lines that are logged. */
+export type LogLevel = (typeof LOG_LEVELS)[number];
+
+/** Everything the gateway is told. Ports are 0 for any free one; sizes are octets. */
+export interface Config {
+  /** `localhost`: both loopback addresses. */
+  readonly host: string;
+  /** Of AMQP without TLS; undefined: nobody is served without. */
+  readonly port: number | undefined;
+  /** AMQP over TLS; undefined: nobody is served so. One of the two is there. */
+  readonly tls: TlsConfig | undefined;
+  /** Load balancers that name their clients by the PROXY protocol: addresses and networks. */
+  readonly trustedProxies: readonly string[];
+  /** Undefined: there is none. */
+  readonly ops: OpsConfig | undefined;
+  /** Undefined: there is none. */
+  readonly management: ManagementConfig | undefined;
+  readonly nats: NatsConfig;
+  /** Who may connect. */
+  readonly auth: AuthConfig;
+  /** Undefined: no clients of Azure Service Bus are served. */
+  readonly serviceBus: ServiceBusConfig | undefined;
+  /** Undefined: not served. */
+  readonly webSocket: WebSocketConfig | undefined;
+  readonly stream: string;
+  readonly bucket: string;
+  /** Which names and routing keys clients may use. */
+  readonly names: NameRule;
+  /** What clients are told the server is. */
+  readonly product: string;
+  /** Copies of stream and bucket; undefined: 1 of new ones, and existing ones keep what they have. */
+  readonly streamReplicas: number | undefined;
+  /** Octets at which the stream refuses more; undefined: no limit of ours. */
+  readonly streamMaxBytes: number | undefined;
+  /** How much of the stream stays behind what queues want; undefined: nothing. */
+  readonly streamKeep: Keep | undefined;
+  /** `always`: messages are synced to disk before they are confirmed. `interval` by default. */
+  readonly sync?: "interval" | "always";
+  /** Milliseconds that NATS may be away before clients are disconnected. */
+  readonly natsTimeout: number;
+  /** Processes that share the port. */
+  readonly workers: number;
+  /** What clients may have and cost. */
+  readonly limits: Partial<Limits>;
+  /** Octets of publishes that NATS has not confirmed before publishers are not read. */
+  readonly unconfirmed: number;
+  readonly logLevel: LogLevel;
+  /** Lines to log as warnings before anything is served. */
+  readonly warnings: readonly string[];
+}
+
+/** A configuration whose NATS servers run, embedded or not. */
+export interface ConfigOnNats extends Config {
+  readonly nats: NatsConfig & { readonly kind: "servers" };
+}
+
+/** What the command line asks for. An `error` is one line that names the setting and what it may be. */
+export type Command =
+  | { readonly kind: "run"; readonly config: Config }
+  | { readonly kind: "help"; readonly text: string }
+  | { readonly kind: "version" }
+  | { readonly kind: "error"; readonly text: string };
+
+/** Reads the options of `amqp-gateway serve` (`argv` without node, script and command) and the machine's environment. */
+export function parseConfig(argv: readonly string[], machine: Machine): Command {
+  const line = addSettings(new CommandLine("amqp-gateway").version(""), SETTING_NAMES);
+  line.exitOverride().configureOutput({ writeOut: () => undefined, writeErr: () => undefined });
+  try {
+    line.parse(argv, { from: "user" });
+    return { kind: "run", config: readConfig(gatherSettings(settingFlags(line), machine.env), machine) };
+  } catch (error) {
+    if (error instanceof BadSetting) return { kind: "error", text: error.message };
+    if (!(error instanceof CommanderError)) throw error;
+    if (error.code === "commander.helpDisplayed") return { kind: "help", text: line.helpInformation() };
+    if (error.code === "commander.version") return { kind: "version" };
+    return { kind: "error", text: explainUsage(error) };
+  }
+}
+
+/** @throws BadSetting */
+export function readConfig(given: Gathered, machine: Machine): Config {
+  const nats = readNatsConfig(given, machine);
+  const auth = readAuth(given);
+  const { streamReplicas: replicas } = given;
+  const { streamReplicas, streamMaxBytes } = readStreamSize(given);
+  if (replicas && nats.kind === "embedded" && streamReplicas !== 1) {
+    throw bad(replicas, "needs as many servers", { instead: "set NATS_URL to a cluster, or keep 1" });
+  }
+  const tls = readTls(given, machine);
+  const port = readPlainPort(given, tls);
+  const management = readManagement(given);
+  const { host, warnings } = readHost(given, auth, port, management);
+  const sync = readSync(required(given, "sync"));
+  const syncWarnings = sync === "always" && nats.kind === "servers" ? [EXTERNAL_SYNC_WARNING] : [];
+  return {
+    host,
+    port,
+    tls,
+    trustedProxies: readProxies(given),
+    ops: readOps(given),
+    management,
+    nats,
+    auth,
+    serviceBus: readServiceBusFiles(given, auth),
+    webSocket: readWebSocket(given),
+    stream: word(required(given, "stream")),
+    bucket: word(required(given, "bucket")),
+    names: readNames(required(given, "names")),
+    product: word(required(given, "product")),
+    streamReplicas,
+    streamMaxBytes,
+    streamKeep: given.streamKeep && amount(given.streamKeep),
+    sync,
+    natsTimeout: integer(required(given, "natsTimeout"), 1, 86_400) * 1000,
+    workers: integer(required(given, "workers"), 1, 64),
+    limits: readLimits(given),
+    unconfirmed: integer(required(given, "maxUnconfirmed"), 1, Number.MAX_SAFE_INTEGER),
+    logLevel: readLogLevel(given),
+    warnings: [...unknownVariables(machine.env), ...warnings, ...syncWarnings],
+  };
+}
+
+/** @throws BadSetting */
+export function readStreamSize(given: Gathered): Pick<Config, "streamReplicas" | "streamMaxBytes"> {
+  const { streamReplicas: replicas, streamMaxBytes: maxBytes } = given;
+  return {
+    streamReplicas: replicas && integer(replicas, 1, 5),
+    streamMaxBytes: maxBytes && integer(maxBytes, 1, Number.MAX_SAFE_INTEGER),
+  };
+}
+
+/** Where it is served, and what is to be warned of there. @throws BadSetting */
+function readHost(
+  given: Gathered,
+  auth: AuthConfig,
+  plainPort: number | undefined,
+  management: ManagementConfig | undefined,
+): Pick<Config, "host" | "warnings"> {
+  const address = required(given, "host");
+  const warnings = [...exposed(given, address, auth)];
+  const what = auth.kind === "jwt" ? "tokens" : "passwords and tokens";
+  if (!isLoopback(address.text) && auth.kind !== "none" && plainPort !== undefined) {
+    warnings.push(
+      `${address.text} is served without TLS (AMQP_AUTH=${auth.kind}): the ${what} of clients can be read on their way; ` +
+        "set AMQP_TLS_CERT and AMQP_TLS_KEY, and CLOUD_AMQP_PORT=none",
+    );
+  }
+  if (management !== undefined && !isLoopback(management.host)) {
+    warnings.push(...exposed(given, required(given, "managementHost"), auth));
+    if (auth.kind !== "none")
+      warnings.push(
+        `the management API is served on ${management.host} without TLS: the ${what} of its users can be read on their way; ` +
+          "keep AMQP_MANAGEMENT_HOST on loopback, and put a proxy with TLS before it",
+      );
+  }
+  return { host: address.text, warnings: [...new Set(warnings)] };
+}
+
+/** HIP Security: not exposed while nobody is authenticated; loopback is no exposure. @throws BadSetting */
+function exposed(given: Gathered, address: Given, auth: AuthConfig): readonly string[] {
+  const host = address.text;
+  const isAllowed = toggle(required(given, "allowAnonymous"));
+  if (isLoopback(host) || auth.kind !== "none") return [];
+  if (!isAllowed) {
+    throw bad(address, `would serve ${host} to anybody, for no client is authenticated`, {
+      instead:
+        "keep a loopback address, set AMQP_AUTH, or set AMQP_ALLOW_ANONYMOUS=1 where the network lets only trusted clients in",
+    });
+  }
+  return [
+    `${host} is served without authentication (AMQP_ALLOW_ANONYMOUS): every client that reaches it may do everything`,
+  ];
+}
+
+/** @throws BadSetting */
+export function readLogLevel(given: Gathered): LogLevel {
+  const level = required(given, "logLevel");
+  const known = LOG_LEVELS.find((name) => name === level.text);
+  if (known === undefined) throw bad(level, `is not ${quoted(level)}`, { instead: `use ${LOG_LEVELS.join(", ")}` });
+  return known;
+}
+
+/** Only the system account can read a server's sync_interval. */
+const EXTERNAL_SYNC_WARNING: string =
+  "AMQP_SYNC=always cannot configure or verify the servers of NATS_URL: " +
+  "confirms survive a power cut only if each server has `jetstream { sync_interval: always }`";
+
+function readSync(given: Given): "interval" | "always" {
+  if (given.text === "interval" || given.text === "always") return given.text;
+  throw bad(given, `is not ${quoted(given)}`, { instead: "use interval or always" });
+}
+
+function readNames(given: Given): NameRule {
+  if (given.text === "strict" || given.text === "escaped") return given.text;
+  throw bad(given, `is not ${quoted(given)}`, { instead: "use strict or escaped" });
+}
+
+export function readNatsConfig(given: Gathered, machine: Machine): NatsConfig {
+  if (given.natsUrl === undefined) {
+    const needing = [
+      ...(["natsCreds", "natsUser", "natsPassword", "natsToken", "natsNkey", "natsJsDomain"] as const),
+      ...(["natsCa", "natsCert", "natsKey", "natsTlsFirst"] as const),
+    ];
+    for (const name of needing) {
+      const alone = given[name];
+      if (alone === undefined) continue;
+      throw bad(alone, "is for a NATS server that runs elsewhere", { instead: "set NATS_URL too, or unset it" });
+    }
+    const dataDir = given.dataDir === undefined ? dataFolder(machine) : resolve(given.dataDir.text);
+    return { kind: "embedded", port: integer(required(given, "natsPort"), 0, 65_535), dataDir };
+  }
+  const { servers, secure, logins } = readServers(given.natsUrl);
+  const login = readLogin(given, logins);
+  return {
+    kind: "servers",
+    servers,
+    tls: readNatsTls(given, secure),
+    login,
+    domain: given.natsJsDomain && word(given.natsJsDomain),
+  };
+}
+
+/** `NATS_URL`: servers separated by commas or blanks, each `[nats://|tls://][user[:password]@]host[:port]`. */
+function readServers(given: Given): { servers: string[]; secure: boolean; logins: Login[] } {
+  const servers: string[] = [];
+  const logins: Login[] = [];
+  let secure = false;
+  for (const piece of given.text.split(/[\s,]+/).filter((text) => text !== "")) {
+    // The text itself is not shown: it may hold a password.
+    const url = URL.parse(piece.includes("://") ? piece : `nats://${piece}`);
+    if (url === null || url.hostname === "" || !["nats:", "tls:"].includes(url.protocol)) {
+      throw bad(given, "is not the address of a server", { instead: "write nats://host:4222, several with commas" });
+    }
+    if (url.protocol === "tls:") secure = true;
+    servers.push(`${url.protocol}//${url.hostname}:${url.port || "4222"}`);
+    const [user, password] = [decodeURIComponent(url.username), decodeURIComponent(url.password)];
+    if (user !== "") logins.push(password === "" ? { kind: "token", token: user } : { kind: "user", user, password });
+  }
+  if (servers.length === 0) throw bad(given, "names no server", { instead: "write nats://host:4222" });
+  return { servers, secure, logins };
+}
+
+/** One way to log in; two are a mistake that would hide which one NATS sees. */
+function readLogin(given: Gathered, fromUrl: readonly Login[]): Login {
+  const { natsCreds: creds, natsUser: user, natsPassword: password, natsToken: token, natsNkey: nkey } = given;
+  const ways: (readonly [string, Login])[] = [];
+  if (creds) ways.push([creds.from, { kind: "creds", file: toFile(creds) }]);
+  if (user) ways.push([user.from, { kind: "user", user: user.text, password: password?.text ?? "" }]);
+  else if (password) throw bad(password, "comes without a user", { instead: "set NATS_USER too" });
+  if (token) ways.push([token.from, { kind: "token", token: token.text }]);
+  if (nkey) ways.push([nkey.from, { kind: "nkey", seed: nkey.text, from: nkey.from }]);
+  const [first, second] = ways;
+  if (second) throw new BadSetting(`${first?.[0]} and ${second[0]} are two ways to log in to NATS: set one`);
+  return first?.[1] ?? fromUrl[0] ?? { kind: "none" };
+}
+
+/** @param secure an address says `tls://`. @throws BadSetting */
+function readNatsTls(given: Gathered, secure: boolean): NatsTls | undefined {
+  const { natsCa: ca, natsCert: cert, natsKey: key } = given;
+  const first = given.natsTlsFirst !== undefined && toggle(given.natsTlsFirst);
+  const alone = cert === undefined ? key : key === undefined ? cert : undefined;
+  if (alone !== undefined) {
+    throw bad(alone, "is half of a pair", { instead: "set NATS_CERT and NATS_KEY, or neither" });
+  }
+  if (!secure && !first && ca === undefined && cert === undefined) return undefined;
+  const identity = cert && key && { cert: toFile(cert), key: toFile(key) };
+  return { ca: ca && toFile(ca), identity, first };
+}
+
+/** IANA's port of amqps. */
+const AMQPS = 5671;
+
+/** Undefined where no certificate is named. @throws BadSetting */
+function readTls(given: Gathered, machine: Machine): TlsConfig | undefined {
+  const development = readDevelopmentTls(given, machine);
+  const { tlsCert: cert = development?.given, tlsKey: key = development?.given, tlsCa: ca, tlsPort: port } = given;
+  const verify = required(given, "tlsVerify");
+  if (verify.text !== "none" && verify.text !== "require") {
+    throw bad(verify, `is not ${quoted(verify)}`, { instead: "use none or require" });
+  }
+  const requires = verify.text === "require";
+  if (cert === undefined || key === undefined) {
+    const alone = cert ?? key ?? ca ?? port ?? (requires ? verify : undefined);
+    if (alone === undefined) return undefined;
+    throw bad(alone, "is for TLS, which needs a certificate and its key", {
+      instead: "set AMQP_TLS_CERT and AMQP_TLS_KEY",
+    });
+  }
+  if (requires && ca === undefined) {
+    throw bad(verify, "asks for client certificates of nobody", { instead: "name their authority in AMQP_TLS_CA" });
+  }
+  if (!requires && ca !== undefined) {
+    throw bad(ca, "is not used while no client certificate is asked for", { instead: "set AMQP_TLS_VERIFY=require" });
+  }
+  return {
+    port: port === undefined ? AMQPS : integer(port, 0, 65_535),
+    cert: toFile(cert),
+    key: toFile(key),
+    ca: ca && toFile(ca),
+    verify: requires,
+    ...(development && { development: development.tls }),
+  };
+}
+
+/** @throws BadSetting */
+function readDevelopmentTls(
+  { tlsDevelopment: setting, tlsCert, tlsKey, dataDir }: Gathered,
+  machine: Machine,
+): { readonly tls: DevelopmentTls; readonly given: Given } | undefined {
+  if (setting === undefined || setting.text === "0") return undefined;
+  const other = tlsCert ?? tlsKey;
+  if (other !== undefined) {
+    throw bad(setting, `makes a certificate, and ${other.from} names one`, { instead: "set one of the two" });
+  }
+  const names = setting.text === "1" ? [] : list(setting);
+  if (!names.every((name) => /^[A-Za-z0-9*:][A-Za-z0-9.:-]*$/.test(name))) {
+    throw bad(setting, `is not ${quoted(setting)}`, {
+      instead: "use names of this machine, separated by commas, or 1",
+    });
+  }
+  const folder = join(dataDir === undefined ? dataFolder(machine) : resolve(dataDir.text), "tls");
+  const server = join(folder, "server.pem");
+  return { tls: { ca: join(folder, "ca.pem"), server, names }, given: { text: server, from: setting.from } };
+}
+
+/** The port without TLS; `none` where there is to be none. @throws BadSetting */
+function readPlainPort(given: Gathered, tls: TlsConfig | undefined): number | undefined {
+  const name: SettingName = "port";
+  const port = required(given, name);
+  if (port.text === "none") {
+    if (tls !== undefined) return undefined;
+    throw bad(port, "is none, and there is no TLS: nobody is served", {
+      instead: "set AMQP_TLS_CERT and AMQP_TLS_KEY",
+    });
+  }
+  const number = integer(port, 0, 65_535);
+  if (tls !== undefined && number !== 0 && number === tls.port) {
+    throw bad(port, "is the port of TLS too", { instead: "set CLOUD_AMQP_PORT or AMQP_TLS_PORT to another" });
+  }
+  return number;
+}
+
+/** @throws BadSetting */
+function readProxies({ trustedProxies: given }: Gathered): readonly string[] {
+  if (given === undefined) return [];
+  const proxies = given.text.split(",").map((each) => each.trim());
+  const wrong = proxies.find((each) => parseNetwork(each) === undefined);
+  if (wrong === undefined) return proxies;
+  const instead = "use addresses, or networks such as 10.0.0.0/8, separated by commas";
+  throw bad(given, `names ${quoted({ ...given, text: wrong })}`, { instead });
+}
+
+/** Where RabbitMQ serves its metrics. */
+const OPS_PORT = 15_692;
+
+/** @throws BadSetting */
+function readOps({ opsPort: port, ...given }: Gathered): OpsConfig | undefined {
+  if (port?.text === "none") return undefined;
+  const host = required(given, "opsHost").text;
+  return { host, port: port === undefined ? OPS_PORT : integer(port, 0, 65_535), isNamed: port !== undefined };
+}
+
+/** @throws BadSetting */
+function readManagement(given: Gathered): ManagementConfig | undefined {
+  const [host, port] = [required(given, "managementHost"), required(given, "managementPort")];
+  if (port.isDefault && !host.isDefault)
+    throw bad(host, "is for the management API, which is off", {
+      instead: "set AMQP_MANAGEMENT_PORT too, 15672 for example",
+    });
+  if (port.text === "none") return undefined;
+  return { host: host.text, port: integer(port, 0, 65_535) };
+}
+
+/** Those without a default, and the mode that whoever sets one of them means. */
+const MEANT: readonly (readonly [SettingName, AuthConfig["kind"]])[] = [
+  ["vhosts", "none"],
+  ["jwtJwks", "jwt"],
+  ["jwtIssuer", "jwt"],
+  ["jwtAudience", "jwt"],
+  ["natsAccounts", "nats"],
+];
+/** Logins of the gateway to NATS, which the file of accounts holds. */
+const LOGINS = ["natsCreds", "natsUser", "natsPassword", "natsToken", "natsNkey"] as const;
+
+/** @throws BadSetting */
+function readAuth(given: Gathered): AuthConfig {
+  const mode = required(given, "auth");
+  for (const [name, kind] of MEANT) {
+    const alone = given[name];
+    const isForServiceBus = kind === "jwt" && mode.text === "none" && given.serviceBusConfig !== undefined;
+    if (alone === undefined || mode.text === kind || isForServiceBus) continue;
+    throw bad(alone, `is for AMQP_AUTH=${kind}`, { instead: "set that too, or unset this" });
+  }
+  if (mode.text === "none") return given.vhosts === undefined ? { kind: "none" } : readVirtualHosts(given.vhosts);
+  if (mode.text === "nats") return readNats(given);
+  if (mode.text !== "jwt") throw bad(mode, `is not ${quoted(mode)}`, { instead: "use none, jwt or nats" });
+  return { kind: "jwt", orgClaim: needed(given, "jwtOrgClaim").text, ...readTokens(given, "AMQP_AUTH=jwt") };
+}
+
+/** Which tokens are taken. @throws BadSetting */
+function readTokens(given: Gathered, by: string): Omit<ServiceBusTokens, "identities"> {
+  return {
+    keys: keySet(needed(given, "jwtJwks", by)),
+    issuer: needed(given, "jwtIssuer", by).text,
+    audience: list(needed(given, "jwtAudience", by)),
+    algorithms: algorithms(needed(given, "jwtAlgorithms", by)),
+  };
+}
+
+function readVirtualHosts(given: Given): AuthConfig {
+  const vhosts = list(given);
+  if (vhosts.length === 1 && vhosts[0] === "*") return { kind: "none", vhosts: "*" };
+  if (vhosts.every((name) => /^[A-Za-z0-9_-]{1,63}$/.test(name))) return { kind: "none", vhosts };
+  throw bad(given, `is not ${quoted(given)}`, {
+    instead: "use names of 1 to 63 of A-Z a-z 0-9 _ -, separated by commas, or * alone",
+  });
+}
+
+function readNats(given: Gathered): AuthConfig {
+  if (given.natsUrl === undefined) {
+    const about = "the embedded nats-server knows no logins";
+    throw bad({ text: "", from: "NATS_URL" }, "is missing", { instead: `AMQP_AUTH=nats needs it, for ${about}` });
+  }
+  for (const name of LOGINS) {
+    const other = given[name];
+    if (other === undefined) continue;
+    throw bad(other, "is one login, and AMQP_AUTH=nats has one for each account", {
+      instead: "write it into the file that AMQP_NATS_ACCOUNTS names, and unset this",
+    });
+  }
+  return { kind: "nats", accountsFile: toFile(needed(given, "natsAccounts", "AMQP_AUTH=nats")) };
+}
+
+function needed(given: Gathered, name: SettingName, by = "AMQP_AUTH=jwt"): Given {
+  const found = given[name];
+  if (found !== undefined && found.text.trim() !== "") return found;
+  const setting = SETTINGS[name];
+  throw bad({ text: "", from: setting.env }, "is missing", { instead: `${by} needs it: ${setting.about}` });
+}
+
+/** @throws BadSetting */
+function readServiceBusFiles(given: Gathered, auth: AuthConfig): ServiceBusConfig | undefined {
+  const { serviceBusConfig: entities, serviceBusKeys: keys, serviceBusAdminPort: adminPort } = given;
+  if (entities === undefined) {
+    const alone = keys ?? adminPort;
+    if (alone === undefined) return undefined;
+    throw bad(alone, "is for Service Bus, which has no entities", { instead: "set AMQP_SERVICEBUS_CONFIG too" });
+  }
+  if (auth.kind !== "none") {
+    throw bad(entities, `does not go with AMQP_AUTH=${auth.kind}, since these clients have keys of their own`, {
+      instead: "start another gateway for them, with AMQP_AUTH=none",
+    });
+  }
+  const hasTokens = [given.jwtJwks, given.jwtIssuer, given.jwtAudience].some((setting) => setting !== undefined);
+  return {
+    entitiesFile: toFile(entities),
+    keysFile: keys && toFile(keys),
+    tokens: hasTokens ? readTokens(given, "taking tokens for Service Bus") : undefined,
+    adminPort: adminPort && (adminPort.text === "none" ? "none" : integer(adminPort, 0, 65_535)),
+  };
+}
+
+/** @throws BadSetting */
+function readWebSocket(given: Gathered): WebSocketConfig | undefined {
+  const { webSocketOrigins } = given;
+  const isOn = toggle(required(given, "webSocket")) || given.serviceBusConfig !== undefined;
+  if (webSocketOrigins === undefined) return isOn ? { origins: [] } : undefined;
+  if (!isOn) throw bad(webSocketOrigins, "is for WebSockets, which are off", { instead: "set AMQP_WEBSOCKET=1 too" });
+  const origins = list(webSocketOrigins);
+  // As browsers send it: without a path, and without the port that belongs to the scheme.
+  const isOrigin = (text: string): boolean => ["*", "null"].includes(text) || URL.parse(text)?.origin === text;
+  if (origins.length > 0 && origins.every(isOrigin)) return { origins };
+  throw bad(webSocketOrigins, `is not ${quoted(webSocketOrigins)}`, {
+    instead: "use origins such as https://shop.example, separated by commas, or *",
+  });
+}
+
+/** Keys that somebody on the way can change are nobody's keys. */
+function keySet(given: Given): string {
+  if (!/^[a-z][a-z0-9+.-]*:\/\//i.test(given.text)) return resolve(given.text);
+  const url = URL.parse(given.text);
+  const instead = "use an https URL (http only on loopback), or a file";
+  // The text itself is not shown: it may hold a password.
+  if (url === null) throw bad(given, "holds no URL", { instead });
+  if (url.username !== "" || url.password !== "") throw bad(given, "holds a login, which is not sent", { instead });
+  if (url.protocol === "https:" || (url.protocol === "http:" && isLoopback(url.hostname))) return given.text;
+  throw bad(given, "is no safe way to keys", { instead });
+}
+
+function list(given: Given): string[] {
+  return given.text
+    .split(",")
+    .map((text) => text.trim())
+    .filter((text) => text !== "");
+}
+
+function algorithms(given: Given): string[] {
+  const known: readonly string[] = TOKEN_ALGORITHMS;
+  const chosen = list(given);
+  if (chosen.length > 0 && chosen.every((name) => known.includes(name))) return chosen;
+  throw bad(given, `is not ${quoted(given)}`, { instead: `use ${known.join(", ")} (a shared secret lets anybody in)` });
+}
+
+/** @throws BadSetting */
+function readLimits(given: Gathered): Partial<Limits> {
+  const count = (name: SettingName): number => integer(required(given, name), 1, 10_000_000);
+  const octets = (name: SettingName): number => integer(required(given, name), 1, Number.MAX_SAFE_INTEGER);
+  // RabbitMQ's clients send a start-ok of several hundred octets.
+  const handshakeOctets = integer(required(given, "handshakeOctets"), 4096, 16 * 1024 * 1024);
+  return {
+    connections: count("maxConnections"),
+    connectionsPerAddress: count("maxConnectionsPerAddress"),
+    connectionsPerUser: count("maxConnectionsPerUser"),
+    handshakes: count("maxHandshakes"),
+    channelMax: integer(required(given, "maxChannels"), 1, 65_535),
+    consumers: count("maxConsumers"),
+    queues: count("maxQueues"),
+    bindings: count("maxBindings"),
+    namespaceQueues: count("maxNamespaceQueues"),
+    namespaceBindings: count("maxNamespaceBindings"),
+    messageSize: octets("maxMessageSize"),
+    ackTimeout: integer(required(given, "consumerTimeout"), 0, 1_000_000) * 1000,
+    transactionTimeout: integer(required(given, "transactionTimeout"), 0, 1_000_000) * 1000,
+    unsent: octets("maxUnsent"),
+    waitingOctets: octets("maxWaiting"),
+    // AMQP 4.2.3: no peer may be offered less than frame-min-size.
+    frameMax: integer(required(given, "frameMax"), 4096, 16 * 1024 * 1024),
+    heartbeat: integer(required(given, "heartbeat"), 0, 65_535),
+    handshakeOctets,
+    handshakeFrameMax: handshakeOctets,
+    loginDelay: integer(required(given, "loginDelay"), 0, 3600) * 1000,
+    handshake: integer(required(given, "handshakeTimeout"), 1, 3600) * 1000,
+  };
+}

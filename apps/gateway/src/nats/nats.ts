@@ -1,0 +1,343 @@
+/**
+ * The gateway's connections to NATS. Two of them (design: more than 64 MiB pending closes a connection as a slow
+ * consumer, and that must not take the confirms with it): one for publishes and the topology, one for deliveries. What
+ * NATS answers while the gateway boots is put into one line with a remedy. The only file here that knows the NATS
+ * client; boot.ts hands the connections on to the packages.
+ */
+import { randomUUID } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { readFile } from "node:fs/promises";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { NatsLogin, NatsPair } from "@amqp/broker";
+import { JetStreamApiError, jetstreamManager } from "@nats-io/jetstream";
+import {
+  type Authenticator,
+  AuthorizationError,
+  type ConnectionOptions,
+  credsAuthenticator,
+  jwtAuthenticator,
+  type NatsConnection,
+  NoRespondersError,
+  nkeyAuthenticator,
+  PermissionViolationError,
+  type ReconnectToServerHandler,
+  RequestError,
+  TimeoutError,
+  tokenAuthenticator,
+  usernamePasswordAuthenticator,
+} from "@nats-io/nats-core";
+import { connect } from "@nats-io/transport-node";
+import { BootError } from "../boot-error.ts";
+import type { Login, NatsTls } from "../config/config.ts";
+import { readNamedFile } from "../config/named-file.ts";
+import { codeOf } from "../listen-error.ts";
+import type { Logger } from "../log.ts";
+import { MINIMUM_VERSION, newEnough } from "../nats-server/version.ts";
+import { busTls, explainTls } from "./tls.ts";
+
+/** Where NATS is and how to log in. `servers` hold no credentials: they are shown. */
+export interface NatsAddress {
+  readonly servers: readonly string[];
+  /** Undefined: TLS where the servers ask for it. */
+  readonly tls: NatsTls | undefined;
+  readonly login: Login;
+  readonly domain: string | undefined;
+}
+
+/** NATS, connected. */
+export interface NatsConnections {
+  /** Publishes, JetStream's API, the topology. */
+  readonly publishing: NatsConnection;
+  /** Pulls and what they bring. */
+  readonly delivering: NatsConnection;
+  /** Closes both, once; what is still to be sent is sent. */
+  close(): Promise<void>;
+}
+
+/** How long a server may take to answer while the gateway boots, in milliseconds. */
+const TIMEOUT = 5_000;
+/** The same while a client waits for its login, where there is another server to ask. */
+const LOGIN_TIMEOUT = 2_000;
+/** Before it is asked again, milliseconds. */
+const PAUSE = 500;
+
+async function connecting(address: NatsAddress): Promise<ConnectionOptions> {
+  return {
+    servers: [...address.servers],
+    timeout: TIMEOUT,
+    // Once it has been there NATS is waited for: clients are held meanwhile, not thrown out.
+    maxReconnectAttempts: -1,
+    reconnectTimeWait: 250,
+    reconnectJitter: 100,
+    // The broker leaves a silent server of a cluster after the third ping; a single one is waited for.
+    pingInterval: 2_000,
+    maxPingOut: 15,
+    reconnectToServer: leastRecentlyTried,
+    // Each request would record its caller's stack: a tenth of what a declaration costs.
+    noAsyncTraces: true,
+    ...(await busTls(address.tls)),
+  };
+}
+
+/** The client would first try the server again that it has just lost, which may take {@link TIMEOUT} to fail. */
+const leastRecentlyTried: ReconnectToServerHandler = (servers) =>
+  servers.reduce((first, other) => (other.lastConnect < first.lastConnect ? other : first));
+
+/** What connects to that server as a client's login. What it rejects with is the client library's: the broker reads it. */
+export function dialer(address: NatsAddress, log: Logger): (login: NatsLogin) => Promise<NatsPair> {
+  const timeout = address.servers.length > 1 ? LOGIN_TIMEOUT : TIMEOUT;
+  return async (login) =>
+    await connectBoth({ ...(await connecting(address)), ...authenticationAs(login), timeout }, "client ", log);
+}
+
+/**
+ * Two connections, for publishes and for deliveries. Both at once: one that tries a silent server of a cluster first needs
+ * {@link TIMEOUT} more, and a client that logs in waits for them. `whose`: goes before their names.
+ */
+async function connectBoth(options: ConnectionOptions, whose: string, log: Logger): Promise<NatsConnections> {
+  const open = async (use: string): Promise<NatsConnection> => {
+    const connection = await connect({ ...options, name: `amqp-gateway ${whose}${use}` });
+    void logStatus(connection, log.child({ connection: `${whose}${use}` }));
+    return connection;
+  };
+  const both = [open("publishing"), open("delivering")] as const;
+  let closed: Promise<void> | undefined;
+  const close = (): Promise<void> => {
+    closed ??= closeAll(both);
+    return closed;
+  };
+  try {
+    const [publishing, delivering] = await Promise.all(both);
+    return { publishing, delivering, close };
+  } catch (error) {
+    void close();
+    throw error;
+  }
+}
+
+/** A NATS server that takes any login makes every client somebody it is not. @throws BootError */
+export async function checkLogins(address: NatsAddress): Promise<void> {
+  const stranger = { user: randomUUID(), pass: randomUUID() };
+  const connection = await connect({ ...(await connecting(address)), ...stranger, reconnect: false }).catch(
+    () => undefined,
+  );
+  if (connection === undefined) return;
+  await connection.close();
+  throw new BootError(
+    `the NATS server at ${address.servers.join(", ")} takes any login`,
+    "give it accounts and users (docs/security.md), or set AMQP_AUTH to another mode",
+  );
+}
+
+/**
+ * Connects, and looks whether it can carry AMQP.
+ * @param patience milliseconds that a cluster may take to elect who answers for JetStream
+ * @throws BootError
+ */
+export async function connectNats(address: NatsAddress, log: Logger, patience = 0): Promise<NatsConnections> {
+  const options: ConnectionOptions = { ...(await connecting(address)), ...(await authentication(address.login)) };
+  let connections: NatsConnections | undefined;
+  try {
+    connections = await connectBoth(options, "", log);
+    const { publishing } = connections;
+    const version = publishing.info?.version ?? "";
+    if (!newEnough(version)) {
+      throw new BootError(
+        `the NATS server at ${address.servers.join(", ")} is nats-server ${version}, too old`,
+        `upgrade it to ${MINIMUM_VERSION} or newer, or unset NATS_URL to run the embedded one`,
+      );
+    }
+    const isClustered = publishing.info?.cluster !== undefined;
+    await untilAnswered(isClustered ? patience : 0, log, () =>
+      jetstreamManager(publishing, { ...(address.domain && { domain: address.domain }), timeout: TIMEOUT }),
+    );
+    return connections;
+  } catch (error) {
+    await connections?.close();
+    throw explain(error, address.servers);
+  }
+}
+
+/** Nobody leads JetStream, or the stream, just now. */
+function isUnled({ code }: JetStreamApiError): boolean {
+  return code === 10008 || code === 10009;
+}
+
+/** Asks again what was not answered in time. */
+async function untilAnswered(patience: number, log: Logger, ask: () => Promise<unknown>): Promise<void> {
+  for (let end = performance.now() + patience, tries = 1; ; tries++) {
+    try {
+      await ask();
+      return;
+    } catch (error) {
+      const isPassing = error instanceof TimeoutError || (error instanceof JetStreamApiError && isUnled(error));
+      if (!isPassing || performance.now() > end) throw error;
+      if (tries === 1) log.warn("JetStream does not answer: the servers may be about to elect a leader; trying again");
+    }
+    await sleep(PAUSE);
+  }
+}
+
+/**
+ * Puts what NATS answered into one line with a remedy, for the step it was asked in.
+ * @param step what was being done, `the stream AMQP`; absent while connecting
+ */
+export function explain(error: unknown, servers: readonly string[], step?: string): unknown {
+  if (error instanceof BootError) return error;
+  // What the packages refuse at boot names its remedy itself: a class of theirs, or a plain error.
+  if (error instanceof Error && ["BootError", "Error"].includes(error.name) && step !== undefined) {
+    return new BootError(error.message, undefined, { cause: error });
+  }
+  const causes = chain(error);
+  const is = <T>(kind: abstract new (...args: never[]) => T): T | undefined =>
+    causes.find((cause): cause is T & Error => cause instanceof kind);
+  const where = servers.join(", ");
+  const during = step === undefined ? "" : ` while preparing ${step}`;
+  const because = { cause: error };
+  const violation = is(PermissionViolationError);
+  if (violation !== undefined) {
+    const what = `the NATS server at ${where} does not permit this login the ${violation.operation} ${violation.subject}${during}`;
+    return new BootError(
+      what,
+      "grant it, or use the login of another user (NATS_CREDS, NATS_USER, AMQP_NATS_ACCOUNTS)",
+      because,
+    );
+  }
+  if (is(AuthorizationError)) {
+    const remedy =
+      "set NATS_CREDS, NATS_USER and NATS_PASSWORD, NATS_TOKEN, NATS_NKEY or AMQP_NATS_ACCOUNTS to one it knows";
+    return new BootError(`the NATS server at ${where} refuses this login`, remedy, because);
+  }
+  const tls = explainTls(causes);
+  if (tls !== undefined) return new BootError(`the NATS server at ${where} ${tls.what}`, tls.remedy, because);
+  const api = is(JetStreamApiError);
+  if (is(NoRespondersError) || api?.code === 10039 || api?.code === 10076) {
+    const remedy = "start nats-server with -js, enable it for this account, or correct NATS_JS_DOMAIN";
+    return new BootError(`JetStream is off on the NATS server at ${where}${during}`, remedy, because);
+  }
+  if (api !== undefined && isUnled(api)) {
+    const remedy = "start the majority of its servers, and see nats server report jetstream";
+    return new BootError(
+      `JetStream has no leader on the NATS server at ${where}${during} (${api.message})`,
+      remedy,
+      because,
+    );
+  }
+  if (api?.code === 10005) {
+    const remedy = "start the others, or lower AMQP_STREAM_REPLICAS; see nats server report jetstream";
+    return new BootError(
+      `the NATS server at ${where} has too few servers for its copies${during} (${api.message})`,
+      remedy,
+      because,
+    );
+  }
+  if (api?.code === 10058 && step !== undefined) {
+    const remedy = "run amqp-gateway check with the same AMQP_STREAM and AMQP_BUCKET";
+    return new BootError(`the NATS server at ${where} keeps something else under the name of ${step}`, remedy, because);
+  }
+  if (api !== undefined) {
+    return new BootError(
+      `the NATS server at ${where} refuses${during} (${api.message})`,
+      "see nats-server's limits for it",
+      because,
+    );
+  }
+  if (is(TimeoutError) && step !== undefined) {
+    const remedy = "see whether this login may use $JS.API.> and _INBOX.>, and whether the cluster has a leader";
+    return new BootError(`the NATS server at ${where} does not answer${during}`, remedy, because);
+  }
+  if (step !== undefined && !(is(RequestError) ?? is(TimeoutError))) return error;
+  const last = causes.at(-1)?.message || "no answer";
+  // With TLS 1.3 a server hangs up on who has no certificate without saying why.
+  const secure = servers.some((server) => server.startsWith("tls:"));
+  const certificate = secure ? "set NATS_CERT and NATS_KEY where it asks for a client certificate, " : "";
+  const remedy = `start it, correct NATS_URL, ${certificate}or unset NATS_URL to run the embedded one`;
+  return new BootError(`the NATS server at ${where} cannot be reached (${last})`, remedy, because);
+}
+
+function chain(error: unknown): readonly Error[] {
+  const causes: Error[] = [];
+  for (let at = error; at instanceof Error && !causes.includes(at); at = at.cause) causes.push(at);
+  return causes;
+}
+
+async function authentication(login: Login): Promise<{ authenticator?: Authenticator }> {
+  switch (login.kind) {
+    case "none":
+      return {};
+    case "user":
+      return { authenticator: usernamePasswordAuthenticator(login.user, login.password) };
+    case "token":
+      return { authenticator: tokenAuthenticator(login.token) };
+    case "creds": {
+      const creds = await readNamedFile(login.file);
+      return { authenticator: credsAuthenticator(latest(login.file.path, creds, /^.*END USER NKEY SEED-+\s/s)) };
+    }
+    case "nkey": {
+      if (SEED.test(login.seed)) return { authenticator: nkeyAuthenticator(new TextEncoder().encode(login.seed)) };
+      const seed = (await readSeed(login.seed, login.from)).trim();
+      return { authenticator: nkeyAuthenticator(latest(login.seed, seed, SEED)) };
+    }
+  }
+}
+
+const SEED = /^S[A-Z2-7]{57}(?=\s*$)/;
+
+/**
+ * What a file holds at each connect, because a login that expires is renewed there. While it is missing or half written: what it
+ * held before.
+ */
+function latest(path: string, first: string, whole: RegExp): () => Uint8Array {
+  let text = first;
+  return () => {
+    try {
+      text = whole.exec(readFileSync(path, "utf8"))?.[0] ?? text;
+    } catch {
+      // It is being replaced.
+    }
+    return new TextEncoder().encode(text);
+  };
+}
+
+function authenticationAs(login: NatsLogin): { authenticator: Authenticator } {
+  switch (login.kind) {
+    case "user":
+      return { authenticator: usernamePasswordAuthenticator(login.user, login.password) };
+    case "token":
+      return { authenticator: tokenAuthenticator(login.token) };
+    case "jwt":
+      return { authenticator: jwtAuthenticator(login.jwt, new TextEncoder().encode(login.seed)) };
+  }
+}
+
+async function readSeed(file: string, from: string): Promise<string> {
+  try {
+    return await readFile(file, "utf8");
+  } catch (error) {
+    // Not the file's name: where a seed was meant, that would show it.
+    throw new BootError(`${from} is no seed, and no file that can be read (${codeOf(error)})`, "correct it");
+  }
+}
+
+async function logStatus(connection: NatsConnection, log: Logger): Promise<void> {
+  for await (const status of connection.status()) {
+    if (status.type === "disconnect") log.warn("disconnected from NATS; reconnecting");
+    else if (status.type === "reconnect") log.info({ server: status.server }, "connected to NATS again");
+    else if (status.type === "error") log.warn({ err: status.error }, "the NATS connection reports an error");
+  }
+}
+
+/** Also those that are still being opened. */
+async function closeAll(connections: readonly Promise<NatsConnection>[]): Promise<void> {
+  await Promise.allSettled(
+    connections.map(async (opening) => {
+      const connection = await opening;
+      if (connection.isClosed()) return;
+      // A drain needs NATS; without it the close is what is left.
+      const drained = connection.drain().catch(() => connection.close());
+      const late = new Promise<void>((resolve) => setTimeout(resolve, TIMEOUT).unref());
+      await Promise.race([drained, late]);
+      await connection.close();
+    }),
+  );
+}

@@ -1,0 +1,201 @@
+/**
+ * What a running broker tells those who watch it: whether it can serve clients, the state of its stream, and counts.
+ *
+ * Used by: open and open-accounts (one a broker), through which the gateway serves health checks and metrics. Separate because
+ * nothing else asks these parts together. No port is opened here (HIP §7).
+ */
+import type { StreamState } from "../core/jetstream.ts";
+import type { LocalVirtualHost } from "../core/local-virtual-host.ts";
+import type { QueueReport } from "../core/monitoring/reports.ts";
+import { LATENCY_BOUNDS, Latencies, type LatencyCounts } from "../nats/latency.ts";
+import type { ConnectionStatistics, ProtocolName } from "../server/connection-registry.ts";
+import type { Server } from "../server/server.ts";
+import type { EntityStatus } from "../servicebus/entities/counts.ts";
+import type { ServiceBus } from "../servicebus/service-bus.ts";
+import type { TrafficCounts } from "../traffic.ts";
+
+/** The counts of this process, as plain numbers: reading them costs nothing worth mentioning. */
+export interface BrokerStatistics extends ConnectionStatistics {
+  /** What clients have sent and received, and have open, by protocol. */
+  readonly traffic: Readonly<Record<ProtocolName, TrafficCounts>>;
+  readonly latencies: {
+    /** Upper bounds of the buckets of all three, seconds. */
+    readonly bounds: readonly number[];
+    /** Until a message was stored (of one publish at a time); until a pull that does not wait was answered; API calls. */
+    readonly publish: LatencyCounts;
+    readonly pull: LatencyCounts;
+    readonly api: LatencyCounts;
+  };
+}
+
+/** A stream, with its topology if it has one, as this gateway sees them: others on the same bucket see the same. */
+export interface StreamStatus {
+  /** `/`, or the account of NATS whose stream it is. */
+  readonly vhost: string;
+  readonly stream: string;
+  /** False for that of Azure Service Bus: its messages are deleted one by one, and nobody trims it. */
+  readonly hasTopology: boolean;
+  readonly messages: number;
+  readonly octets: number;
+  /** Undefined: no limit of its own. */
+  readonly maxOctets: number | undefined;
+  /** When its first message was stored, milliseconds since the epoch; undefined while it is empty. */
+  readonly oldest: number | undefined;
+  /** This gateway leads the topology of the virtual host, and removes from its stream what nobody needs. */
+  readonly isLeader: boolean;
+  /** On the leader: the consumer that needs the first message, as a rule a queue, so that the stream is not trimmed. */
+  readonly heldBy: string | undefined;
+}
+
+/** What is in a virtual host that this gateway leads: of all gateways one leads it. */
+export interface VirtualHostStatus {
+  readonly vhost: string;
+  readonly exchanges: number;
+  /** Their numbers may be two seconds old. */
+  readonly queues: readonly QueueReport[];
+}
+
+/** An open virtual host. */
+interface Opened {
+  readonly vhost: string;
+  readonly stream: string;
+  /** It is all of the stream, with the gateway's own login. */
+  readonly isWhole: boolean;
+  readonly virtualHost: LocalVirtualHost;
+}
+
+/** What a broker has opened: each part is added by who opens it. */
+export class Monitored {
+  readonly latencies: Latencies = new Latencies();
+  readonly #virtualHosts: Set<Opened> = new Set<Opened>();
+
+  /** Returns what takes it out again. */
+  add(opened: Opened): () => void {
+    this.#virtualHosts.add(opened);
+    return () => this.#virtualHosts.delete(opened);
+  }
+
+  get virtualHosts(): readonly Opened[] {
+    return [...this.#virtualHosts];
+  }
+
+  get streams(): readonly Opened[] {
+    return this.virtualHosts.filter(({ isWhole }) => isWhole);
+  }
+}
+
+/** How long JetStream may take to answer a check, milliseconds: less than those who check wait. */
+const PATIENCE = 2_000;
+/** Checks within so many milliseconds share an answer: whoever reaches the port may ask as often as they like. */
+const AGE = 500;
+
+export class Monitor {
+  readonly #server: Server;
+  readonly #monitored: Monitored;
+  readonly #serviceBus: ServiceBus | undefined;
+  #checked: { readonly at: number; readonly problems: Promise<readonly string[]> } | undefined;
+
+  constructor(server: Server, monitored: Monitored, serviceBus: ServiceBus | undefined) {
+    this.#server = server;
+    this.#monitored = monitored;
+    this.#serviceBus = serviceBus;
+  }
+
+  statistics(): BrokerStatistics {
+    const { publish, pull, api } = this.#monitored.latencies;
+    const latencies = { bounds: LATENCY_BOUNDS, publish: publish.counts, pull: pull.counts, api: api.counts };
+    return { ...this.#server.statistics(), traffic: this.#server.traffic(), latencies };
+  }
+
+  /** See `RunningBroker.problems`. */
+  problems(): Promise<readonly string[]> {
+    const now = performance.now();
+    if (this.#checked === undefined || now - this.#checked.at > AGE) {
+      this.#checked = { at: now, problems: this.#check() };
+    }
+    return this.#checked.problems;
+  }
+
+  /** See `RunningBroker.isAway`. */
+  get isAway(): boolean {
+    return this.#monitored.streams.some(({ virtualHost }) => virtualHost.isAway);
+  }
+
+  /** See `RunningBroker.streams`. */
+  async streams(): Promise<readonly StreamStatus[]> {
+    const streams = this.#monitored.streams.map(async ({ vhost, stream, virtualHost }) => {
+      const state = await inTime(virtualHost.streamState());
+      return { vhost, stream, hasTopology: true, ...sizeOf(state), oldest: state.oldest, ...virtualHost.trimming };
+    });
+    return await Promise.all([
+      ...streams,
+      ...(this.#serviceBus === undefined ? [] : [this.#ofEntities(this.#serviceBus)]),
+    ]);
+  }
+
+  /** See `RunningBroker.entities`. */
+  async entities(): Promise<readonly EntityStatus[]> {
+    if (this.#serviceBus === undefined || !this.#leadsRoot) return [];
+    return await inTime(this.#serviceBus.entities());
+  }
+
+  /** See `RunningBroker.led`. */
+  async led(): Promise<readonly VirtualHostStatus[]> {
+    const led = this.#monitored.virtualHosts.filter(({ virtualHost }) => virtualHost.trimming.isLeader);
+    return await Promise.all(
+      led.map(async ({ vhost, virtualHost: { inspector } }) => {
+        const { items } = await inTime(inspector.queues());
+        return { vhost, exchanges: inspector.exchanges().length, queues: items };
+      }),
+    );
+  }
+
+  async #ofEntities(serviceBus: ServiceBus): Promise<StreamStatus> {
+    const place = { vhost: "/", stream: serviceBus.stream, hasTopology: false };
+    const size = sizeOf(await inTime(serviceBus.streamState()));
+    // Its first message is nearly always the record of an entity.
+    return { ...place, ...size, oldest: undefined, isLeader: this.#leadsRoot, heldBy: undefined };
+  }
+
+  /** Whether this gateway leads the virtual host `/`, beside which entities are. */
+  get #leadsRoot(): boolean {
+    return this.#monitored.streams.some(({ vhost, virtualHost }) => vhost === "/" && virtualHost.trimming.isLeader);
+  }
+
+  async #check(): Promise<readonly string[]> {
+    const found = await Promise.all(this.#monitored.streams.map(findProblems));
+    const closed = this.#server.closedPorts.map((port) => `port ${port} is closed until clients can be served again`);
+    // Several streams are on the same NATS servers.
+    return [...new Set([...closed, ...found.flat()])];
+  }
+}
+
+function sizeOf({ messages, bytes, maxBytes }: StreamState): Pick<StreamStatus, "messages" | "octets" | "maxOctets"> {
+  return { messages, octets: bytes, maxOctets: Number.isFinite(maxBytes) ? maxBytes : undefined };
+}
+
+async function findProblems({ stream, virtualHost }: Opened): Promise<readonly string[]> {
+  if (!virtualHost.isConnected) return ["NATS is disconnected"];
+  const problems = virtualHost.holdsLease
+    ? []
+    : ["this replica's lease has lapsed: it was cut off, or had no CPU time"];
+  const check = async (what: string, answer: Promise<unknown>): Promise<void> => {
+    await inTime(answer).catch((error: unknown) => {
+      problems.push(`${what} cannot be read: ${error instanceof Error ? error.message : error}`);
+    });
+  };
+  await Promise.all([
+    check(`the stream ${stream}`, virtualHost.streamState()),
+    check("the bucket of exchanges and queues", virtualHost.sync()),
+  ]);
+  return problems;
+}
+
+/** Rejects where the answer takes too long. */
+async function inTime<T>(answer: Promise<T>): Promise<T> {
+  let timer: NodeJS.Timeout | undefined;
+  const late = new Promise<never>((_, reject) => {
+    timer = setTimeout(() => reject(new Error(`JetStream does not answer within ${PATIENCE} ms`)), PATIENCE);
+  });
+  return await Promise.race([answer, late]).finally(() => clearTimeout(timer));
+}

@@ -1,0 +1,170 @@
+/**
+ * Opens a broker whose users are those of NATS: one virtual host an account, led with the gateway's own login, and beside it
+ * one for each client's login, which publishes, pulls and acknowledges over connections of that login.
+ *
+ * Responsibilities: as open.ts, for several accounts. Used by: the package's index. Separate because a login's virtual host is
+ * a replica like any other (its consumers and what they have not settled are counted and recovered as every replica's are),
+ * but one that never leads, and that can do no more than its login may.
+ */
+
+import { type Account, NatsAuthenticator, type NatsLogin, type NatsPair } from "../auth/nats.ts";
+import { Health, JetStreamListeners } from "../core/health.ts";
+import { childLogger } from "../logger.ts";
+import { NatsJetStream } from "../nats/jetstream.ts";
+import { NatsPermissions } from "../nats/permissions.ts";
+import { atMost } from "../util/at-most.ts";
+import { Monitored } from "./monitor.ts";
+import {
+  type BrokerOptions,
+  closeOnFailure,
+  losing,
+  openStorage,
+  openVirtualHost,
+  type RunningBroker,
+  toRunningBroker,
+  withBootError,
+} from "./open.ts";
+import type { VirtualHosts } from "./open-management.ts";
+import { type OpenAccount, ServedAccount } from "./served-account.ts";
+
+export type { NatsLogin, NatsPair } from "../auth/nats.ts";
+
+/** How {@link openAccounts} opens a broker whose users log in with NATS accounts. */
+export interface AccountsOptions extends BrokerOptions {
+  /**
+   * Connects with the gateway's own login in each account, by the account's name or public key. Called again whenever the
+   * account was lost; what it rejects with is logged.
+   */
+  readonly accounts: ReadonlyMap<string, () => Promise<NatsPair>>;
+  /** Connects to NATS as that login; rejects with the client's own error where NATS refuses it. */
+  dial(login: NatsLogin): Promise<NatsPair>;
+}
+
+/** How long each step of closing an account may take, milliseconds. */
+const CLOSING = 5_000;
+
+/** As `openBroker`. Clients are served once every account was tried; rejects where none of them can be served. */
+export async function openAccounts(options: AccountsOptions): Promise<RunningBroker> {
+  const { log, natsTimeout = 30_000 } = options;
+  if (options.accounts.size === 0) throw new Error("there is no account to serve: name one in AMQP_NATS_ACCOUNTS");
+  const monitored = new Monitored();
+  const health = new Health(log, natsTimeout);
+  const connected = new Set<ServedAccount>();
+  // What befalls one account is no matter to the others: clients cannot be served where none is connected.
+  const tell = (account: ServedAccount, isConnected: boolean): void => {
+    const before = connected.size;
+    if (isConnected) connected.add(account);
+    else connected.delete(account);
+    if (before === 0 && connected.size > 0) health.reconnected(false);
+    if (before > 0 && connected.size === 0) health.disconnected();
+  };
+  const accounts = new Map(
+    [...options.accounts].map(([name, connect]) => {
+      const open = (lose: (error: Error) => void): Promise<OpenAccount> =>
+        openAccount(options, name, connect, lose, monitored);
+      return [name, new ServedAccount({ name, open, tell, log })];
+    }),
+  );
+  const close = async (): Promise<void> => {
+    await Promise.all([...accounts.values()].map((account) => account.close()));
+  };
+  const failures = await Promise.all([...accounts.values()].map((account) => account.tried));
+  if (failures.every((failure) => failure !== undefined)) {
+    await close();
+    throw failures[0];
+  }
+  const authenticator = new NatsAuthenticator(accounts, (login) => options.dial(login), health);
+  const closeAll = async (): Promise<void> => {
+    await authenticator.close();
+    await close();
+  };
+  const virtualHosts: VirtualHosts = {
+    names: async () => [...accounts].flatMap(([name, { opened }]) => (opened === undefined ? [] : [name])),
+    find: (wanted) => {
+      const own = accounts.get(wanted)?.opened?.own;
+      return own === undefined ? undefined : { resource: own, leave: () => undefined };
+    },
+  };
+  // An account that is lost is opened again: the broker goes on.
+  const { lost } = losing();
+  return toRunningBroker({ authenticator, log, lost, virtualHosts, close: closeAll, monitored });
+}
+
+/** An account, with the gateway's own login: its stream, its bucket, its topology, and its leader if no other replica leads. */
+async function openAccount(
+  options: AccountsOptions,
+  name: string,
+  connect: () => Promise<NatsPair>,
+  lose: (error: Error) => void,
+  monitored: Monitored,
+): Promise<OpenAccount> {
+  const log = childLogger(options.log, { vhost: name });
+  const connections = await connect();
+  const opening = openStorage(options, connections, log, lose, { vhost: name, monitored });
+  const { virtualHost, streamOptions, bucketName, rpc } = await closeOnFailure(opening, connections);
+  const { stream, domain } = streamOptions;
+  const { publishing } = connections;
+  const close = async (): Promise<void> => {
+    await virtualHost.jetstream.close();
+    await connections.close();
+  };
+  const leading = await closeOnFailure(withBootError(openVirtualHost(virtualHost)), { close });
+  /** What ends each login's virtual host. */
+  const logins = new Set<(reason: string) => void>();
+
+  const open: Account["open"] = async (pair, invalid) => {
+    const listener = new JetStreamListeners();
+    let end: (reason: string) => void = () => undefined;
+    const endNow = (reason: string): void => end(reason);
+    const jetstream = new NatsJetStream({
+      publishing: pair.publishing,
+      delivering: pair.delivering,
+      api: publishing,
+      ...streamOptions,
+      guardedBy: virtualHost.jetstream,
+      listener,
+      denied: (subject) => end(`NATS does not permit this login to publish to '${subject}' any more`),
+    });
+    const permissions = new NatsPermissions({ connection: pair.publishing, stream, bucket: bucketName, domain });
+    const opening = openVirtualHost({
+      ...virtualHost,
+      jetstream,
+      trim: undefined,
+      rpc: rpc(),
+      listener,
+      follows: true,
+      permissions,
+    });
+    const own = await closeOnFailure(opening, jetstream);
+    end = (reason) => {
+      end = () => undefined;
+      invalid();
+      own.health.closing(reason);
+    };
+    logins.add(endNow);
+    for (const connection of [pair.publishing, pair.delivering]) {
+      void connection.closed().then(() => end("NATS has closed the connection of this login"));
+    }
+    return {
+      virtualHost: own.virtualHost,
+      holdsTransient: false,
+      close: async () => {
+        end = () => undefined;
+        logins.delete(endNow);
+        await own.close();
+        await jetstream.close();
+      },
+    };
+  };
+  return {
+    account: { connection: publishing, open },
+    listener: virtualHost.listener,
+    own: leading,
+    close: async (reason) => {
+      for (const end of logins) end(reason);
+      // Where the bucket was deleted, other replicas never seem to end, and are waited for until the connections are closed.
+      await atMost(CLOSING, leading.close());
+      await atMost(CLOSING, close());
+    },
+  };
+}

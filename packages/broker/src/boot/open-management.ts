@@ -1,0 +1,68 @@
+/**
+ * How programs manage an open broker: those of its operator, without a login, and those that log a user in.
+ *
+ * Used by: open, open-accounts. Separate because it is the same whichever way users log in, and none of it serves AMQP.
+ */
+import type { FindVirtualHost } from "../auth/anonymous.ts";
+import { type AuthenticatedUser, type Credentials, isLoginRefused, type LoginRefused } from "../auth/authenticator.ts";
+import { Management } from "../management/management.ts";
+import type { Server } from "../server/server.ts";
+
+/** The virtual hosts of a broker. */
+export interface VirtualHosts {
+  /** By the names that clients call them. */
+  names(): Promise<readonly string[]>;
+  readonly find: FindVirtualHost;
+}
+
+/** A user that is logged in to manage what it may use. */
+export interface ManagementUser {
+  readonly user: string;
+  /** Milliseconds since the epoch; absent: the login does not expire. */
+  readonly expiresAt?: number;
+  virtualHosts(): Promise<readonly string[]>;
+  /** Undefined: the user may use none of that name. Close it before {@link leave}. */
+  manage(virtualHost: string): Promise<Management | undefined>;
+  /** Once. */
+  leave(): void;
+}
+
+/** How programs manage an open broker. */
+export interface BrokerManagement {
+  /** The names of its virtual hosts. */
+  virtualHosts(): Promise<readonly string[]>;
+  /** A virtual host, for the operator's own programs: nobody logs in. Undefined: there is none of that name. */
+  manage(virtualHost: string): Promise<Management | undefined>;
+  /** Logs a user in as a connection would, with the same delays after failed logins from the same address. */
+  logIn(credentials: Credentials): Promise<ManagementUser | LoginRefused>;
+}
+
+export function managing(hosts: VirtualHosts, server: Server): BrokerManagement {
+  return {
+    virtualHosts: () => hosts.names(),
+    manage: async (name) => {
+      const found = await hosts.find(name);
+      return found === undefined ? undefined : new Management(found.resource.virtualHost, found.leave);
+    },
+    logIn: async (credentials) => {
+      const user = await server.logIn(credentials);
+      return isLoginRefused(user) ? user : toManagementUser(user, hosts);
+    },
+  };
+}
+
+function toManagementUser(user: AuthenticatedUser, hosts: VirtualHosts): ManagementUser {
+  const { expiresAt } = user;
+  return {
+    user: user.user,
+    ...(expiresAt === undefined ? {} : { expiresAt }),
+    // Who may use any has none of its own.
+    virtualHosts: async () => (user.vhosts.length > 0 ? user.vhosts : await hosts.names()),
+    manage: async (name) => {
+      if (name === "/" || user.vhosts.includes(name)) return new Management(user.virtualHost);
+      const entered = await user.enter?.(name);
+      return entered === undefined ? undefined : new Management(entered.virtualHost, () => entered.leave());
+    },
+    leave: () => user.leave(),
+  };
+}

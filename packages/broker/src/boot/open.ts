@@ -1,0 +1,573 @@
+/**
+ * Opens a broker: stream and bucket → topology → who may log in → ports, each step failing closed (HIP §5).
+ *
+ * Responsibilities: composing the parts, and stopping them in the reverse order; the defaults of the options; what every
+ * virtual host needs, whichever way its users log in. Used by: the package's index, open-accounts.
+ * Separate because, with open-accounts, it is the only place that knows core, front ends and NATS together.
+ */
+import { BucketRolledBack, openBucket } from "@amqp/topology";
+import { type NameRule, ROOT } from "@amqp/translator";
+import { amqp10 } from "../amqp10/connection.ts";
+import { expirationOf } from "../amqp091/channel/publish.ts";
+import { amqp091 } from "../amqp091/connection.ts";
+import { AnonymousAuthenticator } from "../auth/anonymous.ts";
+import type { Authenticator } from "../auth/authenticator.ts";
+import { openKeys } from "../auth/jwks.ts";
+import { JwtAuthenticator, LINGER, type Tenant, type TokenRules, Tokens, verify } from "../auth/jwt.ts";
+import { RefCounted } from "../auth/ref-counted.ts";
+import { Health, JetStreamListeners } from "../core/health.ts";
+import { isUnanswered, type JetStreamFailure } from "../core/jetstream.ts";
+import { LocalVirtualHost, type LocalVirtualHostOptions } from "../core/local-virtual-host.ts";
+import type { Tracer } from "../core/monitoring/tracer.ts";
+import { type Namespace, NamespacedJetStream, toNamespace } from "../core/namespace.ts";
+import { DifferentNames } from "../core/replicas/replica-lease.ts";
+import type { Keep } from "../core/retention/trim-pace.ts";
+import { childLogger, type Log } from "../logger.ts";
+import { toDeadLetter, withDeliveryCount } from "../message/dead-letter.ts";
+import { ttlOf } from "../message/stored-message.ts";
+import { BootError, retryUnanswered } from "../nats/api.ts";
+import { type NatsConnections, unguarded } from "../nats/connection/connection.ts";
+import { type JetStreamOptions, type NatsJetStream, openJetStream } from "../nats/jetstream.ts";
+import { serviceBusStream } from "../nats/provision/specs.ts";
+import { NatsReplies } from "../nats/replies.ts";
+import { RollbackGuard } from "../nats/rollback.ts";
+import { NatsRpc } from "../nats/rpc.ts";
+import type { Protocol } from "../server/protocol.ts";
+import { byProtocolHeader } from "../server/protocol-header.ts";
+import { type Listening, type ListenOptions, Server } from "../server/server.ts";
+import type { ServiceBusAdministration } from "../servicebus/administration.ts";
+import { type Authorize, type Identity, identify } from "../servicebus/auth/identities.ts";
+import type { SharedAccessKey } from "../servicebus/auth/sas.ts";
+import type { EntityStatus } from "../servicebus/entities/counts.ts";
+import type { EntityFile } from "../servicebus/entities/file.ts";
+import { ServiceBus } from "../servicebus/service-bus.ts";
+import { type BrokerStatistics, Monitor, Monitored, type StreamStatus, type VirtualHostStatus } from "./monitor.ts";
+import { type BrokerManagement, managing, type VirtualHosts } from "./open-management.ts";
+
+/** How stream and bucket are kept, and how long NATS may be unreachable. */
+export interface BrokerOptions {
+  /** The stream's name; `AMQP` by default. */
+  readonly stream?: string;
+  /** The key-value bucket's name; `amqp` by default. */
+  readonly bucket?: string;
+  /** Replicas of the streams and the bucket on a NATS cluster; 1 for new ones by default. Never lowered. */
+  readonly replicas?: number;
+  /** Octets that the stream may take; unlimited by default. When it is full, publishes are refused; nothing is dropped. */
+  readonly maxBytes?: number;
+  /** How much of the stream is kept after every queue is done with it, for native readers that come later; none by default. */
+  readonly keep?: Keep;
+  /**
+   * Which names of exchanges and queues, and which routing keys, clients may use: those of the specification (`strict`, the
+   * default), or any (`escaped`). All gateways on a bucket must have the same.
+   */
+  readonly names?: NameRule;
+  readonly domain?: string;
+  /** Milliseconds that NATS may be unreachable before connections are closed; 30,000 by default. */
+  readonly natsTimeout?: number;
+  /** Octets of publishes that JetStream has not confirmed, above which publishers are not read; 32 MiB by default. */
+  readonly unconfirmed?: number;
+  /** For a NATS server with `sync_interval: always`: waiting publishes are stored together, and share a disk sync. */
+  readonly groupCommit?: boolean;
+  /**
+   * For a short-lived program that looks at a broker or works on it: it never leads and creates nothing, opens no port, and
+   * is there whether a gateway runs or not. Only what changes exchanges, queues and bindings needs one.
+   */
+  readonly visits?: boolean;
+  /** Is told of every message that clients publish and receive, for distributed tracing. */
+  readonly tracer?: Tracer | undefined;
+  readonly log: Log;
+}
+
+/** What {@link openBroker} needs. */
+export interface OpenOptions extends BrokerOptions {
+  /** Carries publishes, the topology and the API. */
+  readonly publishing: NatsConnections["publishing"];
+  /** Carries deliveries and their acknowledgements: a slow reader there must not hold up publishes. */
+  readonly delivering: NatsConnections["delivering"];
+  /** Who may connect; by default any client. */
+  readonly auth?: AuthOptions;
+  /** Serves clients of Azure Service Bus too; only where any client may connect, since these log in in a way of their own. */
+  readonly serviceBus?: ServiceBusSettings;
+}
+
+/** How clients of Azure Service Bus are served. */
+export interface ServiceBusSettings {
+  /** Connections to NATS of its own, as those of {@link OpenOptions}. */
+  readonly publishing: NatsConnections["publishing"];
+  readonly delivering: NatsConnections["delivering"];
+  /** Octets of a message; the maximum of NATS counts too. */
+  readonly messageSize?: number | undefined;
+  /** Applied when the broker opens; without it there are those that were made before. */
+  readonly entities?: EntityFile;
+  /** The keys by which clients sign their tokens; without any the emulator's, from this machine alone. */
+  readonly keys?: readonly SharedAccessKey[];
+  /** Whose tokens are taken too, such as those of Microsoft Entra; without it none. */
+  readonly tokens?: ServiceBusTokens;
+}
+
+/** Which tokens of Microsoft Entra clients of Azure Service Bus may log in with. */
+export interface ServiceBusTokens extends Omit<TokenRules, "orgClaim"> {
+  /** The issuer's key set: a URL or a file's path. */
+  readonly keys: string;
+  readonly identities: readonly Identity[];
+}
+
+/**
+ * Who may connect. `none`: any client, to one flat namespace, and to `vhosts`, each a namespace of its own; `*` is every
+ * name that is allowed. `jwt`: clients with a token of an issuer, to the namespace of the token's organisation; `keys` is the issuer's key set, a URL or a file's path. For logins of NATS itself see
+ * `openAccounts`.
+ */
+export type AuthOptions =
+  | { readonly kind: "none"; readonly vhosts?: readonly string[] | "*" }
+  | ({ readonly kind: "jwt"; readonly keys: string } & TokenRules);
+
+/** An open broker. */
+export interface RunningBroker extends BrokerManagement {
+  /** Opens a port; rejects where it is taken. */
+  listen(options: ListenOptions): Promise<Listening>;
+  /** AMQP of any version, for connections that come over another protocol of a port: WebSockets. */
+  readonly amqp: Protocol;
+  /** What its ports have accepted, refused and carried since it was opened, as plain numbers. */
+  statistics(): BrokerStatistics;
+  /**
+   * Why clients cannot be served now, a line each; empty: they can. Asks JetStream for its stream and catches up with the
+   * topology, for two seconds at most; calls that come together share an answer. Never rejects.
+   */
+  problems(): Promise<readonly string[]>;
+  /** NATS is disconnected, and not only for a moment: what needs it waits until it is back, or for `natsTimeout`. */
+  readonly isAway: boolean;
+  /**
+   * Its stream, or that of each account, and that of Azure Service Bus. Rejects where JetStream does not answer within two
+   * seconds.
+   */
+  streams(): Promise<readonly StreamStatus[]>;
+  /**
+   * The entities of Azure Service Bus with what they hold, if this gateway leads the virtual host `/`: all gateways together
+   * report each once. Rejects as {@link streams}.
+   */
+  entities(): Promise<readonly EntityStatus[]>;
+  /**
+   * The virtual hosts that are open and that this gateway leads, with their queues: all gateways together report each once.
+   * Rejects as {@link streams}.
+   */
+  led(): Promise<readonly VirtualHostStatus[]>;
+  /** Stops accepting, closes every connection with 320 and `reason`, and requeues what they had not settled. */
+  close(reason?: string): Promise<void>;
+  /** Entities of Azure Service Bus; undefined where it is not served. */
+  readonly serviceBus?: ServiceBusAdministration;
+  /**
+   * Resolves when the stream or the topology's bucket was deleted, or with a `StorageRolledBack` when NATS has lost data.
+   * Close it, and open another one.
+   * Never with NATS accounts: each is opened again by itself.
+   */
+  readonly lost: Promise<Error>;
+}
+
+/** Opens a broker on a NATS server. Resolves when it can serve; no port is open before {@link RunningBroker.listen}. */
+export async function openBroker(options: OpenOptions): Promise<RunningBroker> {
+  const { log, auth = { kind: "none" } } = options;
+  const tokens = auth.kind === "jwt" ? new Tokens(await openKeys(auth.keys, { log }), auth) : undefined;
+  const { lost, lose } = losing();
+  const monitored = new Monitored();
+  const storage = await openStorage(options, options, log, lose, { vhost: "/", monitored });
+  const { virtualHost } = storage;
+  const { jetstream, listener, natsTimeout } = virtualHost;
+  if (tokens === undefined) {
+    const opened = await closeOnFailure(withBootError(openVirtualHost(virtualHost)), jetstream);
+    const close = async (): Promise<void> => {
+      await opened.close();
+      await jetstream.close();
+    };
+    const serviceBus = await closeOnFailure(openServiceBus(options, opened.virtualHost, lose), { close });
+    const closeAll = async (): Promise<void> => {
+      await serviceBus?.close();
+      await close();
+    };
+    const vhosts = auth.kind === "none" ? (auth.vhosts ?? []) : [];
+    // A visitor has them from the gateways.
+    const { names, isServedElsewhere: opensOnDemand } = opened.virtualHost;
+    const named = { ...storage, virtualHost: { ...virtualHost, names, opensOnDemand } };
+    const opening = vhosts === "*" ? openAny(named) : withBootError(openNamed(named, vhosts));
+    const others = await closeOnFailure(Promise.resolve(opening), { close: closeAll });
+    const end = async (): Promise<void> => {
+      await others.close();
+      await closeAll();
+    };
+    const whole = { resource: opened, leave: () => undefined };
+    const virtualHosts: VirtualHosts = {
+      names: async () => ["/", ...(await others.names())],
+      find: (name) => (name === "/" ? whole : others.find(name)),
+    };
+    const authenticator = new AnonymousAuthenticator(opened.virtualHost, others.find);
+    return toRunningBroker({ authenticator, log, lost, virtualHosts, close: end, serviceBus, monitored });
+  }
+  // This one has no clients: it trims the stream, which all tenants share. A tenant's is opened when its first user logs in.
+  const leading = await closeOnFailure(withBootError(openVirtualHost(virtualHost)), jetstream);
+  const health = new Health(log, natsTimeout);
+  listener.join(health);
+  const authenticator = new JwtAuthenticator(tokens, (namespace) => openTenant(storage, namespace), health);
+  const virtualHosts: VirtualHosts = {
+    names: async () => union(authenticator.organisations, await namesInUse(jetstream)),
+    find: (name) => {
+      const namespace = toNamespace(name);
+      return namespace === undefined ? undefined : authenticator.use(namespace);
+    },
+  };
+  const close = async (): Promise<void> => {
+    listener.leave(health);
+    await authenticator.close();
+    await leading.close();
+    await jetstream.close();
+  };
+  return toRunningBroker({ authenticator, log, lost, virtualHosts, close, monitored });
+}
+
+/** The virtual hosts that have queues, whether they are open or not. */
+async function namesInUse(jetstream: NatsJetStream): Promise<readonly string[]> {
+  const consumers = await jetstream.queueConsumers();
+  return consumers.flatMap(({ queue }) => (queue.includes("@") ? [queue.slice(0, queue.indexOf("@"))] : []));
+}
+
+function union(...names: readonly (readonly string[])[]): readonly string[] {
+  return [...new Set(names.flat())].sort();
+}
+
+/** Virtual hosts beside `/`, each a namespace like a tenant's. */
+interface OtherVirtualHosts extends VirtualHosts {
+  close(): Promise<void>;
+}
+
+/** Those of any name, each open while it is used. */
+function openAny(storage: Storage): OtherVirtualHosts {
+  const opened = new RefCounted<Tenant>(LINGER);
+  return {
+    names: async () => union(opened.keys, await namesInUse(storage.virtualHost.jetstream)),
+    find: (name) => {
+      const namespace = toNamespace(name);
+      return namespace === undefined ? undefined : opened.use(name, () => openTenant(storage, namespace));
+    },
+    close: () => opened.close(),
+  };
+}
+
+/** Those that the operator names. */
+async function openNamed(storage: Storage, names: readonly string[]): Promise<OtherVirtualHosts> {
+  const opened = new Map<string, Tenant>();
+  for (const name of names) {
+    const namespace = toNamespace(name);
+    if (namespace === undefined)
+      throw new BootError(`'${name}' is no name of a virtual host; use 1 to 63 of A-Z a-z 0-9 _ -`);
+    opened.set(name, await openTenant(storage, namespace));
+  }
+  return {
+    names: async () => names,
+    find: (name) => {
+      const resource = opened.get(name);
+      return resource === undefined ? undefined : { resource, leave: () => undefined };
+    },
+    close: async () => {
+      await Promise.all([...opened.values()].map((other) => other.close()));
+    },
+  };
+}
+
+async function openServiceBus(
+  { serviceBus, ...options }: OpenOptions,
+  virtualHost: LocalVirtualHost,
+  rolledBack: (error: Error) => void,
+): Promise<ServiceBus | undefined> {
+  if (serviceBus === undefined) return undefined;
+  const {
+    stream = "AMQP",
+    bucket = "amqp",
+    natsTimeout = 30_000,
+    replicas,
+    domain,
+    groupCommit,
+    visits,
+    log,
+  } = options;
+  const { keys, tokens, ...others } = serviceBus;
+  const opened = await ServiceBus.open({
+    ...others,
+    rolledBack,
+    keys,
+    identify: tokens === undefined ? undefined : await openIdentities(tokens, log),
+    virtualHost,
+    stream: serviceBusStream(stream),
+    owner: { stream, bucket },
+    groupCommit,
+    visits,
+    natsTimeout,
+    replicas,
+    domain,
+    log,
+  });
+  virtualHost.declared = (exchange) => opened.exchangeDeclared(exchange);
+  return opened;
+}
+
+async function openIdentities({ keys, identities, ...rules }: ServiceBusTokens, log: Log): Promise<Authorize> {
+  const keySet = await openKeys(keys, { log });
+  return identify((token) => verify(token, keySet, rules), identities);
+}
+
+/** A tenant's virtual host, on its part of the stream and the bucket. */
+async function openTenant({ virtualHost: whole, rpc, replies }: Storage, namespace: Namespace): Promise<Tenant> {
+  const { org, root, keyPrefix, consumerPrefix } = namespace;
+  const log = childLogger(whole.log, { vhost: org });
+  const { virtualHost, close } = await openVirtualHost({
+    ...whole,
+    vhost: org,
+    root,
+    consumerPrefix,
+    jetstream: new NamespacedJetStream(whole.jetstream, namespace),
+    trim: undefined,
+    bucket: whole.bucket.within(keyPrefix),
+    rpc: rpc(`@${org}.`),
+    replies: replies(`@${org}.`),
+    log,
+  });
+  log.info({}, "virtual host opened");
+  return {
+    virtualHost,
+    get holdsTransient() {
+      return virtualHost.holdsTransient;
+    },
+    close: async () => {
+      await close();
+      log.info({}, "virtual host closed: it has no connections");
+    },
+  };
+}
+
+/** A stream and its bucket, opened with one login to NATS. */
+export interface Storage {
+  /** The virtual host that is all of it. */
+  readonly virtualHost: VirtualHostOptions & { readonly jetstream: NatsJetStream };
+  /** How the stream was opened: for another login on the same one. */
+  readonly streamOptions: Omit<JetStreamOptions, keyof NatsConnections | "listener" | "denied">;
+  readonly bucketName: string;
+  /** RPC with the other replicas; with those of a namespace where `within` names one. */
+  rpc(within?: string): NatsRpc;
+  /** As {@link rpc}, for direct replies. */
+  replies(within?: string): NatsReplies;
+}
+
+/**
+ * @param lose called when the topology cannot be followed any more
+ * @param named what the virtual host that is all of it is called, and where it is told that it is open
+ */
+export async function openStorage(
+  options: BrokerOptions & Pick<OpenOptions, "serviceBus">,
+  { publishing, delivering }: Omit<NatsConnections, "api">,
+  log: Log,
+  lose: (error: Error) => void,
+  { vhost, monitored }: Pick<VirtualHostOptions, "vhost" | "monitored">,
+): Promise<Storage> {
+  const { stream = "AMQP", bucket: bucketName = "amqp", natsTimeout = 30_000 } = options;
+  const { replicas, maxBytes, keep, domain, unconfirmed, visits } = options;
+  const listener = new JetStreamListeners();
+  const guard = new RollbackGuard({
+    connection: unguarded(publishing),
+    stream,
+    bucket: bucketName,
+    domain,
+    rolledBack: lose,
+    log,
+  });
+  const streamOptions = {
+    rollback: guard,
+    stream,
+    root: ROOT,
+    bucket: bucketName,
+    replicas,
+    maxBytes,
+    domain,
+    unconfirmed,
+    natsTimeout,
+    visits,
+    hasServiceBus: options.serviceBus !== undefined,
+    groupCommit: options.groupCommit,
+    latencies: monitored.latencies,
+    log,
+  };
+  const jetstream = await openJetStream({ publishing, delivering, ...streamOptions, listener, lost: lose });
+  const opening = retryUnanswered(
+    () =>
+      openBucket(publishing, {
+        name: bucketName,
+        provision: false,
+        domain,
+        send: (...request) => jetstream.request(...request),
+      }),
+    natsTimeout,
+    log,
+  );
+  const bucket = await closeOnFailure(opening, jetstream);
+  const rpc = (within?: string): NatsRpc => new NatsRpc(publishing, bucketName, within);
+  const replies = (within?: string): NatsReplies => new NatsReplies(publishing, bucketName, within);
+  const virtualHost = {
+    vhost,
+    stream,
+    monitored,
+    root: ROOT,
+    jetstream,
+    trim: visits === true ? undefined : { stream: jetstream, keep },
+    bucket,
+    rpc: rpc(),
+    replies: replies(),
+    names: options.names,
+    visits,
+    tracer: options.tracer,
+    log,
+    witness: guard,
+    // After a restart the watch of the bucket can notice the loss before the guard does.
+    lost: (error: Error) =>
+      error instanceof BucketRolledBack || (guard.isChecking && !publishing.isClosed())
+        ? guard.trip(error.message)
+        : lose(error),
+    listener,
+    natsTimeout,
+  };
+  return { virtualHost, streamOptions, bucketName, rpc, replies };
+}
+
+/** What a virtual host is opened on: all of a stream and a bucket, a namespace's part of them, or one login's view of them. */
+export interface VirtualHostOptions extends Omit<LocalVirtualHostOptions, "health" | "codec"> {
+  readonly listener: JetStreamListeners;
+  readonly natsTimeout: number;
+  /** What clients call it. */
+  readonly vhost: string;
+  readonly stream: string;
+  readonly monitored: Monitored;
+}
+
+export interface OpenVirtualHost {
+  readonly virtualHost: LocalVirtualHost;
+  readonly health: Health;
+  /** Never rejects. */
+  close(): Promise<void>;
+}
+
+/** Opens a virtual host, which is told of the health of NATS until it is closed. */
+export async function openVirtualHost(options: VirtualHostOptions): Promise<OpenVirtualHost> {
+  const { listener, log, natsTimeout, consumerPrefix, vhost, stream } = options;
+  const health = new Health(log, natsTimeout);
+  listener.join(health, consumerPrefix);
+  const end = (): void => listener.leave(health);
+  const virtualHost = await retryUnanswered(() => openOnce(options, health), natsTimeout, log).catch(
+    (error: unknown) => {
+      end();
+      throw error;
+    },
+  );
+  const isWhole = consumerPrefix === undefined && options.follows !== true;
+  const forget = options.monitored.add({ vhost, stream, isWhole, virtualHost });
+  return {
+    virtualHost,
+    health,
+    close: async () => {
+      forget();
+      await virtualHost.close();
+      end();
+    },
+  };
+}
+
+/** One attempt: it fails where the topology is lost before it is open. */
+async function openOnce(options: VirtualHostOptions, health: Health): Promise<LocalVirtualHost> {
+  let isOpen = false;
+  let lost: Error | undefined;
+  const virtualHost = await LocalVirtualHost.open({
+    ...options,
+    health,
+    codec: {
+      expirationOf: (properties, format) => (format === "amqp-1.0" ? ttlOf(properties) : expirationOf(properties)),
+      toDeadLetter,
+      withDeliveryCount,
+    },
+    lost: (error) => {
+      if (isOpen) options.lost(error);
+      lost = error;
+    },
+  });
+  isOpen = true;
+  if (lost === undefined) return virtualHost;
+  await virtualHost.close();
+  throw lost;
+}
+
+/** What is behind the ports of a broker. */
+export interface Opened {
+  readonly authenticator: Authenticator;
+  readonly log: Log;
+  readonly lost: Promise<Error>;
+  /** Closes all of it. */
+  close(): Promise<void>;
+  readonly serviceBus?: ServiceBus | undefined;
+  readonly virtualHosts: VirtualHosts;
+  readonly monitored: Monitored;
+}
+
+export function toRunningBroker(opened: Opened): RunningBroker {
+  const { authenticator, log, lost, serviceBus, virtualHosts, monitored } = opened;
+  const protocols = { amqp091, amqp10: amqp10(serviceBus) };
+  const server = new Server({ protocols, authenticator, log });
+  const monitor = new Monitor(server, monitored, serviceBus);
+  return {
+    ...managing(virtualHosts, server),
+    amqp: byProtocolHeader(protocols),
+    listen: (options) => server.listen(options),
+    statistics: () => monitor.statistics(),
+    problems: () => monitor.problems(),
+    get isAway() {
+      return monitor.isAway;
+    },
+    streams: () => monitor.streams(),
+    entities: () => monitor.entities(),
+    led: () => monitor.led(),
+    lost,
+    ...(serviceBus !== undefined && { serviceBus: serviceBus.administration }),
+    close: async (reason = "the broker is stopping") => {
+      await server.close(reason);
+      await opened.close();
+    },
+  };
+}
+
+/** Turns a timeout into one line for the operator who starts it. */
+export async function withBootError<T>(opening: Promise<T>): Promise<T> {
+  try {
+    return await opening;
+  } catch (error) {
+    if (error instanceof DifferentNames) throw new BootError(error.message, { cause: error });
+    throw isUnanswered(error) ? toBootError(error) : error;
+  }
+}
+
+/** JetStream answered a moment ago, when the stream was opened: it went away, or is slower than leases are. */
+function toBootError(error: JetStreamFailure): BootError {
+  const what = error instanceof Error ? error.message : "JetStream does not answer";
+  const remedy = "see the log of the replica that leads, and whether NATS answers within a second; then start again";
+  return new BootError(`${what}: ${remedy}`, { cause: error });
+}
+
+/** Where `opening` fails, what it was to use is closed. */
+export async function closeOnFailure<T>(opening: Promise<T>, used: { close(): Promise<void> }): Promise<T> {
+  try {
+    return await opening;
+  } catch (error) {
+    await used.close();
+    throw error;
+  }
+}
+
+/** A promise of why the broker cannot go on, and the function that resolves it. */
+export function losing(): { readonly lost: Promise<Error>; readonly lose: (error: Error) => void } {
+  let lose: (error: Error) => void = () => undefined;
+  const lost = new Promise<Error>((resolve) => {
+    lose = resolve;
+  });
+  return { lost, lose };
+}

@@ -1,0 +1,107 @@
+/**
+ * An account of NATS that is opened again whenever it is lost: NATS does not let the gateway in any more, or somebody has deleted
+ * the stream or the bucket.
+ *
+ *   opening ──► open ──(lost)──► closing ──► opening
+ *      └──(it cannot be opened)──► waiting ──► opening
+ *
+ * Used by: open-accounts. Separate because what befalls one account is no matter to the others.
+ */
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Account, KnownAccount } from "../auth/nats.ts";
+import type { JetStreamListeners } from "../core/health.ts";
+import type { Log } from "../logger.ts";
+import { losing, type OpenVirtualHost } from "./open.ts";
+
+/** An account as long as it can be served. */
+export interface OpenAccount {
+  readonly account: Account;
+  readonly listener: JetStreamListeners;
+  /** With the gateway's own login. */
+  readonly own: OpenVirtualHost;
+  /** Disconnects its clients first. Never rejects. */
+  close(reason: string): Promise<void>;
+}
+
+export interface ServedAccountOptions {
+  readonly name: string;
+  /** `lose` is called when the account cannot be served any more. */
+  open(lose: (error: Error) => void): Promise<OpenAccount>;
+  /** Told whether the gateway is connected to NATS in this account. */
+  tell(account: ServedAccount, isConnected: boolean): void;
+  readonly log: Log;
+}
+
+/** Milliseconds before an account that could not be opened is tried again. */
+const AGAIN = 5_000;
+
+export class ServedAccount implements KnownAccount {
+  /** Undefined while it cannot be served. */
+  opened: OpenAccount | undefined;
+  /** Resolves after the first attempt to open it, to why it failed. */
+  readonly tried: Promise<unknown>;
+  readonly #options: ServedAccountOptions;
+  readonly #closing: AbortController = new AbortController();
+  readonly #served: Promise<void>;
+
+  constructor(options: ServedAccountOptions) {
+    this.#options = options;
+    let tried: (failure?: unknown) => void = () => undefined;
+    this.tried = new Promise((resolve) => {
+      tried = resolve;
+    });
+    this.#served = this.#serve(tried);
+  }
+
+  get account(): Account | undefined {
+    return this.opened?.account;
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort();
+    await this.#served;
+  }
+
+  async #serve(tried: (failure?: unknown) => void): Promise<void> {
+    const { name, log } = this.#options;
+    const { signal } = this.#closing;
+    const closing = new Promise<undefined>((resolve) => signal.addEventListener("abort", () => resolve(undefined)));
+    let logged: unknown;
+    while (!signal.aborted) {
+      const { lost, lose } = losing();
+      try {
+        this.opened = await this.#options.open(lose);
+      } catch (error) {
+        tried(error);
+        const why = error instanceof Error ? error.message : error;
+        if (why !== logged) log.error({}, `the account ${name} is not served: ${why}`);
+        logged = why;
+        await sleep(AGAIN, undefined, { signal }).catch(() => undefined);
+        continue;
+      }
+      log.info({}, `the account ${name} is served`);
+      logged = undefined;
+      this.#follow(this.opened);
+      tried();
+      const error = await Promise.race([lost, closing]);
+      const { opened } = this;
+      this.opened = undefined;
+      if (error !== undefined) {
+        log.error({}, `the account ${name} is lost, and its clients are disconnected: ${error.message}`);
+        this.#options.tell(this, false);
+      }
+      await opened.close("the gateway has lost this account; connect again");
+    }
+  }
+
+  #follow({ listener }: OpenAccount): void {
+    const tell = (isConnected: boolean): void => this.#options.tell(this, isConnected);
+    tell(true);
+    listener.join({
+      disconnected: () => tell(false),
+      reconnected: () => tell(true),
+      full: () => undefined,
+      writable: () => undefined,
+    });
+  }
+}

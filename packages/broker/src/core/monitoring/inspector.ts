@@ -1,0 +1,371 @@
+/**
+ * Gathers what a virtual host tells about itself: the topology from the cache, the numbers of queues from JetStream's list of
+ * consumers, and what only the gateways know from each of them, in pages.
+ *
+ * `inspect` is a question between versions: a gateway that does not know it, or a kind of it, is left out and named.
+ */
+import { hostname } from "node:os";
+import { hasOpen, type Queue } from "@amqp/topology";
+import { isFault, PREDECLARED, toName, toWord } from "@amqp/translator";
+import { readConsumerState } from "../consumer-state.ts";
+import type { ReplicaContext } from "../context.ts";
+import type { ConsumerState } from "../jetstream.ts";
+import { ownConsumers } from "../namespace.ts";
+import type { Routing } from "../routing/routing.ts";
+import { intervalsOf, segmentsAbove } from "../stream-search.ts";
+import type { BindingSpec } from "../virtual-host.ts";
+import type { Clients } from "./clients.ts";
+import type {
+  ChannelReport,
+  ConnectionReport,
+  ConsumerReport,
+  ExchangeReport,
+  GatewayReport,
+  Gathered,
+  Inspector,
+  QueueDetails,
+  QueueReport,
+} from "./reports.ts";
+
+/** How old the numbers of queues may be, milliseconds: several people may look at them at a time. */
+const COUNTS_AGE = 2_000;
+/** How long a gateway may take to answer, milliseconds. */
+const PATIENCE = 2_000;
+/** Octets of one answer: NATS takes 1 MiB by default, and the last item may be a long one. */
+const PAGE_OCTETS = 256 * 1024;
+/** Queues whose oldest message is looked for at once. */
+const AT_ONCE = 32;
+/** Parts of the stream that are searched for a queue's oldest message. */
+const SEARCHES = 32;
+
+/** What each gateway is asked for. */
+type Kind = "gateway" | "queues" | "connections" | "channels" | "consumers";
+
+/** Clients of one gateway on a queue. */
+interface QueueUse {
+  /** Its word. */
+  readonly queue: string;
+  readonly consumers: number;
+  readonly unacked: number;
+}
+
+/** Where an item stands in its gateway's list; items that come or go do not move the others. */
+type Place = readonly [string | number, number];
+
+interface Page {
+  readonly items: readonly unknown[];
+  /** Undefined: there are no more. */
+  readonly next?: Place;
+}
+
+interface QueueNumbers {
+  readonly consumers: ReadonlyMap<string, ConsumerState>;
+  readonly uses: ReadonlyMap<string, QueueUse>;
+  readonly missing: readonly string[];
+}
+
+export class ReplicaInspector implements Inspector {
+  readonly #context: ReplicaContext;
+  readonly #routing: Routing;
+  readonly #clients: Clients;
+  readonly #isGateway: boolean;
+  readonly #startedAt: number = Date.now();
+  #numbers: { readonly at: number; readonly read: Promise<QueueNumbers> } | undefined;
+
+  constructor(context: ReplicaContext, routing: Routing, clients: Clients, isGateway: boolean) {
+    this.#isGateway = isGateway;
+    this.#context = context;
+    this.#routing = routing;
+    this.#clients = clients;
+  }
+
+  exchanges(): readonly ExchangeReport[] {
+    const reports: ExchangeReport[] = [];
+    const { topology } = this.#context;
+    const predeclared = [...PREDECLARED.keys()].flatMap((name) => topology.exchange(toWord("exchange", name)) ?? []);
+    for (const exchange of new Set([...predeclared, ...topology.exchanges()])) {
+      const { state, name, kind, durable, autoDelete, internal, arguments: args, alternate } = exchange;
+      if (state !== "ready") continue;
+      const named = alternate === undefined ? undefined : toName(alternate);
+      reports.push({ name: toName(name), kind, durable, autoDelete, internal, arguments: args, alternate: named });
+    }
+    return reports;
+  }
+
+  bindings(queue?: string): readonly BindingSpec[] {
+    const { topology } = this.#context;
+    const named = queue === undefined ? undefined : topology.queue(toWord("queue", queue));
+    const queues = queue === undefined ? topology.queues() : named === undefined ? [] : [named];
+    const specs: BindingSpec[] = [];
+    for (const each of queues) {
+      if (each.state !== "ready") continue;
+      for (const binding of topology.bindingsOf(each.name)) {
+        if (!hasOpen(binding, each)) continue;
+        const { exchange, key, arguments: args } = binding;
+        specs.push({ queue: toName(each.name), exchange: toName(exchange), key, arguments: args });
+      }
+    }
+    return specs;
+  }
+
+  async queues(): Promise<Gathered<QueueReport>> {
+    const now = performance.now();
+    if (this.#numbers === undefined || now - this.#numbers.at > COUNTS_AGE) {
+      const read = this.#readNumbers();
+      this.#numbers = { at: now, read };
+      read.catch(() => {
+        this.#numbers = undefined;
+      });
+    }
+    const { consumers, uses, missing } = await this.#numbers.read;
+    const items: QueueReport[] = [];
+    for (const queue of this.#context.topology.queues())
+      if (queue.state === "ready") items.push(toReport(queue, consumers.get(queue.name), uses.get(queue.name)));
+    return { items, missing };
+  }
+
+  async queue(name: string): Promise<QueueDetails | undefined> {
+    const { topology } = this.#context;
+    const word = toWord("queue", name);
+    if (topology.queue(word)?.state !== "ready") await topology.sync();
+    // JetStream is not asked for what nobody can have declared: NATS ends the connection for a subject that is too long.
+    if (topology.queue(word)?.state !== "ready") return undefined;
+    const [state, uses] = await Promise.all([
+      readConsumerState(this.#context, word),
+      this.#gather<QueueUse>("queues", word),
+    ]);
+    const queue = topology.queue(word);
+    if (queue?.state !== "ready") return undefined;
+    const own = uses.items.filter((use) => use.queue === word);
+    const report = toReport(queue, state, sum(own).get(word));
+    return { ...report, oldest: await this.#oldestIn(queue, state) };
+  }
+
+  async oldest(queues: readonly string[]): Promise<ReadonlyMap<string, number>> {
+    const found = new Map<string, number>();
+    let next = 0;
+    const worker = async (): Promise<void> => {
+      for (let name = queues[next++]; name !== undefined; name = queues[next++]) {
+        const queue = this.#context.topology.queue(toWord("queue", name));
+        if (queue?.state !== "ready") continue;
+        const time = await this.#oldestIn(queue, await this.#context.jetstream.consumerState(queue.name));
+        if (time !== undefined) found.set(name, time);
+      }
+    };
+    await Promise.all(Array.from({ length: AT_ONCE }, worker));
+    return found;
+  }
+
+  connections(): Promise<Gathered<ConnectionReport>> {
+    return this.#gather("connections");
+  }
+
+  async closeConnection(id: string, reason: string): Promise<boolean> {
+    if (this.closeOwn(id, reason)) return true;
+    const { replicas } = this.#context;
+    const question = { id, reason };
+    const ask = (replica: string): Promise<boolean | undefined> =>
+      replicas.ask<boolean>(replica, "close", question, PATIENCE);
+    return (await Promise.all(replicas.serving.map(ask))).includes(true);
+  }
+
+  /** As {@link closeConnection}, of this gateway. */
+  closeOwn(id: string, reason: string): boolean {
+    const connection = this.#clients.find(id)?.connection;
+    connection?.close(reason);
+    return connection !== undefined;
+  }
+
+  channels(): Promise<Gathered<ChannelReport>> {
+    return this.#gather("channels");
+  }
+
+  consumers(): Promise<Gathered<ConsumerReport>> {
+    return this.#gather("consumers");
+  }
+
+  gateways(): Promise<Gathered<GatewayReport>> {
+    return this.#gather("gateway");
+  }
+
+  async queuesFor(exchange: string, routingKey: string): Promise<readonly string[] | undefined> {
+    const { topology } = this.#context;
+    await topology.sync();
+    const word = toWord("exchange", exchange);
+    if (exchange !== "" && topology.exchange(word)?.state !== "ready") return undefined;
+    const route = this.#routing.toRoute(word, routingKey);
+    return isFault(route) ? [] : [...this.#routing.queuesFor(route)].map(toName);
+  }
+
+  /** Answers another gateway. */
+  answer(kind: string, after: Place | undefined, queue: string | undefined): Page {
+    const items = this.#items(kind as Kind, queue);
+    if (items === undefined) throw new Error(`this version does not know what ${kind} are`);
+    return toPage(items, after);
+  }
+
+  /** From this gateway and all others. */
+  async #gather<T>(kind: Kind, queue?: string): Promise<Gathered<T>> {
+    const { replicas } = this.#context;
+    const items = [...(this.#items(kind, queue) ?? [])].map(([, item]) => item as T);
+    const missing: string[] = [];
+    const ask = async (replica: string): Promise<void> => {
+      for (let after: Place | undefined; ; ) {
+        const page = await replicas.ask<Page>(replica, "inspect", { kind, after, queue }, PATIENCE);
+        if (page === undefined) {
+          missing.push(replica);
+          return;
+        }
+        items.push(...(page.items as readonly T[]));
+        if (page.next === undefined) return;
+        after = page.next;
+      }
+    };
+    await Promise.all(replicas.serving.map(ask));
+    return { items, missing };
+  }
+
+  /** In the order of their places; undefined for a kind that a later version asks for. */
+  #items(kind: Kind, queue: string | undefined): Iterable<readonly [Place, unknown]> | undefined {
+    switch (kind) {
+      case "gateway":
+        return this.#isGateway ? [[[0, 0], this.#gateway()]] : [];
+      case "queues":
+        return this.#uses(queue);
+      case "connections":
+        return this.#ofClients((client) => {
+          const { id, openedAt, connection } = client;
+          const { traffic } = connection;
+          const channels = connection.channels();
+          const unacked = channels.reduce((all, channel) => all + channel.unacked, 0);
+          const gateway = this.#context.replicas.self;
+          return [
+            { id, openedAt, traffic, channels: channels.length, unacked, gateway, ...connection.describe() },
+          ] satisfies ConnectionReport[];
+        });
+      case "channels":
+        return this.#ofClients(({ id, connection }) =>
+          connection.channels().map((channel) => ({ connection: id, ...channel }) satisfies ChannelReport),
+        );
+      case "consumers":
+        return this.#ofClients(({ id, connection }) =>
+          connection.consumers().map((consumer) => ({ connection: id, ...consumer }) satisfies ConsumerReport),
+        );
+      default:
+        return undefined;
+    }
+  }
+
+  *#ofClients(
+    toItems: (client: ReturnType<Clients["connected"]>[number]) => readonly object[],
+  ): Generator<readonly [Place, object]> {
+    for (const client of this.#clients.connected())
+      for (const [place, item] of toItems(client).entries()) yield [[client.serial, place], item];
+  }
+
+  #uses(only: string | undefined): Iterable<readonly [Place, QueueUse]> {
+    const uses = this.#context.localQueues.uses().filter(({ queue }) => only === undefined || queue === only);
+    uses.sort((a, b) => (a.queue < b.queue ? -1 : 1));
+    return uses.map((use) => [[use.queue, 0], use] as const);
+  }
+
+  #gateway(): GatewayReport {
+    const connections = this.#clients.connected();
+    const count = (things: (client: (typeof connections)[number]) => readonly unknown[]): number =>
+      connections.reduce((all, client) => all + things(client).length, 0);
+    return {
+      id: this.#context.replicas.self,
+      host: hostname(),
+      pid: process.pid,
+      startedAt: this.#startedAt,
+      leads: this.#context.election.isLeader,
+      memory: process.memoryUsage.rss(),
+      connections: connections.length,
+      channels: count(({ connection }) => connection.channels()),
+      consumers: count(({ connection }) => connection.consumers()),
+      traffic: this.#clients.traffic(),
+      refusals: this.#clients.refusals,
+    };
+  }
+
+  async #readNumbers(): Promise<QueueNumbers> {
+    const [states, uses] = await Promise.all([ownConsumers(this.#context.jetstream), this.#gather<QueueUse>("queues")]);
+    const consumers = new Map(states.map((state) => [state.queue, state]));
+    // The numbers of a consumer that is missing or has no leader are unknown, not 0: these requests wait for an election, or reject.
+    for (const { name, state, server } of [...this.#context.topology.queues()]) {
+      const listed = consumers.get(name);
+      if (state !== "ready" || (listed !== undefined && listed.isLeaderless !== true)) continue;
+      const read = await (server === undefined
+        ? readConsumerState(this.#context, name)
+        : this.#context.jetstream.consumerState(name, true));
+      if (read !== undefined) consumers.set(name, read);
+    }
+    return { consumers, uses: sum(uses.items), missing: uses.missing };
+  }
+
+  /** When the first message was published that is in the queue, or with a client of it. */
+  async #oldestIn(queue: Queue, state: ConsumerState | undefined): Promise<number | undefined> {
+    if (state === undefined || (state.pending === 0 && state.ackPending === 0)) return undefined;
+    const { topology, jetstream } = this.#context;
+    const start = state.ackPending === 0 ? state.delivered : state.ackFloor;
+    let searches = 0;
+    for (const { above, until = Number.POSITIVE_INFINITY, filters } of segmentsAbove(
+      start,
+      intervalsOf(topology, queue),
+    )) {
+      searches += filters.length;
+      if (searches > SEARCHES) return undefined;
+      const firsts = await Promise.all(filters.map((filter) => jetstream.messageAbove(filter, above)));
+      const times = firsts.flatMap((first) => (first === undefined || first.sequence > until ? [] : [first.time]));
+      if (times.length > 0) return Math.min(...times);
+    }
+    return undefined;
+  }
+}
+
+function toReport(queue: Queue, state: ConsumerState | undefined, use: QueueUse | undefined): QueueReport {
+  const { name, durable, exclusive, autoDelete, type, arguments: args, policy } = queue;
+  const { pending = 0, ackPending = 0 } = state ?? {};
+  const unacked = use?.unacked ?? 0;
+  return {
+    name: toName(name),
+    durable,
+    exclusive: exclusive !== null,
+    autoDelete,
+    type,
+    arguments: args,
+    policy,
+    // What JetStream waits for and no client has was requeued.
+    ready: pending + Math.max(0, ackPending - unacked),
+    unacked,
+    consumers: use?.consumers ?? 0,
+    owner: exclusive?.connection,
+  };
+}
+
+function sum(uses: readonly QueueUse[]): ReadonlyMap<string, QueueUse> {
+  const all = new Map<string, QueueUse>();
+  for (const { queue, consumers, unacked } of uses) {
+    const { consumers: others = 0, unacked: more = 0 } = all.get(queue) ?? {};
+    all.set(queue, { queue, consumers: consumers + others, unacked: unacked + more });
+  }
+  return all;
+}
+
+function toPage(entries: Iterable<readonly [Place, unknown]>, after: Place | undefined): Page {
+  const items: unknown[] = [];
+  let octets = 0;
+  let last: Place = [0, 0];
+  for (const [place, item] of entries) {
+    if (after !== undefined && !isAfter(place, after)) continue;
+    if (octets > PAGE_OCTETS) return { items, next: last };
+    octets += JSON.stringify(item).length;
+    items.push(item);
+    last = place;
+  }
+  return { items };
+}
+
+function isAfter([one, within]: Place, [other, withinOther]: Place): boolean {
+  return one === other ? within > withinOther : one > other;
+}

@@ -1,0 +1,163 @@
+/**
+ * What a virtual host tells about itself, in no protocol's terms: the port for whoever shows or counts it.
+ *
+ * Numbers are over all gateways. They are gathered when they are asked for, and cost nothing otherwise.
+ */
+import type { QueuePolicy } from "@amqp/topology";
+import type { TrafficCounts } from "../../traffic.ts";
+import type { BindingSpec, ExchangeSpec, QueueSpec } from "../specs.ts";
+
+/** A consumer of a queue, on whichever gateway. */
+export interface ConsumerReport {
+  /** The {@link ConnectionReport.id} of its connection, and the {@link ChannelReport.number} of its channel. */
+  readonly connection: string;
+  readonly channel: number;
+  readonly tag: string;
+  readonly queue: string;
+  /** False: a message is done with once it is sent. */
+  readonly acknowledge: boolean;
+  readonly exclusive: boolean;
+  /** How many unacknowledged messages it may have; 0 = unlimited. Of AMQP 1.0 what the client still takes. */
+  readonly prefetch: number;
+}
+
+/** A channel of AMQP 0-9-1, or a session of AMQP 1.0. */
+export interface ChannelReport {
+  /** The {@link ConnectionReport.id} of its connection. */
+  readonly connection: string;
+  readonly number: number;
+  /** How many unacknowledged messages its consumers may have together; 0 = unlimited. */
+  readonly globalPrefetch: number;
+  /** Of a consumer that it makes now. */
+  readonly prefetch: number;
+  readonly unacked: number;
+  /** Its publishes are confirmed. */
+  readonly confirms: boolean;
+  /** Publishes that JetStream has not answered. */
+  readonly unconfirmed: number;
+  readonly consumers: number;
+}
+
+/** What only the front end of a connection knows. */
+export interface ConnectionDescription {
+  /** What the client calls its virtual host. */
+  readonly vhost: string;
+  readonly user: string;
+  /** Its address and port: `127.0.0.1:50412`. */
+  readonly peer: string;
+  readonly protocol: "AMQP 0-9-1" | "AMQP 1.0";
+  /** What the client says of itself, as JSON. */
+  readonly clientProperties: Readonly<Record<string, unknown>>;
+  /** Octets; 0 = no limit. */
+  readonly frameMax: number;
+  readonly channelMax: number;
+  /** Seconds; 0 = none. */
+  readonly heartbeat: number;
+}
+
+/** A connection, as its front end describes it when it is asked. */
+export interface DescribedConnection {
+  readonly traffic: TrafficCounts;
+  describe(): ConnectionDescription;
+  channels(): readonly Omit<ChannelReport, "connection">[];
+  consumers(): readonly Omit<ConsumerReport, "connection">[];
+  /** Closes it with an error that its client can read. */
+  close(reason: string): void;
+}
+
+/** A connection of a client, on whichever gateway. */
+export interface ConnectionReport extends ConnectionDescription {
+  /** Unique among all gateways. */
+  readonly id: string;
+  /** Milliseconds since the epoch. */
+  readonly openedAt: number;
+  readonly channels: number;
+  readonly unacked: number;
+  readonly traffic: TrafficCounts;
+  /** The {@link GatewayReport.id} of the gateway that it is on. */
+  readonly gateway: string;
+}
+
+/** An error that a client has received. */
+export interface RefusalReport {
+  /** Milliseconds since the epoch. */
+  readonly time: number;
+  /** Of `REFUSALS`. */
+  readonly name: string;
+  readonly code: number;
+  /** What the client was told: it names the remedy. */
+  readonly text: string;
+  readonly user: string;
+  readonly peer: string;
+}
+
+/** One gateway process, as far as it serves this virtual host. */
+export interface GatewayReport {
+  /** Changes when its lease lapses. */
+  readonly id: string;
+  readonly host: string;
+  readonly pid: number;
+  /** Milliseconds since the epoch. */
+  readonly startedAt: number;
+  /** It makes the changes to exchanges, queues and bindings. */
+  readonly leads: boolean;
+  /** Octets of memory that the process has. */
+  readonly memory: number;
+  readonly connections: number;
+  readonly channels: number;
+  readonly consumers: number;
+  /** Of all connections since it was started, closed ones included. */
+  readonly traffic: TrafficCounts;
+  /** The latest refusals, the newest first. */
+  readonly refusals: readonly RefusalReport[];
+}
+
+/** An exchange as it was declared. */
+export interface ExchangeReport extends Omit<ExchangeSpec, "alternate"> {
+  readonly alternate: string | undefined;
+}
+
+/** A queue as it was declared, with its messages and consumers. */
+export interface QueueReport extends Omit<QueueSpec, "policy"> {
+  readonly policy: QueuePolicy | undefined;
+  readonly ready: number;
+  readonly unacked: number;
+  readonly consumers: number;
+  /** The connection that has it for itself. */
+  readonly owner: string | undefined;
+}
+
+/** A queue that was asked for by name. */
+export interface QueueDetails extends QueueReport {
+  /** When the oldest message that is ready or unacknowledged was published, milliseconds since the epoch. */
+  readonly oldest: number | undefined;
+}
+
+/** What gateways have told. */
+export interface Gathered<T> {
+  readonly items: readonly T[];
+  /** Gateways that did not answer, or whose version does not know the question: what they have is missing. */
+  readonly missing: readonly string[];
+}
+
+/** Answers what a virtual host has: exchanges, queues, bindings, connections, channels and consumers. */
+export interface Inspector {
+  /** Those that were declared and those that always exist, without the default one. */
+  exchanges(): readonly ExchangeReport[];
+  /** Without those of the default exchange. Of one queue if it is named. */
+  bindings(queue?: string): readonly BindingSpec[];
+  /** Numbers may be two seconds old, and `ready` may count messages that no binding holds any more. */
+  queues(): Promise<Gathered<QueueReport>>;
+  /** As of now; undefined: there is none of that name. */
+  queue(name: string): Promise<QueueDetails | undefined>;
+  /** {@link QueueDetails.oldest} of these queues; those without messages are left out. */
+  oldest(queues: readonly string[]): Promise<ReadonlyMap<string, number>>;
+  connections(): Promise<Gathered<ConnectionReport>>;
+  /** Closes a connection, on whichever gateway it is; false: there is none of that id. */
+  closeConnection(id: string, reason: string): Promise<boolean>;
+  channels(): Promise<Gathered<ChannelReport>>;
+  consumers(): Promise<Gathered<ConsumerReport>>;
+  gateways(): Promise<Gathered<GatewayReport>>;
+  /** The queues that a message with that key would be put into; undefined: there is no such exchange. */
+  queuesFor(exchange: string, routingKey: string): Promise<readonly string[] | undefined>;
+}

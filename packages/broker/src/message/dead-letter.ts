@@ -1,0 +1,164 @@
+/**
+ * What RabbitMQ writes into the headers of a message that a queue gave up, or delivers again: `x-death` and its companions,
+ * `x-delivery-count`.
+ *
+ * A message of AMQP 1.0 gets them as annotations, and stays what it is otherwise. Used by: open, which hands these functions to core/.
+ */
+import {
+  type Properties as Decoded,
+  decodeProperties,
+  encodeProperties,
+  type FieldTable,
+  type FieldValue,
+  getField,
+} from "@amqp/codec";
+import type { DeadLetter, Death, MessageFormat, PastDeath, Properties, PropertyCodec } from "../core/message.ts";
+import { type Annotated, toAnnotated } from "./convert.ts";
+
+const DEATHS = "x-death";
+const COUNT = "x-delivery-count";
+/** The exchange, queue and reason of the first death and the latest one. */
+const SUMMARY = /^x-(?:first|last)-death-(?:exchange|queue|reason)$/;
+
+/**
+ * `x-death` lists a queue and a reason once, the latest death first. What it says beside the count is of the first time, so that
+ * consumers find there where a message came from that was retried.
+ */
+export const toDeadLetter: PropertyCodec["toDeadLetter"] = (message, death, isRerouted, fits): DeadLetter => {
+  const { body } = message;
+  const { format, headers, expiration, withHeaders } = open(message);
+  const before = message.isDeadLetter ? getField(headers, DEATHS) : undefined;
+  const copies = textsOf(getField(headers, "CC"));
+  const deaths = withDeath(before?.type === "array" ? before.value.flatMap(tableOf) : [], death, copies, expiration);
+  const first = message.isDeadLetter ? headers.filter(([name]) => name.startsWith("x-first-death-")) : [];
+  const isKept = (name: string): boolean =>
+    name !== DEATHS && name !== COUNT && !SUMMARY.test(name) && !(isRerouted && name === "CC");
+  const history: FieldTable = [
+    [DEATHS, { type: "array", value: deaths.map((value) => ({ type: "table", value })) }],
+    ...(first.length === 3 ? first : summary("first", death)),
+    ...summary("last", death),
+  ];
+  const letter = { format, body, copies: isRerouted ? [] : copies, deaths: deaths.map(toPastDeath) } as const;
+  const whole = withHeaders(isKept, history);
+  if (fits(whole.length, body.length)) return { ...letter, properties: whole };
+  // Better without its history than not at all.
+  const bare = withHeaders(isKept, []);
+  const isBareEnough = fits(bare.length, body.length);
+  return { ...letter, properties: isBareEnough ? bare : withHeaders(() => false, []), isShortened: true };
+};
+
+/** Only quorum queues tell it, and only of a message that comes again. */
+export function withDeliveryCount(properties: Properties, format: MessageFormat, count: number): Properties {
+  // An AMQP 1.0 client is told by its own header, and one of 0-9-1 gets no such header from a message of 1.0.
+  if (format === "amqp-1.0") return properties;
+  const { headers = [], ...others } = decoded(properties);
+  const kept = headers.filter(([name]) => name !== COUNT);
+  return encodeProperties({ ...others, headers: [...kept, [COUNT, { type: "int64", value: BigInt(count) }]] });
+}
+
+/** A message whose headers are to be changed: annotations, where it is one of AMQP 1.0. */
+interface Open extends Pick<Annotated, "headers" | "withHeaders"> {
+  readonly format: MessageFormat;
+  readonly expiration: string | undefined;
+}
+
+function open({ properties, format, body }: Pick<DeadLetter, "properties" | "format" | "body">): Open {
+  const annotated = format === "amqp-1.0" ? annotatedOf(properties, body) : undefined;
+  if (annotated !== undefined) {
+    const { ttl, headers, withHeaders } = annotated;
+    return { format, headers, expiration: ttl === undefined ? undefined : String(ttl), withHeaders };
+  }
+  // A malformed message of AMQP 1.0 is to its consumers too one without properties.
+  const { expiration, headers = [], ...others } = format === "amqp-1.0" ? {} : decoded(properties);
+  const withHeaders: Open["withHeaders"] = (isKept, added) => {
+    const written = [...headers.filter(([name]) => isKept(name)), ...added];
+    return encodeProperties(written.length === 0 ? others : { ...others, headers: written });
+  };
+  return { format: "amqp-0-9-1", headers, expiration, withHeaders };
+}
+
+function annotatedOf(head: Uint8Array, payload: Uint8Array): Annotated | undefined {
+  try {
+    return toAnnotated({ head, payload });
+  } catch {
+    return undefined;
+  }
+}
+
+/** What another NATS client wrote in place of properties is none (HIP §2.2). */
+function decoded(properties: Properties): Decoded {
+  try {
+    return decodeProperties(properties);
+  } catch {
+    return {};
+  }
+}
+
+function withDeath(
+  before: readonly FieldTable[],
+  death: Death,
+  copies: readonly string[],
+  expiration: string | undefined,
+): FieldTable[] {
+  const known = before.find((table) => {
+    const { queue, reason } = toPastDeath(table);
+    return queue === death.queue && reason === death.reason;
+  });
+  if (known !== undefined) return [countedAgain(known), ...before.filter((table) => table !== known)];
+  const keys = [death.routingKey, ...copies].map(longstr);
+  const entry: FieldTable = [
+    ["count", { type: "int64", value: 1n }],
+    ["reason", longstr(death.reason)],
+    ["queue", longstr(death.queue)],
+    ["time", { type: "timestamp", value: BigInt(Math.floor(death.time / 1000)) }],
+    ["exchange", longstr(death.exchange)],
+    ["routing-keys", { type: "array", value: keys }],
+    ...(expiration === undefined ? [] : [["original-expiration", longstr(expiration)] as const]),
+  ];
+  return [entry, ...before];
+}
+
+/** The rest of it stays as it was when the message first left that queue: it has lost its expiration since. */
+function countedAgain(death: FieldTable): FieldTable {
+  return death.map(([name, field]) => {
+    if (name !== "count") return [name, field];
+    return [name, { type: "int64", value: BigInt(isInteger(field) ? field.value : 0) + 1n }];
+  });
+}
+
+function summary(which: "first" | "last", { exchange, queue, reason }: Death): FieldTable {
+  const prefix = `x-${which}-death-`;
+  return [
+    [`${prefix}exchange`, longstr(exchange)],
+    [`${prefix}queue`, longstr(queue)],
+    [`${prefix}reason`, longstr(reason)],
+  ];
+}
+
+function toPastDeath(table: FieldTable): PastDeath {
+  const [queue = ""] = textOf(getField(table, "queue"));
+  const [reason = ""] = textOf(getField(table, "reason"));
+  return { queue, reason };
+}
+
+type Integer = Extract<FieldValue, { readonly value: number | bigint }>;
+
+function isInteger(field: FieldValue): field is Integer {
+  return typeof field.value === "bigint" || Number.isInteger(field.value);
+}
+
+function tableOf(field: FieldValue): readonly FieldTable[] {
+  return field.type === "table" ? [field.value] : [];
+}
+
+function textsOf(field: FieldValue | undefined): readonly string[] {
+  return field?.type === "array" ? field.value.flatMap(textOf) : [];
+}
+
+function textOf(field: FieldValue | undefined): readonly string[] {
+  return field?.type === "longstr" && typeof field.value === "string" ? [field.value] : [];
+}
+
+function longstr(value: string): FieldValue {
+  return { type: "longstr", value };
+}

@@ -1,0 +1,90 @@
+/**
+ * How many consumers, queues and bindings a connection may have, and how many its namespace may have, as far as
+ * this replica's cache of the topology knows.
+ *
+ * Used by: methods/queue and methods/basic. Separate because the counts belong to the connection and the commands to
+ * channels. Queues are also deleted without this connection (auto-delete, by other clients), and their bindings with them: at
+ * a limit these are discounted first, so that a connection may declare temporary queues for ever.
+ */
+
+import type { VirtualHost } from "../core/virtual-host.ts";
+import { type Refusal, refuse } from "../refusals.ts";
+import type { Traffic } from "../traffic.ts";
+import type { Limits } from "./limits.ts";
+
+export class Quota {
+  readonly #limits: Limits;
+  readonly #virtualHost: () => VirtualHost;
+  readonly #traffic: Pick<Traffic, "consumers">;
+  /** Bindings made by this connection, by the queue that it declared or bound. */
+  readonly #queues: Map<string, number> = new Map<string, number>();
+  #bindings = 0;
+  #consumers = 0;
+
+  /** @param virtualHost only asked once the connection is open */
+  constructor(limits: Limits, virtualHost: () => VirtualHost, traffic: Pick<Traffic, "consumers">) {
+    this.#limits = limits;
+    this.#virtualHost = virtualHost;
+    this.#traffic = traffic;
+  }
+
+  /** May it declare a queue of that name? */
+  forQueue(name: string): Refusal | undefined {
+    const { queues, namespaceQueues } = this.#limits;
+    if (this.#virtualHost().size.queues >= namespaceQueues && !isQueue(this.#virtualHost(), name)) {
+      return refuse("too-many-in-namespace", { text: "queues", present: `${namespaceQueues}` });
+    }
+    const fits = (): boolean => this.#queues.has(name) || this.#queues.size < queues;
+    return this.#check(fits, "queues", queues);
+  }
+
+  declared(name: string): void {
+    if (!this.#queues.has(name)) this.#queues.set(name, 0);
+  }
+
+  deleted(name: string): void {
+    this.#bindings -= this.#queues.get(name) ?? 0;
+    this.#queues.delete(name);
+  }
+
+  forBindings(count: number): Refusal | undefined {
+    const { namespaceBindings } = this.#limits;
+    if (this.#virtualHost().size.bindings + count > namespaceBindings) {
+      return refuse("too-many-in-namespace", { text: "bindings", present: `${namespaceBindings}` });
+    }
+    return this.#check(() => this.#bindings + count <= this.#limits.bindings, "bindings", this.#limits.bindings);
+  }
+
+  bound(queue: string): void {
+    this.#queues.set(queue, (this.#queues.get(queue) ?? 0) + 1);
+    this.#bindings++;
+  }
+
+  unbound(queue: string): void {
+    const bound = this.#queues.get(queue) ?? 0;
+    if (bound === 0) return;
+    this.#queues.set(queue, bound - 1);
+    this.#bindings--;
+  }
+
+  forConsumer(): Refusal | undefined {
+    return this.#check(() => this.#consumers < this.#limits.consumers, "consumers", this.#limits.consumers);
+  }
+
+  consuming(change: 1 | -1): void {
+    this.#consumers += change;
+    this.#traffic.consumers += change;
+  }
+
+  #check(fits: () => boolean, what: string, limit: number): Refusal | undefined {
+    if (fits()) return undefined;
+    for (const queue of [...this.#queues.keys()]) if (!isQueue(this.#virtualHost(), queue)) this.deleted(queue);
+    return fits() ? undefined : refuse("too-many", { text: what, present: `${limit}` });
+  }
+}
+
+/** Whether that queue exists, as far as the cache knows: the default exchange routes to each by its name. */
+function isQueue(virtualHost: VirtualHost, name: string): boolean {
+  const route = virtualHost.route("", name);
+  return route.kind === "route" && virtualHost.routable(route);
+}

@@ -1,0 +1,125 @@
+// The node $management of an entity: its operations, by their names.
+import { CodecError, ErrorCondition } from "@amqp/codec10";
+import type { NodeConnection } from "../../amqp10/nodes.ts";
+import type { Authorizations } from "../auth/authorizations.ts";
+import { allows, DISABLED, disabled, type Node } from "../entities/entities.ts";
+import type { EntityRecords } from "../entities/records.ts";
+import { SubscriptionRules } from "../entities/subscription-rules.ts";
+import { TooLargeError } from "../nats/batches.ts";
+import { QuotaError } from "../nats/quota.ts";
+import type { Store } from "../nats/store.ts";
+import { receiveBySequenceNumber } from "../operations/deferred.ts";
+import { batchDeleteMessages } from "../operations/deletion.ts";
+import { renewLock, updateDisposition } from "../operations/locks.ts";
+import { Arguments, BadArgument, type Entity, type Operation } from "../operations/operation.ts";
+import { peekMessage } from "../operations/peek.ts";
+import { addRule, enumerateRules, removeRule } from "../operations/rules.ts";
+import { cancelScheduledMessage, scheduleMessage } from "../operations/schedule.ts";
+import { getMessageSessions, getSessionState, renewSessionLock, setSessionState } from "../operations/sessions.ts";
+import type { EntityTransactions } from "./publisher.ts";
+import type { Answer, Request, RequestNode } from "./requests.ts";
+
+const OPERATIONS: Readonly<Record<string, Operation | undefined>> = {
+  "com.microsoft:renew-lock": renewLock,
+  "com.microsoft:update-disposition": updateDisposition,
+  "com.microsoft:peek-message": peekMessage,
+  "com.microsoft:batch-delete-messages": batchDeleteMessages,
+  "com.microsoft:schedule-message": scheduleMessage,
+  "com.microsoft:cancel-scheduled-message": cancelScheduledMessage,
+  "com.microsoft:receive-by-sequence-number": receiveBySequenceNumber,
+  "com.microsoft:renew-session-lock": renewSessionLock,
+  "com.microsoft:set-session-state": setSessionState,
+  "com.microsoft:get-session-state": getSessionState,
+  "com.microsoft:get-message-sessions": getMessageSessions,
+  "com.microsoft:add-rule": addRule,
+  "com.microsoft:remove-rule": removeRule,
+  "com.microsoft:enumerate-rules": enumerateRules,
+};
+
+export interface ManagementOptions {
+  readonly path: string;
+  readonly node: Node;
+  readonly store: Store;
+  readonly records: EntityRecords;
+  readonly authorizations: Authorizations;
+  readonly transactions: EntityTransactions;
+  readonly connection: NodeConnection;
+}
+
+export function openManagement(options: ManagementOptions): RequestNode {
+  return {
+    path: `${options.path}/$management`,
+    names: { status: "statusCode", description: "statusDescription", condition: "errorCondition" },
+    answer: async (request) => {
+      try {
+        return await run(request, options);
+      } catch (error) {
+        if (error instanceof BadArgument || error instanceof CodecError) {
+          return { status: 400, description: error.message, condition: "amqp:invalid-field" };
+        }
+        if (error instanceof QuotaError) {
+          return { status: 403, description: error.message, condition: ErrorCondition.RESOURCE_LIMIT_EXCEEDED };
+        }
+        if (error instanceof TooLargeError) {
+          const description = `it is too large to be stored: ${error.message}`;
+          return { status: 400, description, condition: ErrorCondition.MESSAGE_SIZE_EXCEEDED };
+        }
+        return { status: 500, description: options.connection.broke(error).text, condition: "amqp:internal-error" };
+      }
+    },
+  };
+}
+
+async function run({ operation: name, body, transaction }: Request, options: ManagementOptions): Promise<Answer> {
+  const { path, node, store, records, authorizations, transactions, connection } = options;
+  const operation = Object.hasOwn(OPERATIONS, name) ? OPERATIONS[name] : undefined;
+  if (operation === undefined) {
+    const known = Object.keys(OPERATIONS).join(", ");
+    return {
+      status: 501,
+      description: `'${name}' is not implemented; these are: ${known}`,
+      condition: "amqp:not-implemented",
+    };
+  }
+  const refused = authorizations.check(path, operation.right);
+  if (refused !== undefined) return { status: 401, description: refused, condition: "amqp:unauthorized-access" };
+  const { status } = node.settings.options;
+  if (operation.moves !== undefined && !allows(status, operation.moves)) {
+    return { status: 403, description: disabled(path, status), condition: DISABLED };
+  }
+  if (transaction !== undefined && operation.isFinal === true) {
+    const description = `'${name}' cannot be undone: call it outside of the transaction, or send a scheduled message in it`;
+    return { status: 501, description, condition: "amqp:not-implemented" };
+  }
+  const { target, subscription } = node;
+  const held = node.sessions?.heldBy(connection) ?? [];
+  const entity: Entity = {
+    store,
+    target,
+    rules: subscription === undefined ? undefined : new SubscriptionRules(records, subscription),
+    session: (id) => entity.sessions.heldBy(connection).find((session) => session.id === id),
+    receivedFrom: (id) => {
+      if (id !== undefined) return entity.session(id)?.queue;
+      if (node.sessions !== undefined) throw new BadArgument(`'${path}' requires sessions: accept one`);
+      return entity.queue;
+    },
+    holderOf: ({ subject }) =>
+      node.sessions === undefined ? node.queue : held.find(({ queue }) => queue.active === subject)?.queue,
+    find: (token) => [node, ...held].map(({ queue }) => queue?.find(token)).find((message) => message !== undefined),
+    settle: async (held, outcome) => {
+      if (transaction === undefined) return await held.queue.settle(held, outcome);
+      const error = transactions.end(held, { ...transaction, outcome }, "complete", () => undefined);
+      if (error !== undefined) throw new BadArgument(error.description ?? error.condition);
+      return true;
+    },
+    get sessions() {
+      if (node.sessions === undefined) throw new BadArgument(`'${path}' has no sessions`);
+      return node.sessions;
+    },
+    get queue() {
+      if (node.queue === undefined) throw new BadArgument("a topic keeps no messages: ask its subscriptions");
+      return node.queue;
+    },
+  };
+  return await operation.run(new Arguments(body), entity);
+}

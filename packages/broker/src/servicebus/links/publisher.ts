@@ -1,0 +1,173 @@
+// A link on which a client sends to a queue or topic: single messages, batches, and messages for later. Each is settled when JetStream
+// has stored it, a batch when all of it is; only then the client gets credit for another one.
+import { CodecError, ErrorCondition, type Message } from "@amqp/codec10";
+import { errorOf, type IncomingDelivery, type Receiver } from "@amqp/engine10";
+import { ACCEPTED, Confirms, type NotStored, RELEASED } from "../../amqp10/confirms.ts";
+import type { IncomingLink } from "../../amqp10/link-connection.ts";
+import type { NodeConnection } from "../../amqp10/nodes.ts";
+import type { TransactionalState, Transactions } from "../../amqp10/transactions.ts";
+import { refuse } from "../../refusals.ts";
+import { copiesOf, type Target } from "../entities/target.ts";
+import { messagesOf, scheduledTime, toStored } from "../message.ts";
+import { BATCH_MAX, type NewMessage } from "../nats/batches.ts";
+import { marksOf } from "../nats/marks.ts";
+import { QuotaError } from "../nats/quota.ts";
+import type { Store } from "../nats/store.ts";
+import type { HeldMessage } from "../queue/queue.ts";
+import { toScheduled } from "../queue/schedule.ts";
+
+const NOT_STORED: NotStored = {
+  full: errorOf(ErrorCondition.RESOURCE_LIMIT_EXCEEDED, "the stream is full; receive some of its messages"),
+  denied: errorOf(ErrorCondition.UNAUTHORIZED_ACCESS, "NATS does not permit the gateway to publish there"),
+  refused: errorOf(ErrorCondition.INTERNAL_ERROR, "JetStream refused the message; the gateway's log says why"),
+};
+
+/** A message that a client sends, and what is stored of it: one for each queue that gets it. */
+interface SentMessage {
+  readonly message: Message;
+  readonly copies: readonly NewMessage[];
+}
+
+/** @throws CodecError */
+function toSent(target: Target, octets: Uint8Array): SentMessage {
+  const message = toStored(octets);
+  const at = scheduledTime(message);
+  const isDue = at === undefined || at <= Date.now();
+  return { message, copies: isDue ? copiesOf(target, message) : toScheduled(target, message, at) };
+}
+
+/** As much at a time as can be stored at once. */
+function partsOf(messages: readonly SentMessage[]): readonly (readonly NewMessage[])[] {
+  const parts: (readonly NewMessage[])[] = [];
+  let part: NewMessage[] = [];
+  let size = 0;
+  for (const { copies } of messages) {
+    const count = copies.length + marksOf(copies).length;
+    if (size + count > BATCH_MAX) {
+      parts.push(part);
+      [part, size] = [[], 0];
+    }
+    part.push(...copies);
+    size += count;
+  }
+  return [...parts, part];
+}
+
+/** Those of a connection: what its links send and complete together. */
+export type EntityTransactions = Transactions<NewMessage, HeldMessage>;
+
+export class Publisher implements IncomingLink {
+  readonly #confirms: Confirms;
+  readonly #target: Target;
+  readonly #store: Store;
+  readonly #connection: NodeConnection;
+  readonly #transactions: EntityTransactions;
+  /** Deliveries that are not stored yet, of those that need a batch: what comes next must not overtake them. */
+  #waiting = 0;
+
+  constructor(
+    link: Receiver,
+    target: Target,
+    store: Store,
+    transactions: EntityTransactions,
+    connection: NodeConnection,
+  ) {
+    this.#confirms = new Confirms(link, NOT_STORED, connection);
+    this.#transactions = transactions;
+    this.#target = target;
+    this.#store = store;
+    this.#connection = connection;
+    link.answersOversized = true;
+  }
+
+  start(): void {
+    this.#confirms.start();
+  }
+
+  delivery(delivery: IncomingDelivery): void {
+    const { size, message: whole, link } = delivery;
+    if (whole.length < size) {
+      // It came without its octets: it is larger than the link takes.
+      this.#rejectLarge(delivery, size, Number(link.own.maxMessageSize));
+      return;
+    }
+    let messages: readonly SentMessage[];
+    try {
+      messages = messagesOf(delivery.message, delivery.messageFormat).map((octets) => toSent(this.#target, octets));
+    } catch (error) {
+      if (!(error instanceof CodecError)) throw error;
+      this.#confirms.reject(delivery, errorOf(error.condition, `the message is malformed: ${error.message}`));
+      return;
+    }
+    const refused = messages.map(({ message }) => this.#target.refuses(message)).find((text) => text !== undefined);
+    if (refused !== undefined) {
+      this.#confirms.reject(delivery, errorOf(ErrorCondition.NOT_ALLOWED, refused));
+      return;
+    }
+    const copies = messages.flatMap((sent) => sent.copies);
+    const { traffic } = this.#connection;
+    traffic.received += messages.length;
+    traffic[copies.length === 0 ? "unroutableDropped" : "routed"] += messages.length;
+    if (!delivery.settled) traffic.receivedConfirm += messages.length;
+    const [first] = copies;
+    const most = this.#target.maxMessageSize;
+    const large = messages.find(({ message }) => message.octets.length > most);
+    if (messages.length === 0) {
+      this.#confirms.reject(delivery, errorOf(ErrorCondition.NOT_ALLOWED, "a batch without messages"));
+    } else if (large !== undefined) {
+      this.#rejectLarge(delivery, large.message.octets.length, most);
+    } else if (delivery.state?.type === "transactional-state") {
+      this.#publishLater(delivery, delivery.state, copies);
+    } else if (first === undefined) {
+      this.#confirms.settle(delivery, ACCEPTED); // no subscription takes it
+    } else if (copies.length === 1 && first.headers === undefined && first.marks === undefined && this.#waiting === 0) {
+      this.#store.publish(first.subject, first.payload, this.#confirms, this.#confirms.expect(delivery));
+    } else {
+      // All at once, so that nothing else comes in between.
+      const storing = partsOf(messages).map((part) => this.#store.append(part, { mayWait: true, isSend: true }));
+      this.#connection.finish(this.#wait(delivery, Promise.all(storing)));
+    }
+  }
+
+  /** What has come is stored all the same. */
+  detached(): void {
+    this.#confirms.forget();
+  }
+
+  /** In Azure's words. The link goes on: Microsoft's clients wait for the outcome also where it has ended. */
+  #rejectLarge(delivery: IncomingDelivery, size: number, most: number): void {
+    this.#connection.refused(refuse("message-too-large", { wanted: `${size}`, present: `${most}` }));
+    const what = `The received message (delivery-id:${delivery.id}, size:${size} bytes)`;
+    const text = `${what} exceeds the limit (${most} bytes) currently allowed on the link.`;
+    this.#confirms.reject(delivery, errorOf(ErrorCondition.MESSAGE_SIZE_EXCEEDED, text));
+  }
+
+  /** With its transaction. */
+  #publishLater(delivery: IncomingDelivery, state: TransactionalState, copies: readonly NewMessage[]): void {
+    for (const copy of copies) {
+      const error = this.#transactions.publish(state, copy, copy.payload.length);
+      if (error === undefined) continue;
+      this.#confirms.reject(delivery, error);
+      return;
+    }
+    this.#confirms.settle(delivery, ACCEPTED);
+  }
+
+  async #wait(delivery: IncomingDelivery, storing: Promise<unknown>): Promise<void> {
+    this.#waiting++;
+    try {
+      await storing;
+      this.#confirms.settle(delivery, ACCEPTED);
+    } catch (error) {
+      if (error instanceof QuotaError) {
+        this.#confirms.reject(delivery, errorOf(ErrorCondition.RESOURCE_LIMIT_EXCEEDED, error.message));
+        return;
+      }
+      // It may be stored or not: the client is to send it again.
+      this.#connection.broke(error);
+      this.#confirms.settle(delivery, RELEASED);
+    } finally {
+      this.#waiting--;
+    }
+  }
+}

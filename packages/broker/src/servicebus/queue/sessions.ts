@@ -1,0 +1,298 @@
+// The sessions of one queue: messages with the same session id, which one client at a time receives, in their order.
+// Whoever accepts a session takes a lease on it, and makes a consumer for its messages alone. With the lease go the consumer
+// and all that the client holds. Clients that ask for any session wait until one has messages and no holder.
+import { randomBytes } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Message } from "@amqp/codec10";
+import type { Target } from "../entities/target.ts";
+import { isSessionId, SESSION_ID_TOO_LONG } from "../message.ts";
+import type { NewMessage } from "../nats/batches.ts";
+import { marked } from "../nats/marks.ts";
+import type { Duplicates } from "./duplicates.ts";
+import { LEASE_MARGIN, Leases } from "./leases.ts";
+import { Queue, type QueueContext } from "./queue.ts";
+
+/** How often it is looked for a free session while clients wait, milliseconds. */
+const INTERVAL = 250;
+
+export class Sessions implements Target {
+  readonly #queue: Queue;
+  readonly #token: string;
+  readonly #context: QueueContext;
+  readonly #leases: Leases;
+  /** Those that clients hold here, by their tokens. */
+  readonly #held: Map<string, Session> = new Map<string, Session>();
+  /** Those that had messages and no holder when it was looked last, and that look. */
+  #free: string[] = [];
+  #looked = Number.NEGATIVE_INFINITY;
+  #looking: Promise<void> | undefined;
+
+  /** @param token the queue's in subjects */
+  constructor(queue: Queue, token: string, context: QueueContext) {
+    this.#queue = queue;
+    this.#token = token;
+    this.#context = context;
+    this.#leases = new Leases(context.store, `${queue.subject}.s`, () => queue.options.lockDuration);
+  }
+
+  // --- in ---
+
+  get name(): string {
+    return this.#queue.name;
+  }
+
+  get maxMessageSize(): number {
+    return this.#queue.maxMessageSize;
+  }
+
+  get duplicates(): Duplicates | undefined {
+    return this.#queue.duplicates;
+  }
+
+  get scheduled(): string {
+    return this.#queue.scheduled;
+  }
+
+  get due(): string {
+    return `${this.#queue.subject}.m.due`;
+  }
+
+  copies(message: Message, hops = 0): readonly NewMessage[] {
+    const copies = this.#copies(message, hops);
+    return hops === 0 ? copies : marked(copies, this.duplicates?.idOf(message));
+  }
+
+  #copies(message: Message, hops: number): readonly NewMessage[] {
+    const { isForwarding } = this.#queue;
+    // Its queue keeps none itself, but is told.
+    const copies = this.#queue.copies(message, hops);
+    if (isForwarding) return copies;
+    const session = message.properties?.groupId;
+    if (session !== undefined && isSessionId(session))
+      return [{ subject: this.subjectOf(session), payload: message.octets }];
+    // Nobody is there to be told: it comes from a topic, or was forwarded.
+    const [reason, description] =
+      session === undefined
+        ? ["Session ID is null", "An entity with sessions takes no message without a session id."]
+        : ["Session ID is too long", `The session id has ${session.length} characters: ${SESSION_ID_TOO_LONG}.`];
+    return this.#queue.undeliverable(message, reason, description, hops);
+  }
+
+  refuses({ properties }: Message): string | undefined {
+    if (this.#queue.isForwarding || properties?.groupId !== undefined) return undefined;
+    return `'${this.name}' requires sessions: give the message a session id`;
+  }
+
+  // --- out ---
+
+  /** Where the messages of a session lie. */
+  subjectOf(id: string): string {
+    return `${this.#queue.subject}.m.session.${tokenOf(id)}`;
+  }
+
+  /** The sessions that are held by a link of that connection: nobody else may do anything with them. */
+  heldBy(connection: object): readonly Session[] {
+    return [...this.#held.values()].filter(({ holder }) => holder === connection);
+  }
+
+  /** Undefined where another client has it. */
+  async accept(id: string, holder: object): Promise<Session | undefined> {
+    const token = tokenOf(id);
+    // Whoever has just given it up may accept it again at once.
+    await this.#held.get(token)?.ending;
+    const until = Date.now() + this.#queue.options.lockDuration;
+    if (this.#held.has(token) || !(await this.#leases.take(token))) return undefined;
+    const consumer = `${this.#token}$s${randomBytes(9).toString("hex")}`;
+    const { name, settings, deadLetters } = this.#queue;
+    const part = { queue: this.#queue, subject: this.subjectOf(id), consumer };
+    const queue = new Queue(name, this.#token, settings, deadLetters, this.#context, part);
+    const session = new Session(id, queue, holder, until, {
+      renew: () => this.#leases.renew(token),
+      end: async (isCounted) => {
+        try {
+          await queue.end(isCounted);
+          await this.#leases.end(token);
+        } finally {
+          this.#held.delete(token);
+        }
+      },
+      log: this.#context.log,
+    });
+    this.#held.set(token, session);
+    try {
+      await queue.open();
+      if (Date.now() < until) return session;
+      // This process stood still meanwhile, or NATS did.
+      await session.end();
+      return undefined;
+    } catch (error) {
+      await session.end();
+      throw error;
+    }
+  }
+
+  /** Any session that has messages; undefined where none is free within `timeout` milliseconds, or it is no longer wanted. */
+  async acceptNext(timeout: number, isWanted: () => boolean, holder: object): Promise<Session | undefined> {
+    const end = performance.now() + timeout;
+    while (isWanted()) {
+      for (let id = await this.#nextFree(); id !== undefined; id = await this.#nextFree()) {
+        // Another client may have had it since it was found.
+        if (!isWanted() || !(await this.#hasActive(id))) continue;
+        const session = await this.accept(id, holder);
+        if (session === undefined) continue;
+        if (isWanted()) return session;
+        await session.end();
+      }
+      if (performance.now() >= end) return undefined;
+      await sleep(Math.min(INTERVAL, Math.max(1, end - performance.now())));
+    }
+    return undefined;
+  }
+
+  // --- state ---
+
+  async state(id: string): Promise<Uint8Array | undefined> {
+    return (await this.#context.store.get({ last_by_subj: this.#stateOf(id) }))?.payload;
+  }
+
+  async setState(id: string, state: Uint8Array | undefined): Promise<void> {
+    const { store } = this.#context;
+    const subject = this.#stateOf(id);
+    if (state === undefined) await store.purge(subject);
+    else await store.append([{ subject, headers: { "Nats-Rollup": "sub" }, payload: state }]);
+  }
+
+  /** Those that have messages, or whose state was set after a time, in milliseconds since the epoch. */
+  async list(after: number | undefined): Promise<readonly string[]> {
+    const { store } = this.#context;
+    const { subject } = this.#queue;
+    if (after === undefined) return idsOf(await store.subjects(`${subject}.m.session.*`));
+    const ids: string[] = [];
+    for (const id of idsOf(await store.subjects(`${subject}.state.*`))) {
+      const stored = await store.get({ last_by_subj: this.#stateOf(id) });
+      if (stored !== undefined && stored.time > after) ids.push(id);
+    }
+    return ids;
+  }
+
+  close(): void {
+    for (const session of this.#held.values()) void session.end();
+  }
+
+  #stateOf(id: string): string {
+    return `${this.#queue.subject}.state.${tokenOf(id)}`;
+  }
+
+  /** One of those that were free when it was looked last: one look for all that wait. */
+  async #nextFree(): Promise<string | undefined> {
+    const now = performance.now();
+    if (this.#free.length === 0 && now - this.#looked >= INTERVAL) {
+      this.#looked = now;
+      this.#looking = this.#look();
+    }
+    await this.#looking;
+    return this.#free.shift();
+  }
+
+  async #look(): Promise<void> {
+    const { store } = this.#context;
+    const subjects = await store.subjects(`${this.#queue.subject}.m.session.*`);
+    if (subjects.size === 0) return;
+    const held = await this.#leases.list();
+    this.#free = idsOf(subjects).filter((id) => !held.has(tokenOf(id)));
+  }
+
+  /** Whether not all of its messages are deferred. */
+  async #hasActive(id: string): Promise<boolean> {
+    for (let [from, count] = [1, 1]; ; count = 100) {
+      const messages = await this.#context.store.browse(this.subjectOf(id), from, count);
+      for (const { sequence } of messages) {
+        const record = this.#queue.records.has(sequence) ? await this.#queue.records.read(sequence) : undefined;
+        if (record?.state !== "deferred" && record?.state !== "moved") return true;
+        from = sequence + 1;
+      }
+      if (messages.length === 0) return false;
+    }
+  }
+}
+
+interface SessionOwner extends Pick<QueueContext, "log"> {
+  renew(): Promise<boolean>;
+  end(isCounted: boolean): Promise<void>;
+}
+
+/** A session that a client holds. */
+export class Session {
+  readonly id: string;
+  /** Its messages. */
+  readonly queue: Queue;
+  /** The client's connection. */
+  readonly holder: object;
+  /** Called when its time is up before its holder has ended it. */
+  lost: () => void = () => undefined;
+  readonly #owner: SessionOwner;
+  #timer: NodeJS.Timeout;
+  #ending: Promise<void> | undefined;
+
+  constructor(id: string, queue: Queue, holder: object, until: number, owner: SessionOwner) {
+    this.id = id;
+    this.queue = queue;
+    this.holder = holder;
+    this.queue.lockedUntil = until;
+    this.#owner = owner;
+    this.#timer = this.#schedule();
+  }
+
+  /** When its lock ends, milliseconds since the epoch. */
+  get until(): number {
+    return this.queue.lockedUntil;
+  }
+
+  /** Resolves when it is given up; undefined while nobody does that. */
+  get ending(): Promise<void> | undefined {
+    return this.#ending;
+  }
+
+  /** Its new end; undefined where it was lost. */
+  async renew(): Promise<number | undefined> {
+    const until = Date.now() + this.queue.options.lockDuration;
+    if (this.#ending !== undefined || !(await this.#owner.renew()) || this.#ending !== undefined) return undefined;
+    this.queue.lockedUntil = until;
+    clearTimeout(this.#timer);
+    this.#timer = this.#schedule();
+    return until;
+  }
+
+  /** Gives it up after that, with all that its holder has not settled; `isCounted`: these deliveries count. */
+  end(isCounted = false, after: Promise<unknown> = Promise.resolve()): Promise<void> {
+    clearTimeout(this.#timer);
+    this.#ending ??= after
+      .then(() => this.#owner.end(isCounted))
+      .catch((error: unknown) => {
+        this.#owner.log.warn({ err: error, session: this.id }, "a session is given up when its lock expires");
+      });
+    return this.#ending;
+  }
+
+  #schedule(): NodeJS.Timeout {
+    return setTimeout(
+      () => {
+        this.lost();
+        // Late after this process stood still: another client may have the session, and these messages.
+        void this.end(Date.now() < this.until + LEASE_MARGIN / 2);
+      },
+      Math.max(1, this.until - Date.now()),
+    ).unref();
+  }
+}
+
+function tokenOf(id: string): string {
+  // An empty id is one too.
+  return `_${Buffer.from(id).toString("base64url")}`;
+}
+
+function idsOf(subjects: ReadonlyMap<string, number>): string[] {
+  return [...subjects.keys()].map((subject) =>
+    Buffer.from(subject.slice(subject.lastIndexOf(".") + 2), "base64url").toString(),
+  );
+}

@@ -1,0 +1,49 @@
+import type { Link } from "@amqp/engine10";
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { Authorizations } from "../../../src/servicebus/auth/authorizations.ts";
+
+describe("what tokens allow", () => {
+  let authorizations: Authorizations;
+
+  beforeEach(() => {
+    vi.useFakeTimers();
+    authorizations = new Authorizations();
+  });
+  afterEach(() => {
+    authorizations.close();
+    vi.useRealTimers();
+  });
+
+  function link(): Link & { readonly reasons: string[] } {
+    const reasons: string[] = [];
+    const detach = (error: { readonly description: string }): void => void reasons.push(error.description);
+    return { detached: false, detach, reasons } as unknown as Link & { readonly reasons: string[] };
+  }
+
+  const grant = (scope: string, rights: readonly ("Listen" | "Send" | "Manage")[], seconds: number): void =>
+    authorizations.grant({ scope, rights, namespace: "", expiresAt: Date.now() + seconds * 1_000 });
+
+  it("is what the key has rights for, and all with Manage", () => {
+    expect(authorizations.check("q", "Send")).toContain("no token was put for 'q'");
+    grant("q", ["Listen"], 60);
+    expect(authorizations.check("q", "Listen")).toBeUndefined();
+    expect(authorizations.check("q", "Send")).toContain("lacks the right Send");
+    expect(authorizations.check("other", "Listen")).toContain("no token");
+    grant("", ["Manage"], 60);
+    expect(authorizations.check("other", "Send")).toBeUndefined();
+  });
+
+  it("ends with the token, and so do its links, unless there is a fresh one", () => {
+    const [expiring, renewed] = [link(), link()];
+    grant("q", ["Listen"], 60);
+    grant("r", ["Listen"], 60);
+    authorizations.guard(expiring, "q", "Listen");
+    authorizations.guard(renewed, "r", "Listen");
+    vi.advanceTimersByTime(50_000);
+    grant("r", ["Listen"], 60);
+    vi.advanceTimersByTime(20_000);
+    expect(expiring.reasons).toEqual([expect.stringContaining("has expired")]);
+    expect(renewed.reasons).toEqual([]);
+    expect(authorizations.check("q", "Listen")).toContain("has expired");
+  });
+});

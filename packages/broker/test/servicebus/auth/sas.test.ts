@@ -1,0 +1,49 @@
+import { createHmac } from "node:crypto";
+import { describe, expect, it } from "vitest";
+import { authorize, covers, type SharedAccessKey } from "../../../src/servicebus/auth/sas.ts";
+
+const KEY: SharedAccessKey = { name: "sender", key: "c2VjcmV0", rights: ["Send"] };
+const NOW = 1_700_000_000_000;
+
+/** As Microsoft's clients write it. */
+function sign(resource: string, { key = KEY.key, name = KEY.name, expiry = NOW / 1_000 + 60 } = {}): string {
+  const sr = encodeURIComponent(resource);
+  const sig = encodeURIComponent(createHmac("sha256", key).update(`${sr}\n${expiry}`).digest("base64"));
+  return `SharedAccessSignature sr=${sr}&sig=${sig}&se=${expiry}&skn=${name}`;
+}
+
+describe("a shared access signature", () => {
+  it("allows what its key may do, where it is for, and until it expires", () => {
+    expect(authorize(sign("sb://host:5672/Orders"), [KEY], NOW)).toEqual({
+      scope: "orders",
+      rights: ["Send"],
+      namespace: "",
+      expiresAt: NOW + 60_000,
+    });
+  });
+
+  it("for the management of an entity is for the entity", () => {
+    expect(authorize(sign("sb://host/q/$management"), [KEY], NOW)).toMatchObject({ scope: "q" });
+  });
+
+  it.each([
+    [sign("sb://host/q", { key: "other" }), "did not sign"],
+    [sign("sb://host/q", { name: "nobody" }), "no such key"],
+    [sign("sb://host/q", { expiry: NOW / 1_000 }), "has expired"],
+    [sign("sb://host/q").replace("%2Fq", "%2Fother"), "did not sign"],
+    [sign("sb://host/q").replace(/se=\d+/, "se=9999999999"), "did not sign"],
+    ["SharedAccessSignature", "no shared access signature"],
+    ["Bearer abc", "no shared access signature"],
+    ["", "no shared access signature"],
+  ])("%s is refused: %s", (token, why) => {
+    expect(authorize(token, [KEY], NOW)).toContain(why);
+  });
+
+  it("covers an entity and what is below it", () => {
+    expect(covers("", "orders")).toBe(true);
+    expect(covers("orders", "orders")).toBe(true);
+    expect(covers("orders", "orders/$deadletterqueue")).toBe(true);
+    expect(covers("orders", "orders2")).toBe(false);
+    expect(covers("orders/subscriptions/a", "orders")).toBe(false);
+  });
+});

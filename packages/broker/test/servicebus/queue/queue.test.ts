@@ -1,0 +1,121 @@
+// Who has a message of a queue, where nobody was told what became of it, or the server has forgotten it.
+import { encodeMessage, Message, type Outcome } from "@amqp/codec10";
+import type { NatsConnection } from "@nats-io/nats-core";
+import { afterEach, beforeEach, expect, it } from "vitest";
+import type { PulledMessage } from "../../../src/core/jetstream.ts";
+import { readOptions } from "../../../src/servicebus/entities/description.ts";
+import { Store } from "../../../src/servicebus/nats/store.ts";
+import { type HeldMessage, Queue, type QueueContext } from "../../../src/servicebus/queue/queue.ts";
+import { Sessions } from "../../../src/servicebus/queue/sessions.ts";
+import { Lines, NatsServer, until } from "../../nats/harness.ts";
+
+const ABANDONED: Outcome = {
+  type: "modified",
+  deliveryFailed: true,
+  undeliverableHere: false,
+  messageAnnotations: undefined,
+};
+
+/** The queue as one gateway has it. */
+class Replica {
+  readonly store: Store;
+  readonly queue: Queue;
+  readonly context: QueueContext;
+  readonly #connections: readonly NatsConnection[];
+
+  private constructor(store: Store, connections: readonly NatsConnection[]) {
+    this.store = store;
+    this.#connections = connections;
+    const settings = { options: readOptions({ kind: "queue", path: "orders", properties: {} }), longestLock: 0 };
+    const context = { store, log: new Lines(), find: () => undefined };
+    this.context = context;
+    const deadLetters = new Queue("orders/$deadletterqueue", "orders$dlq", settings, undefined, context);
+    this.queue = new Queue("orders", "orders", settings, deadLetters, context);
+    store.restarted = () => this.queue.loseLocks();
+  }
+
+  static async open(): Promise<Replica> {
+    const [publishing, delivering] = [await server.connect(), await server.connect()];
+    const store = new Store({ publishing, delivering, stream: "SB", natsTimeout: 60_000, log: new Lines() });
+    await store.open();
+    const replica = new Replica(store, [publishing, delivering]);
+    await replica.queue.open();
+    return replica;
+  }
+
+  async send(messageId: string): Promise<void> {
+    await this.store.append(
+      this.queue.copies(new Message(encodeMessage({ properties: { messageId }, body: Buffer.alloc(0) }))),
+      { mayWait: true },
+    );
+  }
+
+  /** The next message, with its id. */
+  async receive(): Promise<{ readonly held: HeldMessage; readonly id: unknown }> {
+    const pulled = await new Promise<PulledMessage>((resolve) => {
+      const ended = (): void => pull.request(1, true);
+      const pull = this.queue.pull({ message: resolve, ended });
+      pull.request(1, true);
+    });
+    const taken = await this.queue.take(pulled);
+    if (taken === undefined) return await this.receive();
+    return { held: taken.held, id: new Message(Buffer.concat(taken.octets)).properties?.messageId };
+  }
+
+  async close(): Promise<void> {
+    await this.store.close();
+    for (const connection of this.#connections) await connection.close();
+  }
+}
+
+let server: NatsServer;
+let replicas: readonly [Replica, Replica];
+
+beforeEach(async () => {
+  server = await NatsServer.start();
+  replicas = [await Replica.open(), await Replica.open()];
+});
+
+afterEach(async () => {
+  for (const replica of replicas) await replica.close();
+  await server.stop();
+});
+
+it("is gone after its transaction was committed, though nobody was told and its client is gone too", async () => {
+  const [replica] = replicas;
+  const { queue, store } = replica;
+  await replica.send("completed");
+  const { held } = await replica.receive();
+  queue.suspend(held);
+  const step = await queue.prepare(held, { type: "accepted" });
+  await store.append(step?.messages ?? []);
+  queue.resume(held);
+  queue.handBack(held);
+  await until(async () => (await store.browse(queue.all, 1, 1)).length === 0);
+});
+
+it("is not taken from its next client where the last one gave it up while the server was started again", async () => {
+  const [a, b] = replicas;
+  await a.send("once");
+  await a.queue.settle((await a.receive()).held, ABANDONED);
+  const { held } = await a.receive();
+  await server.kill();
+  const abandoned = a.queue.settle(held, ABANDONED);
+  await server.forget("SB", "orders");
+  await server.run();
+  expect((await b.receive()).id).toBe("once");
+  expect(await abandoned).toBe(false);
+  await a.send("next");
+  expect((await a.receive()).id).toBe("next");
+});
+
+it("accepts no session whose lock has ended before its client could be told", async () => {
+  const [{ queue, context }] = replicas;
+  queue.settings.options = { ...queue.options, lockDuration: 1_000 };
+  const sessions = new Sessions(queue, "orders", context);
+  server.freeze();
+  const accepted = sessions.accept("a", {});
+  await new Promise((resolve) => setTimeout(resolve, 1_100));
+  server.thaw();
+  expect(await accepted).toBeUndefined();
+});

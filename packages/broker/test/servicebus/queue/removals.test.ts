@@ -1,0 +1,192 @@
+// Messages of a queue that are deleted together, while it is handed out, handed back and deferred in any order.
+import type { NatsConnection } from "@nats-io/nats-core";
+import fc from "fast-check";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import type { Pull, PulledMessage, PullSink } from "../../../src/core/jetstream.ts";
+import { ROOT, Store } from "../../../src/servicebus/nats/store.ts";
+import { Removals } from "../../../src/servicebus/queue/removals.ts";
+import { Lines, NatsServer, until } from "../../nats/harness.ts";
+
+/** Longer than any test waits: what the server forgets does not come again. */
+const ACK_WAIT = 3_600_000;
+
+let server: NatsServer;
+let connections: NatsConnection[];
+let stores: Store[];
+let watcher: NatsConnection;
+let purges = 0;
+let queues = 0;
+
+beforeAll(async () => {
+  server = await NatsServer.start();
+  connections = await Promise.all([1, 2, 3, 4, 5].map(() => server.connect()));
+  const [a, b, c, d, e] = connections as [
+    NatsConnection,
+    NatsConnection,
+    NatsConnection,
+    NatsConnection,
+    NatsConnection,
+  ];
+  const options = { stream: "SB", natsTimeout: 30_000, log: new Lines() };
+  stores = [
+    new Store({ ...options, publishing: a, delivering: b }),
+    new Store({ ...options, publishing: c, delivering: d }),
+  ];
+  for (const store of stores) await store.open();
+  watcher = e;
+  watcher.subscribe("$JS.API.STREAM.PURGE.SB", { callback: () => void purges++ });
+  await watcher.flush();
+});
+
+afterAll(async () => {
+  for (const store of stores) await store.close();
+  for (const connection of connections) await connection.close();
+  await server.stop();
+});
+
+/** A replica that receives from a queue. */
+class Receiver implements PullSink {
+  readonly held: PulledMessage[] = [];
+  readonly #removals: Removals;
+  readonly #store: Store;
+  readonly #pull: Pull;
+
+  constructor(store: Store, subject: string, consumer: string) {
+    this.#store = store;
+    this.#removals = new Removals(store, subject);
+    this.#pull = store.pull(consumer, this);
+  }
+
+  message(message: PulledMessage): void {
+    this.#removals.delivered(message);
+    this.held.push(message);
+  }
+
+  ended(): void {}
+
+  /** Receives so many, where they are there. */
+  request(count: number): void {
+    this.#pull.request(count, false);
+  }
+
+  async remove(from: number, count: number): Promise<readonly number[]> {
+    const sequences = this.held.splice(from, count).map(({ sequence }) => sequence);
+    await Promise.all(sequences.map((sequence) => this.#removals.remove(sequence, 60_000)));
+    return sequences;
+  }
+
+  handBack(at: number): void {
+    for (const { ackSubject } of this.held.splice(at, 1)) {
+      this.#removals.handBack(() => this.#store.giveBack(ackSubject));
+    }
+  }
+
+  async close(): Promise<void> {
+    await this.#pull.drain();
+  }
+}
+
+async function sequencesOn(store: Store, subject: string): Promise<number[]> {
+  return (await store.browse(subject, 1, 10_000)).map(({ sequence }) => sequence);
+}
+
+async function open(): Promise<{ readonly subject: string; readonly consumer: string; readonly store: Store }> {
+  const [store] = stores as [Store];
+  const consumer = `q${++queues}`;
+  const subject = `${ROOT}.${consumer}.m.active`;
+  await store.openConsumer(consumer, subject, ACK_WAIT);
+  return { subject, consumer, store };
+}
+
+async function publish(store: Store, subject: string, count: number): Promise<void> {
+  const message = { subject, payload: new Uint8Array(10) };
+  if (count > 0)
+    await store.append(
+      Array.from({ length: count }, () => message),
+      { mayWait: true },
+    );
+}
+
+it("deletes many in one request where they are the first of the queue", async () => {
+  const { subject, consumer, store } = await open();
+  await publish(store, `${ROOT}.others`, 3);
+  await publish(store, subject, 500);
+  const receiver = new Receiver(store, subject, consumer);
+  const before = purges;
+  receiver.request(500);
+  await until(() => receiver.held.length === 500);
+  for (let left = 500; left > 0; left -= 50) await receiver.remove(0, 50);
+  expect(await sequencesOn(store, subject)).toEqual([]);
+  expect(await sequencesOn(store, `${ROOT}.others`)).toHaveLength(3);
+  await watcher.flush();
+  expect(purges - before).toBe(10);
+  await receiver.close();
+});
+
+it("leaves what another replica was given in between", async () => {
+  const { subject, consumer, store } = await open();
+  await publish(store, subject, 30);
+  const [one, other] = stores.map((each) => new Receiver(each, subject, consumer)) as [Receiver, Receiver];
+  for (const [receiver, count] of [
+    [one, 10],
+    [other, 10],
+    [one, 20],
+  ] as const) {
+    receiver.request(10);
+    await until(() => receiver.held.length === count);
+  }
+  await one.remove(0, 20);
+  expect(await sequencesOn(store, subject)).toEqual(other.held.map(({ sequence }) => sequence));
+  for (const receiver of [one, other]) await receiver.close();
+});
+
+const step = fc.record({
+  receiver: fc.nat(1),
+  does: fc.constantFrom("publish", "request", "remove", "remove", "hand back"),
+  count: fc.integer({ min: 1, max: 30 }),
+  from: fc.constantFrom(0, 0, 0, 1, 7),
+});
+
+it("law: deletes what it is told to and nothing else, and what is handed back comes again", async () => {
+  await fc.assert(
+    fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 60 }), fc.boolean(), async (steps, isAlone) => {
+      const { subject, consumer, store } = await open();
+      const receivers = stores.map((each) => new Receiver(each, subject, consumer));
+      const removed = new Set<number>();
+      const removing: Promise<void>[] = [];
+      await publish(store, subject, 50);
+      for (const { receiver: number, does, count, from } of steps) {
+        const receiver = receivers[isAlone ? 0 : number] as Receiver;
+        if (does === "publish") await publish(store, subject, count);
+        else if (does === "request") receiver.request(count);
+        else if (does === "hand back") receiver.handBack(from);
+        else {
+          const work = receiver.remove(from, count).then((sequences) => {
+            for (const sequence of sequences) removed.add(sequence);
+          });
+          removing.push(work);
+          if (count % 2 === 0) await work;
+        }
+        if (count % 3 === 0) await new Promise((resolve) => setTimeout(resolve, 2));
+      }
+      await Promise.all(removing);
+      const left = await sequencesOn(store, subject);
+      const all = [...left, ...removed].sort((a, b) => a - b);
+      const published = 50 + steps.reduce((sum, { does, count }) => sum + (does === "publish" ? count : 0), 0);
+      expect(all).toHaveLength(published);
+      expect(new Set(all).size).toBe(published);
+      for (const receiver of receivers) await receiver.close();
+      if (!isAlone) return;
+      // All that nobody holds comes at once.
+      const last = new Receiver(store, subject, consumer);
+      const held = new Set(receivers.flatMap((each) => each.held.map(({ sequence }) => sequence)));
+      const missing = left.filter((sequence) => !held.has(sequence));
+      await until(() => {
+        if (last.held.length < missing.length) last.request(missing.length - last.held.length);
+        return last.held.length === missing.length;
+      });
+      await last.close();
+    }),
+    { numRuns: 40 },
+  );
+});
