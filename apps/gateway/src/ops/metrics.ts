@@ -106,10 +106,16 @@ function toMetrics({ statistics, streams, virtualHosts, entities }: Report, pref
     ...ofConnections(statistics, prefix),
     ...ofTraffic(statistics.traffic, prefix),
     ...ofLatencies(statistics.latencies, prefix),
+    ofBackground(statistics, prefix),
     ...ofStreams(streams, prefix),
     ...ofVirtualHosts(virtualHosts, prefix),
     ...ofEntities(entities, prefix),
   ];
+}
+
+function ofBackground({ backgroundFailures = {} }: BrokerStatistics, prefix: string): Metric {
+  const values = Object.entries(backgroundFailures).map(([task, value]) => ({ value, labels: { task } }));
+  return many("counter", `${prefix}_background_failures_total`, "Repeated failures of background tasks", values);
 }
 
 function ofConnections(statistics: BrokerStatistics, prefix: string): readonly Metric[] {

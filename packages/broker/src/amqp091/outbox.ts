@@ -6,19 +6,10 @@
  * socket's credit. Used by: connection, and everything in channel/ and methods/. Separate because the moment of writing is
  * decided in one place.
  */
-import {
-  type BodyPieces,
-  checkProperties,
-  type FieldsInput,
-  type MethodName,
-  NO_PROPERTIES,
-  NULL_SINK,
-  type Shortstr,
-  Writer,
-} from "@amqp/codec";
+import { type BodyPieces, type FieldsInput, type MethodName, NULL_SINK, type Shortstr, Writer } from "@amqp/codec";
 import type { Credit } from "../core/credit.ts";
 import type { Delivery } from "../core/message.ts";
-import { type Content, toAmqp091 } from "../message/convert.ts";
+import { contentOf } from "../message/content.ts";
 import { SocketCredit } from "../server/flow-control.ts";
 import type { Limits } from "../server/limits.ts";
 import { SentBodies } from "../server/sent-bodies.ts";
@@ -176,24 +167,5 @@ export class Outbox {
       this.#scheduled = false;
       this.flush();
     });
-  }
-}
-
-/** The properties that were checked last: consecutive deliveries often have the same. */
-let checked: Uint8Array = NO_PROPERTIES;
-
-/**
- * A delivery's properties and body, also where it was published by AMQP 1.0. What another NATS client wrote in place of
- * properties must not break a client's connection: there are none then (HIP §2.2).
- */
-export function contentOf(delivery: Pick<Delivery, "format" | "properties" | "body">): Content {
-  const { format, properties, body } = delivery;
-  try {
-    if (format === "amqp-1.0") return toAmqp091({ head: properties, payload: body });
-    if (properties !== checked) checkProperties(properties);
-    checked = properties;
-    return { properties, body };
-  } catch {
-    return { properties: NO_PROPERTIES, body };
   }
 }

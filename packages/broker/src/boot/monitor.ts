@@ -13,11 +13,14 @@ import type { Server } from "../server/server.ts";
 import type { EntityStatus } from "../servicebus/entities/counts.ts";
 import type { ServiceBus } from "../servicebus/service-bus.ts";
 import type { TrafficCounts } from "../traffic.ts";
+import { backgroundFailures } from "../util/background.ts";
 
 /** The counts of this process, as plain numbers: reading them costs nothing worth mentioning. */
 export interface BrokerStatistics extends ConnectionStatistics {
   /** What clients have sent and received, and have open, by protocol. */
   readonly traffic: Readonly<Record<ProtocolName, TrafficCounts>>;
+  /** Repeated failures of background tasks in this process, by task. */
+  readonly backgroundFailures?: Readonly<Record<string, number>>;
   readonly latencies: {
     /** Upper bounds of the buckets of all three, seconds. */
     readonly bounds: readonly number[];
@@ -104,7 +107,12 @@ export class Monitor {
   statistics(): BrokerStatistics {
     const { publish, pull, api } = this.#monitored.latencies;
     const latencies = { bounds: LATENCY_BOUNDS, publish: publish.counts, pull: pull.counts, api: api.counts };
-    return { ...this.#server.statistics(), traffic: this.#server.traffic(), latencies };
+    return {
+      ...this.#server.statistics(),
+      traffic: this.#server.traffic(),
+      latencies,
+      backgroundFailures: backgroundFailures(),
+    };
   }
 
   /** See `RunningBroker.problems`. */

@@ -6,12 +6,12 @@ import type { Queue, Topology } from "@amqp/topology";
 import type { NameRule } from "@amqp/translator";
 import type { Log } from "../logger.ts";
 import { type Refusal, refuse } from "../refusals.ts";
+import type { RetriedTask } from "../util/background.ts";
 import type { KeyedMutex } from "../util/keyed-mutex.ts";
 import type { JetStream } from "./jetstream.ts";
 import type { LocalQueues } from "./queue/queue.ts";
 import type { LeaderElection } from "./replicas/leader-election.ts";
 import type { Replicas } from "./replicas/replicas.ts";
-import type { QueueSpec } from "./specs.ts";
 
 export interface ReplicaContext {
   readonly jetstream: JetStream;
@@ -75,9 +75,14 @@ export async function retryConflicts<T>(context: ReplicaContext, attempt: () => 
   throw new Error("the topology bucket kept changing under a write; is another program writing to it?");
 }
 
-/** As in RabbitMQ, a quorum queue is durable, and neither exclusive nor auto-delete. */
-export function checkQuorum({ name, type, durable, exclusive, autoDelete }: QueueSpec): Refusal | undefined {
-  if (type !== "quorum") return undefined;
-  const unfit = !durable ? "non-durable" : exclusive ? "exclusive-owner" : autoDelete ? "auto-delete" : undefined;
-  return unfit === undefined ? undefined : refuse("quorum-property", { queue: name, argument: unfit });
+const LEADER_RETRY_MS = 1_000;
+
+/** A background task of the topology leader. It ends with the lease: the next leader starts its own when it takes over. */
+export function leaderTask(
+  { election, log }: ReplicaContext,
+  name: string,
+  failure: string,
+  fields: object = {},
+): RetriedTask {
+  return { name, failure, fields, log, delayMs: LEADER_RETRY_MS, isWanted: () => election.mayWrite };
 }

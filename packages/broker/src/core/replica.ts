@@ -165,6 +165,7 @@ export class Replica {
     this.routing = new Routing(topology, jetstream);
     const trims = new Trims();
     const localQueues: LocalQueues = new LocalQueues(jetstream, topology, {
+      log,
       trims,
       codec: options.codec,
       tracer: options.tracer,

@@ -1,5 +1,6 @@
 /** What clients declare: exchanges, queues and bindings, by the names that they call them. */
 import type { QueuePolicy } from "@amqp/topology";
+import { type Refusal, refuse } from "../refusals.ts";
 
 export interface ExchangeSpec {
   readonly name: string;
@@ -32,4 +33,11 @@ export interface BindingSpec {
   readonly exchange: string;
   readonly key: string;
   readonly arguments: string;
+}
+
+/** As in RabbitMQ, a quorum queue is durable, and neither exclusive nor auto-delete. */
+export function checkQuorum({ name, type, durable, exclusive, autoDelete }: QueueSpec): Refusal | undefined {
+  if (type !== "quorum") return undefined;
+  const unfit = !durable ? "non-durable" : exclusive ? "exclusive-owner" : autoDelete ? "auto-delete" : undefined;
+  return unfit === undefined ? undefined : refuse("quorum-property", { queue: name, argument: unfit });
 }

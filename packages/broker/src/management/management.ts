@@ -7,12 +7,12 @@
  */
 import { decodeProperties, encodeProperties, PROPERTIES } from "@amqp/codec";
 import { toWord } from "@amqp/translator";
-import { contentOf } from "../amqp091/outbox.ts";
 import { Credit } from "../core/credit.ts";
 import type { PublishOutcome } from "../core/jetstream.ts";
 import { checkSize, type Delivery } from "../core/message.ts";
 import type { ExchangeReport, Gathered, Inspector, QueueDetails, QueueReport } from "../core/monitoring/reports.ts";
 import type { BindingSpec, Client, Published, QueueCounts, Subscriber, VirtualHost } from "../core/virtual-host.ts";
+import { contentOf } from "../message/content.ts";
 import { canonicalToJson, type JsonObject, tableToJson } from "../message/json.ts";
 import { isRefusal, type Refusal, refuse } from "../refusals.ts";
 import {

@@ -6,10 +6,9 @@
  */
 import type { QueuePolicy } from "@amqp/topology";
 import { checkKind, isFault } from "@amqp/translator";
-import { checkQuorum } from "../core/context.ts";
 import { firstDifference } from "../core/difference.ts";
 import type { ExchangeReport, Inspector, QueueReport } from "../core/monitoring/reports.ts";
-import type { BindingSpec, ExchangeSpec, QueueSpec } from "../core/specs.ts";
+import { type BindingSpec, checkQuorum, type ExchangeSpec, type QueueSpec } from "../core/specs.ts";
 import type { VirtualHost } from "../core/virtual-host.ts";
 import { isRefusal, type Refusal, refuse, refuseFault } from "../refusals.ts";
 import {

@@ -8,6 +8,7 @@ import type { LeaseCheck } from "@amqp/topology";
 import { errors, type Msg } from "@nats-io/nats-core";
 import { isJetStreamFailure, type JetStreamFailure } from "../core/jetstream.ts";
 import type { Log } from "../logger.ts";
+import { retry } from "../util/retry.ts";
 import type { Connection, RequestConnection } from "./connection/connection.ts";
 import type { Latency } from "./latency.ts";
 
@@ -60,15 +61,12 @@ export class Requests {
   /** Repeats the request until the read timeout, which is safe. Throws {@link JetStreamError}. */
   async read<T>(verb: string, body?: object, timeout: number = this.#options.readTimeout): Promise<T> {
     const deadline = Date.now() + timeout;
-    for (let attempt = FIRST_ATTEMPT_MS; ; attempt = Math.min(attempt * 2, LONGEST_ATTEMPT_MS)) {
-      try {
-        return await this.#once<T>(verb, body, Math.min(deadline, Date.now() + attempt));
-      } catch (error) {
-        if (!(error instanceof JetStreamError) || !(error.timeout || isTransient(error.code))) throw error;
-        if (Date.now() + RETRY_MS >= deadline) throw error;
-        await delay(RETRY_MS);
-      }
-    }
+    const attemptMs = (failures: number): number => Math.min(FIRST_ATTEMPT_MS * 2 ** failures, LONGEST_ATTEMPT_MS);
+    return await retry((failures) => this.#once<T>(verb, body, Math.min(deadline, Date.now() + attemptMs(failures))), {
+      delayMs: RETRY_MS,
+      timeoutMs: timeout,
+      shouldRetry: (error) => error instanceof JetStreamError && (error.timeout || isTransient(error.code)),
+    });
   }
 
   /**
@@ -82,15 +80,11 @@ export class Requests {
     timeout: number = this.#options.writeTimeout,
   ): Promise<T> {
     const deadline = Date.now() + timeout;
-    for (;;) {
-      try {
-        return await this.#once<T>(verb, body, deadline, leaseCheck);
-      } catch (error) {
-        if (!(error instanceof JetStreamError) || error.timeout || !isTransient(error.code)) throw error;
-        if (Date.now() + RETRY_MS >= deadline) throw error;
-        await delay(RETRY_MS);
-      }
-    }
+    return await retry(() => this.#once<T>(verb, body, deadline, leaseCheck), {
+      delayMs: RETRY_MS,
+      timeoutMs: timeout,
+      shouldRetry: (error) => error instanceof JetStreamError && !error.timeout && isTransient(error.code),
+    });
   }
 
   /** The messages that answer a pull request for up to `count`, in an inbox of their own; it does not wait for more. */
@@ -214,10 +208,6 @@ function isPermission(error: unknown): boolean {
   return error instanceof errors.PermissionViolationError;
 }
 
-function delay(milliseconds: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, milliseconds));
-}
-
 /** Of one attempt, milliseconds. */
 const ATTEMPT_MS = 2_500;
 
@@ -241,20 +231,16 @@ export class BootRequests extends Requests {
   }
 }
 
-const PAUSE = 500;
+const BOOT_RETRY_MS = 500;
 
 /** Rejects with the error of the last attempt: at once if waiting does not help. */
 export async function retryUnanswered<T>(open: () => Promise<T>, milliseconds: number, log: Log): Promise<T> {
-  for (let end = performance.now() + milliseconds, tries = 1; ; tries++) {
-    try {
-      return await open();
-    } catch (error) {
-      const missing = missingFor(error);
-      if (missing === undefined || performance.now() + PAUSE > end) throw error;
-      if (tries === 1) log.warn({ err: error }, `waiting for ${missing} (AMQP_NATS_TIMEOUT)`);
-    }
-    await new Promise((resolve) => setTimeout(resolve, PAUSE));
-  }
+  const shouldRetry = (error: unknown, failures: number): boolean => {
+    const missing = missingFor(error);
+    if (missing !== undefined && failures === 1) log.warn({ err: error }, `waiting for ${missing} (AMQP_NATS_TIMEOUT)`);
+    return missing !== undefined;
+  };
+  return await retry(open, { delayMs: BOOT_RETRY_MS, timeoutMs: milliseconds, shouldRetry });
 }
 
 /** What is missing and may be there in a moment; undefined if waiting does not help. */

@@ -9,6 +9,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Topology } from "@amqp/topology";
 import { type PulledMessage, STALE_LEADER_MS, type StorageWitness } from "../core/jetstream.ts";
 import type { Log } from "../logger.ts";
+import { TaskStatus } from "../util/background.ts";
 import { Code, hasCode, Requests } from "./api.ts";
 import type { ConnectionGuard, RequestConnection } from "./connection/connection.ts";
 import { nextAbove, publishedAt, readStreamState } from "./stream.ts";
@@ -99,9 +100,10 @@ export class RollbackGuard implements StorageWitness, ConnectionGuard {
     const delivered = { deliveredSequence: this.#deliveredSequence, deliveredTime: this.#deliveredTime };
     const known = { highest: this.highest, ...delivered, revision, lastChange };
     let suspectedAt: number | undefined;
+    const status = new TaskStatus({ name: "storage-check", failure: "cannot check whether NATS has lost data", log });
     this.#checks++;
     try {
-      for (let failures = 0; !this.#isRolledBack && connection.isUp; await sleep(RETRY_DELAY_MS)) {
+      for (; !this.#isRolledBack && connection.isUp; await sleep(RETRY_DELAY_MS)) {
         try {
           const loss = await this.#findLoss(requests, known);
           if (loss === undefined) return !this.#isRolledBack;
@@ -109,7 +111,7 @@ export class RollbackGuard implements StorageWitness, ConnectionGuard {
           const isClustered = connection.client.info?.cluster !== undefined;
           if (!isClustered || performance.now() - suspectedAt > STALE_LEADER_MS) this.trip(loss);
         } catch (error) {
-          log[++failures === 2 ? "warn" : "debug"]({ err: error }, "cannot check yet whether NATS has lost data");
+          status.failed(error);
         }
       }
       return false;

@@ -17,6 +17,7 @@ import {
 import type { FrontEnd } from "../core/virtual-host.ts";
 import type { Log } from "../logger.ts";
 import type { TrafficCounts } from "../traffic.ts";
+import { untilDone } from "../util/background.ts";
 import {
   ConnectionRegistry,
   type ConnectionStatistics,
@@ -256,16 +257,13 @@ class Port implements Listening, FrontEnd {
   async #reopen(): Promise<void> {
     if (this.#isReopening) return;
     this.#isReopening = true;
-    while (this.#isServing && !this.#isClosed && !this.#server.listening) {
-      try {
-        await bind(this.#server, this.#host, this.port);
-        if (!this.#isServing || this.#isClosed) this.#server.close();
-        else this.#log.info({ port: this.port }, `port ${this.port} is open again`);
-      } catch (error) {
-        this.#log.error({ err: error, port: this.port }, `port ${this.port} cannot be opened again yet`);
-        await new Promise((resolve) => setTimeout(resolve, REOPEN_INTERVAL).unref());
-      }
-    }
+    const task = { name: "listen", failure: `port ${this.port} cannot be opened again yet`, log: this.#log };
+    const isWanted = (): boolean => this.#isServing && !this.#isClosed && !this.#server.listening;
+    await untilDone({ ...task, delayMs: REOPEN_INTERVAL, isWanted }, async () => {
+      await bind(this.#server, this.#host, this.port);
+      if (!this.#isServing || this.#isClosed) this.#server.close();
+      else this.#log.info({ port: this.port }, `port ${this.port} is open again`);
+    });
     this.#isReopening = false;
   }
 

@@ -8,7 +8,8 @@
 import type { Binding, Interval, Queue } from "@amqp/topology";
 import { living } from "@amqp/topology";
 import { isFault, toFilters, toName } from "@amqp/translator";
-import { queueLock, type ReplicaContext, retryConflicts } from "../context.ts";
+import { TaskStatus, untilDone } from "../../util/background.ts";
+import { leaderTask, queueLock, type ReplicaContext, retryConflicts } from "../context.ts";
 import { type ConsumerState, ELECTION_TIMEOUT } from "../jetstream.ts";
 import { ownConsumers } from "../namespace.ts";
 import { anyAbove } from "../stream-search.ts";
@@ -62,16 +63,14 @@ export class Cleanup {
    */
   searchOrphansLater(): void {
     clearTimeout(this.#search);
-    this.#search = setTimeout(() => {
-      this.#searchOrphans().catch((error: unknown) => {
-        this.#context.log.debug({ err: error }, "looking for consumers without a queue failed; trying again");
-        if (!this.#closed) this.searchOrphansLater();
-      });
-    }, ELECTION_TIMEOUT).unref();
+    const task = leaderTask(this.#context, "orphans", "looking for consumers without a queue failed");
+    this.#search = setTimeout(
+      () => void untilDone({ ...task, delayMs: ELECTION_TIMEOUT }, () => this.#searchOrphans()),
+      ELECTION_TIMEOUT,
+    ).unref();
   }
 
   async #searchOrphans(): Promise<void> {
-    if (!this.#context.election.mayWrite) return;
     for (const { queue } of await ownConsumers(this.#context.jetstream)) {
       if (this.#context.topology.queue(queue) === undefined) this.scheduleLater(queue);
     }
@@ -84,18 +83,24 @@ export class Cleanup {
     this.#timers.clear();
   }
 
-  #schedule(queue: string, delay: number, next: number): void {
+  #schedule(queue: string, delay: number, next: number, earlier?: TaskStatus): void {
     if (this.#closed) return;
+    const status =
+      earlier ?? new TaskStatus(leaderTask(this.#context, "cleanup", "cleaning up a queue failed", { queue }));
     const timer = setTimeout(() => {
       this.#timers.delete(queue);
       void this.#context.mutex
-        .run(queueLock(queue), () => this.#do(queue))
+        .run(queueLock(queue), async () => {
+          const isDone = await this.#do(queue);
+          status.succeeded();
+          return isDone;
+        })
         .catch((error: unknown) => {
-          this.#context.log.warn({ err: error, queue }, "cleaning up a queue failed; trying again");
+          status.failed(error);
           return false;
         })
         .then((done) => {
-          if (!done && !this.#timers.has(queue)) this.#schedule(queue, next, Math.min(next * 2, LONGEST));
+          if (!done && !this.#timers.has(queue)) this.#schedule(queue, next, Math.min(next * 2, LONGEST), status);
         });
     }, delay);
     timer.unref();

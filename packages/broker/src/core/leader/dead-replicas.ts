@@ -2,11 +2,13 @@
  * What the leader does when a replica dies: its exclusive queues are deleted, and auto-delete queues of which it had the last
  * consumer; what its clients had not acknowledged is requeued (`recovery.ts`).
  */
-import type { ReplicaContext } from "../context.ts";
+
+import { untilDone } from "../../util/background.ts";
+import { leaderTask, type ReplicaContext } from "../context.ts";
 import type { Queues } from "./queues.ts";
 import type { Recovery } from "./recovery.ts";
 
-/** Milliseconds until a failed recovery after a replica's end is repeated. */
+/** Milliseconds until a replica's end is handled again, if this one was still reconciling. */
 const RETRY_PAUSE = 1000;
 /** Milliseconds after which no pull request that a replica made before its lease ended is left. */
 const LAST_PULL_TTL = 3000;
@@ -40,13 +42,13 @@ export class DeadReplicas {
     // Gateways are stopped, and programs that only looked come and go.
     const level = isReleased || replicas.wasVisitor(id) ? "debug" : "warn";
     log[level]({ replica: id }, "a replica is gone; requeueing what its clients had not acknowledged");
-    try {
+    const task = leaderTask(this.#context, "recovery", "recovery after a replica's end failed", { replica: id });
+    await untilDone(task, async () => {
+      await replicas.untilReturned();
+      if (replicas.owns(id)) return;
       await this.#flagAll();
       await Promise.all([this.#queues.replicaExpired(id), this.#recoverAll()]);
-    } catch (error) {
-      log.warn({ err: error, replica: id }, "recovery after a replica's end failed; trying again");
-      this.#retry(id, isReleased);
-    }
+    });
   }
 
   /**
@@ -56,18 +58,8 @@ export class DeadReplicas {
   async begin(starting: boolean): Promise<void> {
     await this.#flagAll();
     if (starting) await this.#recoverAll();
-    else void this.#recoverMeanwhile();
-  }
-
-  async #recoverMeanwhile(): Promise<void> {
-    // The next leader begins anew.
-    if (!this.#context.election.mayWrite) return;
-    try {
-      await this.#recoverAll();
-    } catch (error) {
-      this.#context.log.warn({ err: error }, "a new leader's recovery of all queues failed; trying again");
-      setTimeout(() => void this.#recoverMeanwhile(), RETRY_PAUSE).unref();
-    }
+    else
+      void untilDone(leaderTask(this.#context, "recovery", "a new leader's recovery failed"), () => this.#recoverAll());
   }
 
   async #recoverAll(): Promise<void> {

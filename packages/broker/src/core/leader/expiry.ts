@@ -8,6 +8,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Queue } from "@amqp/topology";
+import { TaskStatus } from "../../util/background.ts";
 import type { ReplicaContext } from "../context.ts";
 import type { ConsumerState, ReadMessage } from "../jetstream.ts";
 import type { PropertyCodec } from "../message.ts";
@@ -32,6 +33,7 @@ interface Watched {
   /** When it was last known to be in use. */
   usedAt: number;
   isBusy: boolean;
+  status?: TaskStatus;
   lookedAt: number;
   /** When its first message will expire, if the latest look has found one that does; one that has may be followed by others. */
   dueAt: number;
@@ -110,10 +112,18 @@ export class Expiry {
     for (const watched of this.#watched.values()) {
       if (watched.isBusy) continue;
       watched.isBusy = true;
+      const { log } = this.#context;
+      watched.status ??= new TaskStatus({
+        name: "expiry",
+        failure: "expiring messages failed",
+        fields: { queue: watched.queue.name },
+        log,
+      });
       void this.#follow(watched)
-        .catch((error: unknown) => {
-          this.#context.log.debug({ err: error, queue: watched.queue.name }, "expiring a queue's messages failed");
-        })
+        .then(
+          () => watched.status?.succeeded(),
+          (error: unknown) => watched.status?.failed(error),
+        )
         .finally(() => {
           watched.isBusy = false;
         });

@@ -1,6 +1,7 @@
 import type { Queue } from "@amqp/topology";
 import { isRefusal } from "../../refusals.ts";
-import type { ReplicaContext } from "../context.ts";
+import { untilDone } from "../../util/background.ts";
+import { leaderTask, type ReplicaContext } from "../context.ts";
 import type { Held } from "../jetstream.ts";
 import type { PropertyCodec } from "../message.ts";
 import type { LeaderOperations, Subscribed } from "../replicas/rpc.ts";
@@ -17,8 +18,6 @@ import { Recovery } from "./recovery.ts";
 import { Repair } from "./repair.ts";
 import { SingleCopyQueues } from "./single-copy.ts";
 import { SubscriptionRegistry } from "./subscriptions.ts";
-
-const REPAIR_RETRY_MS = 2_000;
 
 export class Leader {
   readonly exchanges: Exchanges;
@@ -91,11 +90,8 @@ export class Leader {
 
   /** A NATS server restarted, and may not have loaded every consumer. A new leader checks them when it reconciles. */
   jetstreamRestarted(): void {
-    if (!this.#context.election.mayWrite) return;
-    this.#repair.consumers().catch((error: unknown) => {
-      this.#context.log.warn({ err: error }, "checking the consumers after a NATS restart failed; trying again");
-      setTimeout(() => this.jetstreamRestarted(), REPAIR_RETRY_MS).unref();
-    });
+    const task = leaderTask(this.#context, "repair", "checking the consumers after a NATS restart failed");
+    void untilDone(task, () => this.#repair.consumers());
   }
 
   /** A queue's record changed. */

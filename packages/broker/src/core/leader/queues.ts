@@ -10,19 +10,11 @@ import type { Binding, Owner, Queue, QueueRecord, Topology } from "@amqp/topolog
 import { checkName, implicitFilter, isWord, toName } from "@amqp/translator";
 import { isRefusal, type Refusal, refuse, refuseFault } from "../../refusals.ts";
 import { ConsumerMissing } from "../consumer-state.ts";
-import {
-  checkQuorum,
-  isForeign,
-  queueLock,
-  type ReplicaContext,
-  readyQueue,
-  retryConflicts,
-  usableQueue,
-} from "../context.ts";
+import { isForeign, queueLock, type ReplicaContext, readyQueue, retryConflicts, usableQueue } from "../context.ts";
 import { firstDifference } from "../difference.ts";
 import { type ConsumerSpec, type CreatedConsumer, ELECTION_TIMEOUT, isUnanswered } from "../jetstream.ts";
 import type { Done } from "../replicas/rpc.ts";
-import type { QueueSpec } from "../virtual-host.ts";
+import { checkQuorum, type QueueSpec } from "../specs.ts";
 import type { ConsumerFilters, QueueCleanup } from "./bindings.ts";
 import type { Exchanges } from "./exchanges.ts";
 import { FormerQueues } from "./former-queues.ts";

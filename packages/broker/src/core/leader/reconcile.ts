@@ -7,7 +7,8 @@
  */
 import type { Queue } from "@amqp/topology";
 import { hasOpen } from "@amqp/topology";
-import { exchangeLock, queueLock, type ReplicaContext } from "../context.ts";
+import { untilDone } from "../../util/background.ts";
+import { exchangeLock, leaderTask, queueLock, type ReplicaContext } from "../context.ts";
 import { type ConsumerState, isUnanswered } from "../jetstream.ts";
 import { ownConsumers } from "../namespace.ts";
 import type { Subscribed } from "../replicas/rpc.ts";
@@ -18,8 +19,6 @@ import type { QueueLifecycle } from "./queues.ts";
 import type { Repair } from "./repair.ts";
 import type { SubscriptionRegistry } from "./subscriptions.ts";
 
-/** Milliseconds until a queue whose consumer has no leader is tried again. */
-const RETRY_PAUSE = 2_000;
 /** How many queues are reconciled at once. */
 const AT_ONCE = 16;
 
@@ -80,7 +79,7 @@ export async function reconcile(parts: ReconcileParts, starting: boolean): Promi
 async function reconcileLater(parts: ReconcileParts, queue: Queue, starting: boolean): Promise<void> {
   const { context } = parts;
   const unbound = new Set<string>();
-  try {
+  await untilDone(leaderTask(context, "reconcile", "reconciling a queue failed", { queue: queue.name }), async () => {
     if (queue.server !== undefined) await context.jetstream.consumerState(queue.name);
     await context.mutex.run(queueLock(queue.name), async () => {
       const state = await context.jetstream.consumerState(queue.name);
@@ -88,10 +87,7 @@ async function reconcileLater(parts: ReconcileParts, queue: Queue, starting: boo
       if (present?.id === queue.id) await reconcileQueue(parts, present, state, starting, unbound);
     });
     for (const exchange of unbound) await parts.exchanges.bindingsRemoved(exchange);
-  } catch (error) {
-    context.log.warn({ err: error, queue: queue.name }, "reconciling a queue failed; trying again");
-    if (context.election.mayWrite) setTimeout(() => void reconcileLater(parts, queue, starting), RETRY_PAUSE).unref();
-  }
+  });
 }
 
 /** Who is subscribed is not stored: it is asked of every replica. */

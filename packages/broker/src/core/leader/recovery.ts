@@ -5,7 +5,9 @@
  * restarted, or the leader changed. Only the leader does this: two recoveries at once would requeue what is on its way to a
  * client.
  */
-import { type ReplicaContext, readyQueue } from "../context.ts";
+
+import { untilDone } from "../../util/background.ts";
+import { leaderTask, type ReplicaContext, readyQueue } from "../context.ts";
 import { ownConsumers } from "../namespace.ts";
 import { withRequeued } from "../replicas/replica-lease.ts";
 import type { Holding } from "../replicas/rpc.ts";
@@ -71,10 +73,8 @@ export class Recovery {
   }
 
   #recoverLater(name: string): void {
-    setTimeout(() => {
-      if (!this.#context.election.mayWrite || this.#context.topology.queue(name) === undefined) return;
-      this.recover(name).catch(() => this.#recoverLater(name));
-    }, RETRY_PAUSE).unref();
+    const task = leaderTask(this.#context, "recovery", "recovering a queue failed", { queue: name });
+    setTimeout(() => void untilDone(task, () => this.recover(name)), RETRY_PAUSE).unref();
   }
 
   async recoverEach(names: readonly string[]): Promise<void> {

@@ -9,6 +9,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { DeadLetterPolicy, Topology } from "@amqp/topology";
 import { isFault, toName, toWord } from "@amqp/translator";
 import type { Log } from "../../logger.ts";
+import { untilDone } from "../../util/background.ts";
 import type { PublishOutcome } from "../jetstream.ts";
 import type { DeathReason, PastDeath, PropertyCodec } from "../message.ts";
 import type { Routing } from "../routing/routing.ts";
@@ -52,26 +53,22 @@ export class DeadLetters {
       await sleep(AGAIN, undefined, { ref: false });
     }
     const keys = policy.key === undefined ? [message.routingKey, ...letter.copies] : [policy.key];
-    for (let tries = 1; isHeld(); tries++) {
-      try {
-        await this.#topology.sync();
-        const routes = this.#routesOf(policy.exchange, keys);
-        if (routes === undefined) return true;
-        const excluded = this.#circles(routes, letter.deaths);
-        const { properties, format, body } = letter;
-        const outcome = await new Promise<PublishOutcome>((resolve) => {
-          const sink = { published: (_: number, known: PublishOutcome) => resolve(known) };
-          const publish = { properties, format, body: [body], sink, tag: 0, isDeadLetter: true } as const;
-          this.#routing.publishToAll(routes, publish, excluded);
-        });
-        if (outcome === "stored") return true;
-        if (tries === 1) this.#log.warn({ queue, outcome }, "a dead letter was not stored; trying again");
-      } catch (error) {
-        if (tries === 1) this.#log.warn({ queue, err: error }, "a dead letter was not published; trying again");
-      }
-      await sleep(AGAIN, undefined, { ref: false });
-    }
-    return false;
+    const task = { name: "dead-letter", failure: "a dead letter was not stored", fields: { queue }, log: this.#log };
+    const isDone = await untilDone({ ...task, delayMs: AGAIN, isWanted: isHeld }, async () => {
+      await this.#topology.sync();
+      const routes = this.#routesOf(policy.exchange, keys);
+      if (routes === undefined) return true;
+      const excluded = this.#circles(routes, letter.deaths);
+      const { properties, format, body } = letter;
+      const outcome = await new Promise<PublishOutcome>((resolve) => {
+        const sink = { published: (_: number, known: PublishOutcome) => resolve(known) };
+        const publish = { properties, format, body: [body], sink, tag: 0, isDeadLetter: true } as const;
+        this.#routing.publishToAll(routes, publish, excluded);
+      });
+      if (outcome === "stored") return true;
+      throw new Error(`its publish was answered "${outcome}"`);
+    });
+    return isDone === true;
   }
 
   #routesOf(exchange: string, keys: readonly string[]): readonly [Route, ...Route[]] | undefined {

@@ -8,6 +8,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { QueuePolicy, Topology } from "@amqp/topology";
 import { fromSubject, toName } from "@amqp/translator";
+import type { Log } from "../../logger.ts";
 import type { Credit, CreditWaiter } from "../credit.ts";
 import { Fetch } from "../fetch.ts";
 import type { JetStream, PulledMessage } from "../jetstream.ts";
@@ -401,6 +402,7 @@ export class LocalSubscription implements CreditWaiter, Member {
 
 /** What a queue needs from its replica. */
 export interface QueueOptions {
+  readonly log: Log;
   readonly codec: PropertyCodec;
   readonly tracer?: Tracer | undefined;
   readonly deadLetters: Pick<DeadLetters, "send">;

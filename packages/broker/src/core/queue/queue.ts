@@ -4,9 +4,10 @@
  * `LocalQueues` has one for each queue that a client of this replica has used. It lives as long as the queue, not as long as
  * its consumers: it remembers what was delivered before, for the redelivered flag.
  */
-import { setTimeout as sleep } from "node:timers/promises";
+
 import type { Queue, Topology } from "@amqp/topology";
 import { atMost } from "../../util/at-most.ts";
+import { untilDone } from "../../util/background.ts";
 import { Fetch } from "../fetch.ts";
 import type { JetStream } from "../jetstream.ts";
 import type { Subscribed } from "../replicas/rpc.ts";
@@ -384,22 +385,24 @@ export class LocalQueue {
   }
 
   async #recover(recovery: number): Promise<void> {
-    while (recovery === this.#recovery && !this.#isDeleted) {
-      try {
-        const written = await this.#options.recover(this.name);
+    const task = {
+      name: "recovery",
+      failure: "recovering a queue failed",
+      fields: { queue: this.name },
+      log: this.#options.log,
+    };
+    // Another disconnect ends this recovery.
+    const isWanted = (): boolean => recovery === this.#recovery && !this.#isDeleted;
+    await untilDone({ ...task, delayMs: RECOVERY_PAUSE, isWanted }, async () => {
+      const written = await this.#options.recover(this.name);
+      if (recovery !== this.#recovery) return;
+      if (this.#restarted && written > 0) {
+        this.#redelivered.flagUpTo(written);
+        await this.#options.flagRedelivered(this.name, written);
         if (recovery !== this.#recovery) return;
-        if (this.#restarted && written > 0) {
-          this.#redelivered.flagUpTo(written);
-          await this.#options.flagRedelivered(this.name, written);
-          if (recovery !== this.#recovery) return;
-        }
-        this.#restarted = false;
-        break;
-      } catch {
-        // JetStream is not available yet, or disconnected again: then `disconnected` is called, and this ends.
-        await sleep(RECOVERY_PAUSE, undefined, { ref: false });
       }
-    }
+      this.#restarted = false;
+    });
     if (recovery === this.#recovery && this.#options.holdsLease()) this.#sharedPull.reconnected();
   }
 

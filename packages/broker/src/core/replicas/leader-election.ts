@@ -8,6 +8,7 @@
  */
 import { type Bucket, LEADER_KEY, Lease, type LeaseCheck, type Topology } from "@amqp/topology";
 import type { Log } from "../../logger.ts";
+import { TaskStatus } from "../../util/background.ts";
 import { LEASE_TTL, type ReplicaLease } from "./replica-lease.ts";
 
 /**
@@ -28,6 +29,7 @@ export class LeaderElection {
   readonly #log: Log;
   readonly #mayLead: () => boolean;
   readonly #reconcile: () => Promise<void>;
+  readonly #status: TaskStatus;
   #state: "following" | "reconciling" | "leading" | "closed" = "following";
   #lease: Lease | undefined;
   #trying: Promise<void> | undefined;
@@ -49,6 +51,7 @@ export class LeaderElection {
     this.#topology = topology;
     this.#replicaLease = replicaLease;
     this.#log = log;
+    this.#status = new TaskStatus({ name: "election", failure: "could not become the topology leader", log });
     this.#reconcile = reconcile;
   }
 
@@ -124,8 +127,9 @@ export class LeaderElection {
       }
       this.#lease = lease;
       await this.#lead();
+      this.#status.succeeded();
     } catch (error) {
-      this.#log.warn({ err: error }, "could not become the topology leader; trying again");
+      this.#status.failed(error);
       await this.resign();
       this.#retryLater();
     }

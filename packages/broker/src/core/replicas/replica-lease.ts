@@ -9,6 +9,7 @@ import { randomBytes } from "node:crypto";
 import { type Bucket, type Fleet, Lease, type ReplicaRecord, replicaKey, type Topology } from "@amqp/topology";
 import type { NameRule } from "@amqp/translator";
 import type { Log } from "../../logger.ts";
+import { untilDone } from "../../util/background.ts";
 
 /** How long a lease lasts without a refresh, milliseconds: what a crash costs before others may take over. */
 export const LEASE_TTL = 3000;
@@ -177,8 +178,14 @@ export class ReplicaLease {
     let taken = this.#id;
     this.#log.warn({ replica: this.#id }, "the replica lease lapsed; taking a new one");
     this.#listener?.lost();
-    for (let pause = FIRST_PAUSE; !this.#isReleased(); pause = Math.min(pause * 2, LONGEST_PAUSE)) {
-      try {
+    const task = {
+      name: "lease",
+      failure: "no replica lease yet",
+      log: this.#log,
+      isWanted: () => !this.#isReleased(),
+    };
+    await untilDone({ ...task, delayMs: FIRST_PAUSE, maxDelayMs: LONGEST_PAUSE }, async () => {
+      do {
         if (!this.held()) {
           // An attempt without an answer may have taken it: repeated under the same id, it leaves no lease that nobody holds.
           if (taken === this.#id) {
@@ -193,17 +200,11 @@ export class ReplicaLease {
         await this.#topology.sync();
         await this.#listener?.renamed(former, { from, until });
         if (this.#isReleased()) return;
-        if (!this.held()) continue;
-        this.#state = "held";
-        this.#listener?.regained();
-        this.#log.info({ replica: this.#id }, "this replica has a lease again");
-        return;
-      } catch (error) {
-        // Once is enough to tell why.
-        this.#log[pause === FIRST_PAUSE ? "warn" : "debug"]({ err: error }, "no replica lease yet; trying again");
-        await new Promise((resolve) => setTimeout(resolve, pause));
-      }
-    }
+      } while (!this.held());
+      this.#state = "held";
+      this.#listener?.regained();
+      this.#log.info({ replica: this.#id }, "this replica has a lease again");
+    });
   }
 }
 

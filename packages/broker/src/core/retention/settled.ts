@@ -6,6 +6,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { FilterIndex } from "@amqp/translator";
+import { TaskStatus } from "../../util/background.ts";
 import type { ReplicaContext } from "../context.ts";
 import type { ConsumerState, Held, StoredMessage, StreamState, TrimmedStream } from "../jetstream.ts";
 import type { WantedInterval } from "./removable.ts";
@@ -44,6 +45,7 @@ export class SettledMessages {
   readonly #context: ReplicaContext;
   readonly #stream: TrimmedStream;
   readonly #examined: Map<string, Examined> = new Map();
+  readonly #status: TaskStatus;
   #running: Promise<void> | undefined;
   #next = Number.POSITIVE_INFINITY;
   #isClosed: boolean = false;
@@ -51,6 +53,7 @@ export class SettledMessages {
   constructor(context: ReplicaContext, stream: TrimmedStream) {
     this.#context = context;
     this.#stream = stream;
+    this.#status = new TaskStatus({ name: "trim", failure: "removing settled messages failed", log: context.log });
   }
 
   async close(): Promise<void> {
@@ -70,9 +73,10 @@ export class SettledMessages {
     const worthwhile = view.consumers.filter((state) => this.#isWorthwhile(state, view.stream)).slice(0, QUEUES);
     if (worthwhile.length === 0) return false;
     this.#running = this.#removeOf(worthwhile, view)
-      .catch((error: unknown) => {
-        this.#context.log.warn({ err: error }, "removing settled messages failed; trying again");
-      })
+      .then(
+        () => this.#status.succeeded(),
+        (error: unknown) => this.#status.failed(error),
+      )
       .finally(() => {
         this.#running = undefined;
       });

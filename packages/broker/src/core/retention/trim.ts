@@ -5,6 +5,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { FilterIndex, intersects } from "@amqp/translator";
+import { TaskStatus } from "../../util/background.ts";
 import type { ReplicaContext } from "../context.ts";
 import type { ConsumerState, StreamState, TrimmedStream } from "../jetstream.ts";
 import { FORMAT } from "../replicas/replica-lease.ts";
@@ -63,9 +64,7 @@ export class Trim {
   #heldBy: string | undefined;
   /** Replicas of older versions, which prevent the trim. */
   #older: string = "";
-  /** Checks that have failed since the last complete one, and the reason that was logged last. */
-  #failures = 0;
-  #warned: string = "";
+  readonly #status: TaskStatus;
   /** The missing consumers that were logged last. */
   #missing: string = "";
   #timer: NodeJS.Timeout | undefined;
@@ -74,6 +73,8 @@ export class Trim {
 
   constructor(context: ReplicaContext, { stream, keep }: TrimOptions, filters: ConsumerFilters) {
     this.#context = context;
+    const failure = "the stream is not trimmed and keeps consumed messages";
+    this.#status = new TaskStatus({ name: "trim", failure, log: context.log });
     this.#kept = keep && new KeptHistory(keep);
     this.#stream = stream;
     this.#consumers = new ConsumerStates(context, stream, filters);
@@ -112,17 +113,9 @@ export class Trim {
     try {
       if (await this.#look()) return this.#pace.isBounded ? PAUSE : Math.min(Math.max(pause, PAUSE) * 2, LONGEST_PAUSE);
     } catch (error) {
-      this.#failed(error);
+      this.#status.failed(error);
     }
     return this.#pace.isFull ? PAUSE_WHEN_FULL : PAUSE;
-  }
-
-  /** A single failure is normal during an election. From the second on, each reason is logged once. */
-  #failed(error: unknown): void {
-    const reason = error instanceof Error ? error.message : String(error);
-    const level = ++this.#failures > 1 && reason !== this.#warned ? "warn" : "debug";
-    if (level === "warn") this.#warned = reason;
-    this.#context.log[level]({}, `the stream is not trimmed and keeps consumed messages: ${reason}`);
   }
 
   /** Resolves to whether nothing can be removed, as the time before. */
@@ -160,8 +153,7 @@ export class Trim {
     this.#holder = floor.holder;
     this.#heldBy = floor.holder?.queue;
     if (floor.holder !== undefined) await this.#compact(view.upTo(limit), floor, mayRemove, began);
-    this.#failures = 0;
-    this.#warned = "";
+    this.#status.succeeded();
     return false;
   }
 

@@ -153,6 +153,7 @@ export class Site {
       },
       deadLetters: { send: async () => true },
       trims: this.trims,
+      log: { debug() {}, info() {}, warn() {}, error() {} },
       flaggedUpTo: 0,
       self: () => "self",
       holdsLease: () => this.lease,

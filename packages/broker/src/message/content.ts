@@ -1,0 +1,23 @@
+/** A stored message as AMQP 0-9-1 content. */
+import { checkProperties, NO_PROPERTIES } from "@amqp/codec";
+import type { Delivery } from "../core/message.ts";
+import { type Content, toAmqp091 } from "./convert.ts";
+
+/** The properties that were checked last: consecutive deliveries often have the same. */
+let checked: Uint8Array = NO_PROPERTIES;
+
+/**
+ * A delivery's properties and body, also where it was published by AMQP 1.0. What another NATS client wrote in place of
+ * properties must not break a client's connection: there are none then (HIP §2.2).
+ */
+export function contentOf(delivery: Pick<Delivery, "format" | "properties" | "body">): Content {
+  const { format, properties, body } = delivery;
+  try {
+    if (format === "amqp-1.0") return toAmqp091({ head: properties, payload: body });
+    if (properties !== checked) checkProperties(properties);
+    checked = properties;
+    return { properties, body };
+  } catch {
+    return { properties: NO_PROPERTIES, body };
+  }
+}
