@@ -13,8 +13,11 @@ import { packageFolders } from "./workspace.mjs";
 
 const SHIPPED = "--filter './packages/*' --filter './apps/*'";
 
-/** @returns {Promise<number>} the exit code: 0 when every check passed */
-export async function check(env) {
+/**
+ * @param {...(pass: Function) => Promise<void>} groups the checks to run: `lint`, `types`, `published`
+ * @returns {Promise<number>} the exit code: 0 when every check passed
+ */
+export async function check(env, ...groups) {
   const failed = [];
   const pass = async (what, command, ...args) => {
     try {
@@ -25,10 +28,23 @@ export async function check(env) {
       console.error(`check: ${error.message}`);
     }
   };
+  for (const group of groups) await group(pass);
+  console.log(failed.length === 0 ? "check: all passed" : `check: failed: ${failed.join(", ")}`);
+  return failed.length === 0 ? 0 : 1;
+}
+
+export async function lint(pass) {
   await pass("biome", "pnpm", "exec", "biome", "check", "--error-on-warnings", ".");
+  await pass("import rules", "node", "scripts/lint-imports.mjs", "apps", "packages", "e2e", "scripts");
+}
+
+export async function types(pass) {
   await pass("tsc", "pnpm", "exec", "tsc", "-b");
   await pass("tsc of the tests", "pnpm", "exec", "tsc", "-p", "scripts/tsconfig.json");
   await pass("tsc of the page", "pnpm", "exec", "tsc", "-p", "apps/gateway/ui");
+}
+
+export async function published(pass) {
   await pass("exports", "node", "scripts/api-reports.mjs", "--check");
   await pass("licences", "sh", "-c", `pnpm ${SHIPPED} licenses list --prod --json | node scripts/licenses.mjs`);
   for (const folder of packageFolders()) {
@@ -45,6 +61,4 @@ export async function check(env) {
       rmSync(packed, { recursive: true, force: true });
     }
   }
-  console.log(failed.length === 0 ? "check: all passed" : `check: failed: ${failed.join(", ")}`);
-  return failed.length === 0 ? 0 : 1;
 }

@@ -6,12 +6,14 @@
  */
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { check } from "./check.mjs";
+import { check, lint, published, types } from "./check.mjs";
 import { root, run } from "./child.mjs";
 import { natsServer } from "./nats-server.mjs";
 import { release } from "./release.mjs";
 import { toolchain } from "./toolchain.mjs";
 import { buildPackages, installPackages } from "./workspace.mjs";
+
+const VITEST = ["node_modules/vitest/vitest.mjs", "run", "--reporter=default", "--reporter=./scripts/totals.ts"];
 
 const verbs = {
   /** The gateway, with the arguments given: `npm start -- --port 0`. It finds its nats-server itself. */
@@ -25,6 +27,9 @@ const verbs = {
 
   /** Every test but those named *.slow.test.ts, with the arguments given: `npm test -- packages/codec`. */
   test: (tools) => test(tools, "--project=!slow*"),
+
+  /** Only the tests named *.slow.test.ts. */
+  "test:slow": (tools) => test(tools, "--project=slow*"),
 
   /** Every test: `npm run test:all`. */
   "test:all": (tools) => test(tools),
@@ -40,7 +45,24 @@ const verbs = {
   /** What CI refuses besides failing tests: format and lint, types, and packages that would publish broken. */
   async check({ env }) {
     await buildPackages(env);
-    return check(env);
+    return check(env, lint, types, published);
+  },
+
+  lint: ({ env }) => check(env, lint),
+
+  typecheck: ({ env }) => check(env, types),
+
+  async build({ env }) {
+    await buildPackages(env);
+    return 0;
+  },
+
+  /** The gateway from its sources, restarted whenever one changes. The build provides the management page. */
+  async dev({ env, node, args }) {
+    await buildPackages(env);
+    const program = fileURLToPath(new URL("apps/gateway/src/main.ts", root));
+    const flags = ["--watch", "--experimental-strip-types", "--conditions=@amqp/source"];
+    return run(node, [...flags, program, ...args], { cwd: env.INIT_CWD, env, forwardInterrupt: true });
   },
 
   /** What a release would publish; with `--publish`, the release itself. */
@@ -53,10 +75,9 @@ const verbs = {
 /** vitest over the whole house; what the projects are is in vitest.config.ts. */
 async function test({ env, node, args }, ...projects) {
   await buildPackages(env);
-  const vitest = ["node_modules/vitest/vitest.mjs", "run", "--reporter=default", "--reporter=./scripts/totals.ts"];
   // Dozens of gateways boot: what Node makes of their sources is kept for the next one.
   const compiled = { NODE_COMPILE_CACHE: fileURLToPath(new URL("node_modules/.cache/node", root)) };
-  return run(node, [...vitest, ...projects, ...args], { env: { ...compiled, ...(await natsServer(env)) } });
+  return run(node, [...VITEST, ...projects, ...args], { env: { ...compiled, ...(await natsServer(env)) } });
 }
 
 const [verb = "", ...args] = process.argv.slice(2);

@@ -1,17 +1,16 @@
 /**
  * The import rules of the house (CONTRIBUTING.md) are linter rules. Here each is shown a file that breaks it and one
- * that keeps it, laid out in a folder of its own under this repository's biome.json: biome reports nothing on standard
+ * that keeps it, laid out in a folder of its own and checked by lint-imports.mjs: biome reports nothing on standard
  * input, and a violating file must not stand in the tree itself.
  */
 import { spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { createRequire } from "node:module";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
-const root = new URL("../..", import.meta.url);
-const biome = createRequire(import.meta.url).resolve("@biomejs/biome/bin/biome");
+const script = fileURLToPath(new URL("../lint-imports.mjs", import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), "imports-"));
 
 /** file, what it imports, and a piece of the message it must earn (absent: it is allowed). */
@@ -104,6 +103,16 @@ const cases: readonly (readonly [file: string, from: string, message?: string])[
   ["packages/broker/test/queue.test.ts", "../../topology/src/topology.ts", "reaches into another"],
   ["packages/broker/test/queue.test.ts", "../src/core/queue/queue.ts"],
   ["e2e/clients/amqplib.test.ts", "../../packages/codec/src/frames.ts", "reaches into another"],
+  ["packages/broker/src/amqp091/outbox.ts", "../amqp10/output.ts", "No front end imports another"],
+  ["packages/broker/src/amqp10/output.ts", "../amqp091/outbox.ts", "No front end imports another"],
+  ["packages/broker/src/management/management.ts", "../amqp091/outbox.ts", "No front end imports another"],
+  ["packages/broker/src/amqp10/output.ts", "../message/convert.ts"],
+  ["packages/broker/src/amqp10/output.ts", "../boot/open.ts", "boot/ composes the broker"],
+  ["packages/broker/src/index.ts", "./boot/open.ts"],
+  ["packages/broker/src/message/convert.ts", "../amqp10/output.ts", "below all front ends"],
+  ["packages/broker/src/arguments/arguments.ts", "../amqp091/outbox.ts", "below all front ends"],
+  ["packages/broker/src/core/retention/trim.ts", "../leader/queues.ts", "neither the leader nor core/queue/"],
+  ["packages/broker/src/util/retry.ts", "../core/jetstream.ts", "nothing of the broker but its logger"],
 ];
 
 const forms = {
@@ -129,16 +138,12 @@ cases.forEach(([file, from], index) => {
 });
 
 beforeAll(() => {
-  const config = JSON.parse(readFileSync(new URL("biome.json", root), "utf8")) as Record<string, unknown>;
-  delete config.vcs;
-  delete config.$schema;
-  writeFileSync(join(folder, "biome.json"), JSON.stringify(config));
   for (const [file, written] of lines) {
     mkdirSync(dirname(join(folder, file)), { recursive: true });
     writeFileSync(join(folder, file), `${written.join("\n")}\n`);
   }
-  const only = ["lint", "--only=style/noRestrictedImports", "--reporter=github", "--max-diagnostics=none", "."];
-  const run = spawnSync(process.execPath, [biome, ...only], { cwd: folder, encoding: "utf8" });
+  const only = ["--reporter=github", "--max-diagnostics=none", "."];
+  const run = spawnSync(process.execPath, [script, ...only], { cwd: folder, encoding: "utf8" });
   for (const line of run.stdout.split("\n")) {
     const place = /file=(?<file>[^,]+),line=(?<line>\d+).*?::(?<message>.*)$/.exec(line)?.groups;
     if (place === undefined) continue;

@@ -1,0 +1,215 @@
+/**
+ * The import rules of ARCHITECTURE.md, each stated once. Biome does not merge the options of
+ * overlapping overrides, so this script expands the rules into a temporary configuration. The arguments, paths and flags, go to Biome.
+ */
+import { spawnSync } from "node:child_process";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+
+const forbid = (message, ...group) => ({ message, group: group.flat() });
+const folders = (...names) => names.map((name) => `**/${name}/**`);
+const files = (...names) => names.map((name) => `**/${name}.ts`);
+const folderExcept = (folder, ...names) => [`**/${folder}/**`, ...names.map((name) => `!**/${folder}/${name}.ts`)];
+const packagesExcept = (...names) => ["@amqp/**", ...names.map((name) => `!@amqp/${name}`)];
+
+const NOT_RELATIVE = ["**", "!./**", "!../**"];
+const CORE_PORTS = ["virtual-host", "message", "credit", "jetstream"];
+const FRONT_ENDS = ["amqp091", "amqp10", "management", "servicebus"];
+const ABOVE_CORE = [...FRONT_ENDS, "message", "arguments", "server", "auth"];
+const CORE_ROOTS = files("replica", "local-virtual-host");
+
+const deepImport = forbid(
+  "No package reaches into another: import what its index.ts exports.",
+  "@amqp/*/**",
+  "**/{codec,codec10,engine10,selector,translator,topology,broker,gateway}/{src,dist}/**",
+);
+const natsClient = forbid("Only files named nats.ts, or inside a folder nats/, know the NATS client.", "@nats-io/**");
+const sockets = forbid(
+  "Only broker/src/server/ opens sockets: use the transport port.",
+  "node:net",
+  "net",
+  "node:tls",
+  "tls",
+);
+const boot = forbid("boot/ composes the broker: only the package's entry points import it.", folders("boot"));
+const corePackages = forbid(
+  "core/ and nats/ import codec, topology and translator, and no other package.",
+  packagesExcept("codec", "topology", "translator"),
+);
+const frontEnd = (own, ...morePorts) => [
+  forbid(
+    "No front end imports another: move shared code to message/, arguments/ or server/.",
+    folders(...FRONT_ENDS.filter((name) => name !== own)),
+  ),
+  forbid(
+    "A front end knows the ports of core/ only, and not nats/.",
+    folderExcept("core", ...CORE_PORTS, ...morePorts),
+    folders("nats"),
+  ),
+];
+
+/** A zone inherits the rules of the zone around it, except those that it is `exempt` from. */
+const zone = (path, rules, ...zones) => ({ path, rules, zones, exempt: [] });
+const exempt = (path, ...rules) => ({ ...zone(path, []), exempt: rules });
+const natsAdapters = [exempt("**/nats", natsClient), exempt("**/nats.ts", natsClient)];
+
+const core = zone(
+  "core",
+  [
+    forbid(
+      "core/ speaks no protocol's terms, and knows JetStream by its port.",
+      folders(...ABOVE_CORE, "nats"),
+      "@amqp/codec",
+    ),
+    corePackages,
+  ],
+  zone("queue", [
+    forbid(
+      "core/queue/ knows neither the leader nor the other replicas.",
+      folders("leader", "retention"),
+      folderExcept("replicas", "rpc"),
+      files("context"),
+      CORE_ROOTS,
+    ),
+  ]),
+  zone("leader", [forbid("core/leader/ knows queues by the context that it is given.", folders("queue"), CORE_ROOTS)]),
+  zone("{retention,routing,monitoring}", [
+    forbid("This part of core/ knows neither the leader nor core/queue/.", folders("leader", "queue"), CORE_ROOTS),
+  ]),
+  zone("replicas", [
+    forbid(
+      "core/replicas/ is below the rest of core/.",
+      folders("leader", "queue", "retention"),
+      files("context"),
+      CORE_ROOTS,
+    ),
+  ]),
+);
+
+const broker = zone(
+  "packages/broker/src",
+  [
+    forbid(
+      "broker imports the codecs, engine10, selector, topology and translator, and no other package.",
+      packagesExcept("codec", "codec10", "engine10", "selector", "topology", "translator"),
+    ),
+    natsClient,
+    sockets,
+    boot,
+  ],
+  exempt("{index,deprecated}.ts", boot, natsClient),
+  zone(
+    "amqp091",
+    frontEnd("amqp091"),
+    zone("{channel,methods}", [
+      forbid(
+        "A channel knows its connection as ChannelConnection, the interface that it declares.",
+        "../{connection,handshake,heartbeat}.ts",
+      ),
+    ]),
+  ),
+  zone("amqp10", frontEnd("amqp10")),
+  zone("management", frontEnd("management", "monitoring/*", "specs", "difference")),
+  zone(
+    "servicebus",
+    [
+      forbid(
+        "servicebus/ knows a connection by the ports of amqp10/, and core/ by its ports.",
+        folderExcept("core", ...CORE_PORTS, "fetch"),
+        folderExcept(
+          "amqp10",
+          "nodes",
+          "link-connection",
+          "answers",
+          "confirms",
+          "coordinator",
+          "delivered",
+          "transactions",
+        ),
+        folders("amqp091", "management", "server"),
+      ),
+    ],
+    ...natsAdapters,
+  ),
+  zone("{message,arguments}", [
+    forbid(
+      "message/ and arguments/ are below all front ends, and know only the ports of core/.",
+      folders(...FRONT_ENDS, "server", "auth", "nats"),
+      folderExcept("core", ...CORE_PORTS),
+    ),
+  ]),
+  {
+    ...exempt("server", sockets),
+    rules: [
+      forbid(
+        "server/ knows a protocol by protocol.ts, and only the ports of core/.",
+        folderExcept("core", ...CORE_PORTS),
+        folders(...FRONT_ENDS, "nats"),
+      ),
+    ],
+  },
+  zone(
+    "auth",
+    [forbid("auth/ knows neither server/ nor a front end.", folders(...FRONT_ENDS, "server"))],
+    ...natsAdapters,
+  ),
+  {
+    ...exempt("nats", natsClient),
+    rules: [
+      forbid(
+        "nats/ implements the ports of core/, and knows nothing else of the broker.",
+        folderExcept("core", "jetstream", "message", "replicas/rpc"),
+        folders(...ABOVE_CORE),
+      ),
+      corePackages,
+    ],
+  },
+  core,
+  zone("util", [forbid("util/ knows nothing of the broker but its logger.", "../**", "!../logger.ts")]),
+);
+
+const repository = zone(
+  "**",
+  [deepImport],
+  zone("packages/{codec,codec10,selector,translator}/src", [
+    forbid("The codecs, the selector and the translator depend on nothing, not even on Node's modules.", NOT_RELATIVE),
+  ]),
+  zone("packages/engine10/src", [
+    forbid("engine10 imports codec10 and nothing else: no I/O, no clock, no timer.", NOT_RELATIVE, "!@amqp/codec10"),
+  ]),
+  zone(
+    "packages/topology/src",
+    [
+      forbid("topology imports the translator and no other package.", packagesExcept("translator")),
+      natsClient,
+      sockets,
+    ],
+    ...natsAdapters,
+  ),
+  broker,
+  zone("apps/*/src", [natsClient, sockets], ...natsAdapters),
+);
+
+/** Inner zones come later, because Biome applies the last override that matches. */
+function toOverrides({ path, rules, zones, exempt }, prefix = "", inherited = []) {
+  const patterns = [...rules, ...inherited.filter((rule) => !exempt.includes(rule))];
+  const includes = [prefix + (/(\.ts|\*\*)$/.test(path) ? path : `${path}/**`)];
+  const linter = { rules: { style: { noRestrictedImports: { level: "error", options: { patterns } } } } };
+  return [{ includes, linter }, ...zones.flatMap((inner) => toOverrides(inner, `${prefix}${path}/`, patterns))];
+}
+
+const folder = mkdtempSync(join(tmpdir(), "amqp-imports-"));
+try {
+  const includes = ["**", "!**/dist", "!**/.packages", "!**/*.{json,css,html,svg}"];
+  writeFileSync(
+    join(folder, "biome.json"),
+    JSON.stringify({ files: { includes }, overrides: toOverrides(repository) }),
+  );
+  const biome = createRequire(import.meta.url).resolve("@biomejs/biome/bin/biome");
+  const args = ["lint", `--config-path=${folder}`, "--only=style/noRestrictedImports", ...process.argv.slice(2)];
+  process.exitCode = spawnSync(process.execPath, [biome, ...args], { stdio: "inherit" }).status ?? 1;
+} finally {
+  rmSync(folder, { recursive: true, force: true });
+}
