@@ -10,6 +10,7 @@ import { ensureCertificate } from "./certificate/development-ca.ts";
 import { readAccounts } from "./config/accounts.ts";
 import type { Config, ConfigOnNats } from "./config/config.ts";
 import { readServiceBus } from "./config/service-bus.ts";
+import { type LegacyConfig, upgradeConfig } from "./deprecated.ts";
 import { EmbeddedServer } from "./embedded/embedded.ts";
 import type { Logger } from "./log.ts";
 import { checkLogins, connectNats, dialer, explain, type NatsAddress, type NatsConnections } from "./nats/nats.ts";
@@ -27,6 +28,8 @@ export interface Gateway extends Ports {
   readonly host: string;
   /** The servers of NATS, without credentials. */
   readonly nats: readonly string[];
+  /** @deprecated Use `nats`. */
+  readonly bus: readonly string[];
   readonly embedded: boolean;
   /** Where health checks and metrics are served; undefined: nowhere. */
   readonly opsPort: number | undefined;
@@ -51,7 +54,8 @@ export interface Gateway extends Ports {
  * @param signal aborted: boot ends at the next step, everything undone, and the signal's reason is thrown
  * @throws BootError
  */
-export async function boot(config: Config, log: Logger, signal?: AbortSignal): Promise<Gateway> {
+export async function boot(given: Config | LegacyConfig, log: Logger, signal?: AbortSignal): Promise<Gateway> {
+  const config = upgradeConfig(given);
   const steps = new Steps(log, signal);
   try {
     const { tls, serviceBus } = config;
@@ -78,7 +82,7 @@ export async function boot(config: Config, log: Logger, signal?: AbortSignal): P
     };
     const { host, workers } = config;
     const embedded = config.nats.kind === "embedded";
-    return { ...served, host, workers, nats: nats.servers, embedded, opsPort: ops?.port, stop };
+    return { ...served, host, workers, nats: nats.servers, bus: nats.servers, embedded, opsPort: ops?.port, stop };
   } catch (error) {
     await steps.undo();
     throw error;

@@ -4,9 +4,12 @@
  */
 export { boot, type Gateway } from "./boot.ts";
 export { BootError } from "./boot-error.ts";
-export { type Command, type Config, type Login, type LogLevel, type NatsConfig, parseConfig } from "./config/config.ts";
+export type { BusConfig } from "./config/bus-config.ts";
+export type { Config, Login, LogLevel, NatsConfig } from "./config/config.ts";
 export type { Machine } from "./config/folders.ts";
-export { SETTINGS, type Setting, type SettingName } from "./config/settings.ts";
+export { type Command, parseConfig } from "./config/parse.ts";
+export type { Setting, SettingName } from "./config/settings.ts";
+export { type LegacyConfig, type ParsedConfig, SETTINGS } from "./deprecated.ts";
 export { type EmbeddedOptions, EmbeddedServer } from "./embedded/embedded.ts";
 export { createLog, type Logger } from "./log.ts";
 export { type FindOptions, type FoundNatsServer, findNatsServer, MINIMUM_VERSION } from "./nats-server/nats-server.ts";

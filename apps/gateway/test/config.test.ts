@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { parseConfig } from "../src/config/config.ts";
+import { parseConfig } from "../src/config/parse.ts";
 import { SETTINGS } from "../src/config/settings.ts";
 import { config, type Env, error, machine } from "./parsed.ts";
 

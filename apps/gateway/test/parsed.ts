@@ -1,7 +1,8 @@
 /** What the configuration makes of a command line and an environment. Used by the tests of the settings. */
 
-import { type Config, parseConfig } from "../src/config/config.ts";
+import type { Config } from "../src/config/config.ts";
 import type { Machine } from "../src/config/folders.ts";
+import { parseConfig } from "../src/config/parse.ts";
 
 export type Env = Readonly<Record<string, string>>;
 

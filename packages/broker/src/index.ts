@@ -5,6 +5,8 @@
  * order of HIP §5; `apps/gateway` uses it, and so can any other program.
  */
 
+import type { BrokerOptions, RunningBroker } from "./boot/open.ts";
+
 export type { NameRule } from "@amqp/translator";
 export { type Credentials, isLoginRefused, type LoginRefused } from "./auth/authenticator.ts";
 export { ALGORITHMS as TOKEN_ALGORITHMS } from "./auth/jwt.ts";
@@ -35,6 +37,14 @@ export type {
 export type { TracedMessage, Tracer } from "./core/monitoring/tracer.ts";
 export type { Keep } from "./core/retention/trim-pace.ts";
 export type { BindingSpec, QueueCounts } from "./core/virtual-host.ts";
+export {
+  type BusLogin,
+  type BusPair,
+  type Counters,
+  DEFAULT_LIMITS,
+  REFUSALS,
+  RETIRED_REFUSALS,
+} from "./deprecated.ts";
 export type { Log, LogLine } from "./logger.ts";
 export {
   type BindingDeclaration,
@@ -63,13 +73,13 @@ export {
   isRefusal,
   type NotImplemented,
   notImplemented,
-  REFUSALS,
+  REFUSALS as ACTIVE_REFUSALS,
   type Refusal,
   type RefusalName,
   type RefusalRow,
 } from "./refusals.ts";
 export type { ConnectionStatistics, ProtocolName } from "./server/connection-registry.ts";
-export { DEFAULT_LIMITS, type Limits } from "./server/limits.ts";
+export type { Limits } from "./server/limits.ts";
 export type { Protocol, ProtocolConnection, Services, SharedProtocol } from "./server/protocol.ts";
 export { type Network, parseNetwork } from "./server/proxy-protocol.ts";
 export { findFreePort, type Listening, type ListenOptions } from "./server/server.ts";
@@ -92,3 +102,17 @@ export { type EntityFile, EntityFileError, parseEntityFile } from "./servicebus/
 export type { CorrelationFilter, RuleDescription } from "./servicebus/entities/rule.ts";
 export type { Parameters, PropertyValue, TypedText } from "./servicebus/entities/rule-values.ts";
 export type { TrafficCounts } from "./traffic.ts";
+
+// These two aliases would be an import cycle in deprecated.ts, which boot/open.ts imports.
+
+/**
+ * An open broker.
+ * @deprecated Use {@link RunningBroker}.
+ */
+export type BrokerHandle = RunningBroker;
+
+/**
+ * The options that `openBroker` and `openAccounts` share.
+ * @deprecated Use {@link BrokerOptions}.
+ */
+export type PlaceOptions = BrokerOptions;

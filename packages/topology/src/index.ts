@@ -13,6 +13,7 @@ export {
   type Written,
 } from "./bucket.ts";
 export type { NamespaceRecords, TopologyListener } from "./cache.ts";
+export { Fence, type Permit } from "./deprecated.ts";
 export type {
   Binding,
   BindingRecord,

@@ -6,6 +6,7 @@
  */
 import { type Bucket, BucketRolledBack, type Entry, type LeaseCheck, type Watch, type Written } from "./bucket.ts";
 import { type NamespaceRecords, TopologyCache, type TopologyListener } from "./cache.ts";
+import { withPermit } from "./deprecated.ts";
 import type {
   Binding,
   Exchange,
@@ -31,6 +32,8 @@ export interface TopologyOptions {
   unreadable?(key: string): void;
   /** See {@link LeaseCheck}: of every write of an exchange, a queue or a binding. */
   readonly leaseCheck?: LeaseCheck;
+  /** @deprecated Use `leaseCheck`. */
+  readonly permit?: LeaseCheck;
 }
 
 /** The cache of the bucket and the writes to it. */
@@ -46,7 +49,7 @@ export class Topology {
   private constructor(bucket: Bucket, cache: TopologyCache, watch: Watch, options: TopologyOptions) {
     const { root, lost, leaseCheck } = options;
     this.root = root;
-    this.#leaseCheck = leaseCheck;
+    this.#leaseCheck = withPermit(leaseCheck, options.permit);
     this.#bucket = bucket;
     this.#cache = cache;
     this.#watch = watch;
@@ -216,6 +219,11 @@ export class Topology {
     return this.#sync.run();
   }
 
+  /** @deprecated Use {@link sync}. */
+  fence(): Promise<void> {
+    return this.sync();
+  }
+
   /** One listener is told of changes; another call replaces it. */
   listen(listener: TopologyListener): void {
     this.#cache.listener = listener;
@@ -276,8 +284,12 @@ export class Topology {
     return this.#remove(bindingKey(binding), binding);
   }
 
-  /** "conflict" where another replica wrote since {@link fleet} was read. */
-  async writeFleet(change: Partial<Omit<Fleet, "revision">>, leaseCheck?: LeaseCheck): Promise<Fleet | "conflict"> {
+  /** "conflict" where another replica wrote since {@link fleet} was read. A boolean is the deprecated form of `{ clean }`. */
+  async writeFleet(
+    change: Partial<Omit<Fleet, "revision">> | boolean,
+    leaseCheck?: LeaseCheck,
+  ): Promise<Fleet | "conflict"> {
+    if (typeof change === "boolean") return await this.writeFleet({ clean: change }, leaseCheck);
     const { revision: known, ...present } = this.fleet();
     const record = encodeRecord({ ...this.#cache.raw(FLEET_KEY, known), ...change });
     const write =

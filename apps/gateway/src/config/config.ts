@@ -13,12 +13,11 @@ import {
   type ServiceBusTokens,
   TOKEN_ALGORITHMS,
 } from "@amqp/broker";
-import { CommanderError, Command as CommandLine } from "commander";
+import type { BusConfig } from "./bus-config.ts";
 import { dataFolder, type Machine } from "./folders.ts";
-import { BadSetting, type Gathered, type Given, gatherSettings, unknownVariables } from "./gather.ts";
+import { BadSetting, type Gathered, type Given, unknownVariables } from "./gather.ts";
 import { type NamedFile, toFile } from "./named-file.ts";
-import { addSettings, explainUsage, settingFlags } from "./options.ts";
-import { SETTING_NAMES, SETTINGS, type SettingName } from "./settings.ts";
+import { SETTINGS, type SettingName } from "./settings.ts";
 import { amount, bad, integer, isLoopback, quoted, required, toggle, word } from "./values.ts";
 
 /** How the gateway proves itself to NATS. `seed` is a seed or the path of the file that holds it, and `from` what gives it. */
@@ -127,6 +126,8 @@ export interface Config {
   /** Undefined: there is none. */
   readonly management: ManagementConfig | undefined;
   readonly nats: NatsConfig;
+  /** @deprecated Use `nats`. */
+  readonly bus?: BusConfig;
   /** Who may connect. */
   readonly auth: AuthConfig;
   /** Undefined: no clients of Azure Service Bus are served. */
@@ -149,6 +150,8 @@ export interface Config {
   readonly sync?: "interval" | "always";
   /** Milliseconds that NATS may be away before clients are disconnected. */
   readonly natsTimeout: number;
+  /** @deprecated Use `natsTimeout`. */
+  readonly busTimeout?: number;
   /** Processes that share the port. */
   readonly workers: number;
   /** What clients may have and cost. */
@@ -163,29 +166,6 @@ export interface Config {
 /** A configuration whose NATS servers run, embedded or not. */
 export interface ConfigOnNats extends Config {
   readonly nats: NatsConfig & { readonly kind: "servers" };
-}
-
-/** What the command line asks for. An `error` is one line that names the setting and what it may be. */
-export type Command =
-  | { readonly kind: "run"; readonly config: Config }
-  | { readonly kind: "help"; readonly text: string }
-  | { readonly kind: "version" }
-  | { readonly kind: "error"; readonly text: string };
-
-/** Reads the options of `amqp-gateway serve` (`argv` without node, script and command) and the machine's environment. */
-export function parseConfig(argv: readonly string[], machine: Machine): Command {
-  const line = addSettings(new CommandLine("amqp-gateway").version(""), SETTING_NAMES);
-  line.exitOverride().configureOutput({ writeOut: () => undefined, writeErr: () => undefined });
-  try {
-    line.parse(argv, { from: "user" });
-    return { kind: "run", config: readConfig(gatherSettings(settingFlags(line), machine.env), machine) };
-  } catch (error) {
-    if (error instanceof BadSetting) return { kind: "error", text: error.message };
-    if (!(error instanceof CommanderError)) throw error;
-    if (error.code === "commander.helpDisplayed") return { kind: "help", text: line.helpInformation() };
-    if (error.code === "commander.version") return { kind: "version" };
-    return { kind: "error", text: explainUsage(error) };
-  }
 }
 
 /** @throws BadSetting */

@@ -36,7 +36,8 @@ const entries = Object.entries(SETTINGS) as readonly (readonly [SettingName, Set
  */
 export function gatherSettings(flags: Flags, env: Environment): Gathered {
   const given = (name: SettingName): Given | undefined => {
-    const { env: variable, flag } = SETTINGS[name];
+    const { env: current, flag, deprecated } = SETTINGS[name];
+    const variable = deprecated === undefined || isSet(current, env[current]) ? current : deprecated.env;
     const [inFlags, inEnv] = [flags[name], env[variable]];
     if (inFlags !== undefined) return { text: inFlags, from: flag };
     return isSet(variable, inEnv) ? { text: inEnv, from: variable } : undefined;
@@ -67,7 +68,7 @@ function isSet(variable: string, value: string | undefined): value is string {
 export function unknownVariables(env: Environment): readonly string[] {
   // By the flags, for variables begin differently: AMQP_PORT is CLOUD_AMQP_PORT, and AMQP_NATS_URL is NATS_URL.
   const variables = new Map(entries.map(([, setting]) => [fileKey(setting), setting.env]));
-  const known = new Set(variables.values());
+  const known = new Set(entries.flatMap(([, setting]) => [setting.env, setting.deprecated?.env]));
   return Object.entries(env)
     .filter(([name, value]) => name.startsWith("AMQP_") && !known.has(name) && isSet(name, value))
     .flatMap(([name]) => {

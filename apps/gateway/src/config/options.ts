@@ -10,10 +10,12 @@ import { SETTING_NAMES, SETTINGS, type SettingName } from "./settings.ts";
 /** Adds an option for each of these settings. */
 export function addSettings(command: Command, names: readonly SettingName[]): Command {
   for (const name of names) {
-    const { flag, value, env, fallback, about } = SETTINGS[name];
+    const { flag, value, env, fallback, about, deprecated } = SETTINGS[name];
     // A switch may be turned off: --allow-anonymous=0.
     const form = value === undefined ? `${flag} [1|0]` : `${flag} <${value}>`;
     command.addOption(new Option(form, `${about} [${env}${fallback === undefined ? "" : `, default ${fallback}`}]`));
+    if (deprecated !== undefined)
+      command.addOption(new Option(form.replace(flag, deprecated.flag), `deprecated: use ${flag}`).hideHelp());
   }
   return command;
 }
@@ -41,13 +43,17 @@ export function settingFlags(command: Command): Flags {
     const name = BY_FLAG.get(option.long ?? "");
     const value = values[option.attributeName()];
     if (name === undefined || value === undefined) continue;
-    flags[name] = value === true ? "1" : String(value);
+    // A deprecated option follows its replacement, which takes precedence.
+    flags[name] ??= value === true ? "1" : String(value);
   }
   return flags;
 }
 
 const BY_FLAG: ReadonlyMap<string, SettingName> = new Map(
-  Object.entries(SETTINGS).map(([name, { flag }]) => [flag, name as SettingName]),
+  SETTING_NAMES.flatMap((name) => {
+    const { flag, deprecated } = SETTINGS[name];
+    return [flag, deprecated?.flag ?? flag].map((each) => [each, name] as const);
+  }),
 );
 
 /** What commander says of a wrong command line, as one line with a remedy. */

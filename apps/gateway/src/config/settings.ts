@@ -12,6 +12,8 @@ import { DEFAULT_LIMITS, TOKEN_ALGORITHMS, UNCONFIRMED_OCTETS } from "@amqp/brok
 export interface Setting {
   readonly env: string;
   readonly flag: string;
+  /** Its names in an earlier release, which still work. */
+  readonly deprecated?: { readonly env: string; readonly flag: string };
   /** What stands for the value in `--help`; a setting without one is a switch: on by its bare flag. */
   readonly value?: string;
   /** The value where neither names one; absent: the setting is unset. */
@@ -394,6 +396,7 @@ export const SETTINGS: Readonly<Record<SettingName, Setting>> = {
   natsTimeout: {
     env: "AMQP_NATS_TIMEOUT",
     flag: "--nats-timeout",
+    deprecated: { env: "AMQP_BUS_TIMEOUT", flag: "--bus-timeout" },
     value: "SECONDS",
     fallback: "30",
     about:

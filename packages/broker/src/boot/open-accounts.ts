@@ -9,6 +9,7 @@
 
 import { type Account, NatsAuthenticator, type NatsLogin, type NatsPair } from "../auth/nats.ts";
 import { Health, JetStreamListeners } from "../core/health.ts";
+import { upgradeAccount, upgradeOptions } from "../deprecated.ts";
 import { childLogger } from "../logger.ts";
 import { NatsJetStream } from "../nats/jetstream.ts";
 import { NatsPermissions } from "../nats/permissions.ts";
@@ -34,8 +35,9 @@ export interface AccountsOptions extends BrokerOptions {
   /**
    * Connects with the gateway's own login in each account, by the account's name or public key. Called again whenever the
    * account was lost; what it rejects with is logged.
+   * Open connections in place of a function are deprecated, because the broker cannot replace them.
    */
-  readonly accounts: ReadonlyMap<string, () => Promise<NatsPair>>;
+  readonly accounts: ReadonlyMap<string, (() => Promise<NatsPair>) | Omit<NatsPair, "close">>;
   /** Connects to NATS as that login; rejects with the client's own error where NATS refuses it. */
   dial(login: NatsLogin): Promise<NatsPair>;
 }
@@ -44,7 +46,8 @@ export interface AccountsOptions extends BrokerOptions {
 const CLOSING = 5_000;
 
 /** As `openBroker`. Clients are served once every account was tried; rejects where none of them can be served. */
-export async function openAccounts(options: AccountsOptions): Promise<RunningBroker> {
+export async function openAccounts(given: AccountsOptions): Promise<RunningBroker> {
+  const options = upgradeOptions(given);
   const { log, natsTimeout = 30_000 } = options;
   if (options.accounts.size === 0) throw new Error("there is no account to serve: name one in AMQP_NATS_ACCOUNTS");
   const monitored = new Monitored();
@@ -61,7 +64,7 @@ export async function openAccounts(options: AccountsOptions): Promise<RunningBro
   const accounts = new Map(
     [...options.accounts].map(([name, connect]) => {
       const open = (lose: (error: Error) => void): Promise<OpenAccount> =>
-        openAccount(options, name, connect, lose, monitored);
+        openAccount(options, name, upgradeAccount(connect), lose, monitored);
       return [name, new ServedAccount({ name, open, tell, log })];
     }),
   );

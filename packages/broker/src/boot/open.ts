@@ -22,6 +22,7 @@ import type { Tracer } from "../core/monitoring/tracer.ts";
 import { type Namespace, NamespacedJetStream, toNamespace } from "../core/namespace.ts";
 import { DifferentNames } from "../core/replicas/replica-lease.ts";
 import type { Keep } from "../core/retention/trim-pace.ts";
+import { type Counters, toCounters, upgradeLimits, upgradeOptions } from "../deprecated.ts";
 import { childLogger, type Log } from "../logger.ts";
 import { toDeadLetter, withDeliveryCount } from "../message/dead-letter.ts";
 import { ttlOf } from "../message/stored-message.ts";
@@ -64,6 +65,8 @@ export interface BrokerOptions {
   readonly domain?: string;
   /** Milliseconds that NATS may be unreachable before connections are closed; 30,000 by default. */
   readonly natsTimeout?: number;
+  /** @deprecated Use `natsTimeout`. */
+  readonly busTimeout?: number;
   /** Octets of publishes that JetStream has not confirmed, above which publishers are not read; 32 MiB by default. */
   readonly unconfirmed?: number;
   /** For a NATS server with `sync_interval: always`: waiting publishes are stored together, and share a disk sync. */
@@ -129,6 +132,8 @@ export interface RunningBroker extends BrokerManagement {
   readonly amqp: Protocol;
   /** What its ports have accepted, refused and carried since it was opened, as plain numbers. */
   statistics(): BrokerStatistics;
+  /** @deprecated Use {@link statistics}. */
+  counters(): Counters;
   /**
    * Why clients cannot be served now, a line each; empty: they can. Asks JetStream for its stream and catches up with the
    * topology, for two seconds at most; calls that come together share an answer. Never rejects.
@@ -164,7 +169,8 @@ export interface RunningBroker extends BrokerManagement {
 }
 
 /** Opens a broker on a NATS server. Resolves when it can serve; no port is open before {@link RunningBroker.listen}. */
-export async function openBroker(options: OpenOptions): Promise<RunningBroker> {
+export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
+  const options = upgradeOptions(given);
   const { log, auth = { kind: "none" } } = options;
   const tokens = auth.kind === "jwt" ? new Tokens(await openKeys(auth.keys, { log }), auth) : undefined;
   const { lost, lose } = losing();
@@ -518,7 +524,8 @@ export function toRunningBroker(opened: Opened): RunningBroker {
   return {
     ...managing(virtualHosts, server),
     amqp: byProtocolHeader(protocols),
-    listen: (options) => server.listen(options),
+    listen: (options) => server.listen({ ...options, limits: upgradeLimits(options.limits) }),
+    counters: () => toCounters(monitor.statistics()),
     statistics: () => monitor.statistics(),
     problems: () => monitor.problems(),
     get isAway() {

@@ -1,0 +1,32 @@
+/** Parses a command line into a configuration, for programs that embed a gateway. */
+import { CommanderError, Command as CommandLine } from "commander";
+import { type ParsedConfig, withDeprecatedKeys } from "../deprecated.ts";
+import { readConfig } from "./config.ts";
+import type { Machine } from "./folders.ts";
+import { BadSetting, gatherSettings } from "./gather.ts";
+import { addSettings, explainUsage, settingFlags } from "./options.ts";
+import { SETTING_NAMES } from "./settings.ts";
+
+/** What the command line asks for. An `error` is one line that names the setting and what it may be. */
+export type Command =
+  | { readonly kind: "run"; readonly config: ParsedConfig }
+  | { readonly kind: "help"; readonly text: string }
+  | { readonly kind: "version" }
+  | { readonly kind: "error"; readonly text: string };
+
+/** Reads the options of `amqp-gateway serve` (`argv` without node, script and command) and the machine's environment. */
+export function parseConfig(argv: readonly string[], machine: Machine): Command {
+  const line = addSettings(new CommandLine("amqp-gateway").version(""), SETTING_NAMES);
+  line.exitOverride().configureOutput({ writeOut: () => undefined, writeErr: () => undefined });
+  try {
+    line.parse(argv, { from: "user" });
+    const config = readConfig(gatherSettings(settingFlags(line), machine.env), machine);
+    return { kind: "run", config: withDeprecatedKeys(config) };
+  } catch (error) {
+    if (error instanceof BadSetting) return { kind: "error", text: error.message };
+    if (!(error instanceof CommanderError)) throw error;
+    if (error.code === "commander.helpDisplayed") return { kind: "help", text: line.helpInformation() };
+    if (error.code === "commander.version") return { kind: "version" };
+    return { kind: "error", text: explainUsage(error) };
+  }
+}
