@@ -197,3 +197,28 @@ describe.each(["before the gateway starts", "under a running gateway"] as const)
     });
   });
 });
+
+it("after a rollback, a message that was acknowledged comes again flagged as redelivered", async () => {
+  const nats = await startNats();
+  const env = { NATS_URL: nats.url };
+  const guest = { user: "guest", password: "guest" };
+  const gateway = await startGateway({ env });
+  const before = await channelOf(await login(gateway.port, guest));
+  await declare(before, "q");
+  await publish(before, "x", "q", "acknowledged");
+  process.kill(nats.pid, "SIGSTOP");
+  const snapshot = snapshotStore(nats.storeDir);
+  process.kill(nats.pid, "SIGCONT");
+  await publish(before, "x", "q", "gone");
+  await drain(before, "q");
+  await nats.kill("SIGTERM");
+  for (const part of ["stream", "consumers"] as const) damageStore(nats.storeDir, { damage: "older", part, snapshot });
+  // Another gateway serves first, so this one does not reopen as the first after a crash.
+  process.kill(gateway.pid, "SIGSTOP");
+  await nats.restart();
+  await startGateway({ env });
+  process.kill(gateway.pid, "SIGCONT");
+  await expect.poll(() => gateway.lines.map(({ msg }) => msg)).toContain("the broker serves again");
+  const after = await channelOf(await login(gateway.port, guest));
+  expect(await after.get("q")).toMatchObject({ content: Buffer.from("acknowledged"), fields: { redelivered: true } });
+});

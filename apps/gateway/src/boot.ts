@@ -95,7 +95,12 @@ async function bootAlone(config: ConfigOnNats, log: Logger, steps: Steps): Promi
     async (started) => started?.stop(),
   );
   const told = { log, tracer: tracing?.tracer };
-  return await serveReopening(config, (current, nested) => openAndListen(current, told, nested), log, steps);
+  return await serveReopening(
+    config,
+    (current, nested, afterRollback) => openAndListen(current, { ...told, afterRollback }, nested),
+    log,
+    steps,
+  );
 }
 
 async function openAndListen(config: ConfigOnNats, told: Told, steps: Steps): Promise<Served> {
@@ -128,8 +133,8 @@ async function openAndListen(config: ConfigOnNats, told: Told, steps: Steps): Pr
 
 type Open = () => Promise<RunningBroker>;
 type Connect = (nats: NatsAddress) => Promise<NatsConnections>;
-/** Who is told what happens. */
-type Told = Pick<BrokerOptions, "tracer"> & { readonly log: Logger };
+/** The broker's options that are not settings. */
+type Told = Pick<BrokerOptions, "tracer" | "afterRollback"> & { readonly log: Logger };
 
 /** One login to NATS, and whoever may connect by our own rules. */
 async function overOne({ auth, nats, ...config }: ConfigOnNats, told: Told, connect: Connect): Promise<Open> {

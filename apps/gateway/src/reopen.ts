@@ -8,13 +8,13 @@ import type { Logger } from "./log.ts";
 import type { Served } from "./ports.ts";
 import type { Steps } from "./steps.ts";
 
-type Open = (config: ConfigOnNats, steps: Steps) => Promise<Served>;
+type Open = (config: ConfigOnNats, steps: Steps, afterRollback: boolean) => Promise<Served>;
 
 const REOPENING = "the broker is reopening because NATS has lost data";
 
 export async function serveReopening(config: ConfigOnNats, open: Open, log: Logger, outer: Steps): Promise<Served> {
   let steps = outer.nested();
-  const first = await open(config, steps);
+  const first = await open(config, steps, false);
   const { port, tlsPort = 0 } = first;
   const samePorts = { ...config, port, tls: config.tls && { ...config.tls, port: tlsPort } };
   let current: Served | undefined = first;
@@ -27,7 +27,7 @@ export async function serveReopening(config: ConfigOnNats, open: Open, log: Logg
     await steps.undo();
     steps = outer.nested();
     try {
-      current = await open(samePorts, steps);
+      current = await open(samePorts, steps, true);
     } catch (failure) {
       // A stop was requested, which is no loss.
       if (steps.isAborted) return await new Promise(() => undefined);

@@ -61,7 +61,8 @@ async function run(log: Logger): Promise<number> {
 /** Only once it serves: the parent does not ask before. */
 async function answer(id: number, detail: Detail): Promise<void> {
   const [report] = (await gateway?.reporting.reports(detail))?.reports ?? [];
-  if (report !== undefined) await say({ kind: "report", id, report });
+  // Without a report while its broker reopens, so that the parent does not wait for one.
+  await say({ kind: "report", id, report });
 }
 
 /** Resolves when it is on its way, so that an exit does not overtake it. */

@@ -24,7 +24,7 @@ import type { Steps } from "./steps.ts";
 export type FromWorker =
   | { readonly kind: "ready" }
   | { readonly kind: "serving" }
-  | { readonly kind: "report"; readonly id: number; readonly report: Report }
+  | { readonly kind: "report"; readonly id: number; readonly report: Report | undefined }
   | { readonly kind: "refused"; readonly text: string };
 
 /** What a worker is told. */
@@ -103,7 +103,7 @@ class Place {
   #worker: Worker | undefined;
   #kept: Promise<void> | undefined;
   /** Questions for a report that are not answered. */
-  readonly #asked: Map<number, (report: Report) => void> = new Map<number, (report: Report) => void>();
+  readonly #asked: Map<number, (report: Report | undefined) => void> = new Map();
   #questions = 0;
 
   constructor(name: string, config: ConfigOnNats, log: Logger) {
@@ -130,7 +130,7 @@ class Place {
     const worker = this.#worker;
     if (worker?.isConnected() !== true) return undefined;
     const id = ++this.#questions;
-    const answer = new Promise<Report>((resolve) => this.#asked.set(id, resolve));
+    const answer = new Promise<Report | undefined>((resolve) => this.#asked.set(id, resolve));
     worker.send({ kind: "report", id, detail } satisfies ToWorker);
     const late = new AbortController();
     try {

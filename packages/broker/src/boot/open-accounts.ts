@@ -13,6 +13,7 @@ import { upgradeAccount, upgradeOptions } from "../deprecated.ts";
 import { childLogger } from "../logger.ts";
 import { NatsJetStream } from "../nats/jetstream.ts";
 import { NatsPermissions } from "../nats/permissions.ts";
+import { StorageRolledBack } from "../nats/rollback.ts";
 import { atMost } from "../util/at-most.ts";
 import { Monitored } from "./monitor.ts";
 import {
@@ -63,8 +64,18 @@ export async function openAccounts(given: AccountsOptions): Promise<RunningBroke
   };
   const accounts = new Map(
     [...options.accounts].map(([name, connect]) => {
+      let { afterRollback = false } = options;
       const open = (lose: (error: Error) => void): Promise<OpenAccount> =>
-        openAccount(options, name, upgradeAccount(connect), lose, monitored);
+        openAccount(
+          { ...options, afterRollback },
+          name,
+          upgradeAccount(connect),
+          (error) => {
+            afterRollback ||= error instanceof StorageRolledBack;
+            lose(error);
+          },
+          monitored,
+        );
       return [name, new ServedAccount({ name, open, tell, log })];
     }),
   );

@@ -76,6 +76,8 @@ export interface BrokerOptions {
    * is there whether a gateway runs or not. Only what changes exchanges, queues and bindings needs one.
    */
   readonly visits?: boolean;
+  /** Set when reopening after a `StorageRolledBack`: any stored message may have been delivered, so all are flagged. */
+  readonly afterRollback?: boolean;
   /** Is told of every message that clients publish and receive, for distributed tracing. */
   readonly tracer?: Tracer | undefined;
   readonly log: Log;
@@ -428,6 +430,7 @@ export async function openStorage(
     tracer: options.tracer,
     log,
     witness: guard,
+    flaggedUpTo: options.afterRollback === true ? await closeOnFailure(jetstream.lastSequence(), jetstream) : 0,
     // After a restart the watch of the bucket can notice the loss before the guard does.
     lost: (error: Error) =>
       error instanceof BucketRolledBack || (guard.isChecking && !publishing.isClosed())

@@ -405,6 +405,8 @@ export const STALE_LEADER_MS = 3_000;
 
 /** Learns what a replica relies on, to detect that NATS has lost it. Implemented by nats/rollback.ts. */
 export interface StorageWitness {
+  /** NATS has lost data, and this replica is about to be closed. */
+  readonly isRolledBack: boolean;
   /** The stream has reached this sequence. */
   sawSequence(sequence: number): void;
   /** The cache of the whole bucket. */

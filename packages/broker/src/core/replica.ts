@@ -35,6 +35,8 @@ export interface ReplicaOptions {
   /** Set on the one virtual host that trims the stream: the one without a namespace. */
   readonly trim?: TrimOptions | undefined;
   readonly witness?: StorageWitness | undefined;
+  /** Messages up to this sequence are flagged as redelivered. */
+  readonly flaggedUpTo?: number;
   readonly bucket: Bucket;
   readonly rpc: ReplicaRpc;
   /** It is never the leader: another replica is, with permissions that this one's login may lack. */
@@ -127,7 +129,8 @@ export class Replica {
       const starting = options.follows !== true && !visits && (await lease.others()).length === 0;
       lease.requireSameNames();
       // After a crash of all replicas it is not known what was delivered last.
-      const flaggedUpTo = starting && !topology.fleet().clean ? await jetstream.lastSequence() : 0;
+      const flaggedUpTo =
+        starting && !topology.fleet().clean ? await jetstream.lastSequence() : (options.flaggedUpTo ?? 0);
       replica = new Replica({ ...options, names }, topology, lease, { starting, flaggedUpTo });
       await lease.take(replica.#leaseListener());
       // From now on changes wait for this replica; earlier ones are in the cache after this.
@@ -204,7 +207,8 @@ export class Replica {
     this.clients = new Clients();
     this.inspector = new ReplicaInspector(this.context, this.routing, this.clients, !this.#visits);
     this.leader = new Leader(this.context, options.trim, options.codec);
-    this.leaderClient = new LeaderClient(topology, election, replicas, rpc, this.leader.operations);
+    const isAbandoned = (): boolean => options.witness?.isRolledBack === true;
+    this.leaderClient = new LeaderClient(topology, election, replicas, rpc, this.leader.operations, isAbandoned);
     topology.listen({
       queueChanged: (name, queue) => {
         options.witness?.sawSequence(queue?.from ?? 0);

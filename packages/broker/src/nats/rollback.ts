@@ -66,6 +66,10 @@ export class RollbackGuard implements StorageWitness, ConnectionGuard {
     return this.#checks > 0;
   }
 
+  get isRolledBack(): boolean {
+    return this.#isRolledBack;
+  }
+
   follow(topology: BucketPosition): void {
     this.#bucket = topology;
   }

@@ -92,7 +92,8 @@ export class TopicExchanges implements Subscriber {
     // What has come is copied first: another replica gets the rest as soon as this one has cancelled.
     this.#credit.grant(-this.#credit.left);
     await this.#copying;
-    await this.#subscription?.cancel();
+    // If no leader answers, the subscription ends with this replica's lease.
+    await this.#subscription?.cancel().catch(() => undefined);
     for (const { delivery } of this.#waiting) delivery.settle("release");
     await this.#options.virtualHost.closeClient(this.#client);
   }

@@ -214,7 +214,9 @@ async function reportUnknown(entities: Entities, store: Store, { log }: ServiceB
   const held = new Map<string, number>();
   for (const [subject, count] of await store.subjects(`${ROOT}.*.m.>`)) {
     const entity = subject.split(".", 2).join(".");
-    if (!known.has(entity)) held.set(entity, (held.get(entity) ?? 0) + count);
+    // A topic has no queue, but keeps its scheduled messages.
+    if (!known.has(entity) && entities.findDue(`${entity}.m.due`) === undefined)
+      held.set(entity, (held.get(entity) ?? 0) + count);
   }
   for (const [subject, messages] of held) {
     log.warn(

@@ -16,7 +16,7 @@
  */
 import { AckPolicy, DeliverPolicy, type JetStreamManager, ReplayPolicy } from "@nats-io/jetstream";
 import { createInbox, type Msg, type NatsConnection, nanos, nuid, type Subscription } from "@nats-io/nats-core";
-import { type BucketListener, BucketRolledBack, type Watch } from "../bucket.ts";
+import { type BucketListener, BucketRolledBack, BucketSilent, type Watch } from "../bucket.ts";
 import { latestRevision } from "../sync.ts";
 import { ERROR, isDeleted, isGone, positionOf } from "./api.ts";
 import { Waiters } from "./waiters.ts";
@@ -88,7 +88,7 @@ export class BucketWatch implements Watch {
   }
 
   caughtUp(revision: number): Promise<void> {
-    if (this.#state === "ended") return Promise.reject(new Error("the watch of the bucket has ended"));
+    if (this.#state === "ended") return Promise.reject(new BucketSilent("the watch of the bucket has ended"));
     return revision <= this.#waiters.reached ? Promise.resolve() : this.#wait(revision);
   }
 

@@ -42,14 +42,18 @@ export class LeaderClient {
   readonly #replicas: Replicas;
   readonly #rpc: ReplicaRpc;
   readonly #operations: LeaderOperations;
+  readonly #isAbandoned: () => boolean;
 
+  /** @param isAbandoned true once no leader will answer this replica again */
   constructor(
     topology: Topology,
     election: LeaderElection,
     replicas: Replicas,
     rpc: ReplicaRpc,
     operations: LeaderOperations,
+    isAbandoned: () => boolean,
   ) {
+    this.#isAbandoned = isAbandoned;
     this.#topology = topology;
     this.#election = election;
     this.#replicas = replicas;
@@ -70,6 +74,7 @@ export class LeaderClient {
     let end = Date.now() + ELECTION_TIMEOUT;
     const last = end + ELECTION_TIMEOUT;
     for (;;) {
+      if (this.#isAbandoned()) throw new NoLeader("NATS has lost data");
       const answered = await this.#try(operation, question, Date.now() < end);
       if (typeof answered === "object") {
         await this.#topology.applied(answered.revision);
@@ -106,7 +111,7 @@ export class LeaderClient {
     let timer: NodeJS.Timeout | undefined;
     const deposed = new Promise<"deposed">((resolve) => {
       timer = setInterval(() => {
-        if (this.#topology.leader() !== leader) resolve("deposed");
+        if (this.#topology.leader() !== leader || this.#isAbandoned()) resolve("deposed");
       }, PAUSE);
     });
     try {
