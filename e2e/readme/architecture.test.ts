@@ -5,10 +5,10 @@ import { expect, test } from "vitest";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 
-test("the ways of a publish, a delivery and a bind name files that exist", () => {
+test("the ways of a publish, a delivery, a bind and a Service Bus message name files that exist", () => {
   const text = readFileSync(`${root}/ARCHITECTURE.md`, "utf8");
   const files = [...text.matchAll(/^\| \d+ +\| `([^`]+)`/gmu)].map(([, file = ""]) => file);
-  expect(files.length).toBe(24);
+  expect(files.length).toBe(33);
   const missing = files.filter(
     (file) => !existsSync(`${root}/packages/broker/src/${file}`) && !existsSync(root + file),
   );

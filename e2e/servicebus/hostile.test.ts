@@ -1,11 +1,11 @@
 // What no client of Service Bus should send: it is refused, and neither the gateway nor anybody else has to bear it.
-import { encodeMessage, type MessageInput, symbol, typed, type Value } from "@amqp/codec10";
+import { encodeMessage, Message, type MessageInput, symbol, typed, type Value } from "@amqp/codec10";
 import type { ServiceBusReceivedMessage } from "@azure/service-bus";
 import { afterEach, beforeAll, describe, expect, it } from "vitest";
-import { Transactor } from "../amqp10/transactor.ts";
+import { type Taken, Transactor } from "../amqp10/transactor.ts";
 import type { BootedGateway } from "../harness/booted.ts";
 import { Http, managementUrl } from "../management/http.ts";
-import { connect, connectionString, putToken, startNamespace } from "./namespace.ts";
+import { connect, connectionString, putToken, ruleNames, startNamespace } from "./namespace.ts";
 
 let gateway: BootedGateway;
 
@@ -103,11 +103,14 @@ describe("$management", () => {
     ["rule-name", "r"],
     ["rule-description", typed("map", [["sql-filter", typed("map", [["expression", expression]])]])],
   ];
+  const statusOf = ({ delivery }: Taken): Record<string, unknown> =>
+    Object.fromEntries(new Message(delivery.message).applicationProperties ?? []);
 
   it("answers whatever numbers it is asked with", async () => {
     const client = await open();
     const answers = await client.receiver("asked/$management", 100);
-    const requests = [-5, 0, 1.5, Number.NaN, 1e300].flatMap((number) => [
+    const numbers = [-5, 0, 1.5, Number.NaN, 1e300];
+    const requests = numbers.flatMap((number) => [
       request("peek-message", [
         ["from-sequence-number", 1n],
         ["message-count", typed("double", number)],
@@ -122,8 +125,13 @@ describe("$management", () => {
         ["receiver-settle-mode", 1],
       ]),
     ]);
-    for (const each of requests) await client.request("asked/$management", each);
-    for (const _ of requests) await client.take(answers);
+    const statuses: unknown[] = [];
+    for (const each of requests) {
+      await client.request("asked/$management", each);
+      statuses.push(statusOf(await client.take(answers)).statusCode);
+    }
+    // Only a peek from a whole sequence number is valid, and the queue is empty.
+    expect(statuses).toEqual(numbers.flatMap((number) => [400, Number.isSafeInteger(number) ? 204 : 400, 400, 400]));
     client.destroy();
   });
 
@@ -131,10 +139,21 @@ describe("$management", () => {
     const client = await open();
     const path = "topic/Subscriptions/grouped/$management";
     const answers = await client.receiver(path, 100);
-    await client.request(path, request("add-rule", sql(`${"(".repeat(100_000)}1=1${")".repeat(100_000)}`)));
-    await client.request(path, request("add-rule", sql(`${"NOT ".repeat(100_000)}1=1`)));
-    await client.take(answers);
-    await client.take(answers);
+    // The shorter filters pass the length limit and reach the parser's depth limit.
+    for (const [depth, reason] of [
+      [100, "at most 64 levels"],
+      [100_000, "characters"],
+    ] as const) {
+      for (const filter of [`${"(".repeat(depth)}1=1${")".repeat(depth)}`, `${"NOT ".repeat(depth)}1=1`]) {
+        await client.request(path, request("add-rule", sql(filter)));
+        expect(statusOf(await client.take(answers))).toMatchObject({
+          statusCode: 400,
+          statusDescription: expect.stringContaining(reason),
+        });
+      }
+    }
+    const rules = connect(connectionString(gateway.port)).createRuleManager("topic", "grouped");
+    expect(await ruleNames(rules)).toEqual(["$Default"]);
     client.destroy();
   });
 

@@ -7,6 +7,18 @@ import { connect, connectionString, startNamespace } from "./namespace.ts";
 const WAIT = { maxWaitTimeInMs: 20_000 };
 const BRIEFLY = { maxWaitTimeInMs: 500 };
 const NAMES = ["plain", "batch", "delete", "abandon", "defer", "dead", "stream", "restart"] as const;
+/** A NATS consumer name has at most 255 characters, and a dot takes three of them. */
+const UNUSUAL_NAMES = [
+  ["every kind of character", "Some/Path.With-All_Signs"],
+  ["one character", "q"],
+  ["255 characters", "q".repeat(255)],
+  ["260 characters", "q".repeat(260)],
+  ["260 characters, of which only the last differs", `${"q".repeat(259)}2`],
+  ["260 characters that need escaping", `q${".".repeat(258)}q`],
+] as const;
+const LONG_SESSION_QUEUE = "s".repeat(260);
+const LONG_TOPIC = "t".repeat(260);
+const LONG_SUBSCRIPTION = "s".repeat(50);
 
 let port = 0;
 let client: ServiceBusClient;
@@ -14,12 +26,17 @@ let client: ServiceBusClient;
 beforeAll(async () => {
   const short = { LockDuration: "PT1S", MaxDeliveryCount: 2 };
   const expiring = { DefaultMessageTimeToLive: "PT1S", DeadLetteringOnMessageExpiration: true };
-  ({ port } = await startNamespace([
-    ...NAMES.map((Name) => ({ Name })),
-    { Name: "short", Properties: short },
-    { Name: "expiring", Properties: expiring },
-    { Name: "Some/Path.With-All_Signs" },
-  ]));
+  ({ port } = await startNamespace(
+    [
+      ...NAMES.map((Name) => ({ Name })),
+      { Name: "short", Properties: short },
+      { Name: "expiring", Properties: expiring },
+      ...UNUSUAL_NAMES.map(([, Name]) => ({ Name })),
+      { Name: LONG_SESSION_QUEUE, Properties: { RequiresSession: true } },
+    ],
+    {},
+    [{ Name: LONG_TOPIC, Subscriptions: [{ Name: LONG_SUBSCRIPTION }] }],
+  ));
 });
 
 function open(queue: string): { send: (...bodies: unknown[]) => Promise<void>; receiver: ServiceBusReceiver } {
@@ -68,10 +85,40 @@ describe("a queue", () => {
     await expectEmpty(receiver);
   });
 
-  it("has any name that Azure allows", async () => {
-    const { send, receiver } = open("Some/Path.With-All_Signs");
-    await send("x");
-    await receiver.completeMessage(await one(receiver));
+  it.each(UNUSUAL_NAMES)("has any name that Azure allows: %s", async (body, name) => {
+    const { send, receiver } = open(name);
+    await send(body);
+    await receiver.abandonMessage(await one(receiver));
+    const message = await one(receiver);
+    expect(message).toMatchObject({ body, deliveryCount: 1 });
+    await receiver.deadLetterMessage(message);
+    const deadLetters = client.createReceiver(name, { subQueueType: "deadLetter" });
+    const letter = await one(deadLetters);
+    expect(letter.body).toBe(body);
+    await deadLetters.completeMessage(letter);
+    expect([await receiver.peekMessages(1), await deadLetters.peekMessages(1)]).toEqual([[], []]);
+  });
+
+  it("keeps its sessions apart under the longest name", async () => {
+    client = connect(connectionString(port));
+    const sessions = await Promise.all(["a", "b"].map((id) => client.acceptSession(LONG_SESSION_QUEUE, id)));
+    const sender = client.createSender(LONG_SESSION_QUEUE);
+    for (const session of sessions) {
+      const { sessionId } = session;
+      await sender.sendMessages({ body: sessionId, sessionId });
+      const message = await one(session);
+      expect(message.body).toBe(sessionId);
+      await session.completeMessage(message);
+    }
+  });
+
+  it("delivers as a subscription with the longest names", async () => {
+    client = connect(connectionString(port));
+    await client.createSender(LONG_TOPIC).sendMessages({ body: "x" });
+    const receiver = client.createReceiver(LONG_TOPIC, LONG_SUBSCRIPTION);
+    const message = await one(receiver);
+    expect(message.body).toBe("x");
+    await receiver.completeMessage(message);
   });
 
   it("takes a batch as a whole, in its order", async () => {

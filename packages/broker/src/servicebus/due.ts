@@ -3,6 +3,8 @@
 
 import type { Pull, PulledMessage, PullSink } from "../core/jetstream.ts";
 import type { Log } from "../logger.ts";
+import { TaskStatus, untilDone } from "../util/background.ts";
+import { type Backoff, backoffMs } from "../util/retry.ts";
 import type { Target } from "./entities/target.ts";
 import { readMessage, withId } from "./message.ts";
 import { BATCH_MAX } from "./nats/batches.ts";
@@ -10,16 +12,16 @@ import { ROOT, type Store } from "./nats/store.ts";
 import { Records } from "./queue/records.ts";
 
 const CONSUMER = "$due";
-/** How long a replica may take for a message before another one has it, milliseconds. */
-const ACK_WAIT = 30_000;
-const AT_ONCE = 50;
-/** Until what has failed is tried again, milliseconds: twice as long each time, up to the longest. */
-const PAUSE = 500;
-const LONGEST_PAUSE = 600_000;
+/** How long a replica may take for a message before another replica receives it. */
+const ACK_WAIT_MS = 30_000;
+const MAX_PULL_MESSAGES = 50;
+const REOPEN_DELAY_MS = 500;
+const REDELIVERY_BACKOFF: Backoff = { delayMs: 1_000, maxDelayMs: 600_000 };
 
 export class DueMessages implements PullSink {
   readonly #store: Store;
   readonly #log: Log;
+  readonly #status: TaskStatus;
   readonly #records: Records;
   /** The entity whose messages are published on that subject. */
   readonly #find: (subject: string) => Target | undefined;
@@ -30,15 +32,20 @@ export class DueMessages implements PullSink {
   constructor(store: Store, log: Log, find: (subject: string) => Target | undefined) {
     this.#store = store;
     this.#log = log;
+    this.#status = new TaskStatus({
+      name: "servicebus-schedule",
+      failure: "scheduled messages could not be enqueued",
+      log,
+    });
     this.#find = find;
     this.#records = new Records(store, `${ROOT}.${CONSUMER}.r`);
   }
 
   async open(): Promise<void> {
-    await this.#store.openConsumer(CONSUMER, `${ROOT}.*.m.due`, ACK_WAIT);
+    await this.#store.consumers.open(CONSUMER, `${ROOT}.*.m.due`, ACK_WAIT_MS);
     if (this.#isClosed) return;
-    this.#pull = this.#store.pull(CONSUMER, this);
-    this.#pull.request(AT_ONCE, true);
+    this.#pull = this.#store.consumers.pull(CONSUMER, this);
+    this.#pull.request(MAX_PULL_MESSAGES, true);
   }
 
   async close(): Promise<void> {
@@ -56,7 +63,8 @@ export class DueMessages implements PullSink {
       .then(() => (restarts === this.#store.restarts ? this.#send(message) : undefined))
       .catch((error: unknown) => {
         this.#log.warn({ err: error, subject: message.subject }, "a message that is due is sent on later");
-        this.#store.giveBack(message.ackSubject, Math.min(PAUSE * 2 ** message.attempts, LONGEST_PAUSE));
+        this.#status.failed(error);
+        this.#store.consumers.nak(message.ackSubject, backoffMs(REDELIVERY_BACKOFF, message.attempts));
       })
       .then(() => this.#pull?.request(1, true));
   }
@@ -72,12 +80,15 @@ export class DueMessages implements PullSink {
   }
 
   /** The consumer was deleted, or a restarted server could not load it. */
-  #reopen(): void {
-    if (this.#isClosed) return;
-    this.open().catch((error: unknown) => {
-      this.#log.warn({ err: error }, "the consumer of scheduled messages could not be created; trying again");
-      setTimeout(() => this.#reopen(), PAUSE).unref();
-    });
+  async #reopen(): Promise<void> {
+    const task = {
+      name: "servicebus-schedule-consumer",
+      failure: "the consumer of scheduled messages could not be created",
+      log: this.#log,
+      delayMs: REOPEN_DELAY_MS,
+      isWanted: (): boolean => !this.#isClosed,
+    };
+    await untilDone(task, () => this.open());
   }
 
   async #send({ sequence, attempts, subject, body }: PulledMessage): Promise<void> {
@@ -94,5 +105,6 @@ export class DueMessages implements PullSink {
     }
     await this.#store.remove(sequence);
     await this.#records.remove(sequence);
+    this.#status.succeeded();
   }
 }

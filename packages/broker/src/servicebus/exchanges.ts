@@ -1,13 +1,14 @@
 // A topic also takes what is published to the exchange of its name: by AMQP 0-9-1, by other clients of AMQP 1.0, or on its subjects
 // in NATS. One queue is bound to all such exchanges, and one replica at a time copies its messages to the subscriptions, by their
 // rules and in order. With each it stores that it has done so: a message that comes again, as after a kill, is not copied twice.
-import { setTimeout as sleep } from "node:timers/promises";
 import { DeliveryEncoder } from "../amqp10/delivered.ts";
 import { Credit } from "../core/credit.ts";
 import type { Delivery } from "../core/message.ts";
 import type { BindingSpec, Client, Subscriber, Subscription, VirtualHost } from "../core/virtual-host.ts";
 import type { Log } from "../logger.ts";
 import { isRefusal, type Refusal } from "../refusals.ts";
+import { TaskStatus } from "../util/background.ts";
+import { retry } from "../util/retry.ts";
 import { namespaceOf, pathOf } from "./entities/addresses.ts";
 import { allows, type Entities } from "./entities/entities.ts";
 import type { EntityRecords } from "./entities/records.ts";
@@ -37,18 +38,17 @@ interface Sent {
 const QUEUE = "servicebus-topics";
 /** A routing key that every exchange takes. */
 const ANY = "any";
-/** Messages that may wait here. */
-const AT_ONCE = 200;
-/** How long it is known that a message was copied, milliseconds: longer than JetStream may take to deliver it again. */
-const KNOWN = 3_600_000;
-/** Until it is tried again to store messages, milliseconds. */
-const AGAIN = 1_000;
+const MAX_WAITING_MESSAGES = 200;
+/** The mark of a copied message must outlive any redelivery by JetStream. */
+const COPY_MARK_TTL_MS = 3_600_000;
+const RETRY_DELAY_MS = 1_000;
 
 export class TopicExchanges implements Subscriber {
   readonly #options: TopicExchangesOptions;
   readonly #client: Client;
+  readonly #status: TaskStatus;
   readonly #encoder: DeliveryEncoder = new DeliveryEncoder();
-  readonly #credit: Credit = new Credit(AT_ONCE);
+  readonly #credit: Credit = new Credit(MAX_WAITING_MESSAGES);
   #waiting: Sent[] = [];
   /** Undefined while no message waits. */
   #copying: Promise<void> | undefined;
@@ -63,6 +63,11 @@ export class TopicExchanges implements Subscriber {
   constructor(options: TopicExchangesOptions) {
     this.#options = options;
     this.#client = options.virtualHost.openClient();
+    this.#status = new TaskStatus({
+      name: "servicebus-exchange-copy",
+      failure: "messages could not be copied from exchanges to their topics",
+      log: options.log,
+    });
   }
 
   /** Binds the exchanges that have the names of topics, and no others. */
@@ -137,28 +142,37 @@ export class TopicExchanges implements Subscriber {
     const copies = copiesOf(target, message);
     if (copies.length === 0) return undefined;
     // With the time, because a stream that has lost data assigns sequences again.
-    return { delivery, copies: marked(copies, toMark(`${ROOT}.$exchange.${sequence}-${time}`, KNOWN)) };
+    return { delivery, copies: marked(copies, toMark(`${ROOT}.$exchange.${sequence}-${time}`, COPY_MARK_TTL_MS)) };
   }
 
   /** Copies all that wait, in order. */
   async #copy(): Promise<void> {
+    const shouldRetry = (error: unknown): boolean => {
+      this.#status.failed(error);
+      return !this.#isClosed;
+    };
     while (this.#waiting.length > 0) {
-      const some = this.#waiting.slice(0, this.#fitting());
+      let some: readonly Sent[];
       try {
-        await this.#options.store.append(
-          some.flatMap(({ copies }) => copies),
-          { isSend: true },
-        );
-      } catch (error) {
-        this.#options.log.warn({ err: error }, "what was published to exchanges comes to their topics later");
-        if (this.#isClosed) break;
-        await sleep(AGAIN);
-        continue;
+        some = await retry(() => this.#storeBatch(), { delayMs: RETRY_DELAY_MS, shouldRetry });
+      } catch {
+        break; // `close` releases the waiting messages
       }
+      this.#status.succeeded();
       this.#waiting = this.#waiting.slice(some.length);
       for (const { delivery } of some) this.#end(delivery);
     }
     this.#copying = undefined;
+  }
+
+  /** Stores the first waiting messages in one batch, and resolves to them. */
+  async #storeBatch(): Promise<readonly Sent[]> {
+    const batch = this.#waiting.slice(0, this.#fitting());
+    await this.#options.store.append(
+      batch.flatMap(({ copies }) => copies),
+      { isSend: true },
+    );
+    return batch;
   }
 
   /** How many of the first ones can be stored as one. */

@@ -1,21 +1,26 @@
 // Azure Service Bus on JetStream: what clients of Microsoft's SDKs find on the AMQP 1.0 port, beside queues and exchanges.
 //
 // How the parts fit:
-//   service-bus.ts    opens all of this, and is the port `Nodes` of amqp10/
-//   entities/         what there is: entities.ts finds an entity by its address, records.ts keeps their records in the stream, file.ts
-//                     and apply-file.ts read the file that names them, topic.ts copies messages to the queues of its subscriptions
-//   administration.ts makes, changes and deletes them while the gateway runs
-//   connection.ts     one client's links: checks the token (cbs.ts, sas.ts, identities.ts, authorizations.ts), then makes one of
-//     publisher.ts      a client sends: messages are stored in the entity's part of the stream
-//     consumer.ts       a client receives: a message is locked, handed out, and settled as it says
-//     requests.ts       a client asks: $cbs, or $management (management.ts and operations/, one file a subject)
-//   queue.ts          what all of them call: a queue, a subscription or a dead-letter queue, as this replica has it; with
-//                     locks.ts (who holds what), records.ts (what is deferred or changed), leases.ts (locks on deferred ones),
-//                     duplicates.ts (which ids have been there)
-//   commit.ts         commits what a client does in one transaction
-//   due.ts            sends on what was scheduled for a topic, or for a queue that forwards
-//   exchanges.ts      brings topics what is published to exchanges of their names
-//   message.ts        a message as it is stored and as it is handed out; schedule.ts, one for later
+//   service-bus.ts    opens the parts, and implements the port `Nodes` of amqp10/
+//   entities/         entities.ts resolves addresses, records.ts stores the definitions, file.ts and apply-file.ts load the entity
+//                     file, topic.ts copies messages to subscriptions
+//   administration.ts creates, updates and deletes entities at run time
+//   auth/             cbs.ts receives tokens, sas.ts and identities.ts verify them, authorizations.ts tracks a connection's rights
+//   links/            connection.ts attaches a client's links: publisher.ts for sending, consumer.ts for receiving, requests.ts for
+//                     $cbs and $management (management.ts); commit.ts commits a transaction
+//   operations/       the operations of $management
+//   queue/            a queue, subscription or dead-letter queue on this replica
+//     queue.ts          delivers messages under locks (held-message.ts, locks.ts)
+//     settlement.ts     completes, abandons, defers and dead-letters them (records.ts, removals.ts, dead-letter-reason.ts)
+//     forwarding.ts     auto-forwarding, and recovery of skipped messages
+//     sessions.ts       sessions; leases.ts locks sessions and deferred messages
+//     duplicates.ts     duplicate detection
+//     schedule.ts       scheduled messages
+//   due.ts            routes due messages that were scheduled for a topic or a forwarding queue
+//   exchanges.ts      copies messages from exchanges to the topics of the same name
+//   maintenance.ts    periodic background work
+//   message.ts        the stored and the delivered form of a message
+//   nats/consumers.ts the JetStream consumers: creation, pulls, acknowledgements
 //   nats/store.ts     the stream. Below `amqp-sb.<entity>.`: `m.active`, `m.scheduled.<id>`, `m.due` messages; `r.<sequence>`
 //                     records; `l.<sequence>` leases; `d.<hash>` the ids of messages; `rules` those that clients changed
 import type { ConnectionNodes, NodeConnection, Nodes } from "../amqp10/nodes.ts";
@@ -27,7 +32,7 @@ import {
   type Authorization,
   authorize as authorizeSigned,
   EMULATOR_KEYS,
-  isEmulators,
+  isEmulatorKey,
   type SharedAccessKey,
 } from "./auth/sas.ts";
 import { DueMessages } from "./due.ts";
@@ -38,11 +43,12 @@ import { finishDeletion } from "./entities/deletion.ts";
 import type { EntityKind } from "./entities/description.ts";
 import { Entities } from "./entities/entities.ts";
 import type { EntityFile } from "./entities/file.ts";
-import { IDLE_INTERVAL, IdleEntities } from "./entities/idle.ts";
+import { IdleEntities } from "./entities/idle.ts";
 import { Namespaces } from "./entities/namespaces.ts";
 import { EntityRecords } from "./entities/records.ts";
 import { TopicExchanges } from "./exchanges.ts";
 import { ServiceBusConnection, type Shared } from "./links/connection.ts";
+import { startMaintenance } from "./maintenance.ts";
 import { ROOT, Store, type StoreOptions } from "./nats/store.ts";
 
 export interface ServiceBusOptions extends StoreOptions {
@@ -55,9 +61,6 @@ export interface ServiceBusOptions extends StoreOptions {
   /** Its exchanges feed the topics of their names. */
   readonly virtualHost: VirtualHost;
 }
-
-/** How often it is looked for messages that a consumer has passed, milliseconds. */
-const RECOVERY = 30_000;
 
 /** A JSON Web Token: no shared access signature reads so. */
 const JWT = /^[\w-]+\.[\w-]+\.[\w-]*$/;
@@ -78,14 +81,7 @@ export class ServiceBus implements Nodes {
     this.#shared = shared;
     this.#due = due;
     this.administration = new Administration(shared);
-    this.#timers = [
-      every(RECOVERY, () => recover(shared)),
-      every(IDLE_INTERVAL, () =>
-        shared.idle.sweep().catch((error: unknown) => {
-          shared.log.debug({ err: error }, "idle entities are looked for later");
-        }),
-      ),
-    ];
+    this.#timers = startMaintenance(shared);
   }
 
   /** @throws BootError */
@@ -94,7 +90,7 @@ export class ServiceBus implements Nodes {
     const store = new Store(options);
     try {
       await store.open();
-      await store.repairConsumers();
+      await store.consumers.repair();
       const records = new EntityRecords(store);
       const entities = new Entities(records, { store, log });
       const idle = new IdleEntities({ entities, records, store, log, now: Date.now });
@@ -102,17 +98,17 @@ export class ServiceBus implements Nodes {
         for (const queue of entities.queues) queue.loseLocks();
       };
       await openRecords({ records, entities, idle }, store, options);
-      for (const queue of entities.queues) if (queue.isForwarding) await queue.forwardAll();
+      for (const queue of entities.queues) if (queue.isForwarding) await queue.forwarding.forwardAll();
       const due = new DueMessages(store, log, (subject) => entities.findDue(subject));
       await due.open();
       const count = (of: EntityKind): number => records.all.filter(({ kind }) => kind === of).length;
       const [queues, topics] = [count("queue"), count("topic")];
       log.info({ queues, topics }, `serving Azure Service Bus: ${queues} queues, ${topics} topics`);
-      if (keys?.some(isEmulators) === true) {
+      if (keys?.some(isEmulatorKey) === true) {
         log.warn({}, "the emulator's well-known key is accepted from everywhere: whoever reaches the port may use it");
       }
       const keysFor = (remote: string): readonly SharedAccessKey[] => keys ?? (isLocal(remote) ? EMULATOR_KEYS : []);
-      const isOpenTo = (remote: string): boolean => keysFor(remote).some(isEmulators);
+      const isOpenTo = (remote: string): boolean => keysFor(remote).some(isEmulatorKey);
       const namespaces = new Namespaces(records, options.entities);
       const authorize = async (token: string, remote: string): Promise<Authorization | string> => {
         // The type that clients give says less: Python's calls all of its tokens jwt.
@@ -161,28 +157,6 @@ export class ServiceBus implements Nodes {
     await this.#due.close();
     this.#shared.entities.close();
     await this.#shared.store.close();
-  }
-}
-
-/** Does that again and again, once at a time. */
-function every(milliseconds: number, work: () => Promise<void>): NodeJS.Timeout {
-  let latest = Promise.resolve();
-  return setInterval(() => {
-    latest = latest.then(work);
-  }, milliseconds).unref();
-}
-
-/** Sees to messages that a consumer has passed, in the queues that are received from here, and to exchanges made elsewhere. */
-async function recover({ entities, exchanges, log }: Shared): Promise<void> {
-  await exchanges.followChanges().catch((error: unknown) => {
-    log.debug({ err: error }, "exchanges of the names of topics are looked for later");
-  });
-  for (const queue of entities.queues) {
-    try {
-      await queue.recover();
-    } catch (error) {
-      log.debug({ err: error, entity: queue.name }, "passed messages are looked for later");
-    }
   }
 }
 

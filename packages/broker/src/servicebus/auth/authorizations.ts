@@ -1,24 +1,23 @@
-// What the tokens of one connection allow, and for how long. Clients put a token before they attach a link, and a fresh one
+// The rights that a connection's tokens grant, and their expiry. Clients put a token before attaching a link and renew it
 // before it expires; a link whose entity is no longer covered is detached.
 import type { Link } from "@amqp/engine10";
 import { errorOf } from "@amqp/engine10";
 import { type Authorization, covers, type Right } from "./sas.ts";
 
-interface Guarded {
+interface GuardedLink {
   readonly link: Link;
   readonly path: string;
   readonly right: Right;
 }
 
-/** The longest delay of a timer, milliseconds. */
-const LONGEST = 2 ** 31 - 1;
+const MAX_TIMER_DELAY_MS = 2 ** 31 - 1;
 
 export class Authorizations {
-  /** The latest of each scope and each set of rights. */
+  /** The longest-lived authorization for each scope and set of rights. */
   readonly #granted: Map<string, Authorization> = new Map<string, Authorization>();
-  #guarded: Guarded[] = [];
+  #guarded: GuardedLink[] = [];
   #timer: NodeJS.Timeout | undefined;
-  /** That of all tokens; undefined: there was none. */
+  /** The namespace that all of the connection's tokens share; undefined before the first token. */
   namespace: string | undefined;
 
   grant(authorization: Authorization): void {
@@ -29,7 +28,7 @@ export class Authorizations {
     this.#schedule();
   }
 
-  /** A sentence where it is not allowed. */
+  /** Returns the reason for a refusal, or undefined if access is allowed. */
   check(path: string, right: Right): string | undefined {
     let isCovered = false;
     for (const { scope, rights, expiresAt } of this.#granted.values()) {
@@ -41,7 +40,7 @@ export class Authorizations {
     return `no token was put for '${path}', or it has expired: put one at $cbs`;
   }
 
-  /** Detaches the link when it is no longer allowed. */
+  /** Detaches the link when its authorization expires. */
   guard(link: Link, path: string, right: Right): void {
     this.#guarded = this.#guarded.filter((each) => !each.link.detached);
     this.#guarded.push({ link, path, right });
@@ -56,7 +55,7 @@ export class Authorizations {
     clearTimeout(this.#timer);
     const next = Math.min(...[...this.#granted.values()].map(({ expiresAt }) => expiresAt));
     if (next === Number.POSITIVE_INFINITY) return;
-    const delay = Math.min(Math.max(next - Date.now(), 1), LONGEST);
+    const delay = Math.min(Math.max(next - Date.now(), 1), MAX_TIMER_DELAY_MS);
     this.#timer = setTimeout(() => this.#expire(), delay).unref();
   }
 

@@ -8,8 +8,8 @@ import { type Authorization, covers } from "./sas.ts";
 export const CBS = "$cbs";
 
 /**
- * @param authorize see `authorize` of connection.ts
- * @param refused is told why a token is not taken
+ * @param authorize resolves to a token's authorization, or to the reason for refusing it
+ * @param refused receives the reason for each refusal
  */
 export function openCbs(
   authorizations: Authorizations,

@@ -1,22 +1,22 @@
-// Tokens of an identity provider, such as Microsoft Entra. A client puts one at $cbs in place of a shared access signature. It says
-// who the client is, and nothing of what it may do here: that is given to each identity by its id, as roles are in Azure.
+// Tokens of an identity provider such as Microsoft Entra, which a client puts at $cbs instead of a shared access signature.
+// A token only identifies the client. Rights are configured per identity, like role assignments in Azure.
 import type { Authorization, Right } from "./sas.ts";
 
-/** An application or a user, and what it may do with all entities. */
+/** An application or a user, and its rights on all entities. */
 export interface Identity {
   /** The claim `oid` of its tokens, or `sub` where the provider has no such claim. */
   readonly id: string;
   readonly rights: readonly Right[];
 }
 
-/** Checks all of a token but who may do what. */
+/** Validates a token without checking rights. */
 export type Verify = (
   token: string,
 ) => Promise<
   { readonly claims: Readonly<Record<string, unknown>>; readonly expiresAt: number } | { readonly refused: string }
 >;
 
-/** What a token allows; a sentence where it allows nothing. */
+/** Resolves to a token's authorization, or to the reason for refusing it. */
 export type Authorize = (token: string) => Promise<Authorization | string>;
 
 export function identify(verify: Verify, identities: readonly Identity[]): Authorize {

@@ -4,12 +4,12 @@
 import { createHmac, timingSafeEqual } from "node:crypto";
 import { parseAddress } from "../entities/addresses.ts";
 
-/** What a shared access key of Azure Service Bus can allow. */
+/** The rights of an Azure Service Bus shared access key. */
 export const RIGHTS = ["Listen", "Send", "Manage"] as const;
-/** What a key's holder may do. Manage includes the others. */
+/** A right of a key's holder. Manage includes the others. */
 export type Right = (typeof RIGHTS)[number];
 
-/** A key by which clients of Azure Service Bus sign their tokens, and what it allows. */
+/** A key with which Azure Service Bus clients sign their tokens, and its rights. */
 export interface SharedAccessKey {
   /** `*`: every name that no other key has, each with a namespace of its own. */
   readonly name: string;
@@ -17,7 +17,7 @@ export interface SharedAccessKey {
   readonly rights: readonly Right[];
 }
 
-/** In every example for Microsoft's emulator: everybody knows it. */
+/** The well-known key of Microsoft's emulator. */
 const EMULATOR_KEY: SharedAccessKey = {
   name: "RootManageSharedAccessKey",
   key: "SAS_KEY_VALUE",
@@ -26,36 +26,36 @@ const EMULATOR_KEY: SharedAccessKey = {
 
 export const EMULATOR_KEYS: readonly SharedAccessKey[] = [EMULATOR_KEY, { ...EMULATOR_KEY, name: "*" }];
 
-export function isEmulators({ key }: SharedAccessKey): boolean {
+export function isEmulatorKey({ key }: SharedAccessKey): boolean {
   return key === EMULATOR_KEY.key;
 }
 
-/** What a token allows. */
+/** The access that a token grants. */
 export interface Authorization {
-  /** The entity with all that is below it; empty for the whole namespace. */
+  /** An entity path, including the paths below it; empty for the whole namespace. */
   readonly scope: string;
   readonly rights: readonly Right[];
-  /** Where the entities are; empty for the namespace that most share. */
+  /** Empty for the default namespace. */
   readonly namespace: string;
   /** Milliseconds since the epoch. */
   readonly expiresAt: number;
 }
 
-/** Names of keys that can name a namespace. */
-const OWN_NAMESPACE = /^[A-Za-z0-9][A-Za-z0-9._-]{0,49}$/;
+/** Key names that are valid as namespace names. */
+const NAMESPACE_KEY_NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,49}$/;
 
-/** Checks a token; a sentence where it allows nothing. */
+/** Returns a token's authorization, or the reason for refusing it. */
 export function authorize(token: string, keys: readonly SharedAccessKey[], now: number): Authorization | string {
   const [scheme, text = ""] = token.split(" ", 2);
-  const fields = new Map(text.split("&").map((field) => cut(field)));
+  const fields = new Map(text.split("&").map((field) => splitField(field)));
   const [sr, sig, se, skn] = ["sr", "sig", "se", "skn"].map((name) => fields.get(name));
   if (scheme !== "SharedAccessSignature" || sr === undefined || sig === undefined || se === undefined) {
     return "this is no shared access signature";
   }
   const keyName = decode(skn ?? "");
   const own = keys.find(({ name }) => name === keyName);
-  const key = own ?? (OWN_NAMESPACE.test(keyName) ? keys.find(({ name }) => name === "*") : undefined);
-  // The same answer for both: whoever guesses learns no names.
+  const key = own ?? (NAMESPACE_KEY_NAME.test(keyName) ? keys.find(({ name }) => name === "*") : undefined);
+  // One answer for both cases, so that key names cannot be discovered by guessing.
   if (key === undefined || !isSigned(sr, se, decode(sig), key.key)) return "no such key, or it did not sign this token";
   const expiresAt = Number(se) * 1_000;
   if (!(expiresAt > now)) return "the token has expired: check the clock of the client";
@@ -68,7 +68,7 @@ function scopeOf(resource: string): string {
   return parseAddress(resource.replace(/\?.*$/s, "").replace(/^[^/:]+:\d+(?=\/|$)/, "")).path;
 }
 
-/** Whether what is allowed for a scope is allowed for that entity. */
+/** Whether a scope includes an entity. */
 export function covers(scope: string, path: string): boolean {
   return scope === "" || path === scope || path.startsWith(`${scope}/`);
 }
@@ -79,7 +79,7 @@ function isSigned(resource: string, expiry: string, signature: string, key: stri
   return given.length === wanted.length && timingSafeEqual(given, wanted);
 }
 
-function cut(field: string): [string, string] {
+function splitField(field: string): [string, string] {
   const at = field.indexOf("=");
   return at < 0 ? [field, ""] : [field.slice(0, at), field.slice(at + 1)];
 }

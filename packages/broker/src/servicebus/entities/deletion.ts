@@ -51,7 +51,7 @@ export async function finishDeletion(
   const subscriptions = paths.flatMap((path) => records.subscriptions(path));
   if (subscriptions.length > 0) await deleteEntities(subscriptions, records, store);
   const tokens = ending.flatMap(tokensOf);
-  await Promise.all(tokens.map((token) => store.deleteConsumer(token)));
+  await Promise.all(tokens.map((token) => store.consumers.delete(token)));
   // What comes later belongs to whoever makes it again.
   await purge(tokens, store, (await store.state()).lastSequence + 1);
   await records.remove(paths);

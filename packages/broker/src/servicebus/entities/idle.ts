@@ -18,8 +18,7 @@ export interface IdleOptions {
   readonly now: () => number;
 }
 
-/** How often it is looked for them, milliseconds. */
-export const IDLE_INTERVAL = 60_000;
+export const IDLE_SWEEP_INTERVAL_MS = 60_000;
 
 export class IdleEntities {
   readonly #options: IdleOptions;

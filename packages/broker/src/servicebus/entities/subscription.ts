@@ -43,7 +43,7 @@ export class Subscription {
     } catch (error) {
       if (!this.#queue.options.deadLetterFailed) return [];
       const text = `The action of rule '${name}' failed: ${error instanceof Error ? error.message : String(error)}.`;
-      return this.#queue.undeliverable(message, "RuleActionException", text, hops);
+      return this.#queue.forwarding.undeliverable(message, "RuleActionException", text, hops);
     }
   }
 }

@@ -1,5 +1,5 @@
-// One connection's links to Service Bus entities: finds what an address names, checks that a token allows it, and makes the end
-// of the link here.
+// Attaches one connection's links to Service Bus entities: resolves the address, checks the authorization and creates the
+// link's handler.
 import {
   ErrorCondition,
   fields,
@@ -41,9 +41,9 @@ export interface Shared {
   readonly exchanges: TopicExchanges;
   readonly store: Store;
   readonly log: Log;
-  /** What a token allows that comes from this address; a sentence where it allows nothing. */
+  /** Resolves to the authorization of a token sent from `remote`, or to the reason for refusing it. */
   authorize(token: string, remote: string): Promise<Authorization | string>;
-  /** Whether clients of this address may sign with the key that everybody knows. */
+  /** Whether clients at this address may use the emulator's well-known key. */
   isOpenTo(remote: string): boolean;
 }
 
@@ -55,14 +55,14 @@ export class ServiceBusConnection implements ConnectionNodes {
   readonly #transactions: EntityTransactions;
   /** Requests in transactions that are still running: a discharge waits for their results. */
   readonly #enlisted: Set<Promise<void>> = new Set<Promise<void>>();
-  /** Its client has shown that it is one of Service Bus. */
-  #isOurs: boolean = false;
+  /** Set once the client attaches to $cbs. */
+  #isServiceBusClient: boolean = false;
 
   constructor(shared: Shared, connection: NodeConnection) {
     this.#shared = shared;
     this.#connection = connection;
     const { store, log } = shared;
-    this.#transactions = new Transactions(committer(store, log), TRANSACTION_TIMEOUT, () =>
+    this.#transactions = new Transactions(committer(store, log), TRANSACTION_TIMEOUT_MS, () =>
       log.warn({ peer: connection.remote }, "a transaction was idle for too long, and rolled back"),
     );
   }
@@ -73,7 +73,7 @@ export class ServiceBusConnection implements ConnectionNodes {
     if (terminus === undefined || terminus.type === "coordinator" || terminus.address === undefined) return false;
     const { path, part } = parseAddress(terminus.address);
     if (path === CBS) {
-      this.#isOurs = true;
+      this.#isServiceBusClient = true;
       const { log } = this.#shared;
       const { remote: peer } = this.#connection;
       const authorize = (token: string): Promise<Authorization | string> => this.#shared.authorize(token, peer);
@@ -83,16 +83,16 @@ export class ServiceBusConnection implements ConnectionNodes {
     }
     const node = this.#find(path);
     if (node !== undefined) this.#attachTo(link, node, path, part);
-    else if (this.#isOurs) this.#connection.finish(this.#attachLate(link, path, part));
-    return node !== undefined || this.#isOurs;
+    else if (this.#isServiceBusClient) this.#connection.finish(this.#attachLate(link, path, part));
+    return node !== undefined || this.#isServiceBusClient;
   }
 
   #find(path: string): Node | undefined {
-    if (path !== withoutNamespace(path)) return undefined; // another one's
+    if (path !== withoutNamespace(path)) return undefined; // a client cannot address another namespace
     return this.#shared.entities.find(inNamespace(this.#authorizations.namespace ?? "", path));
   }
 
-  /** Another replica may have made the entity a moment ago. */
+  /** Another replica may have just created the entity. */
   async #attachLate(link: Receiver | Sender, path: string, part: Part): Promise<void> {
     try {
       await this.#shared.records.read(inNamespace(this.#authorizations.namespace ?? "", entityOf(path)));
@@ -131,9 +131,9 @@ export class ServiceBusConnection implements ConnectionNodes {
     this.#authorizations.close();
   }
 
-  /** The transactions of a client that puts tokens are over entities, those of any other over queues and exchanges. */
+  /** Only a Service Bus client's transactions cover entities; those of other clients cover queues and exchanges. */
   #attachCoordinator(link: Receiver): boolean {
-    if (!this.#isOurs) return false;
+    if (!this.#isServiceBusClient) return false;
     new Coordinator(link, {
       transactions: this.#transactions,
       idle: () => Promise.all(this.#enlisted),
@@ -155,7 +155,7 @@ export class ServiceBusConnection implements ConnectionNodes {
     }
   }
 
-  /** @param isVia an entity was named before, through which the client sends to this one */
+  /** @param isVia the entity is the final destination of a send-via link */
   #attachEntity(link: Receiver | Sender, node: Node, path: string, isVia = false): void {
     const { target, queue, sessions, settings, links } = node;
     const right = link.role ? "Send" : "Listen";
@@ -188,8 +188,8 @@ export class ServiceBusConnection implements ConnectionNodes {
   }
 
   /**
-   * A client sends to one entity through another, so that it can settle messages of that one in the same transaction. Here a transaction
-   * has any entities: what is sent goes to its destination at once.
+   * Send-via: a client sends through another entity in order to settle that entity's messages in the same transaction. Here
+   * a transaction may span any entities, so messages go directly to their destination.
    */
   #attachVia(link: Receiver, path: string): void {
     const node = this.#find(path);
@@ -202,7 +202,7 @@ export class ServiceBusConnection implements ConnectionNodes {
     const destination = lookup(link.peer?.properties, DESTINATION);
     const publisher = new Publisher(link, target, store, this.#transactions, this.#connection);
     link.context = publisher;
-    // Python's client asks for second, and then does not settle.
+    // The Python client requests settle mode `second`, but then does not settle.
     link.accept({
       rcvSettleMode: ReceiverSettleMode.FIRST,
       maxMessageSize: BigInt(target.maxMessageSize),
@@ -257,12 +257,11 @@ const SESSION_FILTER = "com.microsoft:session-filter";
 const LOCKED_UNTIL = "com.microsoft:locked-until-utc";
 const TIMEOUT = "com.microsoft:timeout";
 const CANNOT_BE_LOCKED = "com.microsoft:session-cannot-be-locked";
-/** As in Azure, milliseconds. */
-const TRANSACTION_TIMEOUT = 120_000;
-/** How long a client waits for a session that does not say so, milliseconds. */
-const PATIENCE = 60_000;
+/** Azure's limit. */
+const TRANSACTION_TIMEOUT_MS = 120_000;
+const DEFAULT_ACCEPT_SESSION_TIMEOUT_MS = 60_000;
 
-/** The session that a client wants, null for any; undefined where it wants none. */
+/** The requested session id; null for any session, undefined without a session filter. */
 function sessionFilter(source: Source | undefined): string | null | undefined {
   const value = lookup(source?.filter, SESSION_FILTER);
   const plain = typeof value === "object" && value !== null && "type" in value ? value.value : value;
@@ -272,7 +271,7 @@ function sessionFilter(source: Source | undefined): string | null | undefined {
 function timeoutOf(link: Sender): number {
   const timeout = lookup(link.peer?.properties, TIMEOUT);
   const plain = typeof timeout === "object" && timeout !== null && "type" in timeout ? timeout.value : timeout;
-  return typeof plain === "number" || typeof plain === "bigint" ? Number(plain) : PATIENCE;
+  return typeof plain === "number" || typeof plain === "bigint" ? Number(plain) : DEFAULT_ACCEPT_SESSION_TIMEOUT_MS;
 }
 
 /** A time as .NET counts it: in units of 100 ns since the year 1. */

@@ -1,5 +1,5 @@
-// A link on which a client receives from a queue. It asks JetStream for as many messages as the client has credit for, locks
-// each, and does with them what the client's outcomes say. A client that receives and deletes gets what is deleted already.
+// A link on which a client receives from a queue. It pulls as many messages as the client has credit for, locks each, and
+// applies the client's outcomes. In receive-and-delete mode a message is deleted before it is sent.
 import { ACCEPTED, type DeliveryState, type Outcome } from "@amqp/codec10";
 import {
   type DetachEvent,
@@ -15,12 +15,13 @@ import type { NodeConnection } from "../../amqp10/nodes.ts";
 import type { TransactionalState } from "../../amqp10/transactions.ts";
 import type { Pull, PulledMessage, PullSink } from "../../core/jetstream.ts";
 import { refuse } from "../../refusals.ts";
-import type { HeldMessage, Queue, Taken } from "../queue/queue.ts";
+import type { HeldMessage, Taken } from "../queue/held-message.ts";
+import type { Queue } from "../queue/queue.ts";
 import type { Session } from "../queue/sessions.ts";
 import type { EntityTransactions } from "./publisher.ts";
 
-/** Messages that are asked for at once, whatever the credit: what is on its way takes memory. */
-const WINDOW = 1_000;
+/** Bounds the memory of messages in transit, whatever the link's credit. */
+const MAX_PULL_MESSAGES = 1_000;
 
 export const LOCK_LOST = "com.microsoft:message-lock-lost";
 export const SESSION_LOST = "com.microsoft:session-lock-lost";
@@ -40,30 +41,29 @@ export class Consumer implements OutgoingLink, PullSink {
   readonly #connection: NodeConnection;
   readonly #transactions: EntityTransactions;
   #pull: Pull | undefined;
-  /** Messages that are asked for and have not come. */
+  /** Messages requested from JetStream and not yet received. */
   #requested = 0;
-  /** Messages that have come, and of which it is not decided yet whether the client gets them, with their sequences. */
+  /** Pending decisions on whether to deliver a pulled message, with its sequence. */
   readonly #deciding: Map<Promise<void>, number> = new Map<Promise<void>, number>();
-  /** The latest of them. */
-  #last: Promise<void> | undefined;
-  /** Ends when all that was deleted before it was handed out has been. */
+  #lastDecision: Promise<void> | undefined;
+  /** Resolves when all pending receive-and-delete messages have been sent. */
   #deleted: Promise<void> = Promise.resolve();
-  /** Messages of a session that wait for credit, or for an earlier one: handed back they would come after later ones. */
-  #kept: Taken[] = [];
-  /** Sequences of a session's messages that come again: the client has given them back, or they were lost on their way. */
+  /** Session messages that wait for credit or for an earlier message. Requeueing them would break the order. */
+  #buffered: Taken[] = [];
+  /** Sequences of session messages that await redelivery: returned by the client, or lost in transit. */
   readonly #returned: Set<number> = new Set<number>();
-  /** It is found out what of a session was lost: nothing is asked for, and nothing handed out that might come after that. */
+  /** While lost session messages are being identified, nothing is pulled or delivered, so that none is overtaken. */
   #isRecalling: boolean = false;
-  /** Waits until the client has read enough for more messages. */
-  #isHeldUp: boolean = false;
+  /** Waiting for the client to read enough to take more messages. */
+  #awaitsWritable: boolean = false;
   #isDraining: boolean = false;
   /** A pull request failed during the current drain. */
   #hasDrainFailed: boolean = false;
   #hasDeliveredSinceDrain: boolean = false;
-  /** Called when nothing more comes of what was asked for without waiting. */
+  /** Called when the no-wait pull of a drain has ended. */
   #emptied: (() => void) | undefined;
-  #isOver: boolean = false;
-  /** Ends with the link. */
+  #isDetached: boolean = false;
+  /** The session ends with the link. */
   readonly #session: Session | undefined;
 
   constructor(
@@ -82,79 +82,77 @@ export class Consumer implements OutgoingLink, PullSink {
     if (session === undefined) return;
     const text = `the lock on the session '${session.id}' has expired: accept it again`;
     session.lost = () => {
-      this.#releaseKept();
+      this.#releaseBuffered();
       link.detach(errorOf(SESSION_LOST, text));
     };
   }
 
   credited(): void {
-    if (this.#isOver || this.#isDraining || this.#isRecalling) return;
-    this.#handKept();
+    if (this.#isDetached || this.#isDraining || this.#isRecalling) return;
+    this.#flushBuffered();
     if (this.#link.draining) this.#connection.finish(this.#drain());
-    else this.#follow();
+    else this.#refill();
   }
 
-  /** PullSink. */
   message(message: PulledMessage): void {
     if (this.#requested > 0) this.#requested--;
     if (this.#requested === 0) this.#emptied?.();
     this.#returned.delete(message.sequence);
-    if (this.#isOver) {
-      this.#queue.giveBack(message);
+    if (this.#isDetached) {
+      this.#queue.settlement.requeue(message);
       return;
     }
-    // This process stood still meanwhile: another client may have the session.
+    // The process was paused beyond the session lock, so another client may hold the session.
     if (this.#session !== undefined && Date.now() >= this.#session.until) return;
     const taken = this.#queue.take(message);
-    // One that is decided later must not be overtaken in its session.
-    const before = this.#session === undefined ? undefined : this.#last;
+    // In a session, a message with a pending decision must not be overtaken.
+    const before = this.#session === undefined ? undefined : this.#lastDecision;
     if (taken instanceof Promise || before !== undefined) this.#decide(message.sequence, taken, before);
-    else this.#hand(taken);
+    else this.#dispatch(taken);
   }
 
-  /** PullSink. */
   ended(missing: number, why: "empty" | "expired" | "gone" | "lost"): void {
     this.#requested = Math.max(0, this.#requested - missing);
     if (why === "gone") this.#queue.consumerGone();
-    // Otherwise later messages would come before what was on its way.
+    // Without a recall, later messages would overtake those lost in transit.
     if (why === "lost" && this.#session !== undefined) void this.#recall();
     if (this.#isDraining) {
       this.#hasDrainFailed ||= why === "lost" || why === "gone";
       this.#emptied?.();
     } else if (why === "gone") {
       this.#link.detach(errorOf("amqp:link:detach-forced", "the queue's consumer was deleted; attach again"));
-    } else this.#follow();
+    } else this.#refill();
   }
 
   outcome({ deliveries, state, settled }: OutcomeEvent): void {
-    if (state.type === "transactional-state") this.#settleLater(deliveries, state, settled);
+    if (state.type === "transactional-state") this.#settleInTransaction(deliveries, state, settled);
     else for (const delivery of deliveries) void this.#settle(delivery, state, settled);
   }
 
-  /** What the client holds stays locked until the time is up: it may settle it in another way. */
+  /** Held messages stay locked until they expire: the client may still settle them through $management. */
   detached({ by }: Pick<DetachEvent, "by">): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
-    this.#releaseKept();
+    if (this.#isDetached) return;
+    this.#isDetached = true;
+    this.#releaseBuffered();
     this.#connection.finish(this.#end(by !== "peer"));
   }
 
   async #end(isLost: boolean): Promise<void> {
     const drained = this.#pull?.drain() ?? Promise.resolve();
-    // Said at once: the next client may ask for the session before the pull has ended, and waits for that.
+    // Start ending the session now, so that a client that asks for it before the pull has drained waits.
     await Promise.all([drained, this.#session?.end(isLost, drained)]);
   }
 
-  #follow(): void {
-    if (this.#isHeldUp || this.#isOver) return;
-    this.#isHeldUp = true;
+  #refill(): void {
+    if (this.#awaitsWritable || this.#isDetached) return;
+    this.#awaitsWritable = true;
     void this.#connection.ready().then(() => {
-      this.#isHeldUp = false;
-      if (this.#isOver || this.#isDraining || this.#isRecalling) return;
-      const credit = Math.min(this.#link.credit, WINDOW);
-      // What waits for earlier messages is there already; those are not.
-      const kept = Math.max(0, this.#kept.length - this.#returned.size);
-      const missing = credit - this.#requested - this.#deciding.size - kept;
+      this.#awaitsWritable = false;
+      if (this.#isDetached || this.#isDraining || this.#isRecalling) return;
+      const credit = Math.min(this.#link.credit, MAX_PULL_MESSAGES);
+      // Buffered messages use up credit, but the earlier messages that they wait for must still be pulled.
+      const buffered = Math.max(0, this.#buffered.length - this.#returned.size);
+      const missing = credit - this.#requested - this.#deciding.size - buffered;
       if (credit > 0 && missing > 0) this.#request(missing, true);
     });
   }
@@ -162,14 +160,14 @@ export class Consumer implements OutgoingLink, PullSink {
   async #recall(): Promise<void> {
     if (this.#isRecalling) return;
     this.#isRecalling = true;
-    // The client may have given these back in vain.
+    // The NAKs for these messages may have been lost too.
     this.#returned.clear();
     try {
       await this.#stopPull();
       await Promise.all(this.#deciding.keys());
       for (const sequence of await this.#queue.recall()) this.#returned.add(sequence);
     } catch (error) {
-      // Whoever accepts the session anew gets everything.
+      // The session's next holder receives all of its messages.
       if (this.#session?.ending === undefined) {
         this.#link.detach(errorOf("amqp:internal-error", this.#connection.broke(error).text));
       }
@@ -191,71 +189,71 @@ export class Consumer implements OutgoingLink, PullSink {
     before: Promise<void> | undefined,
   ): void {
     const decided = Promise.all([taken, before])
-      .then(([late]) => this.#hand(late))
+      .then(([late]) => this.#dispatch(late))
       .catch((error: unknown) => void this.#connection.broke(error))
       .finally(() => {
         this.#deciding.delete(decided);
-        if (this.#last === decided) this.#last = undefined;
-        this.#handKept(); // what waited for it
-        this.#follow(); // where the client does not get it
+        if (this.#lastDecision === decided) this.#lastDecision = undefined;
+        this.#flushBuffered(); // messages that waited for this decision
+        this.#refill(); // in case the message was not delivered
       });
     this.#deciding.set(decided, sequence);
-    this.#last = decided;
+    this.#lastDecision = decided;
   }
 
-  #hand(taken: Taken | undefined): void {
+  #dispatch(taken: Taken | undefined): void {
     if (taken === undefined) {
-      if (!this.#isDraining) this.#follow();
-    } else if (this.#isOver) this.#queue.release(taken.held);
-    else if (this.#session !== undefined) this.#kept.push(taken);
-    else if (this.#link.credit === 0) this.#queue.release(taken.held);
-    else this.#give(taken);
-    this.#handKept();
+      if (!this.#isDraining) this.#refill();
+    } else if (this.#isDetached) this.#queue.settlement.release(taken.held);
+    else if (this.#session !== undefined) this.#buffered.push(taken);
+    else if (this.#link.credit === 0) this.#queue.settlement.release(taken.held);
+    else this.#deliver(taken);
+    this.#flushBuffered();
   }
 
-  /** In the order of the session. */
-  #handKept(): void {
-    if (this.#kept.length === 0 || this.#isRecalling) return;
-    this.#kept.sort((one, other) => one.held.sequence - other.held.sequence);
+  /** Delivers buffered messages in session order. */
+  #flushBuffered(): void {
+    if (this.#buffered.length === 0 || this.#isRecalling) return;
+    this.#buffered.sort((one, other) => one.held.sequence - other.held.sequence);
     const missing = Math.min(...this.#returned, ...this.#deciding.values());
-    for (let next = this.#kept[0]; next !== undefined; next = this.#kept[0]) {
+    for (let next = this.#buffered[0]; next !== undefined; next = this.#buffered[0]) {
       if (this.#link.credit === 0 || missing < next.held.sequence) return;
-      this.#kept.shift();
-      this.#give(next);
+      this.#buffered.shift();
+      this.#deliver(next);
     }
   }
 
-  #give(taken: Taken): void {
+  #deliver(taken: Taken): void {
     const { held, octets } = taken;
     this.#hasDeliveredSinceDrain = true;
     if (this.#link.presettled) {
-      this.#handDeleted(taken);
+      this.#deleteAndDeliver(taken);
       return;
     }
     this.#link.send(held.token, octets, held);
     this.#count(held, "deliveredConsumeManualAck");
   }
 
-  #releaseKept(): void {
-    for (const { held } of this.#kept) this.#queue.release(held);
-    this.#kept = [];
+  #releaseBuffered(): void {
+    for (const { held } of this.#buffered) this.#queue.settlement.release(held);
+    this.#buffered = [];
   }
 
   /**
-   * Deleted first: it is delivered at most once; and in order, though deletions may be answered in another one. The client gets it
-   * also where it takes its credit back meanwhile.
+   * Deletes first, for at-most-once delivery, and sends in order although deletions may be confirmed out of order. The
+   * message is sent even if the client withdraws its credit meanwhile.
    */
-  #handDeleted({ held, octets }: Taken): void {
+  #deleteAndDeliver({ held, octets }: Taken): void {
     this.#link.reserve();
     const before = this.#deleted;
-    const deleted = this.#queue.complete(held);
+    const deleted = this.#queue.settlement.complete(held);
     this.#deleted = Promise.allSettled([deleted, before]).then(async () => {
       try {
         await deleted;
         this.#link.send(held.token, octets, undefined, { settled: true, isReserved: true });
         this.#count(held, "deliveredConsumeAutoAck");
       } catch (error) {
-        // Its credit is used up, and nobody knows whether it is deleted.
+        // The credit is spent, and the result of the deletion is unknown.
         this.#link.cancelReservation();
         this.#link.detach(errorOf("amqp:internal-error", this.#connection.broke(error).text));
       }
@@ -268,20 +266,20 @@ export class Consumer implements OutgoingLink, PullSink {
     if (deliveryCount > 0) traffic.redelivered++;
   }
 
-  /** Gives the client what is there, then the rest of its credit back (AMQP 2.6.7). */
+  /** Delivers the available messages, then returns the remaining credit (AMQP 2.6.7). */
   async #drain(): Promise<void> {
     this.#isDraining = true;
     this.#hasDrainFailed = !this.#queue.isReachable;
     try {
-      // Whoever has waited for messages has had all that there were.
+      // A waiting pull has already received all available messages.
       const hadWaited = this.#requested > 0;
-      // What comes for a session's client later is kept for it.
+      // A session's pull stays open, because late messages are buffered for its client.
       if (this.#session === undefined && !this.#hasDrainFailed) await this.#stopPull();
       if (!hadWaited && !this.#hasDrainFailed && this.#link.credit > 0) {
         const emptied = new Promise<void>((resolve) => {
           this.#emptied = resolve;
         });
-        this.#request(Math.min(this.#link.credit, WINDOW), false);
+        this.#request(Math.min(this.#link.credit, MAX_PULL_MESSAGES), false);
         await emptied;
       }
       await Promise.all(this.#deciding.keys());
@@ -319,30 +317,29 @@ export class Consumer implements OutgoingLink, PullSink {
     if (answer !== undefined && !settled) delivery.settle(answer);
   }
 
-  /** With its transaction. */
-  #settleLater(deliveries: readonly OutgoingDelivery[], state: TransactionalState, settled: boolean): void {
+  #settleInTransaction(deliveries: readonly OutgoingDelivery[], state: TransactionalState, settled: boolean): void {
     const outcome = state.outcome ?? ACCEPTED;
     for (const delivery of deliveries) {
       const held = delivery.context as HeldMessage;
       const error =
-        this.#refuses(outcome) ?? this.#transactions.end(held, state, "complete", settled ? undefined : KEPT);
+        this.#refuses(outcome) ?? this.#transactions.end(held, state, "complete", settled ? undefined : KEEP_LOCK);
       if (error !== undefined) {
         this.#connection.failTransaction(state.txnId, error.description ?? error.condition);
         this.#link.detach(error);
         return;
       }
-      // .NET's client waits for this before it goes on, and commits later.
+      // The .NET client waits for this disposition before it commits.
       if (!settled) delivery.settle({ type: "transactional-state", txnId: state.txnId, outcome: answerTo(outcome) });
     }
   }
 
-  /** Does what the outcome says; what the client is told, undefined for a state that is no outcome. */
+  /** Applies an outcome and resolves to the reply; undefined for a state that is not an outcome. */
   async #apply(held: HeldMessage, state: DeliveryState): Promise<StateInput | undefined> {
     if (!isOutcome(state)) return undefined;
     const error = this.#refuses(state);
     if (error !== undefined) return { type: "rejected", error };
-    if (this.#session !== undefined && this.#comesAgain(held, state)) this.#returned.add(held.sequence);
-    if (!(await this.#queue.settle(held, state))) {
+    if (this.#session !== undefined && this.#willRedeliver(held, state)) this.#returned.add(held.sequence);
+    if (!(await this.#queue.settlement.settle(held, state))) {
       this.#returned.delete(held.sequence);
       return LOST;
     }
@@ -350,7 +347,7 @@ export class Consumer implements OutgoingLink, PullSink {
     return answerTo(state);
   }
 
-  #comesAgain({ deliveryCount }: HeldMessage, state: Outcome): boolean {
+  #willRedeliver({ deliveryCount }: HeldMessage, state: Outcome): boolean {
     if (state.type === "released") return true;
     const isLast = deliveryCount + 1 >= this.#queue.options.maxDeliveryCount;
     return state.type === "modified" && state.undeliverableHere !== true && !isLast;
@@ -362,13 +359,13 @@ export class Consumer implements OutgoingLink, PullSink {
 }
 
 /** After a rollback the client holds its message as before. */
-const KEPT = (): void => undefined;
+const KEEP_LOCK = (): void => undefined;
 
 function isOutcome(state: DeliveryState): state is Outcome {
   return ["accepted", "released", "modified", "rejected"].includes(state.type);
 }
 
-/** An outcome as it is confirmed: clients take any error there for a failure. */
+/** The confirmation of an outcome. It omits the error, which clients would treat as a failure. */
 function answerTo(outcome: Outcome): Outcome {
   if (outcome.type === "rejected") return { ...outcome, error: undefined };
   return outcome.type === "modified" ? { ...outcome, messageAnnotations: undefined } : outcome;

@@ -107,7 +107,7 @@ async function run({ operation: name, body, transaction }: Request, options: Man
       node.sessions === undefined ? node.queue : held.find(({ queue }) => queue.active === subject)?.queue,
     find: (token) => [node, ...held].map(({ queue }) => queue?.find(token)).find((message) => message !== undefined),
     settle: async (held, outcome) => {
-      if (transaction === undefined) return await held.queue.settle(held, outcome);
+      if (transaction === undefined) return await held.queue.settlement.settle(held, outcome);
       const error = transactions.end(held, { ...transaction, outcome }, "complete", () => undefined);
       if (error !== undefined) throw new BadArgument(error.description ?? error.condition);
       return true;

@@ -1,5 +1,5 @@
-// A link on which a client sends to a queue or topic: single messages, batches, and messages for later. Each is settled when JetStream
-// has stored it, a batch when all of it is; only then the client gets credit for another one.
+// A link on which a client sends single, batched or scheduled messages to a queue or topic. A delivery is settled, and its
+// credit replaced, only when JetStream has stored all of its messages.
 import { CodecError, ErrorCondition, type Message } from "@amqp/codec10";
 import { errorOf, type IncomingDelivery, type Receiver } from "@amqp/engine10";
 import { ACCEPTED, Confirms, type NotStored, RELEASED } from "../../amqp10/confirms.ts";
@@ -13,7 +13,7 @@ import { BATCH_MAX, type NewMessage } from "../nats/batches.ts";
 import { marksOf } from "../nats/marks.ts";
 import { QuotaError } from "../nats/quota.ts";
 import type { Store } from "../nats/store.ts";
-import type { HeldMessage } from "../queue/queue.ts";
+import type { HeldMessage } from "../queue/held-message.ts";
 import { toScheduled } from "../queue/schedule.ts";
 
 const NOT_STORED: NotStored = {
@@ -22,7 +22,7 @@ const NOT_STORED: NotStored = {
   refused: errorOf(ErrorCondition.INTERNAL_ERROR, "JetStream refused the message; the gateway's log says why"),
 };
 
-/** A message that a client sends, and what is stored of it: one for each queue that gets it. */
+/** A client's message and its stored copies, one per destination queue. */
 interface SentMessage {
   readonly message: Message;
   readonly copies: readonly NewMessage[];
@@ -36,8 +36,8 @@ function toSent(target: Target, octets: Uint8Array): SentMessage {
   return { message, copies: isDue ? copiesOf(target, message) : toScheduled(target, message, at) };
 }
 
-/** As much at a time as can be stored at once. */
-function partsOf(messages: readonly SentMessage[]): readonly (readonly NewMessage[])[] {
+/** Splits the copies into atomic batches, keeping those of one message together. */
+function toBatches(messages: readonly SentMessage[]): readonly (readonly NewMessage[])[] {
   const parts: (readonly NewMessage[])[] = [];
   let part: NewMessage[] = [];
   let size = 0;
@@ -53,7 +53,7 @@ function partsOf(messages: readonly SentMessage[]): readonly (readonly NewMessag
   return [...parts, part];
 }
 
-/** Those of a connection: what its links send and complete together. */
+/** A connection's transactions, which span the sends and settlements of all its links. */
 export type EntityTransactions = Transactions<NewMessage, HeldMessage>;
 
 export class Publisher implements IncomingLink {
@@ -62,8 +62,8 @@ export class Publisher implements IncomingLink {
   readonly #store: Store;
   readonly #connection: NodeConnection;
   readonly #transactions: EntityTransactions;
-  /** Deliveries that are not stored yet, of those that need a batch: what comes next must not overtake them. */
-  #waiting = 0;
+  /** Deliveries that wait for an atomic batch. Later deliveries must not overtake them. */
+  #pendingBatches = 0;
 
   constructor(
     link: Receiver,
@@ -87,7 +87,7 @@ export class Publisher implements IncomingLink {
   delivery(delivery: IncomingDelivery): void {
     const { size, message: whole, link } = delivery;
     if (whole.length < size) {
-      // It came without its octets: it is larger than the link takes.
+      // The engine discarded the payload, because it exceeds the link's maximum size.
       this.#rejectLarge(delivery, size, Number(link.own.maxMessageSize));
       return;
     }
@@ -110,40 +110,44 @@ export class Publisher implements IncomingLink {
     traffic[copies.length === 0 ? "unroutableDropped" : "routed"] += messages.length;
     if (!delivery.settled) traffic.receivedConfirm += messages.length;
     const [first] = copies;
-    const most = this.#target.maxMessageSize;
-    const large = messages.find(({ message }) => message.octets.length > most);
+    const maxBytes = this.#target.maxMessageSize;
+    const large = messages.find(({ message }) => message.octets.length > maxBytes);
     if (messages.length === 0) {
       this.#confirms.reject(delivery, errorOf(ErrorCondition.NOT_ALLOWED, "a batch without messages"));
     } else if (large !== undefined) {
-      this.#rejectLarge(delivery, large.message.octets.length, most);
+      this.#rejectLarge(delivery, large.message.octets.length, maxBytes);
     } else if (delivery.state?.type === "transactional-state") {
-      this.#publishLater(delivery, delivery.state, copies);
+      this.#publishInTransaction(delivery, delivery.state, copies);
     } else if (first === undefined) {
-      this.#confirms.settle(delivery, ACCEPTED); // no subscription takes it
-    } else if (copies.length === 1 && first.headers === undefined && first.marks === undefined && this.#waiting === 0) {
+      this.#confirms.settle(delivery, ACCEPTED); // no subscription matches
+    } else if (
+      copies.length === 1 &&
+      first.headers === undefined &&
+      first.marks === undefined &&
+      this.#pendingBatches === 0
+    ) {
       this.#store.publish(first.subject, first.payload, this.#confirms, this.#confirms.expect(delivery));
     } else {
-      // All at once, so that nothing else comes in between.
-      const storing = partsOf(messages).map((part) => this.#store.append(part, { mayWait: true, isSend: true }));
-      this.#connection.finish(this.#wait(delivery, Promise.all(storing)));
+      // Queue all batches in one tick, so that no other message comes between them.
+      const storing = toBatches(messages).map((part) => this.#store.append(part, { mayWait: true, isSend: true }));
+      this.#connection.finish(this.#confirmWhenStored(delivery, Promise.all(storing)));
     }
   }
 
-  /** What has come is stored all the same. */
+  /** Messages already received are still stored. */
   detached(): void {
     this.#confirms.forget();
   }
 
-  /** In Azure's words. The link goes on: Microsoft's clients wait for the outcome also where it has ended. */
-  #rejectLarge(delivery: IncomingDelivery, size: number, most: number): void {
-    this.#connection.refused(refuse("message-too-large", { wanted: `${size}`, present: `${most}` }));
+  /** Uses Azure's wording. The link stays attached, because Microsoft's clients wait for the outcome even after a detach. */
+  #rejectLarge(delivery: IncomingDelivery, size: number, maxBytes: number): void {
+    this.#connection.refused(refuse("message-too-large", { wanted: `${size}`, present: `${maxBytes}` }));
     const what = `The received message (delivery-id:${delivery.id}, size:${size} bytes)`;
-    const text = `${what} exceeds the limit (${most} bytes) currently allowed on the link.`;
+    const text = `${what} exceeds the limit (${maxBytes} bytes) currently allowed on the link.`;
     this.#confirms.reject(delivery, errorOf(ErrorCondition.MESSAGE_SIZE_EXCEEDED, text));
   }
 
-  /** With its transaction. */
-  #publishLater(delivery: IncomingDelivery, state: TransactionalState, copies: readonly NewMessage[]): void {
+  #publishInTransaction(delivery: IncomingDelivery, state: TransactionalState, copies: readonly NewMessage[]): void {
     for (const copy of copies) {
       const error = this.#transactions.publish(state, copy, copy.payload.length);
       if (error === undefined) continue;
@@ -153,8 +157,8 @@ export class Publisher implements IncomingLink {
     this.#confirms.settle(delivery, ACCEPTED);
   }
 
-  async #wait(delivery: IncomingDelivery, storing: Promise<unknown>): Promise<void> {
-    this.#waiting++;
+  async #confirmWhenStored(delivery: IncomingDelivery, storing: Promise<unknown>): Promise<void> {
+    this.#pendingBatches++;
     try {
       await storing;
       this.#confirms.settle(delivery, ACCEPTED);
@@ -163,11 +167,11 @@ export class Publisher implements IncomingLink {
         this.#confirms.reject(delivery, errorOf(ErrorCondition.RESOURCE_LIMIT_EXCEEDED, error.message));
         return;
       }
-      // It may be stored or not: the client is to send it again.
+      // The result of the write is unknown, so the client must resend.
       this.#connection.broke(error);
       this.#confirms.settle(delivery, RELEASED);
     } finally {
-      this.#waiting--;
+      this.#pendingBatches--;
     }
   }
 }

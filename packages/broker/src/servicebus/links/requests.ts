@@ -1,19 +1,18 @@
-// Nodes that answer requests: $cbs and the $management of each entity. A client sends requests on one link and gets the
-// answers on another. Clients differ in how they name the latter: some give each a reply address of its own, some the node's
-// for all, some none. So an answer goes by the address, else to the latest link of that node on the same session.
+// Request-response nodes: $cbs and each entity's $management. A client sends requests on one link and receives answers on
+// another. Clients give the reply link a unique address, the node's address, or none. So an answer is routed by address, and
+// otherwise to the node's latest link on the same session.
 import { type Entries, encodeMessage, Message, type MessageId, symbol, typed, type Value } from "@amqp/codec10";
 import type { IncomingDelivery, Receiver, Sender } from "@amqp/engine10";
 import { Answers } from "../../amqp10/answers.ts";
 import type { IncomingLink, OutgoingLink } from "../../amqp10/link-connection.ts";
 import { inTransaction, type TransactionalState } from "../../amqp10/transactions.ts";
 
-/** Requests that a client may send before the first is answered. */
-const CREDIT = 100;
+const MAX_PENDING_REQUESTS = 100;
 
 export interface Answer {
   readonly status: number;
   readonly description: string;
-  /** The error condition by which clients know what is wrong. */
+  /** The AMQP error condition, which clients map to their error types. */
   readonly condition?: string;
   readonly body?: Entries;
 }
@@ -22,20 +21,19 @@ export interface Request {
   readonly operation: string;
   /** The application properties. */
   readonly properties: Entries;
-  /** The body, where it is a value. */
+  /** The amqp-value body; null for other body types. */
   readonly body: Value;
-  /** It belongs to a transaction. */
   readonly transaction?: TransactionalState;
 }
 
-/** How the status is called in an answer: `$cbs` and `$management` differ. */
+/** The property names of an answer's status, which differ between `$cbs` and `$management`. */
 export interface AnswerNames {
   readonly status: string;
   readonly description: string;
   readonly condition: string;
 }
 
-/** The links of a connection on which answers go. */
+/** A connection's reply links. */
 export class AnswerLinks {
   readonly #links: Set<AnswerLink> = new Set<AnswerLink>();
 
@@ -49,12 +47,12 @@ export class AnswerLinks {
   find(node: string, replyTo: string | undefined, session: object): AnswerLink | undefined {
     const links = [...this.#links].filter((link) => link.node === node).reverse();
     const byAddress = links.filter(({ address }) => replyTo !== undefined && address === replyTo);
-    const near = (link: AnswerLink): boolean => link.session === session;
-    return byAddress.find(near) ?? byAddress[0] ?? links.find(near) ?? links[0];
+    const isSameSession = (link: AnswerLink): boolean => link.session === session;
+    return byAddress.find(isSameSession) ?? byAddress[0] ?? links.find(isSameSession) ?? links[0];
   }
 }
 
-/** A link on which answers go; they wait for its credit. */
+/** A reply link. Answers wait for its credit. */
 export class AnswerLink implements OutgoingLink {
   readonly node: string;
   readonly #link: Sender;
@@ -68,7 +66,7 @@ export class AnswerLink implements OutgoingLink {
     this.#ended = ended;
   }
 
-  /** What the client calls its end. */
+  /** The client's target address. */
   get address(): string | undefined {
     const target = this.#link.peer?.target;
     return target?.type === "target" ? target.address : undefined;
@@ -79,8 +77,8 @@ export class AnswerLink implements OutgoingLink {
   }
 
   /** See {@link Answers.send}. */
-  send(answer: Uint8Array, gone: () => void): void {
-    this.#answers.send(answer, gone);
+  send(answer: Uint8Array, onSent: () => void): void {
+    this.#answers.send(answer, onSent);
   }
 
   credited(): void {
@@ -105,7 +103,7 @@ export interface RequestNode {
 /** Receives the pending answer of each request that belongs to a transaction. */
 export type Enlist = (txnId: Uint8Array, answer: Promise<Answer>) => void;
 
-/** The link on which requests come. They are answered as they are done. */
+/** A request link. Requests are answered in order of completion. */
 export class RequestLink implements IncomingLink {
   readonly #link: Receiver;
   readonly #node: RequestNode;
@@ -120,7 +118,7 @@ export class RequestLink implements IncomingLink {
   }
 
   start(): void {
-    this.#link.grant(CREDIT);
+    this.#link.grant(MAX_PENDING_REQUESTS);
   }
 
   delivery(delivery: IncomingDelivery): void {
@@ -157,10 +155,10 @@ export class RequestLink implements IncomingLink {
       };
     }
     const link = this.#answers.find(this.#node.path, replyTo, this.#link.session);
-    // Not before the answer has left: whoever does not read answers must not fill the memory with them.
-    const gone = (): void => this.#link.grant(1);
-    if (link === undefined) gone();
-    else link.send(encode(id, answer, this.#node.names), gone);
+    // Grant credit only after the answer is sent, so that unread answers cannot fill the memory.
+    const onSent = (): void => this.#link.grant(1);
+    if (link === undefined) onSent();
+    else link.send(encode(id, answer, this.#node.names), onSent);
     return answer;
   }
 }

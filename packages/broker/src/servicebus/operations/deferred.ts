@@ -3,7 +3,7 @@ import { typed, type Value } from "@amqp/codec10";
 import { MessageState } from "../annotations.ts";
 import type { Answer } from "../links/requests.ts";
 import { readMessage, toDelivered } from "../message.ts";
-import { HeldMessage } from "../queue/queue.ts";
+import { HeldMessage } from "../queue/held-message.ts";
 import { type Entity, notFound, OK, type Operation } from "./operation.ts";
 import { LOST } from "./sessions.ts";
 
@@ -23,7 +23,7 @@ export const receiveBySequenceNumber: Operation = {
     const isLocked = body.number("receiver-settle-mode") === SECOND;
     const received: Received[] = [];
     const giveUp = (answer: Answer): Answer => {
-      for (const { held } of received) held.queue.release(held);
+      for (const { held } of received) held.queue.settlement.release(held);
       return answer;
     };
     for (const sequence of body.numbers("sequence-numbers")) {
@@ -43,9 +43,9 @@ export const receiveBySequenceNumber: Operation = {
 async function deleteAll(received: readonly Received[]): Promise<readonly Received[]> {
   for (const [index, { held }] of received.entries()) {
     try {
-      await held.queue.complete(held);
+      await held.queue.settlement.complete(held);
     } catch (error) {
-      for (const { held: later } of received.slice(index + 1)) later.queue.release(later);
+      for (const { held: later } of received.slice(index + 1)) later.queue.settlement.release(later);
       if (index === 0) throw error;
       // The failed deletion may have been carried out.
       return received.slice(0, index + 1);

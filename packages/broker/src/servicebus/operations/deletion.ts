@@ -36,14 +36,14 @@ export const batchDeleteMessages: Operation = {
 async function deleteOldest(queue: Queue, most: number, latest: number): Promise<number> {
   const fetch = new Fetch(
     (sink) => queue.pull(sink),
-    (stray) => queue.giveBack(stray),
+    (stray) => queue.settlement.requeue(stray),
   );
   let count = 0;
   try {
     while (count < most) {
       const { messages, reason } = await fetch.request(Math.min(WINDOW, most - count));
       const old = messages.filter(({ time }) => time <= latest);
-      for (const message of messages) if (message.time > latest) queue.giveBack(message);
+      for (const message of messages) if (message.time > latest) queue.settlement.requeue(message);
       const deleted = await Promise.all(old.map((message) => remove(queue, message)));
       count += deleted.filter(Boolean).length;
       if (reason === "gone" || reason === "lost")
@@ -59,5 +59,5 @@ async function deleteOldest(queue: Queue, most: number, latest: number): Promise
 /** False for one that is not to be received: it has expired, or lies elsewhere by now. */
 async function remove(queue: Queue, message: PulledMessage): Promise<boolean> {
   const taken = await queue.take(message);
-  return taken !== undefined && (await queue.complete(taken.held));
+  return taken !== undefined && (await queue.settlement.complete(taken.held));
 }

@@ -16,7 +16,7 @@ export const renewLock: Operation = {
     const expirations: bigint[] = [];
     for (const token of body.tokens("lock-tokens")) {
       const held = entity.find(token);
-      const until = held === undefined ? undefined : await held.queue.renew(held);
+      const until = held === undefined ? undefined : await held.queue.settlement.renew(held);
       if (until === undefined) return LOST;
       expirations.push(BigInt(until));
     }

@@ -6,7 +6,8 @@ import type { SubscriptionRules } from "../entities/subscription-rules.ts";
 import type { Target } from "../entities/target.ts";
 import type { Answer } from "../links/requests.ts";
 import type { Store, StoredMessage } from "../nats/store.ts";
-import type { HeldMessage, Queue } from "../queue/queue.ts";
+import type { HeldMessage } from "../queue/held-message.ts";
+import type { Queue } from "../queue/queue.ts";
 import type { Session, Sessions } from "../queue/sessions.ts";
 
 /** The entity whose $management is asked. */

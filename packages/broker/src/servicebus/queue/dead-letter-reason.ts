@@ -1,21 +1,19 @@
-// Why a message goes to the dead-letter queue, as its clients read it there in application properties.
+// The reason for dead-lettering a message, which clients read from its application properties.
 import { type Composite, type Entries, fields, lookup, textOf } from "@amqp/codec10";
 
-/** Characters of a reason and a description for which a message of the greatest size has room. */
-const SHORT = 80;
+/** A reason and a description of this length fit even into a message of the maximum size. */
+const TRUNCATED_REASON_CHARS = 80;
 
-/** Why a message goes to the dead-letter queue. */
 export interface DeadLetterReason {
   readonly reason?: string | undefined;
   readonly description?: string | undefined;
-  /** Application properties that are changed with it. */
+  /** Application properties to change in the dead letter. */
   readonly changed?: Entries | undefined;
 }
 
 const REASON = "DeadLetterReason";
 const DESCRIPTION = "DeadLetterErrorDescription";
 
-/** What a client that rejects a message says of it. */
 export function reasonOf({ error }: Composite<"rejected">): DeadLetterReason {
   const info = error?.info;
   return {
@@ -25,10 +23,10 @@ export function reasonOf({ error }: Composite<"rejected">): DeadLetterReason {
   };
 }
 
-/** A reason for which every message leaves room. */
+/** The reason, truncated to fit into any message. */
 export function shortened({ reason, description }: DeadLetterReason): Entries {
   return fields({
-    DeadLetterReason: reason?.slice(0, SHORT),
-    DeadLetterErrorDescription: description?.slice(0, SHORT),
+    DeadLetterReason: reason?.slice(0, TRUNCATED_REASON_CHARS),
+    DeadLetterErrorDescription: description?.slice(0, TRUNCATED_REASON_CHARS),
   });
 }

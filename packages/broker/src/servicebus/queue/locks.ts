@@ -1,15 +1,14 @@
-// The locks under which one queue has handed out messages here, by their tokens.
-// A lock ends when its time is up, unless it is renewed: then whoever asks for it is told that it is lost. The token is the
-// delivery-tag: whoever has it may settle the message, over any link, so that it cannot be guessed. Clients of .NET's school reorder
-// its first eight octets where they name it in a request: these are random, but such that it makes no difference. Two more are
-// random, and the other six count.
+// The message locks of one queue on this replica, by token. A lock that is not renewed expires, and is then reported as
+// lost.
+// The token is the delivery-tag. It allows settling the message over any link, so it must be unguessable. Clients that
+// follow .NET's GUID layout reorder its first eight bytes in requests, so those are random but symmetric under that
+// reordering. Two more bytes are random, and the last six are a counter.
 import { randomFillSync } from "node:crypto";
 
-/** What a client holds of a message, in one way or another. */
 export interface Lock {
   readonly token: Uint8Array;
   readonly sequence: number;
-  /** When it ends, milliseconds since the epoch. */
+  /** The expiry, in milliseconds since the epoch. */
   readonly until: number;
 }
 
@@ -19,84 +18,86 @@ interface Entry<Held> {
   deadline: number;
 }
 
-/** Octets of a token, and where its number stands. */
-const TOKEN = 16;
-const NUMBER = 10;
-/** Which of its random octets stands where: the same in the orders that .NET gives to a uuid's parts of 4, 2 and 2 octets. */
-const ORDER = [0, 1, 1, 0, 2, 2, 3, 3, 4, 5].map((from, at) => [at, from] as const);
-const RANDOM = 6;
+const TOKEN_BYTES = 16;
+const COUNTER_OFFSET = 10;
+/** Pairs of token position and random byte. Reversing the GUID fields of 4, 2 and 2 bytes leaves the token unchanged. */
+const RANDOM_BYTE_LAYOUT = [0, 1, 1, 0, 2, 2, 3, 3, 4, 5].map((from, at) => [at, from] as const);
+const RANDOM_BYTES = 6;
 
-/** Made for many tokens at once. */
-const random: Buffer = Buffer.alloc(1_000 * RANDOM);
+/** A pool of random bytes for many tokens. */
+const random: Buffer = Buffer.alloc(1_000 * RANDOM_BYTES);
 let used = random.length;
 let latest = 0;
 
-/** A token that no other message has, on no replica. */
+/** Creates a token that is unique across replicas. */
 export function newToken(): Buffer {
   if (used === random.length) {
     randomFillSync(random);
     used = 0;
   }
-  const token = Buffer.allocUnsafe(TOKEN);
-  for (const [at, from] of ORDER) token[at] = random[used + from] ?? 0;
-  used += RANDOM;
-  token.writeUIntBE(++latest, NUMBER, TOKEN - NUMBER);
+  const token = Buffer.allocUnsafe(TOKEN_BYTES);
+  for (const [at, from] of RANDOM_BYTE_LAYOUT) token[at] = random[used + from] ?? 0;
+  used += RANDOM_BYTES;
+  token.writeUIntBE(++latest, COUNTER_OFFSET, TOKEN_BYTES - COUNTER_OFFSET);
   return token;
 }
 
 function numberOf(token: Uint8Array): number {
-  return Buffer.from(token.buffer, token.byteOffset, token.length).readUIntBE(NUMBER, TOKEN - NUMBER);
+  return Buffer.from(token.buffer, token.byteOffset, token.length).readUIntBE(
+    COUNTER_OFFSET,
+    TOKEN_BYTES - COUNTER_OFFSET,
+  );
 }
 
 export class Locks<Held extends { readonly token: Uint8Array }> {
-  #duration: number;
-  readonly #expired: (held: Held, late: number) => void;
-  /** The first one ends first, unless the duration was changed. */
+  #durationMs: number;
+  readonly #expired: (held: Held, lateMs: number) => void;
+  /** In order of expiry, unless the duration was changed. */
   readonly #entries: Map<number, Entry<Held>> = new Map<number, Entry<Held>>();
-  #isMixed: boolean = false;
+  #hasMixedDurations: boolean = false;
   #timer: NodeJS.Timeout | undefined;
-  /** When it is up, by the monotonic clock. */
-  #next: number = Number.POSITIVE_INFINITY;
+  /** When the timer fires, by the monotonic clock. */
+  #nextDeadline: number = Number.POSITIVE_INFINITY;
 
   /**
-   * @param duration milliseconds; infinite where something else ends them
-   * @param expired is told by how many milliseconds it comes too late, as after the process stood still
+   * @param duration in milliseconds; infinite if the locks end with their session
+   * @param expired receives the delay of the call, which is long after the process was paused
    */
-  constructor(duration: number, expired: (held: Held, late: number) => void) {
-    this.#duration = duration;
+  constructor(duration: number, expired: (held: Held, lateMs: number) => void) {
+    this.#durationMs = duration;
     this.#expired = expired;
   }
 
-  /** For those that begin from now on. */
+  /** Applies to locks taken or renewed from now on. */
   set duration(milliseconds: number) {
-    if (this.#duration === Number.POSITIVE_INFINITY) return;
-    this.#duration = milliseconds;
-    this.#isMixed = this.#entries.size > 0;
+    if (this.#durationMs === Number.POSITIVE_INFINITY) return;
+    this.#durationMs = milliseconds;
+    this.#hasMixedDurations = this.#entries.size > 0;
   }
 
   get size(): number {
     return this.#entries.size;
   }
 
-  /** `since`: when JetStream's own time began at the latest, by the monotonic clock. */
+  /** @param since a time no later than the start of JetStream's ack wait, by the monotonic clock */
   add(held: Held, since: number = performance.now()): void {
     this.#put(held, since);
   }
 
   find(token: Uint8Array): Held | undefined {
-    const entry = token.length === TOKEN ? this.#entries.get(numberOf(token)) : undefined;
+    const entry = token.length === TOKEN_BYTES ? this.#entries.get(numberOf(token)) : undefined;
     if (entry === undefined || entry.deadline <= performance.now()) return undefined;
     return Buffer.compare(token, entry.held.token) === 0 ? entry.held : undefined;
   }
 
-  /** Begins it anew; false where it has ended. */
+  /** Restarts a lock; false if it has already ended. */
   renew(held: Held, since: number): boolean {
     if (!this.take(held)) return false;
     this.#put(held, since);
     return true;
   }
 
-  /** Ends it, as its holder wishes; false where it had ended before. */
+  /** Removes a lock; false if it has already ended. */
   take(held: Held): boolean {
     const number = numberOf(held.token);
     const entry = this.#entries.get(number);
@@ -105,10 +106,10 @@ export class Locks<Held extends { readonly token: Uint8Array }> {
     return true;
   }
 
-  /** Ends all; returns those that had not ended. */
+  /** Removes all locks and returns the unexpired ones. */
   close(): readonly Held[] {
     clearTimeout(this.#timer);
-    this.#next = Number.POSITIVE_INFINITY;
+    this.#nextDeadline = Number.POSITIVE_INFINITY;
     const now = performance.now();
     const left = [...this.#entries.values()].filter(({ deadline }) => deadline > now);
     this.#entries.clear();
@@ -116,14 +117,14 @@ export class Locks<Held extends { readonly token: Uint8Array }> {
   }
 
   #put(held: Held, since: number): void {
-    const deadline = since + this.#duration;
+    const deadline = since + this.#durationMs;
     this.#entries.set(numberOf(held.token), { held, deadline });
-    if (deadline < this.#next) this.#wakeAt(deadline);
+    if (deadline < this.#nextDeadline) this.#wakeAt(deadline);
   }
 
   #wakeAt(deadline: number): void {
     clearTimeout(this.#timer);
-    this.#next = deadline;
+    this.#nextDeadline = deadline;
     if (deadline === Number.POSITIVE_INFINITY) return;
     this.#timer = setTimeout(() => this.#expire(), Math.max(1, deadline - performance.now())).unref();
   }
@@ -138,9 +139,9 @@ export class Locks<Held extends { readonly token: Uint8Array }> {
         continue;
       }
       next = Math.min(next, deadline);
-      if (!this.#isMixed) break;
+      if (!this.#hasMixedDurations) break;
     }
-    if (this.#entries.size === 0) this.#isMixed = false;
+    if (this.#entries.size === 0) this.#hasMixedDurations = false;
     this.#wakeAt(next);
   }
 }

@@ -1,17 +1,17 @@
-// What a queue keeps of a message beside its octets, which cannot change in the stream: that it is deferred, that it has gone to
-// the dead-letter queue, and which application properties a client has changed. A record is written before the message's
-// consumer is told, and deleted after the message: so whatever fails in between, the next delivery finds it.
+// The mutable state of a message, whose stored bytes cannot change: whether it is deferred or moved, and which application
+// properties a client has changed. A record is written before the consumer is notified and deleted after the message, so the
+// next delivery finds it after any failure in between.
 import { decodeValue, type Entries, encodeValue, typed } from "@amqp/codec10";
 import type { NewMessage } from "../nats/batches.ts";
 import type { Store } from "../nats/store.ts";
 
 export interface MessageRecord {
-  /** `moved`: a copy lies elsewhere, and the message is to be deleted. `active`: as without a record. */
+  /** `moved`: the message was completed or copied elsewhere, and must be deleted. `active`: deliverable. */
   readonly state: "active" | "deferred" | "moved";
   readonly changed: Entries;
-  /** How often clients had it and did not process it. */
+  /** The number of deliveries that a client did not process. */
   readonly deliveries?: number;
-  /** Where the record itself lies: it changes with the record. */
+  /** The record's own stream sequence, for conditional updates. */
   readonly version?: number;
 }
 
@@ -20,7 +20,7 @@ const STATES = ["active", "deferred", "moved"] as const;
 export class Records {
   readonly #store: Store;
   readonly #subject: string;
-  /** Messages that are known to have one: a consumer that was lost hands them out as new. */
+  /** The sequences known to have a record. Needed because a recreated consumer reports them as first deliveries. */
   readonly #known: Set<number> = new Set<number>();
   #isOutdated: boolean = false;
 
@@ -29,21 +29,24 @@ export class Records {
     this.#subject = subject;
   }
 
-  /** The sequences of all messages that have one. */
+  /** The sequences of all messages that have a record. */
   async list(): Promise<ReadonlySet<number>> {
     const subjects = await this.#store.subjects(`${this.#subject}.*`);
     for (const subject of subjects.keys()) this.#known.add(Number(subject.slice(this.#subject.length + 1)));
     return this.#known;
   }
 
-  /** Others may have written some, of messages that come as if for the first time: until all are listed, any may have one. */
+  /**
+   * Reloads the list: other replicas may have written records for messages that now arrive as first deliveries. Until that
+   * succeeds, any message may have a record.
+   */
   async refresh(): Promise<void> {
     this.#isOutdated = true;
     await this.list();
     this.#isOutdated = false;
   }
 
-  /** Whether a message may have one. */
+  /** Whether a message may have a record. */
   has(sequence: number): boolean {
     return this.#isOutdated || this.#known.has(sequence);
   }
@@ -58,7 +61,12 @@ export class Records {
     return { ...decode(stored.payload), version: stored.sequence };
   }
 
-  /** The record as a message, to be stored together with others, if nobody has written one since that `before`. */
+  /** Like {@link read}, but without a request for a message that has no known record. */
+  async readIfKnown(sequence: number): Promise<MessageRecord | undefined> {
+    return this.has(sequence) ? await this.read(sequence) : undefined;
+  }
+
+  /** Encodes a record for a batch, which is stored only if `before` is still the current record. */
   toMessage(
     sequence: number,
     { state, changed, deliveries = 0 }: MessageRecord,
@@ -70,7 +78,12 @@ export class Records {
     return { subject: `${this.#subject}.${sequence}`, headers, payload };
   }
 
-  /** The message is gone. */
+  /** The record that a message has left this queue. Of concurrent writers only one succeeds. */
+  toMoved(sequence: number, before: MessageRecord | undefined): NewMessage {
+    return this.toMessage(sequence, { state: "moved", changed: [] }, before);
+  }
+
+  /** Must be called only after the message is deleted. */
   async remove(sequence: number): Promise<void> {
     if (this.#known.has(sequence)) await this.#store.purge(`${this.#subject}.${sequence}`);
     this.#known.delete(sequence);

@@ -1,61 +1,62 @@
-// Deletes the messages of one queue that are done with. Deleted one by one they cost nats-server more than all else that happens to
-// them, while a purge of all up to one costs as much as two deletions. So they are purged where exactly they lie there, which is
-// certain where
-//   - this replica was given each of them, one after the other: the consumer numbers what it hands out, to whomever;
-//   - the stream has nothing of the queue before the first of them;
+// Deletes the settled messages of one queue. Single deletions cost nats-server more than all other work on a message, while
+// a purge up to a sequence costs as much as two deletions. So a range is purged if it certainly holds only settled messages:
+//   - this replica received them consecutively (the consumer numbers its deliveries across all replicas);
+//   - the stream has no earlier message of the queue;
 //   - all of them are to be deleted.
-// A purge also makes the server forget what was handed back and is not handed out again yet, until its ack wait is over. So there is
-// none after a message was handed back, until that is deleted; and none beside other replicas, of whose messages nothing is known.
+// A purge also makes the server forget pending redeliveries until their ack wait ends. So there is no purge between a NAK
+// and the deletion of that message, and none while other replicas run, because their NAKs are unknown here.
 import type { PulledMessage } from "../../core/jetstream.ts";
 import { unanswered } from "../nats/deletions.ts";
 import type { Store } from "../nats/store.ts";
 
 interface Removal {
   readonly sequence: number;
-  /** By the monotonic clock: others may have the message then, or after the server was started again. */
+  /** By the monotonic clock. After the deadline, or a server restart, another client may hold the message. */
   readonly deadline: number;
   readonly restarts: number;
   readonly resolve: () => void;
   readonly reject: (error: unknown) => void;
 }
 
-/** With fewer messages a purge costs more. */
-const FEW = 4;
-/** Milliseconds between two looks for the queue's first message, and that a message may wait to be handed back. */
-const PAUSE = 1_000;
-/** Messages of a run: more are forgotten, so that a client that keeps the first one for long does not fill the memory. */
-const LONGEST = 10_000;
+/** For fewer messages, single deletions are cheaper. */
+const MIN_PURGE_MESSAGES = 4;
+/** The minimum interval between two reads of the queue's first sequence. */
+const HEAD_CHECK_INTERVAL_MS = 1_000;
+/** A NAK that a purge delays for longer is dropped, because another client may hold the message by then. */
+const MAX_NAK_DELAY_MS = 1_000;
+/** Bounds the memory used while a client holds the first message of a run for long. */
+const MAX_RUN_MESSAGES = 10_000;
 
 export class Removals {
   readonly #store: Store;
   readonly #subject: string;
   #waiting: Removal[] = [];
   #isRemoving: boolean = false;
-  /** Messages that came one after the other, all for the first time, and whether each is deleted already. */
+  /** The run: the sequences of consecutive first deliveries, and whether each message is already deleted. */
   #run: Map<number, boolean> = new Map<number, boolean>();
-  /** The stream has nothing of the queue before the run. */
-  #isFirst: boolean = false;
-  #looked = Number.NEGATIVE_INFINITY;
+  /** The stream has no message of the queue before the run. */
+  #isRunAtHead: boolean = false;
+  #headCheckedAt = Number.NEGATIVE_INFINITY;
   #isPurging: boolean = false;
-  #handingBack: (() => void)[] = [];
-  /** The consumer's number of what it handed out last, and the latest message that came for the first time. */
+  #delayedNaks: (() => void)[] = [];
+  /** The last delivery sequence, and the stream sequence of the latest first delivery. */
   #delivery = 0;
   #latest = 0;
-  /** Of the server, until then: after a crash it may leave out some. */
+  /** The server's restart count at the last delivery. After a crash the consumer may skip messages. */
   #restarts = 0;
 
-  /** @param subject where the queue's messages lie, all that its consumer hands out and no others */
+  /** @param subject must match exactly the messages that the queue's consumer delivers */
   constructor(store: Store, subject: string) {
     this.#store = store;
     this.#subject = subject;
   }
 
-  /** To be told of each message that the consumer has handed out, in order. Of what it does not hear it takes for others'. */
+  /** Must be called for each delivery, in order. A gap counts as a delivery to another replica. */
   delivered({ sequence, deliverySequence, attempts }: PulledMessage): void {
     const isNew = attempts === 1;
     const { restarts } = this.#store;
     const isNext = deliverySequence === this.#delivery + 1 && restarts === this.#restarts;
-    if (!isNext || (isNew && sequence <= this.#latest) || this.#run.size >= LONGEST) this.#interrupt();
+    if (!isNext || (isNew && sequence <= this.#latest) || this.#run.size >= MAX_RUN_MESSAGES) this.#resetRun();
     this.#delivery = deliverySequence;
     this.#restarts = restarts;
     if (!isNew) return;
@@ -63,34 +64,34 @@ export class Removals {
     this.#run.set(sequence, false);
   }
 
-  /** Has a message handed back, after the purge that is under way. Where that takes long, others may have the message by then. */
-  handBack(give: () => void): void {
-    this.#interrupt();
-    if (this.#isPurging) this.#handingBack.push(give);
-    else give();
+  /** Sends a NAK, after the purge in progress if there is one. */
+  requeue(nak: () => void): void {
+    this.#resetRun();
+    if (this.#isPurging) this.#delayedNaks.push(nak);
+    else nak();
   }
 
-  /** Rejects where it was not answered within `patience` milliseconds. */
-  remove(sequence: number, patience: number): Promise<void> {
+  /** Rejects if the server does not answer in time. */
+  remove(sequence: number, timeoutMs: number): Promise<void> {
     return new Promise((resolve, reject) => {
       const { restarts } = this.#store;
-      this.#waiting.push({ sequence, deadline: performance.now() + patience, restarts, resolve, reject });
+      this.#waiting.push({ sequence, deadline: performance.now() + timeoutMs, restarts, resolve, reject });
       if (this.#isRemoving) return;
       this.#isRemoving = true;
-      // With what else the client has settled in this turn.
+      // Batches the settlements of this tick.
       queueMicrotask(() => void this.#removeAll());
     });
   }
 
-  /** What has come until now is deleted one by one, and later messages too while any of it is left. */
-  #interrupt(): void {
+  /** The messages received so far are deleted singly, and so are later ones while any of those remain. */
+  #resetRun(): void {
     this.#run = new Map();
-    this.#isFirst = false;
+    this.#isRunAtHead = false;
   }
 
   async #removeAll(): Promise<void> {
     while (this.#waiting.length > 0) {
-      if (this.#waiting.length >= FEW && !this.#isFirst) await this.#look();
+      if (this.#waiting.length >= MIN_PURGE_MESSAGES && !this.#isRunAtHead) await this.#checkHead();
       const waiting = this.#waiting.filter((removal) => this.#isTimely(removal));
       this.#waiting = [];
       const last = this.#purgeable(waiting);
@@ -101,34 +102,34 @@ export class Removals {
     this.#isRemoving = false;
   }
 
-  /** A late one is told so. */
+  /** Rejects a removal that is no longer safe. */
   #isTimely({ deadline, restarts, reject }: Removal): boolean {
     if (deadline > performance.now() && restarts === this.#store.restarts) return true;
     reject(unanswered());
     return false;
   }
 
-  /** Up to where all that the stream has is to be deleted; 0 where that is not certain, or too little. */
+  /** The sequence up to which the queue can be purged; 0 if that is uncertain or not worthwhile. */
   #purgeable(waiting: readonly Removal[]): number {
-    if (waiting.length < FEW || !this.#isFirst || !this.#store.isAlone) return 0;
+    if (waiting.length < MIN_PURGE_MESSAGES || !this.#isRunAtHead || !this.#store.isAlone) return 0;
     const wanted = new Set(waiting.map(({ sequence }) => sequence));
     let [last, count] = [0, 0];
     for (const [sequence, isGone] of this.#run) {
       if (wanted.has(sequence)) [last, count] = [sequence, count + 1];
       else if (!isGone) break;
     }
-    return count < FEW ? 0 : last;
+    return count < MIN_PURGE_MESSAGES ? 0 : last;
   }
 
-  /** Finds out whether the run begins with the queue's first message, or with what others have deleted before that. */
-  async #look(): Promise<void> {
+  /** Checks whether the queue's first stored message is in the run. If the read fails, messages are deleted singly. */
+  async #checkHead(): Promise<void> {
     const run = this.#run;
-    if (performance.now() - this.#looked < PAUSE || !this.#store.isAlone) return;
-    this.#looked = performance.now();
+    if (performance.now() - this.#headCheckedAt < HEAD_CHECK_INTERVAL_MS || !this.#store.isAlone) return;
+    this.#headCheckedAt = performance.now();
     const first = await this.#store.first(this.#subject).catch(() => undefined);
-    // Where the stream's leader does not know a message of the run, there may be others that it does not know yet.
+    // A stream leader that knows no message of the run may be missing other messages too.
     if (run !== this.#run || first === undefined || !run.has(first)) return;
-    this.#isFirst = true;
+    this.#isRunAtHead = true;
     forget(run, first);
   }
 
@@ -136,19 +137,19 @@ export class Removals {
     if (removals.length === 0) return;
     const run = this.#run;
     const since = performance.now();
-    const patience = Math.min(...removals.map(({ deadline }) => deadline)) - since;
+    const timeoutMs = Math.min(...removals.map(({ deadline }) => deadline)) - since;
     this.#isPurging = true;
     try {
-      await this.#store.removeUpTo(this.#subject, last, patience);
+      await this.#store.removeUpTo(this.#subject, last, timeoutMs);
       forget(run, last + 1);
       for (const { resolve } of removals) resolve();
     } catch (error) {
       for (const { reject } of removals) reject(error);
     }
     this.#isPurging = false;
-    const handingBack = this.#handingBack;
-    this.#handingBack = [];
-    if (performance.now() - since < PAUSE) for (const give of handingBack) give();
+    const delayedNaks = this.#delayedNaks;
+    this.#delayedNaks = [];
+    if (performance.now() - since < MAX_NAK_DELAY_MS) for (const nak of delayedNaks) nak();
   }
 
   async #removeOne({ sequence, deadline, resolve, reject }: Removal): Promise<void> {
@@ -163,7 +164,6 @@ export class Removals {
   }
 }
 
-/** Those before that one. */
 function forget(run: Map<number, boolean>, before: number): void {
   for (const sequence of run.keys()) {
     if (sequence >= before) break;

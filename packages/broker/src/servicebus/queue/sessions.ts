@@ -1,6 +1,6 @@
-// The sessions of one queue: messages with the same session id, which one client at a time receives, in their order.
-// Whoever accepts a session takes a lease on it, and makes a consumer for its messages alone. With the lease go the consumer
-// and all that the client holds. Clients that ask for any session wait until one has messages and no holder.
+// The sessions of one queue: messages with the same session id, which one client at a time receives in order. Accepting a
+// session takes a lease and creates a consumer for that session's messages. The consumer and the message locks end with the
+// lease. A client that asks for any session waits until one has messages and no holder.
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Message } from "@amqp/codec10";
@@ -9,25 +9,24 @@ import { isSessionId, SESSION_ID_TOO_LONG } from "../message.ts";
 import type { NewMessage } from "../nats/batches.ts";
 import { marked } from "../nats/marks.ts";
 import type { Duplicates } from "./duplicates.ts";
-import { LEASE_MARGIN, Leases } from "./leases.ts";
+import { LEASE_MARGIN_MS, Leases } from "./leases.ts";
 import { Queue, type QueueContext } from "./queue.ts";
 
-/** How often it is looked for a free session while clients wait, milliseconds. */
-const INTERVAL = 250;
+const FREE_SESSION_POLL_MS = 250;
 
 export class Sessions implements Target {
   readonly #queue: Queue;
   readonly #token: string;
   readonly #context: QueueContext;
   readonly #leases: Leases;
-  /** Those that clients hold here, by their tokens. */
+  /** The sessions held on this replica, by subject token. */
   readonly #held: Map<string, Session> = new Map<string, Session>();
-  /** Those that had messages and no holder when it was looked last, and that look. */
+  /** The ids of sessions that had messages and no holder at the last poll. */
   #free: string[] = [];
-  #looked = Number.NEGATIVE_INFINITY;
-  #looking: Promise<void> | undefined;
+  #polledAt = Number.NEGATIVE_INFINITY;
+  #polling: Promise<void> | undefined;
 
-  /** @param token the queue's in subjects */
+  /** @param token the queue's subject token */
   constructor(queue: Queue, token: string, context: QueueContext) {
     this.#queue = queue;
     this.#token = token;
@@ -35,7 +34,7 @@ export class Sessions implements Target {
     this.#leases = new Leases(context.store, `${queue.subject}.s`, () => queue.options.lockDuration);
   }
 
-  // --- in ---
+  // --- sending ---
 
   get name(): string {
     return this.#queue.name;
@@ -64,18 +63,18 @@ export class Sessions implements Target {
 
   #copies(message: Message, hops: number): readonly NewMessage[] {
     const { isForwarding } = this.#queue;
-    // Its queue keeps none itself, but is told.
+    // Called even if the copies are not used, so that the queue notes a forwarded message as activity.
     const copies = this.#queue.copies(message, hops);
     if (isForwarding) return copies;
     const session = message.properties?.groupId;
     if (session !== undefined && isSessionId(session))
       return [{ subject: this.subjectOf(session), payload: message.octets }];
-    // Nobody is there to be told: it comes from a topic, or was forwarded.
+    // The message comes from a topic or was forwarded, so there is no sender to refuse.
     const [reason, description] =
       session === undefined
         ? ["Session ID is null", "An entity with sessions takes no message without a session id."]
         : ["Session ID is too long", `The session id has ${session.length} characters: ${SESSION_ID_TOO_LONG}.`];
-    return this.#queue.undeliverable(message, reason, description, hops);
+    return this.#queue.forwarding.undeliverable(message, reason, description, hops);
   }
 
   refuses({ properties }: Message): string | undefined {
@@ -83,22 +82,21 @@ export class Sessions implements Target {
     return `'${this.name}' requires sessions: give the message a session id`;
   }
 
-  // --- out ---
+  // --- receiving ---
 
-  /** Where the messages of a session lie. */
   subjectOf(id: string): string {
     return `${this.#queue.subject}.m.session.${tokenOf(id)}`;
   }
 
-  /** The sessions that are held by a link of that connection: nobody else may do anything with them. */
+  /** The sessions held by a connection's links. No other connection may operate on them. */
   heldBy(connection: object): readonly Session[] {
     return [...this.#held.values()].filter(({ holder }) => holder === connection);
   }
 
-  /** Undefined where another client has it. */
+  /** Undefined if another client holds the session. */
   async accept(id: string, holder: object): Promise<Session | undefined> {
     const token = tokenOf(id);
-    // Whoever has just given it up may accept it again at once.
+    // A client that has just closed the session may accept it again immediately.
     await this.#held.get(token)?.ending;
     const until = Date.now() + this.#queue.options.lockDuration;
     if (this.#held.has(token) || !(await this.#leases.take(token))) return undefined;
@@ -122,7 +120,7 @@ export class Sessions implements Target {
     try {
       await queue.open();
       if (Date.now() < until) return session;
-      // This process stood still meanwhile, or NATS did.
+      // The lock has already expired, because this process or NATS was paused.
       await session.end();
       return undefined;
     } catch (error) {
@@ -131,12 +129,12 @@ export class Sessions implements Target {
     }
   }
 
-  /** Any session that has messages; undefined where none is free within `timeout` milliseconds, or it is no longer wanted. */
-  async acceptNext(timeout: number, isWanted: () => boolean, holder: object): Promise<Session | undefined> {
-    const end = performance.now() + timeout;
+  /** Accepts any session with messages; undefined on timeout, or once `isWanted` returns false. */
+  async acceptNext(timeoutMs: number, isWanted: () => boolean, holder: object): Promise<Session | undefined> {
+    const end = performance.now() + timeoutMs;
     while (isWanted()) {
       for (let id = await this.#nextFree(); id !== undefined; id = await this.#nextFree()) {
-        // Another client may have had it since it was found.
+        // Another client may have emptied the session since the poll.
         if (!isWanted() || !(await this.#hasActive(id))) continue;
         const session = await this.accept(id, holder);
         if (session === undefined) continue;
@@ -144,7 +142,7 @@ export class Sessions implements Target {
         await session.end();
       }
       if (performance.now() >= end) return undefined;
-      await sleep(Math.min(INTERVAL, Math.max(1, end - performance.now())));
+      await sleep(Math.min(FREE_SESSION_POLL_MS, Math.max(1, end - performance.now())));
     }
     return undefined;
   }
@@ -162,7 +160,7 @@ export class Sessions implements Target {
     else await store.append([{ subject, headers: { "Nats-Rollup": "sub" }, payload: state }]);
   }
 
-  /** Those that have messages, or whose state was set after a time, in milliseconds since the epoch. */
+  /** The ids of sessions with messages or, given `after` (milliseconds since the epoch), with state set after that time. */
   async list(after: number | undefined): Promise<readonly string[]> {
     const { store } = this.#context;
     const { subject } = this.#queue;
@@ -183,18 +181,18 @@ export class Sessions implements Target {
     return `${this.#queue.subject}.state.${tokenOf(id)}`;
   }
 
-  /** One of those that were free when it was looked last: one look for all that wait. */
+  /** The next session that was free at the last poll. All waiting clients share one poll. */
   async #nextFree(): Promise<string | undefined> {
     const now = performance.now();
-    if (this.#free.length === 0 && now - this.#looked >= INTERVAL) {
-      this.#looked = now;
-      this.#looking = this.#look();
+    if (this.#free.length === 0 && now - this.#polledAt >= FREE_SESSION_POLL_MS) {
+      this.#polledAt = now;
+      this.#polling = this.#pollFree();
     }
-    await this.#looking;
+    await this.#polling;
     return this.#free.shift();
   }
 
-  async #look(): Promise<void> {
+  async #pollFree(): Promise<void> {
     const { store } = this.#context;
     const subjects = await store.subjects(`${this.#queue.subject}.m.session.*`);
     if (subjects.size === 0) return;
@@ -202,7 +200,7 @@ export class Sessions implements Target {
     this.#free = idsOf(subjects).filter((id) => !held.has(tokenOf(id)));
   }
 
-  /** Whether not all of its messages are deferred. */
+  /** Whether the session has a message that is neither deferred nor moved. */
   async #hasActive(id: string): Promise<boolean> {
     for (let [from, count] = [1, 1]; ; count = 100) {
       const messages = await this.#context.store.browse(this.subjectOf(id), from, count);
@@ -224,11 +222,10 @@ interface SessionOwner extends Pick<QueueContext, "log"> {
 /** A session that a client holds. */
 export class Session {
   readonly id: string;
-  /** Its messages. */
   readonly queue: Queue;
   /** The client's connection. */
   readonly holder: object;
-  /** Called when its time is up before its holder has ended it. */
+  /** Called when the session lock expires. */
   lost: () => void = () => undefined;
   readonly #owner: SessionOwner;
   #timer: NodeJS.Timeout;
@@ -243,17 +240,17 @@ export class Session {
     this.#timer = this.#schedule();
   }
 
-  /** When its lock ends, milliseconds since the epoch. */
+  /** The expiry of the session lock, in milliseconds since the epoch. */
   get until(): number {
     return this.queue.lockedUntil;
   }
 
-  /** Resolves when it is given up; undefined while nobody does that. */
+  /** Resolves when the session is released; undefined until {@link end} is called. */
   get ending(): Promise<void> | undefined {
     return this.#ending;
   }
 
-  /** Its new end; undefined where it was lost. */
+  /** Resolves to the lock's new expiry; undefined if the lock was lost. */
   async renew(): Promise<number | undefined> {
     const until = Date.now() + this.queue.options.lockDuration;
     if (this.#ending !== undefined || !(await this.#owner.renew()) || this.#ending !== undefined) return undefined;
@@ -263,7 +260,7 @@ export class Session {
     return until;
   }
 
-  /** Gives it up after that, with all that its holder has not settled; `isCounted`: these deliveries count. */
+  /** Releases the session and its unsettled messages once `after` resolves. `isCounted` raises their delivery counts. */
   end(isCounted = false, after: Promise<unknown> = Promise.resolve()): Promise<void> {
     clearTimeout(this.#timer);
     this.#ending ??= after
@@ -278,8 +275,8 @@ export class Session {
     return setTimeout(
       () => {
         this.lost();
-        // Late after this process stood still: another client may have the session, and these messages.
-        void this.end(Date.now() < this.until + LEASE_MARGIN / 2);
+        // If the process was paused and the timer is late, another client may hold the session and its messages.
+        void this.end(Date.now() < this.until + LEASE_MARGIN_MS / 2);
       },
       Math.max(1, this.until - Date.now()),
     ).unref();
@@ -287,7 +284,7 @@ export class Session {
 }
 
 function tokenOf(id: string): string {
-  // An empty id is one too.
+  // The prefix gives the empty id a valid token.
   return `_${Buffer.from(id).toString("base64url")}`;
 }
 

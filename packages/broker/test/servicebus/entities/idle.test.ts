@@ -6,7 +6,7 @@ import { type NatsServer, startNats } from "../../../../../e2e/harness/nats-serv
 import { releaseAll } from "../../../../../e2e/harness/owned.ts";
 import { pathOf } from "../../../src/servicebus/entities/addresses.ts";
 import { Entities } from "../../../src/servicebus/entities/entities.ts";
-import { IDLE_INTERVAL, IdleEntities } from "../../../src/servicebus/entities/idle.ts";
+import { IDLE_SWEEP_INTERVAL_MS, IdleEntities } from "../../../src/servicebus/entities/idle.ts";
 import { type EntityRecord, EntityRecords } from "../../../src/servicebus/entities/records.ts";
 import { Store } from "../../../src/servicebus/nats/store.ts";
 
@@ -68,7 +68,7 @@ async function make(kind: EntityRecord["kind"], path: string, properties = {}): 
 /** Lets time pass, in which both replicas look for idle entities; the paths of those that are left. */
 async function pass(minutes: number): Promise<readonly string[]> {
   for (let passed = 0; passed < minutes; passed++) {
-    now += IDLE_INTERVAL;
+    now += IDLE_SWEEP_INTERVAL_MS;
     for (const { idle } of replicas) await idle.sweep();
   }
   return replicas[1].records.all.map(({ path }) => path);

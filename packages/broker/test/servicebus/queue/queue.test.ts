@@ -5,7 +5,8 @@ import { afterEach, beforeEach, expect, it } from "vitest";
 import type { PulledMessage } from "../../../src/core/jetstream.ts";
 import { readOptions } from "../../../src/servicebus/entities/description.ts";
 import { Store } from "../../../src/servicebus/nats/store.ts";
-import { type HeldMessage, Queue, type QueueContext } from "../../../src/servicebus/queue/queue.ts";
+import type { HeldMessage } from "../../../src/servicebus/queue/held-message.ts";
+import { Queue, type QueueContext } from "../../../src/servicebus/queue/queue.ts";
 import { Sessions } from "../../../src/servicebus/queue/sessions.ts";
 import { Lines, NatsServer, until } from "../../nats/harness.ts";
 
@@ -86,21 +87,21 @@ it("is gone after its transaction was committed, though nobody was told and its 
   const { queue, store } = replica;
   await replica.send("completed");
   const { held } = await replica.receive();
-  queue.suspend(held);
-  const step = await queue.prepare(held, { type: "accepted" });
+  queue.settlement.suspend(held);
+  const step = await queue.settlement.prepare(held, { type: "accepted" });
   await store.append(step?.messages ?? []);
-  queue.resume(held);
-  queue.handBack(held);
+  queue.settlement.resume(held);
+  queue.settlement.abandon(held);
   await until(async () => (await store.browse(queue.all, 1, 1)).length === 0);
 });
 
 it("is not taken from its next client where the last one gave it up while the server was started again", async () => {
   const [a, b] = replicas;
   await a.send("once");
-  await a.queue.settle((await a.receive()).held, ABANDONED);
+  await a.queue.settlement.settle((await a.receive()).held, ABANDONED);
   const { held } = await a.receive();
   await server.kill();
-  const abandoned = a.queue.settle(held, ABANDONED);
+  const abandoned = a.queue.settlement.settle(held, ABANDONED);
   await server.forget("SB", "orders");
   await server.run();
   expect((await b.receive()).id).toBe("once");

@@ -54,7 +54,7 @@ class Receiver implements PullSink {
   constructor(store: Store, subject: string, consumer: string) {
     this.#store = store;
     this.#removals = new Removals(store, subject);
-    this.#pull = store.pull(consumer, this);
+    this.#pull = store.consumers.pull(consumer, this);
   }
 
   message(message: PulledMessage): void {
@@ -77,7 +77,7 @@ class Receiver implements PullSink {
 
   handBack(at: number): void {
     for (const { ackSubject } of this.held.splice(at, 1)) {
-      this.#removals.handBack(() => this.#store.giveBack(ackSubject));
+      this.#removals.requeue(() => this.#store.consumers.nak(ackSubject));
     }
   }
 
@@ -94,7 +94,7 @@ async function open(): Promise<{ readonly subject: string; readonly consumer: st
   const [store] = stores as [Store];
   const consumer = `q${++queues}`;
   const subject = `${ROOT}.${consumer}.m.active`;
-  await store.openConsumer(consumer, subject, ACK_WAIT);
+  await store.consumers.open(consumer, subject, ACK_WAIT);
   return { subject, consumer, store };
 }
 

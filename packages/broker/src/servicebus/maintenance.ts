@@ -1,0 +1,44 @@
+// Periodic background work: binds exchanges declared on other replicas, recovers stranded messages and deletes idle entities.
+import { TaskStatus } from "../util/background.ts";
+import { IDLE_SWEEP_INTERVAL_MS } from "./entities/idle.ts";
+import type { Shared } from "./links/connection.ts";
+import type { Queue } from "./queue/queue.ts";
+
+const RECOVERY_INTERVAL_MS = 30_000;
+
+/** Returns the timers, which the caller clears on close. */
+export function startMaintenance({ entities, exchanges, idle, log }: Shared): readonly NodeJS.Timeout[] {
+  const binding = new TaskStatus({
+    name: "servicebus-exchange-bind",
+    failure: "exchanges could not be bound to their topics",
+    log,
+  });
+  const sweep = new TaskStatus({ name: "servicebus-auto-delete", failure: "the check for idle entities failed", log });
+  const recovery = { name: "servicebus-recovery", failure: "the check for skipped messages failed", log };
+  // One status per queue, so that healthy queues do not hide one that keeps failing.
+  const recoveries = new WeakMap<Queue, TaskStatus>();
+  const recover = async (): Promise<void> => {
+    await report(binding, exchanges.followChanges());
+    for (const queue of entities.queues) {
+      const status = recoveries.get(queue) ?? new TaskStatus({ ...recovery, fields: { entity: queue.name } });
+      recoveries.set(queue, status);
+      await report(status, queue.recover());
+    }
+  };
+  return [every(RECOVERY_INTERVAL_MS, recover), every(IDLE_SWEEP_INTERVAL_MS, () => report(sweep, idle.sweep()))];
+}
+
+function report(status: TaskStatus, work: Promise<void>): Promise<void> {
+  return work.then(
+    () => status.succeeded(),
+    (error: unknown) => status.failed(error),
+  );
+}
+
+/** Runs never overlap. */
+function every(intervalMs: number, work: () => Promise<void>): NodeJS.Timeout {
+  let latest = Promise.resolve();
+  return setInterval(() => {
+    latest = latest.then(work);
+  }, intervalMs).unref();
+}

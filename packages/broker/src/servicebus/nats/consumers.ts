@@ -1,0 +1,269 @@
+// The JetStream consumers of the Service Bus stream, one per queue or accepted session: creation, repair, pulls and
+// acknowledgements. A consumer's ack wait is the lock of last resort, for messages held by a replica that died.
+import { createHash } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Pull, PullSink, StreamState } from "../../core/jetstream.ts";
+import type { Log } from "../../logger.ts";
+import { Code, hasCode, type Requests } from "../../nats/api.ts";
+import type { Connections } from "../../nats/connection/connection.ts";
+import { createOverLeftovers } from "../../nats/consumer-files.ts";
+import { Consumers } from "../../nats/consumers.ts";
+import { toAckSubject } from "../../nats/message.ts";
+import { SERVICE_BUS_ROOT } from "../../nats/provision/specs.ts";
+import { Pulls } from "../../nats/pull.ts";
+import type { RollbackGuard } from "../../nats/rollback.ts";
+import { type NewMessage, ttlHeader } from "./batches.ts";
+import type { StoredMessage } from "./browse.ts";
+
+/** The timeout of a request, and the expiry of a pull. */
+export const REQUEST_TIMEOUT_MS = 2_500;
+/** How long a draining pull keeps accepting an unbroken flow of messages. Clients wait only 200 ms for a drain. */
+const DRAIN_FLOW_MS = 100;
+/** Per consumer; each receiving link has one waiting pull. */
+const MAX_WAITING_PULLS = 65_536;
+const CATCH_UP_POLL_MS = 100;
+/** A consumer of at most this age was created by the request that reports it. */
+const NEW_CONSUMER_MS = 250;
+/** The limit of nats-server. Names are ASCII. */
+const MAX_NAME_CHARS = 255;
+/** The readable start of a hashed name. */
+const HASHED_NAME_PREFIX_CHARS = 64;
+const NAK = Buffer.from("-NAK");
+const TERM = Buffer.from("+TERM");
+
+interface ConsumerInfo {
+  readonly created: string;
+  /** The server's clock. */
+  readonly ts: string;
+  readonly delivered: { readonly consumer_seq: number; readonly stream_seq: number; readonly last_active?: string };
+  readonly ack_floor: { readonly stream_seq: number };
+  /** Messages delivered and not settled. */
+  readonly num_ack_pending: number;
+  /** Messages not yet delivered, as far as the consumer's leader knows the stream. */
+  readonly num_pending: number;
+}
+
+/** The stream operations that consumers need. */
+interface StreamAccess {
+  state(): Promise<StreamState>;
+  first(subject: string): Promise<number | undefined>;
+  get(query: { readonly seq: number; readonly next_by_subj: string }): Promise<StoredMessage | undefined>;
+  append(messages: readonly NewMessage[]): Promise<number | undefined>;
+}
+
+interface EntityConsumersOptions {
+  readonly stream: string;
+  readonly connection: Connections["delivering"];
+  readonly requests: Requests;
+  readonly rollback: RollbackGuard | undefined;
+  readonly log: Log;
+}
+
+/**
+ * The consumer name for an entity's or session's token. A token that fits is used unchanged, because stored consumers have
+ * that name. No token contains `$$`, so a hashed name cannot collide with one.
+ */
+function consumerName(token: string): string {
+  if (token.length <= MAX_NAME_CHARS) return token;
+  return [token.slice(0, HASHED_NAME_PREFIX_CHARS), createHash("sha256").update(token).digest("hex")].join("$$");
+}
+
+export class EntityConsumers {
+  readonly #store: StreamAccess;
+  readonly #options: EntityConsumersOptions;
+  readonly #connection: Connections["delivering"];
+  readonly #requests: Requests;
+  readonly #pulls: Pulls;
+
+  constructor(store: StreamAccess, options: EntityConsumersOptions) {
+    const { stream, connection, requests, log } = options;
+    this.#store = store;
+    this.#options = options;
+    this.#connection = connection;
+    this.#requests = requests;
+    this.#pulls = new Pulls({
+      connection,
+      log,
+      inboxPrefix: "_INBOX",
+      expires: REQUEST_TIMEOUT_MS,
+      // A standalone server takes back a message that it sends too late. A cluster redelivers it only after the ack wait.
+      flowing: () => (connection.isClustered ? DRAIN_FLOW_MS : 0),
+      nextSubject: (consumer) => this.#requests.subject(`CONSUMER.MSG.NEXT.${stream}.${consumer}`),
+      isDeleted: async (consumer) => !(await this.#exists(consumer)),
+    });
+  }
+
+  up(): void {
+    this.#pulls.up();
+  }
+
+  down(): void {
+    this.#pulls.down();
+  }
+
+  async close(): Promise<void> {
+    await this.#pulls.close();
+  }
+
+  /** Creates or updates a consumer. The server deletes it after `idleMs` without use; 0 means never. */
+  async open(token: string, filter: string, ackWaitMs: number, idleMs = 0): Promise<ConsumerInfo> {
+    const name = consumerName(token);
+    const { stream } = this.#options;
+    const config = {
+      name,
+      durable_name: name,
+      filter_subject: filter,
+      ack_policy: "explicit",
+      ack_wait: ackWaitMs * 1_000_000,
+      deliver_policy: "all",
+      replay_policy: "instant",
+      max_ack_pending: -1,
+      max_deliver: -1,
+      max_waiting: MAX_WAITING_PULLS,
+      ...(idleMs > 0 && { inactive_threshold: idleMs * 1_000_000 }),
+    };
+    return await createOverLeftovers<ConsumerInfo>(this.#requests, {
+      stream,
+      name,
+      // The request is idempotent, so it may be retried like a read.
+      create: () =>
+        this.#requests.read(`CONSUMER.CREATE.${stream}.${name}`, { stream_name: stream, config, action: "" }),
+      isMisplaced: async (info) =>
+        (await this.#isBeyondEnd(info.delivered.stream_seq)) || (await this.#skips(info, filter)),
+    });
+  }
+
+  /**
+   * Deletes the consumers that stand beyond the end of a stream that has lost data, and would skip new messages. Runs before
+   * anything is stored. They are created again on demand; settled messages are deleted, so a new consumer repeats none.
+   */
+  async repair(): Promise<void> {
+    const { stream, log } = this.#options;
+    const isClustered = (): boolean => this.#connection.isClustered;
+    const consumers = new Consumers(this.#requests, stream, isClustered, (sequence) => this.#isBeyondEnd(sequence));
+    const states = await consumers.durable();
+    const { lastSequence } = await this.#store.state();
+    for (const { queue: consumer, delivered } of states) {
+      if (delivered <= lastSequence || !(await this.#isBeyondEnd(delivered))) continue;
+      log.error(
+        { consumer },
+        `the stream ${stream} went back from sequence ${delivered} or higher to ${lastSequence}: messages above ${lastSequence} may be missing`,
+      );
+      await this.delete(consumer);
+    }
+  }
+
+  /** Whether a consumer that was just created has inherited an old position from leftover files, above a stored message. */
+  async #skips({ created, ts, delivered }: ConsumerInfo, filter: string): Promise<boolean> {
+    const isNew = Date.parse(ts) - Date.parse(created) < NEW_CONSUMER_MS && delivered.last_active === undefined;
+    if (!isNew || delivered.consumer_seq === 0) return false;
+    return ((await this.#store.first(filter)) ?? Number.POSITIVE_INFINITY) <= delivered.stream_seq;
+  }
+
+  async #isBeyondEnd(sequence: number): Promise<boolean> {
+    return sequence > (this.#options.rollback?.highest ?? 0) && sequence > (await this.#store.state()).lastSequence;
+  }
+
+  /**
+   * Creates a consumer that delivers no message deleted earlier. In a cluster its leader may be a server that was offline
+   * and has not yet applied all deletions. So the consumer first filters on a marker that is stored now, and gets its real
+   * filter once its leader has the marker, or at `deadline` (milliseconds since the epoch). The server deletes it after one
+   * ack wait without use.
+   */
+  async openCurrent(token: string, filter: string, ackWaitMs: number, deadline: number): Promise<void> {
+    const name = consumerName(token);
+    if (this.#connection.isClustered) {
+      const marker = `${SERVICE_BUS_ROOT}.$marker.${name}`;
+      const headers = { "Nats-TTL": ttlHeader(deadline - Date.now()) };
+      let [{ num_pending: found }] = await Promise.all([
+        this.open(name, marker, ackWaitMs, ackWaitMs),
+        this.#store.append([{ subject: marker, headers, payload: new Uint8Array(0) }]),
+      ]);
+      while (found === 0 && Date.now() < deadline) {
+        await sleep(CATCH_UP_POLL_MS);
+        found = (await this.#info(name)).num_pending;
+      }
+    }
+    await this.open(name, filter, ackWaitMs, ackWaitMs);
+  }
+
+  /** The sequence up to which the consumer considers every message settled. */
+  async ackFloor(token: string): Promise<number> {
+    return (await this.#info(consumerName(token))).ack_floor.stream_seq;
+  }
+
+  async delete(token: string): Promise<void> {
+    const name = consumerName(token);
+    this.#pulls.forget(name);
+    try {
+      await this.#requests.read(`CONSUMER.DELETE.${this.#options.stream}.${name}`);
+    } catch (error) {
+      if (!hasCode(error, Code.consumerNotFound)) throw error;
+    }
+  }
+
+  pull(token: string, sink: PullSink): Pull {
+    return this.#pulls.open(consumerName(token), sink);
+  }
+
+  /** Requests redelivery after a delay. Not buffered while disconnected: the ack wait redelivers the message anyway. */
+  nak(ackSubject: string, delayMs = 0): void {
+    this.#settle(ackSubject, delayMs === 0 ? NAK : Buffer.from(`-NAK {"delay":${delayMs * 1_000_000}}`));
+  }
+
+  /**
+   * Requests redelivery, in order, of unsettled messages lost in transit. Resolves to their sequences once the server
+   * confirms.
+   */
+  async recall(
+    token: string,
+    filter: string,
+    isLost: (sequence: number) => Promise<boolean>,
+  ): Promise<readonly number[]> {
+    const consumer = consumerName(token);
+    const { ack_floor: floor, delivered, num_ack_pending: unsettled } = await this.#info(consumer);
+    const lost: number[] = [];
+    if (unsettled === 0) return lost;
+    for (let next = floor.stream_seq + 1; next <= delivered.stream_seq; next++) {
+      const message = await this.#store.get({ seq: next, next_by_subj: filter });
+      if (message === undefined || message.sequence > delivered.stream_seq) break;
+      next = message.sequence;
+      if (!(await isLost(next))) continue;
+      const ackSubject = toAckSubject(this.#options.stream, consumer, next, delivered.consumer_seq);
+      // The consumer's leader has changed, and the new one may not know the earlier NAKs.
+      if (!(await this.#requests.answered(ackSubject, "-NAK", REQUEST_TIMEOUT_MS))) {
+        return await this.recall(consumer, filter, isLost);
+      }
+      lost.push(next);
+    }
+    return lost;
+  }
+
+  /** Stops the redelivery of a message, which stays in the stream. */
+  terminate(ackSubject: string): void {
+    this.#settle(ackSubject, TERM);
+  }
+
+  /** Restarts the ack wait; false if JetStream did not confirm in time. */
+  async renew(ackSubject: string): Promise<boolean> {
+    return await this.#requests.answered(ackSubject, "+WPI", REQUEST_TIMEOUT_MS);
+  }
+
+  #info(name: string): Promise<ConsumerInfo> {
+    return this.#requests.read(`CONSUMER.INFO.${this.#options.stream}.${name}`);
+  }
+
+  async #exists(name: string): Promise<boolean> {
+    try {
+      await this.#info(name);
+      return true;
+    } catch (error) {
+      if (hasCode(error, Code.consumerNotFound)) return false;
+      throw error;
+    }
+  }
+
+  #settle(ackSubject: string, how: Uint8Array): void {
+    if (this.#connection.isUp) this.#connection.wire.settle(ackSubject, how);
+  }
+}

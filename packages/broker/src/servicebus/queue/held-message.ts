@@ -1,0 +1,75 @@
+// A message that a client holds under a lock, and the operations available to its holder.
+import type { Outcome } from "@amqp/codec10";
+import type { QueueOptions } from "../entities/description.ts";
+import type { NewMessage } from "../nats/batches.ts";
+import { type Lock, newToken } from "./locks.ts";
+
+/** A settlement in two phases, so that a transaction can store the first phase of several in one batch. */
+export interface Step {
+  /** Phase one: the records and copies to store. */
+  readonly messages: readonly NewMessage[];
+  /** Phase two. If it fails, the message's next delivery completes it. */
+  finish(): Promise<void>;
+}
+
+/** Implemented and documented in `settlement.ts`. */
+export interface Settler {
+  complete(held: HeldMessage): Promise<boolean>;
+  release(held: HeldMessage): boolean;
+  settle(held: HeldMessage, outcome: Outcome): Promise<boolean>;
+  abandon(held: HeldMessage): void;
+  renew(held: HeldMessage): Promise<number | undefined>;
+  exclusiveUntil(held: HeldMessage): number;
+  suspend(held: HeldMessage): boolean;
+  resume(held: HeldMessage): void;
+  prepare(held: HeldMessage, outcome: Outcome): Promise<Step | undefined>;
+  finish(step: Step): void;
+}
+
+/** The queue that delivered a message. */
+interface SourceQueue {
+  readonly run: number;
+  readonly options: QueueOptions;
+  readonly settlement: Settler;
+}
+
+export class HeldMessage implements Lock {
+  readonly queue: SourceQueue;
+  readonly sequence: number;
+  /** The number of earlier deliveries that a client did not process. */
+  readonly deliveryCount: number;
+  /** Undefined for a deferred message, which the JetStream consumer no longer tracks. */
+  ackSubject: string | undefined;
+  readonly token: Buffer = newToken();
+  /** The queue's `run` at delivery. The lock is void once the two differ. */
+  readonly run: number;
+  until: number;
+
+  /** @param since the start of the lock, by the monotonic clock */
+  constructor(
+    queue: SourceQueue,
+    sequence: number,
+    deliveryCount: number,
+    ackSubject: string | undefined,
+    since: number,
+  ) {
+    this.queue = queue;
+    this.sequence = sequence;
+    this.deliveryCount = deliveryCount;
+    this.ackSubject = ackSubject;
+    this.run = queue.run;
+    this.until = Date.now() - Math.round(performance.now() - since) + queue.options.lockDuration;
+  }
+
+  /** Called on the rollback of a transaction in which the client settled the message. */
+  settle(): void {
+    this.queue.settlement.abandon(this);
+  }
+}
+
+/** A locked message, ready for delivery. */
+export interface Taken {
+  readonly held: HeldMessage;
+  /** The encoded message, in chunks. */
+  readonly octets: readonly Uint8Array[];
+}

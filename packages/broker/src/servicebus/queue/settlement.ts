@@ -1,0 +1,284 @@
+// Settles the locked messages of one queue: complete, abandon, defer, dead-letter, and the renewal and expiry of locks.
+// A message leaves its queue by deletion from the stream. Any copy is stored first, atomically with a record of the move, so a
+// replica that is killed in between neither loses nor duplicates the message.
+import { type Entries, fields, type Outcome } from "@amqp/codec10";
+import type { PulledMessage } from "../../core/jetstream.ts";
+import type { QueueOptions } from "../entities/description.ts";
+import type { Target } from "../entities/target.ts";
+import { mergeProperties, readMessage, toDeadLetter } from "../message.ts";
+import type { NewMessage } from "../nats/batches.ts";
+import type { Store } from "../nats/store.ts";
+import { type DeadLetterReason, reasonOf, shortened } from "./dead-letter-reason.ts";
+import type { HeldMessage, Settler, Step } from "./held-message.ts";
+import { LEASE_MARGIN_MS, type Leases } from "./leases.ts";
+import type { Locks } from "./locks.ts";
+import type { MessageRecord, Records } from "./records.ts";
+import type { Removals } from "./removals.ts";
+
+/** JetStream's ack wait exceeds the lock duration by this margin, so that the lock expires in the gateway first. */
+export const ACK_WAIT_MARGIN_MS = 5_000;
+
+/** The outcome assumed when a lock expires or a client gives up a message without settling it. */
+const FAILED: Outcome = { type: "modified", deliveryFailed: true, undeliverableHere: false, messageAnnotations: [] };
+
+/** The members of `Queue` that settlement uses. */
+interface SettledQueue {
+  readonly name: string;
+  readonly options: QueueOptions;
+  readonly deadLetters: Target | undefined;
+  readonly records: Records;
+  readonly leases: Leases;
+  readonly isSession: boolean;
+  readonly lockedUntil: number;
+  readonly run: number;
+  runInBackground(work: Promise<unknown>): void;
+}
+
+/** The state that a queue fills on delivery and its settlement clears. */
+interface Unsettled {
+  readonly locks: Locks<HeldMessage>;
+  readonly holders: Map<number, HeldMessage>;
+  readonly removals: Removals;
+}
+
+export class Settlement implements Settler {
+  readonly #queue: SettledQueue;
+  readonly #store: Store;
+  readonly #locks: Locks<HeldMessage>;
+  readonly #removals: Removals;
+  readonly #holders: Map<number, HeldMessage>;
+
+  constructor(queue: SettledQueue, store: Store, { locks, holders, removals }: Unsettled) {
+    this.#queue = queue;
+    this.#store = store;
+    this.#locks = locks;
+    this.#holders = holders;
+    this.#removals = removals;
+  }
+
+  /** Deletes a message; false if its lock was lost. */
+  async complete(held: HeldMessage): Promise<boolean> {
+    if (!this.suspend(held)) return false;
+    await this.remove(held.sequence, held);
+    return true;
+  }
+
+  /** Unlocks a message without counting the delivery. False if the lock was lost. */
+  release(held: HeldMessage): boolean {
+    if (!this.#locks.take(held)) return false;
+    this.#release(held);
+    return true;
+  }
+
+  /** Applies a client's outcome; false if the lock was lost. Callers must refuse `rejected` on a dead-letter queue. */
+  async settle(held: HeldMessage, outcome: Outcome): Promise<boolean> {
+    if (outcome.type === "accepted") return await this.complete(held);
+    return this.suspend(held) && (await this.#applyOutcome(held, outcome));
+  }
+
+  /** Abandons a message in the background. */
+  abandon(held: HeldMessage): void {
+    if (this.#locks.take(held)) this.#queue.runInBackground(this.fail(held));
+  }
+
+  /** Returns a pulled message to JetStream without changing its delivery count. */
+  requeue({ sequence, ackSubject }: Pick<PulledMessage, "sequence" | "ackSubject">): void {
+    this.#holders.delete(sequence);
+    this.#removals.requeue(() => this.#store.consumers.nak(ackSubject));
+  }
+
+  /** The time until which no other client can get the message, in milliseconds since the epoch: shortly after the lock ends. */
+  exclusiveUntil({ until, ackSubject }: HeldMessage): number {
+    if (this.#queue.isSession) return this.#queue.lockedUntil + LEASE_MARGIN_MS / 2;
+    return until + (ackSubject === undefined ? LEASE_MARGIN_MS : ACK_WAIT_MARGIN_MS) / 2;
+  }
+
+  /** Takes the lock out of the table, so that nothing else ends it during a settlement or commit. False if it was lost. */
+  suspend(held: HeldMessage): boolean {
+    return Date.now() < this.#queue.lockedUntil && this.#locks.take(held);
+  }
+
+  /** Restores a suspended lock after a failed commit. */
+  resume(held: HeldMessage): void {
+    if (held.run !== this.#queue.run) return;
+    this.#locks.add(held);
+    this.#queue.runInBackground(this.renew(held));
+  }
+
+  /** Runs the second phase after a commit. */
+  finish(step: Step): void {
+    this.#queue.runInBackground(step.finish());
+  }
+
+  /**
+   * Plans the settlement of a message whose lock is suspended: `accepted` deletes it, `rejected` dead-letters it, and
+   * `modified` abandons it or, with undeliverable-here, defers it. Undefined if the message was already settled by a commit
+   * whose confirmation was lost.
+   */
+  async prepare(held: HeldMessage, outcome: Outcome): Promise<Step | undefined> {
+    const { sequence, deliveryCount } = held;
+    const before = await this.#queue.records.readIfKnown(sequence);
+    if (before?.state === "moved") return undefined;
+    const finish = (): Promise<void> => this.remove(sequence, held);
+    switch (outcome.type) {
+      case "accepted":
+        return { messages: [this.#queue.records.toMoved(sequence, before)], finish };
+      case "rejected":
+        return { messages: await this.#toDeadLetters(sequence, deliveryCount, reasonOf(outcome), before), finish };
+      case "modified": {
+        const { undeliverableHere = false, messageAnnotations = [] } = outcome;
+        return await this.#prepareFailure(held, undeliverableHere, messageAnnotations, before);
+      }
+      default:
+        return { messages: [], finish: async () => this.#release(held) };
+    }
+  }
+
+  /** Resolves to the lock's new expiry; undefined if the lock was lost. */
+  async renew(held: HeldMessage): Promise<number | undefined> {
+    const since = performance.now();
+    const until = Date.now() + this.#queue.options.lockDuration;
+    if (this.#locks.find(held.token) !== held) return undefined;
+    const { ackSubject, sequence } = held;
+    const renewed = await (ackSubject === undefined
+      ? this.#queue.leases.renew(sequence)
+      : this.#store.consumers.renew(ackSubject));
+    if (!renewed || !this.#locks.renew(held, since)) return undefined;
+    held.until = until;
+    return until;
+  }
+
+  lockExpired(held: HeldMessage, lateMs: number): void {
+    // Any later, JetStream may have redelivered the message, and it must not be taken from its new holder.
+    if (lateMs < ACK_WAIT_MARGIN_MS / 2) this.#queue.runInBackground(this.fail(held));
+  }
+
+  /** False if another client has had the message meanwhile; that client's settlement stands. */
+  async #apply(held: HeldMessage, { messages, finish }: Step): Promise<boolean> {
+    const before = this.exclusiveUntil(held);
+    if (messages.length > 0 && (await this.#store.append(messages, { before })) === undefined) return false;
+    await finish();
+    return true;
+  }
+
+  async #applyOutcome(held: HeldMessage, outcome: Outcome): Promise<boolean> {
+    const step = await this.prepare(held, outcome);
+    if (held.run !== this.#queue.run) return false;
+    if (step !== undefined) return await this.#apply(held, step);
+    await this.remove(held.sequence, held);
+    return false;
+  }
+
+  /** Counts a failed delivery for which the client sent no outcome. */
+  async fail(held: HeldMessage): Promise<void> {
+    await this.#applyOutcome(held, FAILED);
+  }
+
+  /** Raises the delivery count, or dead-letters the message after its last allowed delivery. */
+  async #prepareFailure(
+    held: HeldMessage,
+    isDeferred: boolean,
+    changed: Entries,
+    before: MessageRecord | undefined,
+  ): Promise<Step> {
+    const { ackSubject, sequence } = held;
+    const deliveries = held.deliveryCount + 1;
+    if (!isDeferred && this.#queue.deadLetters !== undefined && deliveries >= this.#queue.options.maxDeliveryCount) {
+      const messages = await this.#toDeadLetters(
+        sequence,
+        deliveries,
+        { ...this.#maxDeliveriesReason, changed },
+        before,
+      );
+      return { messages, finish: () => this.remove(sequence, held) };
+    }
+    // An abandoned deferred message stays deferred.
+    const staysDeferred = isDeferred || ackSubject === undefined;
+    const state = staysDeferred ? "deferred" : "active";
+    const record = { state, changed: mergeProperties(before?.changed ?? [], changed), deliveries } as const;
+    // Once JetStream may have redelivered the message, a NAK would take it from its new holder.
+    const isMine = (): boolean => held.run === this.#queue.run && Date.now() < this.exclusiveUntil(held);
+    return {
+      messages: [this.#queue.records.toMessage(sequence, record, before)],
+      finish: async () => {
+        if (staysDeferred) await this.#defer(held);
+        else if (isMine()) this.requeue({ sequence, ackSubject });
+      },
+    };
+  }
+
+  #release(held: HeldMessage): void {
+    const { ackSubject, sequence } = held;
+    if (ackSubject !== undefined) this.requeue({ ackSubject, sequence });
+    else this.#queue.runInBackground(this.#queue.leases.end(sequence));
+  }
+
+  async #defer({ sequence, ackSubject }: HeldMessage): Promise<void> {
+    this.#holders.delete(sequence);
+    if (ackSubject !== undefined) this.#store.consumers.terminate(ackSubject);
+    else await this.#queue.leases.end(sequence);
+  }
+
+  get #maxDeliveriesReason(): DeadLetterReason {
+    const description = `Message could not be consumed after ${this.#queue.options.maxDeliveryCount} delivery attempts.`;
+    return { reason: "MaxDeliveryCountExceeded", description };
+  }
+
+  /** Dead-letters a message that has reached MaxDeliveryCount. */
+  deadLetterExhausted(held: HeldMessage, record: MessageRecord | undefined): Promise<void> {
+    return this.#deadLetter(held, this.#maxDeliveriesReason, record);
+  }
+
+  /** Deletes or dead-letters a message whose time to live has passed. */
+  async expire(held: HeldMessage, record: MessageRecord | undefined): Promise<void> {
+    const description = "The message expired and was dead lettered.";
+    if (!this.#queue.options.deadLetterExpired) await this.remove(held.sequence, held);
+    else await this.#deadLetter(held, { reason: "TTLExpiredException", description }, record);
+  }
+
+  async #deadLetter(held: HeldMessage, why: DeadLetterReason, record: MessageRecord | undefined): Promise<void> {
+    const { sequence, deliveryCount } = held;
+    const messages = await this.#toDeadLetters(sequence, deliveryCount, why, record);
+    await this.#apply(held, { messages, finish: () => this.remove(sequence, held) });
+  }
+
+  /** The dead-letter copies and the `moved` record; empty if the message no longer exists. */
+  async #toDeadLetters(
+    sequence: number,
+    deliveries: number,
+    why: DeadLetterReason,
+    before: MessageRecord | undefined,
+  ): Promise<readonly NewMessage[]> {
+    const { deadLetters } = this.#queue;
+    if (deadLetters === undefined) throw new Error("a dead-letter queue has none of its own");
+    const stored = await this.#store.get({ seq: sequence });
+    if (stored === undefined) return [];
+    const { reason: DeadLetterReason, description: DeadLetterErrorDescription, changed = [] } = why;
+    const properties = mergeProperties(
+      mergeProperties(before?.changed ?? [], changed),
+      fields({ DeadLetterReason, DeadLetterErrorDescription }),
+    );
+    const message = readMessage(stored.payload);
+    const whole = toDeadLetter(message, this.#queue.name, deliveries, properties);
+    const isTooLarge = whole.octets.length > this.#store.largest;
+    // If the properties that clients added do not fit, drop them and keep the message.
+    const letter = isTooLarge ? toDeadLetter(message, this.#queue.name, deliveries, shortened(why)) : whole;
+    return [...deadLetters.copies(letter), this.#queue.records.toMoved(sequence, before)];
+  }
+
+  /** Deletes a message, then its record and its lease. */
+  async remove(sequence: number, held?: HeldMessage): Promise<void> {
+    const holder = this.#holders.get(sequence);
+    try {
+      // The deletion is retried, but only while no other client can have the message.
+      await this.#removals.remove(
+        sequence,
+        held === undefined ? this.#store.timeout : this.exclusiveUntil(held) - Date.now(),
+      );
+    } finally {
+      if (this.#holders.get(sequence) === holder) this.#holders.delete(sequence);
+    }
+    if (this.#queue.records.has(sequence)) await this.#queue.records.remove(sequence);
+    if (held !== undefined && held.ackSubject === undefined) await this.#queue.leases.end(sequence);
+  }
+}

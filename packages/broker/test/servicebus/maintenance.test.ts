@@ -1,0 +1,30 @@
+import { afterEach, expect, it, vi } from "vitest";
+import type { Shared } from "../../src/servicebus/links/connection.ts";
+import { startMaintenance } from "../../src/servicebus/maintenance.ts";
+import { backgroundFailures } from "../../src/util/background.ts";
+
+afterEach(() => {
+  vi.useRealTimers();
+});
+
+it("logs and counts persistent failures, also those of one queue among healthy ones", async () => {
+  vi.useFakeTimers();
+  const fail = (): Promise<void> => Promise.reject(new Error("denied"));
+  const log = { debug: vi.fn(), warn: vi.fn() };
+  const healthy = { name: "healthy", recover: vi.fn(() => Promise.resolve()) };
+  const entities = { queues: [{ name: "broken", recover: fail }, healthy] };
+  startMaintenance({ entities, exchanges: { followChanges: fail }, idle: { sweep: fail }, log } as unknown as Shared);
+  await vi.advanceTimersByTimeAsync(30_000);
+  expect(log.warn).not.toHaveBeenCalled();
+  await vi.advanceTimersByTimeAsync(90_000);
+  expect(healthy.recover).toHaveBeenCalledTimes(4);
+  expect(log.warn).toHaveBeenCalledWith(
+    expect.objectContaining({ entity: "broken" }),
+    "the check for skipped messages failed: denied",
+  );
+  expect(backgroundFailures()).toMatchObject({
+    "servicebus-recovery": 3,
+    "servicebus-exchange-bind": 3,
+    "servicebus-auto-delete": 1,
+  });
+});
