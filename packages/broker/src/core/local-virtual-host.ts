@@ -33,7 +33,7 @@ import { Replica, type ReplicaOptions } from "./replica.ts";
 import { uniqueId } from "./replicas/replica-lease.ts";
 import type { ReplyTransport } from "./replicas/rpc.ts";
 import { Replies } from "./replies.ts";
-import { ORIGIN_ROOM } from "./routing/routing.ts";
+import { ORIGIN_RESERVE_BYTES } from "./routing/routing.ts";
 import { type CommitOutcome, commit, type Settlement } from "./transaction.ts";
 import {
   type BindingSpec,
@@ -392,7 +392,7 @@ export class LocalVirtualHost implements VirtualHost {
   }
 
   get maxMessageSize(): number {
-    return this.#replica.context.jetstream.maxPayload - ORIGIN_ROOM;
+    return this.#replica.context.jetstream.maxPayload - ORIGIN_RESERVE_BYTES;
   }
 
   encodedSize(propertiesLength: number): number {

@@ -2,9 +2,8 @@
  * How many consumers, queues and bindings a connection may have, and how many its namespace may have, as far as
  * this replica's cache of the topology knows.
  *
- * Used by: methods/queue and methods/basic. Separate because the counts belong to the connection and the commands to
- * channels. Queues are also deleted without this connection (auto-delete, by other clients), and their bindings with them: at
- * a limit these are discounted first, so that a connection may declare temporary queues for ever.
+ * The counts belong to the connection, across its channels. Auto-delete and other clients also delete queues and their
+ * bindings. At a limit those are discounted first, so a connection can declare temporary queues indefinitely.
  */
 
 import type { VirtualHost } from "../core/virtual-host.ts";
@@ -28,7 +27,7 @@ export class Quota {
     this.#traffic = traffic;
   }
 
-  /** May it declare a queue of that name? */
+  /** Checks whether the connection may declare this queue. */
   forQueue(name: string): Refusal | undefined {
     const { queues, namespaceQueues } = this.#limits;
     if (this.#virtualHost().size.queues >= namespaceQueues && !isQueue(this.#virtualHost(), name)) {

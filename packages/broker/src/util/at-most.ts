@@ -1,9 +1,10 @@
 /**
- * Waiting for what usually takes milliseconds, and goes on without anybody waiting while JetStream is away.
+ * Bounded waits for work that usually takes milliseconds, but continues in the background while JetStream is
+ * unavailable.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 
-/** Resolves when the work has ended, in whatever way, or after that many milliseconds. */
+/** Resolves when `work` settles or the timeout expires. */
 export async function atMost(milliseconds: number, work: Promise<unknown>): Promise<void> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<void>((resolve) => {
@@ -13,11 +14,10 @@ export async function atMost(milliseconds: number, work: Promise<unknown>): Prom
   clearTimeout(timer);
 }
 
-/** Resolves when that is so, or after that many milliseconds. */
-export async function atMostUntil(milliseconds: number, isSo: () => boolean): Promise<void> {
+/** Resolves when the predicate holds or the timeout expires. */
+export async function atMostUntil(milliseconds: number, condition: () => boolean): Promise<void> {
   const end = performance.now() + milliseconds;
-  while (!isSo() && performance.now() < end) await sleep(LOOK);
+  while (!condition() && performance.now() < end) await sleep(POLL_INTERVAL_MS);
 }
 
-/** Between two looks, milliseconds. */
-const LOOK = 10;
+const POLL_INTERVAL_MS = 10;

@@ -6,9 +6,9 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 
-/** How long the next batch is waited for, as a part of what the last one took; milliseconds at most. */
-const GATHER_PART = 0.25;
-const LONGEST_GATHER_MS = 50;
+/** The wait for the next batch to fill, as a share of the last batch's duration. */
+const GATHER_RATIO = 0.25;
+const MAX_GATHER_MS = 50;
 
 interface Step {
   run(): Promise<void>;
@@ -64,7 +64,7 @@ export class KeyedMutex {
     }
     const queue = [step];
     this.#queues.set(name, queue);
-    // Not in this tick, so that what is given together is in one batch.
+    // Deferred, so that items submitted in the same tick share a batch.
     queueMicrotask(() => void this.#run(name, queue));
   }
 
@@ -74,7 +74,7 @@ export class KeyedMutex {
       await step.run();
       // Callers that were answered together call again together in a moment: they should share the next batch too.
       if (step.items !== undefined && step.items.length > 1)
-        await sleep(Math.min((performance.now() - began) * GATHER_PART, LONGEST_GATHER_MS));
+        await sleep(Math.min((performance.now() - began) * GATHER_RATIO, MAX_GATHER_MS));
     }
     this.#queues.delete(name);
   }

@@ -350,7 +350,7 @@ export class ConsumerFilters {
 
   /** Whether they were changed within the last second. */
   haveJustChanged({ name }: Queue): boolean {
-    return performance.now() - (this.#written.get(name)?.at ?? Number.NEGATIVE_INFINITY) < JUST;
+    return performance.now() - (this.#written.get(name)?.at ?? Number.NEGATIVE_INFINITY) < RECENT_CHANGE_MS;
   }
 
   /** Another replica may have been the leader meanwhile: what was written last is not known. */
@@ -388,8 +388,8 @@ export class ConsumerFilters {
   }
 }
 
-/** Milliseconds. */
-const JUST = 1_000;
+/** How long a change to a consumer's filters counts as recent. */
+const RECENT_CHANGE_MS = 1_000;
 
 function spell(queueId: number, filters: readonly string[]): string {
   return `${queueId} ${[...filters].sort().join(" ")}`;

@@ -11,7 +11,7 @@ import type { ReplicaContext } from "../context.ts";
 /** Between two questions to the servers, milliseconds. */
 const PAUSE = 1_000;
 /** After a server did not answer, new queues are replicated for so long, milliseconds. */
-const DISTRUST = 600_000;
+const SINGLE_COPY_COOLDOWN_MS = 600_000;
 
 /** As in RabbitMQ: a classic queue that is not durable, and an exclusive one, end with their node. */
 function endsWithServer({ durable, exclusive }: QueueRecord): boolean {
@@ -37,7 +37,7 @@ export class SingleCopyQueues {
 
   /** Whether a new queue has a single copy. */
   takes(record: QueueRecord): boolean {
-    return endsWithServer(record) && performance.now() - this.#unanswered > DISTRUST;
+    return endsWithServer(record) && performance.now() - this.#unanswered > SINGLE_COPY_COOLDOWN_MS;
   }
 
   /**

@@ -1,7 +1,7 @@
 /**
- * The clients of a virtual host on this replica: who they are, what they have carried, and why they were refused.
+ * A virtual host's clients on this replica, with their traffic and recent refusals.
  *
- * Front ends describe their connections when somebody wants to know; until then nothing is done for it.
+ * Front ends describe their connections on demand, so monitoring costs nothing until it is used.
  */
 import type { Refusal } from "../../refusals.ts";
 import { Traffic, type TrafficCounts } from "../../traffic.ts";
@@ -9,17 +9,16 @@ import { uniqueId } from "../replicas/replica-lease.ts";
 import type { Client } from "../virtual-host.ts";
 import type { DescribedConnection, RefusalReport } from "./reports.ts";
 
-/** Refusals that are remembered. */
-const REFUSALS_MAX = 50;
+const MAX_RECENT_REFUSALS = 50;
 
 let opened = 0;
 
 export class OpenClient implements Client {
   readonly id: string = uniqueId();
-  /** Rises from client to client of this process. */
+  /** Increases with each client of this process. */
   readonly serial: number = ++opened;
   readonly openedAt: number = Date.now();
-  /** Undefined: a program's, which has none. */
+  /** Undefined for an in-process client. */
   readonly connection: DescribedConnection | undefined;
   readonly #clients: Clients;
 
@@ -39,8 +38,7 @@ export type ConnectedClient = OpenClient & { readonly connection: DescribedConne
 
 export class Clients {
   readonly #open: Map<string, OpenClient> = new Map<string, OpenClient>();
-  /** Of those that have gone. */
-  readonly #gone: Traffic = new Traffic();
+  readonly #closedTraffic: Traffic = new Traffic();
   /** The newest last. */
   readonly #refusals: RefusalReport[] = [];
 
@@ -50,13 +48,13 @@ export class Clients {
     return client;
   }
 
-  /** Again: nothing. */
+  /** Idempotent. */
   close(id: string): void {
     const traffic = this.#open.get(id)?.connection?.traffic;
     this.#open.delete(id);
     if (traffic === undefined) return;
-    this.#gone.add(traffic);
-    this.#gone.close();
+    this.#closedTraffic.add(traffic);
+    this.#closedTraffic.close();
   }
 
   find(id: string): OpenClient | undefined {
@@ -68,17 +66,17 @@ export class Clients {
     return [...this.#open.values()].filter((client): client is ConnectedClient => client.connection !== undefined);
   }
 
-  /** Of all clients since the start. */
+  /** The total traffic of all clients, including closed ones. */
   traffic(): TrafficCounts {
     const all = new Traffic();
-    all.add(this.#gone);
+    all.add(this.#closedTraffic);
     for (const { connection } of this.connected()) all.add(connection.traffic);
     return all;
   }
 
   refused(refusal: RefusalReport): void {
     this.#refusals.push(refusal);
-    if (this.#refusals.length > REFUSALS_MAX) this.#refusals.shift();
+    if (this.#refusals.length > MAX_RECENT_REFUSALS) this.#refusals.shift();
   }
 
   /** The newest first. */

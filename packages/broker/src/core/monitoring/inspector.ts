@@ -1,8 +1,9 @@
 /**
- * Gathers what a virtual host tells about itself: the topology from the cache, the numbers of queues from JetStream's list of
- * consumers, and what only the gateways know from each of them, in pages.
+ * Gathers a virtual host's reports: the topology from the cache, queue counts from JetStream's consumer list, and
+ * client details from each gateway, in pages.
  *
- * `inspect` is a question between versions: a gateway that does not know it, or a kind of it, is left out and named.
+ * The `inspect` call crosses versions: a gateway that does not support it, or the requested kind, is reported as
+ * missing.
  */
 import { hostname } from "node:os";
 import { hasOpen, type Queue } from "@amqp/topology";
@@ -27,23 +28,22 @@ import type {
   QueueReport,
 } from "./reports.ts";
 
-/** How old the numbers of queues may be, milliseconds: several people may look at them at a time. */
-const COUNTS_AGE = 2_000;
-/** How long a gateway may take to answer, milliseconds. */
-const PATIENCE = 2_000;
-/** Octets of one answer: NATS takes 1 MiB by default, and the last item may be a long one. */
-const PAGE_OCTETS = 256 * 1024;
+/** Queue counts are cached, since several users may poll them at once. */
+const COUNTS_MAX_AGE_MS = 2_000;
+const GATEWAY_TIMEOUT_MS = 2_000;
+/** Well below the default NATS payload limit of 1 MiB, since a page's last item may be large. */
+const PAGE_BYTES = 256 * 1024;
 /** Queues whose oldest message is looked for at once. */
-const AT_ONCE = 32;
+const SEARCH_CONCURRENCY = 32;
 /** Parts of the stream that are searched for a queue's oldest message. */
-const SEARCHES = 32;
+const MAX_SEARCHES_PER_QUEUE = 32;
 
 /** What each gateway is asked for. */
 type Kind = "gateway" | "queues" | "connections" | "channels" | "consumers";
 
 /** Clients of one gateway on a queue. */
 interface QueueUse {
-  /** Its word. */
+  /** The queue's name as a subject token. */
   readonly queue: string;
   readonly consumers: number;
   readonly unacked: number;
@@ -54,7 +54,7 @@ type Place = readonly [string | number, number];
 
 interface Page {
   readonly items: readonly unknown[];
-  /** Undefined: there are no more. */
+  /** Undefined on the last page. */
   readonly next?: Place;
 }
 
@@ -110,7 +110,7 @@ export class ReplicaInspector implements Inspector {
 
   async queues(): Promise<Gathered<QueueReport>> {
     const now = performance.now();
-    if (this.#numbers === undefined || now - this.#numbers.at > COUNTS_AGE) {
+    if (this.#numbers === undefined || now - this.#numbers.at > COUNTS_MAX_AGE_MS) {
       const read = this.#readNumbers();
       this.#numbers = { at: now, read };
       read.catch(() => {
@@ -128,7 +128,7 @@ export class ReplicaInspector implements Inspector {
     const { topology } = this.#context;
     const word = toWord("queue", name);
     if (topology.queue(word)?.state !== "ready") await topology.sync();
-    // JetStream is not asked for what nobody can have declared: NATS ends the connection for a subject that is too long.
+    // Do not query JetStream for an undeclared name: NATS closes the connection if a subject is too long.
     if (topology.queue(word)?.state !== "ready") return undefined;
     const [state, uses] = await Promise.all([
       readConsumerState(this.#context, word),
@@ -152,7 +152,7 @@ export class ReplicaInspector implements Inspector {
         if (time !== undefined) found.set(name, time);
       }
     };
-    await Promise.all(Array.from({ length: AT_ONCE }, worker));
+    await Promise.all(Array.from({ length: SEARCH_CONCURRENCY }, worker));
     return found;
   }
 
@@ -165,7 +165,7 @@ export class ReplicaInspector implements Inspector {
     const { replicas } = this.#context;
     const question = { id, reason };
     const ask = (replica: string): Promise<boolean | undefined> =>
-      replicas.ask<boolean>(replica, "close", question, PATIENCE);
+      replicas.ask<boolean>(replica, "close", question, GATEWAY_TIMEOUT_MS);
     return (await Promise.all(replicas.serving.map(ask))).includes(true);
   }
 
@@ -211,7 +211,7 @@ export class ReplicaInspector implements Inspector {
     const missing: string[] = [];
     const ask = async (replica: string): Promise<void> => {
       for (let after: Place | undefined; ; ) {
-        const page = await replicas.ask<Page>(replica, "inspect", { kind, after, queue }, PATIENCE);
+        const page = await replicas.ask<Page>(replica, "inspect", { kind, after, queue }, GATEWAY_TIMEOUT_MS);
         if (page === undefined) {
           missing.push(replica);
           return;
@@ -303,7 +303,7 @@ export class ReplicaInspector implements Inspector {
     return { consumers, uses: sum(uses.items), missing: uses.missing };
   }
 
-  /** When the first message was published that is in the queue, or with a client of it. */
+  /** The publish time of the queue's oldest ready or unacknowledged message. */
   async #oldestIn(queue: Queue, state: ConsumerState | undefined): Promise<number | undefined> {
     if (state === undefined || (state.pending === 0 && state.ackPending === 0)) return undefined;
     const { topology, jetstream } = this.#context;
@@ -314,7 +314,7 @@ export class ReplicaInspector implements Inspector {
       intervalsOf(topology, queue),
     )) {
       searches += filters.length;
-      if (searches > SEARCHES) return undefined;
+      if (searches > MAX_SEARCHES_PER_QUEUE) return undefined;
       const firsts = await Promise.all(filters.map((filter) => jetstream.messageAbove(filter, above)));
       const times = firsts.flatMap((first) => (first === undefined || first.sequence > until ? [] : [first.time]));
       if (times.length > 0) return Math.min(...times);
@@ -335,7 +335,7 @@ function toReport(queue: Queue, state: ConsumerState | undefined, use: QueueUse 
     type,
     arguments: args,
     policy,
-    // What JetStream waits for and no client has was requeued.
+    // An unacknowledged message that no client holds was requeued.
     ready: pending + Math.max(0, ackPending - unacked),
     unacked,
     consumers: use?.consumers ?? 0,
@@ -358,7 +358,7 @@ function toPage(entries: Iterable<readonly [Place, unknown]>, after: Place | und
   let last: Place = [0, 0];
   for (const [place, item] of entries) {
     if (after !== undefined && !isAfter(place, after)) continue;
-    if (octets > PAGE_OCTETS) return { items, next: last };
+    if (octets > PAGE_BYTES) return { items, next: last };
     octets += JSON.stringify(item).length;
     items.push(item);
     last = place;

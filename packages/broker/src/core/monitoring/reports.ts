@@ -1,5 +1,5 @@
 /**
- * What a virtual host tells about itself, in no protocol's terms: the port for whoever shows or counts it.
+ * Protocol-neutral reports on a virtual host: the port for the management API and metrics.
  *
  * Numbers are over all gateways. They are gathered when they are asked for, and cost nothing otherwise.
  */
@@ -14,10 +14,10 @@ export interface ConsumerReport {
   readonly channel: number;
   readonly tag: string;
   readonly queue: string;
-  /** False: a message is done with once it is sent. */
+  /** False if messages are settled when they are sent. */
   readonly acknowledge: boolean;
   readonly exclusive: boolean;
-  /** How many unacknowledged messages it may have; 0 = unlimited. Of AMQP 1.0 what the client still takes. */
+  /** The limit on unacknowledged messages; 0 = unlimited. In AMQP 1.0, the remaining link credit. */
   readonly prefetch: number;
 }
 
@@ -28,7 +28,7 @@ export interface ChannelReport {
   readonly number: number;
   /** How many unacknowledged messages its consumers may have together; 0 = unlimited. */
   readonly globalPrefetch: number;
-  /** Of a consumer that it makes now. */
+  /** The prefetch limit for new consumers. */
   readonly prefetch: number;
   readonly unacked: number;
   /** Its publishes are confirmed. */
@@ -40,13 +40,13 @@ export interface ChannelReport {
 
 /** What only the front end of a connection knows. */
 export interface ConnectionDescription {
-  /** What the client calls its virtual host. */
+  /** The virtual host's name as the client gave it. */
   readonly vhost: string;
   readonly user: string;
   /** Its address and port: `127.0.0.1:50412`. */
   readonly peer: string;
   readonly protocol: "AMQP 0-9-1" | "AMQP 1.0";
-  /** What the client says of itself, as JSON. */
+  /** The properties that the client announced, as JSON. */
   readonly clientProperties: Readonly<Record<string, unknown>>;
   /** Octets; 0 = no limit. */
   readonly frameMax: number;
@@ -82,10 +82,10 @@ export interface ConnectionReport extends ConnectionDescription {
 export interface RefusalReport {
   /** Milliseconds since the epoch. */
   readonly time: number;
-  /** Of `REFUSALS`. */
+  /** A key of `REFUSALS`. */
   readonly name: string;
   readonly code: number;
-  /** What the client was told: it names the remedy. */
+  /** The error text sent to the client, including the remedy. */
   readonly text: string;
   readonly user: string;
   readonly peer: string;
@@ -99,9 +99,9 @@ export interface GatewayReport {
   readonly pid: number;
   /** Milliseconds since the epoch. */
   readonly startedAt: number;
-  /** It makes the changes to exchanges, queues and bindings. */
+  /** Whether this gateway is the topology leader. */
   readonly leads: boolean;
-  /** Octets of memory that the process has. */
+  /** The process's memory use, in bytes. */
   readonly memory: number;
   readonly connections: number;
   readonly channels: number;
@@ -123,7 +123,7 @@ export interface QueueReport extends Omit<QueueSpec, "policy"> {
   readonly ready: number;
   readonly unacked: number;
   readonly consumers: number;
-  /** The connection that has it for itself. */
+  /** The connection that owns an exclusive queue. */
   readonly owner: string | undefined;
 }
 
@@ -133,22 +133,22 @@ export interface QueueDetails extends QueueReport {
   readonly oldest: number | undefined;
 }
 
-/** What gateways have told. */
+/** The combined answers of the gateways. */
 export interface Gathered<T> {
   readonly items: readonly T[];
-  /** Gateways that did not answer, or whose version does not know the question: what they have is missing. */
+  /** Gateways whose items are missing, because they did not answer or do not support the request. */
   readonly missing: readonly string[];
 }
 
 /** Answers what a virtual host has: exchanges, queues, bindings, connections, channels and consumers. */
 export interface Inspector {
-  /** Those that were declared and those that always exist, without the default one. */
+  /** Declared and predeclared exchanges, except the default exchange. */
   exchanges(): readonly ExchangeReport[];
-  /** Without those of the default exchange. Of one queue if it is named. */
+  /** All bindings, or those of one queue, except the default exchange's. */
   bindings(queue?: string): readonly BindingSpec[];
   /** Numbers may be two seconds old, and `ready` may count messages that no binding holds any more. */
   queues(): Promise<Gathered<QueueReport>>;
-  /** As of now; undefined: there is none of that name. */
+  /** The queue's current state; undefined if it does not exist. */
   queue(name: string): Promise<QueueDetails | undefined>;
   /** {@link QueueDetails.oldest} of these queues; those without messages are left out. */
   oldest(queues: readonly string[]): Promise<ReadonlyMap<string, number>>;

@@ -1,23 +1,21 @@
 /**
- * The port to distributed tracing: who is told of every message that clients publish and receive.
- *
- * The trace's context is in the properties, which core/ carries as they are. Implemented by the program that runs the broker;
- * without one a message costs a comparison. Used by: local-virtual-host, queue/.
+ * The port for distributed tracing, implemented by the program that runs the broker. The trace context travels in the
+ * message properties, which core/ passes on unchanged. Without a tracer, a message costs one comparison.
  */
 import type { PublishOutcome } from "../jetstream.ts";
 import type { Delivery, Properties } from "../message.ts";
 
-/** A message as a {@link Tracer} is told of it. */
+/** A message as passed to a {@link Tracer}. */
 export interface TracedMessage {
   readonly exchange: string;
   readonly routingKey: string;
   readonly properties: Properties;
 }
 
-/** Is told of each publish and delivery: for OpenTelemetry, or what else follows messages. */
+/** Observes each publish and delivery, for example for OpenTelemetry. */
 export interface Tracer {
-  /** A client publishes it; what this returns is called when JetStream has stored it, or has not. */
+  /** Called for each publish. The returned function receives JetStream's outcome. */
   published(message: TracedMessage): (outcome: PublishOutcome) => void;
-  /** A client gets it from that queue. */
+  /** Called for each delivery to a client. */
   delivered(queue: string, delivery: Delivery): void;
 }

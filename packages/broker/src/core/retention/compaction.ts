@@ -13,28 +13,26 @@ import { type FirstWanted, type Removable, removable, settledTo, type WantedInte
 import { ScatteredMessages } from "./scattered.ts";
 import type { RetentionView } from "./view.ts";
 
-/** What must have been published since the last compaction, in messages or octets, unless there is little traffic. */
-const MESSAGES = 10_000;
-const OCTETS = 32 * 1024 * 1024;
-/** The part of its size limit at which a stream is nearly full. */
-const NEARLY_FULL = 0.5;
-/** A compaction takes at most 1/PART of the time. */
-const PART = 20;
+/** Growth since the last compaction that makes the next one urgent. */
+const MIN_GROWTH_MESSAGES = 10_000;
+const MIN_GROWTH_BYTES = 32 * 1024 * 1024;
+const NEARLY_FULL_RATIO = 0.5;
+/** A compaction takes at most 1/PAUSE_FACTOR of the time. */
+const PAUSE_FACTOR = 20;
 /** Between two compactions, milliseconds: at least; with little traffic; and at most, while they remove nothing. */
-const LEAST_PAUSE = 1_000;
-const QUIET_PAUSE = 10_000;
-const LONGEST_PAUSE = 60_000;
+const MIN_PAUSE_MS = 1_000;
+const QUIET_PAUSE_MS = 10_000;
+const MAX_QUIET_PAUSE_MS = 60_000;
 /** With more subjects than this, whole exchanges are examined instead of single subjects. */
-const MOST_SUBJECTS = 100_000;
+const MAX_LISTED_SUBJECTS = 100_000;
 /** How many subjects are examined, those with most messages first, and how many purges are made at a time. */
-const SUBJECTS = 10_000;
-const PURGES = 100;
-/** Which part of all messages those must be that are removed one by one, since all are read to find them. */
-const SCATTERED = 0.05;
-/** Filters searched at once. */
-const AT_ONCE = 16;
+const MAX_EXAMINED_SUBJECTS = 10_000;
+const MAX_PURGES = 100;
+/** Minimum share of the stream for deleting messages one by one, since finding them reads the whole stream. */
+const MIN_SCATTERED_RATIO = 0.05;
+const SEARCH_CONCURRENCY = 16;
 
-/** With the consumer that needs it. */
+/** An interval and the consumer that needs it. */
 export interface WantedBy extends WantedInterval {
   readonly by: ConsumerState;
 }
@@ -43,56 +41,56 @@ export class Compaction {
   readonly #context: ReplicaContext;
   readonly #stream: TrimmedStream;
   readonly #scattered: ScatteredMessages;
-  readonly #forgotten: (filters: readonly string[]) => void;
+  readonly #onPurged: (filters: readonly string[]) => void;
   /** The stream after the last compaction, with the last sequence that was read before it. */
-  #left: StreamState | undefined;
+  #afterLastRun: StreamState | undefined;
   /** How long the last compaction took, milliseconds; an upper estimate before the first one. */
-  #took = 50;
+  #lastDurationMs = 50;
   #next = Number.NEGATIVE_INFINITY;
   #nextQuiet = Number.NEGATIVE_INFINITY;
-  #quietPause: number = QUIET_PAUSE;
-  /** Up to where each filter was purged: nothing new is stored below that. */
+  #quietPause: number = QUIET_PAUSE_MS;
+  /** The sequence up to which each filter was purged. No new message is stored below it. */
   #purged: ReadonlyMap<string, number> = new Map();
   /** The queue that was logged last, and how many messages it kept. */
-  #named: { readonly queue: string; readonly messages: number } | undefined;
+  #lastWarning: { readonly queue: string; readonly messages: number } | undefined;
 
   /** `forgotten`: called with the filters of purges, after which servers have forgotten naks. */
   constructor(context: ReplicaContext, stream: TrimmedStream, forgotten: (filters: readonly string[]) => void) {
     this.#context = context;
     this.#stream = stream;
     this.#scattered = new ScatteredMessages(context, stream);
-    this.#forgotten = forgotten;
+    this.#onPurged = forgotten;
   }
 
   /** Whether a compaction may be worthwhile. */
   isDue(stream: StreamState): boolean {
-    // What was removed since then counts as room for more.
-    if (this.#left !== undefined) {
-      const { messages, bytes } = this.#left;
-      this.#left = {
-        ...this.#left,
+    // Measure growth from the stream's smallest size since the last compaction.
+    if (this.#afterLastRun !== undefined) {
+      const { messages, bytes } = this.#afterLastRun;
+      this.#afterLastRun = {
+        ...this.#afterLastRun,
         messages: Math.min(messages, stream.messages),
         bytes: Math.min(bytes, stream.bytes),
       };
     }
-    return performance.now() >= (this.#isMuch(stream) ? this.#next : this.#nextQuiet);
+    return performance.now() >= (this.#isUrgent(stream) ? this.#next : this.#nextQuiet);
   }
 
-  #isMuch({ messages, bytes, maxBytes }: StreamState): boolean {
-    const before = this.#left ?? { messages: 0, bytes: 0 };
-    const isMore = messages - before.messages >= MESSAGES || bytes - before.bytes >= OCTETS;
-    return isMore || bytes > maxBytes * NEARLY_FULL;
+  #isUrgent({ messages, bytes, maxBytes }: StreamState): boolean {
+    const before = this.#afterLastRun ?? { messages: 0, bytes: 0 };
+    const isMore = messages - before.messages >= MIN_GROWTH_MESSAGES || bytes - before.bytes >= MIN_GROWTH_BYTES;
+    return isMore || bytes > maxBytes * NEARLY_FULL_RATIO;
   }
 
   /** `wanted`: what the view's consumers may still need. `began`: when reading the view began. */
   async run(view: RetentionView, wanted: readonly WantedBy[], began: number): Promise<void> {
     const { stream: read, consumers: states } = view;
-    if (this.#left?.created !== read.created) {
-      this.#left = undefined;
+    if (this.#afterLastRun?.created !== read.created) {
+      this.#afterLastRun = undefined;
       this.#purged = new Map();
     }
     const wants = await this.#wants(read, wanted);
-    const old = this.#left?.lastSequence ?? read.lastSequence + 1;
+    const old = this.#afterLastRun?.lastSequence ?? read.lastSequence + 1;
     const plan = removable(
       await this.#subjects(read),
       [...wants, ...recordsWanted(this.#context.topology.root, states)],
@@ -103,43 +101,48 @@ export class Compaction {
     const canPurge = read.canPurge && states.every((state) => state.canPurge !== false);
     // A purge makes the servers forget the naks of consumers whose filters it meets, and later messages may overtake
     // those. So while there is time, it spares consumers that may have any.
-    const spared = this.#isMuch(present) ? [] : states.filter(({ ackPending }) => ackPending > 0);
+    const spared = this.#isUrgent(present) ? [] : states.filter(({ ackPending }) => ackPending > 0);
     const removed = new Map<string, number>();
     try {
       if (canPurge) await this.#purge(plan.filter(meetsNone(spared)), view, removed);
       const scattered = this.#areScattered(plan, read) ? await this.#scattered.remove(view) : 0;
       if (scattered > 0) removed.set("scattered", scattered);
     } finally {
-      this.#pause(began, removed.size > 0);
+      this.#scheduleNext(began, removed.size > 0);
     }
     const left = await this.#stream.streamState();
     this.#context.log.debug({ removed: Object.fromEntries(removed), left: left.messages }, "compacted the stream");
-    if (this.#left !== undefined) await this.#name(plan, removed, left);
-    this.#left = { ...left, lastSequence: read.lastSequence };
+    if (this.#afterLastRun !== undefined) await this.#warnOfBacklog(plan, removed, left);
+    this.#afterLastRun = { ...left, lastSequence: read.lastSequence };
   }
 
   /** For each filter, the first stored message that a consumer needs. */
   async #wants({ lastSequence }: StreamState, wanted: readonly WantedBy[]): Promise<readonly FirstWanted[]> {
     const wants: FirstWanted[] = [];
-    for (let at = 0; at < wanted.length; at += AT_ONCE) {
-      const some = wanted.slice(at, at + AT_ONCE).map(async ({ filter, above, until = lastSequence, by }) => {
-        const first = await this.#stream.nextAbove(filter, above);
-        if (first !== undefined && first <= Math.min(until, lastSequence)) wants.push({ filter, first, by: by.queue });
-      });
+    for (let at = 0; at < wanted.length; at += SEARCH_CONCURRENCY) {
+      const some = wanted
+        .slice(at, at + SEARCH_CONCURRENCY)
+        .map(async ({ filter, above, until = lastSequence, by }) => {
+          const first = await this.#stream.nextAbove(filter, above);
+          if (first !== undefined && first <= Math.min(until, lastSequence))
+            wants.push({ filter, first, by: by.queue });
+        });
       await Promise.all(some);
     }
     return wants;
   }
 
   async #subjects({ subjects, messages }: StreamState): Promise<ReadonlyMap<string, number>> {
-    if (subjects > MOST_SUBJECTS) {
+    if (subjects > MAX_LISTED_SUBJECTS) {
       const { topology } = this.#context;
       const predeclared = [...PREDECLARED.keys()].map((name) => toWord("exchange", name));
       const exchanges = ["_", "$txn", ...predeclared, ...[...topology.exchanges()].map(({ name }) => name)];
       return new Map(exchanges.map((name) => [`${topology.root}.${name}.>`, messages]));
     }
     const all = mergeRecords(await this.#stream.subjects());
-    return all.size <= SUBJECTS ? all : new Map([...all].sort(([, a], [, b]) => b - a).slice(0, SUBJECTS));
+    return all.size <= MAX_EXAMINED_SUBJECTS
+      ? all
+      : new Map([...all].sort(([, a], [, b]) => b - a).slice(0, MAX_EXAMINED_SUBJECTS));
   }
 
   /** `removed` receives the number of messages that each purge removed, if any. */
@@ -150,7 +153,7 @@ export class Compaction {
     const worth = plan
       .filter(({ filter, below }) => below > (purged.get(filter) ?? 0))
       .sort((a, b) => b.messages - a.messages)
-      .slice(0, PURGES);
+      .slice(0, MAX_PURGES);
     try {
       for (const { filter, below } of worth) {
         const messages = await view.purge(filter, below);
@@ -158,35 +161,41 @@ export class Compaction {
         purged.set(filter, below);
       }
     } finally {
-      // Also after a purge without an answer.
-      if (worth.length > 0) this.#forgotten(worth.map(({ filter }) => filter));
+      // A purge that timed out may still have run.
+      if (worth.length > 0) this.#onPurged(worth.map(({ filter }) => filter));
     }
   }
 
   /** Whether many subjects are left with messages that nobody needs. */
   #areScattered(plan: readonly Removable[], { messages, subjects }: StreamState): boolean {
-    if (subjects > MOST_SUBJECTS) return true;
+    if (subjects > MAX_LISTED_SUBJECTS) return true;
     const left = plan.filter(
       ({ filter, below, wantedBy }) => wantedBy === undefined && this.#purged.get(filter) !== below,
     );
-    return left.length > PURGES && left.reduce((sum, each) => sum + each.messages, 0) > messages * SCATTERED;
+    return (
+      left.length > MAX_PURGES && left.reduce((sum, each) => sum + each.messages, 0) > messages * MIN_SCATTERED_RATIO
+    );
   }
 
-  #pause(began: number, didRemove: boolean): void {
+  #scheduleNext(began: number, didRemove: boolean): void {
     const now = performance.now();
     // One slow compaction on a busy machine says little about the next.
-    const took = Math.min(now - began, this.#took);
-    this.#took = now - began;
-    this.#next = now + Math.max(took * PART, LEAST_PAUSE);
-    this.#quietPause = didRemove ? QUIET_PAUSE : Math.min(this.#quietPause * 2, LONGEST_PAUSE);
+    const took = Math.min(now - began, this.#lastDurationMs);
+    this.#lastDurationMs = now - began;
+    this.#next = now + Math.max(took * PAUSE_FACTOR, MIN_PAUSE_MS);
+    this.#quietPause = didRemove ? QUIET_PAUSE_MS : Math.min(this.#quietPause * 2, MAX_QUIET_PAUSE_MS);
     this.#nextQuiet = this.#next + this.#quietPause;
   }
 
-  /** Logs which queue keeps most of what stays since the last compaction: once, and again when that has doubled. */
-  async #name(plan: readonly Removable[], removed: ReadonlyMap<string, number>, left: StreamState): Promise<void> {
+  /** Warns of the queue that retains the most old messages: once, and again when their number has doubled. */
+  async #warnOfBacklog(
+    plan: readonly Removable[],
+    removed: ReadonlyMap<string, number>,
+    left: StreamState,
+  ): Promise<void> {
     const kept = new Map<string, { readonly messages: number; readonly first: number }>();
     for (const { filter, below, messages, wantedBy } of plan) {
-      if (wantedBy === undefined || below > (this.#left?.lastSequence ?? 0)) continue;
+      if (wantedBy === undefined || below > (this.#afterLastRun?.lastSequence ?? 0)) continue;
       const before = kept.get(wantedBy) ?? { messages: 0, first: below };
       const more = messages - (removed.get(filter) ?? 0);
       kept.set(wantedBy, { messages: before.messages + more, first: Math.min(before.first, below) });
@@ -194,9 +203,9 @@ export class Compaction {
     const [most] = [...kept].sort(([, a], [, b]) => b.messages - a.messages);
     if (most === undefined) return;
     const [queue, { messages, first }] = most;
-    const isMuch = messages >= MESSAGES || (left.bytes / left.messages) * messages >= OCTETS;
-    if (!isMuch || (this.#named?.queue === queue && messages < this.#named.messages * 2)) return;
-    this.#named = { queue, messages };
+    const isMuch = messages >= MIN_GROWTH_MESSAGES || (left.bytes / left.messages) * messages >= MIN_GROWTH_BYTES;
+    if (!isMuch || (this.#lastWarning?.queue === queue && messages < this.#lastWarning.messages * 2)) return;
+    this.#lastWarning = { queue, messages };
     const since = new Date((await this.#stream.publishedAt(first)) ?? Date.now()).toISOString();
     this.#context.log.warn(
       { queue, messages, since },

@@ -1,10 +1,9 @@
 /**
- * How far every durable consumer of the stream is, for the trim.
+ * Reads the position of every durable consumer, for the trim.
  *
- * To tell it, a server reads a file for each consumer that is idle. So with many queues, only those are read again that may
- * need something of the stream, by its subjects. For the others the state of an earlier time is returned, which is safe: what
- * a consumer is done with only grows, and this leader knows which filters it has. Of others' consumers it does not, and always
- * reads them.
+ * The server reads a file to report an idle consumer. With many queues, only consumers whose filters match a stored
+ * subject are therefore read again. A cached state is safe for the rest: positions only advance, and the leader knows
+ * its queues' filters. It does not know the filters of foreign consumers, so those are always read.
  */
 import type { Queue } from "@amqp/topology";
 import { FilterIndex } from "@amqp/translator";
@@ -12,14 +11,13 @@ import type { ReplicaContext } from "../context.ts";
 import type { ConsumerState, StreamState, TrimmedStream } from "../jetstream.ts";
 import { recordFilter, recordsLike } from "../transaction.ts";
 
-/** Up to so many consumers are all read each time. */
-const FEW = 100;
+/** With fewer idle consumers, all consumers are read each time. */
+const SELECTIVE_READ_MIN_CONSUMERS = 100;
 /** Listing the stream's subjects costs less than reading the consumers, up to so many subjects for each of them. */
-const SUBJECTS_A_CONSUMER = 10;
-/** If more than this part must be read, a list of all costs less. */
-const PART = 0.3;
-/** Read at once. */
-const AT_ONCE = 16;
+const MAX_SUBJECTS_PER_CONSUMER = 10;
+/** Above this share of the consumers, listing all is cheaper than reading each. */
+const SELECTIVE_READ_MAX_RATIO = 0.3;
+const READ_CONCURRENCY = 16;
 
 /** The leader's knowledge of the filters that it has written. */
 export interface ConsumerFilters {
@@ -50,7 +48,8 @@ export class ConsumerStates {
 
   /** Undefined if it costs less to read all. */
   async #readNeeded({ subjects }: StreamState): Promise<readonly ConsumerState[] | undefined> {
-    if (this.#idle.size < FEW || subjects > this.#idle.size * SUBJECTS_A_CONSUMER) return undefined;
+    if (this.#idle.size < SELECTIVE_READ_MIN_CONSUMERS || subjects > this.#idle.size * MAX_SUBJECTS_PER_CONSUMER)
+      return undefined;
     const names = await this.#stream.consumerNames();
     const isNeeded = matching([...this.#idle.values()], await this.#stream.subjects(), this.#context.topology.root);
     const states: ConsumerState[] = [];
@@ -60,14 +59,14 @@ export class ConsumerStates {
       if (idle !== undefined && this.#isCurrent(idle) && !isNeeded.has(idle)) states.push(idle);
       else left.push(name);
     }
-    if (left.length > names.length * PART) return undefined;
+    if (left.length > names.length * SELECTIVE_READ_MAX_RATIO) return undefined;
     const worker = async (): Promise<void> => {
       for (let name = left.pop(); name !== undefined; name = left.pop()) {
         const state = await this.#stream.durableConsumer(name);
         if (state !== undefined) states.push(state);
       }
     };
-    await Promise.all(Array.from({ length: AT_ONCE }, worker));
+    await Promise.all(Array.from({ length: READ_CONCURRENCY }, worker));
     return states;
   }
 

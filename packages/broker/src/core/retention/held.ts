@@ -1,5 +1,5 @@
 /**
- * Which messages a queue still needs of those that were delivered, so exactly that all others are known to be settled.
+ * Finds exactly which delivered messages a queue still needs, which proves that all others are settled.
  *
  * JetStream tells how many deliveries are unacknowledged, not which. If as many are held by clients, or were requeued and
  * wait, there are no others. The queue is paused for that, for milliseconds. The argument is in docs/design-notes.md, "Above a
@@ -11,15 +11,14 @@ import type { ConsumerState, Held } from "../jetstream.ts";
 import type { Holding } from "../replicas/rpc.ts";
 
 /** How long the queue may be paused while its consumers still acknowledge what they have, milliseconds. */
-const LONGEST = 500;
-/** How long a replica may take to answer, milliseconds. */
-const PATIENCE = 1_000;
+const MAX_QUEUE_PAUSE_MS = 500;
+const REPLICA_TIMEOUT_MS = 1_000;
 /** How many requeued messages are fetched at most. */
-const MOST_REQUEUED = 1_000;
+const MAX_REQUEUED_MESSAGES = 1_000;
 
 /**
- * Undefined where it is not certain now. Not to be called while the queue is being recovered; `recover` is called where it has
- * to be, since messages were lost on their way.
+ * Resolves to undefined if the held messages cannot be determined now. Must not be called during the queue's recovery.
+ * Calls `recover` if deliveries were lost in transit.
  */
 export async function readHeld(context: ReplicaContext, name: string, recover: () => void): Promise<Held | undefined> {
   const { topology, replicas, jetstream, localQueues } = context;
@@ -33,11 +32,11 @@ export async function readHeld(context: ReplicaContext, name: string, recover: (
     resume = resolve;
   });
 
-  /** What the clients of all replicas hold; undefined if one of them cannot tell. */
+  /** The sequences held by clients of all replicas; undefined if a replica cannot report them. */
   async function holdings(question: "pause" | "holding"): Promise<ReadonlySet<number> | undefined> {
     const [own, { answers, unresponsive }] = await Promise.all([
       question === "pause" ? localQueue.pause(resumed) : localQueue.unacked(),
-      replicas.callAll<Holding>(question, { queue: name }, PATIENCE),
+      replicas.callAll<Holding>(question, { queue: name }, REPLICA_TIMEOUT_MS),
     ]);
     const all = [...answers.values()];
     if (unresponsive.length > 0 || (question === "holding" && !all.every(({ isCurrent }) => isCurrent === true)))
@@ -46,16 +45,16 @@ export async function readHeld(context: ReplicaContext, name: string, recover: (
   }
 
   try {
-    const end = performance.now() + LONGEST;
+    const end = performance.now() + MAX_QUEUE_PAUSE_MS;
     for (let before = await holdings("pause"); before !== undefined; ) {
       const state = await jetstream.consumerState(name);
       const after = await holdings("holding");
       if (state === undefined || after === undefined) return undefined;
       const held = heldAt(state, before, after);
       // Where nobody has acknowledged anything meanwhile, the others were requeued, or lost on their way.
-      const isCalm = after.size === before.size;
+      const isStable = after.size === before.size;
       const missing = state.ackPending - held.length;
-      const areRead = isCalm && missing > 0 && missing <= MOST_REQUEUED;
+      const areRead = isStable && missing > 0 && missing <= MAX_REQUEUED_MESSAGES;
       const requeued = areRead ? await localQueue.requeued(missing) : [];
       const sequences = new Set([...held, ...requeued.filter((sequence) => sequence <= state.delivered)]);
       if (sequences.size === state.ackPending)
@@ -63,7 +62,7 @@ export async function readHeld(context: ReplicaContext, name: string, recover: (
           ? { upTo: state.delivered, sequences: [...sequences] }
           : undefined;
       if (areRead) recover();
-      if (isCalm || performance.now() > end) return undefined;
+      if (isStable || performance.now() > end) return undefined;
       before = after;
     }
     return undefined;
@@ -73,7 +72,7 @@ export async function readHeld(context: ReplicaContext, name: string, recover: (
   }
 }
 
-/** What clients held before and after JetStream told that state, and therefore then. */
+/** Sequences held both before and after `state` was read, and therefore at that moment. */
 function heldAt(state: ConsumerState, before: ReadonlySet<number>, after: ReadonlySet<number>): readonly number[] {
   return [...after].filter((at) => before.has(at) && at > state.ackFloor && at <= state.delivered);
 }

@@ -8,12 +8,12 @@
 import type { StreamState } from "../jetstream.ts";
 import { byNextWord, type FilterOnPath, groupBy } from "./removable.ts";
 
-/** What a purge costs a server, microseconds (docs/performance.md): for each consumer whose filters it meets, */
-export const CONSUMER = 150;
-/** and, if it has a filter, at least, for each message that it reads, and for each octet of those. */
-const PURGE = 200;
-const MESSAGE = 0.4;
-const OCTET = 0.0006;
+/** Server time that a purge takes for each consumer whose filters it overlaps (docs/performance.md). */
+export const CONSUMER_COST_US = 150;
+/** A filtered purge also has a fixed cost, and a cost for each message and byte that it reads. */
+const FILTERED_PURGE_COST_US = 200;
+const MESSAGE_COST_US = 0.4;
+const BYTE_COST_US = 0.0006;
 
 /** The filter of a purge of everything. */
 export const EVERYTHING = ">";
@@ -23,7 +23,7 @@ export function readingCost(
   { messages, bytes, firstSequence }: Pick<StreamState, "messages" | "bytes" | "firstSequence">,
   last: number,
 ): number {
-  return Math.min(messages, last - firstSequence + 1) * (MESSAGE + (OCTET * bytes) / messages);
+  return Math.min(messages, last - firstSequence + 1) * (MESSAGE_COST_US + (BYTE_COST_US * bytes) / messages);
 }
 
 interface Plan {
@@ -43,7 +43,7 @@ export function cheapestPurges(
   consumers: readonly string[],
   reading: number,
 ): readonly string[] {
-  const least = PURGE + reading;
+  const least = FILTERED_PURGE_COST_US + reading;
 
   /** `within`: the subjects that begin with `path`; `met`: the consumers' filters that may match one of them. */
   function visit(path: readonly string[], within: readonly (readonly string[])[], met: readonly FilterOnPath[]): Plan {
@@ -52,14 +52,14 @@ export function cheapestPurges(
     const plans: Plan[] = [];
     if (!within.every(isLonger)) {
       const here = met.filter(({ words, isRest }) => isRest || words.length === depth);
-      plans.push({ filters: [path.join(".")], cost: least + CONSUMER * here.length });
+      plans.push({ filters: [path.join(".")], cost: least + CONSUMER_COST_US * here.length });
     }
     const branches = groupBy(within.filter(isLonger), (words) => words[depth] ?? "");
     if (branches.size === 0) return sum(plans);
     const beyond = met.filter(({ words, isRest }) => isRest || isLonger(words));
     const whole = {
       filters: [[...path, EVERYTHING].join(".")],
-      cost: CONSUMER * beyond.length + (depth === 0 ? 0 : least),
+      cost: CONSUMER_COST_US * beyond.length + (depth === 0 ? 0 : least),
     };
     // Each branch takes a purge at least.
     if (whole.cost <= least * branches.size) return sum([...plans, whole]);

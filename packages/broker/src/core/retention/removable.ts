@@ -34,7 +34,10 @@ export function wantedBy(state: ConsumerState, topology: QueueBindings, queue: Q
   return wanted;
 }
 
-/** Up to where the consumer needs nothing: its ack floor, or everything delivered if all of that is acknowledged. */
+/**
+ * The sequence up to which the consumer has settled everything: its ack floor, or its last delivery if no ack is
+ * pending.
+ */
 export function settledTo({ ackPending, ackFloor, delivered }: ConsumerState): number {
   return ackPending > 0 ? ackFloor : Math.max(ackFloor, delivered);
 }

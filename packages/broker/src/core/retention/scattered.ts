@@ -10,15 +10,13 @@ import { recordsLike } from "../transaction.ts";
 import { neededBy } from "./settled.ts";
 import type { RetentionView } from "./view.ts";
 
-/** How many messages are read at a time. */
-const BATCH = 2_000;
-/** How long it may take each time, milliseconds. */
-const LONGEST = 200;
+const BATCH_MESSAGES = 2_000;
+const MAX_RUN_MS = 200;
 
 export class ScatteredMessages {
   readonly #context: ReplicaContext;
   readonly #stream: TrimmedStream;
-  /** Up to where the stream was read; it begins again at the end. */
+  /** The last sequence scanned. The scan restarts when it reaches the stream's end. */
   #readTo = 0;
 
   constructor(context: ReplicaContext, stream: TrimmedStream) {
@@ -32,10 +30,10 @@ export class ScatteredMessages {
     const read = view.stream;
     const isNeeded = neededBy(view.consumers, new Map(), (state) => view.wantedBy(state));
     if (this.#readTo >= read.lastSequence) this.#readTo = 0;
-    const end = performance.now() + LONGEST;
+    const end = performance.now() + MAX_RUN_MS;
     let removed = 0;
     while (this.#readTo < read.lastSequence && performance.now() < end) {
-      const messages = await this.#stream.list([`${topology.root}.>`], this.#readTo, BATCH);
+      const messages = await this.#stream.list([`${topology.root}.>`], this.#readTo, BATCH_MESSAGES);
       const unneeded = messages
         .filter(({ sequence, subject }) => sequence <= read.lastSequence && recordsLike(subject) === undefined)
         .filter((message) => !isNeeded(message))

@@ -12,32 +12,27 @@ import type { ConsumerState, Held, StoredMessage, StreamState, TrimmedStream } f
 import type { WantedInterval } from "./removable.ts";
 import type { RetentionView } from "./view.ts";
 
-/** How much a queue must have settled above a held message, in messages or octets. */
-const MESSAGES = 1_000;
-const OCTETS = 16 * 1024 * 1024;
-/** Or which part of a limited stream. */
-const PART = 0.05;
-/** The part of its size limit at which a stream is nearly full. */
-const NEARLY_FULL = 0.5;
-/** How many queues are examined at a time, and how many messages are removed at a time. */
-const QUEUES = 10;
-const BATCH = 2_000;
-/**
- * Until a queue is examined again, milliseconds: if the stream is nearly full; otherwise; and at most, while nothing can be
- * removed.
- */
-const PAUSE_WHEN_FULL = 500;
-const PAUSE = 5_000;
-const LONGEST_PAUSE = 30_000;
+/** Removal starts when a queue has settled this much above a held message. */
+const MIN_SETTLED_MESSAGES = 1_000;
+const MIN_SETTLED_BYTES = 16 * 1024 * 1024;
+/** The same threshold as a share of the stream's size limit. */
+const MIN_SETTLED_RATIO = 0.05;
+const NEARLY_FULL_RATIO = 0.5;
+const MAX_QUEUES_PER_RUN = 10;
+const BATCH_MESSAGES = 2_000;
+/** The pause before a queue is examined again. It doubles while nothing can be removed. */
+const PAUSE_WHEN_FULL_MS = 500;
+const PAUSE_MS = 5_000;
+const MAX_PAUSE_MS = 30_000;
 
 /** A queue when it was examined last. */
 interface Examined {
   /** By the monotonic clock. */
   readonly at: number;
-  /** Until it is examined again. */
+  /** Milliseconds until the next examination. */
   readonly pause: number;
   readonly ackFloor: number;
-  /** How many messages above that were removed. */
+  /** Messages removed above the ack floor. */
   readonly removed: number;
 }
 
@@ -70,7 +65,9 @@ export class SettledMessages {
   run(view: RetentionView): boolean {
     if (this.#running !== undefined) return true;
     this.#next = Number.POSITIVE_INFINITY;
-    const worthwhile = view.consumers.filter((state) => this.#isWorthwhile(state, view.stream)).slice(0, QUEUES);
+    const worthwhile = view.consumers
+      .filter((state) => this.#isWorthwhile(state, view.stream))
+      .slice(0, MAX_QUEUES_PER_RUN);
     if (worthwhile.length === 0) return false;
     this.#running = this.#removeOf(worthwhile, view)
       .then(
@@ -85,13 +82,16 @@ export class SettledMessages {
 
   #isWorthwhile(state: ConsumerState, read: StreamState): boolean {
     const { queue, queueId, ackPending, settledAbove = 0 } = state;
-    // Of others' consumers nobody can tell what is held.
+    // The messages held by a foreign consumer are unknown.
     if (ackPending === 0 || queueId === 0) return false;
     const last = this.#examined.get(queue);
-    if (last !== undefined && performance.now() < last.at + (isNearlyFull(read) ? PAUSE_WHEN_FULL : last.pause))
+    if (last !== undefined && performance.now() < last.at + (isNearlyFull(read) ? PAUSE_WHEN_FULL_MS : last.pause))
       return false;
     const more = settledAbove - this.#removedOf(state);
-    return more >= MESSAGES || (read.bytes / read.messages) * more >= Math.min(OCTETS, read.maxBytes * PART);
+    return (
+      more >= MIN_SETTLED_MESSAGES ||
+      (read.bytes / read.messages) * more >= Math.min(MIN_SETTLED_BYTES, read.maxBytes * MIN_SETTLED_RATIO)
+    );
   }
 
   /** How many messages above its present ack floor were removed before. */
@@ -106,7 +106,7 @@ export class SettledMessages {
       if (!states.some(({ queue }) => queue === name)) this.#examined.delete(name);
     const held = new Map<string, Held>();
     for (const state of queues) {
-      this.#note(state, 0);
+      this.#recordExamination(state, 0);
       const found = await this.#stream.held(state.queue);
       if (found !== undefined) held.set(state.queue, found);
     }
@@ -115,8 +115,8 @@ export class SettledMessages {
       const known = held.get(state.queue);
       const removed = known === undefined ? 0 : await this.#remove(state, known, view, isNeeded);
       if (removed === 0) continue;
-      this.#note(state, removed);
-      this.#next = performance.now() + PAUSE;
+      this.#recordExamination(state, removed);
+      this.#next = performance.now() + PAUSE_MS;
       this.#context.log.debug(
         { queue: state.queue, removed },
         "removed what a queue has settled above a message that a client holds",
@@ -124,9 +124,9 @@ export class SettledMessages {
     }
   }
 
-  #note(state: ConsumerState, removed: number): void {
-    const before = this.#examined.get(state.queue)?.pause ?? PAUSE / 2;
-    const pause = removed > 0 ? PAUSE : Math.min(before * 2, LONGEST_PAUSE);
+  #recordExamination(state: ConsumerState, removed: number): void {
+    const before = this.#examined.get(state.queue)?.pause ?? PAUSE_MS / 2;
+    const pause = removed > 0 ? PAUSE_MS : Math.min(before * 2, MAX_PAUSE_MS);
     const all = this.#removedOf(state) + removed;
     this.#examined.set(state.queue, { at: performance.now(), pause, ackFloor: state.ackFloor, removed: all });
   }
@@ -142,18 +142,18 @@ export class SettledMessages {
     let removed = 0;
     for (let above = ackFloor; above < upTo && !this.#isClosed; ) {
       const began = performance.now();
-      const messages = await this.#stream.list(filters, above, BATCH);
+      const messages = await this.#stream.list(filters, above, BATCH_MESSAGES);
       const last = messages.at(-1)?.sequence ?? upTo;
       // Somebody deleted a message that a client holds: then it is not certain what is settled.
       const stored = new Set(messages.map(({ sequence }) => sequence));
       if ([...held.sequences].some((sequence) => sequence > above && sequence <= last && !stored.has(sequence))) break;
       const settled = messages.filter((message) => message.sequence <= upTo && !isNeeded(message));
-      // Others need this part, and probably what follows.
+      // Other consumers need this batch, and probably the following ones.
       if (settled.length === 0) break;
       await view.remove(settled.map(({ sequence }) => sequence));
       removed += settled.length;
       above = last;
-      // Half of the time, unless publishers may wait for room.
+      // Sleep half of the time, unless publishers may be waiting for space.
       if (!isNearlyFull(await this.#stream.streamState()))
         await sleep(performance.now() - began, undefined, { ref: false });
     }
@@ -162,7 +162,7 @@ export class SettledMessages {
 }
 
 function isNearlyFull({ bytes, maxBytes }: StreamState): boolean {
-  return bytes > maxBytes * NEARLY_FULL;
+  return bytes > maxBytes * NEARLY_FULL_RATIO;
 }
 
 /**

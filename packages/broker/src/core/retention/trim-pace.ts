@@ -6,33 +6,32 @@
  */
 import type { StreamState } from "../jetstream.ts";
 
-/** What must have been published since the last trim, in messages or octets, unless there is no traffic. */
-const MESSAGES = 1_000;
-const OCTETS = 16 * 1024 * 1024;
-/** The part of its size limit at which a stream is nearly full. */
-const NEARLY_FULL = 0.5;
+/** Growth since the last trim that justifies another one under traffic. */
+const MIN_GROWTH_MESSAGES = 1_000;
+const MIN_GROWTH_BYTES = 16 * 1024 * 1024;
+const NEARLY_FULL_RATIO = 0.5;
 /** Under traffic, trims take less than 0.5 % of the time, and reading the consumers before them less than 2 %. */
-const PER_TRIM = 200;
-const PER_READ = 50;
+const TRIM_PAUSE_FACTOR = 200;
+const READ_PAUSE_FACTOR = 50;
 /** The shortest pause between two trims under traffic, and the longest between two reads without; milliseconds. */
-const LEAST_PAUSE = 5_000;
-const LONGEST_QUIET_PAUSE = 4_000;
+const MIN_TRIM_PAUSE_MS = 5_000;
+const MAX_QUIET_READ_PAUSE_MS = 4_000;
 /** The stream is idle when nothing was published for so many times the duration of the last trim, or for that long. */
-const PER_QUIET = 40;
-const LONGEST_QUIET = 5_000;
+const IDLE_FACTOR = 40;
+const MAX_IDLE_WAIT_MS = 5_000;
 
 export class TrimPace {
-  #last = -1;
+  #lastSequence = -1;
   #isQuiet: boolean = false;
   /** When the stream was last seen to have grown. */
   #grewAt = 0;
   /** How long the last trim took, milliseconds. */
-  #took = 0;
+  #lastTrimMs = 0;
   #isFull: boolean = false;
-  #isMuch: boolean = false;
+  #hasGrownEnough: boolean = false;
   #isBounded: boolean = false;
   /** The stream as first seen after the last trim. */
-  #left: StreamState | undefined;
+  #afterLastTrim: StreamState | undefined;
   /** When consumers may be read again, and the stream be trimmed. */
   #nextRead = Number.NEGATIVE_INFINITY;
   #nextQuietRead = Number.NEGATIVE_INFINITY;
@@ -41,13 +40,15 @@ export class TrimPace {
   /** The stream's state at `now`, milliseconds. It is quiet if it has not grown since the last call. */
   look(stream: StreamState, now: number): void {
     const { bytes, lastSequence, maxBytes } = stream;
-    this.#left ??= stream;
-    this.#isQuiet = lastSequence === this.#last;
-    this.#last = lastSequence;
+    this.#afterLastTrim ??= stream;
+    this.#isQuiet = lastSequence === this.#lastSequence;
+    this.#lastSequence = lastSequence;
     if (!this.#isQuiet) this.#grewAt = now;
     this.#isBounded = maxBytes < Number.POSITIVE_INFINITY;
-    this.#isFull = bytes > maxBytes * NEARLY_FULL;
-    this.#isMuch = lastSequence - this.#left.lastSequence >= MESSAGES || bytes - this.#left.bytes >= OCTETS;
+    this.#isFull = bytes > maxBytes * NEARLY_FULL_RATIO;
+    this.#hasGrownEnough =
+      lastSequence - this.#afterLastTrim.lastSequence >= MIN_GROWTH_MESSAGES ||
+      bytes - this.#afterLastTrim.bytes >= MIN_GROWTH_BYTES;
   }
 
   get isQuiet(): boolean {
@@ -65,38 +66,38 @@ export class TrimPace {
 
   /** Whether to read how far every consumer is. */
   mayRead(now: number): boolean {
-    if (this.#isFull || this.#isHarmless(now)) return now >= this.#nextQuietRead;
-    return (this.#isMuch || this.#isQuiet) && now >= this.#nextRead && now >= this.#nextTrim;
+    if (this.#isFull || this.#isIdle(now)) return now >= this.#nextQuietRead;
+    return (this.#hasGrownEnough || this.#isQuiet) && now >= this.#nextRead && now >= this.#nextTrim;
   }
 
   /** Whether to trim now. `isAll`: nothing would be left. */
   mayTrim(now: number, isAll: boolean): boolean {
-    return this.#isFull || (isAll && this.#isHarmless(now)) || now >= this.#nextTrim;
+    return this.#isFull || (isAll && this.#isIdle(now)) || now >= this.#nextTrim;
   }
 
   /** All consumers were read, which took `took` milliseconds. */
   wasRead(now: number, took: number): void {
-    this.#nextRead = now + took * PER_READ;
-    this.#nextQuietRead = now + Math.min(took * PER_READ, LONGEST_QUIET_PAUSE);
+    this.#nextRead = now + took * READ_PAUSE_FACTOR;
+    this.#nextQuietRead = now + Math.min(took * READ_PAUSE_FACTOR, MAX_QUIET_READ_PAUSE_MS);
   }
 
   /** The stream was trimmed, which took `took` milliseconds. */
   wasTrimmed(now: number, took: number): void {
-    this.#nextTrim = now + Math.max(took * PER_TRIM, LEAST_PAUSE);
-    this.#took = took;
-    this.#left = undefined;
+    this.#nextTrim = now + Math.max(took * TRIM_PAUSE_FACTOR, MIN_TRIM_PAUSE_MS);
+    this.#lastTrimMs = took;
+    this.#afterLastTrim = undefined;
   }
 
   /** Nothing has been published for so long that a trim disturbs no one. */
-  #isHarmless(now: number): boolean {
-    return this.#isQuiet && now - this.#grewAt >= Math.min(this.#took * PER_QUIET, LONGEST_QUIET);
+  #isIdle(now: number): boolean {
+    return this.#isQuiet && now - this.#grewAt >= Math.min(this.#lastTrimMs * IDLE_FACTOR, MAX_IDLE_WAIT_MS);
   }
 }
 
 /** How much is kept at least: what was published within that time, or that many octets. */
 export type Keep = { readonly milliseconds: number } | { readonly octets: number };
 
-interface Seen {
+interface Sample {
   readonly lastSequence: number;
   /** Octets of the stream at that time, without what was trimmed since. */
   readonly bytes: number;
@@ -104,12 +105,12 @@ interface Seen {
 }
 
 /** How many states are remembered at most, spread evenly. */
-const LOOKS = 200;
+const MAX_SAMPLES = 200;
 
 export class KeptHistory {
   readonly #keep: Keep;
   /** Ascending. */
-  #seen: Seen[] = [];
+  #samples: Sample[] = [];
   #created: string = "";
 
   constructor(keep: Keep) {
@@ -119,26 +120,27 @@ export class KeptHistory {
   /** The stream's state at `now`, milliseconds. Returns the last sequence that may be removed. */
   limit(stream: StreamState, now: number): number {
     const { lastSequence, bytes, created, firstSequence } = stream;
-    if (created !== this.#created) this.#seen = [];
+    if (created !== this.#created) this.#samples = [];
     this.#created = created;
-    const trimmed = this.#seen.findLast((seen) => seen.lastSequence < firstSequence)?.bytes ?? 0;
-    if (trimmed > 0) this.#seen = this.#seen.map((seen) => ({ ...seen, bytes: Math.max(0, seen.bytes - trimmed) }));
-    if (this.#isApart(bytes, now)) this.#seen.push({ lastSequence, bytes, at: now });
-    const kept = this.#seen.findLastIndex((seen) => this.#isBehind(seen, bytes, now));
-    // Of those beyond the limit, the latest is enough.
-    if (kept > 0) this.#seen.splice(0, kept);
-    return kept < 0 ? firstSequence - 1 : (this.#seen[0]?.lastSequence ?? 0);
+    const trimmed = this.#samples.findLast((seen) => seen.lastSequence < firstSequence)?.bytes ?? 0;
+    if (trimmed > 0)
+      this.#samples = this.#samples.map((seen) => ({ ...seen, bytes: Math.max(0, seen.bytes - trimmed) }));
+    if (this.#isSampleDue(bytes, now)) this.#samples.push({ lastSequence, bytes, at: now });
+    const kept = this.#samples.findLastIndex((seen) => this.#isBehind(seen, bytes, now));
+    // Of the samples beyond the limit, only the latest is needed.
+    if (kept > 0) this.#samples.splice(0, kept);
+    return kept < 0 ? firstSequence - 1 : (this.#samples[0]?.lastSequence ?? 0);
   }
 
-  #isBehind(seen: Seen, bytes: number, now: number): boolean {
+  #isBehind(seen: Sample, bytes: number, now: number): boolean {
     return "octets" in this.#keep ? bytes - seen.bytes >= this.#keep.octets : now - seen.at >= this.#keep.milliseconds;
   }
 
-  #isApart(bytes: number, now: number): boolean {
-    const last = this.#seen.at(-1);
+  #isSampleDue(bytes: number, now: number): boolean {
+    const last = this.#samples.at(-1);
     if (last === undefined) return true;
     return "octets" in this.#keep
-      ? bytes - last.bytes >= this.#keep.octets / LOOKS
-      : now - last.at >= this.#keep.milliseconds / LOOKS;
+      ? bytes - last.bytes >= this.#keep.octets / MAX_SAMPLES
+      : now - last.at >= this.#keep.milliseconds / MAX_SAMPLES;
   }
 }

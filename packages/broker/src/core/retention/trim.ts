@@ -11,30 +11,29 @@ import type { ConsumerState, StreamState, TrimmedStream } from "../jetstream.ts"
 import { FORMAT } from "../replicas/replica-lease.ts";
 import { Compaction, type WantedBy } from "./compaction.ts";
 import { type ConsumerFilters, ConsumerStates } from "./consumer-states.ts";
-import { CONSUMER, cheapestPurges, EVERYTHING, readingCost } from "./purges.ts";
+import { CONSUMER_COST_US, cheapestPurges, EVERYTHING, readingCost } from "./purges.ts";
 import { settledTo } from "./removable.ts";
 import { SettledMessages } from "./settled.ts";
 import { type Keep, KeptHistory, TrimPace } from "./trim-pace.ts";
 import { IncompleteView, RetentionView } from "./view.ts";
 
 /** Between two checks, milliseconds: under traffic, while the stream is nearly full, and at most. */
-const PAUSE = 1_000;
-const PAUSE_WHEN_FULL = 100;
-const LONGEST_PAUSE = 4_000;
+const CHECK_INTERVAL_MS = 1_000;
+const FULL_CHECK_INTERVAL_MS = 100;
+const MAX_CHECK_INTERVAL_MS = 4_000;
 /** The consumer of a message that versions before the trim always kept in the stream. */
-const KEEPER = "$keeper";
+const LEGACY_KEEPER_CONSUMER = "$keeper";
 /** With fewer consumers, the head is always removed by one purge, since that disturbs few. */
-const MANY = 100;
+const FILTERED_PURGE_MIN_CONSUMERS = 100;
 /** How long each purge of some subjects may read, milliseconds. */
-const STALL = 10;
-/** Filters searched at once. */
-const AT_ONCE = 16;
-/** Listing the stream's subjects costs about as much as searching for so many filters. */
-const SUBJECTS_A_FILTER = 10;
+const MAX_PURGE_STALL_MS = 10;
+const SEARCH_CONCURRENCY = 16;
+/** Listing this many subjects costs about as much as searching for one filter. */
+const MAX_SUBJECTS_PER_FILTER = 10;
 /**
  * Milliseconds after which the announcement of a trim is repeated: on a cluster, each server purges in its own time.
  */
-const SAID_AGAIN = [1_000, 4_000] as const;
+const REANNOUNCE_DELAYS_MS = [1_000, 4_000] as const;
 
 export interface TrimOptions {
   readonly stream: TrimmedStream;
@@ -42,7 +41,7 @@ export interface TrimOptions {
   readonly keep: Keep | undefined;
 }
 
-/** Up to where every consumer is done with the stream. */
+/** The highest sequence up to which no consumer needs a message. */
 interface Floor {
   readonly sequence: number;
   /** The consumer that needs the next message; undefined if none does. */
@@ -63,12 +62,12 @@ export class Trim {
   #holder: ConsumerState | undefined;
   #heldBy: string | undefined;
   /** Replicas of older versions, which prevent the trim. */
-  #older: string = "";
+  #olderReplicas: string = "";
   readonly #status: TaskStatus;
   /** The missing consumers that were logged last. */
   #missing: string = "";
   #timer: NodeJS.Timeout | undefined;
-  #looking: Promise<void> = Promise.resolve();
+  #checking: Promise<void> = Promise.resolve();
   #isClosed: boolean = false;
 
   constructor(context: ReplicaContext, { stream, keep }: TrimOptions, filters: ConsumerFilters) {
@@ -78,9 +77,9 @@ export class Trim {
     this.#kept = keep && new KeptHistory(keep);
     this.#stream = stream;
     this.#consumers = new ConsumerStates(context, stream, filters);
-    this.#compaction = new Compaction(context, stream, (filters) => void this.#tell(filters));
+    this.#compaction = new Compaction(context, stream, (filters) => void this.#announce(filters));
     this.#settled = new SettledMessages(context, stream);
-    this.#schedule(PAUSE);
+    this.#schedule(CHECK_INTERVAL_MS);
   }
 
   /** The consumer that needs the stream's first message, as of the latest check that found one. */
@@ -91,13 +90,13 @@ export class Trim {
   async close(): Promise<void> {
     this.#isClosed = true;
     clearTimeout(this.#timer);
-    await Promise.all([this.#looking, this.#settled.close()]);
+    await Promise.all([this.#checking, this.#settled.close()]);
   }
 
   #schedule(pause: number): void {
     if (this.#isClosed) return;
     this.#timer = setTimeout(() => {
-      this.#looking = this.#next(pause).then((next) => this.#schedule(next));
+      this.#checking = this.#next(pause).then((next) => this.#schedule(next));
     }, pause).unref();
   }
 
@@ -105,24 +104,27 @@ export class Trim {
   async #next(pause: number): Promise<number> {
     if (!this.#context.election.isLeader) {
       // A replica of an older version may lead, without saying so.
-      this.#hasOlder();
+      this.#hasOlderReplicas();
       this.#holder = undefined;
       this.#heldBy = undefined;
-      return PAUSE;
+      return CHECK_INTERVAL_MS;
     }
     try {
-      if (await this.#look()) return this.#pace.isBounded ? PAUSE : Math.min(Math.max(pause, PAUSE) * 2, LONGEST_PAUSE);
+      if (await this.#check())
+        return this.#pace.isBounded
+          ? CHECK_INTERVAL_MS
+          : Math.min(Math.max(pause, CHECK_INTERVAL_MS) * 2, MAX_CHECK_INTERVAL_MS);
     } catch (error) {
       this.#status.failed(error);
     }
-    return this.#pace.isFull ? PAUSE_WHEN_FULL : PAUSE;
+    return this.#pace.isFull ? FULL_CHECK_INTERVAL_MS : CHECK_INTERVAL_MS;
   }
 
-  /** Resolves to whether nothing can be removed, as the time before. */
-  async #look(): Promise<boolean> {
+  /** Resolves to true if there is still nothing to remove. */
+  async #check(): Promise<boolean> {
     // How much history there is to keep is known only by reading the stream each time.
     const holder = this.#kept === undefined ? this.#holder : undefined;
-    const isHeld = holder !== undefined && (await this.#holdsStill(holder));
+    const isHeld = holder !== undefined && (await this.#stillHoldsHead(holder));
     const mayRemove = this.#pace.isFull || this.#settled.isDue;
     if (isHeld && !mayRemove && !this.#compaction.isDue(await this.#stream.streamState())) return true;
     this.#holder = undefined;
@@ -136,12 +138,12 @@ export class Trim {
     }
     const limit = this.#kept?.limit(stream, began) ?? stream.lastSequence;
     if (limit < stream.firstSequence) return this.#pace.isQuiet;
-    if (!(isHeld || this.#pace.mayRead(began)) || this.#hasOlder()) return false;
+    if (!(isHeld || this.#pace.mayRead(began)) || this.#hasOlderReplicas()) return false;
     let view: RetentionView;
     let floor: Floor;
     try {
       view = await this.#readView(stream);
-      floor = await this.#leastWanted(view);
+      floor = await this.#findFloor(view);
     } finally {
       this.#pace.wasRead(performance.now(), performance.now() - began);
     }
@@ -160,7 +162,7 @@ export class Trim {
   /** Deletes unneeded messages above the one that holds the head. */
   async #compact(view: RetentionView, floor: Floor, mayRemove: boolean, began: number): Promise<void> {
     const isDue = this.#compaction.isDue(await this.#stream.streamState());
-    // First what is settled, since the compaction logs which queue keeps the rest.
+    // Remove settled messages first, since the compaction logs which queue retains the rest.
     if ((isDue || mayRemove) && this.#settled.run(view)) return;
     if (isDue) await this.#compaction.run(view, floor.wanted, began);
   }
@@ -169,22 +171,22 @@ export class Trim {
    * Whether a replica of a version without the trim is alive: it would not repeat the naks that a trim makes the
    * servers forget.
    */
-  #hasOlder(): boolean {
+  #hasOlderReplicas(): boolean {
     const { topology, log } = this.#context;
     const older = [...topology.replicas(), ...topology.tenantReplicas()]
       .filter(([, { value }]) => !(Number(value.format) >= FORMAT))
       .map(([id]) => id);
-    if (`${older}` !== this.#older && older.length > 0)
+    if (`${older}` !== this.#olderReplicas && older.length > 0)
       log.warn(
         { replicas: older },
         "replicas of an older version are running: the stream grows until they are stopped",
       );
-    this.#older = `${older}`;
+    this.#olderReplicas = `${older}`;
     return older.length > 0;
   }
 
-  /** One request, while nothing can be removed. */
-  async #holdsStill(holder: ConsumerState): Promise<boolean> {
+  /** Whether the holder's position and filters are unchanged. Costs only one request. */
+  async #stillHoldsHead(holder: ConsumerState): Promise<boolean> {
     const state = await this.#stream.durableConsumer(holder.queue);
     return (
       state !== undefined &&
@@ -197,8 +199,8 @@ export class Trim {
   async #readView(stream: StreamState): Promise<RetentionView> {
     const { jetstream, election, log } = this.#context;
     const view = await RetentionView.read(this.#context, this.#stream, this.#consumers, stream);
-    if (view.consumers.some(({ queue }) => queue === KEEPER))
-      await jetstream.deleteConsumer(KEEPER, election.leaseCheck);
+    if (view.consumers.some(({ queue }) => queue === LEGACY_KEEPER_CONSUMER))
+      await jetstream.deleteConsumer(LEGACY_KEEPER_CONSUMER, election.leaseCheck);
     const { missing } = view;
     if (missing.length > 0 && `${missing}` !== this.#missing)
       log.warn(
@@ -215,7 +217,7 @@ export class Trim {
    * Up to where no consumer needs anything. A consumer's own numbers may be behind the stream, so the stream's leader
    * is asked for the first message of each filter, for the consumer that is least far.
    */
-  async #leastWanted(view: RetentionView): Promise<Floor> {
+  async #findFloor(view: RetentionView): Promise<Floor> {
     const { stream } = view;
     const all = new Map<string, WantedBy>();
     for (const by of view.consumers) {
@@ -227,7 +229,7 @@ export class Trim {
       }
     }
     let left = [...all.values()].sort((a, b) => a.above - b.above);
-    const areListed = stream.subjects < left.length * SUBJECTS_A_FILTER;
+    const areListed = stream.subjects < left.length * MAX_SUBJECTS_PER_FILTER;
     if (areListed) {
       const present = matched(left, await this.#stream.subjects());
       left = left.filter(({ filter }) => present.has(filter));
@@ -247,7 +249,7 @@ export class Trim {
           floor = { ...floor, sequence: first - 1, holder: by };
       }
     };
-    await Promise.all(Array.from({ length: AT_ONCE }, worker));
+    await Promise.all(Array.from({ length: SEARCH_CONCURRENCY }, worker));
     return floor;
   }
 
@@ -260,9 +262,9 @@ export class Trim {
         ? await this.#purgeAll(sequence, view)
         : await this.#purge(filters, sequence, view);
     } finally {
-      // Also without an answer.
+      // A purge that timed out may still have run.
       this.#pace.wasTrimmed(performance.now(), stall ?? performance.now() - began);
-      void this.#tellAfter(sequence, filters);
+      void this.#announceTrim(sequence, filters);
     }
     const milliseconds = Math.round(performance.now() - began);
     this.#context.log.debug({ upTo: sequence, purges: filters.length, milliseconds }, "trimmed the stream");
@@ -271,7 +273,12 @@ export class Trim {
   /** The filters of the purges that remove the head. The stream's subjects are read after its end. */
   async #purges(sequence: number, { stream: read, consumers: states }: RetentionView): Promise<readonly string[]> {
     const canPurge = read.canPurge && states.every((state) => state.canPurge !== false);
-    if (!canPurge || states.length < MANY || read.subjects > states.length * SUBJECTS_A_FILTER) return [EVERYTHING];
+    if (
+      !canPurge ||
+      states.length < FILTERED_PURGE_MIN_CONSUMERS ||
+      read.subjects > states.length * MAX_SUBJECTS_PER_FILTER
+    )
+      return [EVERYTHING];
     const consumers = states.flatMap(({ filters }) => (filters.length === 0 ? [EVERYTHING] : filters));
     return cheapestPurges((await this.#stream.subjects()).keys(), consumers, readingCost(read, sequence));
   }
@@ -281,13 +288,13 @@ export class Trim {
     const began = performance.now();
     await view.trim(sequence);
     // The consumers may still be writing their states.
-    return Math.max(performance.now() - began, (view.consumers.length * CONSUMER) / 1_000);
+    return Math.max(performance.now() - began, (view.consumers.length * CONSUMER_COST_US) / 1_000);
   }
 
   /** As {@link #purgeAll}, in steps with pauses, since publishes wait while a purge reads. */
   async #purge(filters: readonly string[], sequence: number, view: RetentionView): Promise<number> {
     const read = view.stream;
-    const steps = Math.ceil(readingCost(read, sequence) / 1_000 / STALL);
+    const steps = Math.ceil(readingCost(read, sequence) / 1_000 / MAX_PURGE_STALL_MS);
     const step = Math.ceil((sequence - read.firstSequence + 1) / steps);
     let longest = 0;
     for (let last = read.firstSequence - 1; last < sequence; ) {
@@ -304,24 +311,24 @@ export class Trim {
   }
 
   /** If nothing is left, there were no naks to forget. Read after the trim, since a message may have come meanwhile. */
-  async #tellAfter(sequence: number, purged: readonly string[]): Promise<void> {
+  async #announceTrim(sequence: number, purged: readonly string[]): Promise<void> {
     const last = await this.#stream.streamState().then(
       ({ lastSequence }) => lastSequence,
       () => Number.POSITIVE_INFINITY,
     );
-    if (sequence < last) await this.#tell(purged);
+    if (sequence < last) await this.#announce(purged);
   }
 
   /**
    * Tells every virtual host which of its queues may have had naks: the servers have forgotten those of every consumer
    * whose filters a purge meets.
    */
-  async #tell(purged: readonly string[]): Promise<void> {
+  async #announce(purged: readonly string[]): Promise<void> {
     const { election, log } = this.#context;
     const isMet = ({ filters, ackPending }: ConsumerState): boolean =>
       ackPending > 0 && (filters.length === 0 || filters.some((own) => purged.some((each) => intersects(own, each))));
     try {
-      for (const pause of this.#stream.isClustered ? [0, ...SAID_AGAIN] : [0]) {
+      for (const pause of this.#stream.isClustered ? [0, ...REANNOUNCE_DELAYS_MS] : [0]) {
         await sleep(pause, undefined, { ref: false });
         if (this.#isClosed || !election.isLeader) return;
         const states = await this.#consumers.read(await this.#stream.streamState());

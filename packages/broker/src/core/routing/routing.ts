@@ -13,19 +13,19 @@ import type { JetStream, PublishOutcome, PublishSink, Routed } from "../jetstrea
 import type { MessageFormat, Properties } from "../message.ts";
 import type { Route } from "../virtual-host.ts";
 
-/** A message, and who is told of its outcome. */
+/** A message and the sink for its outcome. */
 export interface Publish {
   readonly properties: Properties;
   readonly body: readonly Uint8Array[];
   readonly sink: PublishSink;
   readonly tag: number;
   readonly format: MessageFormat | undefined;
-  /** It was in a queue before. */
+  /** The message was dead-lettered from a queue. */
   readonly isDeadLetter?: true;
 }
 
 /** Octets that every message leaves free for its origin: the longest exchange and routing key, escaped. */
-export const ORIGIN_ROOM = 1_100;
+export const ORIGIN_RESERVE_BYTES = 1_100;
 
 const NO_QUEUES: ReadonlySet<string> = new Set();
 
@@ -40,7 +40,7 @@ export class Routing {
     this.#jetstream = jetstream;
   }
 
-  /** `exchange` is the word of one that exists, or empty. */
+  /** `exchange` is the subject token of an existing exchange, or empty. */
   toRoute(exchange: string, routingKey: string): Route | Fault {
     const subject = toSubject(toName(exchange), routingKey, this.#topology.root);
     if (isFault(subject)) return subject;
@@ -52,16 +52,16 @@ export class Routing {
   /** Whether a message that the broker routes itself can be stored with so many octets of properties and body. */
   fits(properties: number, body: number): boolean {
     const { maxPayload } = this.#jetstream;
-    const isWithin = this.#jetstream.encodedSize(properties + ORIGIN_ROOM) < Number.POSITIVE_INFINITY;
-    return isWithin && this.#jetstream.encodedSize(properties) + body <= maxPayload - ORIGIN_ROOM;
+    const isWithin = this.#jetstream.encodedSize(properties + ORIGIN_RESERVE_BYTES) < Number.POSITIVE_INFINITY;
+    return isWithin && this.#jetstream.encodedSize(properties) + body <= maxPayload - ORIGIN_RESERVE_BYTES;
   }
 
-  /** Whether any queue takes it. `false` is provisional until a sync. */
+  /** Whether the route reaches a queue. `false` is provisional until a sync. */
   takes(route: Route): boolean {
     return this.#isTaken(route) || (route.hasAlternate === true && this.#alternate(route) !== undefined);
   }
 
-  /** The queues that get it. Certain after a sync only. */
+  /** The queues that the route reaches. Certain only after a sync. */
   queuesFor(route: Route): ReadonlySet<string> {
     const taken = this.#queuesOf(route);
     const alternate = taken.size === 0 && route.hasAlternate === true ? this.#alternate(route) : undefined;
@@ -139,7 +139,7 @@ export class Routing {
     this.#jetstream.publish(subject, properties, body, sink, tag, format, routed);
   }
 
-  /** Nobody takes it, as far as is known here: only after a sync is that certain. */
+  /** For a message that the cache shows as unroutable, which is certain only after a sync. */
   async #publishToAlternate(route: Route, publish: Publish): Promise<void> {
     try {
       await this.#topology.sync();

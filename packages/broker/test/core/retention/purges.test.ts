@@ -1,7 +1,7 @@
 import { intersects } from "@amqp/translator";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { CONSUMER, cheapestPurges, EVERYTHING, readingCost } from "../../../src/core/retention/purges.ts";
+import { CONSUMER_COST_US, cheapestPurges, EVERYTHING, readingCost } from "../../../src/core/retention/purges.ts";
 
 const word = fc.constantFrom("a", "b", "c");
 const subjects = fc.uniqueArray(
@@ -21,7 +21,7 @@ test("law: whatever the queues are, the purges remove every subject, none of the
       for (const subject of present) expect(purges.filter((purge) => intersects(purge, subject))).toHaveLength(1);
       if (purges.includes(EVERYTHING)) return;
       const met = purges.flatMap((purge) => consumers.filter((each) => intersects(each, purge)));
-      expect(met.length * CONSUMER + purges.length * reading).toBeLessThan(consumers.length * CONSUMER);
+      expect(met.length * CONSUMER_COST_US + purges.length * reading).toBeLessThan(consumers.length * CONSUMER_COST_US);
     }),
   );
 });
@@ -34,7 +34,7 @@ test("idle queues are spared, also where one exchange has many subjects", () => 
 });
 
 test("everything goes at once where a purge of a part costs more to read, or meets as many", () => {
-  expect(cheapestPurges(["amqp._.busy"], [...idle, "amqp._.busy"], 1_000 * CONSUMER)).toEqual([EVERYTHING]);
+  expect(cheapestPurges(["amqp._.busy"], [...idle, "amqp._.busy"], 1_000 * CONSUMER_COST_US)).toEqual([EVERYTHING]);
   const fanout = idle.map(() => "amqp.all.>");
   expect(cheapestPurges(["amqp.all.x"], fanout, 0)).toEqual([EVERYTHING]);
 });
