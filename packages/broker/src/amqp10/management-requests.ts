@@ -2,7 +2,8 @@
 import { createHash } from "node:crypto";
 import type { FieldTable } from "@amqp/codec";
 import { arrayOf, type Entries, textOf, typed, type Value } from "@amqp/codec10";
-import { canonical, exchangeArguments, queueArguments } from "../arguments/arguments.ts";
+import { exchangeArguments, queueArguments } from "../arguments/arguments.ts";
+import { canonical } from "../arguments/canonical.ts";
 import type { BindingSpec, QueueCounts, QueueDescription } from "../core/virtual-host.ts";
 import { queueNamed } from "../message/addresses.ts";
 import { toField } from "../message/convert.ts";

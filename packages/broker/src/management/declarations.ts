@@ -5,7 +5,8 @@
  */
 import { type FieldTable, fromPlain, type PlainTable } from "@amqp/codec";
 import { toName } from "@amqp/translator";
-import { canonical, exchangeArguments, queueArguments } from "../arguments/arguments.ts";
+import { exchangeArguments, queueArguments } from "../arguments/arguments.ts";
+import { canonical } from "../arguments/canonical.ts";
 import type { QueueReport } from "../core/monitoring/reports.ts";
 import type { BindingSpec, ExchangeSpec, QueueSpec } from "../core/specs.ts";
 import type { JsonObject } from "../message/json.ts";

@@ -2,7 +2,8 @@
 import { type FieldTable, type FieldValue, fromPlain } from "@amqp/codec";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { canonical, consumerArguments, exchangeArguments, queueArguments } from "../../src/arguments/arguments.ts";
+import { consumerArguments, exchangeArguments, queueArguments } from "../../src/arguments/arguments.ts";
+import { canonical } from "../../src/arguments/canonical.ts";
 
 const longstr = (value: string): FieldValue => ({ type: "longstr", value });
 const whole = fc.integer({ min: -128, max: 127 });

@@ -3,7 +3,8 @@
  */
 import type { FieldsOf } from "@amqp/codec";
 import { toWord } from "@amqp/translator";
-import { canonical, queueArguments } from "../../arguments/arguments.ts";
+import { queueArguments } from "../../arguments/arguments.ts";
+import { canonical } from "../../arguments/canonical.ts";
 import { type BindingSpec, isReplyAddress, type QueueCounts, REPLY_TO } from "../../core/virtual-host.ts";
 import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
 import type { Channel } from "../channel/channel.ts";

@@ -1,0 +1,134 @@
+/**
+ * Every known argument of queues, exchanges and consumers. An `x-` argument that is not accepted here is refused by
+ * name, never ignored.
+ */
+import { type FieldTable, type FieldValue, getField } from "@amqp/codec";
+import type { QueuePolicy } from "@amqp/topology";
+import { toWord } from "@amqp/translator";
+import { toText } from "./canonical.ts";
+
+export type QueueType = "classic" | "quorum";
+export type Policy = { -readonly [K in keyof QueuePolicy]: QueuePolicy[K] };
+
+/** Stores an argument's effect in `target`. For an invalid value, returns the detail of the error in RabbitMQ's words. */
+type Reader<Target, Context extends unknown[] = []> = (
+  field: FieldValue,
+  target: Target,
+  ...context: Context
+) => string | undefined;
+
+/** An accepted argument, or a refused one with its remedy. */
+type Argument =
+  | { readonly appliesTo: "queue"; readonly read?: Reader<Policy, [type: QueueType, table: FieldTable]> }
+  | { readonly appliesTo: "exchange"; readonly read: Reader<{ alternate: string | undefined }> }
+  | { readonly appliesTo: "consumer"; readonly read?: Reader<{ priority: number }> }
+  | { readonly appliesTo?: never; readonly remedy: string };
+
+const MAX_ROUTING_KEY_BYTES = 255;
+/** Ten years in milliseconds, the longest time that RabbitMQ accepts. Also bounds the delivery limit. */
+const MAX_INTEGER_VALUE = 315_360_000_000;
+const LENGTH_REMEDY = "limit the age of messages with x-message-ttl, or the stream with AMQP_STREAM_MAX_BYTES";
+
+const ARGUMENTS: Readonly<Record<string, Argument>> = {
+  // `queueArguments` reads the type first, because other readers depend on it.
+  "x-queue-type": { appliesTo: "queue" },
+  "x-message-ttl": {
+    appliesTo: "queue",
+    read: (field, policy) => readInteger(field, 0, (ttl) => (policy.ttl = ttl)),
+  },
+  "x-expires": {
+    appliesTo: "queue",
+    read: (field, policy) => readInteger(field, 1, (expires) => (policy.expires = expires)),
+  },
+  "x-delivery-limit": {
+    appliesTo: "queue",
+    read: (field, policy, type) => {
+      if (type !== "quorum") return "only a quorum queue has a delivery limit";
+      // Applications disable RabbitMQ's default limit with a negative value.
+      if ((toInteger(field) ?? 0) < 0) return undefined;
+      return readInteger(field, 0, (limit) => (policy.deliveryLimit = limit));
+    },
+  },
+  "x-single-active-consumer": {
+    appliesTo: "queue",
+    read: (field, policy) => {
+      if (field.type !== "bool") return `{unacceptable_type,${field.type}}`;
+      if (field.value) policy.isSingleActive = true;
+      return undefined;
+    },
+  },
+  "x-dead-letter-exchange": {
+    appliesTo: "queue",
+    read: (field, policy, _, table) => {
+      if (field.type !== "longstr") return `{unacceptable_type,${field.type}}`;
+      const key = getField(table, "x-dead-letter-routing-key");
+      const routed = key?.type === "longstr" ? { key: toText(key.value) } : {};
+      policy.deadLetter = { exchange: toWord("exchange", toText(field.value)), ...routed };
+      return undefined;
+    },
+  },
+  "x-dead-letter-routing-key": {
+    appliesTo: "queue",
+    read: (field, _, __, table) => {
+      if (field.type !== "longstr") return `{unacceptable_type,${field.type}}`;
+      if (Buffer.byteLength(field.value) > MAX_ROUTING_KEY_BYTES)
+        return `a routing key has at most ${MAX_ROUTING_KEY_BYTES} octets`;
+      return getField(table, "x-dead-letter-exchange") === undefined ? "routing_key_but_no_dlx_defined" : undefined;
+    },
+  },
+
+  // JetStream decides placement and storage. These are only compared on redeclaration, as in RabbitMQ.
+  "x-queue-mode": { appliesTo: "queue" },
+  "x-queue-version": { appliesTo: "queue" },
+  "x-queue-master-locator": { appliesTo: "queue" },
+  "x-queue-leader-locator": { appliesTo: "queue" },
+  "x-quorum-initial-group-size": { appliesTo: "queue" },
+
+  "alternate-exchange": {
+    appliesTo: "exchange",
+    read: (field, exchange) => {
+      if (field.type !== "longstr") return field.type;
+      exchange.alternate = toText(field.value);
+      return undefined;
+    },
+  },
+
+  "x-priority": {
+    appliesTo: "consumer",
+    read: (field, consumer) => {
+      const priority = toInteger(field);
+      if (priority === undefined) return `"expected integer, got ${field.type}"`;
+      consumer.priority = priority;
+      return undefined;
+    },
+  },
+  // No effect: there are no mirrored queues to fail over.
+  "x-cancel-on-ha-failover": { appliesTo: "consumer" },
+
+  "x-max-length": { remedy: LENGTH_REMEDY },
+  "x-max-length-bytes": { remedy: LENGTH_REMEDY },
+  "x-overflow": { remedy: LENGTH_REMEDY },
+  "x-max-priority": { remedy: "use a queue for each priority" },
+  "x-queue-type=stream": { remedy: "use quorum, or read the messages from NATS (AMQP_STREAM_KEEP)" },
+  "x-stream-offset": { remedy: "read the messages from NATS (AMQP_STREAM_KEEP)" },
+  "x-consumer-timeout": { remedy: "set AMQP_CONSUMER_TIMEOUT" },
+};
+
+export function findArgument(name: string): Argument | undefined {
+  return Object.hasOwn(ARGUMENTS, name) ? ARGUMENTS[name] : undefined;
+}
+
+function readInteger(field: FieldValue, min: number, take: (value: number) => void): string | undefined {
+  const number = toInteger(field);
+  if (number === undefined) return `{unacceptable_type,${field.type}}`;
+  if (number < 0) return `{value_negative,${number}}`;
+  if (number < min) return `{value_zero,${number}}`;
+  if (number > MAX_INTEGER_VALUE) return `{value_too_large,${number}}`;
+  take(number);
+  return undefined;
+}
+
+function toInteger({ type, value }: FieldValue): number | undefined {
+  const isInteger = type !== "timestamp" && (typeof value === "bigint" || Number.isInteger(value));
+  return isInteger ? Number(value) : undefined;
+}
