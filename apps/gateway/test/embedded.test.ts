@@ -112,7 +112,7 @@ describe("a start", () => {
 
   it("takes over the folder of a gateway that was killed, and stops the server that one left behind", async () => {
     const dataDir = join(folder, "data");
-    const module = new URL("../src/embedded.ts", import.meta.url).href;
+    const module = new URL("../src/embedded/embedded.ts", import.meta.url).href;
     const script = `
       const { EmbeddedServer } = await import(${JSON.stringify(module)});
       const { createLog } = await import(${JSON.stringify(new URL("../src/log.ts", import.meta.url).href)});
