@@ -1,8 +1,5 @@
 /**
- * What a running broker tells those who watch it: whether it can serve clients, the state of its stream, and counts.
- *
- * Used by: open and open-accounts (one a broker), through which the gateway serves health checks and metrics. Separate because
- * nothing else asks these parts together. No port is opened here (HIP §7).
+ * A running broker's health, stream status and statistics. The gateway serves them; no port is opened here (HIP §7).
  */
 import type { StreamState } from "../core/jetstream.ts";
 import type { LocalVirtualHost } from "../core/local-virtual-host.ts";
@@ -15,14 +12,14 @@ import type { ServiceBus } from "../servicebus/service-bus.ts";
 import type { TrafficCounts } from "../traffic.ts";
 import { backgroundFailures } from "../util/background.ts";
 
-/** The counts of this process, as plain numbers: reading them costs nothing worth mentioning. */
+/** This process's counters, which are cheap to read. */
 export interface BrokerStatistics extends ConnectionStatistics {
   /** What clients have sent and received, and have open, by protocol. */
   readonly traffic: Readonly<Record<ProtocolName, TrafficCounts>>;
   /** Repeated failures of background tasks in this process, by task. */
   readonly backgroundFailures?: Readonly<Record<string, number>>;
   readonly latencies: {
-    /** Upper bounds of the buckets of all three, seconds. */
+    /** Upper bounds of the buckets of all three histograms, in seconds. */
     readonly bounds: readonly number[];
     /** Until a message was stored (of one publish at a time); until a pull that does not wait was answered; API calls. */
     readonly publish: LatencyCounts;
@@ -36,7 +33,7 @@ export interface StreamStatus {
   /** `/`, or the account of NATS whose stream it is. */
   readonly vhost: string;
   readonly stream: string;
-  /** False for that of Azure Service Bus: its messages are deleted one by one, and nobody trims it. */
+  /** False for the Service Bus stream, whose messages are deleted individually and never trimmed. */
   readonly hasTopology: boolean;
   readonly messages: number;
   readonly octets: number;
@@ -44,17 +41,17 @@ export interface StreamStatus {
   readonly maxOctets: number | undefined;
   /** When its first message was stored, milliseconds since the epoch; undefined while it is empty. */
   readonly oldest: number | undefined;
-  /** This gateway leads the topology of the virtual host, and removes from its stream what nobody needs. */
+  /** Whether this gateway is the virtual host's topology leader, which trims the stream. */
   readonly isLeader: boolean;
   /** On the leader: the consumer that needs the first message, as a rule a queue, so that the stream is not trimmed. */
   readonly heldBy: string | undefined;
 }
 
-/** What is in a virtual host that this gateway leads: of all gateways one leads it. */
+/** The status of a virtual host that this gateway leads. Each virtual host has one leader. */
 export interface VirtualHostStatus {
   readonly vhost: string;
   readonly exchanges: number;
-  /** Their numbers may be two seconds old. */
+  /** Queue counts may be two seconds old. */
   readonly queues: readonly QueueReport[];
 }
 
@@ -62,17 +59,17 @@ export interface VirtualHostStatus {
 interface Opened {
   readonly vhost: string;
   readonly stream: string;
-  /** It is all of the stream, with the gateway's own login. */
+  /** Whether the virtual host covers the whole stream and uses the gateway's own login. */
   readonly isWhole: boolean;
   readonly virtualHost: LocalVirtualHost;
 }
 
-/** What a broker has opened: each part is added by who opens it. */
+/** The registry of a broker's open parts. */
 export class Monitored {
   readonly latencies: Latencies = new Latencies();
   readonly #virtualHosts: Set<Opened> = new Set<Opened>();
 
-  /** Returns what takes it out again. */
+  /** Returns a function that removes the entry. */
   add(opened: Opened): () => void {
     this.#virtualHosts.add(opened);
     return () => this.#virtualHosts.delete(opened);
@@ -87,10 +84,10 @@ export class Monitored {
   }
 }
 
-/** How long JetStream may take to answer a check, milliseconds: less than those who check wait. */
-const PATIENCE = 2_000;
-/** Checks within so many milliseconds share an answer: whoever reaches the port may ask as often as they like. */
-const AGE = 500;
+/** Shorter than the timeout of the probes that call the health check. */
+const CHECK_TIMEOUT_MS = 2_000;
+/** Health checks share a cached result, since anyone who reaches the port can request them at any rate. */
+const CHECK_CACHE_MS = 500;
 
 export class Monitor {
   readonly #server: Server;
@@ -118,7 +115,7 @@ export class Monitor {
   /** See `RunningBroker.problems`. */
   problems(): Promise<readonly string[]> {
     const now = performance.now();
-    if (this.#checked === undefined || now - this.#checked.at > AGE) {
+    if (this.#checked === undefined || now - this.#checked.at > CHECK_CACHE_MS) {
       this.#checked = { at: now, problems: this.#check() };
     }
     return this.#checked.problems;
@@ -132,7 +129,7 @@ export class Monitor {
   /** See `RunningBroker.streams`. */
   async streams(): Promise<readonly StreamStatus[]> {
     const streams = this.#monitored.streams.map(async ({ vhost, stream, virtualHost }) => {
-      const state = await inTime(virtualHost.streamState());
+      const state = await withTimeout(virtualHost.streamState());
       return { vhost, stream, hasTopology: true, ...sizeOf(state), oldest: state.oldest, ...virtualHost.trimming };
     });
     return await Promise.all([
@@ -144,7 +141,7 @@ export class Monitor {
   /** See `RunningBroker.entities`. */
   async entities(): Promise<readonly EntityStatus[]> {
     if (this.#serviceBus === undefined || !this.#leadsRoot) return [];
-    return await inTime(this.#serviceBus.entities());
+    return await withTimeout(this.#serviceBus.entities());
   }
 
   /** See `RunningBroker.led`. */
@@ -152,7 +149,7 @@ export class Monitor {
     const led = this.#monitored.virtualHosts.filter(({ virtualHost }) => virtualHost.trimming.isLeader);
     return await Promise.all(
       led.map(async ({ vhost, virtualHost: { inspector } }) => {
-        const { items } = await inTime(inspector.queues());
+        const { items } = await withTimeout(inspector.queues());
         return { vhost, exchanges: inspector.exchanges().length, queues: items };
       }),
     );
@@ -160,12 +157,12 @@ export class Monitor {
 
   async #ofEntities(serviceBus: ServiceBus): Promise<StreamStatus> {
     const place = { vhost: "/", stream: serviceBus.stream, hasTopology: false };
-    const size = sizeOf(await inTime(serviceBus.streamState()));
+    const size = sizeOf(await withTimeout(serviceBus.streamState()));
     // Its first message is nearly always the record of an entity.
     return { ...place, ...size, oldest: undefined, isLeader: this.#leadsRoot, heldBy: undefined };
   }
 
-  /** Whether this gateway leads the virtual host `/`, beside which entities are. */
+  /** The leader of the virtual host `/` also reports the Service Bus entities. */
   get #leadsRoot(): boolean {
     return this.#monitored.streams.some(({ vhost, virtualHost }) => vhost === "/" && virtualHost.trimming.isLeader);
   }
@@ -188,7 +185,7 @@ async function findProblems({ stream, virtualHost }: Opened): Promise<readonly s
     ? []
     : ["this replica's lease has lapsed: it was cut off, or had no CPU time"];
   const check = async (what: string, answer: Promise<unknown>): Promise<void> => {
-    await inTime(answer).catch((error: unknown) => {
+    await withTimeout(answer).catch((error: unknown) => {
       problems.push(`${what} cannot be read: ${error instanceof Error ? error.message : error}`);
     });
   };
@@ -199,11 +196,13 @@ async function findProblems({ stream, virtualHost }: Opened): Promise<readonly s
   return problems;
 }
 
-/** Rejects where the answer takes too long. */
-async function inTime<T>(answer: Promise<T>): Promise<T> {
+async function withTimeout<T>(answer: Promise<T>): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new Error(`JetStream does not answer within ${PATIENCE} ms`)), PATIENCE);
+    timer = setTimeout(
+      () => reject(new Error(`JetStream does not answer within ${CHECK_TIMEOUT_MS} ms`)),
+      CHECK_TIMEOUT_MS,
+    );
   });
   return await Promise.race([answer, late]).finally(() => clearTimeout(timer));
 }

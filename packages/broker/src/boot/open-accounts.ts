@@ -2,9 +2,8 @@
  * Opens a broker whose users are those of NATS: one virtual host an account, led with the gateway's own login, and beside it
  * one for each client's login, which publishes, pulls and acknowledges over connections of that login.
  *
- * Responsibilities: as open.ts, for several accounts. Used by: the package's index. Separate because a login's virtual host is
- * a replica like any other (its consumers and what they have not settled are counted and recovered as every replica's are),
- * but one that never leads, and that can do no more than its login may.
+ * A login's virtual host is an ordinary replica: its consumers and unsettled deliveries are counted and recovered like
+ * any other's. It never leads, and has only the permissions of its login.
  */
 
 import { type Account, NatsAuthenticator, type NatsLogin, type NatsPair } from "../auth/nats.ts";
@@ -43,8 +42,7 @@ export interface AccountsOptions extends BrokerOptions {
   dial(login: NatsLogin): Promise<NatsPair>;
 }
 
-/** How long each step of closing an account may take, milliseconds. */
-const CLOSING = 5_000;
+const CLOSE_STEP_TIMEOUT_MS = 5_000;
 
 /** As `openBroker`. Clients are served once every account was tried; rejects where none of them can be served. */
 export async function openAccounts(given: AccountsOptions): Promise<RunningBroker> {
@@ -54,7 +52,7 @@ export async function openAccounts(given: AccountsOptions): Promise<RunningBroke
   const monitored = new Monitored();
   const health = new Health(log, natsTimeout);
   const connected = new Set<ServedAccount>();
-  // What befalls one account is no matter to the others: clients cannot be served where none is connected.
+  // Accounts fail independently: the broker is unavailable only when none is connected.
   const tell = (account: ServedAccount, isConnected: boolean): void => {
     const before = connected.size;
     if (isConnected) connected.add(account);
@@ -123,7 +121,7 @@ async function openAccount(
     await connections.close();
   };
   const leading = await closeOnFailure(withBootError(openVirtualHost(virtualHost)), { close });
-  /** What ends each login's virtual host. */
+  /** The functions that close each login's virtual host. */
   const logins = new Set<(reason: string) => void>();
 
   const open: Account["open"] = async (pair, invalid) => {
@@ -177,8 +175,8 @@ async function openAccount(
     close: async (reason) => {
       for (const end of logins) end(reason);
       // Where the bucket was deleted, other replicas never seem to end, and are waited for until the connections are closed.
-      await atMost(CLOSING, leading.close());
-      await atMost(CLOSING, close());
+      await atMost(CLOSE_STEP_TIMEOUT_MS, leading.close());
+      await atMost(CLOSE_STEP_TIMEOUT_MS, close());
     },
   };
 }

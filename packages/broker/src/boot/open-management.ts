@@ -1,7 +1,5 @@
 /**
- * How programs manage an open broker: those of its operator, without a login, and those that log a user in.
- *
- * Used by: open, open-accounts. Separate because it is the same whichever way users log in, and none of it serves AMQP.
+ * Management access to a running broker in every auth mode: without a login for the operator's programs, or as a user.
  */
 import type { FindVirtualHost } from "../auth/anonymous.ts";
 import { type AuthenticatedUser, type Credentials, isLoginRefused, type LoginRefused } from "../auth/authenticator.ts";
@@ -10,7 +8,7 @@ import type { Server } from "../server/server.ts";
 
 /** The virtual hosts of a broker. */
 export interface VirtualHosts {
-  /** By the names that clients call them. */
+  /** The names that clients use. */
   names(): Promise<readonly string[]>;
   readonly find: FindVirtualHost;
 }
@@ -21,9 +19,9 @@ export interface ManagementUser {
   /** Milliseconds since the epoch; absent: the login does not expire. */
   readonly expiresAt?: number;
   virtualHosts(): Promise<readonly string[]>;
-  /** Undefined: the user may use none of that name. Close it before {@link leave}. */
+  /** Undefined if the user has no access to such a virtual host. Close the result before {@link leave}. */
   manage(virtualHost: string): Promise<Management | undefined>;
-  /** Once. */
+  /** Logs the user out. Call it once. */
   leave(): void;
 }
 
@@ -56,7 +54,7 @@ function toManagementUser(user: AuthenticatedUser, hosts: VirtualHosts): Managem
   return {
     user: user.user,
     ...(expiresAt === undefined ? {} : { expiresAt }),
-    // Who may use any has none of its own.
+    // A user with access to every virtual host has an empty list.
     virtualHosts: async () => (user.vhosts.length > 0 ? user.vhosts : await hosts.names()),
     manage: async (name) => {
       if (name === "/" || user.vhosts.includes(name)) return new Management(user.virtualHost);

@@ -1,9 +1,8 @@
 /**
  * Opens a broker: stream and bucket → topology → who may log in → ports, each step failing closed (HIP §5).
  *
- * Responsibilities: composing the parts, and stopping them in the reverse order; the defaults of the options; what every
- * virtual host needs, whichever way its users log in. Used by: the package's index, open-accounts.
- * Separate because, with open-accounts, it is the only place that knows core, front ends and NATS together.
+ * Applies the options' defaults, composes core, front ends and NATS, and stops them in reverse order.
+ * `open-accounts.ts` shares the steps that do not depend on the auth mode.
  */
 import { BucketRolledBack, openBucket } from "@amqp/topology";
 import { type NameRule, ROOT } from "@amqp/translator";
@@ -78,7 +77,7 @@ export interface BrokerOptions {
   readonly visits?: boolean;
   /** Set when reopening after a `StorageRolledBack`: any stored message may have been delivered, so all are flagged. */
   readonly afterRollback?: boolean;
-  /** Is told of every message that clients publish and receive, for distributed tracing. */
+  /** Observes every publish and delivery, for distributed tracing. */
   readonly tracer?: Tracer | undefined;
   readonly log: Log;
 }
@@ -102,11 +101,11 @@ export interface ServiceBusSettings {
   readonly delivering: NatsConnections["delivering"];
   /** Octets of a message; the maximum of NATS counts too. */
   readonly messageSize?: number | undefined;
-  /** Applied when the broker opens; without it there are those that were made before. */
+  /** Applied when the broker opens. Without a file, the existing entities are served. */
   readonly entities?: EntityFile;
-  /** The keys by which clients sign their tokens; without any the emulator's, from this machine alone. */
+  /** The keys with which clients sign their tokens. By default the emulator's key, accepted only from this machine. */
   readonly keys?: readonly SharedAccessKey[];
-  /** Whose tokens are taken too, such as those of Microsoft Entra; without it none. */
+  /** An issuer whose tokens are also accepted, such as Microsoft Entra; none by default. */
   readonly tokens?: ServiceBusTokens;
 }
 
@@ -128,7 +127,7 @@ export type AuthOptions =
 
 /** An open broker. */
 export interface RunningBroker extends BrokerManagement {
-  /** Opens a port; rejects where it is taken. */
+  /** Opens a port; rejects if it is in use. */
   listen(options: ListenOptions): Promise<Listening>;
   /** AMQP of any version, for connections that come over another protocol of a port: WebSockets. */
   readonly amqp: Protocol;
@@ -192,7 +191,7 @@ export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
       await close();
     };
     const vhosts = auth.kind === "none" ? (auth.vhosts ?? []) : [];
-    // A visitor has them from the gateways.
+    // A visiting broker takes these settings from the gateways.
     const { names, isServedElsewhere: opensOnDemand } = opened.virtualHost;
     const named = { ...storage, virtualHost: { ...virtualHost, names, opensOnDemand } };
     const opening = vhosts === "*" ? openAny(named) : withBootError(openNamed(named, vhosts));
@@ -245,7 +244,7 @@ interface OtherVirtualHosts extends VirtualHosts {
   close(): Promise<void>;
 }
 
-/** Those of any name, each open while it is used. */
+/** Virtual hosts of any name, each open while it is in use. */
 function openAny(storage: Storage): OtherVirtualHosts {
   const opened = new RefCounted<Tenant>(LINGER);
   return {
@@ -258,7 +257,7 @@ function openAny(storage: Storage): OtherVirtualHosts {
   };
 }
 
-/** Those that the operator names. */
+/** The virtual hosts that the operator configured. */
 async function openNamed(storage: Storage, names: readonly string[]): Promise<OtherVirtualHosts> {
   const opened = new Map<string, Tenant>();
   for (const name of names) {
@@ -351,7 +350,7 @@ async function openTenant({ virtualHost: whole, rpc, replies }: Storage, namespa
 
 /** A stream and its bucket, opened with one login to NATS. */
 export interface Storage {
-  /** The virtual host that is all of it. */
+  /** The virtual host that covers the whole stream and bucket. */
   readonly virtualHost: VirtualHostOptions & { readonly jetstream: NatsJetStream };
   /** How the stream was opened: for another login on the same one. */
   readonly streamOptions: Omit<JetStreamOptions, keyof NatsConnections | "listener" | "denied">;
@@ -364,7 +363,7 @@ export interface Storage {
 
 /**
  * @param lose called when the topology cannot be followed any more
- * @param named what the virtual host that is all of it is called, and where it is told that it is open
+ * @param named the root virtual host's name, and the registry that lists it while it is open
  */
 export async function openStorage(
   options: BrokerOptions & Pick<OpenOptions, "serviceBus">,
@@ -446,7 +445,7 @@ export async function openStorage(
 export interface VirtualHostOptions extends Omit<LocalVirtualHostOptions, "health" | "codec"> {
   readonly listener: JetStreamListeners;
   readonly natsTimeout: number;
-  /** What clients call it. */
+  /** The name that clients use. */
   readonly vhost: string;
   readonly stream: string;
   readonly monitored: Monitored;
@@ -459,7 +458,7 @@ export interface OpenVirtualHost {
   close(): Promise<void>;
 }
 
-/** Opens a virtual host, which is told of the health of NATS until it is closed. */
+/** Opens a virtual host, which follows the health of NATS until it is closed. */
 export async function openVirtualHost(options: VirtualHostOptions): Promise<OpenVirtualHost> {
   const { listener, log, natsTimeout, consumerPrefix, vhost, stream } = options;
   const health = new Health(log, natsTimeout);
@@ -507,12 +506,11 @@ async function openOnce(options: VirtualHostOptions, health: Health): Promise<Lo
   throw lost;
 }
 
-/** What is behind the ports of a broker. */
+/** The components behind a broker's listeners. */
 export interface Opened {
   readonly authenticator: Authenticator;
   readonly log: Log;
   readonly lost: Promise<Error>;
-  /** Closes all of it. */
   close(): Promise<void>;
   readonly serviceBus?: ServiceBus | undefined;
   readonly virtualHosts: VirtualHosts;
@@ -563,7 +561,7 @@ function toBootError(error: JetStreamFailure): BootError {
   return new BootError(`${what}: ${remedy}`, { cause: error });
 }
 
-/** Where `opening` fails, what it was to use is closed. */
+/** Closes `used` if `opening` rejects. */
 export async function closeOnFailure<T>(opening: Promise<T>, used: { close(): Promise<void> }): Promise<T> {
   try {
     return await opening;

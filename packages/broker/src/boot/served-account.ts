@@ -1,11 +1,11 @@
 /**
- * An account of NATS that is opened again whenever it is lost: NATS does not let the gateway in any more, or somebody has deleted
- * the stream or the bucket.
+ * A NATS account that is reopened whenever it is lost: NATS rejects the gateway's login, or the stream or bucket was
+ * deleted.
  *
  *   opening ──► open ──(lost)──► closing ──► opening
  *      └──(it cannot be opened)──► waiting ──► opening
  *
- * Used by: open-accounts. Separate because what befalls one account is no matter to the others.
+ * One account's failure does not affect the others.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Account, KnownAccount } from "../auth/nats.ts";
@@ -27,18 +27,17 @@ export interface ServedAccountOptions {
   readonly name: string;
   /** `lose` is called when the account cannot be served any more. */
   open(lose: (error: Error) => void): Promise<OpenAccount>;
-  /** Told whether the gateway is connected to NATS in this account. */
+  /** Reports whether the gateway is connected to NATS in this account. */
   tell(account: ServedAccount, isConnected: boolean): void;
   readonly log: Log;
 }
 
-/** Milliseconds before an account that could not be opened is tried again. */
-const AGAIN = 5_000;
+const REOPEN_DELAY_MS = 5_000;
 
 export class ServedAccount implements KnownAccount {
   /** Undefined while it cannot be served. */
   opened: OpenAccount | undefined;
-  /** Resolves after the first attempt to open it, to why it failed. */
+  /** Resolves after the first attempt to open the account, to the error if it failed. */
   readonly tried: Promise<unknown>;
   readonly #options: ServedAccountOptions;
   readonly #closing: AbortController = new AbortController();
@@ -76,7 +75,7 @@ export class ServedAccount implements KnownAccount {
         const why = error instanceof Error ? error.message : error;
         if (why !== logged) log.error({}, `the account ${name} is not served: ${why}`);
         logged = why;
-        await sleep(AGAIN, undefined, { signal }).catch(() => undefined);
+        await sleep(REOPEN_DELAY_MS, undefined, { signal }).catch(() => undefined);
         continue;
       }
       log.info({}, `the account ${name} is served`);

@@ -15,7 +15,7 @@ export type Address =
   | { readonly type: "queue"; readonly queue: string }
   /** Without a key each message's subject is its key. */
   | { readonly type: "exchange"; readonly exchange: string; readonly key: string | undefined }
-  /** A queue or an exchange: whichever there is. */
+  /** A bare name: the queue if it exists, otherwise the exchange. */
   | { readonly type: "name"; readonly name: string }
   | { readonly type: "management" };
 
@@ -46,8 +46,8 @@ export function isAddress(parsed: Address | ErrorInput): parsed is Address {
 }
 
 /**
- * RabbitMQ's clients make up a name for a queue that has none: `client.gen-…`. By default no name may have a dot here, so
- * that such a queue has a dash in its place. The clients go on with the name that they are answered.
+ * RabbitMQ's clients name an anonymous queue `client.gen-…`. Dots are not allowed by default, so the dot becomes a
+ * dash. The clients use the name in the response.
  */
 export function queueNamed(name: string): string {
   return name.startsWith("client.gen-") ? name.replace(".", "-") : name;

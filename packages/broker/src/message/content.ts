@@ -7,8 +7,8 @@ import { type Content, toAmqp091 } from "./convert.ts";
 let checked: Uint8Array = NO_PROPERTIES;
 
 /**
- * A delivery's properties and body, also where it was published by AMQP 1.0. What another NATS client wrote in place of
- * properties must not break a client's connection: there are none then (HIP §2.2).
+ * A delivery's properties and body, converted if it was published over AMQP 1.0. Malformed properties from another NATS
+ * client are dropped, so that they cannot break a client's connection (HIP §2.2).
  */
 export function contentOf(delivery: Pick<Delivery, "format" | "properties" | "body">): Content {
   const { format, properties, body } = delivery;

@@ -1,7 +1,7 @@
 // One message in both protocols: AMQP 0-9-1's properties and body as an AMQP 1.0 message, and back.
 // A message stays as it was published until a client of the other protocol reads it; then it is converted here, as RabbitMQ 4
-// does. ROWS and VALUES are read in both directions, so that what has a place in the other protocol comes back unchanged.
-// What has none is left out: docs/amqp10.md lists it.
+// does. PROPERTY_ROWS and VALUE_TYPES apply in both directions, so a field with an equivalent survives a round trip.
+// Other fields are dropped: docs/amqp10.md lists them.
 import {
   decodeProperties,
   encodeProperties,
@@ -45,9 +45,9 @@ const ROUTING_KEY = "x-routing-key";
 /** The annotation for `type`, beside the subject. */
 const BASIC_TYPE = "x-basic-type";
 /** Application properties hold no lists and maps (AMQP 3.2.5): such headers become annotations, percent-encoded behind it. */
-const NESTED = "x-opt-header-";
+const NESTED_HEADER_PREFIX = "x-opt-header-";
 /** Headers that keep an id which a short string cannot. */
-const IDS = [
+const ID_HEADERS = [
   ["x-message-id", "messageId"],
   ["x-correlation-id", "correlationId"],
 ] as const;
@@ -79,7 +79,7 @@ const same = (text: string): string => text;
 /** Symbols are ASCII (AMQP 1.6.21). */
 const ascii = (text: string): string | undefined => (isAscii(text) ? text : undefined);
 
-const ROWS: readonly Row[] = [
+const PROPERTY_ROWS: readonly Row[] = [
   row(
     "deliveryMode",
     "header",
@@ -151,8 +151,8 @@ function fitsShortstr(text: string): boolean {
 
 // --- values of headers ---
 
-/** The types of both protocols that hold the same. Where one side has two, the first row is the way back. */
-const VALUES: readonly (readonly [FieldType, PrimitiveName])[] = [
+/** Equivalent types of the two protocols. If a type has two rows, the first one converts it. */
+const VALUE_TYPES: readonly (readonly [FieldType, PrimitiveName])[] = [
   ["bool", "boolean"],
   ["int8", "byte"],
   ["uint8", "ubyte"],
@@ -174,8 +174,10 @@ const VALUES: readonly (readonly [FieldType, PrimitiveName])[] = [
   ["bytes", "decimal128"],
   ["void", "null"],
 ];
-const TO_10: ReadonlyMap<FieldType, PrimitiveName> = new Map([...VALUES].reverse());
-const TO_091: ReadonlyMap<PrimitiveName, FieldType> = new Map([...VALUES].reverse().map(([old, type]) => [type, old]));
+const TO_10: ReadonlyMap<FieldType, PrimitiveName> = new Map([...VALUE_TYPES].reverse());
+const TO_091: ReadonlyMap<PrimitiveName, FieldType> = new Map(
+  [...VALUE_TYPES].reverse().map(([old, type]) => [type, old]),
+);
 
 function toValue(field: FieldValue): Value {
   switch (field.type) {
@@ -229,7 +231,7 @@ export function toField(value: Value): FieldValue {
   }
 }
 
-/** What is beyond Unicode becomes the replacement character: on the wire a char has 32 bits. */
+/** A char has 32 bits on the wire; values beyond Unicode become the replacement character. */
 function fromCodePoint(code: number): string {
   return String.fromCodePoint(code > 0x10_ffff ? 0xfffd : code);
 }
@@ -258,7 +260,7 @@ function isNested({ type }: FieldValue): boolean {
 export function toAmqp10(content: Content, exchange: string, routingKey: string): Message {
   const properties = decodeProperties(content.properties);
   const sections: Record<Row["section"], Record<string, unknown>> = { header: {}, properties: {} };
-  for (const { property, section, field, to10 } of ROWS) {
+  for (const { property, section, field, to10 } of PROPERTY_ROWS) {
     const value = properties[property];
     if (value !== undefined) sections[section][field] = to10(value as never);
   }
@@ -270,11 +272,12 @@ export function toAmqp10(content: Content, exchange: string, routingKey: string)
   if (type !== undefined && type !== ENCODED_BODY) messageAnnotations.push([symbol(BASIC_TYPE), type]);
   const applicationProperties: [Value, Value][] = [];
   for (const [name, field] of firstOfEach(properties.headers ?? [])) {
-    const id = IDS.find(([header]) => header === name)?.[1];
+    const id = ID_HEADERS.find(([header]) => header === name)?.[1];
     const typedId = id && toTypedId(field, properties[id]);
     if (id !== undefined && typedId !== undefined) sections.properties[id] = typedId;
     else if (name.startsWith("x-") && isAscii(name)) messageAnnotations.push([symbol(name), toValue(field)]);
-    else if (isNested(field)) messageAnnotations.push([symbol(NESTED + encodeURIComponent(name)), toValue(field)]);
+    else if (isNested(field))
+      messageAnnotations.push([symbol(NESTED_HEADER_PREFIX + encodeURIComponent(name)), toValue(field)]);
     else applicationProperties.push([name, toValue(field)]);
   }
   const head = {
@@ -283,20 +286,20 @@ export function toAmqp10(content: Content, exchange: string, routingKey: string)
     ...(hasFields(sections.properties) && { properties: sections.properties }),
     ...(applicationProperties.length > 0 && { applicationProperties }),
   };
-  const message = new Message(encodeMessage({ ...head, body: type === ENCODED_BODY ? NOTHING : content.body }));
+  const message = new Message(encodeMessage({ ...head, body: type === ENCODED_BODY ? NO_BYTES : content.body }));
   return type === ENCODED_BODY ? withBody(message, content.body) : message;
 }
 
-const NOTHING = new Uint8Array(0);
+const NO_BYTES = new Uint8Array(0);
 
-/** The message with another body, which is encoded; one of octets where they are no body. */
+/** Gives the message an already encoded body. Bytes that are not a valid body become a data section. */
 function withBody(message: Message, body: Uint8Array): Message {
   const head = message.slice("header", "application-properties");
   try {
     const whole = new Message(Buffer.concat([head, body]));
     if (whole.slice("header", "application-properties").length === head.length) return whole;
   } catch {
-    // It only says so.
+    // The message's type claims an encoded body, but the bytes are malformed.
   }
   return new Message(Buffer.concat([head, encodeMessage({ body })]));
 }
@@ -306,19 +309,20 @@ export function toAmqp091(stored: StoredMessage): Content {
   const message = fromStored(stored);
   const sections = { header: headerOf(stored.head), properties: message.properties };
   const properties: Record<string, unknown> = {};
-  for (const { property, section, field, to091 } of ROWS) {
+  for (const { property, section, field, to091 } of PROPERTY_ROWS) {
     const value = (sections[section] as Readonly<Record<string, unknown>> | undefined)?.[field];
     if (value !== undefined) properties[property] = to091(value as never);
   }
   const headers: (readonly [string, FieldValue])[] = [];
-  for (const [header, field] of IDS) {
+  for (const [header, field] of ID_HEADERS) {
     const id = sections.properties?.[field];
     const typedId = id === undefined ? undefined : fromTypedId(id);
     if (typedId !== undefined) headers.push([header, typedId]);
   }
   for (const [name, field] of toTable(message.messageAnnotations ?? [])) {
     if (name === BASIC_TYPE && typeof field.value === "string") properties.type = shortstr(field.value);
-    else if (name.startsWith(NESTED)) headers.push([decodePercent(name.slice(NESTED.length)), field]);
+    else if (name.startsWith(NESTED_HEADER_PREFIX))
+      headers.push([decodePercent(name.slice(NESTED_HEADER_PREFIX.length)), field]);
     else if (name.startsWith("x-") && name !== EXCHANGE && name !== ROUTING_KEY) headers.push([name, field]);
   }
   headers.push(...toTable(message.applicationProperties ?? []));
@@ -332,9 +336,9 @@ export function toAmqp091(stored: StoredMessage): Content {
 /** A message of AMQP 1.0 whose annotations are read and written as headers of AMQP 0-9-1; all the rest stays as it is. */
 export interface Annotated {
   readonly headers: FieldTable;
-  /** How long it was to live, milliseconds. */
+  /** Time to live, in milliseconds. */
   readonly ttl: number | undefined;
-  /** Its head, to live for ever, with those of its annotations that are kept, and these headers as further ones. */
+  /** The message's head without its TTL, with the annotations that `isKept` selects and the `added` headers. */
   withHeaders(isKept: (name: string) => boolean, added: FieldTable): Uint8Array;
 }
 
@@ -354,7 +358,7 @@ export function toAnnotated(stored: StoredMessage): Annotated | undefined {
         header: header?.ttl === undefined ? undefined : { ...header, ttl: undefined },
         messageAnnotations: annotations.length === 0 ? null : annotations,
       };
-      // What is last is the payload, which stays where it is.
+      // The last piece is the payload, which is not part of the head.
       return Buffer.concat([...front.patched(patch), ...rest.slice(0, -1)]);
     },
   };
@@ -365,7 +369,7 @@ function dataOf(message: Message): Uint8Array {
   return message.data ?? Buffer.concat(message.body?.type === "data" ? message.body.value : []);
 }
 
-/** The header that keeps an id of which a short string does not say what it was. */
+/** The header value that preserves an id whose type a short string would lose. */
 function fromTypedId(id: MessageId): FieldValue | undefined {
   if (typeof id === "string") return fitsShortstr(id) ? undefined : { type: "longstr", value: id };
   if (id instanceof Uint8Array) return { type: "bytes", value: id };

@@ -1,8 +1,6 @@
 /**
- * What RabbitMQ writes into the headers of a message that a queue gave up, or delivers again: `x-death` and its companions,
- * `x-delivery-count`.
- *
- * A message of AMQP 1.0 gets them as annotations, and stays what it is otherwise. Used by: open, which hands these functions to core/.
+ * RabbitMQ's headers for dead-lettered and redelivered messages: `x-death`, its companions, and `x-delivery-count`. An
+ * AMQP 1.0 message receives them as annotations and is otherwise unchanged.
  */
 import {
   type Properties as Decoded,
@@ -15,45 +13,51 @@ import {
 import type { DeadLetter, Death, MessageFormat, PastDeath, Properties, PropertyCodec } from "../core/message.ts";
 import { type Annotated, toAnnotated } from "./convert.ts";
 
-const DEATHS = "x-death";
-const COUNT = "x-delivery-count";
+const DEATHS_HEADER = "x-death";
+const DELIVERY_COUNT_HEADER = "x-delivery-count";
 /** The exchange, queue and reason of the first death and the latest one. */
-const SUMMARY = /^x-(?:first|last)-death-(?:exchange|queue|reason)$/;
+const DEATH_SUMMARY_HEADER = /^x-(?:first|last)-death-(?:exchange|queue|reason)$/;
 
 /**
- * `x-death` lists a queue and a reason once, the latest death first. What it says beside the count is of the first time, so that
- * consumers find there where a message came from that was retried.
+ * `x-death` has one entry per queue and reason, latest first. Apart from its count, an entry describes the first death,
+ * so that consumers can find the origin of a retried message.
  */
 export const toDeadLetter: PropertyCodec["toDeadLetter"] = (message, death, isRerouted, fits): DeadLetter => {
   const { body } = message;
   const { format, headers, expiration, withHeaders } = open(message);
-  const before = message.isDeadLetter ? getField(headers, DEATHS) : undefined;
+  const before = message.isDeadLetter ? getField(headers, DEATHS_HEADER) : undefined;
   const copies = textsOf(getField(headers, "CC"));
   const deaths = withDeath(before?.type === "array" ? before.value.flatMap(tableOf) : [], death, copies, expiration);
   const first = message.isDeadLetter ? headers.filter(([name]) => name.startsWith("x-first-death-")) : [];
   const isKept = (name: string): boolean =>
-    name !== DEATHS && name !== COUNT && !SUMMARY.test(name) && !(isRerouted && name === "CC");
+    name !== DEATHS_HEADER &&
+    name !== DELIVERY_COUNT_HEADER &&
+    !DEATH_SUMMARY_HEADER.test(name) &&
+    !(isRerouted && name === "CC");
   const history: FieldTable = [
-    [DEATHS, { type: "array", value: deaths.map((value) => ({ type: "table", value })) }],
+    [DEATHS_HEADER, { type: "array", value: deaths.map((value) => ({ type: "table", value })) }],
     ...(first.length === 3 ? first : summary("first", death)),
     ...summary("last", death),
   ];
   const letter = { format, body, copies: isRerouted ? [] : copies, deaths: deaths.map(toPastDeath) } as const;
   const whole = withHeaders(isKept, history);
   if (fits(whole.length, body.length)) return { ...letter, properties: whole };
-  // Better without its history than not at all.
+  // Drop the history rather than the message.
   const bare = withHeaders(isKept, []);
   const isBareEnough = fits(bare.length, body.length);
   return { ...letter, properties: isBareEnough ? bare : withHeaders(() => false, []), isShortened: true };
 };
 
-/** Only quorum queues tell it, and only of a message that comes again. */
+/** Only quorum queues report the delivery count, and only on redelivery. */
 export function withDeliveryCount(properties: Properties, format: MessageFormat, count: number): Properties {
   // An AMQP 1.0 client is told by its own header, and one of 0-9-1 gets no such header from a message of 1.0.
   if (format === "amqp-1.0") return properties;
   const { headers = [], ...others } = decoded(properties);
-  const kept = headers.filter(([name]) => name !== COUNT);
-  return encodeProperties({ ...others, headers: [...kept, [COUNT, { type: "int64", value: BigInt(count) }]] });
+  const kept = headers.filter(([name]) => name !== DELIVERY_COUNT_HEADER);
+  return encodeProperties({
+    ...others,
+    headers: [...kept, [DELIVERY_COUNT_HEADER, { type: "int64", value: BigInt(count) }]],
+  });
 }
 
 /** A message whose headers are to be changed: annotations, where it is one of AMQP 1.0. */
@@ -68,7 +72,7 @@ function open({ properties, format, body }: Pick<DeadLetter, "properties" | "for
     const { ttl, headers, withHeaders } = annotated;
     return { format, headers, expiration: ttl === undefined ? undefined : String(ttl), withHeaders };
   }
-  // A malformed message of AMQP 1.0 is to its consumers too one without properties.
+  // A malformed AMQP 1.0 message counts as having no properties, as it does for consumers.
   const { expiration, headers = [], ...others } = format === "amqp-1.0" ? {} : decoded(properties);
   const withHeaders: Open["withHeaders"] = (isKept, added) => {
     const written = [...headers.filter(([name]) => isKept(name)), ...added];
@@ -85,7 +89,7 @@ function annotatedOf(head: Uint8Array, payload: Uint8Array): Annotated | undefin
   }
 }
 
-/** What another NATS client wrote in place of properties is none (HIP §2.2). */
+/** Malformed properties from another NATS client count as absent (HIP §2.2). */
 function decoded(properties: Properties): Decoded {
   try {
     return decodeProperties(properties);
@@ -118,7 +122,7 @@ function withDeath(
   return [entry, ...before];
 }
 
-/** The rest of it stays as it was when the message first left that queue: it has lost its expiration since. */
+/** Increments the count only: the message has lost its expiration since the first death, which the entry preserves. */
 function countedAgain(death: FieldTable): FieldTable {
   return death.map(([name, field]) => {
     if (name !== "count") return [name, field];

@@ -1,5 +1,5 @@
 /**
- * What clients have sent, as JSON: for whoever shows it. `fromPlain` of the codec is the way back.
+ * Converts clients' field tables to JSON for display. The codec's `fromPlain` is the inverse.
  *
  * JSON has fewer types: widths of numbers are lost, and octets that are no text become base64, as in RabbitMQ's HTTP API.
  */
@@ -29,7 +29,7 @@ function numberOf(value: bigint): number | string {
   return Number.isSafeInteger(number) ? number : String(value);
 }
 
-/** Canonical arguments (`methods/arguments.ts`), which say of each value what it is. */
+/** Converts canonical arguments (`arguments/canonical.ts`), in which each value carries its type. */
 export function canonicalToJson(args: string): JsonObject {
   return args === "" ? {} : entriesToJson(JSON.parse(args) as readonly CanonicalEntry[]);
 }

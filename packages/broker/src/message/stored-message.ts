@@ -15,20 +15,20 @@ export interface StoredMessage {
 export interface HeaderFields {
   readonly durable: boolean | undefined;
   readonly priority: number | undefined;
-  /** How long the message is to live, milliseconds. */
+  /** Time to live, in milliseconds. */
   readonly ttl: number | undefined;
 }
 
 const HEADER = 0x70;
 const DATA = 0x75;
 const VALUE = 0x77;
-const DESCRIPTOR = 3;
+const DESCRIPTOR_BYTES = 3;
 const NO_BODY = encodeMessage({ body: new Uint8Array(0) });
 
 /** The delivery-annotation that says who published a message, where somebody asks for it. */
-const PUBLISHER = "x-opt-publisher";
+const PUBLISHER_ANNOTATION = "x-opt-publisher";
 
-/** Cuts a message in two. `publisher` is noted in it. */
+/** Splits a message into head and payload, and records `publisher` in the head. */
 export function toStored(message: Message, publisher?: string): StoredMessage {
   const header = message.slice("header");
   const hasForeignHeader = header.length > 0 && !isSection(header, HEADER);
@@ -36,8 +36,8 @@ export function toStored(message: Message, publisher?: string): StoredMessage {
     return cut(message);
   }
   const patch = {
-    deliveryAnnotations: publisher === undefined ? null : fields({ [PUBLISHER]: publisher }),
-    // One whose descriptor is not in its shortest form is written anew, so that it is found at a glance.
+    deliveryAnnotations: publisher === undefined ? null : fields({ [PUBLISHER_ANNOTATION]: publisher }),
+    // Re-encode a header whose descriptor is not in its shortest form, so that readers find it without decoding.
     header: hasForeignHeader ? message.header : undefined,
   };
   return cut(new Message(Buffer.concat(message.patched(patch))));
@@ -46,7 +46,7 @@ export function toStored(message: Message, publisher?: string): StoredMessage {
 /** Who published a message, if it was noted. */
 export function publisherOf(message: Message): string | undefined {
   try {
-    return textOf(lookup(message.deliveryAnnotations, PUBLISHER));
+    return textOf(lookup(message.deliveryAnnotations, PUBLISHER_ANNOTATION));
   } catch {
     return undefined; // malformed: not written here
   }
@@ -68,7 +68,7 @@ function cut(message: Message): StoredMessage {
 /** The last head that {@link ttlOf} was asked for: messages with the same one share the object. */
 let latest: { readonly head: Uint8Array; readonly ttl: number | undefined } | undefined;
 
-/** How long a stored message is to live, milliseconds; undefined: for ever. */
+/** A stored message's time to live in milliseconds; undefined if it never expires. */
 export function ttlOf(head: Uint8Array): number | undefined {
   if (latest?.head !== head) latest = { head, ttl: headerOf(head)?.ttl };
   return latest.ttl;
@@ -96,7 +96,7 @@ export function openStored(stored: StoredMessage): OpenedMessage | undefined {
 
 /** Where a body begins whose content, of so many octets, was cut off; undefined where none was. */
 function startOfBody(head: Uint8Array, length: number): number | undefined {
-  const [short, long] = [head.length - DESCRIPTOR - 2, head.length - DESCRIPTOR - 5];
+  const [short, long] = [head.length - DESCRIPTOR_BYTES - 2, head.length - DESCRIPTOR_BYTES - 5];
   if (length <= 0xff && short >= 0 && head[head.length - 1] === length && isCut(head, short, 0xa0)) return short;
   if (long < 0 || !isCut(head, long, 0xb0)) return undefined;
   return viewOf(head).getUint32(head.length - 4) === length ? long : undefined;
@@ -105,23 +105,23 @@ function startOfBody(head: Uint8Array, length: number): number | undefined {
 /** Whether the head of a data section or of a string stands there; `binary` is the code of a binary of that size. */
 function isCut(head: Uint8Array, at: number, binary: number): boolean {
   if (head[at] !== 0x00 || head[at + 1] !== 0x53) return false;
-  const code = head[at + DESCRIPTOR];
+  const code = head[at + DESCRIPTOR_BYTES];
   return head[at + 2] === DATA ? code === binary : head[at + 2] === VALUE && code === binary + 1;
 }
 
-/** The message that was cut. Throws a CodecError where the parts are none: any NATS client may write such headers. */
+/** Joins head and payload. Throws a CodecError if they are malformed: any NATS client may write such headers. */
 export function fromStored({ head, payload }: StoredMessage): Message {
   return new Message(payload.length === 0 ? head : Buffer.concat([head, payload]));
 }
 
 /** Where the content of a body begins that is one data section or a string; 0 for any other. */
 function contentStart(body: Uint8Array): number {
-  const isBinary = isSection(body, DATA) && (body[DESCRIPTOR] === 0xa0 || body[DESCRIPTOR] === 0xb0);
-  const isString = isSection(body, VALUE) && (body[DESCRIPTOR] === 0xa1 || body[DESCRIPTOR] === 0xb1);
+  const isBinary = isSection(body, DATA) && (body[DESCRIPTOR_BYTES] === 0xa0 || body[DESCRIPTOR_BYTES] === 0xb0);
+  const isString = isSection(body, VALUE) && (body[DESCRIPTOR_BYTES] === 0xa1 || body[DESCRIPTOR_BYTES] === 0xb1);
   if (!isBinary && !isString) return 0;
-  const isShort = (body[DESCRIPTOR] as number) < 0xb0;
-  const start = DESCRIPTOR + (isShort ? 2 : 5);
-  const length = isShort ? body[DESCRIPTOR + 1] : viewOf(body).getUint32(DESCRIPTOR + 1);
+  const isShort = (body[DESCRIPTOR_BYTES] as number) < 0xb0;
+  const start = DESCRIPTOR_BYTES + (isShort ? 2 : 5);
+  const length = isShort ? body[DESCRIPTOR_BYTES + 1] : viewOf(body).getUint32(DESCRIPTOR_BYTES + 1);
   return start + (length ?? 0) === body.length ? start : 0;
 }
 
@@ -132,10 +132,10 @@ function isSection(octets: Uint8Array, code: number): boolean {
 /** The header section's fields; undefined where the message has none, or what is there is malformed. */
 export function headerOf(head: Uint8Array): HeaderFields | undefined {
   if (!isSection(head, HEADER) || head.length < 5) return undefined;
-  const code = head[DESCRIPTOR];
+  const code = head[DESCRIPTOR_BYTES];
   const size = code === 0xc0 ? 2 + (head[4] as number) : code === 0xd0 ? sizeOfList32(head) : 1;
   try {
-    const { value } = decodeValue(head.subarray(0, DESCRIPTOR + size)) as Described;
+    const { value } = decodeValue(head.subarray(0, DESCRIPTOR_BYTES + size)) as Described;
     const [durable, priority, ttl] = value as readonly Value[];
     return {
       durable: typeof durable === "boolean" ? durable : undefined,
@@ -148,7 +148,7 @@ export function headerOf(head: Uint8Array): HeaderFields | undefined {
 }
 
 function sizeOfList32(head: Uint8Array): number {
-  return head.length < 8 ? 1 : 5 + viewOf(head).getUint32(DESCRIPTOR + 1);
+  return head.length < 8 ? 1 : 5 + viewOf(head).getUint32(DESCRIPTOR_BYTES + 1);
 }
 
 function viewOf(octets: Uint8Array): DataView {
