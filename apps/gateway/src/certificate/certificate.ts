@@ -1,7 +1,6 @@
 /**
- * The certificate that the gateway shows to AMQP clients: read from its files, checked, and read again when they change
- * (design: a certificate that is renewed must not cost a connection). Used by boot.ts and ports.ts. Separate because
- * files, their faults and their changes are no matter of a broker, which takes PEM texts.
+ * Reads and validates the gateway's TLS certificate, and reloads it when its files change, so that a renewal closes no
+ * connection. The broker itself takes only PEM text.
  */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { stat } from "node:fs/promises";
@@ -11,12 +10,12 @@ import type { TlsConfig } from "../config/config.ts";
 import { type NamedFile, readNamedFile } from "../config/named-file.ts";
 import type { Logger } from "../log.ts";
 
-/** Milliseconds between two looks at the files; a look is a stat of each. */
-const INTERVAL = 2_000;
-/** A certificate that ends within so many milliseconds is worth a warning. */
-const SOON = 14 * 24 * 3_600_000;
+/** Each poll is one stat per file. */
+const POLL_INTERVAL_MS = 2_000;
+/** A certificate that expires within this time logs a warning. */
+const EXPIRY_WARNING_MS = 14 * 24 * 3_600_000;
 
-/** What the files hold. @throws BootError with the setting that names the file, and the remedy */
+/** Reads the certificate's files. @throws BootError with the setting that names the file, and the remedy */
 export async function readCertificate(files: TlsConfig): Promise<TlsOptions> {
   const [cert, key, ca] = await Promise.all([
     readNamedFile(files.cert),
@@ -62,7 +61,7 @@ export class CertificateWatch {
     this.#files = files;
     this.#log = log;
     this.#serve = serve;
-    this.#timer = setInterval(() => void this.#look(), INTERVAL);
+    this.#timer = setInterval(() => void this.#look(), POLL_INTERVAL_MS);
     this.#timer.unref();
   }
 
@@ -110,14 +109,14 @@ export class CertificateWatch {
       this.#serve(certificate);
       tell(this.#log, certificate, "the certificate is read again: connections from now on are shown it");
     } catch (error) {
-      // Half of a pair may be written yet: the other half changes the files again.
+      // Only one file of the pair may have been written so far; writing the other triggers another reload.
       const why = error instanceof Error ? error.message : String(error);
       this.#log.error(`the certificate stays as it was: ${why}`);
     }
   }
 }
 
-/** What changes when a file is written, replaced, or a link to it is. */
+/** A value that changes when a file is written or replaced, or its symlink changes. */
 async function fingerprint({ cert, key, ca }: TlsConfig): Promise<string> {
   const files = [cert, key, ...(ca === undefined ? [] : [ca])];
   const states = await Promise.all(files.map(({ path }) => stat(path).catch(() => undefined)));
@@ -130,5 +129,5 @@ function tell(log: Logger, { cert }: TlsOptions, what: string): void {
   const fields = { subject: subject?.replaceAll("\n", ", "), validTo, fingerprint: fingerprint256 };
   log.info(fields, what);
   if (left < 0) log.warn(fields, `the certificate ended on ${validTo}: clients will refuse it`);
-  else if (left < SOON) log.warn(fields, `the certificate ends on ${validTo}: renew it`);
+  else if (left < EXPIRY_WARNING_MS) log.warn(fields, `the certificate ends on ${validTo}: renew it`);
 }

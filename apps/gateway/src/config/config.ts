@@ -1,7 +1,6 @@
 /**
- * What the gateway is told to be: the gathered settings read into one `Config`, or one line that names what is wrong.
- * Nothing is looked up, and no file is opened but the configuration file. Used by the commands `serve` and `config`, and
- * by boot.ts, which builds.
+ * Validates the gathered settings into one `Config`, or throws a one-line error that names the bad setting. Performs no
+ * lookups and opens no file except the configuration file.
  */
 import { join, resolve } from "node:path";
 import {
@@ -20,7 +19,7 @@ import { type NamedFile, toFile } from "./named-file.ts";
 import { SETTINGS, type SettingName } from "./settings.ts";
 import { amount, bad, integer, isLoopback, quoted, required, toggle, word } from "./values.ts";
 
-/** How the gateway proves itself to NATS. `seed` is a seed or the path of the file that holds it, and `from` what gives it. */
+/** The gateway's NATS credentials. `seed` is a seed or the path of its file, and `from` names the setting. */
 export type Login =
   | { readonly kind: "none" }
   | { readonly kind: "creds"; readonly file: NamedFile }
@@ -34,7 +33,7 @@ export type NatsConfig =
   | {
       readonly kind: "servers";
       readonly servers: readonly string[];
-      /** Undefined: TLS where the servers ask for it, by the authorities of this machine. */
+      /** Undefined: TLS if the servers require it, verified with the system's CAs. */
       readonly tls: NatsTls | undefined;
       readonly login: Login;
       readonly domain: string | undefined;
@@ -42,17 +41,17 @@ export type NatsConfig =
 
 /** Demands TLS of NATS. The files are PEM. */
 export interface NatsTls {
-  /** Authorities of its certificate; undefined: this machine's. */
+  /** The CAs for the server's certificate; undefined: the system's. */
   readonly ca: NamedFile | undefined;
   /** The gateway's own certificate and its key. */
   readonly identity: { readonly cert: NamedFile; readonly key: NamedFile } | undefined;
-  /** The handshake comes before the server says anything. */
+  /** The TLS handshake precedes the server's INFO. */
   readonly first: boolean;
 }
 
 /** AMQP over TLS. The files are PEM. */
 export interface TlsConfig {
-  /** 0: any free one. */
+  /** 0 selects a free port. */
   readonly port: number;
   readonly cert: NamedFile;
   readonly key: NamedFile;
@@ -69,7 +68,7 @@ export interface DevelopmentTls {
   readonly ca: string;
   /** The certificate, and its key. */
   readonly server: string;
-  /** What clients call this machine beside localhost and its own name. */
+  /** Host names in addition to localhost and the machine's own name. */
   readonly names: readonly string[];
 }
 
@@ -111,19 +110,19 @@ const LOG_LEVELS = ["fatal", "error", "warn", "info", "debug", "trace", "silent"
 /** The least severe lines that are logged. */
 export type LogLevel = (typeof LOG_LEVELS)[number];
 
-/** Everything the gateway is told. Ports are 0 for any free one; sizes are octets. */
+/** The gateway's configuration. Port 0 selects a free port; sizes are in bytes. */
 export interface Config {
   /** `localhost`: both loopback addresses. */
   readonly host: string;
-  /** Of AMQP without TLS; undefined: nobody is served without. */
+  /** The port for AMQP without TLS; undefined if disabled. */
   readonly port: number | undefined;
-  /** AMQP over TLS; undefined: nobody is served so. One of the two is there. */
+  /** AMQP over TLS; undefined if disabled. At least one of `port` and `tls` is set. */
   readonly tls: TlsConfig | undefined;
   /** Load balancers that name their clients by the PROXY protocol: addresses and networks. */
   readonly trustedProxies: readonly string[];
-  /** Undefined: there is none. */
+  /** The listener for health checks and metrics; undefined if disabled. */
   readonly ops: OpsConfig | undefined;
-  /** Undefined: there is none. */
+  /** The management API's listener; undefined if disabled. */
   readonly management: ManagementConfig | undefined;
   readonly nats: NatsConfig;
   /** @deprecated Use `nats`. */
@@ -138,13 +137,13 @@ export interface Config {
   readonly bucket: string;
   /** Which names and routing keys clients may use. */
   readonly names: NameRule;
-  /** What clients are told the server is. */
+  /** The product name announced to clients. */
   readonly product: string;
   /** Copies of stream and bucket; undefined: 1 of new ones, and existing ones keep what they have. */
   readonly streamReplicas: number | undefined;
   /** Octets at which the stream refuses more; undefined: no limit of ours. */
   readonly streamMaxBytes: number | undefined;
-  /** How much of the stream stays behind what queues want; undefined: nothing. */
+  /** How much history the stream keeps after queues have consumed it; undefined: none. */
   readonly streamKeep: Keep | undefined;
   /** `always`: messages are synced to disk before they are confirmed. `interval` by default. */
   readonly sync?: "interval" | "always";
@@ -154,9 +153,9 @@ export interface Config {
   readonly busTimeout?: number;
   /** Processes that share the port. */
   readonly workers: number;
-  /** What clients may have and cost. */
+  /** Resource limits for clients. */
   readonly limits: Partial<Limits>;
-  /** Octets of publishes that NATS has not confirmed before publishers are not read. */
+  /** Bytes of unconfirmed publishes above which the gateway stops reading from publishers. */
   readonly unconfirmed: number;
   readonly logLevel: LogLevel;
   /** Lines to log as warnings before anything is served. */
@@ -220,7 +219,7 @@ export function readStreamSize(given: Gathered): Pick<Config, "streamReplicas" |
   };
 }
 
-/** Where it is served, and what is to be warned of there. @throws BadSetting */
+/** The listen address and its warnings. @throws BadSetting */
 function readHost(
   given: Gathered,
   auth: AuthConfig,
@@ -359,7 +358,7 @@ function readNatsTls(given: Gathered, secure: boolean): NatsTls | undefined {
 }
 
 /** IANA's port of amqps. */
-const AMQPS = 5671;
+const AMQPS_PORT = 5671;
 
 /** Undefined where no certificate is named. @throws BadSetting */
 function readTls(given: Gathered, machine: Machine): TlsConfig | undefined {
@@ -384,7 +383,7 @@ function readTls(given: Gathered, machine: Machine): TlsConfig | undefined {
     throw bad(ca, "is not used while no client certificate is asked for", { instead: "set AMQP_TLS_VERIFY=require" });
   }
   return {
-    port: port === undefined ? AMQPS : integer(port, 0, 65_535),
+    port: port === undefined ? AMQPS_PORT : integer(port, 0, 65_535),
     cert: toFile(cert),
     key: toFile(key),
     ca: ca && toFile(ca),
@@ -462,8 +461,8 @@ function readManagement(given: Gathered): ManagementConfig | undefined {
   return { host: host.text, port: integer(port, 0, 65_535) };
 }
 
-/** Those without a default, and the mode that whoever sets one of them means. */
-const MEANT: readonly (readonly [SettingName, AuthConfig["kind"]])[] = [
+/** Settings without a default, and the auth mode that each one implies. */
+const AUTH_MODE_OF_SETTING: readonly (readonly [SettingName, AuthConfig["kind"]])[] = [
   ["vhosts", "none"],
   ["jwtJwks", "jwt"],
   ["jwtIssuer", "jwt"],
@@ -471,12 +470,12 @@ const MEANT: readonly (readonly [SettingName, AuthConfig["kind"]])[] = [
   ["natsAccounts", "nats"],
 ];
 /** Logins of the gateway to NATS, which the file of accounts holds. */
-const LOGINS = ["natsCreds", "natsUser", "natsPassword", "natsToken", "natsNkey"] as const;
+const NATS_LOGIN_SETTINGS = ["natsCreds", "natsUser", "natsPassword", "natsToken", "natsNkey"] as const;
 
 /** @throws BadSetting */
 function readAuth(given: Gathered): AuthConfig {
   const mode = required(given, "auth");
-  for (const [name, kind] of MEANT) {
+  for (const [name, kind] of AUTH_MODE_OF_SETTING) {
     const alone = given[name];
     const isForServiceBus = kind === "jwt" && mode.text === "none" && given.serviceBusConfig !== undefined;
     if (alone === undefined || mode.text === kind || isForServiceBus) continue;
@@ -488,7 +487,7 @@ function readAuth(given: Gathered): AuthConfig {
   return { kind: "jwt", orgClaim: needed(given, "jwtOrgClaim").text, ...readTokens(given, "AMQP_AUTH=jwt") };
 }
 
-/** Which tokens are taken. @throws BadSetting */
+/** The rules for accepting tokens. @throws BadSetting */
 function readTokens(given: Gathered, by: string): Omit<ServiceBusTokens, "identities"> {
   return {
     keys: keySet(needed(given, "jwtJwks", by)),
@@ -512,7 +511,7 @@ function readNats(given: Gathered): AuthConfig {
     const about = "the embedded nats-server knows no logins";
     throw bad({ text: "", from: "NATS_URL" }, "is missing", { instead: `AMQP_AUTH=nats needs it, for ${about}` });
   }
-  for (const name of LOGINS) {
+  for (const name of NATS_LOGIN_SETTINGS) {
     const other = given[name];
     if (other === undefined) continue;
     throw bad(other, "is one login, and AMQP_AUTH=nats has one for each account", {
@@ -566,7 +565,7 @@ function readWebSocket(given: Gathered): WebSocketConfig | undefined {
   });
 }
 
-/** Keys that somebody on the way can change are nobody's keys. */
+/** Validates the key set's location: keys that can be altered in transit cannot be trusted. */
 function keySet(given: Given): string {
   if (!/^[a-z][a-z0-9+.-]*:\/\//i.test(given.text)) return resolve(given.text);
   const url = URL.parse(given.text);

@@ -17,7 +17,7 @@ import { NeverReady, type Serving, serveNats } from "./process.ts";
 
 /** What an embedded server is started with. */
 export interface EmbeddedOptions {
-  /** The nats-server, as the finder gave it. */
+  /** The path of the nats-server binary. */
   readonly binary: string;
   /** 0 takes any free one, and keeps it through restarts. */
   readonly port: number;
@@ -30,14 +30,14 @@ export interface EmbeddedOptions {
 }
 
 const HOST = "127.0.0.1";
-/** What one message may hold, in octets: body and properties (the server's own default is 1 MiB). */
-const MAX_PAYLOAD = 8 * 1024 * 1024;
+/** Limits body and properties together. The server's default is 1 MiB. */
+const MAX_PAYLOAD_BYTES = 8 * 1024 * 1024;
 /** How often the store is synced to disk. What was confirmed since survives a killed process, not a power cut. */
 const SYNC_INTERVAL = "2m";
-/** After this long a run counts as good, in milliseconds: the next death is restarted at once again. */
-const GOOD_RUN = 30_000;
-/** How long it may take to stop by itself, in milliseconds. */
-const PATIENCE = 8_000;
+/** A run of this length resets the restart backoff. */
+const STABLE_RUN_MS = 30_000;
+/** How long the server may take to shut down gracefully. */
+const STOP_TIMEOUT_MS = 8_000;
 
 /** A nats-server that runs until `stop`. */
 export class EmbeddedServer {
@@ -54,7 +54,7 @@ export class EmbeddedServer {
     this.#claim = claim;
     this.#configFile = configFile;
     this.#serving = serving;
-    this.#kept = this.#keep();
+    this.#kept = this.#supervise();
   }
 
   /**
@@ -92,12 +92,12 @@ export class EmbeddedServer {
     return this.#serving.port;
   }
 
-  /** The process number of the present run, or of the last one. */
+  /** The process ID of the current or last run. */
   get pid(): number {
     return this.#serving.pid;
   }
 
-  /** Stops the server and gives the data folder free. Any number of calls is one stop. */
+  /** Stops the server and releases the data folder. Idempotent. */
   stop(): Promise<void> {
     this.#stopped ??= this.#stop();
     return this.#stopped;
@@ -106,14 +106,14 @@ export class EmbeddedServer {
   async #stop(): Promise<void> {
     this.#stopping.abort();
     this.#serving.signal("SIGTERM");
-    const late = setTimeout(() => this.#serving.signal("SIGKILL"), PATIENCE);
+    const late = setTimeout(() => this.#serving.signal("SIGKILL"), STOP_TIMEOUT_MS);
     await this.#kept;
     clearTimeout(late);
     this.#claim.release();
   }
 
-  /** Starts it again whenever it ends, until it is to stop. */
-  async #keep(): Promise<void> {
+  /** Restarts the server whenever it exits, until `stop` is called. */
+  async #supervise(): Promise<void> {
     const { log, delay: first = 100 } = this.#options;
     const { signal } = this.#stopping;
     let delay = 0;
@@ -121,7 +121,7 @@ export class EmbeddedServer {
     for (;;) {
       const { how } = await this.#serving.ended;
       if (signal.aborted) return;
-      delay = Date.now() - since > GOOD_RUN || delay === 0 ? first : Math.min(delay * 2, first * 50);
+      delay = Date.now() - since > STABLE_RUN_MS || delay === 0 ? first : Math.min(delay * 2, first * 50);
       log.warn({ delay }, `embedded nats-server ${how}: starting it again in ${delay} ms`);
       for (;;) {
         await sleep(delay, undefined, { signal }).catch(() => {});
@@ -162,8 +162,8 @@ function configure(options: EmbeddedOptions, port: number): string {
     `host: "${HOST}"`,
     `port: ${port === 0 ? -1 : port}`,
     'server_name: "amqp-gateway"',
-    `max_payload: ${MAX_PAYLOAD}`,
-    // Each answer and each acknowledgement has a subject of its own, which no cache knows: a twentieth more messages without it.
+    `max_payload: ${MAX_PAYLOAD_BYTES}`,
+    // Replies and acks have unique subjects that always miss the cache; disabling it gains 5 % throughput.
     "disable_sublist_cache: true",
     "jetstream {",
     `  store_dir: ${JSON.stringify(dataDir)}`,

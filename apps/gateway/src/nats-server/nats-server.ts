@@ -26,10 +26,10 @@ export interface FoundNatsServer {
   readonly from: string;
 }
 
-/** What the finder looks at. All has a default; tests set it. */
+/** Where to search for a nats-server. Every option has a default. */
 export interface FindOptions {
   readonly env?: NodeJS.ProcessEnv;
-  /** Told each thing worth a line: an old server that is skipped, a fetch that begins. */
+  /** Receives progress messages, such as a skipped old server or the start of a download. */
   readonly tell?: (line: string) => void;
   /** Where fetched servers are kept. */
   readonly cache?: string;
@@ -73,7 +73,7 @@ export async function findNatsServer(options: FindOptions = {}): Promise<FoundNa
   );
 }
 
-/** A name set by hand is meant: another server in its place would hide the mistake. */
+/** An explicit path has no fallback: using another server would hide the mistake. */
 async function fromVariable(path: string): Promise<FoundNatsServer> {
   const asked = await askVersion(path);
   if ("version" in asked) return { path, version: asked.version, from: "NATS_SERVER_BIN" };
@@ -135,7 +135,7 @@ async function fromFetch(
   return undefined;
 }
 
-/** Moves a fetched binary to its place in one step, for another process may fetch at the same time. */
+/** Moves a fetched binary into the cache atomically, since another process may be fetching too. */
 async function keep(binary: string, folder: string, cache: string, version: string): Promise<string> {
   if (!binary.startsWith(folder)) return binary;
   const place = join(cache, version);

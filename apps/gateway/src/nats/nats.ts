@@ -1,8 +1,7 @@
 /**
- * The gateway's connections to NATS. Two of them (design: more than 64 MiB pending closes a connection as a slow
- * consumer, and that must not take the confirms with it): one for publishes and the topology, one for deliveries. What
- * NATS answers while the gateway boots is put into one line with a remedy. The only file here that knows the NATS
- * client; boot.ts hands the connections on to the packages.
+ * The gateway's two NATS connections: one for publishes and the topology, one for deliveries. NATS closes a connection
+ * with more than 64 MiB pending as a slow consumer, and that must not lose publisher confirms. NATS errors during boot
+ * become one line with a remedy.
  */
 import { randomUUID } from "node:crypto";
 import { readFileSync } from "node:fs";
@@ -48,24 +47,23 @@ export interface NatsAddress {
 export interface NatsConnections {
   /** Publishes, JetStream's API, the topology. */
   readonly publishing: NatsConnection;
-  /** Pulls and what they bring. */
+  /** Pull requests and deliveries. */
   readonly delivering: NatsConnection;
-  /** Closes both, once; what is still to be sent is sent. */
+  /** Flushes and closes both connections. Idempotent. */
   close(): Promise<void>;
 }
 
-/** How long a server may take to answer while the gateway boots, in milliseconds. */
-const TIMEOUT = 5_000;
-/** The same while a client waits for its login, where there is another server to ask. */
-const LOGIN_TIMEOUT = 2_000;
-/** Before it is asked again, milliseconds. */
-const PAUSE = 500;
+/** How long a server may take to accept a connection, answer at boot, or drain. */
+const SERVER_TIMEOUT_MS = 5_000;
+/** The timeout during a client's login, if there is another server to try. */
+const LOGIN_TIMEOUT_MS = 2_000;
+const RETRY_DELAY_MS = 500;
 
 async function connecting(address: NatsAddress): Promise<ConnectionOptions> {
   return {
     servers: [...address.servers],
-    timeout: TIMEOUT,
-    // Once it has been there NATS is waited for: clients are held meanwhile, not thrown out.
+    timeout: SERVER_TIMEOUT_MS,
+    // After the first connect, reconnect indefinitely: clients are paused meanwhile, not disconnected.
     maxReconnectAttempts: -1,
     reconnectTimeWait: 250,
     reconnectJitter: 100,
@@ -79,20 +77,23 @@ async function connecting(address: NatsAddress): Promise<ConnectionOptions> {
   };
 }
 
-/** The client would first try the server again that it has just lost, which may take {@link TIMEOUT} to fail. */
+/** The client would first try the server again that it has just lost, which may take {@link SERVER_TIMEOUT_MS} to fail. */
 const leastRecentlyTried: ReconnectToServerHandler = (servers) =>
   servers.reduce((first, other) => (other.lastConnect < first.lastConnect ? other : first));
 
-/** What connects to that server as a client's login. What it rejects with is the client library's: the broker reads it. */
+/**
+ * Returns a function that connects with a client's login. It rejects with the NATS client's error, which the broker
+ * reads.
+ */
 export function dialer(address: NatsAddress, log: Logger): (login: NatsLogin) => Promise<NatsPair> {
-  const timeout = address.servers.length > 1 ? LOGIN_TIMEOUT : TIMEOUT;
+  const timeout = address.servers.length > 1 ? LOGIN_TIMEOUT_MS : SERVER_TIMEOUT_MS;
   return async (login) =>
     await connectBoth({ ...(await connecting(address)), ...authenticationAs(login), timeout }, "client ", log);
 }
 
 /**
  * Two connections, for publishes and for deliveries. Both at once: one that tries a silent server of a cluster first needs
- * {@link TIMEOUT} more, and a client that logs in waits for them. `whose`: goes before their names.
+ * {@link SERVER_TIMEOUT_MS} more, and a client that logs in waits for them. `whose`: goes before their names.
  */
 async function connectBoth(options: ConnectionOptions, whose: string, log: Logger): Promise<NatsConnections> {
   const open = async (use: string): Promise<NatsConnection> => {
@@ -115,7 +116,7 @@ async function connectBoth(options: ConnectionOptions, whose: string, log: Logge
   }
 }
 
-/** A NATS server that takes any login makes every client somebody it is not. @throws BootError */
+/** Refuses a NATS server that accepts any login, since clients would not be authenticated. @throws BootError */
 export async function checkLogins(address: NatsAddress): Promise<void> {
   const stranger = { user: randomUUID(), pass: randomUUID() };
   const connection = await connect({ ...(await connecting(address)), ...stranger, reconnect: false }).catch(
@@ -130,11 +131,11 @@ export async function checkLogins(address: NatsAddress): Promise<void> {
 }
 
 /**
- * Connects, and looks whether it can carry AMQP.
- * @param patience milliseconds that a cluster may take to elect who answers for JetStream
+ * Connects, and checks that the server can carry AMQP.
+ * @param electionTimeoutMs milliseconds that a cluster may take to elect who answers for JetStream
  * @throws BootError
  */
-export async function connectNats(address: NatsAddress, log: Logger, patience = 0): Promise<NatsConnections> {
+export async function connectNats(address: NatsAddress, log: Logger, electionTimeoutMs = 0): Promise<NatsConnections> {
   const options: ConnectionOptions = { ...(await connecting(address)), ...(await authentication(address.login)) };
   let connections: NatsConnections | undefined;
   try {
@@ -148,8 +149,8 @@ export async function connectNats(address: NatsAddress, log: Logger, patience = 
       );
     }
     const isClustered = publishing.info?.cluster !== undefined;
-    await untilAnswered(isClustered ? patience : 0, log, () =>
-      jetstreamManager(publishing, { ...(address.domain && { domain: address.domain }), timeout: TIMEOUT }),
+    await retryUntilAnswered(isClustered ? electionTimeoutMs : 0, log, () =>
+      jetstreamManager(publishing, { ...(address.domain && { domain: address.domain }), timeout: SERVER_TIMEOUT_MS }),
     );
     return connections;
   } catch (error) {
@@ -158,23 +159,22 @@ export async function connectNats(address: NatsAddress, log: Logger, patience = 
   }
 }
 
-/** Nobody leads JetStream, or the stream, just now. */
-function isUnled({ code }: JetStreamApiError): boolean {
+/** Whether JetStream or the stream currently has no leader. */
+function isLeaderless({ code }: JetStreamApiError): boolean {
   return code === 10008 || code === 10009;
 }
 
-/** Asks again what was not answered in time. */
-async function untilAnswered(patience: number, log: Logger, ask: () => Promise<unknown>): Promise<void> {
-  for (let end = performance.now() + patience, tries = 1; ; tries++) {
+async function retryUntilAnswered(electionTimeoutMs: number, log: Logger, ask: () => Promise<unknown>): Promise<void> {
+  for (let end = performance.now() + electionTimeoutMs, tries = 1; ; tries++) {
     try {
       await ask();
       return;
     } catch (error) {
-      const isPassing = error instanceof TimeoutError || (error instanceof JetStreamApiError && isUnled(error));
+      const isPassing = error instanceof TimeoutError || (error instanceof JetStreamApiError && isLeaderless(error));
       if (!isPassing || performance.now() > end) throw error;
       if (tries === 1) log.warn("JetStream does not answer: the servers may be about to elect a leader; trying again");
     }
-    await sleep(PAUSE);
+    await sleep(RETRY_DELAY_MS);
   }
 }
 
@@ -215,7 +215,7 @@ export function explain(error: unknown, servers: readonly string[], step?: strin
     const remedy = "start nats-server with -js, enable it for this account, or correct NATS_JS_DOMAIN";
     return new BootError(`JetStream is off on the NATS server at ${where}${during}`, remedy, because);
   }
-  if (api !== undefined && isUnled(api)) {
+  if (api !== undefined && isLeaderless(api)) {
     const remedy = "start the majority of its servers, and see nats server report jetstream";
     return new BootError(
       `JetStream has no leader on the NATS server at ${where}${during} (${api.message})`,
@@ -248,7 +248,7 @@ export function explain(error: unknown, servers: readonly string[], step?: strin
   }
   if (step !== undefined && !(is(RequestError) ?? is(TimeoutError))) return error;
   const last = causes.at(-1)?.message || "no answer";
-  // With TLS 1.3 a server hangs up on who has no certificate without saying why.
+  // With TLS 1.3, a server disconnects a client that has no certificate without giving a reason.
   const secure = servers.some((server) => server.startsWith("tls:"));
   const certificate = secure ? "set NATS_CERT and NATS_KEY where it asks for a client certificate, " : "";
   const remedy = `start it, correct NATS_URL, ${certificate}or unset NATS_URL to run the embedded one`;
@@ -284,8 +284,8 @@ async function authentication(login: Login): Promise<{ authenticator?: Authentic
 const SEED = /^S[A-Z2-7]{57}(?=\s*$)/;
 
 /**
- * What a file holds at each connect, because a login that expires is renewed there. While it is missing or half written: what it
- * held before.
+ * Rereads a credentials file at each connect, because expiring logins are renewed there. Uses the previous content
+ * while the file is missing or partly written.
  */
 function latest(path: string, first: string, whole: RegExp): () => Uint8Array {
   let text = first;
@@ -293,7 +293,7 @@ function latest(path: string, first: string, whole: RegExp): () => Uint8Array {
     try {
       text = whole.exec(readFileSync(path, "utf8"))?.[0] ?? text;
     } catch {
-      // It is being replaced.
+      // The file is being replaced.
     }
     return new TextEncoder().encode(text);
   };
@@ -314,7 +314,7 @@ async function readSeed(file: string, from: string): Promise<string> {
   try {
     return await readFile(file, "utf8");
   } catch (error) {
-    // Not the file's name: where a seed was meant, that would show it.
+    // Omit the file name: it may be a mistyped seed.
     throw new BootError(`${from} is no seed, and no file that can be read (${codeOf(error)})`, "correct it");
   }
 }
@@ -327,15 +327,15 @@ async function logStatus(connection: NatsConnection, log: Logger): Promise<void>
   }
 }
 
-/** Also those that are still being opened. */
+/** Also closes connections that are still opening. */
 async function closeAll(connections: readonly Promise<NatsConnection>[]): Promise<void> {
   await Promise.allSettled(
     connections.map(async (opening) => {
       const connection = await opening;
       if (connection.isClosed()) return;
-      // A drain needs NATS; without it the close is what is left.
+      // Draining needs a reachable server; otherwise just close.
       const drained = connection.drain().catch(() => connection.close());
-      const late = new Promise<void>((resolve) => setTimeout(resolve, TIMEOUT).unref());
+      const late = new Promise<void>((resolve) => setTimeout(resolve, SERVER_TIMEOUT_MS).unref());
       await Promise.race([drained, late]);
       await connection.close();
     }),
