@@ -69,8 +69,12 @@ describe("basic.consume", () => {
     const connection = await connect();
     const [one, two] = [await openChannel(connection), await openChannel(connection)];
     const queue = await newQueue(one);
-    await consume(one, queue, { consumerTag: "mine" });
-    await consume(two, queue, { consumerTag: "mine" });
+    for (const channel of [one, two]) {
+      await channel.prefetch(1);
+      const consumer = await consume(channel, queue, { consumerTag: "mine" });
+      channel.sendToQueue(queue, Buffer.from("a"));
+      expect([consumer.tag, await consumer.received(1)]).toEqual(["mine", ["a"]]);
+    }
   });
 
   it("refuses a queue that does not exist with 404", async () => {
