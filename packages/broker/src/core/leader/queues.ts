@@ -18,7 +18,7 @@ import { checkQuorum, type QueueSpec } from "../specs.ts";
 import type { ConsumerFilters, QueueCleanup } from "./bindings.ts";
 import type { Exchanges } from "./exchanges.ts";
 import { FormerQueues } from "./former-queues.ts";
-import type { SingleCopyQueues } from "./single-copy.ts";
+import { endsWithServer, type SingleCopyQueues } from "./single-copy.ts";
 import type { SubscriptionRegistry } from "./subscriptions.ts";
 
 export class Queues {
@@ -425,10 +425,11 @@ export class QueueLifecycle {
         await topology.sync();
         // An earlier leader has just created that queue.
         if (topology.queue(queue.name) !== undefined) throw error;
-        // Only the single copy that was just requested may be deleted unseen: any other could be a NATS client's.
-        const present = isUnanswered(error)
-          ? await jetstream.consumerState(queue.name, true).catch(() => undefined)
-          : await jetstream.consumerState(queue.name);
+        const present = await jetstream.consumerState(queue.name, true).catch(async (silence: unknown) => {
+          // A single copy on a dead server never answers. Unless this name may have had one, it could be a NATS client's consumer.
+          if (!endsWithServer(record) && !(await topology.wasDeleted(queue.name))) throw silence;
+          return undefined;
+        });
         if (present?.queueId === 0) return refuse("native-consumer", { queue: queue.name });
         await jetstream.deleteConsumer(queue.name, election.leaseCheck);
       }

@@ -14,7 +14,7 @@ const PAUSE = 1_000;
 const SINGLE_COPY_COOLDOWN_MS = 600_000;
 
 /** As in RabbitMQ: a classic queue that is not durable, and an exclusive one, end with their node. */
-function endsWithServer({ durable, exclusive }: QueueRecord): boolean {
+export function endsWithServer({ durable, exclusive }: QueueRecord): boolean {
   return !durable || exclusive !== null;
 }
 
