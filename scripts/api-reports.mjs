@@ -2,8 +2,8 @@
  * What each package exports, as files in api/: a change that breaks its users shows in the diff of a review.
  *
  * `node scripts/api-reports.mjs` writes them after a build; with `--check`, as `npm run check` runs it, it fails where one
- * differs. In either case every export
- * needs a comment. By API Extractor, which reads the declarations that are published.
+ * differs. In either case every export needs a comment, and every type in a public signature must be exported.
+ * By API Extractor, which reads the declarations that are published.
  */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -47,7 +47,7 @@ function faultsOf(folder, temporary) {
         extractorMessageReporting: {
           default: { logLevel: "none" },
           // A type that exports mention, and that nobody can import.
-          "ae-forgotten-export": { logLevel: "none", addToApiReportFile: true },
+          "ae-forgotten-export": { logLevel: "error", addToApiReportFile: false },
         },
         tsdocMessageReporting: { default: { logLevel: "none" } },
       },

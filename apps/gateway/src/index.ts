@@ -5,11 +5,35 @@
 export { boot, type Gateway } from "./boot.ts";
 export { BootError } from "./boot-error.ts";
 export type { BusConfig } from "./config/bus-config.ts";
-export type { Config, Login, LogLevel, NatsConfig } from "./config/config.ts";
+export type {
+  AuthConfig,
+  Config,
+  DevelopmentTls,
+  LOG_LEVELS,
+  Login,
+  LogLevel,
+  ManagementConfig,
+  NatsConfig,
+  NatsTls,
+  OpsConfig,
+  ServiceBusConfig,
+  TlsConfig,
+  WebSocketConfig,
+} from "./config/config.ts";
 export type { Machine } from "./config/folders.ts";
+export type { NamedFile } from "./config/named-file.ts";
 export { type Command, parseConfig } from "./config/parse.ts";
 export type { Setting, SettingName } from "./config/settings.ts";
 export { type LegacyConfig, type ParsedConfig, SETTINGS } from "./deprecated.ts";
 export { type EmbeddedOptions, EmbeddedServer } from "./embedded/embedded.ts";
 export { createLog, type Logger } from "./log.ts";
-export { type FindOptions, type FoundNatsServer, findNatsServer, MINIMUM_VERSION } from "./nats-server/nats-server.ts";
+export {
+  type Fetcher,
+  type FindOptions,
+  type FoundNatsServer,
+  findNatsServer,
+  MINIMUM_VERSION,
+} from "./nats-server/nats-server.ts";
+export type { Reporting } from "./ops/listener.ts";
+export type { Detail as ReportDetail, QueueCounts, Report, VirtualHostCounts } from "./ops/report.ts";
+export type { Ports } from "./ports.ts";

@@ -8,8 +8,14 @@
 import type { BrokerOptions, RunningBroker } from "./boot/open.ts";
 
 export type { NameRule } from "@amqp/translator";
-export { type Credentials, isLoginRefused, type LoginRefused } from "./auth/authenticator.ts";
-export { ALGORITHMS as TOKEN_ALGORITHMS } from "./auth/jwt.ts";
+export {
+  type AuthenticatedUser,
+  type Authenticator,
+  type Credentials,
+  isLoginRefused,
+  type LoginRefused,
+} from "./auth/authenticator.ts";
+export { ALGORITHMS as TOKEN_ALGORITHMS, type TokenRules } from "./auth/jwt.ts";
 export type { BrokerStatistics, StreamStatus, VirtualHostStatus } from "./boot/monitor.ts";
 export {
   type AuthOptions,
@@ -22,10 +28,15 @@ export {
 } from "./boot/open.ts";
 export { type AccountsOptions, type NatsLogin, type NatsPair, openAccounts } from "./boot/open-accounts.ts";
 export type { BrokerManagement, ManagementUser } from "./boot/open-management.ts";
+export type { Credit, CreditWaiter } from "./core/credit.ts";
+export type { PublishOutcome, PublishSink } from "./core/jetstream.ts";
+export type { Delivery, MessageFormat, Outcome, Properties as EncodedProperties } from "./core/message.ts";
 export type {
   ChannelReport,
+  ConnectionDescription,
   ConnectionReport,
   ConsumerReport,
+  DescribedConnection,
   ExchangeReport,
   GatewayReport,
   Gathered,
@@ -36,7 +47,24 @@ export type {
 } from "./core/monitoring/reports.ts";
 export type { TracedMessage, Tracer } from "./core/monitoring/tracer.ts";
 export type { Keep } from "./core/retention/trim-pace.ts";
-export type { BindingSpec, QueueCounts } from "./core/virtual-host.ts";
+export type { ExchangeSpec, QueueSpec } from "./core/specs.ts";
+export type { CommitOutcome, Settlement } from "./core/transaction.ts";
+export type {
+  BindingSpec,
+  Browser,
+  Client,
+  FrontEnd,
+  Published,
+  QueueCounts,
+  QueueDescription,
+  Route,
+  RoutedMessage,
+  SubscribeOptions,
+  Subscriber,
+  Subscription,
+  VirtualHost,
+  Watcher,
+} from "./core/virtual-host.ts";
 export {
   type BusLogin,
   type BusPair,
@@ -65,6 +93,7 @@ export type {
 export { NotStored } from "./management/management.ts";
 export type { Preview, Previewer } from "./management/preview.ts";
 export type { JsonObject } from "./message/json.ts";
+export type { NatsConnections } from "./nats/connection/connection.ts";
 export { WINDOW_OCTETS as UNCONFIRMED_OCTETS } from "./nats/in-flight.ts";
 export type { LatencyCounts } from "./nats/latency.ts";
 export { type InspectOptions, inspectStorage, type StorageReport } from "./nats/provision/deployment.ts";
@@ -77,6 +106,7 @@ export {
   type Refusal,
   type RefusalName,
   type RefusalRow,
+  type Scope as RefusalScope,
 } from "./refusals.ts";
 export type { ConnectionStatistics, ProtocolName } from "./server/connection-registry.ts";
 export type { Limits } from "./server/limits.ts";
@@ -101,7 +131,7 @@ export type { EntityDescription, EntityKind, Properties } from "./servicebus/ent
 export { type EntityFile, EntityFileError, parseEntityFile } from "./servicebus/entities/file.ts";
 export type { CorrelationFilter, RuleDescription } from "./servicebus/entities/rule.ts";
 export type { Parameters, PropertyValue, TypedText } from "./servicebus/entities/rule-values.ts";
-export type { TrafficCounts } from "./traffic.ts";
+export type { Traffic, TrafficCounts } from "./traffic.ts";
 
 // These two aliases would be an import cycle in deprecated.ts, which boot/open.ts imports.
 

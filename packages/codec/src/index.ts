@@ -30,6 +30,7 @@ export {
   type PropertyName,
   type PropertyValue,
   peekProperty,
+  type Row as PropertyRow,
   replaceProperty,
   type ShortstrName,
 } from "./properties.ts";
@@ -46,7 +47,7 @@ export {
   getField,
   TABLE_DEPTH_MAX,
 } from "./table.ts";
-export { type Direction, readTrace, type TraceEntry, type TraceOptions } from "./trace.ts";
+export { type Direction, readTrace, type TraceEntry, type TraceOptions, type TraceOrigin } from "./trace.ts";
 export type {
   ClassName,
   ClassOf,
@@ -56,9 +57,13 @@ export type {
   EncodableTypes,
   FieldsInput,
   FieldsOf,
+  MayCome as CanSend,
   Method,
   MethodName,
   MethodOf,
   MethodsOf,
+  Reserved as ReservedField,
+  Rows as MethodFieldRows,
+  Table as MethodTable,
 } from "./types.ts";
 export { type BodyPieces, Writer } from "./writer.ts";

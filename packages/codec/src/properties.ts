@@ -28,7 +28,8 @@ export const PROPERTIES = [
   ["clusterId", "shortstr"],
 ] as const;
 
-type Row = (typeof PROPERTIES)[number];
+/** One entry of {@link PROPERTIES}. */
+export type Row = (typeof PROPERTIES)[number];
 type PropertyType = Row[1];
 
 /** The name of a property. */

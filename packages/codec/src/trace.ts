@@ -21,7 +21,8 @@ export interface TraceOptions {
   readonly maxFrameSize?: number;
 }
 
-interface TraceOrigin {
+/** The direction and channel of a trace entry. */
+export interface TraceOrigin {
   readonly direction?: Direction;
   readonly channel: number;
 }

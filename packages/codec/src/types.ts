@@ -33,7 +33,8 @@ export interface EncodableTypes extends Record<WireType, unknown> {
   readonly timestamp: bigint | number;
 }
 
-type Table = typeof METHODS;
+/** The type of the method table. */
+export type Table = typeof METHODS;
 
 /** `"connection.start" | … | "confirm.select-ok"`: class and method as the standard spells them. */
 export type MethodName = keyof Table;
@@ -44,7 +45,8 @@ export type ClassOf<N extends MethodName> = N extends `${infer Class}.${string}`
 /** `"connection" | "channel" | "access" | "exchange" | "queue" | "basic" | "tx" | "confirm"`. */
 export type ClassName = ClassOf<MethodName>;
 
-type MayCome<F extends Sender, From extends Sender> = From extends "both"
+/** Whether a peer of kind `From` may send a method whose sender is `F`. */
+export type MayCome<F extends Sender, From extends Sender> = From extends "both"
   ? true
   : F extends From | "both"
     ? true
@@ -63,7 +65,8 @@ export type ContentMethodName = {
   [N in MethodName]: Table[N] extends { readonly content: true } ? N : never;
 }[MethodName];
 
-type Rows<N extends MethodName> = Table[N]["fields"][number];
+/** The field definitions of `N`, as a union. */
+export type Rows<N extends MethodName> = Table[N]["fields"][number];
 
 /** The fields of a method as decoded, by their names in camelCase. */
 export type FieldsOf<N extends MethodName> = {
@@ -71,7 +74,8 @@ export type FieldsOf<N extends MethodName> = {
 };
 
 // The standard's reserved fields, and those that no peer reads any more: zero or empty where left out.
-type Reserved = "ticket" | "outOfBand" | "channelId" | "capabilities" | "insist" | "knownHosts" | "clusterId";
+/** The names of the reserved method fields. */
+export type Reserved = "ticket" | "outOfBand" | "channelId" | "capabilities" | "insist" | "knownHosts" | "clusterId";
 
 /** The fields of a method as the encoder takes them; reserved ones may be left out and are then zero or empty. */
 export type FieldsInput<N extends MethodName> = {

@@ -43,9 +43,12 @@ export interface FieldInput extends Omit<FieldContent, "error" | "source" | "tar
   outcome: Input<Member<"outcome">>;
 }
 
-type Rows<N extends CompositeName> = (typeof DESCRIBED)[N]["fields"][number];
-type Mandatory<R extends FieldRow> = Extract<R, readonly [string, string, "required"]>;
-type Holds<T, Types> = T extends keyof Types ? Types[T] : never;
+/** The field definitions of `N`, as a union. */
+export type Rows<N extends CompositeName> = (typeof DESCRIBED)[N]["fields"][number];
+/** The mandatory fields among the definitions `R`. */
+export type Mandatory<R extends FieldRow> = Extract<R, readonly [string, string, "required"]>;
+/** The value type that `Types` assigns to the wire type `T`. */
+export type Holds<T, Types> = T extends keyof Types ? Types[T] : never;
 
 /** A composite as it is read: every field is there, undefined where it is null and has no default. */
 export type Composite<N extends CompositeName> = {
@@ -64,7 +67,8 @@ export type FieldsOf<N extends CompositeName> = {
 /** A composite as it is written. */
 export type Input<N extends CompositeName> = { [C in N]: { readonly type: C } & FieldsOf<C> }[N];
 
-type Member<P extends Provided> = (typeof PROVIDERS)[P][number];
+/** The names of the types that provide the archetype `P`. */
+export type Member<P extends Provided> = (typeof PROVIDERS)[P][number];
 
 /** Opens the connection (2.7.1). */
 export type Open = Composite<"open">;

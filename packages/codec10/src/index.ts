@@ -11,16 +11,22 @@ export type {
   Detach,
   Disposition,
   End,
+  FieldContent,
+  FieldInput,
   FieldsOf,
   Flow,
   Header,
+  Holds as ValueOfType,
   Input,
+  Mandatory as MandatoryField,
+  Member as ProviderName,
   MessageId,
   Open,
   Outcome,
   Performative,
   PerformativeInput,
   Properties,
+  Rows as CompositeFieldRows,
   SaslChallenge,
   SaslInit,
   SaslMechanisms,
@@ -59,6 +65,7 @@ export {
 } from "./frame-writer.ts";
 export { decodeFrame, type Frame, type FrameLimits, FrameReader, type ProtocolHeader } from "./frames.ts";
 export {
+  type AnnotationsPatch,
   type Body,
   dataSectionHead,
   encodeMessage,
@@ -66,6 +73,7 @@ export {
   type MessageInput,
   type MessagePart,
   type MessagePatch,
+  type RUNS,
 } from "./message.ts";
 export { type DecodeLimits, decodeExact, decodeValue, elements } from "./reader.ts";
 export { descriptorSymbol, toComposite, toDescribed } from "./table.ts";
@@ -74,9 +82,11 @@ export {
   type CompositeName,
   DESCRIBED,
   type DescribedName,
+  type FieldRow,
   PRIMITIVES,
   PROVIDERS,
   type PrimitiveName,
+  type Provided,
 } from "./types.ts";
 export {
   type ArrayContent,

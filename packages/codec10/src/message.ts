@@ -12,7 +12,7 @@ import type { Entries, Value } from "./values.ts";
 import { put, putValue, written } from "./writer.ts";
 
 /** The runs of a message in order; the body is one or several sections of one kind. */
-const RUNS = [
+export const RUNS = [
   "header",
   "delivery-annotations",
   "message-annotations",

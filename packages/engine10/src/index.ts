@@ -4,6 +4,7 @@ export type {
   AttachFields,
   IncomingDelivery,
   Link,
+  LinkBase,
   OutgoingDelivery,
   Receiver,
   Sender,
@@ -33,4 +34,4 @@ export type {
 export type { ClientSecurity, ServerSecurity } from "./handshake.ts";
 export { type ErrorInput, errorOf, type StateInput } from "./inputs.ts";
 export { DEFAULT_LIMITS, type Limits } from "./limits.ts";
-export { LinkRegistry } from "./registry.ts";
+export { LinkRegistry, type NamedLink } from "./registry.ts";

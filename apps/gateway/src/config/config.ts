@@ -106,7 +106,8 @@ export interface WebSocketConfig {
   readonly origins: readonly string[];
 }
 
-const LOG_LEVELS = ["fatal", "error", "warn", "info", "debug", "trace", "silent"] as const;
+/** The log levels, most severe first. */
+export const LOG_LEVELS = ["fatal", "error", "warn", "info", "debug", "trace", "silent"] as const;
 /** The least severe lines that are logged. */
 export type LogLevel = (typeof LOG_LEVELS)[number];
 

@@ -22,6 +22,7 @@ export interface MetricValue {
   readonly metricName?: string;
 }
 
+/** The health and statistics of one gateway process. */
 export interface Report {
   /** Why it cannot serve clients now; empty: it can. */
   readonly problems: readonly string[];
@@ -36,6 +37,7 @@ export interface Report {
   readonly process: readonly object[];
 }
 
+/** The exchange and queue counts of one virtual host. */
 export interface VirtualHostCounts {
   readonly vhost: string;
   readonly exchanges: number;

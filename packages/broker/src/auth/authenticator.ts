@@ -40,6 +40,7 @@ export interface AuthenticatedUser {
   leave(): void;
 }
 
+/** Checks logins and finds each user's virtual host. */
 export interface Authenticator {
   /** Lets in who does not say who it is: by SASL's ANONYMOUS, or without SASL. */
   readonly acceptsAnonymous?: boolean;

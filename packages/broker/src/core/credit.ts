@@ -12,6 +12,7 @@ export interface CreditWaiter {
 /** More than is ever granted. */
 const EVER = 2 ** 52;
 
+/** Counts the deliveries that a consumer may still receive. */
 export class Credit {
   #left: number;
   #paused: boolean = false;

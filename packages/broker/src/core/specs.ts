@@ -2,6 +2,7 @@
 import type { QueuePolicy } from "@amqp/topology";
 import { type Refusal, refuse } from "../refusals.ts";
 
+/** An exchange as a client declares it. */
 export interface ExchangeSpec {
   readonly name: string;
   /** As the client sent it; an unknown type is refused. */
@@ -15,6 +16,7 @@ export interface ExchangeSpec {
   readonly alternate?: string | undefined;
 }
 
+/** A queue as a client declares it. */
 export interface QueueSpec {
   /** Empty: a name is generated. */
   readonly name: string;

@@ -88,12 +88,14 @@ export interface Subscriber {
 /** A message as it was published: what a filter decides by. */
 export type Published = Pick<Delivery, "exchange" | "routingKey" | "properties" | "format" | "body">;
 
+/** Receives copies of published messages without consuming them. */
 export interface Watcher {
   received(message: Published): void;
   /** NATS does not permit it: nothing comes. */
   failed(error: Error): void;
 }
 
+/** The options of a subscription to a queue. */
 export interface SubscribeOptions {
   /** False: a delivery is complete once it is sent (`no-ack`). */
   readonly acknowledge: boolean;
@@ -114,6 +116,7 @@ export interface SubscribeOptions {
   readonly accepts?: (message: Published) => boolean;
 }
 
+/** An active subscription to a queue. */
 export interface Subscription {
   /**
    * No delivery after this call. Resolves when the queue is deleted, if it is auto-delete and this was its last
@@ -140,6 +143,7 @@ export interface Browser {
   close(): void;
 }
 
+/** The operations on a virtual host, independent of the client's protocol. */
 export interface VirtualHost {
   /** `connection` is asked when somebody wants to see it; absent for a client that has none. */
   openClient(connection?: DescribedConnection): Client;

@@ -21,6 +21,7 @@ export interface ConnectionsListener extends Pick<JetStreamListener, "disconnect
   denied(use: ConnectionUse, subject: string): void;
 }
 
+/** The NATS connections that a broker uses. */
 export interface NatsConnections {
   /** Carries publishes only. Both should reconnect forever (`maxReconnectAttempts: -1`); the caller closes them. */
   readonly publishing: NatsConnection;
