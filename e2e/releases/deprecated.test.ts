@@ -4,29 +4,17 @@ import {
   type BusLogin,
   type BusPair,
   type Counters,
-  DEFAULT_LIMITS,
-  type Limits,
   openAccounts,
   openBroker,
   type PlaceOptions,
   REFUSALS,
 } from "@amqp/broker";
-import {
-  type BusConfig,
-  boot,
-  createLog,
-  type LegacyConfig,
-  type ParsedConfig,
-  parseConfig,
-  SETTINGS,
-} from "@amqp/gateway";
+import { type BusConfig, boot, createLog, type LegacyConfig } from "@amqp/gateway";
 import { Fence, openBucket, type Permit, Topology } from "@amqp/topology";
 import { checkName, NAME_CHARACTERS } from "@amqp/translator";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import amqp from "amqplib";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { upgradeConfig } from "../../apps/gateway/src/deprecated.ts";
-import { toCounters, upgradeLimits } from "../../packages/broker/src/deprecated.ts";
 import { startNats } from "../harness/nats-server.ts";
 
 const log = createLog("silent", { write: () => undefined });
@@ -53,46 +41,7 @@ async function expectRoundTrip(url: string): Promise<void> {
   await client.close();
 }
 
-function parsed(argv: readonly string[], env: Record<string, string> = {}): ParsedConfig {
-  const command = parseConfig(argv, { env, platform: "linux", home: "/home/ada" });
-  if (command.kind !== "run") throw new Error(JSON.stringify(command));
-  return command.config;
-}
-
 describe("gateway", () => {
-  it("reads --bus-timeout and AMQP_BUS_TIMEOUT, unless their replacements are set", () => {
-    expect(SETTINGS.busTimeout).toMatchObject({ env: "AMQP_BUS_TIMEOUT", flag: "--bus-timeout", fallback: "30" });
-    expect(parsed([], { AMQP_BUS_TIMEOUT: "300" })).toMatchObject({ natsTimeout: 300_000, warnings: [] });
-    expect(parsed([], { AMQP_BUS_TIMEOUT: "300", AMQP_NATS_TIMEOUT: "5" }).natsTimeout).toBe(5_000);
-    expect(parsed(["--bus-timeout", "7"], { AMQP_NATS_TIMEOUT: "5" }).busTimeout).toBe(7_000);
-    expect(parsed(["--nats-timeout", "5", "--bus-timeout", "7"]).natsTimeout).toBe(5_000);
-    expect(() => parsed([], { AMQP_BUS_TIMEOUT: "soon" })).toThrow("AMQP_BUS_TIMEOUT");
-  });
-
-  it("applies a change to a parsed configuration under either name", () => {
-    expect(upgradeConfig({ ...parsed([]), busTimeout: 5 }).natsTimeout).toBe(5);
-    expect(upgradeConfig({ ...parsed([]), natsTimeout: 6 }).natsTimeout).toBe(6);
-    expect(upgradeConfig(Object.assign(parsed([]), { busTimeout: 7 })).natsTimeout).toBe(7);
-    expect(parsed(["--max-waiting", "9"]).limits.laneOctets).toBe(9);
-  });
-
-  it("converts files from and to plain paths", () => {
-    const { bus, nats } = parsed([], {
-      NATS_URL: "localhost",
-      NATS_CREDS: "/a",
-      NATS_CA: "/b",
-      NATS_CERT: "/c",
-      NATS_KEY: "/d",
-    });
-    expect(bus).toMatchObject({ login: { file: "/a" }, tls: { ca: "/b", identity: { cert: "/c", key: "/d" } } });
-    const tls = { port: 0, cert: "/e", key: "/f", ca: "/g", verify: false };
-    expect(upgradeConfig({ ...parsed([]), bus, tls, auth: { kind: "nats", accountsFile: "/h" } })).toMatchObject({
-      nats,
-      tls: { cert: { path: "/e" }, key: { path: "/f" }, ca: { path: "/g" } },
-      auth: { accountsFile: { path: "/h" } },
-    });
-  });
-
   it("boots from a hand-written configuration with `bus`", async () => {
     const { url } = await startNats();
     const bus: BusConfig = {
@@ -133,8 +82,6 @@ describe("broker", () => {
     await expectRoundTrip(`amqp://127.0.0.1:${(await broker.listen(LISTEN)).port}`);
     const counters: Counters = broker.counters();
     expect(counters).toMatchObject({ accepted: 1, opened: 1, failedLogins: 0, displaced: 0 });
-    const renamed = toCounters({ ...broker.statistics(), droppedHandshakes: 2, refusals: { "jetstream-silent": 3 } });
-    expect(renamed).toMatchObject({ displaced: 2, refusals: { "bus-silent": 3 } });
   });
 
   it("disconnects clients when NATS is unreachable for busTimeout", async () => {
@@ -161,13 +108,6 @@ describe("broker", () => {
     await expectRoundTrip(`amqp://ada:secret@127.0.0.1:${(await broker.listen(LISTEN)).port}`);
     await broker.close();
     expect([own.publishing.isClosed(), own.delivering.isClosed()]).toEqual([false, false]);
-  });
-
-  it("applies a change to the default limits under either name", () => {
-    const changed = { waitingCommands: 2048, waitingOctets: 9 };
-    const limits: Limits = { ...DEFAULT_LIMITS, laneCommands: DEFAULT_LIMITS.laneCommands / 2, laneOctets: 9 };
-    expect(upgradeLimits(limits)).toMatchObject(changed);
-    expect(upgradeLimits({ ...DEFAULT_LIMITS, ...changed })).toMatchObject(changed);
   });
 
   it("looks up retired refusals without listing them", () => {

@@ -1,15 +1,12 @@
-/** No export, option, command, flag, variable or route of a release disappears. */
+/** No export, option or route of a release disappears. See also apps/gateway/test/releases.test.ts. */
 import { join } from "node:path";
 import { beforeAll, describe, expect, it } from "vitest";
-import { program } from "../../apps/gateway/src/cli/program.ts";
-import { gatherSettings, parseConfigFile } from "../../apps/gateway/src/config/gather.ts";
-import { findRoute } from "../../apps/gateway/src/management/routes.ts";
 import { ApiNames } from "../../scripts/api-names.ts";
 import { freePorts } from "../harness/free-ports.ts";
 import { startGateway } from "../harness/gateway.ts";
 import { tokenFor } from "../servicebus/entity-file.ts";
 import { serviceBusEnv } from "./contents.ts";
-import { FOLDER, listCommands, RELEASES, recorded } from "./releases.ts";
+import { FOLDER, RELEASES, recorded } from "./releases.ts";
 
 let api: ApiNames;
 beforeAll(() => {
@@ -20,33 +17,9 @@ describe.each(RELEASES)("release %s", (release) => {
   it("keeps its exports with their members, options and parameters", () => {
     expect(api.missing(recorded(release, "api"))).toEqual([]);
   });
-
-  it("keeps its commands and flags", () => {
-    const current = new Set(listCommands(program()));
-    expect(recorded(release, "commands").filter((line) => !current.has(line))).toEqual([]);
-  });
-
-  it("keeps its variables and configuration file keys", () => {
-    // The value is an empty file, because AMQP_CONFIG is opened.
-    for (const from of recorded(release, "variables"))
-      expect(Object.values(gatherSettings({}, { [from]: "/dev/null" }))).toContainEqual({ text: "/dev/null", from });
-    for (const key of recorded(release, "file-keys"))
-      expect(Object.values(parseConfigFile(`${key} = "1"`, "file"))).toEqual([{ text: "1", from: `${key} in file` }]);
-  });
 });
 
-it("keeps the management API's routes", () => {
-  const routes = RELEASES.flatMap((release) => recorded(release, "routes"));
-  expect(routes).toContain("GET overview");
-  for (const route of routes) {
-    const [method = "", path = ""] = route.split(" ");
-    expect(() => findRoute(method, path), route).not.toThrow();
-    // A route with a wildcard in place of a fixed part is another route.
-    expect(findRoute(method, path).names, route).toEqual(path.match(/\*/g) ?? []);
-  }
-});
-
-it("keeps the other HTTP routes", async () => {
+it("keeps the HTTP routes outside the management API", async () => {
   const [ops = 0, management = 0] = await freePorts(2);
   const gateway = await startGateway({
     env: serviceBusEnv(),

@@ -2,7 +2,6 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import type { program } from "../../apps/gateway/src/cli/program.ts";
 
 export const FOLDER: string = fileURLToPath(new URL(".", import.meta.url));
 
@@ -16,8 +15,15 @@ export function recorded(release: string, list: "api" | "commands" | "variables"
     .filter(Boolean);
 }
 
+/** The part of commander's `Command` that is listed. */
+interface Command {
+  name(): string;
+  readonly commands: readonly Command[];
+  readonly options: readonly { readonly short?: string; readonly long?: string; readonly envVar?: string }[];
+}
+
 /** Every subcommand, alone and with each of its flags and their variables: `queue delete --if-empty`. */
-export function listCommands(parent: ReturnType<typeof program>): string[] {
+export function listCommands(parent: Command): string[] {
   return parent.commands.flatMap((command) => {
     const options = command.options.flatMap(({ short, long, envVar }) => [short, long, envVar]).filter(Boolean);
     return [command.name(), ...[...options, ...listCommands(command)].map((rest) => `${command.name()} ${rest}`)];

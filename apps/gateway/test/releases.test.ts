@@ -1,0 +1,32 @@
+/** No command, flag, variable, configuration key or management route of a release disappears. */
+import { describe, expect, it } from "vitest";
+import { listCommands, RELEASES, recorded } from "../../../e2e/releases/releases.ts";
+import { program } from "../src/cli/program.ts";
+import { gatherSettings, parseConfigFile } from "../src/config/gather.ts";
+import { findRoute } from "../src/management/routes.ts";
+
+describe.each(RELEASES)("release %s", (release) => {
+  it("keeps its commands and flags", () => {
+    const current = new Set(listCommands(program()));
+    expect(recorded(release, "commands").filter((line) => !current.has(line))).toEqual([]);
+  });
+
+  it("keeps its variables and configuration file keys", () => {
+    // The value is an empty file, because AMQP_CONFIG is opened.
+    for (const from of recorded(release, "variables"))
+      expect(Object.values(gatherSettings({}, { [from]: "/dev/null" }))).toContainEqual({ text: "/dev/null", from });
+    for (const key of recorded(release, "file-keys"))
+      expect(Object.values(parseConfigFile(`${key} = "1"`, "file"))).toEqual([{ text: "1", from: `${key} in file` }]);
+  });
+});
+
+it("keeps the management API's routes", () => {
+  const routes = RELEASES.flatMap((release) => recorded(release, "routes"));
+  expect(routes).toContain("GET overview");
+  for (const route of routes) {
+    const [method = "", path = ""] = route.split(" ");
+    expect(() => findRoute(method, path), route).not.toThrow();
+    // A route with a wildcard in place of a fixed part is another route.
+    expect(findRoute(method, path).names, route).toEqual(path.match(/\*/g) ?? []);
+  }
+});

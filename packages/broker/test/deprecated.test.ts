@@ -1,0 +1,17 @@
+/** Deprecated limits and counters. e2e/releases tests the deprecated calls on a running broker. */
+import { expect, it } from "vitest";
+import { DEFAULT_LIMITS, toCounters, upgradeLimits } from "../src/deprecated.ts";
+import type { Limits } from "../src/server/limits.ts";
+
+it("applies a change to the default limits under either name", () => {
+  const changed = { waitingCommands: 2048, waitingOctets: 9 };
+  const limits: Limits = { ...DEFAULT_LIMITS, laneCommands: DEFAULT_LIMITS.laneCommands / 2, laneOctets: 9 };
+  expect(upgradeLimits(limits)).toMatchObject(changed);
+  expect(upgradeLimits({ ...DEFAULT_LIMITS, ...changed })).toMatchObject(changed);
+});
+
+it("reports counters under their former names", () => {
+  const others = { sockets: 0, connections: 0, handshakes: 0, accepted: 5, opened: 3, failedLogins: 0 };
+  const renamed = toCounters({ ...others, droppedHandshakes: 2, refusals: { "jetstream-silent": 3 } });
+  expect(renamed).toMatchObject({ displaced: 2, refusals: { "bus-silent": 3 } });
+});
