@@ -50,7 +50,9 @@ export async function mountDisk(): Promise<Disk> {
     await exited(unmounter);
   };
   ownStop(release);
-  const mount = (): Promise<unknown> => run("mount", ["-t", "ext4", "-o", "loop,noinit_itable", image, mountPoint]);
+  // The copy reads the image through the host's cache, so flushing to the host's disk would only make tests depend on its speed.
+  const mount = (): Promise<unknown> =>
+    run("mount", ["-t", "ext4", "-o", "loop,noinit_itable,nobarrier", image, mountPoint]);
   const sync = async (): Promise<void> => void (await run("sync", ["--file-system", mountPoint]));
   const path = join(mountPoint, "data");
   try {
