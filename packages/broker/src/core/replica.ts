@@ -61,6 +61,13 @@ export interface ReplicaOptions {
 /** A pause ends by itself if the leader never calls `resume`: later than any recovery waits for a live replica. */
 const LONGEST_PAUSE = 15_000;
 
+interface Pause {
+  /** The replica that asked for it; earlier versions do not say. */
+  readonly leader: string | undefined;
+  readonly resume: () => void;
+  readonly timer: NodeJS.Timeout;
+}
+
 /** What other replicas' calls are about. */
 interface Details {
   readonly revision: number;
@@ -102,7 +109,7 @@ export class Replica {
    */
   #actingId: string = "";
   /** Queue → the end of its pause. */
-  readonly #paused: Map<string, { readonly resume: () => void; readonly timer: NodeJS.Timeout }> = new Map();
+  readonly #paused: Map<string, Pause> = new Map();
 
   /** Opens the topology, takes the lease, and reconciles if this replica leads. Resolves when clients can be served. */
   static async open(options: ReplicaOptions): Promise<Replica> {
@@ -224,6 +231,8 @@ export class Replica {
         if (alive) {
           replicas.replicaAppeared(id);
         } else {
+          // Without its lease it requeues nothing more, and may never call `resume`.
+          for (const [queue, { leader }] of this.#paused) if (leader === id) this.#resume(queue);
           replicas.replicaExpired(id);
           void this.leader.replicaExpired(id, isReleased);
         }
@@ -382,7 +391,7 @@ export class Replica {
       case "displace":
         return this.displace(queue, name);
       case "pause":
-        return this.#pause(queue);
+        return this.#pause(queue, (details as Partial<Details>).id);
       case "resume":
         return this.#resume(queue);
       default:
@@ -404,13 +413,13 @@ export class Replica {
   }
 
   /** Called again during a pause, it starts anew. */
-  async #pause(queue: string): Promise<Holding> {
+  async #pause(queue: string, leader: string | undefined): Promise<Holding> {
     this.#resume(queue);
     const localQueue = this.context.localQueues.find(queue);
     if (localQueue === undefined) return { consumers: 0, held: [], written: 0 };
     const timer = setTimeout(() => this.#resume(queue), LONGEST_PAUSE).unref();
     const resumed = new Promise<void>((resume) => {
-      this.#paused.set(queue, { resume, timer });
+      this.#paused.set(queue, { leader, resume, timer });
     });
     const held = await localQueue.pause(resumed);
     return { consumers: localQueue.subscriptionCount, held, written: localQueue.highestDelivered };

@@ -2,6 +2,7 @@
  * Acknowledgements: what ack, nak, term and in-progress are on the wire, and the proof that JetStream has processed them.
  */
 import type { Settlement } from "../core/jetstream.ts";
+import { atMost } from "../util/at-most.ts";
 import { JetStreamError, type Requests } from "./api.ts";
 import type { Connection } from "./connection/connection.ts";
 import { toAckSubject } from "./message.ts";
@@ -24,6 +25,7 @@ const NAK_LATER = encoder.encode('-NAK {"delay":1000000000}');
 const NEVER_PENDING: number = Number.MAX_SAFE_INTEGER;
 
 const ATTEMPT_MS = 1_000;
+const FIRST_PROBE_TIMEOUT_MS = 10_000;
 
 export interface AcksOptions {
   readonly link: Connection;
@@ -69,17 +71,26 @@ export class Acks {
     this.settle(toAckSubject(this.#stream, queue, sequence, deliverySequence), how);
   }
 
-  /** JetStream answers this after everything sent before it; resolves to whether it answered at once. */
+  /**
+   * JetStream answers a probe after everything sent before it. Resolves to whether the first probe was answered, however late:
+   * otherwise the caller repeats its acknowledgements, which would make a slow server slower still.
+   */
   async settled(queue: string): Promise<boolean> {
     const subject = toAckSubject(this.#stream, queue, NEVER_PENDING, 1);
     const deadline = Date.now() + this.#timeout;
-    for (let isFirst = true; ; isFirst = false) {
-      if (await this.#requests.answered(subject, "+WPI", ATTEMPT_MS)) return isFirst;
+    let isFirstAnswered = false;
+    const first = this.#requests.answered(subject, "+WPI", FIRST_PROBE_TIMEOUT_MS).then((isAnswered) => {
+      isFirstAnswered = isAnswered;
+    });
+    await atMost(ATTEMPT_MS, first);
+    while (!isFirstAnswered) {
       // A deleted consumer answers nothing, and has nothing to process.
       if (await this.#isDeleted(queue)) return true;
       if (Date.now() >= deadline)
         throw new JetStreamError(`settlements of ${queue}: no answer`, { code: 0, timeout: true });
+      if (await this.#requests.answered(subject, "+WPI", ATTEMPT_MS)) break;
     }
+    return isFirstAnswered;
   }
 
   up(): void {

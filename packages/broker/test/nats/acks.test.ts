@@ -142,6 +142,15 @@ describe("settlements", () => {
   });
 
   it("resolves for a queue that is not there", async () => {
-    await opened.bus.settled("nowhere");
+    expect(await opened.bus.settled("nowhere")).toBe(true);
+  });
+
+  it("does not take a late answer for lost acknowledgements", async () => {
+    const name = await queue(0);
+    server.freeze();
+    const settled = opened.bus.settled(name);
+    await sleep(1_200);
+    server.thaw();
+    expect(await settled).toBe(true);
   });
 });

@@ -112,7 +112,7 @@ export class Recovery {
     const localQueue = this.#context.localQueues.of(queue);
     try {
       for (;;) {
-        const { answers } = await replicas.callAll<Holding>("pause", { queue: name });
+        const { answers } = await replicas.callAll<Holding>("pause", { queue: name, id: replicas.self });
         election.requireLease();
         const written = [...answers.values()].map((answer) => answer.written ?? Number.NaN);
         const received = Math.max(localQueue.highestDelivered, ...written);

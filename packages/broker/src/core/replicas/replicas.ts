@@ -4,11 +4,13 @@
  */
 import type { Owner, Topology } from "@amqp/topology";
 import type { Log } from "../../logger.ts";
+import { atMostUntil } from "../../util/at-most.ts";
 import { isVisitor } from "./replica-lease.ts";
 import { type Holding, NoSuchReplica, RemoteError, type ReplicaRpc, RpcTimeout } from "./rpc.ts";
 
 /** One attempt to reach a replica, milliseconds. */
 const ATTEMPT = 1000;
+const MAX_ATTEMPT_MS = 4_000;
 const PAUSE = 25;
 /** How long a replica that lost its lease together with all others may take to return, milliseconds. */
 const RETURN_TIMEOUT = 4_000;
@@ -160,14 +162,18 @@ export class Replicas {
     const end = Date.now() + patience;
     await Promise.all(
       others.map(async (replica) => {
-        while (this.#topology.replicas().has(replica)) {
+        const isGone = (): boolean => !this.#topology.replicas().has(replica);
+        // A repeated call starts the work again, so a slow replica gets more time with each attempt.
+        for (let timeout = ATTEMPT; !isGone(); timeout = Math.min(timeout * 2, MAX_ATTEMPT_MS)) {
           const left = end - Date.now();
           if (left <= 0) {
             unresponsive.push(replica);
             return;
           }
           try {
-            answers.set(replica, (await this.#rpc.call(replica, question, details, Math.min(ATTEMPT, left))) as T);
+            const answer = this.#rpc.call(replica, question, details, Math.min(timeout, left));
+            if (timeout > ATTEMPT && !(await settlesBefore(answer, isGone))) return;
+            answers.set(replica, (await answer) as T);
             return;
           } catch (error) {
             // Also a replica that lost its connection or its cache: its lease will expire.
@@ -238,4 +244,14 @@ export class Replicas {
       this.#log.warn({ queue, unresponsive }, "a replica did not answer: the counts of this queue are lower bounds");
     return answers;
   }
+}
+
+/** Whether the promise settles before `isOver` holds. */
+async function settlesBefore(promise: Promise<unknown>, isOver: () => boolean): Promise<boolean> {
+  let isSettled = false;
+  const settled = Promise.allSettled([promise]).then(() => {
+    isSettled = true;
+  });
+  await Promise.race([settled, atMostUntil(Number.POSITIVE_INFINITY, () => isSettled || isOver())]);
+  return isSettled;
 }

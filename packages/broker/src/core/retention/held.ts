@@ -36,7 +36,7 @@ export async function readHeld(context: ReplicaContext, name: string, recover: (
   async function holdings(question: "pause" | "holding"): Promise<ReadonlySet<number> | undefined> {
     const [own, { answers, unresponsive }] = await Promise.all([
       question === "pause" ? localQueue.pause(resumed) : localQueue.unacked(),
-      replicas.callAll<Holding>(question, { queue: name }, REPLICA_TIMEOUT_MS),
+      replicas.callAll<Holding>(question, { queue: name, id: replicas.self }, REPLICA_TIMEOUT_MS),
     ]);
     const all = [...answers.values()];
     if (unresponsive.length > 0 || (question === "holding" && !all.every(({ isCurrent }) => isCurrent === true)))
