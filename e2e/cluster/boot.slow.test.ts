@@ -38,6 +38,8 @@ it("waits for the servers' majority, and has what was there before", async () =>
   const reader = await again.createChannel();
   expect(await reader.get("kept", { noAck: true })).toMatchObject({ content: Buffer.from("x") });
   await again.close();
+  // It would reopen after the deletions below, and create the streams before the gateway under test.
+  await after.stop();
 });
 
 const env = (): Record<string, string> => ({ NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3" });
