@@ -1,6 +1,6 @@
 // NATS comes back with older or damaged files, under a running gateway or before its start. Every message that is confirmed
 // afterwards is delivered, and so is every earlier one that is still in the stream.
-import { rmSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ConfirmChannel } from "amqplib";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
@@ -221,4 +221,21 @@ it("after a rollback, a message that was acknowledged comes again flagged as red
   await expect.poll(() => gateway.lines.map(({ msg }) => msg)).toContain("the broker serves again");
   const after = await channelOf(await login(gateway.port, guest));
   expect(await after.get("q")).toMatchObject({ content: Buffer.from("acknowledged"), fields: { redelivered: true } });
+});
+
+it("a restart of NATS without damage does not replace the consumer of a Service Bus queue", async () => {
+  const site = await startSite("before the gateway starts", "/", {
+    AMQP_SERVICEBUS_CONFIG: entityFile([{ Name: "q" }]),
+  });
+  const receive = async () => expect(await site.serviceBus().createReceiver("q").receiveMessages(1)).toHaveLength(1);
+  await site
+    .serviceBus()
+    .createSender("q")
+    .sendMessages([{ body: "unsettled" }, { body: "waiting" }]);
+  await receive();
+  // Deleting the consumer, which would void the locks of other gateways, removes its directory.
+  const marker = site.streamFile("AMQP_SB/obs/q/marker");
+  await site.restart(() => writeFileSync(marker, ""));
+  await receive();
+  expect(existsSync(marker)).toBe(true);
 });

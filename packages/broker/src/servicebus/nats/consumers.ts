@@ -22,7 +22,7 @@ const DRAIN_FLOW_MS = 100;
 /** Per consumer; each receiving link has one waiting pull. */
 const MAX_WAITING_PULLS = 65_536;
 const CATCH_UP_POLL_MS = 100;
-/** A consumer of at most this age was created by the request that reports it. */
+/** A consumer of at most this age was created by the request just before. */
 const NEW_CONSUMER_MS = 250;
 /** The limit of nats-server. Names are ASCII. */
 const MAX_NAME_CHARS = 255;
@@ -129,7 +129,8 @@ export class EntityConsumers {
       create: () =>
         this.#requests.read(`CONSUMER.CREATE.${stream}.${name}`, { stream_name: stream, config, action: "" }),
       isMisplaced: async (info) =>
-        (await this.#isBeyondEnd(info.delivered.stream_seq)) || (await this.#skips(info, filter)),
+        (await this.#isBeyondEnd(info.delivered.stream_seq)) ||
+        (info.delivered.consumer_seq > 0 && (await this.#skips(name, filter))),
     });
   }
 
@@ -154,9 +155,11 @@ export class EntityConsumers {
   }
 
   /** Whether a consumer that was just created has inherited an old position from leftover files, above a stored message. */
-  async #skips({ created, ts, delivered }: ConsumerInfo, filter: string): Promise<boolean> {
+  async #skips(name: string, filter: string): Promise<boolean> {
+    // The first reply to a creation is a snapshot from when the server loaded the consumer, in which every consumer looks new.
+    const { created, ts, delivered } = await this.#info(name);
     const isNew = Date.parse(ts) - Date.parse(created) < NEW_CONSUMER_MS && delivered.last_active === undefined;
-    if (!isNew || delivered.consumer_seq === 0) return false;
+    if (!isNew) return false;
     return ((await this.#store.first(filter)) ?? Number.POSITIVE_INFINITY) <= delivered.stream_seq;
   }
 
