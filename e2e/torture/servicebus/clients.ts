@@ -11,6 +11,8 @@ import type { Entry, Ledger, Received } from "./ledger.ts";
 
 export const QUEUE = "tortured";
 export const SESSIONS = "tortured-sessions";
+const SESSION_WAIT_MS = 200;
+const SDK_DRAIN_TIMEOUT_MS = 200;
 const NO_RENEWAL = { maxAutoLockRenewalDurationInMs: 0 };
 
 /** Where a client works, and whom it tells. */
@@ -110,7 +112,11 @@ export const receiveSessions: SdkWork = async (client, { gateway, ledger, stop }
     ledger.accepted(sessionId, sessionLockedUntilUtc, gateway);
     try {
       for (let left = randomInt(1, 20); left > 0; left--) {
-        const [message] = await receiver.receiveMessages(1, { maxWaitTimeInMs: 200 });
+        // The SDK closes the link, and so gives the session up, when its drain after the wait is not answered in time.
+        const closing = setTimeout(() => ledger.left(sessionId), SESSION_WAIT_MS + SDK_DRAIN_TIMEOUT_MS);
+        const [message] = await receiver
+          .receiveMessages(1, { maxWaitTimeInMs: SESSION_WAIT_MS })
+          .finally(() => clearTimeout(closing));
         if (message === undefined) break;
         await complete(receiver, message, ledger.received(message, gateway));
       }
