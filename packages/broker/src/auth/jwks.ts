@@ -32,16 +32,17 @@ export function openKeys(source: string, options: KeysOptions): Promise<JWTVerif
   return /^https?:/i.test(source) ? remoteKeys(source, options) : fileKeys(source, options);
 }
 
-async function remoteKeys(source: string, { cooldown = COOLDOWN }: KeysOptions): Promise<JWTVerifyGetKey> {
+async function remoteKeys(source: string, { log, cooldown = COOLDOWN }: KeysOptions): Promise<JWTVerifyGetKey> {
   const url = new URL(source);
   // An error of fetch would show it.
   if (url.username !== "" || url.password !== "") {
     throw new Error("the key set's URL holds a login, which is not sent: correct AMQP_JWT_JWKS");
   }
-  const { createRemoteJWKSet } = await import("jose");
+  const { createRemoteJWKSet, errors } = await import("jose");
+  // Reloads are scheduled below: jose would discard old keys during an outage, and repeat a failed fetch for every token.
   const keys = createRemoteJWKSet(url, {
-    cacheMaxAge: AGE,
-    cooldownDuration: cooldown,
+    cacheMaxAge: Number.POSITIVE_INFINITY,
+    cooldownDuration: Number.POSITIVE_INFINITY,
     timeoutDuration: FETCH,
   });
   try {
@@ -49,7 +50,30 @@ async function remoteKeys(source: string, { cooldown = COOLDOWN }: KeysOptions):
   } catch (error) {
     throw unreadable(source, error, "start the issuer, or correct the URL");
   }
-  return keys;
+  let loadedAt = Date.now();
+  let triedAt = loadedAt;
+  let reloading = Promise.resolve();
+  const reload = (): Promise<void> => {
+    if (Date.now() - triedAt < cooldown) return reloading;
+    triedAt = Date.now();
+    reloading = keys.reload().then(
+      () => {
+        loadedAt = Date.now();
+      },
+      (error: unknown) => warnOfStaleKeys(log, error),
+    );
+    return reloading;
+  };
+  return async (header, token) => {
+    if (Date.now() - loadedAt >= AGE) await reload();
+    try {
+      return await keys(header, token);
+    } catch (error) {
+      if (!(error instanceof errors.JWKSNoMatchingKey)) throw error;
+      await reload();
+      return await keys(header, token);
+    }
+  };
 }
 
 async function fileKeys(path: string, { log, cooldown = LOOK }: KeysOptions): Promise<JWTVerifyGetKey> {
@@ -80,11 +104,15 @@ async function fileKeys(path: string, { log, cooldown = LOOK }: KeysOptions): Pr
         }
       } catch (error) {
         // Half written, or absent for a moment: the known keys stay until it can be read.
-        log.warn({}, `the key set cannot be read again, the known keys stay: ${messageOf(error)}`);
+        warnOfStaleKeys(log, error);
       }
     }
     return keys(header, token);
   };
+}
+
+function warnOfStaleKeys(log: Log, error: unknown): void {
+  log.warn({}, `the key set cannot be read again, the known keys stay: ${messageOf(error)}`);
 }
 
 function unreadable(source: string, error: unknown, remedy: string): Error {

@@ -167,6 +167,25 @@ describe("the key set behind a URL", () => {
     await keys.stop();
   });
 
+  test("stays in use through a long outage, and is replaced afterwards", async () => {
+    const [known, fresh] = [await signing("a"), await signing("b")];
+    const keys = await KeyServer.start(known.jwk);
+    onTestFinished(() => keys.stop());
+    vi.useFakeTimers({ toFake: ["Date"], now: Date.now() });
+    onTestFinished(() => void vi.useRealTimers());
+    const warn = vi.fn();
+    const away = new Tokens(await openKeys(keys.url, { log: { ...log, warn } }), RULES);
+    keys.broken = true;
+    vi.setSystemTime(Date.now() + 605_000);
+    for (let n = 0; n < 5; n++) expect(await away.read(await token(known))).toMatchObject({ user: "ada" });
+    expect(await refused(await token(fresh), away)).toMatch(/key/i);
+    expect(warn).toHaveBeenCalledOnce();
+    keys.broken = false;
+    keys.keys = [fresh.jwk];
+    vi.setSystemTime(Date.now() + 10_000);
+    expect(await refused(await token(known), away)).toMatch(/key/i);
+  });
+
   test("that cannot be read at boot fails closed and names the remedy", async () => {
     await expect(openKeys("http://127.0.0.1:1/keys", { log })).rejects.toThrow(/127\.0\.0\.1:1.*correct the URL/);
   });
