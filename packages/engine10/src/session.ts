@@ -342,11 +342,11 @@ export class SessionEndpoint implements LinkSession {
   }
 
   forget(link: Link): readonly OutgoingDelivery[] {
-    const lost = this.#transmission.drop(link);
+    let lost = this.#transmission.drop(link);
     if (link.unsettled > 0) {
       link.unsettled = 0;
       this.#incoming.remove((delivery) => delivery.link === link);
-      lost.unshift(...this.#outgoing.remove((delivery) => delivery.link === link));
+      lost = [...this.#outgoing.remove((delivery) => delivery.link === link), ...lost];
     }
     for (const { id } of lost) if (id !== undefined) this.#orphans.add(id);
     this.#settled();

@@ -3,6 +3,7 @@
  *
  * All replicas on a stream, of every tenant, also hear the leader that trims it (`_AMQP.<bucket>.$trimming`, `$trimmed` and `$held`).
  */
+import { Buffer } from "node:buffer";
 import {
   type Msg,
   type NatsConnection,
@@ -18,7 +19,13 @@ import type { Connection } from "./connection/connection.ts";
 interface Answer {
   readonly value?: unknown;
   readonly error?: { readonly name: string; readonly message: string };
+  /** Sent instead of an answer above `max_payload`, with an error for versions that cannot read pages. */
+  readonly paged?: { readonly id: number; readonly pages: number };
 }
+
+/** Asks for the next page of an answer. */
+const NEXT_PAGE = "$page";
+const PAGE_RETENTION_MS = 30_000;
 
 export class NatsRpc implements ReplicaRpc {
   readonly #connection: NatsConnection;
@@ -28,6 +35,9 @@ export class NatsRpc implements ReplicaRpc {
   #isClosed: boolean = false;
   /** Ends the calls that have no answer yet: with the connection the question or the answer is lost. */
   readonly #unanswered: Set<(error: Error) => void> = new Set();
+  /** The unread pages of large answers. */
+  readonly #pages: Map<number, Buffer[]> = new Map();
+  #lastPagedId = 0;
 
   /** `within`: a namespace's part of the subject, `@acme.`; empty without a namespace. */
   constructor(connection: NatsConnection, bucket: string, within = "") {
@@ -41,6 +51,7 @@ export class NatsRpc implements ReplicaRpc {
     let answer: Answer;
     try {
       answer = (await this.#request(this.#prefix + replica, payload, patience)).json<Answer>();
+      if (answer.paged !== undefined) answer = await this.#readPages(replica, answer.paged, patience);
     } catch (error) {
       throw unanswered(error, replica, question);
     }
@@ -54,9 +65,13 @@ export class NatsRpc implements ReplicaRpc {
       callback: (error, message) => {
         if (error !== null) return;
         const { question, details } = message.json<{ question: string; details: unknown }>();
+        if (question === NEXT_PAGE) {
+          respond(message, this.#pages.get(Number(details))?.shift() ?? "");
+          return;
+        }
         void answer(question, details).then(
-          (value) => message.respond(JSON.stringify({ value })),
-          (failure: unknown) => message.respond(JSON.stringify({ error: describe(failure) })),
+          (value) => respond(message, this.#encode({ value })),
+          (failure: unknown) => respond(message, this.#encode({ error: describe(failure) })),
         );
       },
     });
@@ -66,6 +81,26 @@ export class NatsRpc implements ReplicaRpc {
     this.#isClosed = true;
     this.#serving?.unsubscribe();
     this.#serving = undefined;
+  }
+
+  #encode(answer: Answer): Buffer | string {
+    const whole = Buffer.from(JSON.stringify(answer));
+    const limit = this.#connection.info?.max_payload ?? Number.POSITIVE_INFINITY;
+    if (whole.length <= limit) return whole;
+    const pages: Buffer[] = [];
+    for (let at = 0; at < whole.length; at += limit) pages.push(whole.subarray(at, at + limit));
+    const id = ++this.#lastPagedId;
+    this.#pages.set(id, pages);
+    setTimeout(() => this.#pages.delete(id), PAGE_RETENTION_MS).unref();
+    const error = { name: "RangeError", message: "the answer exceeds max_payload" };
+    return JSON.stringify({ error, paged: { id, pages: pages.length } } satisfies Answer);
+  }
+
+  async #readPages(replica: string, { id, pages }: NonNullable<Answer["paged"]>, timeout: number): Promise<Answer> {
+    const question = JSON.stringify({ question: NEXT_PAGE, details: id });
+    const read: Uint8Array[] = [];
+    while (read.length < pages) read.push((await this.#request(this.#prefix + replica, question, timeout)).data);
+    return JSON.parse(Buffer.concat(read).toString()) as Answer;
   }
 
   #request(subject: string, payload: string, timeout: number): Promise<Msg> {
@@ -86,6 +121,14 @@ export class NatsRpc implements ReplicaRpc {
       this.#isConnected = false;
       for (const reject of this.#unanswered) reject(new Error("disconnected"));
     }
+  }
+}
+
+function respond(request: Msg, payload: Uint8Array | string): void {
+  try {
+    request.respond(payload);
+  } catch {
+    // The connection is closed or the payload too large: the caller times out.
   }
 }
 
@@ -143,7 +186,7 @@ export class TrimCalls {
           if (error !== null) return;
           // Only the leader of its virtual host knows.
           void listener.held?.(message.string()).then(
-            (held) => held && message.respond(JSON.stringify(held)),
+            (held) => held && respond(message, JSON.stringify(held)),
             () => undefined,
           );
         },
