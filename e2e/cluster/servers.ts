@@ -10,6 +10,7 @@ import { connect } from "@nats-io/transport-node";
 import { freePorts } from "../harness/free-ports.ts";
 import { endProcess, exited, own, removeFolder, temporaryFolder } from "../harness/owned.ts";
 import { PATIENCE } from "../harness/patience.ts";
+import { Network, type Partition } from "./network.ts";
 
 const SERVERS = 3;
 
@@ -53,6 +54,8 @@ export interface Group {
 }
 
 export interface ClusterOptions {
+  /** Routes and `urls` go through proxies, for {@link NatsCluster.isolate}. */
+  readonly partitionable?: boolean;
   /** Of JetStream, beside its store: `sync_interval`. */
   readonly jetstream?: string;
   /** Lines of configuration: accounts. */
@@ -72,6 +75,7 @@ interface Info {
 export class NatsCluster {
   readonly servers: readonly ClusterServer[];
   readonly #folder: string;
+  #network: Network | undefined;
   #connection: NatsConnection | undefined;
 
   private constructor(servers: readonly ClusterServer[], folder: string) {
@@ -82,17 +86,18 @@ export class NatsCluster {
   /** Starts all of them and waits until JetStream answers. */
   static async start(options: ClusterOptions = {}): Promise<NatsCluster> {
     const folder = temporaryFolder("nats-cluster");
-    const ports = await freePorts(SERVERS * 3);
-    const routes = ports.slice(0, SERVERS).map((port) => `nats://127.0.0.1:${port}`);
-    const servers = routes.map(
-      (_, at) =>
-        new Server(folder, `n${at + 1}`, routes, options, {
-          route: ports[at] ?? 0,
-          client: ports[SERVERS + at] ?? 0,
-          monitor: ports[SERVERS * 2 + at] ?? 0,
-        }),
-    );
+    const free = await freePorts(SERVERS * 4);
+    const ports = Array.from({ length: SERVERS }, (_, at): Ports => {
+      const [route = 0, client = 0, monitor = 0, unused = 0] = free.slice(at * 4);
+      return { route, client, monitor, unused };
+    });
+    const network = options.partitionable === true ? await Network.start(ports) : undefined;
+    const servers = ports.map((own, at) => {
+      const routes = network?.routePorts(at) ?? ports.map(({ route }) => route);
+      return new Server(folder, `n${at + 1}`, routes.map(toUrl), options, own);
+    });
     const cluster = new NatsCluster(servers, folder);
+    cluster.#network = network;
     await Promise.all(servers.map((server) => server.start()));
     cluster.#connection = await connect({
       ...options.login,
@@ -108,7 +113,17 @@ export class NatsCluster {
 
   /** `NATS_URL` of the whole cluster. */
   get urls(): string {
-    return this.servers.map(({ url }) => url).join(",");
+    return (this.#network?.clientPorts ?? this.servers.map(({ port }) => port)).map(toUrl).join(",");
+  }
+
+  /** Cuts a server off until {@link heal}. */
+  isolate(server: ClusterServer, partition: Partition): void {
+    if (this.#network === undefined) throw new Error("start the cluster with `partitionable`");
+    this.#network.isolate(this.servers.indexOf(server), partition);
+  }
+
+  heal(): void {
+    this.#network?.heal();
   }
 
   server(name: string): ClusterServer {
@@ -181,6 +196,7 @@ export class NatsCluster {
   async stop(): Promise<void> {
     await this.#connection?.close();
     await Promise.all(this.servers.map((server) => server.kill()));
+    await this.#network?.close();
     removeFolder(this.#folder);
   }
 
@@ -197,6 +213,12 @@ interface Ports {
   readonly route: number;
   readonly client: number;
   readonly monitor: number;
+  /** Advertised to the peers, so that no discovered route bypasses the proxies. */
+  readonly unused: number;
+}
+
+function toUrl(port: number): string {
+  return `nats://127.0.0.1:${port}`;
 }
 
 class Server implements ClusterServer {
@@ -217,6 +239,7 @@ class Server implements ClusterServer {
     this.#folder = folder;
     this.storeDir = join(folder, name);
     this.#configuration = join(folder, `${name}.conf`);
+    const hidden = options.partitionable ? `, no_advertise: true, advertise: "127.0.0.1:${ports.unused}"` : "";
     writeFileSync(
       this.#configuration,
       `server_name: ${name}
@@ -227,14 +250,14 @@ jetstream {
   store_dir: ${JSON.stringify(this.storeDir)}
   ${options.jetstream ?? ""}
 }
-cluster { name: amqp, host: 127.0.0.1, port: ${ports.route}, routes: [${routes.join(", ")}] }
+cluster { name: amqp, host: 127.0.0.1, port: ${ports.route}, routes: [${routes.join(", ")}]${hidden} }
 ${options.conf ?? ""}
 `,
     );
   }
 
   get url(): string {
-    return `nats://127.0.0.1:${this.port}`;
+    return toUrl(this.port);
   }
 
   get pid(): number {

@@ -3,6 +3,8 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 
+export type Direction = "to-server" | "to-client";
+
 /** A listening proxy. */
 export interface TcpProxy {
   readonly host: string;
@@ -11,35 +13,41 @@ export interface TcpProxy {
   readonly accepted: number;
   /** Resets every open connection; new ones are accepted as before. */
   cut(): void;
+  /**
+   * Stops forwarding in these directions, as a network that drops packets. An empty list ends that, and connections that are still
+   * open receive the delayed data.
+   */
+  stall(directions: readonly Direction[]): void;
   close(): Promise<void>;
 }
 
 /** Forwards each connection to `host:port`, after a `hello` of its own. */
 export async function startProxy(host: string, port: number, hello?: string): Promise<TcpProxy> {
-  const sockets: Set<Socket> = new Set();
+  const sockets: Map<Socket, { readonly other: Socket; readonly direction: Direction }> = new Map();
+  let stalled: readonly Direction[] = [];
   let accepted = 0;
   const server = createServer((near) => {
     accepted++;
     const far = connect(port, host);
     if (hello !== undefined) far.write(hello);
-    for (const [socket, other] of [
-      [near, far],
-      [far, near],
+    for (const [socket, other, direction] of [
+      [near, far, "to-server"],
+      [far, near, "to-client"],
     ] as const) {
-      sockets.add(socket);
+      sockets.set(socket, { other, direction });
       socket.setNoDelay(true);
       socket.on("error", () => other.destroy());
       socket.on("close", () => {
         sockets.delete(socket);
         other.destroy();
       });
-      socket.pipe(other);
+      if (!stalled.includes(direction)) socket.pipe(other);
     }
   });
   server.listen(0, "127.0.0.1");
   await once(server, "listening");
   const cut = (): void => {
-    for (const socket of sockets) socket.resetAndDestroy();
+    for (const socket of sockets.keys()) socket.resetAndDestroy();
   };
   return {
     host: "127.0.0.1",
@@ -48,6 +56,13 @@ export async function startProxy(host: string, port: number, hello?: string): Pr
       return accepted;
     },
     cut,
+    stall: (directions) => {
+      stalled = directions;
+      for (const [socket, { other, direction }] of sockets) {
+        socket.unpipe(other);
+        if (!stalled.includes(direction)) socket.pipe(other);
+      }
+    },
     close: async () => {
       cut();
       server.close();

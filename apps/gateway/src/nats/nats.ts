@@ -140,7 +140,7 @@ export async function connectNats(address: NatsAddress, log: Logger, electionTim
   let connections: NatsConnections | undefined;
   try {
     connections = await connectBoth(options, "", log);
-    const { publishing } = connections;
+    const { publishing, delivering } = connections;
     const version = publishing.info?.version ?? "";
     if (!newEnough(version)) {
       throw new BootError(
@@ -149,8 +149,10 @@ export async function connectNats(address: NatsAddress, log: Logger, electionTim
       );
     }
     const isClustered = publishing.info?.cluster !== undefined;
-    await retryUntilAnswered(isClustered ? electionTimeoutMs : 0, log, () =>
-      jetstreamManager(publishing, { ...(address.domain && { domain: address.domain }), timeout: SERVER_TIMEOUT_MS }),
+    await Promise.all(
+      (isClustered ? [publishing, delivering] : [publishing]).map((connection) =>
+        untilJetStreamAnswers(connection, address, isClustered ? electionTimeoutMs : 0, log),
+      ),
     );
     return connections;
   } catch (error) {
@@ -164,16 +166,23 @@ function isLeaderless({ code }: JetStreamApiError): boolean {
   return code === 10008 || code === 10009;
 }
 
-async function retryUntilAnswered(electionTimeoutMs: number, log: Logger, ask: () => Promise<unknown>): Promise<void> {
+async function untilJetStreamAnswers(
+  connection: NatsConnection,
+  { domain }: NatsAddress,
+  electionTimeoutMs: number,
+  log: Logger,
+): Promise<void> {
   for (let end = performance.now() + electionTimeoutMs, tries = 1; ; tries++) {
     try {
-      await ask();
+      await jetstreamManager(connection, { ...(domain && { domain }), timeout: SERVER_TIMEOUT_MS });
       return;
     } catch (error) {
       const isPassing = error instanceof TimeoutError || (error instanceof JetStreamApiError && isLeaderless(error));
       if (!isPassing || performance.now() > end) throw error;
       if (tries === 1) log.warn("JetStream does not answer: the servers may be about to elect a leader; trying again");
     }
+    // This server may be cut off from the majority.
+    await connection.reconnect();
     await sleep(RETRY_DELAY_MS);
   }
 }

@@ -15,7 +15,9 @@ import {
 import type { Health } from "../core/health.ts";
 import type { JetStreamFailure } from "../core/jetstream.ts";
 import type { FrontEnd, VirtualHost } from "../core/virtual-host.ts";
+import { PeerWatch } from "../nats/connection/peers.ts";
 import { violationOf } from "../nats/permissions.ts";
+import { atMostUntil } from "../util/at-most.ts";
 import type { AuthenticatedUser, Authenticator, Credentials, LoginRefused } from "./authenticator.ts";
 import { RefCounted, type Resource } from "./ref-counted.ts";
 
@@ -126,6 +128,7 @@ export class NatsAuthenticator implements Authenticator {
       throw new Unreachable("NATS cannot be reached with a client's login", { cause: error });
     });
     try {
+      await Promise.all([pair.publishing, pair.delivering].map(avoidCutOffServer));
       const account = await this.#accountOf(pair.publishing);
       const opened = await account.open(pair, () => this.#logins.drop(key));
       return {
@@ -179,6 +182,14 @@ export class NatsAuthenticator implements Authenticator {
     }
     throw new Denied("the login's account is not in AMQP_NATS_ACCOUNTS");
   }
+}
+
+/** On a server that is cut off from its cluster, the login's account could not be verified. */
+async function avoidCutOffServer(connection: NatsConnection): Promise<void> {
+  if (!PeerWatch.isCutOff(connection)) return;
+  await connection.reconnect();
+  await atMostUntil(TIMEOUT, () => !PeerWatch.isCutOff(connection));
+  await connection.flush();
 }
 
 /**

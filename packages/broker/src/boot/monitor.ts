@@ -168,7 +168,11 @@ export class Monitor {
   }
 
   async #check(): Promise<readonly string[]> {
-    const found = await Promise.all(this.#monitored.streams.map(findProblems));
+    const serviceBus = this.#serviceBus;
+    const found = await Promise.all([
+      ...this.#monitored.streams.map(findProblems),
+      ...(serviceBus === undefined ? [] : [failureOf(`the stream ${serviceBus.stream}`, serviceBus.streamState())]),
+    ]);
     const closed = this.#server.closedPorts.map((port) => `port ${port} is closed until clients can be served again`);
     // Several streams are on the same NATS servers.
     return [...new Set([...closed, ...found.flat()])];
@@ -184,16 +188,18 @@ async function findProblems({ stream, virtualHost }: Opened): Promise<readonly s
   const problems = virtualHost.holdsLease
     ? []
     : ["this replica's lease has lapsed: it was cut off, or had no CPU time"];
-  const check = async (what: string, answer: Promise<unknown>): Promise<void> => {
-    await withTimeout(answer).catch((error: unknown) => {
-      problems.push(`${what} cannot be read: ${error instanceof Error ? error.message : error}`);
-    });
-  };
-  await Promise.all([
-    check(`the stream ${stream}`, virtualHost.streamState()),
-    check("the bucket of exchanges and queues", virtualHost.sync()),
+  const failures = await Promise.all([
+    failureOf(`the stream ${stream}`, virtualHost.streamState()),
+    failureOf("the bucket of exchanges and queues", virtualHost.sync()),
   ]);
-  return problems;
+  return [...problems, ...failures.flat()];
+}
+
+function failureOf(what: string, read: Promise<unknown>): Promise<readonly string[]> {
+  return withTimeout(read).then(
+    () => [],
+    (error: unknown) => [`${what} cannot be read: ${error instanceof Error ? error.message : error}`],
+  );
 }
 
 async function withTimeout<T>(answer: Promise<T>): Promise<T> {

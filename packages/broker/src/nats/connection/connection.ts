@@ -7,6 +7,7 @@
 import { type NatsConnection, PermissionViolationError } from "@nats-io/nats-core";
 import type { JetStreamListener, PulledMessage } from "../../core/jetstream.ts";
 import type { Log } from "../../logger.ts";
+import { PeerWatch } from "./peers.ts";
 import { clientInternals, RawWire } from "./raw-wire.ts";
 import { ReplyInbox, type RequestOptions } from "./reply-inbox.ts";
 import { ClientWire, type Wire } from "./wire.ts";
@@ -62,6 +63,7 @@ export class Connections {
   readonly #listener: ConnectionsListener;
   readonly #guard: ConnectionGuard | undefined;
   readonly #apiClient: NatsConnection | undefined;
+  readonly #leaveWatch: () => void;
   #isUp: boolean = true;
   #serverRuns: string;
 
@@ -78,6 +80,7 @@ export class Connections {
     this.delivering = this.#open(delivering, "delivering", log);
     this.api = api === undefined ? this.delivering : this.#open(api, "api", log);
     this.#serverRuns = this.#identity();
+    this.#leaveWatch = PeerWatch.join(api ?? publishing, [this.publishing, this.delivering]);
   }
 
   get isUp(): boolean {
@@ -91,6 +94,7 @@ export class Connections {
 
   /** Reports nothing more. The caller closes the connections. */
   close(): void {
+    this.#leaveWatch();
     for (const connection of [this.publishing, this.delivering, this.api]) connection.close();
   }
 
@@ -235,8 +239,12 @@ export class Connection {
     const { received } = this.wire;
     this.#silentPings = received !== undefined && received === this.#received ? this.#silentPings + 1 : 0;
     this.#received = received;
-    if (!this.isClustered || this.#silentPings < SILENT_PINGS) return;
-    this.#log.warn({}, `NATS connection (${this.#name}): the server is silent; connecting to another one`);
+    if (this.isClustered && this.#silentPings >= SILENT_PINGS) this.leaveServer("is silent");
+  }
+
+  leaveServer(reason: string): void {
+    const server = this.client.info?.server_name;
+    this.#log.warn({ server }, `NATS connection (${this.#name}): the server ${reason}; connecting to another one`);
     this.wire.abandon();
   }
 
