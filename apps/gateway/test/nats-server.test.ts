@@ -98,6 +98,16 @@ describe("the order", () => {
     expect(found).toEqual({ path: newest, version: "2.15.1", from: "an earlier fetch" });
   });
 
+  it("a server older than the tested one is replaced if a source has that, and used otherwise", async () => {
+    server("cache/2.14.0/nats-server", "2.14.0");
+    const env = { PATH: "" };
+    expect(await find({ env, fetchers: [gives("apt", "2.12.5"), fails("archive")] })).toMatchObject({
+      version: "2.14.0",
+    });
+    const fetchers = [gives("apt", "2.14.5"), gives("archive", RELEASE.version)];
+    expect(await find({ env, fetchers })).toMatchObject({ version: "2.15.1", from: "archive" });
+  });
+
   it("the first way to fetch that gives a good one is kept, whole, for the next time", async () => {
     const fetchers = [fails("apt"), gives("brew", "2.9.10"), gives("archive", "2.15.1"), fails("never")];
     const found = await find({ env: { PATH: "" }, fetchers });

@@ -13,7 +13,7 @@ import { makeFolder } from "../make-folder.ts";
 import { command } from "./command.ts";
 import { fetchFromApt } from "./debian.ts";
 import { fetchRelease, RELEASE } from "./release.ts";
-import { askVersion, compareVersions, MINIMUM_VERSION } from "./version.ts";
+import { askVersion, compareVersions, MINIMUM_VERSION, TESTED_VERSION } from "./version.ts";
 
 export { MINIMUM_VERSION } from "./version.ts";
 
@@ -65,12 +65,16 @@ export async function findNatsServer(options: FindOptions = {}): Promise<FoundNa
   const cache = options.cache ?? join(cacheFolder({ env, platform: process.platform, home: homedir() }), "nats-server");
   if (env.NATS_SERVER_BIN !== undefined && env.NATS_SERVER_BIN !== "") return fromVariable(env.NATS_SERVER_BIN);
   const tried: string[] = [];
-  return (
-    (await fromPath(env.PATH ?? "", tell, tried)) ??
-    (await fromCache(cache, tried)) ??
-    (await fromFetch(fetchers, cache, tell, tried)) ??
-    fail(tried)
-  );
+  const installed = await fromPath(env.PATH ?? "", tell, tried);
+  if (installed !== undefined) return installed;
+  // A server older than the tested one is used only if no source has a newer one.
+  let best = await fromCache(cache, tried);
+  for (const fetcher of fetchers) {
+    if (best !== undefined && compareVersions(best.version, TESTED_VERSION) >= 0) break;
+    const found = await fromFetch(fetcher, cache, tell, tried);
+    if (found !== undefined && compareVersions(found.version, best?.version ?? "") > 0) best = found;
+  }
+  return best ?? fail(tried);
 }
 
 /** An explicit path has no fallback: using another server would hide the mistake. */
@@ -112,25 +116,23 @@ async function fromCache(cache: string, tried: string[]): Promise<FoundNatsServe
 }
 
 async function fromFetch(
-  fetchers: readonly Fetcher[],
+  fetcher: Fetcher,
   cache: string,
   tell: (line: string) => void,
   tried: string[],
 ): Promise<FoundNatsServer | undefined> {
-  for (const fetcher of fetchers) {
-    let folder: string | undefined;
-    try {
-      makeFolder(cache);
-      folder = await mkdtemp(join(cache, "fetching-"));
-      const binary = await fetcher.fetch(folder, tell);
-      const asked = await askVersion(binary);
-      if ("unusable" in asked) throw new Error(`its nats-server ${asked.unusable}`);
-      return { path: await keep(binary, folder, cache, asked.version), version: asked.version, from: fetcher.name };
-    } catch (error) {
-      tried.push(`${fetcher.name}: ${error instanceof Error ? error.message : String(error)}`);
-    } finally {
-      if (folder !== undefined) await rm(folder, { recursive: true, force: true });
-    }
+  let folder: string | undefined;
+  try {
+    makeFolder(cache);
+    folder = await mkdtemp(join(cache, "fetching-"));
+    const binary = await fetcher.fetch(folder, tell);
+    const asked = await askVersion(binary);
+    if ("unusable" in asked) throw new Error(`its nats-server ${asked.unusable}`);
+    return { path: await keep(binary, folder, cache, asked.version), version: asked.version, from: fetcher.name };
+  } catch (error) {
+    tried.push(`${fetcher.name}: ${error instanceof Error ? error.message : String(error)}`);
+  } finally {
+    if (folder !== undefined) await rm(folder, { recursive: true, force: true });
   }
   return undefined;
 }

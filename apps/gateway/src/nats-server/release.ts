@@ -1,12 +1,14 @@
 /**
- * nats-server out of its own release archive, for Linux machines without apt. The archive is pinned by version and
- * sha256 (the checksums are those that the official container image is built with): one that differs is not unpacked.
- * Used by the finder; macOS has Homebrew before this.
+ * Downloads nats-server's release archive, pinned by version and SHA-256. An archive with another checksum is not unpacked.
+ *
+ * The Linux checksums are those of the official image's build (`docker history --no-trunc nats:2.15.1-alpine`, also recorded in
+ * docker-library/repo-info).
  */
 import { createHash } from "node:crypto";
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { command } from "./command.ts";
+import { TESTED_VERSION } from "./version.ts";
 
 /** A release and its archives: Node's `platform-arch` → the archive's name for it, and its sha256. */
 export interface Release {
@@ -17,16 +19,16 @@ export interface Release {
 }
 
 export const RELEASE: Release = {
-  version: "2.14.0",
+  version: TESTED_VERSION,
   base: "https://github.com/nats-io/nats-server/releases/download",
   archives: {
-    "linux-x64": { name: "linux-amd64", sha256: "3d8b74dfad39af184c765a6dd120441ed1c648d6672eddf6b304f222661251b8" },
-    "linux-arm64": { name: "linux-arm64", sha256: "ce7dc5f7d97b70dabc38b13157fed28d7d06227860676143c15c62c5c297996c" },
-    "linux-arm": { name: "linux-arm7", sha256: "3b66be75d9e5ef2ec5c3c66012ff3d03401996c8aa463291ccdd38307b9cac52" },
-    "linux-s390x": { name: "linux-s390x", sha256: "4801bf5e945c50b654f1151129a1e28671bf892cd8a6401ff4b53dd4788e21d7" },
+    "linux-x64": { name: "linux-amd64", sha256: "bf5edc7b1ce98e885c368cb43a886eb148dc5d0551d99f3cf6141fb5e1954c70" },
+    "linux-arm64": { name: "linux-arm64", sha256: "e2fbab4cad7d3c76e3052eb959570393c9d73ba756b70bf8e9eea61e9ae6d49c" },
+    "linux-arm": { name: "linux-arm7", sha256: "ddac3887f9b0e17d657d1124bfd648d2f3d98b8b12a0918a0443eff079d2c238" },
+    "linux-s390x": { name: "linux-s390x", sha256: "478644ef83c46f585f9714b05201b5596e718cdd55ef295fb31abef6a71b4646" },
     "linux-ppc64": {
       name: "linux-ppc64le",
-      sha256: "8534c79f8eb341ce9dd45fb63ddec40dbbcfd0ba28747e1f9eae35fb93b2381e",
+      sha256: "4918414d24b16c30e71352e362b2d89e9e47c557514cefb5d4c6f2523cfee73d",
     },
   },
 };

@@ -9,6 +9,8 @@ import { execFile } from "node:child_process";
  * deliver a message once from 2.12.5 on.
  */
 export const MINIMUM_VERSION = "2.12.5";
+/** The version that is tested and downloaded. */
+export const TESTED_VERSION = "2.15.1";
 
 /** A version's three numbers, or undefined where `text` holds none. A pre-release counts as its release. */
 function parseVersion(text: string): readonly [number, number, number] | undefined {

@@ -9,8 +9,8 @@ import type { StreamState } from "../core/jetstream.ts";
 import type { Log } from "../logger.ts";
 import { BootError, Code, hasCode, type Requests, toBootError } from "./api.ts";
 import type { Connection } from "./connection/connection.ts";
+import { SERVER_PING_SUBJECT } from "./connection/peers.ts";
 
-const SUBJECT = "$SYS.REQ.ACCOUNT.PING.STATZ";
 /** Otherwise only servers answer to which the account has connections. */
 const REQUEST: string = JSON.stringify({ include_unused: true });
 /** How long answers are collected, milliseconds. */
@@ -27,7 +27,7 @@ export function askServers(connection: Connection, heard: (server: ServerRun) =>
 
 async function listen({ isUp, client }: Connection, heard: (server: ServerRun) => void): Promise<void> {
   if (!isUp) return;
-  const answers = await client.requestMany(SUBJECT, REQUEST, { strategy: "timer", maxWait: LISTENING });
+  const answers = await client.requestMany(SERVER_PING_SUBJECT, REQUEST, { strategy: "timer", maxWait: LISTENING });
   for await (const answer of answers) {
     const { name, id } = answer.json<Answer>().server ?? {};
     if (name !== undefined && id !== undefined) heard({ name, id });
@@ -56,6 +56,12 @@ export async function checkServer(connection: NatsConnection, requests: Requests
   if (!isAtLeast(version, MINIMUM)) {
     throw new BootError(
       `nats-server ${version} is too old: 2.12.5 is the least; upgrade it or set NATS_URL to another`,
+    );
+  }
+  if (!isAtLeast(version, EXACT_PURGE)) {
+    log.warn(
+      {},
+      `nats-server ${version} cannot compact the stream: one waiting message keeps all later ones on disk, even after they are consumed. Upgrade to ${EXACT_PURGE.join(".")} or newer`,
     );
   }
   if (info?.headers !== true) {

@@ -1,0 +1,14 @@
+import { expect, it, vi } from "vitest";
+import { checkServer } from "../../src/nats/servers.ts";
+
+it.for([
+  ["2.12.5", 1],
+  ["2.14.0", 1],
+  ["2.15.1", 0],
+  ["2.16.0", 0],
+] as const)("nats-server %s gets %i warnings about compaction at boot", async ([version, count]) => {
+  const warn = vi.fn();
+  const connection = { info: { version, headers: true, max_payload: 1_048_576 } };
+  await checkServer(connection as never, { read: async () => ({}) } as never, { warn } as never);
+  expect(warn.mock.calls.filter(([, text]) => /cannot compact.*2\.15\.1/.test(text))).toHaveLength(count);
+});
