@@ -13,6 +13,8 @@ import { encodeRecord } from "./records.ts";
 export interface LeaseOptions {
   /** How long it outlives its last refresh, milliseconds: 3,000 if not given; 1,000 (JetStream's least) to 5,000. */
   readonly ttl?: number;
+  /** While writes to the bucket are slow, the time to live grows up to this many milliseconds. By default it is fixed. */
+  readonly maxTtl?: number;
   /** Told once, when it is lost (not when it is released). It may be somebody else's from now on. */
   lapsed(): void;
 }
@@ -24,13 +26,27 @@ const MOST_TTL = 5_000;
 /** The part of the time to live that is not relied upon: clocks drift, and what is decided takes a moment to leave. */
 const MARGIN = 0.1;
 
+/** The time to live covers this many of the slowest recent writes. */
+const WRITES_PER_TTL = 10;
+const SLOW_WRITE_HALF_LIFE_MS = 10_000;
+/** The slowest recent write of any lease on a bucket, so that the successor of a lapsed lease starts with enough time. */
+const slowWrites: WeakMap<Bucket, { readonly duration: number; readonly at: number }> = new WeakMap();
+
+function slowestWrite(bucket: Bucket): number {
+  const { duration = 0, at = 0 } = slowWrites.get(bucket) ?? {};
+  return duration / 2 ** ((performance.now() - at) / SLOW_WRITE_HALF_LIFE_MS);
+}
+
+function currentTtl(bucket: Bucket, { ttl = DEFAULT_TTL, maxTtl = ttl }: LeaseOptions): number {
+  return Math.max(ttl, Math.min(maxTtl, slowestWrite(bucket) * WRITES_PER_TTL));
+}
+
 /** One held key. */
 export class Lease {
   readonly #bucket: Bucket;
   readonly #key: string;
   readonly #value: Uint8Array;
-  readonly #ttl: number;
-  readonly #lapsed: () => void;
+  readonly #options: LeaseOptions;
   #revision: number;
   /** By the monotonic clock: until then the key is surely ours. */
   #deadline: number;
@@ -38,15 +54,14 @@ export class Lease {
   #timer: NodeJS.Timeout | undefined;
   #refreshing: Promise<void> | undefined;
 
-  private constructor(bucket: Bucket, key: string, value: Uint8Array, ttl: number, lapsed: () => void, first: Stamp) {
+  private constructor(bucket: Bucket, key: string, value: Uint8Array, options: LeaseOptions, first: Stamp) {
     this.#bucket = bucket;
     this.#key = key;
     this.#value = value;
-    this.#ttl = ttl;
-    this.#lapsed = lapsed;
+    this.#options = options;
     this.#revision = first.revision;
-    this.#deadline = first.sent + ttl * (1 - MARGIN);
-    this.#wait(ttl / 3);
+    this.#deadline = first.sent + first.ttl * (1 - MARGIN);
+    this.#wait();
   }
 
   /**
@@ -62,10 +77,11 @@ export class Lease {
     }
     const octets = encodeRecord(value);
     const sent = performance.now();
-    const revision = await write(bucket, key, octets, 0, ttl);
+    const firstTtl = currentTtl(bucket, options);
+    const revision = await write(bucket, key, octets, 0, firstTtl);
     return revision === "conflict"
       ? revision
-      : new Lease(bucket, key, octets, ttl, () => options.lapsed(), { revision, sent });
+      : new Lease(bucket, key, octets, options, { revision, sent, ttl: firstTtl });
   }
 
   /** The bucket's revision at its latest refresh. */
@@ -94,7 +110,8 @@ export class Lease {
     if (ours !== undefined) await this.#bucket.remove(this.#key, ours);
   }
 
-  #wait(milliseconds: number): void {
+  #wait(): void {
+    const milliseconds = (this.#options.ttl ?? DEFAULT_TTL) / 3;
     const left = Math.max(0, this.#deadline - performance.now());
     this.#timer = setTimeout(() => this.#wake(), Math.min(milliseconds, left));
     this.#timer.unref();
@@ -106,20 +123,24 @@ export class Lease {
       this.#refreshing = undefined;
     });
     // The clock goes on while JetStream is silent.
-    this.#wait(this.#ttl / 3);
+    this.#wait();
   }
 
   async #refresh(): Promise<void> {
     const sent = performance.now();
+    const ttl = currentTtl(this.#bucket, this.#options);
+    const deadline = sent + ttl * (1 - MARGIN);
+    // A shorter time to live takes effect even if its answer is lost.
+    this.#deadline = Math.min(this.#deadline, deadline);
     try {
       // What expired meanwhile is not written again.
-      const written = await write(this.#bucket, this.#key, this.#value, this.#revision, this.#ttl, () => this.held());
+      const written = await write(this.#bucket, this.#key, this.#value, this.#revision, ttl, () => this.held());
       if (written === "conflict") {
         this.#lapse();
       } else {
         this.#revision = written;
         // An answer that comes after the deadline renews nothing.
-        if (this.held()) this.#deadline = sent + this.#ttl * (1 - MARGIN);
+        if (this.held()) this.#deadline = deadline;
       }
     } catch {
       // Unknown: the next one finds out. The deadline stands.
@@ -130,7 +151,7 @@ export class Lease {
     if (this.#state !== "held") return;
     this.#state = "lapsed";
     clearTimeout(this.#timer);
-    this.#lapsed();
+    this.#options.lapsed();
   }
 }
 
@@ -146,7 +167,10 @@ async function write(
   ttl: number,
   mayRepeat: () => boolean = () => true,
 ): Promise<Written> {
+  const sent = performance.now();
   const written = await bucket.refresh(key, value, revision, ttl);
+  const at = performance.now();
+  slowWrites.set(bucket, { duration: Math.max(slowestWrite(bucket), Math.min(at - sent, ttl)), at });
   if (written !== "conflict") return written;
   const ours = await revisionOf(bucket, key, value);
   return ours === undefined || !mayRepeat() ? "conflict" : bucket.refresh(key, value, ours, ttl);
@@ -162,4 +186,5 @@ async function revisionOf(bucket: Bucket, key: string, value: Uint8Array): Promi
 interface Stamp {
   readonly revision: number;
   readonly sent: number;
+  readonly ttl: number;
 }

@@ -27,6 +27,7 @@ import type { Delivery } from "../core/message.ts";
 import type { Client, VirtualHost } from "../core/virtual-host.ts";
 import { free } from "../free.ts";
 import { isRefusal, type Refusal, refuse } from "../refusals.ts";
+import type { DeliveryGateOwner } from "../server/delivery-gate.ts";
 import { ReadPauses } from "../server/flow-control.ts";
 import type { Limits } from "../server/limits.ts";
 import { certificateUser, Login, type LoginOwner } from "../server/login.ts";
@@ -42,7 +43,7 @@ import { type Describable, describing } from "./description.ts";
 import { Handshake, type HandshakeConnection, type Tuning } from "./handshake.ts";
 import { Heartbeat } from "./heartbeat.ts";
 import { dispatch } from "./methods/table.ts";
-import { Outbox, type OutboxOwner } from "./outbox.ts";
+import { Outbox } from "./outbox.ts";
 import { type CloseReason, toCloseReason, toRefusal } from "./reply.ts";
 
 const NOTHING: Buffer = Buffer.alloc(0);
@@ -51,7 +52,7 @@ const TLS: Buffer = Buffer.from([22, 3]);
 const NO_TLS = "the peer speaks TLS, and this port does not: set AMQP_TLS_CERT, or AMQP_TLS_DEVELOPMENT to try it";
 
 export class Connection
-  implements ProtocolConnection, LoginOwner, HandshakeConnection, ChannelConnection, OutboxOwner, Describable
+  implements ProtocolConnection, LoginOwner, HandshakeConnection, ChannelConnection, DeliveryGateOwner, Describable
 {
   readonly services: Services;
   readonly limits: Limits;
@@ -377,13 +378,17 @@ export class Connection
     this.#checkUnsent();
   }
 
-  /** OutboxOwner. */
+  /** DeliveryGateOwner. */
   get mayDeliver(): boolean {
     // One that ends is owed its answer, and reads no deliveries before it.
     return this.#client === undefined || this.#ended !== undefined || this.virtualHost.holdsLease;
   }
 
-  /** OutboxOwner: delivery tags are used up, so the client starts anew; what it held is requeued as of any lost connection. */
+  leaseRestored(): Promise<boolean> | undefined {
+    return this.virtualHost.leaseRestored?.();
+  }
+
+  /** DeliveryGateOwner: delivery tags are used up, so the client starts anew; what it held is requeued as of any lost connection. */
   voided(): void {
     this.fail(refuse("stood-still"));
   }
@@ -477,6 +482,7 @@ export class Connection
    */
   #end(isFinished = false): Promise<void> {
     if (this.#ended === undefined) {
+      this.outbox.dropHeld();
       this.#ended = this.#release(isFinished);
       this.services.ending(this.#ended);
     }

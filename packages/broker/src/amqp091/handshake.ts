@@ -12,6 +12,7 @@ import type { LoginRefused } from "../auth/authenticator.ts";
 import { type Refusal, refuse } from "../refusals.ts";
 import type { Login } from "../server/login.ts";
 import type { Services } from "../server/protocol.ts";
+import { Deadline } from "../util/deadline.ts";
 import type { Outcome } from "./channel/command-queue.ts";
 import type { Outbox } from "./outbox.ts";
 
@@ -68,13 +69,13 @@ const RABBITMQ_VERSION = "4.0.0";
 
 export class Handshake {
   readonly #connection: HandshakeConnection;
-  #timer: NodeJS.Timeout;
+  #timer: Deadline;
   #state: HandshakeState = "header";
   #client: ClientProperties = NO_CLIENT;
 
   constructor(connection: HandshakeConnection) {
     this.#connection = connection;
-    this.#timer = setTimeout(() => this.#late(), connection.services.limits.handshake);
+    this.#timer = new Deadline(connection.services.limits.handshake, () => this.#late());
   }
 
   get state(): HandshakeState {
@@ -164,7 +165,7 @@ export class Handshake {
   /** It has succeeded or failed, or the connection has ended. */
   end(): void {
     this.#state = "over";
-    clearTimeout(this.#timer);
+    this.#timer.cancel();
   }
 
   #entered(virtualHost: string, isThere: boolean): Refusal | undefined {
@@ -191,9 +192,9 @@ export class Handshake {
     if (this.#state !== "authenticating") return undefined;
     this.#connection.warn({ mechanism, reason }, "login refused");
     if (this.#client.authenticationFailureClose) return refuse("login-refused", { wanted: mechanism });
-    clearTimeout(this.#timer);
+    this.#timer.cancel();
     const { refusal } = this.#connection.services.limits;
-    this.#timer = setTimeout(() => this.#connection.drop("its login was refused"), refusal);
+    this.#timer = new Deadline(refusal, () => this.#connection.drop("its login was refused"));
     return undefined;
   }
 

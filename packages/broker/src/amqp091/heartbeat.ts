@@ -50,6 +50,8 @@ export class Heartbeat {
     this.#writes = this.#outbox.writes;
     if (this.#pauses.paused && (!this.#pauses.has("unsent") || unsent < this.#unsent)) this.received();
     this.#unsent = unsent;
-    if (performance.now() - this.#lastReceived >= timeout) this.#unresponsive();
+    const isSilent = (): boolean => performance.now() - this.#lastReceived >= timeout;
+    // Timers run before sockets are read: after a stall of this process, the peer's heartbeats are still waiting.
+    if (isSilent()) setImmediate(() => isSilent() && this.#unresponsive());
   }
 }

@@ -10,32 +10,21 @@ import { type BodyPieces, type FieldsInput, type MethodName, NULL_SINK, type Sho
 import type { Credit } from "../core/credit.ts";
 import type { Delivery } from "../core/message.ts";
 import { contentOf } from "../message/content.ts";
+import { DeliveryGate, type DeliveryGateOwner } from "../server/delivery-gate.ts";
 import { SocketCredit } from "../server/flow-control.ts";
 import type { Limits } from "../server/limits.ts";
 import { SentBodies } from "../server/sent-bodies.ts";
 import type { Transport } from "../server/transport.ts";
-import { WriteGuard } from "../write-guard.ts";
 
 /** Octets that are written before the end of their tick. */
 const EARLY = 256 * 1024;
-
-/** The connection, asked about the deliveries in its outbox. */
-export interface OutboxOwner {
-  /** Whether deliveries may be made, as of this tick. */
-  readonly mayDeliver: boolean;
-  /**
-   * What waited was dropped, since other replicas may have been given its deliveries by now. The connection cannot go on.
-   */
-  voided(): void;
-}
 
 export class Outbox {
   readonly #writer: Writer = new Writer();
   readonly #transport: Transport;
   readonly #socket: SocketCredit;
   readonly #unsentMax: number;
-  readonly #owner: OutboxOwner;
-  readonly #writeGuard: WriteGuard;
+  readonly #gate: DeliveryGate;
   readonly #bodies: SentBodies;
   #scheduled: boolean = false;
   #closed: boolean = false;
@@ -44,10 +33,9 @@ export class Outbox {
   /** Rises with every write to the transport: heartbeats are due only where it does not. */
   writes = 0;
 
-  constructor(transport: Transport, limits: Limits, owner: OutboxOwner) {
+  constructor(transport: Transport, limits: Limits, owner: DeliveryGateOwner) {
     this.#transport = transport;
-    this.#owner = owner;
-    this.#writeGuard = new WriteGuard(() => owner.mayDeliver);
+    this.#gate = new DeliveryGate(owner, () => this.flush());
     this.#socket = new SocketCredit(limits.unsentDeliveries);
     this.#unsentMax = limits.unsent;
     this.#bodies = new SentBodies(transport);
@@ -78,7 +66,7 @@ export class Outbox {
     if (this.#closed) return;
     const { redelivered, exchange, routingKey } = delivery;
     const { properties, body } = contentOf(delivery);
-    this.#writeGuard.requireLease();
+    this.#gate.requireLease();
     this.#writer.deliver(channel, consumerTag, tag, redelivered, exchange, routingKey, properties, body, this.frameMax);
     this.#socket.delivered(this.unsent);
     this.#bodies.sending(delivery.body, this.#writer.bytesPending);
@@ -94,7 +82,7 @@ export class Outbox {
     if (this.#closed) return;
     const { redelivered, exchange, routingKey } = delivery;
     const { properties, body } = contentOf(delivery);
-    this.#writeGuard.requireLease();
+    this.#gate.requireLease();
     this.#writer.getOk(channel, tag, redelivered, exchange, routingKey, messages, properties, body, this.frameMax);
     this.#schedule();
   }
@@ -140,15 +128,16 @@ export class Outbox {
   /** Writes what waits, now. */
   flush(): void {
     if (this.#closed || this.#writer.bytesPending === 0) return;
-    if (!this.#writeGuard.mayWrite()) {
-      this.#writer.flush(NULL_SINK);
-      this.#owner.voided();
-      return;
-    }
+    if (!this.#gate.mayWrite()) return;
     this.writes++;
     this.#bodies.writing(this.#writer.bytesPending);
     this.#writer.flush(this.#transport);
     this.#socket.moved(this.unsent);
+  }
+
+  /** Discards output that waits for the lease, so that the close can be written. */
+  dropHeld(): void {
+    if (this.#gate.stopHolding()) this.#writer.flush(NULL_SINK);
   }
 
   /** What waits is written; nothing can be added any more. */

@@ -17,6 +17,7 @@ import { Quota } from "../server/quota.ts";
 import type { Transport } from "../server/transport.ts";
 import type { Traffic } from "../traffic.ts";
 import { atMostUntil } from "../util/at-most.ts";
+import { Deadline } from "../util/deadline.ts";
 import { attach } from "./attach.ts";
 import { describing } from "./description.ts";
 import { ofLink, toError, toRefusal } from "./errors.ts";
@@ -57,7 +58,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
   /** Nodes beside queues and exchanges. */
   readonly #nodes: ConnectionNodes | undefined;
   readonly #began: number = performance.now();
-  readonly #handshake: NodeJS.Timeout;
+  readonly #handshake: Deadline;
   #ticker: NodeJS.Timeout | undefined;
   /** What it may use, once it is open; also while what it held is given back. */
   #opened: { readonly virtualHost: VirtualHost; readonly client: Client } | undefined;
@@ -114,7 +115,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
       wake: () => this.#output.schedule(),
     });
     const late = (): void => this.fail(refuse("handshake-late", { present: `${limits.handshake}` }));
-    this.#handshake = setTimeout(late, limits.handshake);
+    this.#handshake = new Deadline(limits.handshake, late);
     services.log.debug(this.#fields(), "connection accepted");
   }
 
@@ -195,6 +196,10 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
 
   get mayDeliver(): boolean {
     return this.#opened?.virtualHost.holdsLease ?? true;
+  }
+
+  leaseRestored(): Promise<boolean> | undefined {
+    return this.#opened?.virtualHost.leaseRestored?.();
   }
 
   voided(): void {
@@ -377,7 +382,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
       this.fail(refusal);
       return;
     }
-    clearTimeout(this.#handshake);
+    this.#handshake.cancel();
     const { virtualHost } = this.#login;
     const opened = { vhost, user: this.user, peer: this.#transport.remote };
     const close = (reason: string): void => this.fail(refuse("forced", { text: reason }));
@@ -395,13 +400,13 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     this.#handleEvents();
   }
 
-  /** Keeps it alive, and ends it where the client is silent. */
+  /** Keeps it alive, and ends it where the client is silent. Runs after the sockets were read. */
   #tick(): void {
     if (this.#pauses.paused) this.#engine.feed(NOTHING); // what it sends is not read
     const now = performance.now();
     const next = this.#engine.tick(now);
     this.#handleEvents();
-    if (next !== undefined) this.#ticker = setTimeout(() => this.#tick(), next - now).unref();
+    if (next !== undefined) this.#ticker = setTimeout(() => setImmediate(() => this.#tick()), next - now).unref();
   }
 
   /** The engine has closed: links have given back what they held. */
@@ -425,7 +430,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
   }
 
   async #release(): Promise<void> {
-    clearTimeout(this.#handshake);
+    this.#handshake.cancel();
     clearTimeout(this.#ticker);
     this.#nodes?.closed();
     await Promise.all(this.#finishing);
@@ -440,6 +445,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
   #closeTransport(how: "end" | "destroy"): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    this.#output.dropHeld();
     if (how === "end") this.#output.flush();
     this.#output.close();
     this.#services.closed();

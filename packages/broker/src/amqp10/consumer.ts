@@ -123,7 +123,11 @@ export class Consumer implements OutgoingLink, Subscriber {
 
   /** Removes a pre-settled message from its queue after this turn's output, which is written only under the lease. */
   #complete(delivery: Delivery): void {
-    setImmediate(() => delivery.settle(this.#connection.virtualHost.holdsLease ? "complete" : "requeue"));
+    const { virtualHost } = this.#connection;
+    setImmediate(async () => {
+      const isWritten = virtualHost.holdsLease || ((await virtualHost.leaseRestored?.()) === true && !this.#isOver);
+      delivery.settle(isWritten ? "complete" : "requeue");
+    });
   }
 
   /** The subscription's credit is the link's: what the client gave and the session has room for. */

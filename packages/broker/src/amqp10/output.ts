@@ -2,24 +2,20 @@
 // Deliveries among it leave only while this replica still holds the lease under which they were handed out. It knows how much
 // the client has yet to read, and lets the queues deliver accordingly.
 import type { Credit } from "../core/credit.ts";
+import { DeliveryGate, type DeliveryGateOwner } from "../server/delivery-gate.ts";
 import { SocketCredit } from "../server/flow-control.ts";
 import type { Limits } from "../server/limits.ts";
 import { SentBodies } from "../server/sent-bodies.ts";
 import type { Transport } from "../server/transport.ts";
-import { WriteGuard } from "../write-guard.ts";
 
 /** Octets gathered in one turn that leave before its end. */
 const EARLY = 256 * 1024;
 
 /** Where the output comes from, and who is told of it. */
-export interface OutputOwner {
+export interface OutputOwner extends DeliveryGateOwner {
   readonly bytesPending: number;
   /** What is to be written; what else was due in this turn is done before. */
   takeOutput(): readonly Uint8Array[];
-  /** In this turn: may what was handed out be delivered still? */
-  readonly mayDeliver: boolean;
-  /** What waited was dropped, deliveries among it, since they may be others' by now. The connection cannot go on. */
-  voided(): void;
 }
 
 export class Output {
@@ -27,8 +23,10 @@ export class Output {
   readonly #owner: OutputOwner;
   readonly #limits: Limits;
   readonly #socket: SocketCredit;
-  readonly #writeGuard: WriteGuard;
+  readonly #gate: DeliveryGate;
   readonly #bodies: SentBodies;
+  /** Output that waits for the lease. */
+  #held: readonly Uint8Array[] = [];
   #isScheduled: boolean = false;
   #waiting: (() => void)[] = [];
 
@@ -37,7 +35,7 @@ export class Output {
     this.#limits = limits;
     this.#owner = owner;
     this.#socket = new SocketCredit(limits.unsentDeliveries);
-    this.#writeGuard = new WriteGuard(() => owner.mayDeliver);
+    this.#gate = new DeliveryGate(owner, () => this.flush());
     this.#bodies = new SentBodies(transport);
   }
 
@@ -63,7 +61,7 @@ export class Output {
 
   /** A delivery with this body is among the output. */
   delivered(body: Uint8Array): void {
-    this.#writeGuard.requireLease();
+    this.#gate.requireLease();
     this.#bodies.sending(body, this.#owner.bytesPending);
     this.#socket.delivered(this.#unsent);
     if (this.#owner.bytesPending > EARLY) this.flush();
@@ -86,12 +84,25 @@ export class Output {
   }
 
   flush(): void {
+    // Later output stays in the engine, where it counts as unsent.
+    if (this.#held.length > 0) {
+      if (!this.#gate.mayWrite()) return;
+      const held = this.#held;
+      this.#held = [];
+      this.#write(held);
+    }
     const pieces = this.#owner.takeOutput();
     if (pieces.length === 0) return;
-    if (!this.#writeGuard.mayWrite()) {
-      this.#owner.voided();
-      return;
-    }
+    if (this.#gate.mayWrite()) this.#write(pieces);
+    else this.#held = pieces;
+  }
+
+  /** Discards output that waits for the lease, so that the close can be written. */
+  dropHeld(): void {
+    if (this.#gate.stopHolding()) this.#held = [];
+  }
+
+  #write(pieces: readonly Uint8Array[]): void {
     this.#transport.cork();
     for (const piece of pieces) {
       this.#bodies.writing(piece.length);

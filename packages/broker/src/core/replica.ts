@@ -110,6 +110,7 @@ export class Replica {
   #actingId: string = "";
   /** Queue → the end of its pause. */
   readonly #paused: Map<string, Pause> = new Map();
+  readonly #awaitingLease: ((isValid: boolean) => void)[] = [];
 
   /** Opens the topology, takes the lease, and reconciles if this replica leads. Resolves when clients can be served. */
   static async open(options: ReplicaOptions): Promise<Replica> {
@@ -326,6 +327,11 @@ export class Replica {
     return this.#lease.held() && this.#lease.id === this.#actingId;
   }
 
+  /** See `VirtualHost.leaseRestored`. */
+  leaseRestored(): Promise<boolean> {
+    return new Promise((resolve) => this.#awaitingLease.push(resolve));
+  }
+
   #leaseListener(): ReplicaLeaseListener {
     return {
       taking: (id) => {
@@ -339,7 +345,6 @@ export class Replica {
         this.context.replicas.leaseChanged();
       },
       renamed: (former, absence) => this.#renamed(former, absence),
-      regained: () => this.health.leaseHeld(),
     };
   }
 
@@ -348,7 +353,11 @@ export class Replica {
     if (this.#actingId !== this.#lease.id) {
       // First, and in one tick: until then, what clients acknowledge is not sent.
       this.#actingId = this.#lease.id;
-      this.context.localQueues.leaseRegained(wasRequeued(this.context.topology.fleet(), absence));
+      const isRequeued = wasRequeued(this.context.topology.fleet(), absence);
+      this.context.localQueues.leaseRegained(isRequeued);
+      for (const resolve of this.#awaitingLease.splice(0)) resolve(!isRequeued);
+      // The rest takes long with many queues, and is no reason to close connections.
+      if (this.holdsLease) this.health.leaseHeld();
     }
     this.context.replicas.leaseChanged();
     await this.#election.campaign();

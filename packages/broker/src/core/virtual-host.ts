@@ -193,6 +193,8 @@ export interface VirtualHost {
   readonly isCurrent: boolean;
   /** By this process's own clock, in this tick: may it deliver, and acknowledge what clients settle? */
   readonly holdsLease: boolean;
+  /** While the lease is lapsed: resolves when there is a new one, to whether earlier deliveries are still valid. */
+  leaseRestored?(): Promise<boolean>;
   /** Whether any queue takes it. `false` is provisional, as above. */
   routable(route: Route): boolean;
   /** Catches up with the topology as it is at this call. All calls of one tick share one request. */

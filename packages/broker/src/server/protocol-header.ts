@@ -6,6 +6,7 @@
  * not know, and so is a client that says nothing. Used by: server, open. Separate because none of the protocols knows another.
  */
 import type { Refusal } from "../refusals.ts";
+import { Deadline } from "../util/deadline.ts";
 import type { Protocol, ProtocolConnection, Services, SharedProtocol } from "./protocol.ts";
 import type { Transport } from "./transport.ts";
 
@@ -29,7 +30,7 @@ class UndecidedConnection implements ProtocolConnection {
   readonly #protocols: Protocols;
   readonly #transport: Transport;
   readonly #services: Services;
-  readonly #timer: NodeJS.Timeout;
+  readonly #timer: Deadline;
   #octets: Buffer = Buffer.alloc(0);
   #decided: ProtocolConnection | undefined;
 
@@ -38,7 +39,7 @@ class UndecidedConnection implements ProtocolConnection {
     this.#transport = transport;
     this.#services = services;
     const late = (): void => this.drop("no protocol header came in time");
-    this.#timer = setTimeout(late, services.limits.handshake);
+    this.#timer = new Deadline(services.limits.handshake, late);
   }
 
   receive(chunk: Buffer): void {
@@ -96,7 +97,7 @@ class UndecidedConnection implements ProtocolConnection {
   }
 
   #decide(protocol: Protocol): ProtocolConnection {
-    clearTimeout(this.#timer);
+    this.#timer.cancel();
     this.#decided = protocol.accept(this.#transport, this.#services);
     return this.#decided;
   }

@@ -369,7 +369,8 @@ function bind(server: NetServer, host: string, port: number): Promise<void> {
     };
     server.once("error", failed);
     server.once("listening", listening);
-    server.listen({ host, port });
+    // After a restart all clients reconnect at once. The kernel caps the backlog (net.core.somaxconn).
+    server.listen({ host, port, backlog: DEFAULT_LIMITS.handshakes });
   });
 }
 

@@ -62,6 +62,27 @@ describe("a delivery leaves at the end of its turn", () => {
     expect(peer.errors).toEqual([]);
   });
 
+  it.for([
+    [true, ["basic.deliver", "basic.ack"]],
+    [false, ["connection.close"]],
+  ] as const)("or waits for the next lease, which finds it still valid: %s", async ([isValid, expected]) => {
+    let restore = (_: boolean): void => undefined;
+    const restored = new Promise<boolean>((resolve) => {
+      restore = resolve;
+    });
+    const { peer, verbs } = await open();
+    Object.assign(verbs, { holdsLease: false, leaseRestored: () => restored });
+    deliver(peer);
+    await peer.settle();
+    peer.connection.outbox.confirm(1, 1, true);
+    await peer.settle();
+    expect(peer.names).toEqual(OPENED);
+    verbs.holdsLease = true;
+    restore(isValid);
+    await peer.settle();
+    expect(peer.names).toEqual([...OPENED, ...expected]);
+  });
+
   it("as does the answer to a client that closes in that turn, though it has left its virtual host by then", async () => {
     const { peer } = await open();
     deliver(peer);

@@ -290,7 +290,6 @@ export class LocalQueue {
   /** The lease lapsed: messages on their way are not this process's any more, even under a new lease. */
   leaseLost(): void {
     this.#recovery++;
-    this.#settlements.leaseLost();
     this.#sharedPull.leaseLost();
     this.#getRequests.invalidate();
   }

@@ -50,8 +50,8 @@ export class Settlements {
   #delivered: Ackable[] | undefined;
   /** Resolves when the latest of them are written and acknowledged. */
   #written: Promise<void> | undefined;
-  /** Rises when it is not certain any more that they were written. */
-  #lapses = 0;
+  /** Rises when they become void. */
+  #drops = 0;
   /** Called when nothing is postponed any more. */
   #resumed: (() => void)[] = [];
 
@@ -81,8 +81,8 @@ export class Settlements {
   }
 
   /**
-   * Removes what is being delivered to a client without acknowledgement, when it is written. If the process is suspended for
-   * longer than its lease before that, the client does not receive it, and the next recovery requeues it.
+   * Removes what is being delivered to a client without acknowledgement, when it is written. If the lease lapses before
+   * that, the delivery and its ack both wait for the next lease, and are dropped if another replica has requeued the message.
    */
   ackDelivered(what: Ackable): void {
     if (this.#delivered === undefined) {
@@ -95,12 +95,6 @@ export class Settlements {
   /** Resolves when all of these are acknowledged that were delivered until now. */
   get written(): Promise<void> | undefined {
     return this.#written;
-  }
-
-  /** The lease lapsed: what was delivered last may not have been written. */
-  leaseLost(): void {
-    this.#lapses++;
-    this.#delivered = undefined;
   }
 
   /** Requeues it. The naks of one tick are sent in ascending order. */
@@ -220,7 +214,8 @@ export class Settlements {
 
   /** The queue was deleted, or a recovery has requeued what was unacknowledged: nothing is sent any more. */
   drop(): void {
-    this.leaseLost();
+    this.#drops++;
+    this.#delivered = undefined;
     this.#naks = [];
     this.#postponed = [];
     this.#recentAcks.forget();
@@ -233,12 +228,12 @@ export class Settlements {
 
   /** Connections write at the end of the turn in which they are given a delivery, and this runs after that. */
   async #ackWritten(delivered: readonly Ackable[]): Promise<void> {
-    const lapses = this.#lapses;
+    const drops = this.#drops;
     await nextTurn();
     if (this.#delivered === delivered) this.#delivered = undefined;
     // Some connections were given the first delivery of this turn after this batch began: they write after the line above.
     await nextTurn();
-    if (lapses === this.#lapses && this.#holdsLease()) for (const what of delivered) this.ack(what);
+    if (drops === this.#drops) for (const what of delivered) this.ack(what);
   }
 
   /** Asks nothing if nothing was sent since the last answer. */

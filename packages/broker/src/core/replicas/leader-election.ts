@@ -9,7 +9,7 @@
 import { type Bucket, LEADER_KEY, Lease, type LeaseCheck, type Topology } from "@amqp/topology";
 import type { Log } from "../../logger.ts";
 import { TaskStatus } from "../../util/background.ts";
-import { LEASE_TTL, type ReplicaLease } from "./replica-lease.ts";
+import { LEASE_TTL, MAX_LEASE_TTL_MS, type ReplicaLease } from "./replica-lease.ts";
 
 /**
  * Thrown to a writer that is not the leader (any more); the call is then repeated on the new one. Part of the RPC
@@ -112,7 +112,11 @@ export class LeaderElection {
     if (this.#topology.leader() !== undefined) return;
     try {
       const value = { replica: this.#replicaLease.id };
-      const lease = await Lease.take(this.#bucket, LEADER_KEY, value, { ttl: LEASE_TTL, lapsed: () => this.#lost() });
+      const lease = await Lease.take(this.#bucket, LEADER_KEY, value, {
+        ttl: LEASE_TTL,
+        maxTtl: MAX_LEASE_TTL_MS,
+        lapsed: () => this.#lost(),
+      });
       if (lease === "conflict") {
         await this.#topology.sync();
         // The lease may have been released in between.

@@ -13,6 +13,8 @@ import { untilDone } from "../../util/background.ts";
 
 /** How long a lease lasts without a refresh, milliseconds: what a crash costs before others may take over. */
 export const LEASE_TTL = 3000;
+/** While renewals are slow, as under overload, leases are extended up to this. */
+export const MAX_LEASE_TTL_MS = 15_000;
 /**
  * The first and the longest pause between two attempts to take a lease again, milliseconds: others wait for it if all replicas
  * lost theirs.
@@ -63,8 +65,6 @@ export interface ReplicaLeaseListener {
    * repeated if it rejects.
    */
   renamed(former: readonly string[], absence: Absence): Promise<void>;
-  /** Everything is taken over under the new id. */
-  regained(): void;
 }
 
 export class ReplicaLease {
@@ -105,7 +105,7 @@ export class ReplicaLease {
    */
   async others(): Promise<readonly string[]> {
     const seen = new Map([...this.#topology.replicas()].map(([id, record]) => [id, record.revision]));
-    const end = Date.now() + LEASE_TTL + 2500;
+    const end = Date.now() + MAX_LEASE_TTL_MS + 2500;
     for (;;) {
       const waiting = [...seen].filter(([id, revision]) => this.#topology.replicas().get(id)?.revision === revision);
       if (waiting.length === 0 || Date.now() > end) break;
@@ -154,6 +154,7 @@ export class ReplicaLease {
       },
       {
         ttl: LEASE_TTL,
+        maxTtl: MAX_LEASE_TTL_MS,
         lapsed: () => void this.#lapsed(),
       },
     );
@@ -168,6 +169,7 @@ export class ReplicaLease {
 
   /** JetStream was unavailable, or this process was stopped, for longer than the lease. */
   async #lapsed(): Promise<void> {
+    if (this.#state === "held" || this.#state === "lapsed") this.#listener?.lost();
     // In the state `lapsed` the loop below takes care of it.
     if (this.#state !== "held") return;
     this.#state = "lapsed";
@@ -177,7 +179,6 @@ export class ReplicaLease {
     let until = from;
     let taken = this.#id;
     this.#log.warn({ replica: this.#id }, "the replica lease lapsed; taking a new one");
-    this.#listener?.lost();
     const task = {
       name: "lease",
       failure: "no replica lease yet",
@@ -202,7 +203,6 @@ export class ReplicaLease {
         if (this.#isReleased()) return;
       } while (!this.held());
       this.#state = "held";
-      this.#listener?.regained();
       this.#log.info({ replica: this.#id }, "this replica has a lease again");
     });
   }

@@ -4,6 +4,7 @@
  */
 import { Buffer } from "node:buffer";
 import { createInbox, NoRespondersError, type PermissionViolationError, TimeoutError } from "@nats-io/nats-core";
+import { Deadline } from "../../util/deadline.ts";
 import { type Frame, readStatus } from "./frame.ts";
 import { requireSubject, type Wire, type WireSubscription } from "./wire.ts";
 
@@ -48,9 +49,9 @@ export class ReplyInbox {
     return new Promise((resolve, reject) => {
       this.#listen();
       const number = ++this.#last;
-      const timer = setTimeout(() => waiting.failed(new TimeoutError()), timeout);
+      const deadline = new Deadline(timeout, () => waiting.failed(new TimeoutError()));
       const end = (): void => {
-        clearTimeout(timer);
+        deadline.cancel();
         this.#waiting.delete(number);
       };
       const waiting: Waiting = {

@@ -22,7 +22,7 @@ function open(beforeNaks?: () => Promise<void> | undefined): {
   return { settling: new Settlements("q", bus as unknown as JetStream, () => true, beforeNaks), said, again };
 }
 
-it("acknowledges what is delivered without acknowledgement after the writes of that turn, unless the lease lapses", async () => {
+it("acknowledges what is delivered without acknowledgement after the writes of that turn, unless it became void", async () => {
   const { settling, said } = open();
   setImmediate(() => said.push("written 1"));
   settling.ackDelivered(answerable(1));
@@ -32,7 +32,7 @@ it("acknowledges what is delivered without acknowledgement after the writes of t
   await settling.settled();
   expect(said).toEqual(["written 1", "written 2", "ack 1", "ack 2"]);
   settling.ackDelivered(answerable(3));
-  settling.leaseLost();
+  settling.drop();
   settling.ackDelivered(answerable(4));
   await settling.settled();
   expect(said.slice(4)).toEqual(["ack 4"]);
