@@ -392,6 +392,8 @@ export interface Permissions {
   configure(key: string): Promise<string | undefined>;
   /** To pull messages of that queue and acknowledge them. None is. */
   read(queue: string): Promise<string | undefined>;
+  /** To publish to every subject of the filter. Nothing is published. */
+  publish(filter: string): Promise<string | undefined>;
 }
 
 /**

@@ -212,7 +212,7 @@ export class LocalVirtualHost implements VirtualHost {
     // Noted first: a connection that closes before there is an answer must not leave the queue behind.
     if (spec.exclusive) this.#own(client, word);
     const refusal = isGenerated ? undefined : this.#names.checkNew("queue", name);
-    const denied = refusal ?? (await this.#mayConfigureQueue(word));
+    const denied = refusal ?? (await this.#mayConfigureQueue(word)) ?? (await this.#mayDeadLetter(spec));
     if (denied !== undefined) return denied;
     const question = { asker: this.#asker(client), spec: { ...spec, name: word } };
     try {
@@ -322,6 +322,10 @@ export class LocalVirtualHost implements VirtualHost {
 
   get holdsLease(): boolean {
     return this.#replica.holdsLease;
+  }
+
+  leaseRestored(): Promise<boolean> {
+    return this.#replica.leaseRestored();
   }
 
   routable(route: Route): boolean {
@@ -632,6 +636,18 @@ export class LocalVirtualHost implements VirtualHost {
 
   async #mayConfigureQueue(queue: string): Promise<Refusal | undefined> {
     return queue === "" ? undefined : await this.#mayConfigure(queueKey(queue));
+  }
+
+  /** The gateway's login publishes dead letters, so whoever declares the queue must be permitted to use their target. */
+  async #mayDeadLetter({ policy }: QueueSpec): Promise<Refusal | undefined> {
+    if (this.#permissions === undefined || policy?.deadLetter === undefined) return undefined;
+    const { exchange, key } = policy.deadLetter;
+    const route = this.#replica.routing.toRoute(exchange, key ?? "");
+    if (isFault(route)) return undefined;
+    const denied = await this.#permissions.publish(key === undefined ? `${route.subject}.>` : route.subject);
+    if (denied === undefined) return undefined;
+    const target = exchange === "" ? key && queueKey(toWord("queue", key)) : exchangeKey(exchange);
+    return target && (await this.#mayConfigure(target)) === undefined ? undefined : toRefusal(denied);
   }
 
   async #mayConfigureBinding(binding: BindingSpec): Promise<Refusal | undefined> {

@@ -79,7 +79,7 @@ export interface JetStreamOptions extends NatsConnections {
   /** Nothing is provisioned unless the Service Bus stream is usable too. */
   readonly hasServiceBus?: boolean | undefined;
   /** For a login that does not open the stream itself: the instance that did. */
-  readonly guardedBy?: { readonly refusesPublishes: boolean };
+  readonly guardedBy?: Pick<NatsJetStream, "refusesPublishes" | "publish">;
   /** Sends waiting publishes as atomic batches. */
   readonly groupCommit?: boolean | undefined;
   /** JetStream domain. */
@@ -299,7 +299,17 @@ export class NatsJetStream implements JetStream, TrimmedStream {
     format?: MessageFormat,
     routed?: Routed,
   ): void {
-    this.#publisher.publish(subject, properties, body, sink, tag, format, routed);
+    const { guardedBy } = this.#options;
+    if (guardedBy === undefined || routed?.isDeadLetter !== true) {
+      this.#publisher.publish(subject, properties, body, sink, tag, format, routed);
+      return;
+    }
+    // A consumer needs no permission to publish: the gateway's login stores dead letters, unless only the client's may.
+    const published: PublishSink["published"] = (_, outcome) => {
+      if (outcome === "denied") this.#publisher.publish(subject, properties, body, sink, tag, format, routed);
+      else sink.published(tag, outcome, subject);
+    };
+    guardedBy.publish(subject, properties, body, { published }, tag, format, routed);
   }
 
   publishAll(messages: readonly Publication[]): Promise<PublishOutcome | "late"> {
@@ -489,6 +499,6 @@ export class NatsJetStream implements JetStream, TrimmedStream {
     if (use === "publishing") {
       this.#batches.denied(subject);
       this.#publisher.denied(subject);
-    } else this.#options.denied?.(subject);
+    } else if (use === "delivering") this.#options.denied?.(subject);
   }
 }

@@ -5,6 +5,7 @@
  * acknowledgement of a delivery that never was. The server answers where it is permitted, and reports a violation where it
  * is not.
  */
+import { intersects, isSubset } from "@amqp/translator";
 import {
   headers,
   type MsgHdrs,
@@ -29,6 +30,10 @@ export interface PermissionsOptions {
   readonly stream: string;
   readonly bucket: string;
   readonly domain: string | undefined;
+}
+
+interface UserInfo {
+  readonly data?: { readonly permissions?: { readonly publish?: { allow?: string[]; deny?: string[] } | null } };
 }
 
 export class NatsPermissions implements Permissions {
@@ -60,6 +65,19 @@ export class NatsPermissions implements Permissions {
     const subject = denied.find((each) => each !== undefined);
     if (subject === undefined) this.#consumable.add(queue);
     return subject;
+  }
+
+  /** Reads the login's permissions from the server, because native subscribers would receive a trial publish. */
+  async publish(filter: string): Promise<string | undefined> {
+    const asking = this.#options.connection.request("$SYS.REQ.USER.INFO", "", { timeout: ELECTION_TIMEOUT });
+    const answer = await asking.catch((cause: unknown) => {
+      throw new PermissionUnknown(`${filter}: NATS did not report the permissions of this login`, { cause });
+    });
+    const { data } = answer.json<UserInfo>();
+    if (data === undefined) return filter;
+    const { allow = [">"], deny = [] } = data.permissions?.publish ?? {};
+    const isPermitted = allow.some((each) => isSubset(filter, each)) && !deny.some((each) => intersects(filter, each));
+    return isPermitted ? undefined : filter;
   }
 
   async #denied(subject: string, payload: string, block?: MsgHdrs): Promise<string | undefined> {

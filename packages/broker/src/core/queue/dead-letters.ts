@@ -66,6 +66,8 @@ export class DeadLetters {
         this.#routing.publishToAll(routes, publish, excluded);
       });
       if (outcome === "stored") return true;
+      if (outcome === "denied")
+        throw new Error(`permit the gateway's NATS login to publish to ${this.#topology.root}.>`);
       throw new Error(`its publish was answered "${outcome}"`);
     });
     return isDone === true;
