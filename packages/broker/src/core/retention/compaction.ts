@@ -9,8 +9,9 @@ import { FilterIndex, intersects, PREDECLARED, toWord } from "@amqp/translator";
 import type { ReplicaContext } from "../context.ts";
 import type { ConsumerState, StreamState, TrimmedStream } from "../jetstream.ts";
 import { recordFilter, recordsLike } from "../transaction.ts";
+import { isCostlyToRecover } from "./purges.ts";
 import { type FirstWanted, type Removable, removable, settledTo, type WantedInterval } from "./removable.ts";
-import { ScatteredMessages } from "./scattered.ts";
+import type { ScatteredMessages } from "./scattered.ts";
 import type { RetentionView } from "./view.ts";
 
 /** Growth since the last compaction that makes the next one urgent. */
@@ -30,6 +31,8 @@ const MAX_EXAMINED_SUBJECTS = 10_000;
 const MAX_PURGES = 100;
 /** Minimum share of the stream for deleting messages one by one, since finding them reads the whole stream. */
 const MIN_SCATTERED_RATIO = 0.05;
+/** A subject with more messages is cheaper to purge. */
+const MAX_SCATTERED_PER_SUBJECT = 100;
 const SEARCH_CONCURRENCY = 16;
 
 /** An interval and the consumer that needs it. */
@@ -55,10 +58,15 @@ export class Compaction {
   #lastWarning: { readonly queue: string; readonly messages: number } | undefined;
 
   /** `forgotten`: called with the filters of purges, after which servers have forgotten naks. */
-  constructor(context: ReplicaContext, stream: TrimmedStream, forgotten: (filters: readonly string[]) => void) {
+  constructor(
+    context: ReplicaContext,
+    stream: TrimmedStream,
+    scattered: ScatteredMessages,
+    forgotten: (filters: readonly string[]) => void,
+  ) {
     this.#context = context;
     this.#stream = stream;
-    this.#scattered = new ScatteredMessages(context, stream);
+    this.#scattered = scattered;
     this.#onPurged = forgotten;
   }
 
@@ -101,14 +109,20 @@ export class Compaction {
     const canPurge = read.canPurge && states.every((state) => state.canPurge !== false);
     // A purge makes the servers forget the naks of consumers whose filters it meets, and later messages may overtake
     // those. So while there is time, it spares consumers that may have any.
-    const spared = this.#isUrgent(present) ? [] : states.filter(({ ackPending }) => ackPending > 0);
+    const isUrgent = this.#isUrgent(present);
+    const hasRoom = present.bytes <= present.maxBytes * NEARLY_FULL_RATIO;
+    const spared = states.filter((state) =>
+      isUrgent ? hasRoom && isCostlyToRecover(state, present) : state.ackPending > 0,
+    );
     const removed = new Map<string, number>();
+    let purgedAt: number | undefined;
     try {
       if (canPurge) await this.#purge(plan.filter(meetsNone(spared)), view, removed);
+      purgedAt = performance.now();
       const scattered = this.#areScattered(plan, read) ? await this.#scattered.remove(view) : 0;
       if (scattered > 0) removed.set("scattered", scattered);
     } finally {
-      this.#scheduleNext(began, removed.size > 0);
+      this.#scheduleNext((purgedAt ?? performance.now()) - began, removed.size > 0);
     }
     const left = await this.#stream.streamState();
     this.#context.log.debug({ removed: Object.fromEntries(removed), left: left.messages }, "compacted the stream");
@@ -166,22 +180,22 @@ export class Compaction {
     }
   }
 
-  /** Whether many subjects are left with messages that nobody needs. */
-  #areScattered(plan: readonly Removable[], { messages, subjects }: StreamState): boolean {
-    if (subjects > MAX_LISTED_SUBJECTS) return true;
-    const left = plan.filter(
-      ({ filter, below, wantedBy }) => wantedBy === undefined && this.#purged.get(filter) !== below,
-    );
+  /** Whether many subjects are left that may have messages which nobody needs. */
+  #areScattered(plan: readonly Removable[], { messages, subjects, firstSequence, canPurge }: StreamState): boolean {
+    if (subjects > MAX_EXAMINED_SUBJECTS) return true;
+    const left = plan
+      .filter(({ filter, below }) => below > (this.#purged.get(filter) ?? firstSequence))
+      .filter((each) => !canPurge || each.messages <= MAX_SCATTERED_PER_SUBJECT);
     return (
       left.length > MAX_PURGES && left.reduce((sum, each) => sum + each.messages, 0) > messages * MIN_SCATTERED_RATIO
     );
   }
 
-  #scheduleNext(began: number, didRemove: boolean): void {
+  #scheduleNext(durationMs: number, didRemove: boolean): void {
     const now = performance.now();
     // One slow compaction on a busy machine says little about the next.
-    const took = Math.min(now - began, this.#lastDurationMs);
-    this.#lastDurationMs = now - began;
+    const took = Math.min(durationMs, this.#lastDurationMs);
+    this.#lastDurationMs = durationMs;
     this.#next = now + Math.max(took * PAUSE_FACTOR, MIN_PAUSE_MS);
     this.#quietPause = didRemove ? QUIET_PAUSE_MS : Math.min(this.#quietPause * 2, MAX_QUIET_PAUSE_MS);
     this.#nextQuiet = this.#next + this.#quietPause;

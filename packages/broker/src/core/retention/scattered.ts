@@ -11,37 +11,84 @@ import { neededBy } from "./settled.ts";
 import type { RetentionView } from "./view.ts";
 
 const BATCH_MESSAGES = 2_000;
-const MAX_RUN_MS = 200;
+/** The trim waits for a run, and then provides a new view. */
+const MAX_RUN_MS = 2_000;
+/** Runs follow each other while they clear more subjects than this, with at most so many messages each on average. */
+const ACTIVE_MIN_SUBJECTS = 100;
+const ACTIVE_MAX_MESSAGES_PER_SUBJECT = 10;
+/** A stream of which one queue needs this share is scanned at the minimum pace. */
+const MOSTLY_NEEDED_RATIO = 0.9;
 
 export class ScatteredMessages {
   readonly #context: ReplicaContext;
   readonly #stream: TrimmedStream;
   /** The last sequence scanned. The scan restarts when it reaches the stream's end. */
   #readTo = 0;
+  /**
+   * How many needed messages the scan may still pass. Each published message adds one, so the cost follows the traffic, and
+   * the stream at most doubles while the scan crosses a backlog.
+   */
+  #allowance = 0;
+  #lastSequence = 0;
+  #isActive: boolean = false;
+  #isBehind: boolean = false;
 
   constructor(context: ReplicaContext, stream: TrimmedStream) {
     this.#context = context;
     this.#stream = stream;
   }
 
+  /** Whether the next run is due at the trim's next check. */
+  get isActive(): boolean {
+    return this.#isActive;
+  }
+
+  /** Whether the last run ran out of time. */
+  get isBehind(): boolean {
+    return this.#isBehind;
+  }
+
+  /** No run is due until the next one finds more work. */
+  stop(): void {
+    this.#isActive = false;
+    this.#isBehind = false;
+  }
+
   /** Resolves to the number of messages removed. */
   async remove(view: RetentionView): Promise<number> {
-    const { topology } = this.#context;
-    const read = view.stream;
+    this.stop();
+    const { lastSequence } = view.stream;
+    const prefix = `${this.#context.topology.root}.`;
     const isNeeded = neededBy(view.consumers, new Map(), (state) => view.wantedBy(state));
-    if (this.#readTo >= read.lastSequence) this.#readTo = 0;
-    const end = performance.now() + MAX_RUN_MS;
+    if (this.#readTo >= Math.min(this.#lastSequence, lastSequence)) this.#readTo = 0;
+    this.#addAllowance(view);
+    const hasWork = (): boolean => this.#readTo < lastSequence && this.#allowance > 0;
+    const subjects = new Set<string>();
     let removed = 0;
-    while (this.#readTo < read.lastSequence && performance.now() < end) {
-      const messages = await this.#stream.list([`${topology.root}.>`], this.#readTo, BATCH_MESSAGES);
+    for (const end = performance.now() + MAX_RUN_MS; hasWork() && performance.now() < end; ) {
+      // With any narrower filter, the server would visit every subject to create the listing consumer.
+      const messages = await this.#stream.list([">"], this.#readTo, BATCH_MESSAGES);
       const unneeded = messages
-        .filter(({ sequence, subject }) => sequence <= read.lastSequence && recordsLike(subject) === undefined)
-        .filter((message) => !isNeeded(message))
-        .map(({ sequence }) => sequence);
-      await view.remove(unneeded);
+        .filter(({ sequence, subject }) => sequence <= lastSequence && subject.startsWith(prefix))
+        .filter((message) => recordsLike(message.subject) === undefined && !isNeeded(message));
+      await view.remove(unneeded.map(({ sequence }) => sequence));
+      for (const { subject } of unneeded) subjects.add(subject);
       removed += unneeded.length;
-      this.#readTo = messages.at(-1)?.sequence ?? read.lastSequence;
+      this.#allowance -= messages.length - unneeded.length;
+      this.#readTo = messages.at(-1)?.sequence ?? lastSequence;
     }
+    this.#isBehind = hasWork();
+    this.#isActive =
+      this.#isBehind || subjects.size > Math.max(ACTIVE_MIN_SUBJECTS, removed / ACTIVE_MAX_MESSAGES_PER_SUBJECT);
     return removed;
+  }
+
+  #addAllowance({ stream, consumers }: RetentionView): void {
+    const isMostlyNeeded = consumers.some(
+      ({ pending, ackPending }) => pending + ackPending >= stream.messages * MOSTLY_NEEDED_RATIO,
+    );
+    const earned = isMostlyNeeded ? 0 : this.#allowance + stream.lastSequence - this.#lastSequence;
+    this.#allowance = Math.max(Math.min(earned, stream.messages), BATCH_MESSAGES);
+    this.#lastSequence = stream.lastSequence;
   }
 }

@@ -11,8 +11,9 @@ import type { ConsumerState, StreamState, TrimmedStream } from "../jetstream.ts"
 import { FORMAT } from "../replicas/replica-lease.ts";
 import { Compaction, type WantedBy } from "./compaction.ts";
 import { type ConsumerFilters, ConsumerStates } from "./consumer-states.ts";
-import { CONSUMER_COST_US, cheapestPurges, EVERYTHING, readingCost } from "./purges.ts";
+import { CONSUMER_COST_US, cheapestPurges, EVERYTHING, isCostlyToRecover, readingCost } from "./purges.ts";
 import { settledTo } from "./removable.ts";
+import { ScatteredMessages } from "./scattered.ts";
 import { SettledMessages } from "./settled.ts";
 import { type Keep, KeptHistory, TrimPace } from "./trim-pace.ts";
 import { IncompleteView, RetentionView } from "./view.ts";
@@ -57,6 +58,9 @@ export class Trim {
   readonly #pace: TrimPace = new TrimPace();
   readonly #compaction: Compaction;
   readonly #settled: SettledMessages;
+  readonly #scattered: ScatteredMessages;
+  /** The ack floors, at the last check, of the consumers that are costly to recover. */
+  #costlyFloors: ReadonlyMap<string, number> = new Map();
   readonly #kept: KeptHistory | undefined;
   /** The consumer that needed the stream's first message at the last check. */
   #holder: ConsumerState | undefined;
@@ -77,7 +81,8 @@ export class Trim {
     this.#kept = keep && new KeptHistory(keep);
     this.#stream = stream;
     this.#consumers = new ConsumerStates(context, stream, filters);
-    this.#compaction = new Compaction(context, stream, (filters) => void this.#announce(filters));
+    this.#scattered = new ScatteredMessages(context, stream);
+    this.#compaction = new Compaction(context, stream, this.#scattered, (filters) => void this.#announce(filters));
     this.#settled = new SettledMessages(context, stream);
     this.#schedule(CHECK_INTERVAL_MS);
   }
@@ -117,7 +122,7 @@ export class Trim {
     } catch (error) {
       this.#status.failed(error);
     }
-    return this.#pace.isFull ? FULL_CHECK_INTERVAL_MS : CHECK_INTERVAL_MS;
+    return this.#pace.isFull || this.#scattered.isBehind ? FULL_CHECK_INTERVAL_MS : CHECK_INTERVAL_MS;
   }
 
   /** Resolves to true if there is still nothing to remove. */
@@ -126,7 +131,10 @@ export class Trim {
     const holder = this.#kept === undefined ? this.#holder : undefined;
     const isHeld = holder !== undefined && (await this.#stillHoldsHead(holder));
     const mayRemove = this.#pace.isFull || this.#settled.isDue;
-    if (isHeld && !mayRemove && !this.#compaction.isDue(await this.#stream.streamState())) return true;
+    const isScanning = this.#scattered.isActive;
+    // The scan goes on only if this check reaches it.
+    this.#scattered.stop();
+    if (isHeld && !mayRemove && !isScanning && !this.#compaction.isDue(await this.#stream.streamState())) return true;
     this.#holder = undefined;
     // A consumer created after this needs only what lies above it.
     const stream = await this.#stream.streamState();
@@ -138,7 +146,7 @@ export class Trim {
     }
     const limit = this.#kept?.limit(stream, began) ?? stream.lastSequence;
     if (limit < stream.firstSequence) return this.#pace.isQuiet;
-    if (!(isHeld || this.#pace.mayRead(began)) || this.#hasOlderReplicas()) return false;
+    if (!(isHeld || isScanning || this.#pace.mayRead(began)) || this.#hasOlderReplicas()) return false;
     let view: RetentionView;
     let floor: Floor;
     try {
@@ -148,15 +156,29 @@ export class Trim {
       this.#pace.wasRead(performance.now(), performance.now() - began);
     }
     const last = Math.min(floor.sequence, limit);
-    if (last >= stream.firstSequence) {
-      if (!this.#pace.mayTrim(performance.now(), last === stream.lastSequence)) return false;
-      await this.#trim(last, view);
+    const hasHead = last >= stream.firstSequence;
+    const isPostponed =
+      hasHead && (this.#awaitsDrain(view) || !this.#pace.mayTrim(performance.now(), last === stream.lastSequence));
+    if (hasHead && !isPostponed) await this.#trim(last, view);
+    if (!isPostponed) {
+      this.#holder = floor.holder;
+      this.#heldBy = floor.holder?.queue;
+      if (floor.holder !== undefined) await this.#compact(view.upTo(limit), floor, mayRemove, began);
     }
-    this.#holder = floor.holder;
-    this.#heldBy = floor.holder?.queue;
-    if (floor.holder !== undefined) await this.#compact(view.upTo(limit), floor, mayRemove, began);
+    // The scan is needless if a postponed trim will remove most of the stream.
+    const isMostlyHead = last - stream.firstSequence > stream.lastSequence - last;
+    if (isScanning && !isMostlyHead && !this.#scattered.isActive) await this.#scattered.remove(view.upTo(limit));
+    if (isPostponed) return false;
     this.#status.succeeded();
     return false;
+  }
+
+  /** Whether a queue is working off many unacknowledged or requeued messages, and the trim can wait for that. */
+  #awaitsDrain({ consumers, stream }: RetentionView): boolean {
+    const before = this.#costlyFloors;
+    const costly = consumers.filter((state) => isCostlyToRecover(state, stream));
+    this.#costlyFloors = new Map(costly.map(({ queue, ackFloor }) => [queue, ackFloor]));
+    return !this.#pace.isFull && costly.some(({ queue, ackFloor }) => before.get(queue) !== ackFloor);
   }
 
   /** Deletes unneeded messages above the one that holds the head. */
