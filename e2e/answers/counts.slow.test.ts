@@ -16,13 +16,14 @@ afterAll(async () => {
   await cluster?.stop();
 });
 
-it("the management API and the command line fail, and the metrics have no sample", async () => {
+it("the management API lists it as null, the command line fails, and the metrics have no sample", async () => {
   cluster = await NatsCluster.start();
   const tap = await NatsTap.start(cluster.server("n1").port);
   const env = { NATS_URL: tap.url, AMQP_NATS_TIMEOUT: "5" };
   const gateway = await startGateway({ env, args: ["--management-port", "0", "--ops-port", "0"] });
   const channel = await openChannel(gateway.url);
   await channel.assertQueue("plain");
+  await channel.assertQueue("sound");
   channel.sendToQueue("plain", Buffer.from("a"));
   await channel.waitForConfirms();
   tap.redirect(/CONSUMER\.INFO\..*plain/);
@@ -32,9 +33,14 @@ it("the management API and the command line fail, and the metrics have no sample
     start(["topology"], env).end,
     ask(opsPort(gateway), "/metrics"),
   ]);
-  expect.soft(list.status).toBe(503);
+  expect.soft(list.body).toMatchObject([
+    { name: "plain", messages: null, messages_ready: null },
+    { name: "sound", messages: 0 },
+  ]);
   expect.soft(command).toMatchObject({ code: 1, out: "", err: expect.stringMatching(/NATS|JetStream|nobody answers/) });
   expect.soft(metrics.text.match(/^amqp_(queues|exchanges|queue_messages)\b.*/gm)).toBeNull();
   tap.release();
-  await expect.poll(async () => (await http.ask("GET", "queues")).body).toMatchObject([{ messages: 1 }]);
+  await expect
+    .poll(async () => (await http.ask("GET", "queues")).body)
+    .toMatchObject([{ messages: 1 }, { messages: 0 }]);
 });

@@ -81,7 +81,8 @@ it("a queue whose consumer is missing is not reported as empty, and can be delet
   tap.redirect(/CONSUMER\.CREATE\..*plain/);
   await manager.consumers.delete(await manager.streams.find("amqp._.plain"), "plain");
   const http = new Http(managementUrl(gateway));
-  for (const path of ["queues", "queues/%2F/plain"]) expect((await http.ask("GET", path)).status).toBe(503);
+  expect((await http.ask("GET", "queues")).body).toMatchObject([{ name: "plain", messages: null }]);
+  expect((await http.ask("GET", "queues/%2F/plain")).status).toBe(503);
   await expect((await openChannel(gateway.url)).checkQueue("plain")).rejects.toThrow();
   await expect((await openChannel(gateway.url)).get("plain")).rejects.toThrow();
   await channel.deleteQueue("plain");

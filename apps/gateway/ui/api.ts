@@ -66,7 +66,7 @@ export interface Page<T> {
 export interface Overview {
   readonly product_version: string;
   readonly message_stats: Readonly<Record<string, number | { readonly rate: number }>>;
-  readonly queue_totals: { readonly messages_ready: number; readonly messages_unacknowledged: number };
+  readonly queue_totals: { readonly messages_ready: number | null; readonly messages_unacknowledged: number };
   readonly object_totals: Readonly<Record<"connections" | "channels" | "consumers" | "exchanges" | "queues", number>>;
   readonly refusals: readonly Refusal[];
 }
@@ -98,7 +98,7 @@ export interface Queue {
   readonly arguments: Arguments;
   /** What applies beside them. */
   readonly effective_policy_definition: Arguments;
-  readonly messages_ready: number;
+  readonly messages_ready: number | null;
   readonly messages_unacknowledged: number;
   readonly consumers: number;
 }

@@ -44,7 +44,7 @@ export function Overview(): JSX.Element {
   if (data === undefined) return <Trouble error={error} />;
   const rates = ratesOf(data);
   const { queue_totals: messages, object_totals: things } = data;
-  const totals: readonly (readonly [string, number])[] = [
+  const totals: readonly (readonly [string, number | null])[] = [
     ["Messages ready", messages.messages_ready],
     ["Unacknowledged", messages.messages_unacknowledged],
     ["Queues", things.queues],

@@ -2,8 +2,8 @@
 
 const NUMBER = new Intl.NumberFormat("en");
 
-export function count(value: number): string {
-  return NUMBER.format(value);
+export function count(value: number | null): string {
+  return value === null ? "unknown" : NUMBER.format(value);
 }
 
 /** A rate: decimals only where they say something. */

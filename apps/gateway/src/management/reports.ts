@@ -42,9 +42,12 @@ async function ofEach(
 
 // --- queues ---
 
+/** An unknown count is NaN, and so is every total that includes it. JSON has `null` for both. */
+const ALLOW_UNCOUNTED = { allowUncounted: true } as const;
+
 export function listQueues(session: Session, vhost?: string): Promise<readonly Item[]> {
   return ofEach(session, vhost, async (management, name) => {
-    const { items } = await management.queues();
+    const { items } = await management.queues(ALLOW_UNCOUNTED);
     return items.map((queue) => toQueue(queue, name));
   });
 }
@@ -164,7 +167,7 @@ export function listBindings(session: Session, vhost?: string, filter: BindingFi
 }
 
 async function queueNames(management: Management): Promise<readonly string[]> {
-  return (await management.queues()).items.map(({ name }) => name);
+  return (await management.queues(ALLOW_UNCOUNTED)).items.map(({ name }) => name);
 }
 
 /** What names a binding among those of an exchange and a queue: its key, and its arguments if it has any. */
@@ -331,7 +334,7 @@ export async function listNodes(session: Session): Promise<readonly Item[]> {
 
 export async function listVhosts(session: Session): Promise<readonly Item[]> {
   return await ofEach(session, undefined, async (management, name) => {
-    const { items } = await management.queues();
+    const { items } = await management.queues(ALLOW_UNCOUNTED);
     return [{ name, tracing: false, ...totalsOf(items) }];
   });
 }
@@ -359,7 +362,7 @@ export async function overview(session: Session, rates: Rates, { version, cluste
   const all = await opened(session, undefined);
   const managements = all.map(([, management]) => management);
   const [queues, reports] = await Promise.all([
-    Promise.all(managements.map(async (management) => (await management.queues()).items)),
+    Promise.all(managements.map(async (management) => (await management.queues(ALLOW_UNCOUNTED)).items)),
     gateways(session),
   ]);
   const counts: Record<string, number> = {};

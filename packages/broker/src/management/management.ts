@@ -105,8 +105,8 @@ export class Management {
   }
 
   /** See {@link Inspector.queues}: numbers may be two seconds old. */
-  async queues(): Promise<Gathered<InJson<QueueReport>>> {
-    const { items, missing } = await this.inspector.queues();
+  async queues(options?: { readonly allowUncounted?: boolean }): Promise<Gathered<InJson<QueueReport>>> {
+    const { items, missing } = await this.inspector.queues(options);
     return { items: items.map(queueInJson), missing };
   }
 

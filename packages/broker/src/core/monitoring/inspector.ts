@@ -60,6 +60,8 @@ interface Page {
 
 interface QueueNumbers {
   readonly consumers: ReadonlyMap<string, ConsumerState>;
+  /** Queues whose consumer is missing or has no leader. Their numbers are unknown, not 0. */
+  readonly uncounted: ReadonlySet<string>;
   readonly uses: ReadonlyMap<string, QueueUse>;
   readonly missing: readonly string[];
 }
@@ -108,7 +110,7 @@ export class ReplicaInspector implements Inspector {
     return specs;
   }
 
-  async queues(): Promise<Gathered<QueueReport>> {
+  async queues(options?: { readonly allowUncounted?: boolean }): Promise<Gathered<QueueReport>> {
     const now = performance.now();
     if (this.#numbers === undefined || now - this.#numbers.at > COUNTS_MAX_AGE_MS) {
       const read = this.#readNumbers();
@@ -117,10 +119,15 @@ export class ReplicaInspector implements Inspector {
         this.#numbers = undefined;
       });
     }
-    const { consumers, uses, missing } = await this.#numbers.read;
+    const { consumers, uncounted, uses, missing } = await this.#numbers.read;
     const items: QueueReport[] = [];
-    for (const queue of this.#context.topology.queues())
-      if (queue.state === "ready") items.push(toReport(queue, consumers.get(queue.name), uses.get(queue.name)));
+    for (const queue of [...this.#context.topology.queues()]) {
+      if (queue.state !== "ready") continue;
+      const use = uses.get(queue.name);
+      if (!uncounted.has(queue.name)) items.push(toReport(queue, consumers.get(queue.name), use));
+      else if (options?.allowUncounted === true) items.push({ ...toReport(queue, undefined, use), ready: Number.NaN });
+      else items.push(toReport(queue, await this.#readState(queue), use));
+    }
     return { items, missing };
   }
 
@@ -291,16 +298,23 @@ export class ReplicaInspector implements Inspector {
   async #readNumbers(): Promise<QueueNumbers> {
     const [states, uses] = await Promise.all([ownConsumers(this.#context.jetstream), this.#gather<QueueUse>("queues")]);
     const consumers = new Map(states.map((state) => [state.queue, state]));
-    // The numbers of a consumer that is missing or has no leader are unknown, not 0: these requests wait for an election, or reject.
-    for (const { name, state, server } of [...this.#context.topology.queues()]) {
-      const listed = consumers.get(name);
-      if (state !== "ready" || (listed !== undefined && listed.isLeaderless !== true)) continue;
-      const read = await (server === undefined
-        ? readConsumerState(this.#context, name)
-        : this.#context.jetstream.consumerState(name, true));
-      if (read !== undefined) consumers.set(name, read);
+    const uncounted = new Set<string>();
+    for (const queue of [...this.#context.topology.queues()]) {
+      const listed = consumers.get(queue.name);
+      if (listed?.isLeaderless === true) uncounted.add(queue.name);
+      if (queue.state !== "ready" || listed !== undefined) continue;
+      // Most unlisted queues were declared while the list was read.
+      const read = await this.#readState(queue).catch(() => void uncounted.add(queue.name));
+      if (read !== undefined) consumers.set(queue.name, read);
     }
-    return { consumers, uses: sum(uses.items), missing: uses.missing };
+    return { consumers, uncounted, uses: sum(uses.items), missing: uses.missing };
+  }
+
+  /** Waits for an election, or rejects. */
+  #readState({ name, server }: Queue): Promise<ConsumerState | undefined> {
+    return server === undefined
+      ? readConsumerState(this.#context, name)
+      : this.#context.jetstream.consumerState(name, true);
   }
 
   /** The publish time of the queue's oldest ready or unacknowledged message. */

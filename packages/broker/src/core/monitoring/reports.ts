@@ -146,8 +146,11 @@ export interface Inspector {
   exchanges(): readonly ExchangeReport[];
   /** All bindings, or those of one queue, except the default exchange's. */
   bindings(queue?: string): readonly BindingSpec[];
-  /** Numbers may be two seconds old, and `ready` may count messages that no binding holds any more. */
-  queues(): Promise<Gathered<QueueReport>>;
+  /**
+   * Numbers may be two seconds old, and `ready` may count messages that no binding holds any more. Rejects if a queue cannot be
+   * counted; with `allowUncounted`, that queue's `ready` is NaN instead.
+   */
+  queues(options?: { readonly allowUncounted?: boolean }): Promise<Gathered<QueueReport>>;
   /** The queue's current state; undefined if it does not exist. */
   queue(name: string): Promise<QueueDetails | undefined>;
   /** {@link QueueDetails.oldest} of these queues; those without messages are left out. */
