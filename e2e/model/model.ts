@@ -5,9 +5,6 @@
 /** The exchange kinds that can be bound (HIP §2). */
 export type Kind = "direct" | "fanout" | "topic";
 
-/** Where a requeued message goes: back to its old place (RabbitMQ), or behind those requeued before it (the gateway). */
-export type Requeueing = "in place" | "in order of settlement";
-
 /** A message; its number rises with each publish. */
 export interface Message {
   readonly id: number;
@@ -37,15 +34,10 @@ interface Binding {
 }
 
 export class Model {
-  readonly #requeueing: Requeueing;
   readonly #queues: Map<string, Queue> = new Map();
   readonly #exchanges: Map<string, Kind> = new Map();
   #bindings: Binding[] = [];
   #published = 0;
-
-  constructor(requeueing: Requeueing) {
-    this.#requeueing = requeueing;
-  }
 
   get queues(): readonly string[] {
     return [...this.#queues.keys()];
@@ -127,11 +119,8 @@ export class Model {
 
   /** Gives back what was handed out, in one step; what belongs to a queue that is gone is gone with it. */
   requeue(held: readonly Held[]): void {
-    const ascending = [...held].sort((a, b) => a.message.id - b.message.id);
-    for (const { queue, message } of ascending) queue.requeued.push(message);
-    if (this.#requeueing === "in place") {
-      for (const { queue } of ascending) queue.requeued.sort((a, b) => a.id - b.id);
-    }
+    for (const { queue, message } of held) queue.requeued.push(message);
+    for (const { queue } of held) queue.requeued.sort((a, b) => a.id - b.id);
   }
 
   /** @returns how many ready messages it took; those handed out are spared. */

@@ -3,7 +3,7 @@
 import type { FieldsOf, MethodName } from "@amqp/codec";
 import { AmqpSocket } from "../harness/socket.ts";
 import { Holdings, type Tagged } from "./holdings.ts";
-import { type Held, type Kind, Model, type Requeueing } from "./model.ts";
+import { type Held, type Kind, Model } from "./model.ts";
 import { bindingKey, CHANNELS, isPossible, NAMES, type Operation } from "./operations.ts";
 
 /** The channel that declares, binds and publishes, with confirms. */
@@ -12,7 +12,6 @@ const MAIN = 3;
 export interface Place {
   readonly host: string;
   readonly port: number;
-  readonly requeueing: Requeueing;
   /** Milliseconds that what another channel did may take to be seen; RabbitMQ promises nothing at once. */
   readonly patience: number;
   /** Milliseconds until an answer is given up. */
@@ -31,7 +30,7 @@ export class Pair {
   private constructor(place: Place, prefix: string, socket: AmqpSocket) {
     this.#place = place;
     this.#prefix = prefix;
-    this.#model = new Model(place.requeueing);
+    this.#model = new Model();
     this.#socket = socket;
   }
 

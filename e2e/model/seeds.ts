@@ -34,8 +34,8 @@ export async function expectNoDifference(seed: number): Promise<void> {
 function thisPlace(): Place {
   const { host, port } = target();
   return isReference
-    ? { host, port, requeueing: "in place", patience: 2_000, timeout: PATIENCE }
-    : { host, port, requeueing: "in order of settlement", patience: 0, timeout: PATIENCE };
+    ? { host, port, patience: 2_000, timeout: PATIENCE }
+    : { host, port, patience: 0, timeout: PATIENCE };
 }
 
 async function differenceIn(place: Place, operations: readonly Operation[]): Promise<Difference | undefined> {

@@ -195,6 +195,11 @@ export function isUnanswered(error: unknown): error is JetStreamFailure {
   return isJetStreamFailure(error) && error.timeout;
 }
 
+/** Whether JetStream answered a request with an error, for example at a limit. */
+export function isRejection(error: unknown): error is JetStreamFailure {
+  return isJetStreamFailure(error) && !error.timeout;
+}
+
 /** JetStream, or this replica's lease, was unavailable. Replicas of other versions know it by its `name`. */
 export class JetStreamUnavailable extends Error implements JetStreamFailure {
   override readonly name: string = "BusAway";

@@ -90,32 +90,35 @@ export async function anyWithin(
   segments: readonly Segment[],
   end: number = Number.POSITIVE_INFINITY,
 ): Promise<boolean> {
-  const filters = [...new Set(segments.flatMap((segment) => segment.filters))];
-  const start = segments[0]?.above ?? end;
-  if (filters.length === 0 || start >= end) return false;
-  if (filters.length > 1 && (await stream.lastSequence()) <= start) return false;
-  for (let at = 0; at < filters.length; at += AT_ONCE) {
-    const some = filters.slice(at, at + AT_ONCE).map((filter) => isAnywhere(stream, filter, segments, end));
-    if ((await Promise.all(some)).includes(true)) return true;
-  }
-  return false;
+  return (await countWithin(stream, segments, end, 1)) > 0;
 }
 
-async function isAnywhere(
+/** Counts the messages that {@link anyWithin} looks for, with one request each, and stops at `limit`. */
+export async function countWithin(
   stream: StreamReader,
-  filter: string,
   segments: readonly Segment[],
   end: number,
-): Promise<boolean> {
-  let from = 0;
-  for (const [place, { above, until = Number.POSITIVE_INFINITY, filters }] of segments.entries()) {
-    // The message found last lies further on: there is none here.
-    if (!filters.includes(filter) || until <= from) continue;
-    const sequence = await stream.nextAbove(filter, Math.max(above, from));
-    if (sequence === undefined || sequence > end) return false;
-    if (sequence <= until) return true;
-    from = sequence - 1;
-    if (place === segments.length - 1) return false;
-  }
-  return false;
+  limit: number,
+): Promise<number> {
+  const filters = [...new Set(segments.flatMap((segment) => segment.filters))];
+  const start = segments[0]?.above ?? end;
+  if (filters.length === 0 || start >= end) return 0;
+  if (filters.length > 1 && !Number.isFinite(end) && (await stream.lastSequence()) <= start) return 0;
+  const found = new Set<number>();
+  const follow = async (filter: string): Promise<void> => {
+    let from = 0;
+    for (const { above, until = end, filters: bound } of segments) {
+      if (!bound.includes(filter)) continue;
+      for (from = Math.max(above, from); from < Math.min(until, end) && found.size < limit; ) {
+        const sequence = await stream.nextAbove(filter, from);
+        if (sequence === undefined || sequence > end) return;
+        if (sequence <= until) found.add(sequence);
+        // A message beyond this segment may belong to a later one.
+        from = sequence <= until ? sequence : sequence - 1;
+      }
+    }
+  };
+  for (let at = 0; at < filters.length && found.size < limit; at += AT_ONCE)
+    await Promise.all(filters.slice(at, at + AT_ONCE).map(follow));
+  return Math.min(found.size, limit);
 }

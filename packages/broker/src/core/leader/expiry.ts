@@ -10,7 +10,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Queue } from "@amqp/topology";
 import { TaskStatus } from "../../util/background.ts";
 import type { ReplicaContext } from "../context.ts";
-import type { ConsumerState, ReadMessage } from "../jetstream.ts";
+import { type ConsumerState, isRejection, type ReadMessage } from "../jetstream.ts";
 import type { PropertyCodec } from "../message.ts";
 import type { SubscriptionRegistry } from "./subscriptions.ts";
 
@@ -210,7 +210,13 @@ export class Expiry {
       return 0;
     }
     if (requeued > 0) return Math.min(requeued, most);
-    return Math.max(0, state.pending - (await this.#context.jetstream.count(state.filters, new Date(dueSince))));
+    try {
+      return Math.max(0, state.pending - (await this.#context.jetstream.count(state.filters, new Date(dueSince))));
+    } catch (error) {
+      // Without a spare consumer for the count, the batch grows while all of it has expired.
+      if (isRejection(error)) return Math.min(state.pending, most);
+      throw error;
+    }
   }
 
   async #head(watched: Watched, state: ConsumerState, requeued: number): Promise<Life | undefined> {

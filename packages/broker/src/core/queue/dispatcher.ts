@@ -49,6 +49,8 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
   readonly #letters: Set<Promise<void>> = new Set<Promise<void>>();
   /** Called when there is capacity again, since dead letters were stored. */
   relieved: () => void = () => undefined;
+  /** Called for every message of the shared pull or of a get, in the order of arrival. */
+  observe: (message: PulledMessage) => void = () => undefined;
   /** Expired messages among them. */
   readonly #expired: Set<UnackedDelivery> = new Set<UnackedDelivery>();
   readonly #unacked: UnackedDeliveries;
@@ -104,6 +106,7 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
 
   /** A message of the shared pull. */
   arrived(message: PulledMessage, pull: PullGeneration): void {
+    this.observe(message);
     if (message.attempts === 1 && message.sequence > this.#highestNew) this.#highestNew = message.sequence;
     if (this.#ended || this.#unacked.renew(message) || pull.isVoid) return;
     this.bindingFilter.pass(message, pull);

@@ -73,11 +73,14 @@ export class GetRequests {
    * requeued.
    */
   async #begin(tries: number, isForgotten: boolean = false): Promise<void> {
-    const { name, options } = this.#parts;
+    const { name, options, sharedPull, settlements, requeueOrder } = this.#parts;
     try {
       await untilAvailable(this.#parts, this.#isCertain);
       // What was lost in transit is requeued first, and fetched again.
       if (tries > 0 || isForgotten) await options.recover(name);
+      await sharedPull.drained();
+      await settlements.requeued();
+      await requeueOrder.sorted();
       await this.#mutex.run(() => this.#serve(tries));
     } catch (error) {
       const waiting = this.#callers;
@@ -141,6 +144,7 @@ export class GetRequests {
     const asked = Date.now();
     const invalidations = this.#invalidations;
     const { messages, reason } = await this.#fetch.request(callers.length);
+    for (const message of messages) this.#parts.dispatcher.observe(message);
     if (this.#seenTrims !== options.trims.begun && reason !== "lost") {
       // Something older may have been forgotten just before: the recovery requeues these too, in order.
       for (const message of messages)

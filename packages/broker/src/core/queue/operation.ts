@@ -13,8 +13,10 @@ import {
 } from "../jetstream.ts";
 import { anyAbove, anyWithin, intervalsOf, segmentsAbove } from "../stream-search.ts";
 import type { Dispatcher, QueueOptions } from "./dispatcher.ts";
+import type { PendingCount } from "./pending-count.ts";
 import type { SharedPull } from "./pull.ts";
 import type { RedeliveredFlag } from "./redelivered.ts";
+import type { RequeueOrder } from "./requeue-order.ts";
 import type { Settlements } from "./settlements.ts";
 import type { UnackedDeliveries } from "./unacked.ts";
 
@@ -28,6 +30,8 @@ export interface QueueParts {
   readonly redelivered: RedeliveredFlag;
   readonly sharedPull: SharedPull;
   readonly dispatcher: Dispatcher;
+  readonly requeueOrder: RequeueOrder;
+  readonly pendingCount: PendingCount;
 }
 
 export class Mutex {

@@ -107,6 +107,7 @@ export class SharedPull {
   readonly #jetstream: JetStream;
   readonly #handler: PullHandler;
   readonly #batchSize: BatchSize = new BatchSize();
+  readonly #sorted: () => Promise<void> | undefined;
   readonly #pump: () => void;
   #pull: PullGeneration | undefined;
   /** The one that is being ended: it may still fetch what was on its way. */
@@ -118,7 +119,9 @@ export class SharedPull {
   #pumping: boolean = false;
   #retry: NodeJS.Timeout | undefined;
 
-  constructor(queue: string, jetstream: JetStream, handler: PullHandler) {
+  /** `sorted`: see `RequeueOrder.sorted`. */
+  constructor(queue: string, jetstream: JetStream, handler: PullHandler, sorted: () => Promise<void> | undefined) {
+    this.#sorted = sorted;
     this.#queue = queue;
     this.#jetstream = jetstream;
     this.#handler = handler;
@@ -243,8 +246,9 @@ export class SharedPull {
     const more = this.#batchSize.more(this.#handler.capacity, this.#pull?.outstanding ?? 0);
     if (more === 0) return;
     const requeued = (this.#pull?.outstanding ?? 0) === 0 ? this.#handler.requeued() : undefined;
-    if (requeued !== undefined) {
-      void requeued.then(() => this.wanted());
+    const ready = requeued ?? this.#sorted();
+    if (ready !== undefined) {
+      void ready.then(() => this.wanted());
       return;
     }
     this.#pull ??= new PullGeneration(this, (sink) => this.#jetstream.openPull(this.#queue, sink));

@@ -18,10 +18,12 @@ import { Dispatcher, LocalSubscription, type QueueOptions } from "./dispatcher.t
 import { type Expired, expire } from "./expire.ts";
 import { GetRequests } from "./get.ts";
 import { Mutex, type QueueParts, tellDiscounts } from "./operation.ts";
+import { PendingCount } from "./pending-count.ts";
 import { type PullState, SharedPull } from "./pull.ts";
 import { purge } from "./purge.ts";
 import { recover } from "./recover.ts";
 import { RedeliveredFlag } from "./redelivered.ts";
+import { RequeueOrder } from "./requeue-order.ts";
 import { Settlements } from "./settlements.ts";
 import { SingleActive } from "./single-active.ts";
 import { UnackedDeliveries, type UnackedDelivery } from "./unacked.ts";
@@ -75,7 +77,15 @@ export class LocalQueue {
     const holdsLease = (): boolean => options.holdsLease();
     this.#unacked = new UnackedDeliveries(jetstream, holdsLease);
     this.#redelivered = new RedeliveredFlag(Math.max(options.flaggedUpTo, topology.queue(name)?.suspect ?? 0));
-    this.#settlements = new Settlements(name, jetstream, holdsLease, () => tellDiscounts(this.#parts));
+    const requeueOrder = new RequeueOrder(() => this.#parts);
+    const pendingCount = new PendingCount(name, jetstream, topology);
+    this.#settlements = new Settlements(
+      name,
+      jetstream,
+      holdsLease,
+      () => tellDiscounts(this.#parts),
+      (naks) => requeueOrder.requeued(naks),
+    );
     const lost = (): void => this.consumerLeaderChanged();
     this.#dispatcher = new Dispatcher(
       name,
@@ -87,7 +97,11 @@ export class LocalQueue {
       this.#redelivered,
       lost,
     );
-    this.#sharedPull = new SharedPull(name, jetstream, this.#dispatcher);
+    this.#sharedPull = new SharedPull(name, jetstream, this.#dispatcher, () => requeueOrder.sorted());
+    this.#dispatcher.observe = (message) => {
+      requeueOrder.arrived(message);
+      pendingCount.arrived(message);
+    };
     this.#dispatcher.relieved = () => this.#sharedPull.wanted();
     this.#woken = (subscription) => {
       this.#dispatcher.subscriptions.wake(subscription);
@@ -103,6 +117,8 @@ export class LocalQueue {
       redelivered: this.#redelivered,
       sharedPull: this.#sharedPull,
       dispatcher: this.#dispatcher,
+      requeueOrder,
+      pendingCount,
     };
     const record = topology.queue(name);
     if (record?.policy?.isSingleActive === true)
@@ -154,6 +170,7 @@ export class LocalQueue {
 
   /** A binding of the queue changed. */
   bindingChanged(): void {
+    this.#parts.pendingCount.forget();
     this.#dispatcher.bindingFilter.changed();
     for (const browser of this.#browsers) browser.changed();
   }
@@ -384,6 +401,7 @@ export class LocalQueue {
   }
 
   async #recover(recovery: number): Promise<void> {
+    this.#parts.pendingCount.forget();
     const task = {
       name: "recovery",
       failure: "recovering a queue failed",

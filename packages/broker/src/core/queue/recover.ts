@@ -5,11 +5,13 @@
  * again. So they are first delivered once more, to nobody.
  */
 
+import { antichain } from "@amqp/translator";
 import { Fetch } from "../fetch.ts";
 import type { ConsumerState } from "../jetstream.ts";
-import { anyAbove } from "../stream-search.ts";
+import { anyAbove, intervalsOf } from "../stream-search.ts";
 import { readCommitted } from "../transaction.ts";
 import { ConsumerLag, type QueueParts, tellDiscounts } from "./operation.ts";
+import { recoveryRanges } from "./recovery-ranges.ts";
 
 /** Naks after which JetStream's answer is waited for. */
 const STRIDE = 5_000;
@@ -39,18 +41,25 @@ export async function recover(
     const held = new Set(await unackedElsewhere());
     for (const { sequence } of unacked.ascending()) held.add(sequence);
     // Only clients' deliveries are unacknowledged: the common case, which spares the walk through the stream.
-    if (state.ackPending <= countWithin(held, state)) return true;
+    const orphans = state.ackPending - countWithin(held, state);
+    if (orphans <= 0) return true;
+    parts.requeueOrder.recovering(orphans, state.delivered);
+    const queue = topology.queue(name);
+    const bound = queue === undefined ? [] : intervalsOf(topology, queue).flatMap(({ filters }) => filters);
+    const ranges = await recoveryRanges(jetstream, state, antichain([...state.filters, ...bound]));
     if (!(await mayRequeue())) return false;
     // Some acks may have been lost. Sent again, they arrive before the naks, which then do nothing.
     settlements.resendAcks(state.ackFloor);
     const done = await readCommitted(jetstream, topology.root, name);
     let sent = 0;
-    for (let sequence = state.ackFloor + 1; sequence <= state.delivered; sequence++) {
-      if (held.has(sequence)) continue;
-      if (!options.holdsLease()) return true;
-      if (done.has(sequence)) jetstream.ackOrphan(name, sequence, state.deliveredSequence);
-      else jetstream.nakOrphan(name, sequence, state.deliveredSequence);
-      if (++sent % STRIDE === 0) await jetstream.settled(name);
+    for (const { above, until } of ranges) {
+      for (let sequence = above + 1; sequence <= until; sequence++) {
+        if (held.has(sequence)) continue;
+        if (!options.holdsLease()) return true;
+        if (done.has(sequence)) jetstream.ackOrphan(name, sequence, state.deliveredSequence);
+        else jetstream.nakOrphan(name, sequence, state.deliveredSequence);
+        if (++sent % STRIDE === 0) await jetstream.settled(name);
+      }
     }
     await jetstream.settled(name);
     return true;

@@ -24,6 +24,7 @@ export class Settlements {
   readonly #jetstream: JetStream;
   readonly #holdsLease: () => boolean;
   readonly #beforeNaks: () => Promise<void> | undefined;
+  readonly #afterNaks: (naks: readonly Ackable[]) => void;
   readonly #flush: () => void;
   /** Naks of this tick, or since {@link postponeNaks}. */
   #naks: Ackable[] = [];
@@ -61,7 +62,9 @@ export class Settlements {
     jetstream: JetStream,
     holdsLease: () => boolean,
     beforeNaks: () => Promise<void> | undefined = () => undefined,
+    afterNaks: (naks: readonly Ackable[]) => void = () => undefined,
   ) {
+    this.#afterNaks = afterNaks;
     this.#beforeNaks = beforeNaks;
     this.#queue = queue;
     this.#jetstream = jetstream;
@@ -108,6 +111,11 @@ export class Settlements {
     return this.#naks.length;
   }
 
+  /** Whether JetStream is known to have processed every nak that was sent. */
+  get areNaksProcessed(): boolean {
+    return this.#nakked <= this.#processedTo;
+  }
+
   /** Whether messages were requeued since {@link postponeNaks}, and JetStream has not been told. */
   get holdsNaksBack(): boolean {
     return this.#naksPostponed && this.#naks.length > 0;
@@ -145,7 +153,7 @@ export class Settlements {
    * were sent earlier, and then gets newer messages.
    */
   requeued(): Promise<void> | undefined {
-    if (this.#naks.length === 0 && this.#nakked <= this.#processedTo) return undefined;
+    if (this.#naks.length === 0 && this.areNaksProcessed) return undefined;
     this.#proving ??= this.settled()
       .catch(() => {
         // Recovery follows, which has its own proof.
@@ -274,6 +282,7 @@ export class Settlements {
       if (mayNot) this.#postponed.push({ what, how: "nak" });
       else this.#jetstream.settle(what.ackSubject, "nak");
     }
+    if (!mayNot) this.#afterNaks(naks);
   }
 }
 

@@ -63,6 +63,36 @@ describe("ready", () => {
     }
   });
 
+  it("is exact while two replicas take messages and bindings change", async () => {
+    const { site, name, cursor } = stage;
+    const other = site.cursor(name);
+    let ready = 0;
+    let isBound = false;
+    let seed = 7;
+    const random = (below: number): number => {
+      seed = (seed * 48_271) % 2_147_483_647;
+      return seed % below;
+    };
+    for (let step = 0; step < 200; step++) {
+      const action = random(16);
+      const count = 1 + random(8);
+      if (action === 0) {
+        await (isBound ? site.unbind(name, "d", name) : site.bind(name, "d", name));
+        isBound = !isBound;
+        cursor.bindingChanged();
+      } else if (action < 6) {
+        await site.publish(action < 3 ? stage.subject : `amqp.d.${name}`, count);
+        if (action < 3 || isBound) ready += count;
+      } else if (ready > 0) {
+        (await (action < 8 ? other : cursor).get())?.settle("complete");
+        await other.unacked();
+        ready--;
+      }
+      if (random(3) > 0) expect(await cursor.ready(), `step ${step}`).toBe(ready);
+    }
+    await other.close();
+  });
+
   it("leaves out what lies outside every interval: before a binding, after its end, and between two", async () => {
     const key = `${stage.name}-key`;
     await stage.publish(2);
@@ -115,7 +145,7 @@ describe("ready", () => {
     expect(await spied.ready(true)).toBe(3);
     expect(requests).toEqual(new Set(["consumerState"]));
     expect(await spied.ready()).toBe(3);
-    expect(requests).toEqual(new Set(["consumerState", "count"]));
+    expect(requests).toEqual(new Set(["consumerState", "lastSequence", "nextAbove"]));
     await spied.close();
   });
 
