@@ -74,6 +74,7 @@ export {
   type MessagePart,
   type MessagePatch,
   type RUNS,
+  withFooterLast,
 } from "./message.ts";
 export { type DecodeLimits, decodeExact, decodeValue, elements } from "./reader.ts";
 export { descriptorSymbol, toComposite, toDescribed } from "./table.ts";

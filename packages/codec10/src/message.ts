@@ -182,6 +182,20 @@ export class Message {
   }
 }
 
+/** Moves a message's footer to the end, where it belongs: rhea writes it before the body. Throws a CodecError for non-sections. */
+export function withFooterLast(octets: Uint8Array): Uint8Array {
+  const reader = new Reader(octets, 0);
+  while (reader.position < reader.end) {
+    const start = reader.position;
+    const name = readDescriptor(reader);
+    reader.skip();
+    if (name !== "footer") continue;
+    const end = reader.position;
+    return Buffer.concat([octets.subarray(0, start), octets.subarray(end), octets.subarray(start, end)]);
+  }
+  return octets;
+}
+
 function readMap(reader: Reader): Entries {
   return reader.map();
 }

@@ -153,6 +153,8 @@ export interface OutgoingDelivery {
    * what the peer said: a lock may have been lost.
    */
   settle(state?: StateInput): void;
+  /** Reports a provisional state and leaves the delivery unsettled, as a transaction needs until its discharge (AMQP 4.4.2). */
+  update(state: StateInput): void;
 }
 
 /** A message that came: the event that tells of it, and what the host settles. */

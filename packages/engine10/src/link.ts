@@ -59,6 +59,7 @@ export interface LinkSession extends Session {
   fitsWindow(bytes: number): boolean;
   transmit(delivery: OutgoingDelivery, message: Payload, settled: boolean, options: SendOptions): void;
   transmitFlow(link: Sender, deliveryCount: number, credit: number, available: number, drain: boolean): void;
+  updateOutgoing(delivery: OutgoingDelivery, state: StateInput): void;
   settleOutgoing(delivery: OutgoingDelivery, state: StateInput | undefined): void;
 
   // --- where it receives ---

@@ -21,6 +21,10 @@ class Outgoing implements OutgoingDelivery {
     this.context = context;
   }
 
+  update(state: StateInput): void {
+    this.link.session.updateOutgoing(this, state);
+  }
+
   settle(state?: StateInput): void {
     this.link.session.settleOutgoing(this, state);
   }

@@ -333,6 +333,12 @@ export class SessionEndpoint implements LinkSession {
     this.#defer();
   }
 
+  updateOutgoing(delivery: OutgoingDelivery, state: StateInput): void {
+    if (delivery.id === undefined || this.#outgoing.get(delivery.id) !== delivery) return;
+    this.#settlements.add(Role.SENDER, delivery.id, false, state);
+    this.#defer();
+  }
+
   settleOutgoing(delivery: OutgoingDelivery, state: StateInput | undefined): void {
     if (delivery.id === undefined || !this.#outgoing.settle(delivery.id, delivery)) return;
     delivery.link.unsettled--;
