@@ -27,6 +27,7 @@ type Outcome = Input<"accepted" | "rejected" | "released" | "modified">;
 /** A message that was received. */
 export interface Taken {
   readonly text: string;
+  readonly message: Message;
   readonly deliveryCount: number;
   readonly delivery: IncomingDelivery;
 }
@@ -43,6 +44,8 @@ export class Transactor {
   readonly #over: Promise<never>;
   #coordinator: Sender | undefined;
   #tag = 0;
+  /** New links use the coordinator's session instead of their own. */
+  sharesSession = false;
 
   private constructor(port: number, user: string, password: string, virtualHost?: string) {
     this.#engine = new Engine({
@@ -82,9 +85,9 @@ export class Transactor {
   }
 
   /** On a session of its own, with credit for so many messages. `isSecond`: it settles second, as .NET's clients do. */
-  async receiver(address: string, credit: number, isSecond = false): Promise<Receiver> {
+  async receiver(address: string, credit: number, isSecond = false, filter?: Entries): Promise<Receiver> {
     const rcvSettleMode = isSecond ? ReceiverSettleMode.SECOND : ReceiverSettleMode.FIRST;
-    const link = await this.#attach("receiver", { source: { address }, rcvSettleMode });
+    const link = await this.#attach("receiver", { source: { address, filter }, rcvSettleMode });
     this.#taken.set(link, []);
     link.grant(credit);
     return link;
@@ -142,8 +145,12 @@ export class Transactor {
   }
 
   /** For a receiver that settles second, which gets no other message for it; resolves to what the sender answers. */
-  async settle({ delivery }: Taken, txnId: Uint8Array, outcome: Outcome): Promise<DeliveryState | undefined> {
-    delivery.settle({ type: "transactional-state", txnId, outcome });
+  async settle(
+    { delivery }: Taken,
+    txnId: Uint8Array | undefined,
+    outcome: Outcome,
+  ): Promise<DeliveryState | undefined> {
+    delivery.settle(txnId === undefined ? outcome : { type: "transactional-state", txnId, outcome });
     let state: DeliveryState | undefined;
     await this.#until((event) => {
       if (event.type !== "settled" || !event.deliveries.includes(delivery)) return false;
@@ -192,7 +199,8 @@ export class Transactor {
     role: R,
     fields: Parameters<ReturnType<Engine["begin"]>[R]>[1],
   ): Promise<ReturnType<ReturnType<Engine["begin"]>[R]>> {
-    const link = this.#engine.begin()[role](`link-${this.#tag++}`, fields);
+    const session = (this.sharesSession ? this.#coordinator?.session : undefined) ?? this.#engine.begin();
+    const link = session[role](`link-${this.#tag++}`, fields);
     await this.#until((event) => {
       if (event.type === "detach" && event.link === link) throw event.error;
       return event.type === "attached" && event.link === link;
@@ -221,7 +229,7 @@ export class Transactor {
         const message = new Message(event.message);
         const text = Buffer.from(message.data ?? []).toString();
         const { deliveryCount = 0 } = message.header ?? {};
-        this.#taken.get(event.link)?.push({ text, deliveryCount, delivery: event });
+        this.#taken.get(event.link)?.push({ text, message, deliveryCount, delivery: event });
       }
       if (event.type === "detach") this.#ended.set(event.link, event.error);
       for (const isIt of [...this.#waiting]) if (isIt(event)) this.#waiting.delete(isIt);

@@ -24,13 +24,17 @@ export function connectionString(port: number, key = "SAS_KEY_VALUE", name = "Ro
   return `Endpoint=sb://127.0.0.1:${port};${login};UseDevelopmentEmulator=true`;
 }
 
-/** A token for the whole namespace, by the emulator's key. */
-export function tokenFor(port: number): { readonly audience: string; readonly token: string } {
+/** A token for the whole namespace, by default with the emulator's key. */
+export function tokenFor(
+  port: number,
+  key = "SAS_KEY_VALUE",
+  name = "RootManageSharedAccessKey",
+): { readonly audience: string; readonly token: string } {
   const audience = `sb://127.0.0.1:${port}/`;
   const resource = encodeURIComponent(audience);
   const expiry = Math.round(Date.now() / 1_000) + 3_600;
-  const signature = createHmac("sha256", "SAS_KEY_VALUE").update(`${resource}\n${expiry}`).digest("base64");
-  const fields = `sr=${resource}&sig=${encodeURIComponent(signature)}&se=${expiry}&skn=RootManageSharedAccessKey`;
+  const signature = createHmac("sha256", key).update(`${resource}\n${expiry}`).digest("base64");
+  const fields = `sr=${resource}&sig=${encodeURIComponent(signature)}&se=${expiry}&skn=${name}`;
   return { audience, token: `SharedAccessSignature ${fields}` };
 }
 

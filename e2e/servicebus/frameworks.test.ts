@@ -32,10 +32,16 @@ it("MassTransit: a topic for each message type, forwarded to the queue of each e
   const topic = "shop.contracts/order-submitted";
   const idle = "P427D";
   const start = async (): Promise<void> => {
-    const options = { defaultMessageTimeToLive: "P365D", autoDeleteOnIdle: idle, enableBatchedOperations: true };
+    const options = { defaultMessageTimeToLive: "P366D", autoDeleteOnIdle: idle, enableBatchedOperations: true };
     await ensure(
       () => admin.queueExists("submit-order"),
-      () => admin.createQueue("submit-order", { ...options, lockDuration: "PT5M", maxDeliveryCount: 5 }),
+      () =>
+        admin.createQueue("submit-order", {
+          ...options,
+          lockDuration: "PT5M",
+          maxDeliveryCount: 5,
+          deadLetteringOnMessageExpiration: true,
+        }),
     );
     await ensure(
       () => admin.topicExists(topic),
@@ -57,23 +63,26 @@ it("MassTransit: a topic for each message type, forwarded to the queue of each e
 });
 
 it("Rebus: subscriptions that forward by an http address, changed where they say something else", async () => {
-  await admin.createQueue("rebus-input");
+  await admin.createQueue("rebus-input", { maxDeliveryCount: 100 });
   await admin.createTopic("Shop.OrderPaid, Shop".replace(", ", "_"));
   const topic = "shop.orderpaid_shop";
   const made = await admin.createSubscription(topic, "rebus-input", { userMetadata: "Rebus" });
   await admin.updateSubscription({ ...made, forwardTo: `http://127.0.0.1:${port}/rebus-input` });
   const { forwardTo, userMetadata } = await admin.getSubscription(topic, "rebus-input");
-  expect([new URL(forwardTo ?? "").pathname, userMetadata]).toEqual(["/rebus-input", "Rebus"]);
+  expect([forwardTo, userMetadata]).toEqual([`http://127.0.0.1:${port}/rebus-input`, "Rebus"]);
   const client = connect(connectionString(port));
   await client.createSender(topic).sendMessages({ body: "paid" });
   expect(await bodies(client, "rebus-input")).toEqual(["paid"]);
 });
 
 it("NServiceBus: rules named by types in brackets, and a receive that sends elsewhere in one transaction", async () => {
-  for (const queue of ["sales", "billing"])
-    await admin.createQueue(queue, { lockDuration: "PT5M", maxDeliveryCount: 2_000 });
-  await admin.createTopic("bundle-1", { enableBatchedOperations: true });
+  const received = { lockDuration: "PT5M", maxDeliveryCount: 2_147_483_647, enableBatchedOperations: true };
+  const sized = { maxSizeInMegabytes: 5_120, enablePartitioning: false };
+  for (const queue of ["sales", "billing"]) await admin.createQueue(queue, { ...received, ...sized });
+  await admin.createTopic("bundle-1", { ...sized, enableBatchedOperations: true });
   await admin.createSubscription("bundle-1", "sales", {
+    ...received,
+    userMetadata: "sales",
     forwardTo: "sales",
     deadLetteringOnFilterEvaluationExceptions: false,
   });
@@ -89,7 +98,8 @@ it("NServiceBus: rules named by types in brackets, and a receive that sends else
     body: Buffer.from(type),
   });
   await sender.sendMessages([typed("Shop.Events.OrderPlaced, Shop"), typed("Shop.Events.Other, Shop")]);
-  const client = await Transactor.connect(port, putToken(port));
+  const client = await Transactor.connect(port);
+  await putToken(port)(client);
   const [source, target] = [await client.receiver("sales", 1), await client.sender("billing")];
   const transaction = await client.declare();
   const message = await client.take(source);

@@ -152,7 +152,7 @@ describe("a topic", () => {
     await manager.createRule("sql", { sqlExpression: "kind = 'a'" }, { sqlExpression: "SET seen = 1" });
     await manager.createRule("correlation", { subject: "s", applicationProperties: { kind: "b" } });
     await manager.deleteRule("$Default");
-    expect(await names()).toEqual(["sql", "correlation"]);
+    expect(await names()).toEqual(["correlation", "sql"]);
     await expect(manager.createRule("sql", { sqlExpression: "1=1" })).rejects.toThrow("there is a rule 'sql'");
     await expect(manager.createRule("bad", { sqlExpression: "kind ==" })).rejects.toThrow("expected");
     await expect(manager.deleteRule("none")).rejects.toMatchObject({ code: "MessagingEntityNotFound" });

@@ -144,7 +144,7 @@ async function overOne({ auth, nats, ...config }: ConfigOnNats, told: Told, conn
   if (config.serviceBus === undefined) return () => openBroker(options);
   const files = await readServiceBus(config.serviceBus);
   const own = await connect(nats);
-  const { messageSize } = config.limits;
+  const messageSize = Math.min(...[config.limits, config.serviceBus].flatMap((each) => each.messageSize ?? []));
   const serviceBus = { ...files, publishing: own.publishing, delivering: own.delivering, messageSize };
   return () => openBroker({ ...options, serviceBus });
 }

@@ -99,7 +99,7 @@ it.each([
     "/a/Subscriptions/s/rules/%5Bx%5D.y",
     { kind: "rule", topic: "a", subscription: "a/Subscriptions/s", name: "[x].y" },
   ],
-  ["/", undefined],
+  ["/", { kind: "root" }],
   ["/%zz", undefined],
 ])("the path %s names %j", (path, resource) => {
   expect(toResource(path)).toEqual(resource);

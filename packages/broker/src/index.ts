@@ -126,11 +126,16 @@ export {
 export type { Identity } from "./servicebus/auth/identities.ts";
 export { RIGHTS as SERVICE_BUS_RIGHTS, type Right, type SharedAccessKey } from "./servicebus/auth/sas.ts";
 export { splitSubscription, subscriptionPath } from "./servicebus/entities/addresses.ts";
+export type { AuthorizationRule } from "./servicebus/entities/authorization-rules.ts";
 export type { EntityStatus, MessageCounts } from "./servicebus/entities/counts.ts";
 export type { EntityDescription, EntityKind, Properties } from "./servicebus/entities/description.ts";
 export { type EntityFile, EntityFileError, parseEntityFile } from "./servicebus/entities/file.ts";
 export type { CorrelationFilter, RuleDescription } from "./servicebus/entities/rule.ts";
 export type { Parameters, PropertyValue, TypedText } from "./servicebus/entities/rule-values.ts";
+export type { LockAction } from "./servicebus/nats/announcements.ts";
+export { RestError } from "./servicebus/rest/errors.ts";
+export type { RestMessage, RestValue } from "./servicebus/rest/message.ts";
+export type { RestMessaging } from "./servicebus/rest/messaging.ts";
 export type { Traffic, TrafficCounts } from "./traffic.ts";
 
 // These two aliases would be an import cycle in deprecated.ts, which boot/open.ts imports.

@@ -1,6 +1,6 @@
 /** `amqp-gateway check`: whether a gateway could serve with these settings, and what would fail. */
 import type { GatewayReport, RunningBroker, Gathered as Told } from "@amqp/broker";
-import { readStreamSize } from "../config/config.ts";
+import { hasServiceBus, readStreamSize } from "../config/config.ts";
 import type { Gathered } from "../config/gather.ts";
 import { checkNats, type Finding, type Note } from "../nats/check.ts";
 import { print, printJson, styled } from "./output.ts";
@@ -9,7 +9,7 @@ import { type Place, visit, withNats } from "./visit.ts";
 /** Prints what was found; resolves to whether a gateway could serve. */
 export async function check(place: Place, given: Gathered, isJson: boolean): Promise<boolean> {
   const { streamReplicas: replicas, streamMaxBytes: maxBytes } = readStreamSize(given);
-  const checked = { ...place, replicas, maxBytes, hasServiceBus: given.serviceBusConfig !== undefined };
+  const checked = { ...place, replicas, maxBytes, hasServiceBus: hasServiceBus(given) };
   const findings: Finding[] = [];
   const note: Note = (state, what, text) => {
     findings.push({ state, what, text });

@@ -91,7 +91,10 @@ export type AuthConfig = BrokerAuth | { readonly kind: "nats"; readonly accounts
 
 /** The files that say what clients of Azure Service Bus find. */
 export interface ServiceBusConfig {
-  readonly entitiesFile: NamedFile;
+  /** Undefined: the stored entities are served. */
+  readonly entitiesFile: NamedFile | undefined;
+  /** The message size limit of the chosen tier, in bytes. */
+  readonly messageSize?: number;
   /** Undefined: the emulator's key, from this machine alone. */
   readonly keysFile: NamedFile | undefined;
   /** Of Microsoft Entra or another issuer; undefined: no tokens but those that a key signs. */
@@ -478,7 +481,7 @@ function readAuth(given: Gathered): AuthConfig {
   const mode = required(given, "auth");
   for (const [name, kind] of AUTH_MODE_OF_SETTING) {
     const alone = given[name];
-    const isForServiceBus = kind === "jwt" && mode.text === "none" && given.serviceBusConfig !== undefined;
+    const isForServiceBus = kind === "jwt" && mode.text === "none" && hasServiceBus(given);
     if (alone === undefined || mode.text === kind || isForServiceBus) continue;
     throw bad(alone, `is for AMQP_AUTH=${kind}`, { instead: "set that too, or unset this" });
   }
@@ -529,22 +532,42 @@ function needed(given: Gathered, name: SettingName, by = "AMQP_AUTH=jwt"): Given
   throw bad({ text: "", from: setting.env }, "is missing", { instead: `${by} needs it: ${setting.about}` });
 }
 
+const STANDARD_TIER_MESSAGE_BYTES = 262_144;
+
+/** @throws BadSetting */
+export function hasServiceBus({ serviceBus, serviceBusConfig }: Gathered): boolean {
+  return serviceBus === undefined ? serviceBusConfig !== undefined : toggle(serviceBus);
+}
+
 /** @throws BadSetting */
 function readServiceBusFiles(given: Gathered, auth: AuthConfig): ServiceBusConfig | undefined {
-  const { serviceBusConfig: entities, serviceBusKeys: keys, serviceBusAdminPort: adminPort } = given;
-  if (entities === undefined) {
-    const alone = keys ?? adminPort;
+  const {
+    serviceBusConfig: entities,
+    serviceBusKeys: keys,
+    serviceBusAdminPort: adminPort,
+    serviceBusTier: tier,
+  } = given;
+  if (!hasServiceBus(given)) {
+    const alone = entities ?? keys ?? adminPort ?? tier;
     if (alone === undefined) return undefined;
-    throw bad(alone, "is for Service Bus, which has no entities", { instead: "set AMQP_SERVICEBUS_CONFIG too" });
+    throw bad(alone, "is for Service Bus, which is off", { instead: "set AMQP_SERVICEBUS=1" });
   }
   if (auth.kind !== "none") {
-    throw bad(entities, `does not go with AMQP_AUTH=${auth.kind}, since these clients have keys of their own`, {
-      instead: "start another gateway for them, with AMQP_AUTH=none",
-    });
+    throw bad(
+      entities ?? required(given, "serviceBus"),
+      `does not go with AMQP_AUTH=${auth.kind}, since these clients have keys of their own`,
+      {
+        instead: "start another gateway for them, with AMQP_AUTH=none",
+      },
+    );
+  }
+  if (tier !== undefined && tier.text.toLowerCase() !== "standard") {
+    throw bad(tier, `is not ${quoted(tier)}`, { instead: "use standard, or unset it for the limit of NATS" });
   }
   const hasTokens = [given.jwtJwks, given.jwtIssuer, given.jwtAudience].some((setting) => setting !== undefined);
   return {
-    entitiesFile: toFile(entities),
+    entitiesFile: entities && toFile(entities),
+    ...(tier && { messageSize: STANDARD_TIER_MESSAGE_BYTES }),
     keysFile: keys && toFile(keys),
     tokens: hasTokens ? readTokens(given, "taking tokens for Service Bus") : undefined,
     adminPort: adminPort && (adminPort.text === "none" ? "none" : integer(adminPort, 0, 65_535)),
@@ -554,7 +577,7 @@ function readServiceBusFiles(given: Gathered, auth: AuthConfig): ServiceBusConfi
 /** @throws BadSetting */
 function readWebSocket(given: Gathered): WebSocketConfig | undefined {
   const { webSocketOrigins } = given;
-  const isOn = toggle(required(given, "webSocket")) || given.serviceBusConfig !== undefined;
+  const isOn = toggle(required(given, "webSocket")) || hasServiceBus(given);
   if (webSocketOrigins === undefined) return isOn ? { origins: [] } : undefined;
   if (!isOn) throw bad(webSocketOrigins, "is for WebSockets, which are off", { instead: "set AMQP_WEBSOCKET=1 too" });
   const origins = list(webSocketOrigins);

@@ -25,7 +25,7 @@ const REMEDY = 'write { "<name>": { "key": "…", "rights": ["Listen", "Send"] }
 const IDENTITY = 'write { "<object id>": { "rights": ["Listen", "Send"] } } into its file, or unset AMQP_JWT_JWKS';
 
 export interface ServiceBusFiles {
-  readonly entities: EntityFile;
+  readonly entities?: EntityFile;
   readonly keys?: readonly SharedAccessKey[];
   readonly tokens?: ServiceBusTokens;
 }
@@ -34,16 +34,7 @@ type Entry = SharedAccessKey | Identity;
 
 /** @throws BootError */
 export async function readServiceBus({ entitiesFile, keysFile, tokens }: ServiceBusConfig): Promise<ServiceBusFiles> {
-  const text = await readNamedFile(entitiesFile);
-  let entities: EntityFile;
-  try {
-    entities = parseEntityFile(text);
-  } catch (error) {
-    if (error instanceof EntityFileError) {
-      throw new BootError(`${entitiesFile.path}: ${error.message}`, "correct the file");
-    }
-    throw error;
-  }
+  const entities = entitiesFile && (await readEntities(entitiesFile));
   const entries = keysFile === undefined ? undefined : await readKeys(keysFile);
   const identities = entries?.filter((entry) => "id" in entry) ?? [];
   if (tokens !== undefined && identities.length === 0) {
@@ -54,10 +45,19 @@ export async function readServiceBus({ entitiesFile, keysFile, tokens }: Service
     throw new BootError(`AMQP_SERVICEBUS_KEYS has no key for ${identities.map(({ id }) => id).join(", ")}`, remedy);
   }
   return {
-    entities,
+    ...(entities !== undefined && { entities }),
     ...(entries !== undefined && { keys: entries.filter((entry) => "key" in entry) }),
     ...(tokens !== undefined && { tokens: { ...tokens, identities } }),
   };
+}
+
+async function readEntities(file: NamedFile): Promise<EntityFile> {
+  try {
+    return parseEntityFile(await readNamedFile(file));
+  } catch (error) {
+    if (error instanceof EntityFileError) throw new BootError(`${file.path}: ${error.message}`, "correct the file");
+    throw error;
+  }
 }
 
 async function readKeys(file: NamedFile): Promise<readonly Entry[]> {

@@ -48,6 +48,8 @@ export type SettingName =
   | "jwtOrgClaim"
   | "jwtAlgorithms"
   | "natsAccounts"
+  | "serviceBus"
+  | "serviceBusTier"
   | "serviceBusConfig"
   | "serviceBusKeys"
   | "serviceBusAdminPort"
@@ -248,6 +250,11 @@ export const SETTINGS: Readonly<Record<SettingName, Setting>> = {
     about: "JSON file with the gateway's own login in each NATS account (docs/security.md)",
   },
   // Azure Service Bus.
+  serviceBus: {
+    env: "AMQP_SERVICEBUS",
+    flag: "--servicebus",
+    about: "1 serves clients of Azure Service Bus, which create their own entities; implied by AMQP_SERVICEBUS_CONFIG",
+  },
   serviceBusConfig: {
     env: "AMQP_SERVICEBUS_CONFIG",
     flag: "--servicebus-config",
@@ -261,6 +268,12 @@ export const SETTINGS: Readonly<Record<SettingName, Setting>> = {
     about:
       "JSON file with the shared access keys of these clients; default: the emulator's well-known key, from this machine only",
   },
+  serviceBusTier: {
+    env: "AMQP_SERVICEBUS_TIER",
+    flag: "--servicebus-tier",
+    value: "TIER",
+    about: "standard limits their messages and batches to 256 KiB, as Azure's Standard tier does",
+  },
   serviceBusAdminPort: {
     env: "AMQP_SERVICEBUS_ADMIN_PORT",
     flag: "--servicebus-admin-port",
@@ -273,7 +286,7 @@ export const SETTINGS: Readonly<Record<SettingName, Setting>> = {
     env: "AMQP_WEBSOCKET",
     flag: "--websocket",
     fallback: "0",
-    about: "1 accepts AMQP over WebSocket on the ports of AMQP; always on with AMQP_SERVICEBUS_CONFIG",
+    about: "1 accepts AMQP over WebSocket on the ports of AMQP; always on with Service Bus",
   },
   webSocketOrigins: {
     env: "AMQP_WEBSOCKET_ORIGINS",

@@ -21,6 +21,8 @@ export interface HttpClient {
   readonly remote: string;
   readonly encrypted: boolean;
   readonly services: Services;
+  /** Aborted when the client has left or the gateway stops: a request must not wait any longer. */
+  readonly ending: AbortSignal;
   /**
    * Lets the client in where `check` finds no fault with what it shows, and says why not otherwise. After failed logins from its
    * address it has to wait, as over AMQP.
@@ -96,7 +98,7 @@ export class HttpConnection implements ProtocolConnection, HttpClient {
   /** The last thing that it showed was right. */
   #isTrusted: boolean = false;
   #isEnding: boolean = false;
-  #isReleased: boolean = false;
+  readonly #released: AbortController = new AbortController();
   /** That it may still send before it is logged in, once it is upgraded. */
   #octets: number;
   /** What it was upgraded to. */
@@ -115,6 +117,10 @@ export class HttpConnection implements ProtocolConnection, HttpClient {
 
   get remote(): string {
     return this.transport.remote;
+  }
+
+  get ending(): AbortSignal {
+    return this.#released.signal;
   }
 
   get encrypted(): boolean {
@@ -243,8 +249,8 @@ export class HttpConnection implements ProtocolConnection, HttpClient {
 
   /** What was begun is finished. */
   #release(): void {
-    if (this.#isReleased) return;
-    this.#isReleased = true;
+    if (this.ending.aborted) return;
+    this.#released.abort();
     this.services.ending(Promise.all(this.#running).then(() => undefined));
   }
 }

@@ -1,11 +1,12 @@
 /**
  * What the gateway serves over HTTP on the ports of AMQP, and only where it is asked for: WebSockets, and for clients of Azure
- * Service Bus its administration. HIP §7: the packages serve no HTTP. Used by ports.ts.
+ * Service Bus its administration and REST messaging. HIP §7: the packages serve no HTTP. Used by ports.ts.
  */
 import { DEFAULT_LIMITS, type RunningBroker, type SharedProtocol } from "@amqp/broker";
 import type { Config } from "../config/config.ts";
 import { AdministrationApi } from "../servicebus/administration.ts";
 import { Health } from "../servicebus/health.ts";
+import { answerRest, toRestRoute } from "../servicebus/rest.ts";
 import { type HttpHandlers, HttpProtocol } from "./connection.ts";
 import { webSockets } from "./websocket.ts";
 
@@ -24,8 +25,10 @@ export function otherProtocols(
   return [
     new HttpProtocol({
       answer: async (request, response, client) => {
+        const route = toRestRoute(request);
         // A queue may have that name too; who asks for one shows a token.
         if (request.url === "/health" && request.headers.authorization === undefined) await health.answer(response);
+        else if (route !== undefined) await answerRest(serviceBus, route, request, response, client);
         else await administration.answer(request, response, client);
       },
       upgrade,

@@ -24,6 +24,7 @@ import { readBody } from "../http/body.ts";
 import type { HttpClient } from "../http/connection.ts";
 import { targetOf } from "../http/target.ts";
 import { type Entry, type Feed, NAMESPACE, type Origin, writeEntry, writeError, writeFeed } from "./atom.ts";
+import { readAuthorizationRules } from "./authorization-xml.ts";
 import { CONNECT, DESCRIPTIONS, entityNode, readProperties, timeOf } from "./entity-xml.ts";
 import { type Resource, toResource } from "./resource.ts";
 import { readRule, ruleNode } from "./rule-xml.ts";
@@ -111,13 +112,21 @@ export class AdministrationApi {
     // For a test that only wants to begin anew. Web pages name their origin.
     const needsToken =
       !isReset(resource) || token !== "" || headers.origin !== undefined || !this.#entities.isOpenTo(remote);
+    const path = isReset(resource) ? "" : url.pathname;
     const refused = await client.login(keyNameOf(token), async () =>
-      needsToken ? this.#entities.authorize(token, remote, isReset(resource) ? "" : url.pathname, "Manage") : undefined,
+      needsToken ? this.#entities.authorize(token, remote, path, undefined) : undefined,
     );
     if (refused !== undefined) throw new Refused(401, `SubCode=40100: Unauthorized : ${refused}.`);
-    const entities = await this.#entities.of(token, remote);
+    const entities = await this.#entities.of(token, remote, path);
     const query = url.searchParams;
     const origin = { base, apiVersion: query.get("api-version") ?? "2021-05" };
+    const denied = needsToken ? await entities.authorize(token, remote, path, "Manage") : undefined;
+    if (denied !== undefined) {
+      const isMissing =
+        method === "GET" && resource.kind === "entity" && (await entities.get(resource.path)) === undefined;
+      if (isMissing) return nothing(origin);
+      throw new Refused(401, `${needsManage(method, resource)} ${denied}.`);
+    }
     const request = { resource, entities, query, host, origin, isUpdate: headers["if-match"] !== undefined };
     if (method === "GET") return await this.#get(request);
     if (method === "DELETE") return await this.#delete(request);
@@ -125,7 +134,7 @@ export class AdministrationApi {
     const body = await readBody(message, LONGEST_BODY, client.services.limits.handshake);
     if (body === undefined) throw new Refused(413, `a description has at most ${LONGEST_BODY} octets.`);
     return await this.#put(request, descriptionIn(body), (properties) =>
-      this.#checkTargets(properties, message, client.remote),
+      this.#checkTargets(properties, message, client.remote, entities),
     );
   }
 
@@ -135,8 +144,10 @@ export class AdministrationApi {
       case "messages":
       case "everything":
         throw new Refused(405, "this can only be deleted.");
+      case "root":
+        return nothing(origin);
       case "namespace":
-        return { status: 200, type: "entry", body: writeEntry(this.#namespace(), origin) };
+        return { status: 200, type: "entry", body: writeEntry(this.#namespace(entities.name), origin) };
       case "queues":
         return await this.#feed(request, "Queues", (page) => entities.list("queue", page));
       case "topics":
@@ -197,16 +208,14 @@ export class AdministrationApi {
     if (resource.kind !== "entity" && resource.kind !== "subscription")
       throw new Refused(405, "this cannot be changed.");
     const kind = kindOf(description, resource.kind);
-    if (childrenOf(childOf(description, "AuthorizationRules")).length > 0) {
-      throw invalid("AuthorizationRules are not implemented: keys are in the file of AMQP_SERVICEBUS_KEYS");
-    }
+    const keys = readAuthorizationRules(description);
     const properties = readProperties(description, kind);
     await checkTargets(properties);
     const first = childOf(description, "DefaultRuleDescription");
     const rule = first && ruleIn(first, "$Default");
     const entity = isUpdate
-      ? await entities.update(resource.path, properties)
-      : await entities.create(kind, resource.path, properties, rule);
+      ? await entities.update(resource.path, properties, keys)
+      : await entities.create(kind, resource.path, properties, rule, keys);
     return {
       status,
       type: "entry",
@@ -215,7 +224,12 @@ export class AdministrationApi {
   }
 
   /** Whoever forwards messages has to be allowed to send there. @throws Refused */
-  async #checkTargets(properties: Properties, { headers }: IncomingMessage, remote: string): Promise<void> {
+  async #checkTargets(
+    properties: Properties,
+    { headers }: IncomingMessage,
+    remote: string,
+    own: ServiceBusAdministration,
+  ): Promise<void> {
     for (const [name, header] of FORWARDING) {
       const target = properties[name];
       if (target === undefined || target === "") continue;
@@ -223,7 +237,7 @@ export class AdministrationApi {
         throw invalid(`${name} is an address: sb://<host>/<entity>`);
       const token = headers[header] ?? headers.authorization;
       const path = target.replace(/^[^:]+:\/\/[^/]+\//, "");
-      const refused = await this.#entities.authorize(String(token), remote, path, "Send");
+      const refused = await own.authorize(String(token), remote, path, "Send");
       if (refused !== undefined) throw new Refused(401, `SubCode=40100: Unauthorized : ${name}: ${refused}.`);
     }
   }
@@ -245,7 +259,7 @@ export class AdministrationApi {
     return entryOf(entity, entityNode(entity, { host }, await entities.counts(entity.path)));
   }
 
-  #namespace(): Entry {
+  #namespace(name: string = NAMESPACE): Entry {
     const time = timeOf(this.#startedAt);
     const description = node(
       "NamespaceInfo",
@@ -253,13 +267,13 @@ export class AdministrationApi {
         node("CreatedTime", time),
         node("MessagingSKU", "Standard"),
         node("ModifiedTime", time),
-        node("Name", NAMESPACE),
+        node("Name", name),
         node("NamespaceType", "Messaging"),
       ],
       CONNECT,
     );
     return {
-      title: NAMESPACE,
+      title: name,
       path: "$namespaceinfo",
       createdAt: this.#startedAt,
       updatedAt: this.#startedAt,
@@ -273,6 +287,17 @@ function isReset({ kind }: Resource): boolean {
   return kind === "messages" || kind === "everything";
 }
 
+/** Azure's wording for a token without the right Manage, which programs match. */
+function needsManage(method: string | undefined, { kind }: Resource): string {
+  if (kind === "subscription" || kind === "subscriptions") {
+    const verb = method === "GET" ? "Get" : method === "DELETE" ? "Delete" : "CreateOrUpdate";
+    const operation = kind === "subscriptions" ? "EnumerateSubscriptions" : `${verb}Subscription`;
+    return `401 SubCode=40100: Unauthorized : Unauthorized access for '${operation}' operation.`;
+  }
+  if (method === "GET") return "Manage,EntityRead claims required for this operation.";
+  return `Authorization failed for specified action: Manage,Entity${method === "DELETE" ? "Delete" : "Write"}.`;
+}
+
 /** The property, and the header with the token for what it names. */
 const FORWARDING = [
   ["ForwardTo", "servicebussupplementaryauthorization"],
@@ -280,7 +305,7 @@ const FORWARDING = [
 ] as const;
 
 /** The key that signed it, for the limit of connections that each user may have. */
-function keyNameOf(token: string): string {
+export function keyNameOf(token: string): string {
   return /(?:^|[ &])skn=([^&]*)/.exec(token)?.[1] ?? "";
 }
 

@@ -4,6 +4,7 @@
  */
 import type { AdministeredEntity, EntityKind, Properties, RuntimeCounts } from "@amqp/broker";
 import type { Element } from "@xmldom/xmldom";
+import { authorizationRuleNode } from "./authorization-xml.ts";
 import { childrenOf, type Node, node } from "./xml.ts";
 
 /** What an entity's element is called. */
@@ -40,7 +41,6 @@ const ELEMENTS: Readonly<Record<EntityKind, readonly string[]>> = {
 
 /** The same for every entity; those that a client can set are in its properties. */
 const CONSTANTS: Properties = {
-  AuthorizationRules: "",
   DeadLetteringOnFilterEvaluationExceptions: "true",
   EnableSubscriptionPartitioning: "false",
   EntityAvailabilityStatus: "Available",
@@ -76,16 +76,19 @@ export interface Address {
 
 /** @param counts undefined in the answer to a change, which has none */
 export function entityNode(
-  { kind, properties, createdAt, updatedAt }: AdministeredEntity,
+  { kind, properties, authorizationRules = [], createdAt, updatedAt }: AdministeredEntity,
   { host }: Address,
   counts: RuntimeCounts | undefined,
 ): Node {
   const own: Record<string, string | readonly Node[] | undefined> = {
+    AuthorizationRules: authorizationRules.map(authorizationRuleNode),
     SizeInBytes: String(counts?.size ?? 0),
-    MessageCount: String(counts === undefined ? 0 : counts.active + counts.deadLetter + counts.scheduled),
+    MessageCount: String(
+      counts === undefined ? 0 : counts.active + counts.deadLetter + counts.scheduled + counts.transferDeadLetter,
+    ),
     CreatedAt: timeOf(createdAt),
     UpdatedAt: timeOf(updatedAt),
-    AccessedAt: counts && timeOf(counts.accessedAt),
+    AccessedAt: counts && timeOf(counts.accessedAt || (kind === "subscription" ? createdAt : 0)),
     SubscriptionCount: counts && String(counts.subscriptions),
     CountDetails: counts && countNodes(counts),
   };
@@ -125,7 +128,9 @@ function countNodes({ active, deadLetter, scheduled, transfer, transferDeadLette
 
 /** Frameworks compare it with what they would send, and update the entity where it differs. */
 function forwardingAddress(value: string, host: string): string | undefined {
-  const path = value.replace(/^[a-z][a-z0-9+.-]*:\/\/[^/]*/i, "").replace(/^\/+/, "");
+  const [origin] = /^[a-z][a-z0-9+.-]*:\/\/[^/]*/i.exec(value) ?? [];
+  if (origin !== undefined) return origin.toLowerCase() + value.slice(origin.length);
+  const path = value.replace(/^\/+/, "");
   return path === "" ? undefined : `sb://${host}/${path}`;
 }
 

@@ -5,7 +5,7 @@
 import { subscriptionPath } from "@amqp/broker";
 
 export type Resource =
-  | { readonly kind: "namespace" }
+  | { readonly kind: "namespace" | "root" }
   | { readonly kind: "queues" | "topics" }
   /** All messages of the namespace, or all entities: only to be deleted. */
   | { readonly kind: "messages" | "everything" }
@@ -32,7 +32,7 @@ export function toResource(pathname: string): Resource | undefined {
   if (lower === "$resources/topics") return { kind: "topics" };
   if (lower === "$messages") return { kind: "messages" };
   if (lower === "$entities") return { kind: "everything" };
-  if (path === "") return undefined;
+  if (path === "") return { kind: "root" };
   const [, topic, subscription, name] = SUBSCRIPTION.exec(path) ?? [];
   if (topic === undefined) return { kind: "entity", path };
   if (subscription === undefined) return { kind: "subscriptions", topic };

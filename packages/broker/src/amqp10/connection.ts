@@ -90,6 +90,8 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     this.#nodes = nodes?.open({
       remote: transport.remote,
       traffic: this.traffic,
+      transactions: this.transactions,
+      idle: () => this.idle(),
       ready: () => this.ready(),
       refused: (refusal) => this.refused(refusal),
       broke: (error) => this.broke(error),

@@ -20,7 +20,10 @@ export interface ConnectionNodes {
 }
 
 export interface NodeConnection
-  extends Pick<LinkConnection, "traffic" | "ready" | "refused" | "broke" | "finish" | "failTransaction"> {
+  extends Pick<
+    LinkConnection,
+    "traffic" | "ready" | "refused" | "broke" | "finish" | "failTransaction" | "transactions" | "idle"
+  > {
   /** The client's address. */
   readonly remote: string;
 }

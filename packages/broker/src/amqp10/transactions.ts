@@ -38,7 +38,7 @@ export const IN_DOUBT: unique symbol = Symbol("in doubt");
 export type Commit<M, D> = (
   messages: readonly M[],
   settlements: readonly { readonly delivery: D; readonly outcome: Outcome; readonly state: Stated }[],
-) => Promise<CommitOutcome>;
+) => Promise<CommitOutcome | ErrorInput>;
 
 /** What a transaction needs of a delivery. */
 type Endable = Pick<Delivery, "settle">;
@@ -58,6 +58,7 @@ class Transaction<M, D> {
   messages: M[] = [];
   steps: Step<D>[] = [];
   octets = 0;
+  isUsed: boolean = false;
   failure: ErrorInput | undefined;
   /** Runs from the latest message or settlement: a client may declare a transaction long before it has work for it. */
   timer: NodeJS.Timeout | undefined;
@@ -92,13 +93,17 @@ export class Transactions<M = RoutedMessage, D extends Endable = Delivery> {
   }
 
   /** Begins one; an error where there are too many. */
-  declare(coordinator: object): Uint8Array | ErrorInput {
+  declare(coordinator: object, id: Uint8Array = randomBytes(16)): Uint8Array | ErrorInput {
     if (this.#open.size >= OPEN_MAX) {
       return errorOf(ErrorCondition.RESOURCE_LIMIT_EXCEEDED, `a connection may have ${OPEN_MAX} transactions open`);
     }
-    const id = randomBytes(16);
     this.#open.set(keyOf(id), new Transaction<M, D>(coordinator));
     return id;
+  }
+
+  /** Whether a message or settlement was ever added to an open transaction. */
+  isUsed(txnId: Uint8Array): boolean {
+    return this.#open.get(keyOf(txnId))?.isUsed === true;
   }
 
   /** A message of so many octets is published with its transaction; an error where it is not. */
@@ -161,13 +166,14 @@ export class Transactions<M = RoutedMessage, D extends Endable = Delivery> {
       rollBack(steps);
       return fail ? undefined : failure;
     }
-    let outcome: CommitOutcome | undefined;
+    let outcome: CommitOutcome | ErrorInput | undefined;
     try {
       outcome = await this.#commit(messages, steps);
     } finally {
       this.#octets -= octets;
       if (outcome !== "stored") rollBack(steps);
     }
+    if (typeof outcome === "object") return outcome;
     if (outcome !== "stored") {
       return outcome === "unknown" ? IN_DOUBT : errorOf(ErrorCondition.TRANSACTION_ROLLBACK, FAILURES[outcome]);
     }
@@ -188,6 +194,7 @@ export class Transactions<M = RoutedMessage, D extends Endable = Delivery> {
 
   /** Something is done in it: its time begins anew. */
   #watch(transaction: Transaction<M, D>): void {
+    transaction.isUsed = true;
     if (transaction.timer !== undefined) transaction.timer.refresh();
     else if (this.#timeout > 0) {
       transaction.timer = setTimeout(() => this.#expire(transaction), this.#timeout).unref();

@@ -2,15 +2,17 @@
 // XML. All replicas see a change at once, and links that are open follow it.
 import { setTimeout as sleep } from "node:timers/promises";
 import { SelectorError } from "@amqp/selector";
-import { covers, type Right } from "./auth/sas.ts";
+import { appliesTo, lacksRight, type Right } from "./auth/sas.ts";
 import {
   inNamespace,
   namespaceOf,
   pathOf,
   splitSubscription,
+  TRANSFER_SUFFIX,
   tokenOf,
   withoutNamespace,
 } from "./entities/addresses.ts";
+import { type AuthorizationRule, checkAuthorizationRules } from "./entities/authorization-rules.ts";
 import { countsIn, type MessageCounts } from "./entities/counts.ts";
 import { deleteEntities, deleteEntity, finishDeletion, purge, tokensOf } from "./entities/deletion.ts";
 import {
@@ -31,6 +33,7 @@ import { SubscriptionRules } from "./entities/subscription-rules.ts";
 import type { Shared } from "./links/connection.ts";
 import { TooLargeError } from "./nats/batches.ts";
 import { ROOT } from "./nats/store.ts";
+import { Messaging, type RestMessaging } from "./rest/messaging.ts";
 
 /** Why something is not done: 404, 409, 400, 409 with another one's change under way, and 403 for what is too large. */
 export type AdministrationFailure = "not-found" | "already-exists" | "invalid" | "conflict" | "quota-exceeded";
@@ -59,6 +62,7 @@ export interface AdministeredEntity {
   readonly path: string;
   /** By Azure's names, as they were sent, with the defaults of those that were left out. */
   readonly properties: Properties;
+  readonly authorizationRules?: readonly AuthorizationRule[];
   /** Milliseconds since the epoch. */
   readonly createdAt: number;
   readonly updatedAt: number;
@@ -79,6 +83,8 @@ export interface RuntimeCounts extends MessageCounts {
 
 /** Paths and names are the same in whichever case. Every method may reject with an {@link AdministrationError}. */
 export interface ServiceBusAdministration {
+  /** The namespace's name: that of its key, or the one in the entity file. */
+  readonly name?: string | undefined;
   /** By name. */
   list(kind: "queue" | "topic", page?: Page): Promise<readonly AdministeredEntity[]>;
   subscriptions(topic: string, page?: Page): Promise<readonly AdministeredEntity[]>;
@@ -86,9 +92,19 @@ export interface ServiceBusAdministration {
   get(path: string): Promise<AdministeredEntity | undefined>;
   counts(path: string): Promise<RuntimeCounts>;
   /** @param rule the only one that a subscription is to begin with, in place of one that takes all messages */
-  create(kind: EntityKind, path: string, properties: Properties, rule?: RuleDescription): Promise<AdministeredEntity>;
-  /** Replaces all properties: one that is left out has its default again. */
-  update(path: string, properties: Properties): Promise<AdministeredEntity>;
+  create(
+    kind: EntityKind,
+    path: string,
+    properties: Properties,
+    rule?: RuleDescription,
+    authorizationRules?: readonly AuthorizationRule[],
+  ): Promise<AdministeredEntity>;
+  /** Replaces all properties: one that is left out has its default again. Authorization rules stay unless they are given. */
+  update(
+    path: string,
+    properties: Properties,
+    authorizationRules?: readonly AuthorizationRule[],
+  ): Promise<AdministeredEntity>;
   /** With all its messages; a topic with its subscriptions. */
   delete(path: string): Promise<void>;
 
@@ -98,8 +114,10 @@ export interface ServiceBusAdministration {
   updateRule(subscription: string, rule: RuleDescription): Promise<RuleDescription>;
   deleteRule(subscription: string, name: string): Promise<void>;
 
-  /** The same for the namespace that the key of a token has. */
-  of(token: string, remote: string): Promise<ServiceBusAdministration>;
+  /** Sends and receives the messages of an entity. */
+  messaging(path: string): RestMessaging;
+  /** The same for the namespace that the key of a token has. The key of a single entity is found by `path`. */
+  of(token: string, remote: string, path?: string): Promise<ServiceBusAdministration>;
   /** Deletes all messages, with what is remembered of them and of sessions. Clients keep their links. */
   empty(): Promise<void>;
   /** Deletes all entities. */
@@ -111,9 +129,9 @@ export interface ServiceBusAdministration {
   isOpenTo(remote: string): boolean;
   /**
    * Checks a token as $cbs does, also one in an HTTP header: undefined where it allows that, otherwise a sentence. `remote`: the
-   * client's `address:port`.
+   * client's `address:port`. Without a `right`, any valid token for the path is enough.
    */
-  authorize(token: string, remote: string, path: string, right: Right): Promise<string | undefined>;
+  authorize(token: string, remote: string, path: string, right: Right | undefined): Promise<string | undefined>;
 }
 
 /** How often it is tried to change what others change too. */
@@ -126,16 +144,29 @@ const SAMPLE = 100;
 export class Administration implements ServiceBusAdministration {
   readonly #shared: Shared;
   readonly #namespace: string;
+  /** Created by {@link of}: tokens of other namespaces are refused. */
+  readonly #isBound: boolean;
 
-  constructor(shared: Shared, namespace = "") {
+  constructor(shared: Shared, namespace?: string) {
     this.#shared = shared;
-    this.#namespace = namespace;
+    this.#namespace = namespace ?? "";
+    this.#isBound = namespace !== undefined;
   }
 
-  async of(token: string, remote: string): Promise<ServiceBusAdministration> {
-    const authorization = await this.#shared.authorize(withoutScheme(token), remote);
-    if (typeof authorization === "string") return this;
-    return new Administration(this.#shared, authorization.namespace);
+  get name(): string | undefined {
+    return this.#namespace || this.#shared.name;
+  }
+
+  async of(token: string, remote: string, path = ""): Promise<ServiceBusAdministration> {
+    const authorization = await this.#shared.authorize(withoutScheme(token), remote, path);
+    return new Administration(
+      this.#shared,
+      typeof authorization === "string" ? this.#namespace : authorization.namespace,
+    );
+  }
+
+  messaging(path: string): RestMessaging {
+    return new Messaging(this.#shared.entities, this.#shared.store, this.#pathOf(path));
   }
 
   /** Where the entity is that clients call so. */
@@ -175,14 +206,21 @@ export class Administration implements ServiceBusAdministration {
     const token = tokenOf(this.#pathOf(path));
     const own = `${ROOT}.${token}.m.`;
     const dead = `${ROOT}.${token}$dlq.m.`;
-    const subjects = await Promise.all([store.subjects(`${own}>`), store.subjects(`${dead}>`)]);
-    const counts = countsIn(new Map(subjects.flatMap((each) => [...each])))(token);
+    const transfer = `${ROOT}.${token}${TRANSFER_SUFFIX}.m.`;
+    const subjects = await Promise.all([own, dead, transfer].map((prefix) => store.subjects(`${prefix}>`)));
+    const countsOf = countsIn(new Map(subjects.flatMap((each) => [...each])));
+    const counts = countsOf(token);
+    const transferDeadLetter = countsOf(token + TRANSFER_SUFFIX).active;
     const { active, deadLetter, scheduled } = counts;
-    const sizes = [this.#sizeOf(`${own}>`, active + scheduled), this.#sizeOf(`${dead}>`, deadLetter)];
+    const sizes = [
+      this.#sizeOf(`${own}>`, active + scheduled),
+      this.#sizeOf(`${dead}>`, deadLetter),
+      this.#sizeOf(`${transfer}>`, transferDeadLetter),
+    ];
     return {
       ...counts,
       transfer: 0,
-      transferDeadLetter: 0,
+      transferDeadLetter,
       size: (await Promise.all(sizes)).reduce((one, other) => one + other, 0),
       accessedAt: idles.length === 0 ? 0 : Date.now() - Math.min(...idles),
       subscriptions: kind === "topic" ? records.subscriptions(this.#pathOf(path)).length : 0,
@@ -194,13 +232,22 @@ export class Administration implements ServiceBusAdministration {
     path: string,
     properties: Properties,
     rule?: RuleDescription,
+    authorizationRules?: readonly AuthorizationRule[],
   ): Promise<AdministeredEntity> {
     const { records, store, exchanges } = this.#shared;
     const now = Date.now();
     const rules = kind === "subscription" ? [rule ?? { ...DEFAULT_RULE, createdAt: now }] : [];
     const written = trimmed(path);
     const own = inNamespace(this.#namespace, written);
-    const record: EntityRecord = { kind, path: own, properties, rules, createdAt: now, updatedAt: now };
+    const record: EntityRecord = {
+      kind,
+      path: own,
+      properties,
+      rules,
+      authorizationRules,
+      createdAt: now,
+      updatedAt: now,
+    };
     return await this.#checked(async () => {
       rules.forEach(checkRule);
       const [topic, name] = kind === "subscription" ? (splitSubscription(written) ?? []) : [written];
@@ -228,12 +275,16 @@ export class Administration implements ServiceBusAdministration {
     });
   }
 
-  async update(path: string, properties: Properties): Promise<AdministeredEntity> {
+  async update(
+    path: string,
+    properties: Properties,
+    authorizationRules?: readonly AuthorizationRule[],
+  ): Promise<AdministeredEntity> {
     const { records, exchanges } = this.#shared;
     return await this.#checked(async () => {
       for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
         const present = await this.#find(path);
-        const record = changed(present, properties);
+        const record = { ...changed(present, properties), ...(authorizationRules && { authorizationRules }) };
         this.#checkLimits(record);
         await this.#checkTargets(record);
         if (!(await records.write(record, present))) continue;
@@ -269,7 +320,7 @@ export class Administration implements ServiceBusAdministration {
   }
 
   async rules(subscription: string, page: Page = {}): Promise<readonly RuleDescription[]> {
-    return pageOf([...(await this.#rulesOf(subscription)).list].sort(byName), page);
+    return pageOf((await this.#rulesOf(subscription)).list, page);
   }
 
   async rule(subscription: string, name: string): Promise<RuleDescription | undefined> {
@@ -297,13 +348,14 @@ export class Administration implements ServiceBusAdministration {
     return this.#shared.isOpenTo(remote);
   }
 
-  async authorize(token: string, remote: string, path: string, right: Right): Promise<string | undefined> {
-    const authorization = await this.#shared.authorize(withoutScheme(token), remote);
+  async authorize(token: string, remote: string, path: string, right: Right | undefined): Promise<string | undefined> {
+    const authorization = await this.#shared.authorize(withoutScheme(token), remote, path);
     if (typeof authorization === "string") return authorization;
-    const { scope, rights } = authorization;
-    if (!covers(scope, pathOf(path))) return `the token is for '${scope}', not '${path}'`;
-    if (rights.includes(right) || rights.includes("Manage")) return undefined;
-    return `the client lacks the right ${right}`;
+    const { scope, rights, namespace } = authorization;
+    if (this.#isBound && namespace !== this.#namespace) return "the token belongs to another namespace";
+    if (!appliesTo(authorization, pathOf(path))) return `the token is for '${scope}', not '${path}'`;
+    if (right === undefined || rights.includes(right) || rights.includes("Manage")) return undefined;
+    return lacksRight(right, path);
   }
 
   async #find(path: string): Promise<EntityRecord> {
@@ -320,6 +372,7 @@ export class Administration implements ServiceBusAdministration {
 
   #checkLimits(record: EntityRecord): void {
     checkLimits(record);
+    checkAuthorizationRules(record.kind, record.authorizationRules);
     const most = toKilobytes(this.#shared.store.maxMessageSize);
     const { maxMessageSize } = readOptions(record);
     if (maxMessageSize === Number.POSITIVE_INFINITY || toKilobytes(maxMessageSize) <= most) return;
@@ -352,7 +405,7 @@ export class Administration implements ServiceBusAdministration {
   }
 
   #toAdministered(record: EntityRecord): AdministeredEntity {
-    const { kind, path, properties, createdAt, updatedAt } = record;
+    const { kind, path, properties, authorizationRules, createdAt, updatedAt } = record;
     const most = Math.min(this.#shared.store.maxMessageSize, readOptions(record).maxMessageSize);
     return {
       kind,
@@ -361,6 +414,7 @@ export class Administration implements ServiceBusAdministration {
         ...wholeProperties({ kind, properties }),
         ...(kind !== "subscription" && { MaxMessageSizeInKilobytes: String(toKilobytes(most)) }),
       },
+      ...(authorizationRules && { authorizationRules }),
       createdAt,
       updatedAt,
     };
@@ -381,7 +435,13 @@ function changed(present: EntityRecord, properties: Properties): EntityRecord {
   const [before, after] = [wholeProperties(present), wholeProperties(record)];
   const fixed = FIXED.find((name) => before[name]?.toLowerCase() !== after[name]?.toLowerCase());
   if (fixed !== undefined) {
-    const text = `${fixed} of '${withoutNamespace(present.path)}' cannot be changed: delete it, and create it again`;
+    const kind = present.kind.replace(/^./, (first) => first.toUpperCase());
+    // Azure's wording, which programs match.
+    const azure =
+      fixed === "EnablePartitioning"
+        ? `Partitioning cannot be changed for ${kind}`
+        : `The value for the ${fixed} property of an existing ${kind} cannot be changed`;
+    const text = `${azure}. ${fixed} of '${withoutNamespace(present.path)}' cannot be changed: delete it, and create it again`;
     throw new AdministrationError("invalid", text);
   }
   const [{ lockDuration: duration }, { lockDuration }] = [readOptions(present), readOptions(record)];
@@ -394,10 +454,6 @@ function toKilobytes(octets: number): number {
 
 function pageOf<T>(all: readonly T[], { skip = 0, top = Number.POSITIVE_INFINITY }: Page): readonly T[] {
   return all.slice(skip, skip + top);
-}
-
-function byName(one: RuleDescription, other: RuleDescription): number {
-  return one.name.toLowerCase() < other.name.toLowerCase() ? -1 : 1;
 }
 
 /** A token as it is put at $cbs. */

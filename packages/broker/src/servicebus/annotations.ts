@@ -13,6 +13,30 @@ export interface Told {
   readonly lockedUntil?: number;
 }
 
+const LOCK_TOKEN = "x-opt-lock-token";
+const UUID_BYTES = 16;
+/** A delivery-annotations section with only a lock token, without the token's bytes. */
+const LOCK_TOKEN_HEAD: Uint8Array = encodeLockTokenHead([]);
+
+/** The sender's delivery annotations, with the lock token if there is one. */
+export function annotateDelivery(
+  present: Entries = [],
+  lockToken: Uint8Array | undefined,
+): Entries | Uint8Array | null {
+  const others = present.filter(([name]) => textOf(name) !== LOCK_TOKEN);
+  if (lockToken === undefined) return others.length === 0 ? null : others;
+  return Buffer.concat([others.length === 0 ? LOCK_TOKEN_HEAD : encodeLockTokenHead(others), lockToken]);
+}
+
+function encodeLockTokenHead(others: Entries): Uint8Array {
+  const deliveryAnnotations: Entries = [
+    ...others,
+    [symbol(LOCK_TOKEN), typed("uuid", "00000000-0000-0000-0000-000000000000")],
+  ];
+  const whole = new Message(encodeMessage({ deliveryAnnotations, body: new Uint8Array(0) }));
+  return whole.slice("delivery-annotations").subarray(0, -UUID_BYTES);
+}
+
 /** Made once, since every message that is handed out has them. */
 const KEY = {
   sequence: symbol("x-opt-sequence-number"),

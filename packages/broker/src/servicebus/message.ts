@@ -12,10 +12,10 @@ import {
   type MessageInput,
   type MessagePart,
   textOf,
-  typed,
   type Value,
+  withFooterLast,
 } from "@amqp/codec10";
-import { annotate, type Told } from "./annotations.ts";
+import { annotate, annotateDelivery, MessageState, type Told } from "./annotations.ts";
 
 /** The message-format of a batch: each data section is an encoded message. */
 export const BATCH_FORMAT = 0x80013700;
@@ -24,7 +24,7 @@ export const BATCH_FORMAT = 0x80013700;
 export interface Facts extends Told {
   readonly deliveryCount: number;
   /** For clients that read it there. */
-  readonly lockToken?: string;
+  readonly lockToken?: Uint8Array;
   /** The queue's own limit. */
   readonly timeToLive: number;
   /** Application properties that were changed when it was handed back. */
@@ -32,7 +32,7 @@ export interface Facts extends Told {
 }
 
 const ANNOTATION = {
-  lockToken: "x-opt-lock-token",
+  state: "x-opt-message-state",
   scheduledTime: "x-opt-scheduled-enqueue-time",
   deadLetterSource: "x-opt-deadletter-source",
 } as const;
@@ -41,19 +41,38 @@ const LATEST = 9_214_646_400_000n;
 const SESSION_ID_MAX = 128;
 export const SESSION_ID_TOO_LONG: string = `a session id has at most ${SESSION_ID_MAX} characters`;
 /** A header's time to live has 32 bits. */
-const LONGEST_TTL = 0xffff_ffff;
+export const LONGEST_TTL = 0xffff_ffff;
+
+/** The end of the year 9999, the latest time that .NET can represent. */
+export const MAX_EXPIRY_MS = 253_402_300_799_999;
+
+/** Accepts the JavaScript client's footer before the body. @throws CodecError */
+function readSections(octets: Uint8Array): Message {
+  try {
+    return new Message(octets);
+  } catch (error) {
+    if (!(error instanceof CodecError)) throw error;
+    return new Message(withFooterLast(octets));
+  }
+}
 
 /** The messages of a batch. @throws CodecError */
 export function messagesOf(octets: Uint8Array, format: number): readonly Uint8Array[] {
   if (format !== BATCH_FORMAT) return [octets];
-  const { body } = new Message(octets);
+  const { body } = readSections(octets);
   return body?.type === "data" ? body.value : [];
 }
 
 /** A message all of whose sections are read later on, when nobody can be told that one is malformed. @throws CodecError */
 export function readWhole(octets: Uint8Array): Message {
-  const message = new Message(octets);
-  void [message.header, message.messageAnnotations, message.properties, message.applicationProperties];
+  const message = readSections(octets);
+  void [
+    message.header,
+    message.deliveryAnnotations,
+    message.messageAnnotations,
+    message.properties,
+    message.applicationProperties,
+  ];
   return message;
 }
 
@@ -61,7 +80,8 @@ export function readWhole(octets: Uint8Array): Message {
 export function readMessage(octets: Uint8Array): Message {
   try {
     const message = readWhole(octets);
-    if (message.bodyType !== undefined) return message;
+    // A client's message may lack a body, but is always stored with an id.
+    if (message.bodyType !== undefined || message.properties?.messageId !== undefined) return message;
   } catch (error) {
     if (!(error instanceof CodecError)) throw error;
   }
@@ -78,36 +98,46 @@ export function toStored(octets: Uint8Array): Message {
   const message = readWhole(octets);
   const { groupId = "" } = message.properties ?? {};
   if (!isSessionId(groupId)) throw new CodecError("amqp:invalid-field", SESSION_ID_TOO_LONG);
-  return withId(message);
+  // A client may resend a received message with its annotations.
+  return withId(wasScheduled(message) ? withState(message, MessageState.ACTIVE) : message);
 }
 
-/** The message with a message-id, without which some clients cannot settle, and without what was meant for the next node alone. */
+/** The message with a message-id, without which some clients cannot settle. */
 export function withId(message: Message): Message {
   const { properties } = message;
-  const hasId = properties?.messageId !== undefined;
-  if (hasId && message.slice("delivery-annotations").length === 0) return message;
-  const whole = assemble(message, {
-    "delivery-annotations": EMPTY,
-    ...(!hasId && { properties: section("properties", { properties: { ...properties, messageId: newId() } }) }),
-  });
-  return new Message(whole);
+  if (properties?.messageId !== undefined) return message;
+  return withSections(message, { properties: { ...properties, messageId: newId() } });
 }
 
 /** The message with that subject, which Service Bus calls its label, if it has none. */
 export function withSubject(message: Message, subject: string): Message {
   const { properties } = message;
   if (properties?.subject !== undefined || subject === "") return message;
-  return new Message(
-    assemble(message, { properties: section("properties", { properties: { ...properties, subject } }) }),
-  );
+  return withSections(message, { properties: { ...properties, subject } });
 }
 
 /** When a message is to be enqueued, milliseconds since the epoch; undefined for now. @throws CodecError */
 export function scheduledTime(message: Message): number | undefined {
+  const time = annotatedTime(message);
+  if (time !== undefined && time > LATEST)
+    throw new CodecError("amqp:invalid-field", "it is scheduled for a time after the year 2261");
+  return time;
+}
+
+export function wasScheduled(message: Message): boolean {
+  return lookup(message.messageAnnotations, ANNOTATION.state) === MessageState.SCHEDULED;
+}
+
+/** The state is stored with a scheduled message, because Azure still reports it on delivery. */
+export function withState(message: Message, state: MessageState): Message {
+  const messageAnnotations = mergeProperties(message.messageAnnotations ?? [], fields({ [ANNOTATION.state]: state }));
+  return withSections(message, { messageAnnotations });
+}
+
+function annotatedTime(message: Message): number | undefined {
   const time = lookup(message.messageAnnotations, ANNOTATION.scheduledTime);
-  if (typeof time !== "object" || time === null || !("type" in time) || time.type !== "timestamp") return undefined;
-  if (time.value > LATEST) throw new CodecError("amqp:invalid-field", "it is scheduled for a time after the year 2261");
-  return Number(time.value);
+  const isTime = typeof time === "object" && time !== null && "type" in time && time.type === "timestamp";
+  return isTime ? Number(time.value) : undefined;
 }
 
 /** Milliseconds after which a message expires; infinite where it does not. */
@@ -124,19 +154,29 @@ export function timeToLive(message: Message): number {
 /** A stored message as a client is given it. @throws CodecError */
 export function toDelivered(message: Message, facts: Facts): readonly Uint8Array[] {
   const { header } = message;
-  const ttl = Math.min(timeToLive(message), facts.timeToLive);
+  const ttl = Math.max(0, Math.min(timeToLive(message), facts.timeToLive));
   const changed = facts.changed === undefined ? message : withProperties(message, facts.changed);
-  const { lockToken } = facts;
-  return changed.patched({
+  const pieces = changed.patched({
     header: {
-      durable: true,
+      durable: header?.durable ?? true,
+      firstAcquirer: header?.firstAcquirer && facts.deliveryCount === 0,
       priority: header?.priority,
       ttl: ttl === Number.POSITIVE_INFINITY ? undefined : Math.min(ttl, LONGEST_TTL),
       deliveryCount: facts.deliveryCount,
     },
     messageAnnotations: annotate(message.messageAnnotations, facts),
-    deliveryAnnotations: lockToken === undefined ? null : fields({ [ANNOTATION.lockToken]: typed("uuid", lockToken) }),
+    deliveryAnnotations: annotateDelivery(message.deliveryAnnotations, facts.lockToken),
   });
+  if (ttl === Number.POSITIVE_INFINITY) return pieces;
+  // Clients read the expiry from these properties, and take their difference for the time to live.
+  const scheduledAt = facts.state === MessageState.SCHEDULED ? annotatedTime(message) : undefined;
+  const enqueuedAt = Math.min(Math.max(facts.time, scheduledAt ?? 0), MAX_EXPIRY_MS);
+  const times = {
+    creationTime: BigInt(enqueuedAt),
+    absoluteExpiryTime: BigInt(Math.min(enqueuedAt + ttl, MAX_EXPIRY_MS)),
+  };
+  const properties = encodeSections({ properties: { ...message.properties, ...times } }).slice("properties");
+  return [...pieces.slice(0, -1), properties, changed.slice("application-properties", "footer")];
 }
 
 /** A message as it goes to the dead-letter queue: it tells why, whence it came, and how often it was delivered there. */
@@ -156,8 +196,7 @@ export function withProperties(message: Message, changes: Entries): Message {
   if (changes.length === 0) return message;
   const named = changes.map(([name, value]): readonly [Value, Value] => [textOf(name) ?? name, value]);
   const applicationProperties = mergeProperties(message.applicationProperties ?? [], named);
-  const encoded = section("application-properties", { applicationProperties });
-  return new Message(assemble(message, { "application-properties": encoded }));
+  return withSections(message, { applicationProperties });
 }
 
 const EMPTY = new Uint8Array(0);
@@ -171,14 +210,17 @@ const PARTS = [
   "footer",
 ] as const satisfies readonly MessagePart[];
 
-/** The message with other octets for some of its parts. */
-function assemble(message: Message, parts: Partial<Record<MessagePart, Uint8Array>>): Buffer {
-  return Buffer.concat(PARTS.map((part) => parts[part] ?? message.slice(part)));
+type Sections = Omit<MessageInput, "body">;
+
+/** Replaces some sections, and keeps the bytes of the others. */
+export function withSections(message: Message, sections: Sections): Message {
+  const given = encodeSections(sections);
+  const parts = PARTS.map((part) => (part !== "body" && given.slice(part).length > 0 ? given : message).slice(part));
+  return new Message(Buffer.concat(parts));
 }
 
-/** One encoded section. */
-function section(part: MessagePart, content: Omit<MessageInput, "body">): Uint8Array {
-  return new Message(encodeMessage({ ...content, body: EMPTY })).slice(part);
+function encodeSections(sections: Sections): Message {
+  return new Message(encodeMessage({ ...sections, body: EMPTY }));
 }
 
 /** As the service writes them. */

@@ -9,6 +9,8 @@
 //   links/            connection.ts attaches a client's links: publisher.ts for sending, consumer.ts for receiving, requests.ts for
 //                     $cbs and $management (management.ts); commit.ts commits a transaction
 //   operations/       the operations of $management
+//   rest/             sending and receiving for HTTP clients
+//   sending.ts        from a client's messages to the copies to store
 //   queue/            a queue, subscription or dead-letter queue on this replica
 //     queue.ts          delivers messages under locks (held-message.ts, locks.ts)
 //     settlement.ts     completes, abandons, defers and dead-letters them (records.ts, removals.ts, dead-letter-reason.ts)
@@ -27,6 +29,7 @@ import type { ConnectionNodes, NodeConnection, Nodes } from "../amqp10/nodes.ts"
 import type { StreamState } from "../core/jetstream.ts";
 import type { VirtualHost } from "../core/virtual-host.ts";
 import { Administration, type ServiceBusAdministration } from "./administration.ts";
+import { EntityKeys } from "./auth/entity-keys.ts";
 import type { Authorize } from "./auth/identities.ts";
 import {
   type Authorization,
@@ -36,7 +39,7 @@ import {
   type SharedAccessKey,
 } from "./auth/sas.ts";
 import { DueMessages } from "./due.ts";
-import { pathOf, tokenOf } from "./entities/addresses.ts";
+import { pathOf, TRANSFER_SUFFIX, tokenOf } from "./entities/addresses.ts";
 import { applyFile } from "./entities/apply-file.ts";
 import { countsIn, type EntityStatus } from "./entities/counts.ts";
 import { finishDeletion } from "./entities/deletion.ts";
@@ -50,6 +53,7 @@ import { TopicExchanges } from "./exchanges.ts";
 import { ServiceBusConnection, type Shared } from "./links/connection.ts";
 import { startMaintenance } from "./maintenance.ts";
 import { ROOT, Store, type StoreOptions } from "./nats/store.ts";
+import { settleHere } from "./rest/messaging.ts";
 
 export interface ServiceBusOptions extends StoreOptions {
   /** Applied when it starts; without it there are those that were made before. */
@@ -97,6 +101,11 @@ export class ServiceBus implements Nodes {
       store.restarted = () => {
         for (const queue of entities.queues) queue.loseLocks();
       };
+      const entityKeys = new EntityKeys(records);
+      records.changed = (path) => {
+        entityKeys.update(path);
+        entities.update(path);
+      };
       await openRecords({ records, entities, idle }, store, options);
       for (const queue of entities.queues) if (queue.isForwarding) await queue.forwarding.forwardAll();
       const due = new DueMessages(store, log, (subject) => entities.findDue(subject));
@@ -110,16 +119,23 @@ export class ServiceBus implements Nodes {
       const keysFor = (remote: string): readonly SharedAccessKey[] => keys ?? (isLocal(remote) ? EMULATOR_KEYS : []);
       const isOpenTo = (remote: string): boolean => keysFor(remote).some(isEmulatorKey);
       const namespaces = new Namespaces(records, options.entities);
-      const authorize = async (token: string, remote: string): Promise<Authorization | string> => {
+      const exists = (path: string): boolean => entities.find(path) !== undefined || entities.hasBelow(path);
+      const authorize = async (token: string, remote: string, path: string): Promise<Authorization | string> => {
         // The type that clients give says less: Python's calls all of its tokens jwt.
         if (JWT.test(token)) return (await options.identify?.(token)) ?? NO_IDENTITIES;
-        const authorization = authorizeSigned(token, keysFor(remote), Date.now());
+        const authorization = authorizeSigned(token, keysFor(remote), Date.now(), {
+          entityKeys: entityKeys.of(path),
+          exists,
+        });
         if (typeof authorization !== "string") await namespaces.open(authorization.namespace);
         return authorization;
       };
       const exchanges = new TopicExchanges({ virtualHost: options.virtualHost, entities, records, store, log });
       await exchanges.follow();
-      return new ServiceBus({ entities, records, idle, exchanges, store, log, authorize, isOpenTo }, due);
+      return new ServiceBus(
+        { entities, records, idle, exchanges, store, log, authorize, isOpenTo, name: options.entities?.name },
+        due,
+      );
     } catch (error) {
       await store.close();
       throw error;
@@ -143,7 +159,12 @@ export class ServiceBus implements Nodes {
   async entities(): Promise<readonly EntityStatus[]> {
     const { store, records } = this.#shared;
     const countsOf = countsIn(await store.subjects(`${ROOT}.*.m.>`));
-    return records.all.map(({ path }) => ({ path, ...countsOf(tokenOf(pathOf(path))) }));
+    return records.all.map(({ path }) => {
+      const token = tokenOf(pathOf(path));
+      const counts = countsOf(token);
+      // Monitoring counts both kinds of dead letter together.
+      return { path, ...counts, deadLetter: counts.deadLetter + countsOf(token + TRANSFER_SUFFIX).active };
+    });
   }
 
   /** A client has declared an exchange, and waits for the answer. */
@@ -167,13 +188,13 @@ async function openRecords(
   options: ServiceBusOptions,
 ): Promise<void> {
   const { entities: file, log } = options;
-  records.changed = (path) => entities.update(path);
   store.follow({
     changed: (path) =>
       records
         .follow(path)
         .catch((error: unknown) => log.error({ err: error }, "changes of entities could not be read")),
     idle: (path) => idle.idle(path),
+    settle: (request) => settleHere(entities, request),
   });
   await records.open();
   const { ending } = records;

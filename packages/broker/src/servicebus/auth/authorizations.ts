@@ -2,7 +2,7 @@
 // before it expires; a link whose entity is no longer covered is detached.
 import type { Link } from "@amqp/engine10";
 import { errorOf } from "@amqp/engine10";
-import { type Authorization, covers, type Right } from "./sas.ts";
+import { type Authorization, appliesTo, lacksRight, type Right } from "./sas.ts";
 
 interface GuardedLink {
   readonly link: Link;
@@ -21,9 +21,9 @@ export class Authorizations {
   namespace: string | undefined;
 
   grant(authorization: Authorization): void {
-    const { scope, rights, namespace, expiresAt } = authorization;
+    const { scope, rights, namespace, expiresAt, entity = "" } = authorization;
     this.namespace = namespace;
-    const name = `${scope} ${rights.join()}`;
+    const name = `${scope} ${rights.join()} ${entity}`;
     if ((this.#granted.get(name)?.expiresAt ?? 0) < expiresAt) this.#granted.set(name, authorization);
     this.#schedule();
   }
@@ -31,12 +31,13 @@ export class Authorizations {
   /** Returns the reason for a refusal, or undefined if access is allowed. */
   check(path: string, right: Right): string | undefined {
     let isCovered = false;
-    for (const { scope, rights, expiresAt } of this.#granted.values()) {
-      if (!covers(scope, path) || expiresAt <= Date.now()) continue;
+    for (const authorization of this.#granted.values()) {
+      const { rights, expiresAt } = authorization;
+      if (!appliesTo(authorization, path) || expiresAt <= Date.now()) continue;
       isCovered = true;
       if (rights.includes(right) || rights.includes("Manage")) return undefined;
     }
-    if (isCovered) return `the client lacks the right ${right} for '${path}'`;
+    if (isCovered) return lacksRight(right, path);
     return `no token was put for '${path}', or it has expired: put one at $cbs`;
   }
 

@@ -1,27 +1,27 @@
 // The node $cbs: clients put a token there before they use an entity (claims-based security).
 import { type Entries, lookup, textOf } from "@amqp/codec10";
-import { parseAddress } from "../entities/addresses.ts";
+import { inNamespace, parseAddress, withoutNamespace } from "../entities/addresses.ts";
 import type { Answer, Request, RequestNode } from "../links/requests.ts";
 import type { Authorizations } from "./authorizations.ts";
-import { type Authorization, covers } from "./sas.ts";
+import { type Authorization, appliesTo } from "./sas.ts";
 
 export const CBS = "$cbs";
 
-/**
- * @param authorize resolves to a token's authorization, or to the reason for refusing it
- * @param refused receives the reason for each refusal
- */
-export function openCbs(
-  authorizations: Authorizations,
-  authorize: (token: string) => Promise<Authorization | string>,
-  refused: (why: string) => void,
-): RequestNode {
+export interface CbsContext {
+  /** Resolves to a token's authorization, or to the reason for refusing it. */
+  authorize(token: string, path: string): Promise<Authorization | string>;
+  /** Whether a path, including its namespace, leads to any entity. */
+  exists(path: string): Promise<boolean>;
+  refused(reason: string): void;
+}
+
+export function openCbs(authorizations: Authorizations, context: CbsContext): RequestNode {
   return {
     path: CBS,
     names: { status: "status-code", description: "status-description", condition: "error-condition" },
     answer: async (request) => {
-      const answer = await putToken(request, authorizations, authorize);
-      if (answer.condition !== undefined) refused(answer.description);
+      const answer = await putToken(request, authorizations, context);
+      if (answer.condition !== undefined) context.refused(answer.description);
       return answer;
     },
   };
@@ -30,19 +30,29 @@ export function openCbs(
 async function putToken(
   { operation, properties, body }: Request,
   authorizations: Authorizations,
-  authorize: (token: string) => Promise<Authorization | string>,
+  { authorize, exists }: CbsContext,
 ): Promise<Answer> {
   if (operation !== "put-token") return refused(501, `$cbs has the operation put-token, not '${operation}'`);
-  const authorization = await authorize(textOf(body) ?? "");
+  const audience = nameOf(properties);
+  const { path } = parseAddress(audience);
+  const authorization = await authorize(textOf(body) ?? "", path);
   if (typeof authorization === "string") return refused(401, authorization);
-  const { path } = parseAddress(nameOf(properties));
-  if (!covers(authorization.scope, path))
-    return refused(401, `the token is for '${authorization.scope}', not '${path}'`);
+  if (!appliesTo(authorization, path)) return refused(401, `the token is for '${authorization.scope}', not '${path}'`);
   const { namespace } = authorization;
   if (![undefined, namespace].includes(authorizations.namespace)) {
     return refused(401, "this connection was opened with the key of another namespace");
   }
   authorizations.grant(authorization);
+  // Clients derive their "entity not found" error from this status. If NATS does not answer, the attach reports that.
+  const isFound =
+    path === "" || (path === withoutNamespace(path) && (await exists(inNamespace(namespace, path)).catch(() => true)));
+  if (!isFound) {
+    return {
+      status: 404,
+      description: `The messaging entity '${audience}' could not be found.`,
+      condition: "amqp:not-found",
+    };
+  }
   return { status: 202, description: "Accepted" };
 }
 

@@ -2,7 +2,7 @@
 //   SharedAccessSignature sr=<resource>&sig=<signature>&se=<expiry>&skn=<name of the key>
 // The signature is the HMAC-SHA256 of the resource as it is written there, a line feed and the expiry, with the key's text.
 import { createHmac, timingSafeEqual } from "node:crypto";
-import { parseAddress } from "../entities/addresses.ts";
+import { inNamespace, parseAddress, topLevelOf } from "../entities/addresses.ts";
 
 /** The rights of an Azure Service Bus shared access key. */
 export const RIGHTS = ["Listen", "Send", "Manage"] as const;
@@ -34,6 +34,8 @@ export function isEmulatorKey({ key }: SharedAccessKey): boolean {
 export interface Authorization {
   /** An entity path, including the paths below it; empty for the whole namespace. */
   readonly scope: string;
+  /** Set for the key of one queue or topic, which never applies to another, even if that one's name is below the scope. */
+  readonly entity?: string;
   readonly rights: readonly Right[];
   /** Empty for the default namespace. */
   readonly namespace: string;
@@ -44,8 +46,28 @@ export interface Authorization {
 /** Key names that are valid as namespace names. */
 const NAMESPACE_KEY_NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,49}$/;
 
+/** A key of one queue or topic. */
+export interface EntityKey extends SharedAccessKey {
+  readonly namespace: string;
+  readonly entity: string;
+}
+
+export interface TokenContext {
+  /** The keys of the entity that the client wants to use. */
+  readonly entityKeys: readonly EntityKey[];
+  /** Whether a path, including its namespace, leads to any entity. */
+  exists(path: string): boolean;
+}
+
+const NO_ENTITIES: TokenContext = { entityKeys: [], exists: () => false };
+
 /** Returns a token's authorization, or the reason for refusing it. */
-export function authorize(token: string, keys: readonly SharedAccessKey[], now: number): Authorization | string {
+export function authorize(
+  token: string,
+  keys: readonly SharedAccessKey[],
+  now: number,
+  { entityKeys, exists }: TokenContext = NO_ENTITIES,
+): Authorization | string {
   const [scheme, text = ""] = token.split(" ", 2);
   const fields = new Map(text.split("&").map((field) => splitField(field)));
   const [sr, sig, se, skn] = ["sr", "sig", "se", "skn"].map((name) => fields.get(name));
@@ -54,18 +76,37 @@ export function authorize(token: string, keys: readonly SharedAccessKey[], now: 
   }
   const keyName = decode(skn ?? "");
   const own = keys.find(({ name }) => name === keyName);
-  const key = own ?? (NAMESPACE_KEY_NAME.test(keyName) ? keys.find(({ name }) => name === "*") : undefined);
+  const shared = own ?? (NAMESPACE_KEY_NAME.test(keyName) ? keys.find(({ name }) => name === "*") : undefined);
+  const hasSigned = ({ key }: SharedAccessKey): boolean => isSigned(sr, se, decode(sig), key);
+  const isShared = shared !== undefined && hasSigned(shared);
+  const entityKey = isShared ? undefined : entityKeys.find((each) => each.name === keyName && hasSigned(each));
+  const key = isShared ? shared : entityKey;
   // One answer for both cases, so that key names cannot be discovered by guessing.
-  if (key === undefined || !isSigned(sr, se, decode(sig), key.key)) return "no such key, or it did not sign this token";
+  if (key === undefined) return "InvalidSignature: no such key, or it did not sign this token";
   const expiresAt = Number(se) * 1_000;
-  if (!(expiresAt > now)) return "the token has expired: check the clock of the client";
-  const namespace = own === undefined ? keyName.toLowerCase() : "";
-  return { scope: scopeOf(decode(sr)), rights: key.rights, namespace, expiresAt };
+  if (!(expiresAt > now)) {
+    return `ExpiredToken: The token is expired. Expiration time: '${new Date(expiresAt).toUTCString()}'. Check the client's clock`;
+  }
+  const namespace = entityKey?.namespace ?? (own === undefined ? keyName.toLowerCase() : "");
+  const scope = scopeOf(decode(sr), (path) => exists(inNamespace(namespace, path)));
+  return { scope, rights: key.rights, namespace, expiresAt, ...(entityKey && { entity: entityKey.entity }) };
 }
 
-/** Clients sign `sb://host:port/entity`, a URL with its query, or `host:port` alone. */
-function scopeOf(resource: string): string {
-  return parseAddress(resource.replace(/\?.*$/s, "").replace(/^[^/:]+:\d+(?=\/|$)/, "")).path;
+/** Clients sign a URL, with or without scheme, port and query. A first segment that names an entity is not taken for a host. */
+function scopeOf(resource: string, exists: (path: string) => boolean): string {
+  const url = resource.replace(/\?.*$/s, "");
+  const [first = ""] = url.split("/", 1);
+  const isHost = !url.includes("://") && (first.includes(":") || !exists(first.toLowerCase()));
+  return parseAddress(isHost ? url.slice(first.length) : url).path;
+}
+
+export function appliesTo({ scope, entity }: Authorization, path: string): boolean {
+  return covers(scope, path) && (entity === undefined || entity === topLevelOf(path));
+}
+
+/** Starts with Azure's wording, which programs match. */
+export function lacksRight(right: Right, path: string): string {
+  return `Unauthorized access. '${right}' claim(s) are required to perform this operation. The client lacks the right ${right} for '${path}'`;
 }
 
 /** Whether a scope includes an entity. */

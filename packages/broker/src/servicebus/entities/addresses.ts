@@ -56,6 +56,14 @@ export function splitSubscription(path: string): readonly [topic: string, name: 
   return at < 0 ? undefined : [path.slice(0, at), path.slice(at + SUBSCRIPTIONS.length)];
 }
 
+/** The queue or topic that a lower-case path belongs to. */
+export function topLevelOf(path: string): string {
+  return path.replace(/\/(?:subscriptions(?:\/.*)?|\$.*)$/s, "");
+}
+
+/** Appended to an entity's token for its transfer dead-letter queue. No subscription's token ends so. */
+export const TRANSFER_SUFFIX = "$dlq$transfer";
+
 /** An entity as one token of a subject, and in the name of a consumer. */
 export function tokenOf(path: string): string {
   return (splitSubscription(path) ?? [path]).map(encode).join("$");

@@ -11,7 +11,12 @@ import type { EntityRecord, EntityRecords, FileEntry } from "./records.ts";
 /** With more changes than this the log has their number only. */
 const LISTED = 100;
 
-export async function applyFile({ entities }: EntityFile, records: EntityRecords, log: Log): Promise<void> {
+export async function applyFile(
+  { entities, warnings = [] }: EntityFile,
+  records: EntityRecords,
+  log: Log,
+): Promise<void> {
+  for (const warning of warnings) log.warn({}, `entity file: ${warning}`);
   const isFirst = records.all.length === 0;
   const changes: string[] = [];
   const fresh: EntityRecord[] = [];
@@ -59,6 +64,7 @@ function toRecord(entity: EntityDescription, present: EntityRecord | undefined):
   return {
     ...entity,
     ...(keepsRules && { rules: present.rules }),
+    authorizationRules: present?.authorizationRules,
     createdAt: present?.createdAt ?? now,
     updatedAt: now,
     file: entry,

@@ -2,7 +2,7 @@
 // told; then its consumers go, its messages and all that is kept beside them, and the record last. Whoever finds such a record
 // later, as after a gateway was killed, does the rest: an entity that is made again is empty.
 import { ROOT, type Store } from "../nats/store.ts";
-import { pathOf, tokenOf } from "./addresses.ts";
+import { pathOf, TRANSFER_SUFFIX, tokenOf } from "./addresses.ts";
 import type { EntityRecord, EntityRecords } from "./records.ts";
 
 /** With more entities than these, it is looked first which hold anything: a purge costs more than its line in that answer. */
@@ -71,5 +71,5 @@ export async function purge(tokens: readonly string[], store: Store, before?: nu
 /** Where it keeps its messages, and what belongs to them. */
 export function tokensOf({ kind, path }: EntityRecord): readonly string[] {
   const token = tokenOf(pathOf(path));
-  return kind === "topic" ? [token] : [token, `${token}$dlq`];
+  return kind === "topic" ? [token] : [token, `${token}$dlq`, token + TRANSFER_SUFFIX];
 }

@@ -65,6 +65,7 @@ const LONGEST_NAME = 260;
 const LONGEST_SUBSCRIPTION = 50;
 /** Letters, digits, `.`, `-`, `_` and `/`; the first and the last are letters or digits. */
 const NAME = /^[A-Za-z0-9](?:[A-Za-z0-9._/-]*[A-Za-z0-9])?$/;
+const MAX_DELIVERY_COUNT = 2_147_483_647;
 const METADATA = 1_024;
 
 const COMMON = {
@@ -97,9 +98,16 @@ const DEFAULTS: Readonly<Record<EntityKind, Properties>> = {
 /** Cannot be changed once an entity is there, since its messages lie where they say. */
 export const FIXED: readonly string[] = ["RequiresSession", "RequiresDuplicateDetection", "EnablePartitioning"];
 
+/** Azure gives each partition one of these sizes, and reports the total, which clients send back in updates. */
+const PARTITION_SIZES_MB: readonly number[] = [1_024, 2_048, 3_072, 4_096, 5_120];
+const PARTITIONS = 16;
+
 /** All properties, with the defaults of those that are left out. */
 export function wholeProperties({ kind, properties }: Pick<EntityDescription, "kind" | "properties">): Properties {
-  return { ...DEFAULTS[kind], ...properties };
+  const whole = { ...DEFAULTS[kind], ...properties };
+  const size = Number(whole.MaxSizeInMegabytes);
+  const isPerPartition = whole.EnablePartitioning?.toLowerCase() === "true" && PARTITION_SIZES_MB.includes(size);
+  return isPerPartition ? { ...whole, MaxSizeInMegabytes: String(size * PARTITIONS) } : whole;
 }
 
 /** @throws DescriptionError */
@@ -145,8 +153,8 @@ export function readOptions(description: Pick<EntityDescription, "kind" | "path"
     fail("LockDuration is at least PT1S and at most PT5M");
   }
   const maxDeliveryCount = Number(properties.MaxDeliveryCount ?? 1);
-  if (!Number.isInteger(maxDeliveryCount) || maxDeliveryCount < 1 || maxDeliveryCount > 2_000) {
-    fail("MaxDeliveryCount is a whole number from 1 to 2000");
+  if (!Number.isInteger(maxDeliveryCount) || maxDeliveryCount < 1 || maxDeliveryCount > MAX_DELIVERY_COUNT) {
+    fail(`MaxDeliveryCount is a whole number from 1 to ${MAX_DELIVERY_COUNT}`);
   }
   const { MaxMessageSizeInKilobytes: kilobytes } = properties;
   if (kilobytes !== undefined && !/^[1-9]\d*$/.test(kilobytes)) {

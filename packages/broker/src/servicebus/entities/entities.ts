@@ -5,7 +5,7 @@ import { ROOT } from "../nats/store.ts";
 import { Duplicates } from "../queue/duplicates.ts";
 import { Queue, type QueueContext, type QueueSettings } from "../queue/queue.ts";
 import { Sessions } from "../queue/sessions.ts";
-import { pathOf, splitSubscription, tokenOf, withoutNamespace } from "./addresses.ts";
+import { pathOf, splitSubscription, TRANSFER_SUFFIX, tokenOf, withoutNamespace } from "./addresses.ts";
 import { type EntityOptions, readOptions, type Status } from "./description.ts";
 import { EntityLinks } from "./links.ts";
 import type { EntityRecord, EntityRecords } from "./records.ts";
@@ -39,7 +39,10 @@ interface Entity {
   readonly queue?: Queue;
 }
 
+/** Longer than any valid path, and short enough for a NATS request. */
+const MAX_PATH_CHARS = 512;
 const DEAD_LETTERS = "$DeadLetterQueue";
+const TRANSFER_DEAD_LETTERS = "$Transfer/$DeadLetterQueue";
 export const DISABLED = "com.microsoft:entity-disabled";
 
 export class Entities {
@@ -54,12 +57,30 @@ export class Entities {
 
   constructor(records: EntityRecords, context: Omit<QueueContext, "find">) {
     this.#records = records;
-    this.#context = { ...context, find: (path) => this.find(path)?.target };
+    this.#context = { ...context, find: (path) => this.#findEnabled(path) };
+  }
+
+  #findEnabled(path: string): Target | undefined {
+    const node = this.find(path);
+    return node !== undefined && allows(node.settings.options.status, "Send") ? node.target : undefined;
   }
 
   /** What has that path, in lower case. */
   find(path: string): Node | undefined {
     return this.#nodes.get(path);
+  }
+
+  /** Like {@link find}, but also finds an entity that another replica has just created. */
+  async read(path: string): Promise<Node | undefined> {
+    if (!this.#nodes.has(path) && path.length <= MAX_PATH_CHARS) await this.#records.read(path.replace(/\/\$.*$/s, ""));
+    return this.find(path);
+  }
+
+  /** Whether any entity's path continues this one. */
+  hasBelow(path: string): boolean {
+    const prefix = `${path}/`;
+    for (const each of this.#entities.keys()) if (each.startsWith(prefix)) return true;
+    return false;
   }
 
   findDue(subject: string): Target | undefined {
@@ -170,6 +191,14 @@ export class Entities {
     const links = new EntityLinks();
     const deadLetters = new Queue(`${name}/${DEAD_LETTERS}`, `${token}$dlq`, settings, undefined, this.#context);
     const queue = new Queue(name, token, settings, deadLetters, this.#context);
+    const transfer = new Queue(
+      `${name}/${TRANSFER_DEAD_LETTERS}`,
+      token + TRANSFER_SUFFIX,
+      settings,
+      undefined,
+      this.#context,
+    );
+    queue.transferDeadLetters = transfer;
     const sessions = settings.options.requiresSession ? new Sessions(queue, token, this.#context) : undefined;
     const target = sessions ?? queue;
     const common = { settings, links };
@@ -184,6 +213,7 @@ export class Entities {
     const nodes = new Map([
       [path, own],
       [`${path}/${DEAD_LETTERS.toLowerCase()}`, { ...common, queue: deadLetters }],
+      [`${path}/${TRANSFER_DEAD_LETTERS.toLowerCase()}`, { ...common, queue: transfer }],
     ]);
     if (!isSubscription) return { ...common, record, queue, nodes, due: target };
     const subscription = new Subscription(queue, target, this.#context.store);

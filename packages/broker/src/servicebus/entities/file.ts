@@ -1,6 +1,5 @@
 // The file that says which entities there are: the Config.json of Microsoft's emulator, read as it is.
-// Comments are taken out, names and properties are checked, and what is not known or not implemented is an error that names
-// its place: an option that was accepted and had no effect would be found out in production.
+// Like the emulator, it allows comments, trailing commas and unknown keys. Each unknown key yields a warning; an invalid value is an error.
 import { SelectorError } from "@amqp/selector";
 import { pathOf, splitSubscription, subscriptionPath } from "./addresses.ts";
 import {
@@ -18,6 +17,10 @@ import { type CorrelationFilter, checkRule, DEFAULT_RULE, type RuleDescription }
 /** What the file says: topics come before their subscriptions. */
 export interface EntityFile {
   readonly entities: readonly EntityDescription[];
+  /** The namespace's name. */
+  readonly name?: string;
+  /** One line for each key that was ignored. */
+  readonly warnings?: readonly string[];
 }
 
 /** What is wrong with the file, in one line. */
@@ -30,23 +33,31 @@ type Fields = Readonly<Record<string, unknown>>;
 /** Reads the file. @throws EntityFileError */
 export function parseEntityFile(text: string): EntityFile {
   try {
-    return { entities: read(text) };
+    return read(text);
   } catch (error) {
     if (error instanceof DescriptionError) throw new EntityFileError(error.message);
     throw error;
   }
 }
 
-function read(text: string): readonly EntityDescription[] {
-  const { UserConfig: user } = fieldsOf(parseJson(text), "the file", ["UserConfig"]);
-  const { Namespaces: namespaces } = fieldsOf(user, "UserConfig", ["Namespaces", "Logging"]);
+function read(text: string): EntityFile {
+  const warnings: string[] = [];
+  const { UserConfig: user } = fieldsOf(parseJson(text), "the file", ["UserConfig"], warnings);
+  const { Namespaces: namespaces } = fieldsOf(user, "UserConfig", ["Namespaces", "Logging"], warnings);
   const [namespace, ...others] = listOf(namespaces, "Namespaces");
   if (namespace === undefined || others.length > 0) {
     throw new EntityFileError("Namespaces has to hold one namespace: start a gateway for each");
   }
   const known = ["Name", "Queues", "Topics"];
-  const { Queues: queues = [], Topics: topics = [] } = fieldsOf(namespace, "the namespace", known);
-  const entities = [...listOf(queues, "Queues").map(toQueue), ...listOf(topics, "Topics").flatMap(toTopic)];
+  const {
+    Name: name,
+    Queues: queues = [],
+    Topics: topics = [],
+  } = fieldsOf(namespace, "the namespace", known, warnings);
+  const entities = [
+    ...listOf(queues, "Queues").map((each) => toQueue(each, warnings)),
+    ...listOf(topics, "Topics").flatMap((each) => toTopic(each, warnings)),
+  ];
   const byPath = new Map<string, EntityDescription>();
   const byTopic = new Map<string, EntityDescription[]>();
   for (const entity of entities) {
@@ -61,29 +72,31 @@ function read(text: string): readonly EntityDescription[] {
     subscriptions: (topic) => byTopic.get(topic) ?? [],
   };
   for (const entity of entities) checkForwarding(entity, described);
-  return entities;
+  return { entities, warnings, ...(typeof name === "string" && { name }) };
 }
 
-function toQueue(value: unknown): EntityDescription {
-  const { Name: name, Properties: given = {} } = fieldsOf(value, "a queue", ["Name", "Properties"]);
+function toQueue(value: unknown, warnings: string[]): EntityDescription {
+  const { Name: name, Properties: given = {} } = fieldsOf(value, "a queue", ["Name", "Properties"], warnings);
   const path = checkName(name);
-  return checked({ kind: "queue", path, properties: toProperties(given, path, QUEUE_PROPERTIES), rules: [] });
+  return checked({ kind: "queue", path, properties: toProperties(given, path, QUEUE_PROPERTIES, warnings), rules: [] });
 }
 
-function toTopic(value: unknown): readonly EntityDescription[] {
+function toTopic(value: unknown, warnings: string[]): readonly EntityDescription[] {
   const known = ["Name", "Properties", "Subscriptions"];
-  const { Name, Properties: given = {}, Subscriptions = [] } = fieldsOf(value, "a topic", known);
+  const { Name, Properties: given = {}, Subscriptions = [] } = fieldsOf(value, "a topic", known, warnings);
   const path = checkName(Name);
-  const properties = toProperties(given, path, TOPIC_PROPERTIES);
-  const subscriptions = listOf(Subscriptions, `Subscriptions of ${path}`).map((each) => toSubscription(each, path));
+  const properties = toProperties(given, path, TOPIC_PROPERTIES, warnings);
+  const subscriptions = listOf(Subscriptions, `Subscriptions of ${path}`).map((each) =>
+    toSubscription(each, path, warnings),
+  );
   return [checked({ kind: "topic", path, properties, rules: [] }), ...subscriptions];
 }
 
-function toSubscription(value: unknown, topic: string): EntityDescription {
+function toSubscription(value: unknown, topic: string, warnings: string[]): EntityDescription {
   const known = ["Name", "Properties", "Rules"];
-  const { Name, Properties: given = {}, Rules = [] } = fieldsOf(value, `a subscription of ${topic}`, known);
+  const { Name, Properties: given = {}, Rules = [] } = fieldsOf(value, `a subscription of ${topic}`, known, warnings);
   const path = subscriptionPath(topic, checkSubscriptionName(Name));
-  const rules = listOf(Rules, `Rules of ${path}`).map((each) => toRule(each, path));
+  const rules = listOf(Rules, `Rules of ${path}`).map((each) => toRule(each, path, warnings));
   const names = new Set<string>();
   for (const { name } of rules) {
     if (names.has(name.toLowerCase())) throw new EntityFileError(`${path} has two rules ${name}`);
@@ -92,7 +105,7 @@ function toSubscription(value: unknown, topic: string): EntityDescription {
   return checked({
     kind: "subscription",
     path,
-    properties: toProperties(given, path, SUBSCRIPTION_PROPERTIES),
+    properties: toProperties(given, path, SUBSCRIPTION_PROPERTIES, warnings),
     rules: rules.length > 0 ? rules : [{ ...DEFAULT_RULE, createdAt: Date.now() }],
   });
 }
@@ -104,8 +117,8 @@ function checked(description: EntityDescription): EntityDescription {
 }
 
 /** An empty text stands for none, as in the emulator's sample. */
-function toProperties(value: unknown, entity: string, known: readonly string[]): Properties {
-  const given = Object.entries(fieldsOf(value, entity, known)).filter(([, each]) => each !== "");
+function toProperties(value: unknown, entity: string, known: readonly string[], warnings: string[]): Properties {
+  const given = Object.entries(fieldsOf(value, entity, known, warnings)).filter(([, each]) => each !== "");
   for (const [name, each] of given) {
     if (["string", "number", "boolean"].includes(typeof each)) continue;
     throw new EntityFileError(`${entity}: ${name} is a text, a number or a truth value`);
@@ -113,15 +126,28 @@ function toProperties(value: unknown, entity: string, known: readonly string[]):
   return Object.fromEntries(given.map(([name, each]) => [name, String(each)]));
 }
 
-function toRule(value: unknown, subscription: string): RuleDescription {
-  const { Name: name, Properties: properties } = fieldsOf(value, `a rule of ${subscription}`, ["Name", "Properties"]);
+function toRule(value: unknown, subscription: string, warnings: string[]): RuleDescription {
+  const { Name: name, Properties: properties } = fieldsOf(
+    value,
+    `a rule of ${subscription}`,
+    ["Name", "Properties"],
+    warnings,
+  );
   if (typeof name !== "string" || name === "") throw new EntityFileError(`a rule of ${subscription} has no name`);
   const place = `the rule ${name} of ${subscription}`;
   const known = ["FilterType", "SqlFilter", "CorrelationFilter", "Action"];
-  const { FilterType: type, SqlFilter, CorrelationFilter: correlation, Action } = fieldsOf(properties, place, known);
+  const {
+    FilterType: type,
+    SqlFilter,
+    CorrelationFilter: correlation,
+    Action,
+  } = fieldsOf(properties, place, known, warnings);
   if (type !== "Sql" && type !== "Correlation") throw new EntityFileError(`${place}: FilterType is Sql or Correlation`);
-  const filter = type === "Sql" ? expression(SqlFilter, `${place}: SqlFilter`) : toCorrelation(correlation, place);
-  const action = Action === undefined ? undefined : expression(Action, `${place}: Action`);
+  const filter =
+    type === "Sql"
+      ? expression(SqlFilter, `${place}: SqlFilter`, warnings)
+      : toCorrelation(correlation, place, warnings);
+  const action = Action === undefined ? undefined : expression(Action, `${place}: Action`, warnings);
   const rule = { name, filter, ...(action !== undefined && { action }), createdAt: Date.now() };
   try {
     checkRule(rule);
@@ -132,8 +158,8 @@ function toRule(value: unknown, subscription: string): RuleDescription {
   return rule;
 }
 
-function expression(value: unknown, place: string): string {
-  const { SqlExpression: text } = fieldsOf(value, place, ["SqlExpression"]);
+function expression(value: unknown, place: string, warnings: string[]): string {
+  const { SqlExpression: text } = fieldsOf(value, place, ["SqlExpression"], warnings);
   if (typeof text === "string") return text;
   throw new EntityFileError(`${place} has no SqlExpression`);
 }
@@ -150,9 +176,9 @@ const CORRELATION = {
   To: "to",
 } as const satisfies Record<string, keyof CorrelationFilter>;
 
-function toCorrelation(value: unknown, rule: string): CorrelationFilter {
+function toCorrelation(value: unknown, rule: string, warnings: string[]): CorrelationFilter {
   const place = `${rule}: CorrelationFilter`;
-  const given = fieldsOf(value, place, [...Object.keys(CORRELATION), "Properties"]);
+  const given = fieldsOf(value, place, [...Object.keys(CORRELATION), "Properties"], warnings);
   const { Properties: properties = {} } = given;
   const parts = Object.entries(CORRELATION).flatMap(([name, part]) => {
     const text = given[name];
@@ -182,6 +208,7 @@ const QUEUE_PROPERTIES = [
   "AutoDeleteOnIdle",
   "Status",
   "UserMetadata",
+  "MaxSizeInMegabytes",
 ];
 const TOPIC_PROPERTIES = [
   "DefaultMessageTimeToLive",
@@ -190,16 +217,19 @@ const TOPIC_PROPERTIES = [
   "AutoDeleteOnIdle",
   "Status",
   "UserMetadata",
+  "MaxSizeInMegabytes",
 ];
-const SUBSCRIPTION_PROPERTIES = QUEUE_PROPERTIES.filter((name) => !name.includes("Duplicate"));
+const SUBSCRIPTION_PROPERTIES = QUEUE_PROPERTIES.filter((name) => !/Duplicate|MaxSize/.test(name));
 
-function fieldsOf(value: unknown, place: string, known: readonly string[]): Fields {
+function fieldsOf(value: unknown, place: string, known: readonly string[], warnings: string[]): Fields {
   if (typeof value !== "object" || value === null || Array.isArray(value)) {
     throw new EntityFileError(`${place} is missing, or no object`);
   }
-  const unknown = Object.keys(value).find((key) => !known.includes(key));
-  if (unknown === undefined) return value as Fields;
-  throw new EntityFileError(`${place}: ${unknown} is not known; these are: ${known.join(", ")}`);
+  const named = "Name" in value && typeof value.Name === "string" ? `${place} (${value.Name})` : place;
+  for (const key of Object.keys(value)) {
+    if (!known.includes(key)) warnings.push(`${named}: ${key} is ignored; the known keys here are ${known.join(", ")}`);
+  }
+  return Object.fromEntries(Object.entries(value).filter(([key]) => known.includes(key)));
 }
 
 function listOf(value: unknown, name: string): readonly unknown[] {
@@ -210,10 +240,16 @@ function listOf(value: unknown, name: string): readonly unknown[] {
 /** Strings, which may hold what looks like a comment, and comments. */
 const STRINGS_AND_COMMENTS = /"(?:\\.|[^"\\])*"|\/\/[^\r\n]*|\/\*[\s\S]*?\*\//g;
 
+const STRINGS_AND_TRAILING_COMMAS = /"(?:\\.|[^"\\])*"|,(?=\s*[\]}])/g;
+
 function parseJson(text: string): unknown {
+  const keepStrings = (match: string): string => (match[0] === '"' ? match : " ");
   try {
     return JSON.parse(
-      text.replace(/^\uFEFF/, "").replace(STRINGS_AND_COMMENTS, (each) => (each[0] === '"' ? each : " ")),
+      text
+        .replace(/^\uFEFF/, "")
+        .replace(STRINGS_AND_COMMENTS, keepStrings)
+        .replace(STRINGS_AND_TRAILING_COMMAS, keepStrings),
     );
   } catch (error) {
     throw new EntityFileError(`it is no JSON: ${error instanceof Error ? error.message : String(error)}`);

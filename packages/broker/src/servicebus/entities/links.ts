@@ -19,7 +19,7 @@ export class EntityLinks {
     this.#limit = Math.max(16, 2 * this.#links.size);
   }
 
-  /** A message came without a link: it was forwarded. */
+  /** The entity was used without a link: by forwarding, or over HTTP. */
   touch(): void {
     this.#wasUsed = true;
   }

@@ -4,6 +4,7 @@
 import { BATCH_MAX, type NewMessage } from "../nats/batches.ts";
 import { ROOT, type Store } from "../nats/store.ts";
 import { pathFromToken, pathOf, splitSubscription, tokenOf } from "./addresses.ts";
+import type { AuthorizationRule } from "./authorization-rules.ts";
 import type { EntityDescription, EntityKind, Properties } from "./description.ts";
 import type { Described } from "./forwarding.ts";
 import type { RuleDescription } from "./rule.ts";
@@ -19,6 +20,7 @@ export interface EntityRecord extends EntityDescription {
   /** Milliseconds since the epoch. */
   readonly createdAt: number;
   readonly updatedAt: number;
+  readonly authorizationRules?: readonly AuthorizationRule[] | undefined;
   /** As it was applied last; absent where administration alone has made the entity. */
   readonly file?: FileEntry;
   /** Locks that began before `until` may last so long, though new ones are shorter. */

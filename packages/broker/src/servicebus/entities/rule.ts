@@ -3,10 +3,9 @@
 // one by one. What they call a property is translated here to a part of an AMQP message, and back.
 import {
   type Entries,
-  encodeMessage,
   type FieldsOf,
   lookup,
-  Message,
+  type Message,
   type MessageId,
   type MessageInput,
   symbol,
@@ -14,7 +13,7 @@ import {
   type Value,
 } from "@amqp/codec10";
 import { type Change, compileAction, compileFilter, type Lookup } from "@amqp/selector";
-import { timeToLive, withProperties } from "../message.ts";
+import { timeToLive, withProperties, withSections } from "../message.ts";
 import { checkValue, comparableOf, type Parameters, type PropertyValue, toComparable, toValue } from "./rule-values.ts";
 
 /** Each part that is given has to be equal. */
@@ -157,10 +156,7 @@ function withoutProperties(message: Message, names: ReadonlySet<string>): Messag
   const before = message.applicationProperties;
   const isGone = ([key]: Entries[number]): boolean => names.has((textOf(key) ?? "").toLowerCase());
   if (before === undefined || !before.some(isGone)) return message;
-  const { header, messageAnnotations, properties, body, footer } = message;
-  const applicationProperties = before.filter((entry) => !isGone(entry));
-  const parts = { header, messageAnnotations, properties, applicationProperties, footer };
-  return new Message(encodeMessage({ ...parts, body: body ?? new Uint8Array(0) }));
+  return withSections(message, { applicationProperties: before.filter((entry) => !isGone(entry)) });
 }
 
 function withSystemProperties(message: Message, changes: readonly Change[]): Message {
@@ -178,17 +174,11 @@ function withSystemProperties(message: Message, changes: readonly Change[]): Mes
       header = { ...header, ttl: value === undefined ? undefined : Number(value) };
     }
   }
-  const { applicationProperties, body, footer } = message;
-  return new Message(
-    encodeMessage({
-      header,
-      messageAnnotations: [...annotations].map(([name, value]) => [symbol(name), value]),
-      properties: properties as FieldsOf<"properties">,
-      applicationProperties,
-      body: body ?? new Uint8Array(0),
-      footer,
-    }),
-  );
+  return withSections(message, {
+    header,
+    messageAnnotations: [...annotations].map(([name, value]) => [symbol(name), value]),
+    properties: properties as FieldsOf<"properties">,
+  });
 }
 
 function toText(value: unknown): string | undefined {

@@ -16,8 +16,10 @@ export class SubscriptionRules {
     this.#path = path;
   }
 
+  /** By name. */
   get list(): readonly RuleDescription[] {
-    return this.#records.get(this.#path)?.rules ?? [];
+    const rules = this.#records.get(this.#path)?.rules ?? [];
+    return [...rules].sort((one, other) => (one.name.toLowerCase() < other.name.toLowerCase() ? -1 : 1));
   }
 
   find(name: string): RuleDescription | undefined {

@@ -1,14 +1,32 @@
 // Commits a transaction over entities. One atomic batch stores the sent messages, the records of the settled messages and
 // their dead-letter copies. If the cleanup after that fails, a message's next delivery completes it.
+
+import { ErrorCondition } from "@amqp/codec10";
+import { errorOf } from "@amqp/engine10";
 import type { Commit } from "../../amqp10/transactions.ts";
 import { isUnanswered } from "../../core/jetstream.ts";
 import type { Log } from "../../logger.ts";
-import type { NewMessage } from "../nats/batches.ts";
 import type { Store } from "../nats/store.ts";
 import type { HeldMessage, Step } from "../queue/held-message.ts";
+import type { Write } from "./transactions.ts";
 
-export function committer(store: Store, log: Log): Commit<NewMessage, HeldMessage> {
-  return async (messages, settlements) => {
+const SESSION_ENDED = errorOf(ErrorCondition.TRANSACTION_ROLLBACK, "the session lock was lost before the commit");
+const NOT_SCHEDULED = errorOf(
+  ErrorCondition.TRANSACTION_ROLLBACK,
+  "a cancelled message was no longer scheduled at the commit",
+);
+
+/** Keeps only the last state of each session: JetStream allows one rollup per subject in a batch. */
+function withoutOverwritten(writes: readonly Write[]): readonly Write[] {
+  const last = new Map(writes.map((write) => [write.subject, write]));
+  return writes.filter((write) => write.session === undefined || last.get(write.subject) === write);
+}
+
+export function committer(store: Store, log: Log): Commit<Write, HeldMessage> {
+  return async (writes, settlements) => {
+    const messages = withoutOverwritten(writes);
+    const sessions = messages.flatMap(({ session }) => session ?? []);
+    if (sessions.some(({ ending }) => ending !== undefined)) return SESSION_ENDED;
     const suspended: HeldMessage[] = [];
     const resumeLocks = (): void => {
       for (const held of suspended) held.queue.settlement.resume(held);
@@ -28,13 +46,16 @@ export function committer(store: Store, log: Log): Commit<NewMessage, HeldMessag
       }
       const isWhole = steps.length === suspended.length && suspended.every(({ run, queue }) => run === queue.run);
       const all = [...messages, ...steps.flatMap(([, step]) => step.messages)];
-      const before = Math.min(...suspended.map((held) => held.queue.settlement.exclusiveUntil(held)));
+      const before = Math.min(
+        ...suspended.map((held) => held.queue.settlement.exclusiveUntil(held)),
+        ...sessions.map(({ until }) => until),
+      );
       if (
         !isWhole ||
         (all.length > 0 && (await store.append(all, { before, isSend: messages.length > 0 })) === undefined)
       ) {
         resumeLocks();
-        return "lost";
+        return settlements.length === 0 ? NOT_SCHEDULED : "lost";
       }
     } catch (error) {
       log.warn({ err: error }, "a transaction over Service Bus entities was not committed");

@@ -31,8 +31,9 @@ import type { Session, Sessions } from "../queue/sessions.ts";
 import { committer } from "./commit.ts";
 import { Consumer } from "./consumer.ts";
 import { openManagement } from "./management.ts";
-import { type EntityTransactions, Publisher } from "./publisher.ts";
+import { Publisher } from "./publisher.ts";
 import { type Answer, AnswerLinks, RequestLink, type RequestNode } from "./requests.ts";
+import { type EntityTransactions, inEither } from "./transactions.ts";
 
 export interface Shared {
   readonly entities: Entities;
@@ -41,8 +42,10 @@ export interface Shared {
   readonly exchanges: TopicExchanges;
   readonly store: Store;
   readonly log: Log;
-  /** Resolves to the authorization of a token sent from `remote`, or to the reason for refusing it. */
-  authorize(token: string, remote: string): Promise<Authorization | string>;
+  /** The namespace's name in the entity file. */
+  readonly name: string | undefined;
+  /** Resolves to the authorization of a token sent from `remote` for `path`, or to the reason for refusing it. */
+  authorize(token: string, remote: string, path: string): Promise<Authorization | string>;
   /** Whether clients at this address may use the emulator's well-known key. */
   isOpenTo(remote: string): boolean;
 }
@@ -57,6 +60,8 @@ export class ServiceBusConnection implements ConnectionNodes {
   readonly #enlisted: Set<Promise<void>> = new Set<Promise<void>>();
   /** Set once the client attaches to $cbs. */
   #isServiceBusClient: boolean = false;
+  /** The client has attached a link to a queue or exchange that is no entity. */
+  #hasOtherLinks: boolean = false;
 
   constructor(shared: Shared, connection: NodeConnection) {
     this.#shared = shared;
@@ -68,17 +73,26 @@ export class ServiceBusConnection implements ConnectionNodes {
   }
 
   attach(link: Receiver | Sender): boolean {
+    const isOwn = this.#attach(link);
+    this.#hasOtherLinks ||= !isOwn;
+    return isOwn;
+  }
+
+  #attach(link: Receiver | Sender): boolean {
     const terminus = link.role ? link.peer?.target : link.peer?.source;
     if (link.role && terminus?.type === "coordinator") return this.#attachCoordinator(link);
     if (terminus === undefined || terminus.type === "coordinator" || terminus.address === undefined) return false;
     const { path, part } = parseAddress(terminus.address);
     if (path === CBS) {
       this.#isServiceBusClient = true;
-      const { log } = this.#shared;
+      const { log, entities } = this.#shared;
       const { remote: peer } = this.#connection;
-      const authorize = (token: string): Promise<Authorization | string> => this.#shared.authorize(token, peer);
-      const refused = (reason: string): void => log.warn({ peer, reason }, "token refused");
-      this.#attachNode(link, openCbs(this.#authorizations, authorize, refused));
+      const cbs = openCbs(this.#authorizations, {
+        authorize: (token, audience) => this.#shared.authorize(token, peer, audience),
+        exists: async (audience) => (await entities.read(audience)) !== undefined || entities.hasBelow(audience),
+        refused: (reason) => log.warn({ peer, reason }, "token refused"),
+      });
+      this.#attachNode(link, cbs);
       return true;
     }
     const node = this.#find(path);
@@ -95,7 +109,7 @@ export class ServiceBusConnection implements ConnectionNodes {
   /** Another replica may have just created the entity. */
   async #attachLate(link: Receiver | Sender, path: string, part: Part): Promise<void> {
     try {
-      await this.#shared.records.read(inNamespace(this.#authorizations.namespace ?? "", entityOf(path)));
+      await this.#shared.entities.read(inNamespace(this.#authorizations.namespace ?? "", path));
     } catch (error) {
       link.refuse(errorOf(ErrorCondition.INTERNAL_ERROR, this.#connection.broke(error).text));
       return;
@@ -131,12 +145,11 @@ export class ServiceBusConnection implements ConnectionNodes {
     this.#authorizations.close();
   }
 
-  /** Only a Service Bus client's transactions cover entities; those of other clients cover queues and exchanges. */
   #attachCoordinator(link: Receiver): boolean {
-    if (!this.#isServiceBusClient) return false;
     new Coordinator(link, {
-      transactions: this.#transactions,
-      idle: () => Promise.all(this.#enlisted),
+      transactions: inEither(this.#transactions, this.#connection.transactions),
+      // The connection's pending work includes waits for a free session, which must not delay a commit over entities.
+      idle: () => Promise.all([...this.#enlisted, this.#hasOtherLinks && this.#connection.idle()]),
       finish: (work) => this.#connection.finish(work),
       broke: (error) => this.#connection.broke(error),
     }).start();
@@ -180,7 +193,7 @@ export class ServiceBusConnection implements ConnectionNodes {
     else {
       const filter = sessionFilter(link.peer?.source);
       if (filter === undefined && sessions === undefined) this.#connection.finish(this.#attachConsumer(link, queue));
-      else if (filter === undefined) refuse(link, `'${path}' requires sessions: accept one`);
+      else if (filter === undefined) refuse(link, `${NEEDS_SESSION} '${path}' requires sessions: accept one`);
       else if (sessions === undefined) refuse(link, `'${path}' has no sessions: receive without one`);
       else if (!isSessionId(filter ?? "")) refuse(link, SESSION_ID_TOO_LONG);
       else this.#connection.finish(this.#attachSession(link, sessions, filter));
@@ -243,7 +256,7 @@ export class ServiceBusConnection implements ConnectionNodes {
     const size = { maxMessageSize: BigInt(this.#shared.store.maxMessageSize) };
     if (session === undefined) link.accept({ source, ...size });
     else {
-      const filter = fields({ [SESSION_FILTER]: session.id });
+      const filter = fields({ [SESSION_FILTER]: toSessionFilter(link.peer?.source, session.id) });
       const properties = fields({ [LOCKED_UNTIL]: toTicks(session.until) });
       link.accept({ source: { ...source, filter }, properties, ...size });
     }
@@ -257,6 +270,9 @@ const SESSION_FILTER = "com.microsoft:session-filter";
 const LOCKED_UNTIL = "com.microsoft:locked-until-utc";
 const TIMEOUT = "com.microsoft:timeout";
 const CANNOT_BE_LOCKED = "com.microsoft:session-cannot-be-locked";
+/** Azure's wording, which programs match. */
+const NEEDS_SESSION =
+  "It is not possible for an entity that requires sessions to create a non-sessionful message receiver.";
 /** Azure's limit. */
 const TRANSACTION_TIMEOUT_MS = 120_000;
 const DEFAULT_ACCEPT_SESSION_TIMEOUT_MS = 60_000;
@@ -266,6 +282,13 @@ function sessionFilter(source: Source | undefined): string | null | undefined {
   const value = lookup(source?.filter, SESSION_FILTER);
   const plain = typeof value === "object" && value !== null && "type" in value ? value.value : value;
   return plain === null ? null : textOf(plain as Value | undefined);
+}
+
+/** In the form of the request: Go's client decodes only a described value, the others only a plain string. */
+function toSessionFilter(source: Source | undefined, id: string): Value {
+  const requested = lookup(source?.filter, SESSION_FILTER);
+  const isDescribed = typeof requested === "object" && requested !== null && "descriptor" in requested;
+  return isDescribed ? { ...requested, value: id } : id;
 }
 
 function timeoutOf(link: Sender): number {
@@ -281,9 +304,4 @@ function toTicks(milliseconds: number): bigint {
 
 function refuse(link: Receiver | Sender, text: string): void {
   link.refuse(errorOf(ErrorCondition.NOT_ALLOWED, text));
-}
-
-/** The path without the dead-letter queue. */
-function entityOf(path: string): string {
-  return path.replace(/\/\$deadletterqueue$/, "");
 }

@@ -18,16 +18,19 @@ import { refuse } from "../../refusals.ts";
 import type { HeldMessage, Taken } from "../queue/held-message.ts";
 import type { Queue } from "../queue/queue.ts";
 import type { Session } from "../queue/sessions.ts";
-import type { EntityTransactions } from "./publisher.ts";
+import type { EntityTransactions } from "./transactions.ts";
 
 /** Bounds the memory of messages in transit, whatever the link's credit. */
 const MAX_PULL_MESSAGES = 1_000;
 
 export const LOCK_LOST = "com.microsoft:message-lock-lost";
 export const SESSION_LOST = "com.microsoft:session-lock-lost";
+/** Azure's wording, which programs match. */
+export const LOCK_LOST_TEXT =
+  "The lock supplied is invalid. Either the lock expired, or the message has already been removed from the queue.";
 const LOST: StateInput = {
   type: "rejected",
-  error: errorOf(LOCK_LOST, "the lock has expired or was lost; the message is delivered again"),
+  error: errorOf(LOCK_LOST, LOCK_LOST_TEXT),
 };
 
 const NO_DEAD_LETTERS = errorOf(
@@ -61,7 +64,7 @@ export class Consumer implements OutgoingLink, PullSink {
   #hasDrainFailed: boolean = false;
   #hasDeliveredSinceDrain: boolean = false;
   /** Called when the no-wait pull of a drain has ended. */
-  #emptied: (() => void) | undefined;
+  #fetched: ((isEmpty: boolean) => void) | undefined;
   #isDetached: boolean = false;
   /** The session ends with the link. */
   readonly #session: Session | undefined;
@@ -96,7 +99,7 @@ export class Consumer implements OutgoingLink, PullSink {
 
   message(message: PulledMessage): void {
     if (this.#requested > 0) this.#requested--;
-    if (this.#requested === 0) this.#emptied?.();
+    if (this.#requested === 0) this.#fetched?.(false);
     this.#returned.delete(message.sequence);
     if (this.#isDetached) {
       this.#queue.settlement.requeue(message);
@@ -109,6 +112,8 @@ export class Consumer implements OutgoingLink, PullSink {
     const before = this.#session === undefined ? undefined : this.#lastDecision;
     if (taken instanceof Promise || before !== undefined) this.#decide(message.sequence, taken, before);
     else this.#dispatch(taken);
+    // Credit beyond one pull: the client sends no further flow for it.
+    if (this.#requested === 0 && this.#link.credit > 0) void this.#deleted.then(() => this.#refill());
   }
 
   ended(missing: number, why: "empty" | "expired" | "gone" | "lost"): void {
@@ -118,7 +123,7 @@ export class Consumer implements OutgoingLink, PullSink {
     if (why === "lost" && this.#session !== undefined) void this.#recall();
     if (this.#isDraining) {
       this.#hasDrainFailed ||= why === "lost" || why === "gone";
-      this.#emptied?.();
+      this.#fetched?.(true);
     } else if (why === "gone") {
       this.#link.detach(errorOf("amqp:link:detach-forced", "the queue's consumer was deleted; attach again"));
     } else this.#refill();
@@ -275,17 +280,11 @@ export class Consumer implements OutgoingLink, PullSink {
       const hadWaited = this.#requested > 0;
       // A session's pull stays open, because late messages are buffered for its client.
       if (this.#session === undefined && !this.#hasDrainFailed) await this.#stopPull();
-      if (!hadWaited && !this.#hasDrainFailed && this.#link.credit > 0) {
-        const emptied = new Promise<void>((resolve) => {
-          this.#emptied = resolve;
-        });
-        this.#request(Math.min(this.#link.credit, MAX_PULL_MESSAGES), false);
-        await emptied;
-      }
+      if (!hadWaited) await this.#fetchAvailable();
       await Promise.all(this.#deciding.keys());
       await this.#deleted;
     } finally {
-      this.#emptied = undefined;
+      this.#fetched = undefined;
       this.#isDraining = false;
     }
     // After a delivery the next drain reports the failure: on an error, clients discard the batch that they have collected.
@@ -296,6 +295,22 @@ export class Consumer implements OutgoingLink, PullSink {
     this.#hasDeliveredSinceDrain = false;
     this.#link.drained();
     this.credited();
+  }
+
+  async #fetchAvailable(): Promise<void> {
+    // A client that already has messages drains to end its batch, and waits only briefly: it gets one more pull at most.
+    const isEndingBatch = this.#hasDeliveredSinceDrain;
+    while (!this.#hasDrainFailed && this.#link.credit > 0) {
+      const isEmpty = await new Promise<boolean>((resolve) => {
+        this.#fetched = resolve;
+        this.#request(Math.min(this.#link.credit, MAX_PULL_MESSAGES), false);
+      });
+      if (isEmpty || isEndingBatch) return;
+      await Promise.all(this.#deciding.keys());
+      await this.#deleted;
+      if (this.#buffered.length > 0) return;
+      await this.#connection.ready();
+    }
   }
 
   async #stopPull(): Promise<void> {
@@ -321,15 +336,16 @@ export class Consumer implements OutgoingLink, PullSink {
     const outcome = state.outcome ?? ACCEPTED;
     for (const delivery of deliveries) {
       const held = delivery.context as HeldMessage;
+      const onEnd = (end: StateInput): void => delivery.settle(answerTo(end as Outcome));
       const error =
-        this.#refuses(outcome) ?? this.#transactions.end(held, state, "complete", settled ? undefined : KEEP_LOCK);
+        this.#refuses(outcome) ?? this.#transactions.end(held, state, "complete", settled ? undefined : onEnd);
       if (error !== undefined) {
         this.#connection.failTransaction(state.txnId, error.description ?? error.condition);
         this.#link.detach(error);
         return;
       }
-      // The .NET client waits for this disposition before it commits.
-      if (!settled) delivery.settle({ type: "transactional-state", txnId: state.txnId, outcome: answerTo(outcome) });
+      // Clients wait for this disposition before they discharge. It is unsettled, so that they can settle again after a rollback.
+      if (!settled) delivery.update({ type: "transactional-state", txnId: state.txnId, outcome: answerTo(outcome) });
     }
   }
 
@@ -357,9 +373,6 @@ export class Consumer implements OutgoingLink, PullSink {
     return type === "rejected" && this.#queue.deadLetters === undefined ? NO_DEAD_LETTERS : undefined;
   }
 }
-
-/** After a rollback the client holds its message as before. */
-const KEEP_LOCK = (): void => undefined;
 
 function isOutcome(state: DeliveryState): state is Outcome {
   return ["accepted", "released", "modified", "rejected"].includes(state.type);

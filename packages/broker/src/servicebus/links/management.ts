@@ -16,8 +16,8 @@ import { peekMessage } from "../operations/peek.ts";
 import { addRule, enumerateRules, removeRule } from "../operations/rules.ts";
 import { cancelScheduledMessage, scheduleMessage } from "../operations/schedule.ts";
 import { getMessageSessions, getSessionState, renewSessionLock, setSessionState } from "../operations/sessions.ts";
-import type { EntityTransactions } from "./publisher.ts";
 import type { Answer, Request, RequestNode } from "./requests.ts";
+import type { EntityTransactions } from "./transactions.ts";
 
 const OPERATIONS: Readonly<Record<string, Operation | undefined>> = {
   "com.microsoft:renew-lock": renewLock,
@@ -55,7 +55,7 @@ export function openManagement(options: ManagementOptions): RequestNode {
         return await run(request, options);
       } catch (error) {
         if (error instanceof BadArgument || error instanceof CodecError) {
-          return { status: 400, description: error.message, condition: "amqp:invalid-field" };
+          return { status: 400, description: error.message, condition: "com.microsoft:argument-error" };
         }
         if (error instanceof QuotaError) {
           return { status: 403, description: error.message, condition: ErrorCondition.RESOURCE_LIMIT_EXCEEDED };
@@ -88,7 +88,7 @@ async function run({ operation: name, body, transaction }: Request, options: Man
     return { status: 403, description: disabled(path, status), condition: DISABLED };
   }
   if (transaction !== undefined && operation.isFinal === true) {
-    const description = `'${name}' cannot be undone: call it outside of the transaction, or send a scheduled message in it`;
+    const description = `'${name}' cannot be undone: call it outside of the transaction`;
     return { status: 501, description, condition: "amqp:not-implemented" };
   }
   const { target, subscription } = node;
@@ -96,6 +96,16 @@ async function run({ operation: name, body, transaction }: Request, options: Man
   const entity: Entity = {
     store,
     target,
+    options: node.settings.options,
+    isTopic: node.queue === undefined,
+    enlist:
+      transaction &&
+      ((writes) => {
+        for (const write of writes) {
+          const error = transactions.publish(transaction, write, write.payload.length);
+          if (error !== undefined) throw new BadArgument(error.description ?? error.condition);
+        }
+      }),
     rules: subscription === undefined ? undefined : new SubscriptionRules(records, subscription),
     session: (id) => entity.sessions.heldBy(connection).find((session) => session.id === id),
     receivedFrom: (id) => {

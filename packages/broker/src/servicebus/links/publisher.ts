@@ -1,60 +1,25 @@
 // A link on which a client sends single, batched or scheduled messages to a queue or topic. A delivery is settled, and its
 // credit replaced, only when JetStream has stored all of its messages.
-import { CodecError, ErrorCondition, type Message } from "@amqp/codec10";
+import { CodecError, ErrorCondition } from "@amqp/codec10";
 import { errorOf, type IncomingDelivery, type Receiver } from "@amqp/engine10";
 import { ACCEPTED, Confirms, type NotStored, RELEASED } from "../../amqp10/confirms.ts";
 import type { IncomingLink } from "../../amqp10/link-connection.ts";
 import type { NodeConnection } from "../../amqp10/nodes.ts";
-import type { TransactionalState, Transactions } from "../../amqp10/transactions.ts";
+import type { TransactionalState } from "../../amqp10/transactions.ts";
 import { refuse } from "../../refusals.ts";
-import { copiesOf, type Target } from "../entities/target.ts";
-import { messagesOf, scheduledTime, toStored } from "../message.ts";
-import { BATCH_MAX, type NewMessage } from "../nats/batches.ts";
-import { marksOf } from "../nats/marks.ts";
+import type { Target } from "../entities/target.ts";
+import { messagesOf } from "../message.ts";
+import type { NewMessage } from "../nats/batches.ts";
 import { QuotaError } from "../nats/quota.ts";
 import type { Store } from "../nats/store.ts";
-import type { HeldMessage } from "../queue/held-message.ts";
-import { toScheduled } from "../queue/schedule.ts";
+import { type SentMessage, toBatches, toSent } from "../sending.ts";
+import type { EntityTransactions } from "./transactions.ts";
 
 const NOT_STORED: NotStored = {
   full: errorOf(ErrorCondition.RESOURCE_LIMIT_EXCEEDED, "the stream is full; receive some of its messages"),
   denied: errorOf(ErrorCondition.UNAUTHORIZED_ACCESS, "NATS does not permit the gateway to publish there"),
   refused: errorOf(ErrorCondition.INTERNAL_ERROR, "JetStream refused the message; the gateway's log says why"),
 };
-
-/** A client's message and its stored copies, one per destination queue. */
-interface SentMessage {
-  readonly message: Message;
-  readonly copies: readonly NewMessage[];
-}
-
-/** @throws CodecError */
-function toSent(target: Target, octets: Uint8Array): SentMessage {
-  const message = toStored(octets);
-  const at = scheduledTime(message);
-  const isDue = at === undefined || at <= Date.now();
-  return { message, copies: isDue ? copiesOf(target, message) : toScheduled(target, message, at) };
-}
-
-/** Splits the copies into atomic batches, keeping those of one message together. */
-function toBatches(messages: readonly SentMessage[]): readonly (readonly NewMessage[])[] {
-  const parts: (readonly NewMessage[])[] = [];
-  let part: NewMessage[] = [];
-  let size = 0;
-  for (const { copies } of messages) {
-    const count = copies.length + marksOf(copies).length;
-    if (size + count > BATCH_MAX) {
-      parts.push(part);
-      [part, size] = [[], 0];
-    }
-    part.push(...copies);
-    size += count;
-  }
-  return [...parts, part];
-}
-
-/** A connection's transactions, which span the sends and settlements of all its links. */
-export type EntityTransactions = Transactions<NewMessage, HeldMessage>;
 
 export class Publisher implements IncomingLink {
   readonly #confirms: Confirms;

@@ -5,10 +5,21 @@ import { randomBytes } from "node:crypto";
 import { createInbox, type Msg, type NatsConnection, type Subscription } from "@nats-io/nats-core";
 import { atMost } from "../../util/at-most.ts";
 
+/** The operations of Azure Service Bus's REST interface on a locked message. */
+export type LockAction = "complete" | "unlock" | "renew";
+
+/** A request for the replica that holds a lock. */
+export interface LockRequest {
+  readonly path: string;
+  readonly action: LockAction;
+  readonly token: string;
+}
+
 /** `here`, `gone`: a replica has come, or goes. `changed`: that entity, or any where none is named. `idle`: for how long it is. */
 interface Announcement {
   readonly from: string;
-  readonly says: "here" | "gone" | "changed" | "idle";
+  readonly says: "here" | "gone" | "changed" | "idle" | "lock";
+  readonly lock?: LockRequest;
   readonly path?: string;
 }
 
@@ -16,6 +27,8 @@ interface Answer {
   readonly from: string;
   /** Milliseconds; absent where it was never used there. */
   readonly idle?: number;
+  /** Whether it carried out a {@link LockRequest}. */
+  readonly settled?: boolean | "failed" | undefined;
 }
 
 interface Waiting {
@@ -29,6 +42,8 @@ export interface Follower {
   changed(path: string | undefined): Promise<void>;
   /** Milliseconds since somebody used the entity here; undefined for never. */
   idle(path: string): number | undefined;
+  /** False if the lock is not held here. */
+  settle?(request: LockRequest): Promise<boolean>;
 }
 
 const SUBJECT = "amqp-sb-changed";
@@ -78,6 +93,14 @@ export class Announcements {
     return answers?.flatMap(({ idle }) => idle ?? []);
   }
 
+  /** Whether another replica held the lock and carried out the request; undefined if that is unknown. */
+  async relay(lock: LockRequest): Promise<boolean | undefined> {
+    const answers: Answer[] = [];
+    const all = await this.#ask({ from: this.#id, says: "lock", lock }, answers);
+    if (answers.some(({ settled }) => settled === true)) return true;
+    return all === undefined || all.some(({ settled }) => settled === "failed") ? undefined : false;
+  }
+
   close(): void {
     if (!this.#connection.isClosed()) this.#say({ from: this.#id, says: "gone" });
     for (const subscription of this.#subscriptions) subscription.unsubscribe();
@@ -85,10 +108,9 @@ export class Announcements {
   }
 
   /** Undefined where one of them does not answer. */
-  async #ask(announcement: Announcement): Promise<readonly Answer[] | undefined> {
+  async #ask(announcement: Announcement, answers: Answer[] = []): Promise<readonly Answer[] | undefined> {
     const number = `${++this.#latest}`;
     const missing = new Set(this.#others);
-    const answers: Answer[] = [];
     const answered = new Promise<void>((resolve) => this.#waiting.set(number, { missing, answers, resolve }));
     this.#say(announcement, `${this.#inbox}.${number}`);
     if (missing.size > 0) await atMost(PATIENCE, answered);
@@ -102,7 +124,7 @@ export class Announcements {
   }
 
   async #heard(message: Msg): Promise<void> {
-    const { from, says, path } = message.json<Announcement>();
+    const { from, says, path, lock } = message.json<Announcement>();
     if (from === this.#id) return;
     if (says === "gone") {
       this.#others.delete(from);
@@ -112,7 +134,20 @@ export class Announcements {
     this.#others.add(from);
     if (says === "changed") await this.#follower.changed(path);
     const idle = says === "idle" && path !== undefined ? this.#follower.idle(path) : undefined;
-    message.respond(JSON.stringify({ from: this.#id, ...(idle !== undefined && { idle }) } satisfies Answer));
+    // Answer in time even if JetStream is slow: a silent replica is taken for gone.
+    const settling = lock && this.#follower.settle?.(lock);
+    let settled: Answer["settled"] = settling && "failed";
+    if (settling !== undefined) {
+      const note = (isDone: boolean): void => {
+        settled = isDone;
+      };
+      await atMost(
+        PATIENCE / 2,
+        settling.then(note, () => undefined),
+      );
+    }
+    if (this.#connection.isClosed()) return;
+    message.respond(JSON.stringify({ from: this.#id, settled, ...(idle !== undefined && { idle }) } satisfies Answer));
   }
 
   #answered(message: Msg): void {

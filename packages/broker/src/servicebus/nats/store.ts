@@ -12,7 +12,7 @@ import { SERVICE_BUS_ROOT, serviceBusSpec } from "../../nats/provision/specs.ts"
 import { isFull, Publisher } from "../../nats/publisher.ts";
 import { RollbackGuard } from "../../nats/rollback.ts";
 import { readStreamState, readSubjects } from "../../nats/stream.ts";
-import { Announcements, type Follower } from "./announcements.ts";
+import { Announcements, type Follower, type LockRequest } from "./announcements.ts";
 import { Batches, type NewMessage, type Terms } from "./batches.ts";
 import { browse, type StoredMessage } from "./browse.ts";
 import { EntityConsumers, REQUEST_TIMEOUT_MS } from "./consumers.ts";
@@ -251,6 +251,11 @@ export class Store {
   /** See {@link Announcements.idle}. */
   async idle(path: string): Promise<readonly number[] | undefined> {
     return await this.#announcements?.idle(path);
+  }
+
+  /** See {@link Announcements.relay}. */
+  async relay(request: LockRequest): Promise<boolean | undefined> {
+    return await this.#announcements?.relay(request);
   }
 
   /** Subscribes to the announcements of other replicas. */

@@ -4,6 +4,7 @@ import { MessageState } from "../annotations.ts";
 import type { Answer } from "../links/requests.ts";
 import { readMessage, toDelivered } from "../message.ts";
 import { HeldMessage } from "../queue/held-message.ts";
+import { uuidOf } from "../queue/locks.ts";
 import { type Entity, notFound, OK, type Operation } from "./operation.ts";
 import { LOST } from "./sessions.ts";
 
@@ -71,14 +72,14 @@ async function receive({ queue, store, holderOf }: Entity, sequence: number): Pr
   const deliveryCount = queue.deliveriesOf(message, record);
   const held = new HeldMessage(holder, sequence, deliveryCount, undefined, since);
   holder.hold(held, since);
-  const token = held.token.toString("hex").replace(/^(.{8})(.{4})(.{4})(.{4})(.{12})$/, "$1-$2-$3-$4-$5");
+  const token = uuidOf(held.token);
   const octets = toDelivered(message, {
     sequence,
     time: stored.time,
     deliveryCount,
     state: MessageState.DEFERRED,
     lockedUntil: held.until,
-    lockToken: token,
+    lockToken: held.token,
     timeToLive: queue.options.timeToLive,
     changed: record.changed,
   });

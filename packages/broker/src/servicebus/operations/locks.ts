@@ -1,12 +1,12 @@
 // Locks over $management: renewing them, and settling messages whose link is gone or which were deferred.
 import { ACCEPTED, arrayOf, fields, type Outcome } from "@amqp/codec10";
-import { LOCK_LOST } from "../links/consumer.ts";
+import { LOCK_LOST, LOCK_LOST_TEXT } from "../links/consumer.ts";
 import type { Answer } from "../links/requests.ts";
 import { type Arguments, BadArgument, OK, type Operation } from "./operation.ts";
 
 const LOST: Answer = {
   status: 410,
-  description: "the lock has expired or was lost; the message is delivered again",
+  description: LOCK_LOST_TEXT,
   condition: LOCK_LOST,
 };
 

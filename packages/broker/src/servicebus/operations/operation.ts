@@ -2,9 +2,11 @@
 // ways, a number as int or uint, several ones as an array or a list.
 import { type Entries, elements, lookup, type Outcome, textOf, type Value } from "@amqp/codec10";
 import type { Right } from "../auth/sas.ts";
+import type { EntityOptions } from "../entities/description.ts";
 import type { SubscriptionRules } from "../entities/subscription-rules.ts";
 import type { Target } from "../entities/target.ts";
 import type { Answer } from "../links/requests.ts";
+import type { Write } from "../links/transactions.ts";
 import type { Store, StoredMessage } from "../nats/store.ts";
 import type { HeldMessage } from "../queue/held-message.ts";
 import type { Queue } from "../queue/queue.ts";
@@ -13,6 +15,10 @@ import type { Session, Sessions } from "../queue/sessions.ts";
 /** The entity whose $management is asked. */
 export interface Entity {
   readonly store: Store;
+  readonly options: EntityOptions;
+  readonly isTopic: boolean;
+  /** Adds writes to the request's transaction; undefined outside of one. @throws BadArgument */
+  readonly enlist: ((writes: readonly Write[]) => void) | undefined;
   /** Undefined where nobody can send to it. */
   readonly target: Target | undefined;
   /** @throws BadArgument where it keeps no messages */

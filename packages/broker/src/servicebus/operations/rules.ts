@@ -11,8 +11,6 @@ import { type Arguments, BadArgument, notFound, OK, type Operation } from "./ope
 
 const Descriptor = {
   sqlFilter: 0x1370000006n,
-  trueFilter: 0x1370000007n,
-  falseFilter: 0x1370000008n,
   correlationFilter: 0x1370000009n,
   rule: 0x13700000004n,
   emptyAction: 0x13700000005n,
@@ -56,7 +54,7 @@ export const addRule: Operation = {
       if (error instanceof SelectorError || error instanceof DescriptionError) throw new BadArgument(error.message);
       throw error;
     }
-    const text = `there is a rule '${name}': remove it first, or take another name`;
+    const text = `The messaging entity '${name}' already exists. Remove that rule first, or use another name.`;
     return { status: 409, description: text, condition: "com.microsoft:entity-already-exists" };
   },
 };
@@ -131,8 +129,6 @@ function encode({ name, filter, action, createdAt }: RuleDescription): Value {
 }
 
 function encodeFilter(filter: RuleDescription["filter"]): Value {
-  if (filter === "1=1") return described(Descriptor.trueFilter, []);
-  if (filter === "1=0") return described(Descriptor.falseFilter, []);
   if (typeof filter === "string") return described(Descriptor.sqlFilter, [filter, COMPATIBILITY]);
   const properties = Object.entries(filter.properties ?? {}).map(([key, value]): Entries[number] => [
     key,

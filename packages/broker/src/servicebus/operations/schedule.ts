@@ -2,20 +2,20 @@
 import { arrayOf, ErrorCondition } from "@amqp/codec10";
 import type { Answer } from "../links/requests.ts";
 import { scheduledTime, toStored } from "../message.ts";
-import { toScheduled } from "../queue/schedule.ts";
+import type { StoredMessage } from "../nats/store.ts";
+import { findScheduled, reserveSequence, toCancellation, toScheduled } from "../queue/schedule.ts";
 import { BadArgument, notFound, OK, type Operation } from "./operation.ts";
 
 export const scheduleMessage: Operation = {
   right: "Send",
   moves: "Send",
-  isFinal: true,
-  async run(body, { target, store }) {
+  async run(body, { target, store, enlist }) {
     if (target === undefined) throw new BadArgument(NO_TARGET);
     const messages = body.each("messages").map((each) => {
       const message = toStored(each.binary("message"));
       const at = scheduledTime(message);
       if (at === undefined) throw new BadArgument("a message lacks the annotation x-opt-scheduled-enqueue-time");
-      return { message, copies: toScheduled(target, message, at) };
+      return { message, at };
     });
     const most = target.maxMessageSize;
     const large = messages.find(({ message }) => message.octets.length > most);
@@ -27,8 +27,16 @@ export const scheduleMessage: Operation = {
     if (refused !== undefined) return { status: 400, description: refused, condition: ErrorCondition.NOT_ALLOWED };
     const sequences: number[] = [];
     try {
-      // A duplicate has no number: nothing is scheduled, and nothing can be cancelled.
-      for (const { copies } of messages) sequences.push((await store.append(copies, { isSend: true })) ?? 0);
+      for (const { message, at } of messages) {
+        if (enlist === undefined) {
+          // A duplicate has no number: nothing is scheduled, and nothing can be cancelled.
+          sequences.push((await store.append(toScheduled(target, message, at), { isSend: true })) ?? 0);
+        } else {
+          const sequence = await reserveSequence(store);
+          enlist(toScheduled(target, message, at, sequence));
+          sequences.push(sequence);
+        }
+      }
     } catch (error) {
       // All or none.
       await Promise.allSettled(sequences.map((sequence) => store.remove(sequence)));
@@ -40,17 +48,21 @@ export const scheduleMessage: Operation = {
 
 export const cancelScheduledMessage: Operation = {
   right: "Send",
-  isFinal: true,
-  async run(body, { target, store }) {
+  async run(body, { target, store, enlist }) {
     if (target === undefined) throw new BadArgument(NO_TARGET);
-    const sequences = new Set(body.numbers("sequence-numbers"));
+    const messages: StoredMessage[] = [];
     // All or none.
-    for (const sequence of sequences) {
-      const message = await store.get({ seq: sequence });
-      if (message?.subject.startsWith(target.scheduled) !== true) return notScheduled(sequence);
+    for (const sequence of new Set(body.numbers("sequence-numbers"))) {
+      const message = await findScheduled(store, target, sequence);
+      if (message === undefined) return notScheduled(sequence);
+      messages.push(message);
+    }
+    if (enlist !== undefined) {
+      enlist(messages.map(toCancellation));
+      return OK;
     }
     let late: number | undefined;
-    for (const sequence of sequences) if (!(await store.remove(sequence))) late ??= sequence;
+    for (const { sequence } of messages) if (!(await store.remove(sequence))) late ??= sequence;
     return late === undefined ? OK : notScheduled(late);
   },
 };

@@ -18,12 +18,12 @@ export const renewSessionLock: Operation = {
 
 export const setSessionState: Operation = {
   right: "Listen",
-  isFinal: true,
   async run(body, entity) {
     const session = heldSession(body, entity);
     if (session === undefined) return LOST;
-    const state = body.has("session-state") ? body.binary("session-state") : undefined;
-    await entity.sessions.setState(session.id, state);
+    const state = body.has("session-state") ? body.binary("session-state") : new Uint8Array(0);
+    if (entity.enlist === undefined) await entity.sessions.setState(session.id, state);
+    else entity.enlist([{ ...entity.sessions.toState(session.id, state), session }]);
     return OK;
   },
 };

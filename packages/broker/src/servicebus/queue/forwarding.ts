@@ -1,6 +1,7 @@
 // Decides where a queue's incoming messages are stored, and republishes stored messages that would otherwise be stranded:
 // those enqueued before forwarding was set, and those that the consumer has skipped.
 import { fields, type Message } from "@amqp/codec10";
+import { TRANSFER_SUFFIX } from "../entities/addresses.ts";
 import type { QueueOptions } from "../entities/description.ts";
 import type { Target } from "../entities/target.ts";
 import { readMessage, toDeadLetter } from "../message.ts";
@@ -18,6 +19,8 @@ const MAX_FORWARD_HOPS = 4;
 interface ForwardingQueue extends Target {
   readonly options: QueueOptions;
   readonly deadLetters: Target | undefined;
+  readonly transferDeadLetters: Target | undefined;
+  readonly subject: string;
   readonly records: Records;
   readonly active: string;
 }
@@ -31,7 +34,7 @@ export class Forwarding {
   readonly #queue: ForwardingQueue;
   readonly #store: Store;
   readonly #context: ForwardingContext;
-  /** Scheduled messages may have become active since the last pass, and need forwarding. */
+  /** The last pass did not finish, or scheduled messages may have become active since. */
   #mayForward = false;
   /** Highest sequence already checked for skipped messages. */
   #checkedSequence = 0;
@@ -44,9 +47,9 @@ export class Forwarding {
 
   /** The path of the forwarding target, if any. */
   get target(): string | undefined {
-    return this.#queue.deadLetters === undefined
-      ? this.#queue.options.forwardDeadLettersTo
-      : this.#queue.options.forwardTo;
+    const { deadLetters, options, subject } = this.#queue;
+    if (deadLetters !== undefined) return options.forwardTo;
+    return subject.endsWith(TRANSFER_SUFFIX) ? undefined : options.forwardDeadLettersTo;
   }
 
   /** The copies to store for a message that has been forwarded `hops` times. */
@@ -59,32 +62,41 @@ export class Forwarding {
     if (this.#queue.deadLetters === undefined) return [{ subject: this.#queue.active, payload: message.octets }];
     const [reason, description] =
       target === undefined
-        ? ["ForwardingTargetNotFound", `There is no entity '${forward}'.`]
+        ? ["ForwardingTargetNotFound", `The entity '${forward}' does not exist or is disabled.`]
         : ["MaxTransferHopCountExceeded", `The message was forwarded ${hops} times before.`];
-    return this.undeliverable(message, reason, description, hops);
+    return this.undeliverable(message, reason, description, hops, this.#queue.transferDeadLetters);
   }
 
   /** The dead letter to store for a message that cannot be enqueued. The reason is omitted if it does not fit. */
-  undeliverable(message: Message, reason: string, description: string, hops: number): readonly NewMessage[] {
+  undeliverable(
+    message: Message,
+    reason: string,
+    description: string,
+    hops: number,
+    into: Target = this.#queue.deadLetters ?? this.#queue,
+  ): readonly NewMessage[] {
     const why = fields({ DeadLetterReason: reason, DeadLetterErrorDescription: description });
     const letter = toDeadLetter(message, this.#queue.name, 0, why);
-    return (this.#queue.deadLetters ?? this.#queue).copies(
-      letter.octets.length > this.#store.largest ? message : letter,
-      hops,
-    );
+    return into.copies(letter.octets.length > this.#store.largest ? message : letter, hops);
   }
 
   /**
    * Forwards, in order, the messages that were enqueued before ForwardTo was set. Messages scheduled before then arrive
-   * later, so {@link forwardPending} repeats the pass while any remain.
+   * later, so {@link forwardPending} repeats the pass while any remain, and after a failure.
    */
   async forwardAll(): Promise<void> {
     this.#mayForward = false;
     const target = this.target;
-    if (target === undefined || this.#context.find(target) === undefined) return;
-    const scheduled = await this.#store.subjects(`${this.#queue.scheduled}.*`);
-    await this.#republish(1, Number.POSITIVE_INFINITY);
-    this.#mayForward = scheduled.size > 0;
+    if (target === undefined) return;
+    let isDone = false;
+    try {
+      if (this.#context.find(target) === undefined) return;
+      const scheduled = await this.#store.subjects(`${this.#queue.scheduled}.*`);
+      await this.#republish(1, Number.POSITIVE_INFINITY);
+      isDone = scheduled.size === 0;
+    } finally {
+      this.#mayForward ||= !isDone;
+    }
   }
 
   async forwardPending(): Promise<void> {

@@ -42,6 +42,10 @@ export function newToken(): Buffer {
   return token;
 }
 
+export function uuidOf(token: Buffer): string {
+  return token.toString("hex").replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
+}
+
 function numberOf(token: Uint8Array): number {
   return Buffer.from(token.buffer, token.byteOffset, token.length).readUIntBE(
     COUNTER_OFFSET,

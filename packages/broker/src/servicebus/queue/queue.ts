@@ -6,7 +6,7 @@ import type { Log } from "../../logger.ts";
 import { MessageState } from "../annotations.ts";
 import type { QueueOptions } from "../entities/description.ts";
 import type { Target } from "../entities/target.ts";
-import { readMessage, timeToLive, toDelivered } from "../message.ts";
+import { readMessage, timeToLive, toDelivered, wasScheduled } from "../message.ts";
 import type { NewMessage } from "../nats/batches.ts";
 import { marked } from "../nats/marks.ts";
 import { ROOT, type Store } from "../nats/store.ts";
@@ -27,7 +27,7 @@ const SESSION_ACK_WAIT_MS = 86_400_000;
 export interface QueueContext {
   readonly store: Store;
   readonly log: Log;
-  /** Finds a forwarding target; undefined if the entity does not exist. */
+  /** Finds a forwarding target; undefined if the entity does not exist or is disabled. */
   find(path: string): Target | undefined;
 }
 
@@ -51,6 +51,8 @@ export class Queue implements Target {
   readonly settings: QueueSettings;
   /** Undefined for a dead-letter queue. */
   readonly deadLetters: Queue | undefined;
+  /** Receives the messages that cannot be forwarded. Undefined for dead-letter queues and sessions. */
+  transferDeadLetters: Queue | undefined;
   /** The subject prefix of the queue's messages and records. */
   readonly subject: string;
   readonly records: Records;
@@ -132,8 +134,9 @@ export class Queue implements Target {
     const { lockDuration, forwardTo, forwardDeadLettersTo } = this.options;
     this.settings.options = options;
     this.settings.longestLock = longestLock;
-    this.#applyLockDuration(lockDuration);
-    if (this.deadLetters !== undefined) this.deadLetters.#applyLockDuration(lockDuration);
+    for (const queue of [this, this.deadLetters, this.transferDeadLetters]) {
+      if (queue !== undefined) queue.#applyLockDuration(lockDuration);
+    }
     if (options.forwardTo !== forwardTo) this.runInBackground(this.forwarding.forwardAll());
     const { deadLetters } = this;
     if (deadLetters !== undefined && options.forwardDeadLettersTo !== forwardDeadLettersTo) {
@@ -317,7 +320,9 @@ export class Queue implements Target {
       return undefined;
     }
     this.#locks.add(held, since);
-    const facts = { sequence, time, deliveryCount, lockedUntil: held.until, state: MessageState.ACTIVE };
+    const state =
+      this.deadLetters !== undefined && wasScheduled(message) ? MessageState.SCHEDULED : MessageState.ACTIVE;
+    const facts = { sequence, time, deliveryCount, lockedUntil: held.until, lockToken: held.token, state };
     return { held, octets: toDelivered(message, { ...facts, timeToLive: longest, changed: record?.changed }) };
   }
 

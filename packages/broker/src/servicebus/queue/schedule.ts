@@ -2,14 +2,60 @@
 // Until then a client can cancel it by its sequence number.
 import { randomUUID } from "node:crypto";
 import type { Message } from "@amqp/codec10";
+import { MessageState } from "../annotations.ts";
 import type { Target } from "../entities/target.ts";
+import { withState } from "../message.ts";
 import type { NewMessage } from "../nats/batches.ts";
 import { marked } from "../nats/marks.ts";
+import { ROOT, type Store, type StoredMessage } from "../nats/store.ts";
+
+const EMPTY = new Uint8Array(0);
 
 /** The counterpart of `copiesOf` for a scheduled message. `at` is in milliseconds since the epoch. */
-export function toScheduled(target: Target, message: Message, at: number): readonly NewMessage[] {
+export function toScheduled(
+  target: Target,
+  message: Message,
+  at: number,
+  id: string | number = randomUUID(),
+): readonly NewMessage[] {
   const { scheduled, due, duplicates } = target;
   const headers = { "Nats-Schedule": `@at ${new Date(at).toISOString()}`, "Nats-Schedule-Target": due };
-  const stored = { subject: `${scheduled}.${randomUUID()}`, headers, payload: message.octets };
+  const stored = { subject: `${scheduled}.${id}`, headers, payload: withState(message, MessageState.SCHEDULED).octets };
   return marked([stored], duplicates?.idOf(message));
+}
+
+/**
+ * Uses up a sequence number for a message that is scheduled in a transaction, whose client needs the number before the message is
+ * stored. It becomes the `id` of {@link toScheduled}.
+ */
+export async function reserveSequence(store: Store): Promise<number> {
+  const sequence = await store.append([
+    { subject: `${ROOT}.$reserved`, headers: { "Nats-TTL": "1s" }, payload: EMPTY },
+  ]);
+  if (sequence === undefined) throw new Error("JetStream refused an unconditional write");
+  return sequence;
+}
+
+/** Finds a scheduled message by its own or its reserved sequence number. */
+export async function findScheduled(
+  store: Store,
+  { scheduled }: Target,
+  sequence: number,
+): Promise<StoredMessage | undefined> {
+  const message = await store.get({ seq: sequence });
+  return message?.subject.startsWith(scheduled) === true
+    ? message
+    : await store.get({ last_by_subj: `${scheduled}.${sequence}` });
+}
+
+/** A message that makes JetStream delete a schedule. Its batch is refused if the schedule has fired or was cancelled. */
+export function toCancellation({ subject, sequence }: StoredMessage): NewMessage {
+  const headers = {
+    "Nats-Scheduler": subject,
+    "Nats-Schedule-Next": "purge",
+    "Nats-Expected-Last-Subject-Sequence": String(sequence),
+    "Nats-Expected-Last-Subject-Sequence-Subject": subject,
+    "Nats-TTL": "1s",
+  };
+  return { subject: `${ROOT}.$cancelled`, headers, payload: EMPTY };
 }

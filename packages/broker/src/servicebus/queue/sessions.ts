@@ -7,6 +7,7 @@ import type { Message } from "@amqp/codec10";
 import type { Target } from "../entities/target.ts";
 import { isSessionId, SESSION_ID_TOO_LONG } from "../message.ts";
 import type { NewMessage } from "../nats/batches.ts";
+import type { StoredMessage } from "../nats/browse.ts";
 import { marked } from "../nats/marks.ts";
 import type { Duplicates } from "./duplicates.ts";
 import { LEASE_MARGIN_MS, Leases } from "./leases.ts";
@@ -150,14 +151,24 @@ export class Sessions implements Target {
   // --- state ---
 
   async state(id: string): Promise<Uint8Array | undefined> {
-    return (await this.#context.store.get({ last_by_subj: this.#stateOf(id) }))?.payload;
+    return (await this.#readState(id))?.payload;
   }
 
-  async setState(id: string, state: Uint8Array | undefined): Promise<void> {
+  async setState(id: string, state: Uint8Array): Promise<void> {
     const { store } = this.#context;
-    const subject = this.#stateOf(id);
-    if (state === undefined) await store.purge(subject);
-    else await store.append([{ subject, headers: { "Nats-Rollup": "sub" }, payload: state }]);
+    if (state.length === 0) await store.purge(this.#stateOf(id));
+    else await store.append([this.toState(id, state)]);
+  }
+
+  /** The message that replaces a session's state. As in Azure, an empty state is the same as none. */
+  toState(id: string, state: Uint8Array): NewMessage {
+    const headers = { "Nats-Rollup": "sub", ...(state.length === 0 && { "Nats-TTL": "1s" }) };
+    return { subject: this.#stateOf(id), headers, payload: state };
+  }
+
+  async #readState(id: string): Promise<StoredMessage | undefined> {
+    const stored = await this.#context.store.get({ last_by_subj: this.#stateOf(id) });
+    return stored?.payload.length === 0 ? undefined : stored;
   }
 
   /** The ids of sessions with messages or, given `after` (milliseconds since the epoch), with state set after that time. */
@@ -167,7 +178,7 @@ export class Sessions implements Target {
     if (after === undefined) return idsOf(await store.subjects(`${subject}.m.session.*`));
     const ids: string[] = [];
     for (const id of idsOf(await store.subjects(`${subject}.state.*`))) {
-      const stored = await store.get({ last_by_subj: this.#stateOf(id) });
+      const stored = await this.#readState(id);
       if (stored !== undefined && stored.time > after) ids.push(id);
     }
     return ids;

@@ -19,7 +19,12 @@ import type { Removals } from "./removals.ts";
 export const ACK_WAIT_MARGIN_MS = 5_000;
 
 /** The outcome assumed when a lock expires or a client gives up a message without settling it. */
-const FAILED: Outcome = { type: "modified", deliveryFailed: true, undeliverableHere: false, messageAnnotations: [] };
+export const FAILED: Outcome = {
+  type: "modified",
+  deliveryFailed: true,
+  undeliverableHere: false,
+  messageAnnotations: [],
+};
 
 /** The members of `Queue` that settlement uses. */
 interface SettledQueue {
@@ -182,7 +187,8 @@ export class Settlement implements Settler {
     before: MessageRecord | undefined,
   ): Promise<Step> {
     const { ackSubject, sequence } = held;
-    const deliveries = held.deliveryCount + 1;
+    // As in Azure, abandoning a dead letter does not count.
+    const deliveries = held.deliveryCount + (isDeferred || this.#queue.deadLetters !== undefined ? 1 : 0);
     if (!isDeferred && this.#queue.deadLetters !== undefined && deliveries >= this.#queue.options.maxDeliveryCount) {
       const messages = await this.#toDeadLetters(
         sequence,

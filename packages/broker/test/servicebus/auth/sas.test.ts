@@ -29,7 +29,7 @@ describe("a shared access signature", () => {
   it.each([
     [sign("sb://host/q", { key: "other" }), "did not sign"],
     [sign("sb://host/q", { name: "nobody" }), "no such key"],
-    [sign("sb://host/q", { expiry: NOW / 1_000 }), "has expired"],
+    [sign("sb://host/q", { expiry: NOW / 1_000 }), "ExpiredToken: The token is expired. Expiration time:"],
     [sign("sb://host/q").replace("%2Fq", "%2Fother"), "did not sign"],
     [sign("sb://host/q").replace(/se=\d+/, "se=9999999999"), "did not sign"],
     ["SharedAccessSignature", "no shared access signature"],
@@ -37,6 +37,18 @@ describe("a shared access signature", () => {
     ["", "no shared access signature"],
   ])("%s is refused: %s", (token, why) => {
     expect(authorize(token, [KEY], NOW)).toContain(why);
+  });
+
+  it.each([
+    ["localhost", ""],
+    ["shop.example/Orders", "orders"],
+    ["[::1]:5672/orders?api-version=1", "orders"],
+    ["/other", "other"],
+    ["orders", "orders"],
+    ["orders/subscriptions/a", "orders/subscriptions/a"],
+  ])("for %s, without a scheme, has the scope '%s'", (resource, scope) => {
+    const context = { entityKeys: [], exists: (path: string) => path === "orders" };
+    expect(authorize(sign(resource), [KEY], NOW, context)).toMatchObject({ scope });
   });
 
   it("covers an entity and what is below it", () => {

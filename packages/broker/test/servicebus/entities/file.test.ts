@@ -59,10 +59,27 @@ describe("the file of entities", () => {
   });
 
   it.each([
+    [
+      { Name: "q", LockDuration: "PT5S" },
+      "a queue (q): LockDuration is ignored; the known keys here are Name, Properties",
+    ],
+    [{ Name: "q", Properties: { LockDurration: "PT1M" } }, "q: LockDurration is ignored"],
+  ])("warns about the unknown key in %j", (queue, warning) => {
+    const { entities, warnings } = parseEntityFile(fileOf(queue));
+    expect(entities).toEqual([{ kind: "queue", path: "q", properties: {}, rules: [] }]);
+    expect(warnings).toEqual([expect.stringContaining(warning)]);
+  });
+
+  it("allows trailing commas and MaxSizeInMegabytes", () => {
+    const text = fileOf({ Name: "q", Properties: { UserMetadata: "a,]", MaxSizeInMegabytes: 1024 } });
+    const { entities, warnings } = parseEntityFile(text.replace("1024}}", "1024, /* last */ },},"));
+    expect(entities[0]?.properties).toEqual({ UserMetadata: "a,]", MaxSizeInMegabytes: "1024" });
+    expect(warnings).toEqual([]);
+  });
+
+  it.each([
     ["{", "no JSON"],
     ["{}", "UserConfig is missing"],
-    [fileOf({ Name: "q", Property: {} }), "Property is not known; these are: Name, Properties"],
-    [fileOf({ Name: "q", Properties: { LockDurration: "PT1M" } }), "q: LockDurration is not known"],
     [fileOf({ Name: "q", Properties: { LockDuration: "1 minute" } }), 'q: LockDuration is "1 minute"'],
     [fileOf({ Name: "q", Properties: { LockDuration: "PT6M" } }), "at most PT5M"],
     [fileOf({ Name: "q", Properties: { MaxDeliveryCount: 0 } }), "MaxDeliveryCount is a whole number"],

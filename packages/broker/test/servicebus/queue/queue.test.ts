@@ -1,7 +1,7 @@
 // Who has a message of a queue, where nobody was told what became of it, or the server has forgotten it.
 import { encodeMessage, Message, type Outcome } from "@amqp/codec10";
 import type { NatsConnection } from "@nats-io/nats-core";
-import { afterEach, beforeEach, expect, it } from "vitest";
+import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import type { PulledMessage } from "../../../src/core/jetstream.ts";
 import { readOptions } from "../../../src/servicebus/entities/description.ts";
 import { Store } from "../../../src/servicebus/nats/store.ts";
@@ -119,4 +119,20 @@ it("accepts no session whose lock has ended before its client could be told", as
   await new Promise((resolve) => setTimeout(resolve, 1_100));
   server.thaw();
   expect(await accepted).toBeUndefined();
+});
+
+it("is forwarded by the next recovery after a forwarding pass has failed", async () => {
+  const [{ store, context, queue: target }, other] = replicas;
+  const options = readOptions({ kind: "queue", path: "source", properties: { ForwardTo: "orders" } });
+  const source = new Queue("source", "source", { options, longestLock: 0 }, target.deadLetters, {
+    ...context,
+    find: () => target,
+  });
+  const payload = encodeMessage({ properties: { messageId: "stranded" }, body: Buffer.alloc(0) });
+  await store.append([{ subject: source.active, payload }]);
+  vi.spyOn(store, "browse").mockRejectedValueOnce(new Error("timeout"));
+  await expect(source.forwarding.forwardAll()).rejects.toThrow("timeout");
+  await source.recover();
+  expect(await store.first(source.active)).toBeUndefined();
+  expect((await other.receive()).id).toBe("stranded");
 });

@@ -1,0 +1,33 @@
+// Finds the keys that queues and topics have in their authorization rules.
+import { namespaceOf, pathOf, topLevelOf, withoutNamespace } from "../entities/addresses.ts";
+import type { EntityRecords } from "../entities/records.ts";
+import type { EntityKey } from "./sas.ts";
+
+export class EntityKeys {
+  readonly #records: EntityRecords;
+  /** By entity, then by namespace: a token does not name its namespace, so only the signature can tell. */
+  readonly #keys: Map<string, Map<string, readonly EntityKey[]>> = new Map();
+
+  constructor(records: EntityRecords) {
+    this.#records = records;
+  }
+
+  /** Must be called when a record has changed. */
+  update(path: string): void {
+    const [namespace, entity] = [namespaceOf(path), withoutNamespace(path)];
+    const keys = (this.#records.get(path)?.authorizationRules ?? []).flatMap(
+      ({ name, rights, primaryKey, secondaryKey }) =>
+        [primaryKey, secondaryKey].map((key) => ({ name, key, rights, namespace, entity })),
+    );
+    const byNamespace = this.#keys.get(entity) ?? new Map<string, readonly EntityKey[]>();
+    if (keys.length > 0) byNamespace.set(namespace, keys);
+    else byNamespace.delete(namespace);
+    if (byNamespace.size > 0) this.#keys.set(entity, byNamespace);
+    else this.#keys.delete(entity);
+  }
+
+  /** @param path as a client writes it */
+  of(path: string): readonly EntityKey[] {
+    return [...(this.#keys.get(topLevelOf(pathOf(path)))?.values() ?? [])].flat();
+  }
+}

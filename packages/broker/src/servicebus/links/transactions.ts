@@ -1,0 +1,38 @@
+// A connection's transactions over entities. The .NET and Java clients declare a transaction before they attach $cbs, when they look
+// like any AMQP 1.0 client. So a transaction is declared both for entities and for queues and exchanges, and its work decides.
+import type { Transactor } from "../../amqp10/coordinator.ts";
+import type { Transactions } from "../../amqp10/transactions.ts";
+import type { NewMessage } from "../nats/batches.ts";
+import type { HeldMessage } from "../queue/held-message.ts";
+import type { Session } from "../queue/sessions.ts";
+
+/** A message that is stored when its transaction commits. */
+export interface Write extends NewMessage {
+  /** Set for a session's state: the client must still hold the session at the commit. */
+  readonly session?: Session;
+}
+
+export type EntityTransactions = Transactions<Write, HeldMessage>;
+
+const TWO_STREAMS = "a transaction cannot cover both Service Bus entities and other queues or exchanges";
+
+export function inEither(entities: EntityTransactions, queues: Transactions): Transactor["transactions"] {
+  return {
+    declare(coordinator) {
+      const id = queues.declare(coordinator);
+      return id instanceof Uint8Array ? entities.declare(coordinator, id) : id;
+    },
+    discharge(id, fail) {
+      const [used, other] = queues.isUsed(id) ? [queues, entities] : [entities, queues];
+      if (other.isUsed(id)) used.fail(id, TWO_STREAMS);
+      void other.discharge(id, true);
+      return used.discharge(id, fail);
+    },
+    fail(id, reason) {
+      for (const each of [entities, queues]) each.fail(id, reason);
+    },
+    abandon(coordinator) {
+      for (const each of [entities, queues]) each.abandon(coordinator);
+    },
+  };
+}

@@ -1,0 +1,140 @@
+// Azure's REST messaging on one entity, without its HTTP. A lock lives on the replica that delivered the message, and the client's
+// next request may reach another replica, which then relays it.
+import { CodecError, Message } from "@amqp/codec10";
+import { Fetch } from "../../core/fetch.ts";
+import { withoutNamespace } from "../entities/addresses.ts";
+import { allows, disabled, type Entities, missing, type Node } from "../entities/entities.ts";
+import { LOCK_LOST_TEXT } from "../links/consumer.ts";
+import type { LockAction, LockRequest } from "../nats/announcements.ts";
+import { TooLargeError } from "../nats/batches.ts";
+import { QuotaError } from "../nats/quota.ts";
+import type { Store } from "../nats/store.ts";
+import type { Taken } from "../queue/held-message.ts";
+import type { Queue } from "../queue/queue.ts";
+import { FAILED } from "../queue/settlement.ts";
+import { toBatches, toSent } from "../sending.ts";
+import { RestError } from "./errors.ts";
+import { fromRest, type RestMessage, toRest } from "./message.ts";
+
+/** The REST messaging of one Azure Service Bus entity. The caller checks rights. Methods reject with a {@link RestError}. */
+export interface RestMessaging {
+  /** The limit for a message or batch in any entity, in bytes. */
+  readonly maxMessageSize: number;
+  /** Resolves when the messages are stored. */
+  send(messages: readonly RestMessage[]): Promise<void>;
+  /** Locks or deletes the next message; undefined after the timeout, or when the client has left. */
+  receive(mode: "lock" | "delete", timeoutMs: number, left: AbortSignal): Promise<RestMessage | undefined>;
+  settle(action: LockAction, lockToken: string): Promise<void>;
+}
+
+export class Messaging implements RestMessaging {
+  readonly #entities: Entities;
+  readonly #store: Store;
+  readonly #path: string;
+
+  /** @param path in lower case, with its namespace */
+  constructor(entities: Entities, store: Store, path: string) {
+    this.#entities = entities;
+    this.#store = store;
+    this.#path = path;
+  }
+
+  get maxMessageSize(): number {
+    return this.#store.maxMessageSize;
+  }
+
+  async send(messages: readonly RestMessage[]): Promise<void> {
+    const { target } = await this.#find("Send");
+    if (target === undefined) throw new RestError(400, "Messages can be sent only to a queue or topic.");
+    try {
+      const sent = messages.map((message) => toSent(target, fromRest(message, Date.now())));
+      const size = sent.reduce((sum, { message }) => sum + message.octets.length, 0);
+      if (size > target.maxMessageSize) throw new TooLargeError(size, target.maxMessageSize);
+      const refused = sent.map(({ message }) => target.refuses(message)).find((text) => text !== undefined);
+      if (refused !== undefined) throw new RestError(400, refused);
+      const batches = toBatches(sent).filter((batch) => batch.length > 0);
+      await Promise.all(batches.map((batch) => this.#store.append(batch, { mayWait: true, isSend: true })));
+    } catch (error) {
+      if (error instanceof CodecError) throw new RestError(400, `The message is malformed: ${error.message}`);
+      if (error instanceof TooLargeError) throw new RestError(413, error.message);
+      throw error instanceof QuotaError ? new RestError(403, error.message) : error;
+    }
+  }
+
+  async receive(mode: "lock" | "delete", timeoutMs: number, left: AbortSignal): Promise<RestMessage | undefined> {
+    const deadline = performance.now() + timeoutMs;
+    for (let waitMs = 0; !left.aborted; waitMs = Math.max(0, deadline - performance.now())) {
+      const queue = await this.#openQueue();
+      const taken = await takeNext(queue, waitMs, left);
+      if (taken === "empty" && performance.now() >= deadline) break;
+      if (taken === "empty" || taken === undefined) continue;
+      const message = toRest(new Message(Buffer.concat(taken.octets)), mode === "lock");
+      if (left.aborted) queue.settlement.release(taken.held);
+      else if (mode === "lock" || (await queue.settlement.complete(taken.held))) return message;
+    }
+    return undefined;
+  }
+
+  async settle(action: LockAction, token: string): Promise<void> {
+    await this.#find(undefined);
+    const request = { path: this.#path, action, token };
+    const isDone = (await settleHere(this.#entities, request)) || (await this.#store.relay(request));
+    if (isDone === undefined) throw new RestError(503, "The gateway that may hold the lock did not answer: try again.");
+    if (!isDone) throw new RestError(404, LOCK_LOST_TEXT);
+  }
+
+  async #openQueue(): Promise<Queue> {
+    const { queue, sessions } = await this.#find("Listen");
+    if (queue === undefined) throw new RestError(400, "This is a topic: receive from one of its subscriptions.");
+    if (queue.isForwarding) throw new RestError(400, "This entity forwards its messages: receive them where they go.");
+    if (sessions !== undefined) throw new RestError(400, "This entity requires sessions: receive over AMQP.");
+    await queue.open();
+    return queue;
+  }
+
+  async #find(right: "Send" | "Listen" | undefined): Promise<Node> {
+    const node = await this.#entities.read(this.#path);
+    if (node === undefined) throw new RestError(410, missing(this.#path));
+    const { status } = node.settings.options;
+    if (right !== undefined && !allows(status, right))
+      throw new RestError(403, disabled(withoutNamespace(this.#path), status));
+    node.links.touch();
+    return node;
+  }
+}
+
+/** False if this replica does not hold the lock. */
+export async function settleHere(entities: Entities, { path, action, token }: LockRequest): Promise<boolean> {
+  const held = entities.find(path)?.queue?.find(Buffer.from(token.replaceAll("-", ""), "hex"));
+  if (held === undefined) return false;
+  const { settlement } = held.queue;
+  if (action === "renew") return (await settlement.renew(held)) !== undefined;
+  return await (action === "complete" ? settlement.complete(held) : settlement.settle(held, FAILED));
+}
+
+/** One pull. Undefined if it has to be repeated, as after a message that has expired. */
+async function takeNext(queue: Queue, waitMs: number, left: AbortSignal): Promise<Taken | "empty" | undefined> {
+  if (!queue.isReachable) throw new Error("NATS is disconnected");
+  const fetch = new Fetch(
+    (sink) => queue.pull(sink),
+    (stray) => queue.settlement.requeue(stray),
+  );
+  const stop = (): void => fetch.ended(1, "expired");
+  const timer = waitMs > 0 ? setTimeout(stop, waitMs) : undefined;
+  left.addEventListener("abort", stop);
+  try {
+    const {
+      messages: [message],
+      reason,
+    } = await fetch.request(1, waitMs > 0);
+    if (message !== undefined) return await queue.take(message);
+    if (reason === "lost") throw new Error("JetStream did not answer a pull");
+    if (reason !== "gone") return "empty";
+    queue.consumerGone();
+    return undefined;
+  } finally {
+    clearTimeout(timer);
+    left.removeEventListener("abort", stop);
+    await fetch.close();
+  }
+}
