@@ -44,6 +44,7 @@ describe("a message", () => {
     const sent = {
       body: "x",
       header: { durable: false, firstAcquirer: false },
+      bodyType: "data" as const,
       footer: { a: 1 },
       deliveryAnnotations: { b: 2 },
     };

@@ -550,7 +550,12 @@ function readServiceBusFiles(given: Gathered, auth: AuthConfig): ServiceBusConfi
   if (!hasServiceBus(given)) {
     const alone = entities ?? keys ?? adminPort ?? tier;
     if (alone === undefined) return undefined;
-    throw bad(alone, "is for Service Bus, which is off", { instead: "set AMQP_SERVICEBUS=1" });
+    throw bad(alone, "is for Service Bus, which is off", {
+      instead:
+        given.serviceBus === undefined
+          ? "set AMQP_SERVICEBUS_CONFIG too, or AMQP_SERVICEBUS=1"
+          : "set AMQP_SERVICEBUS=1",
+    });
   }
   if (auth.kind !== "none") {
     throw bad(
