@@ -125,6 +125,7 @@ const broker = zone(
           "answers",
           "confirms",
           "coordinator",
+          "errors",
           "delivered",
           "transactions",
         ),

@@ -283,6 +283,7 @@ export const ELSEWHERE: Partial<Record<RefusalName, string>> = {
   bug: "a bug; that one is answered so is tried in packages/broker",
   "stood-still":
     "a process that stands still in the middle of a turn: packages/broker/test/amqp091/write-guard.test.ts",
+  "jetstream-limit": "needs a limited account: e2e/environments/limited.slow.test.ts",
   "jetstream-silent": "a bus that is there and does not answer: packages/broker",
   "login-expired": "takes a token: e2e/security/modes.test.ts",
   "secret-refused": "takes a token: e2e/security/modes.test.ts",

@@ -1,11 +1,23 @@
 // Expired messages whose dead letters find no room: the queue can still be purged, which is what makes room.
+import { connect } from "@nats-io/transport-node";
 import { afterAll, expect, it } from "vitest";
 import { startGateway } from "../harness/gateway.ts";
 import { releaseAll } from "../harness/owned.ts";
-import { until } from "../harness/patience.ts";
+import { PATIENCE, until } from "../harness/patience.ts";
 import { AmqpSocket } from "../harness/socket.ts";
 
 afterAll(releaseAll);
+
+/** Gateways leave a reserve for dead letters, which only a NATS client can fill. */
+async function fillReserve(servers: string, queue: string): Promise<void> {
+  const nats = await connect({ servers });
+  for (const size of [400_000, 10_000, 100]) {
+    while (
+      !(await nats.request(`amqp._.${queue}`, Buffer.alloc(size), { timeout: PATIENCE })).string().includes('"error"')
+    );
+  }
+  await nats.close();
+}
 
 it("a full stream of expired messages can be purged", async () => {
   const gateway = await startGateway({ env: { AMQP_STREAM_MAX_BYTES: "4194304" } });
@@ -23,11 +35,7 @@ it("a full stream of expired messages can be purged", async () => {
   await socket.expect("queue.declare-ok");
   socket.send(1, "queue.declare", { queue: "full", durable: true, arguments: args });
   await socket.expect("queue.declare-ok");
-  for (let isFull = false; !isFull; ) {
-    socket.publish(1, { routingKey: "full" }, Buffer.alloc(400_000));
-    const answer = await socket.next();
-    isFull = answer.kind === "method" && answer.method.name === "basic.nack";
-  }
+  await fillReserve(gateway.natsUrl, "full");
   await until(() => gateway.lines.some(({ msg }) => msg.startsWith("a dead letter was not")));
   socket.send(1, "queue.purge", { queue: "full" });
   await socket.expect("queue.purge-ok");
@@ -64,7 +72,7 @@ it("a consumer that rejects while there is no room for dead letters is given a l
   };
   const MESSAGES = 4_000;
   for (let sent = 0; sent < MESSAGES; sent++) await publish("rejected", 10);
-  for (const size of [400_000, 10_000, 100]) while (await publish("other", size));
+  await fillReserve(gateway.natsUrl, "other");
   socket.send(1, "basic.qos", { prefetchCount: 500 });
   await socket.expect("basic.qos-ok");
   socket.send(1, "basic.consume", { queue: "rejected", consumerTag: "t" });

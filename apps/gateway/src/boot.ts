@@ -185,7 +185,14 @@ async function startNats(config: Config, log: Logger, steps: Steps): Promise<Con
     () => EmbeddedServer.start({ binary: found.path, port: nats.port, dataDir: nats.dataDir, sync: config.sync, log }),
     (embedded) => embedded.stop(),
   );
-  return { kind: "servers", servers: [url], tls: undefined, login: { kind: "none" }, domain: undefined };
+  return {
+    kind: "servers",
+    servers: [url],
+    tls: undefined,
+    login: { kind: "none" },
+    domain: undefined,
+    storeDir: nats.dataDir,
+  };
 }
 
 function brokerOptions(config: ConfigOnNats): Omit<BrokerOptions, "log"> {
@@ -196,6 +203,7 @@ function brokerOptions(config: ConfigOnNats): Omit<BrokerOptions, "log"> {
     names,
     natsTimeout,
     unconfirmed,
+    storeDir: nats.storeDir,
     groupCommit: config.sync === "always",
     ...(config.streamReplicas === undefined ? {} : { replicas: config.streamReplicas }),
     ...(config.streamMaxBytes === undefined ? {} : { maxBytes: config.streamMaxBytes }),

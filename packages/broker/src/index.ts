@@ -151,3 +151,4 @@ export type BrokerHandle = RunningBroker;
  * @deprecated Use {@link BrokerOptions}.
  */
 export type PlaceOptions = BrokerOptions;
+export { limitIn } from "./nats-limits.ts";

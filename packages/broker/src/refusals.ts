@@ -304,6 +304,11 @@ export const REFUSALS = {
     text: "internal error, see the log of the broker; connect again, and report it",
   },
   // JetStream.
+  "jetstream-limit": {
+    code: 506,
+    scope: "connection",
+    text: "a limit of NATS is reached: {text:140}; raise it, or use less",
+  },
   "jetstream-silent": {
     code: 320,
     scope: "connection",

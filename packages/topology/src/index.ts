@@ -49,6 +49,7 @@ export { bucketSpec } from "./provision/bucket-spec.ts";
 export { Provisioner, StreamRefused, type StreamSurvey } from "./provision/provisioner.ts";
 export {
   type AccountLimits,
+  creationRefusal,
   type Deployment,
   foreignOwner,
   ownerOf,

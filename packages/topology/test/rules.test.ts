@@ -64,3 +64,17 @@ it("takes the consumer limit from the tier of the replicas", () => {
   const tiers = { R1: { limits: { max_consumers: 50 } }, R3: { limits: { max_consumers: 10 } } };
   expect(initialSettings({ ...OWNED, replicas: 3 }, { tiers }).max_consumers).toBe(10);
 });
+
+it("gives a stream a size within the account where one is required", () => {
+  const property = fc.property(size, size, limit, replicas, (free, reserved, perStream, copies) => {
+    const limits = {
+      max_bytes_required: true,
+      max_storage: (free + reserved) * copies,
+      storage_max_stream_bytes: perStream,
+    };
+    const { max_bytes } = initialSettings({ ...OWNED, replicas: copies }, { limits, reserved_storage: reserved });
+    expect(max_bytes).toBeGreaterThan(0);
+    expect(max_bytes).toBeLessThanOrEqual(perStream > 0 ? Math.min(free, perStream) : free);
+  });
+  fc.assert(property, SEEDED);
+});

@@ -1,28 +1,35 @@
 /** `amqp-gateway check`: whether a gateway could serve with these settings, and what would fail. */
+
 import type { GatewayReport, RunningBroker, Gathered as Told } from "@amqp/broker";
 import { hasServiceBus, readStreamSize } from "../config/config.ts";
 import type { Gathered } from "../config/gather.ts";
 import { checkNats, type Finding, type Note } from "../nats/check.ts";
+import { checkLogins } from "../nats/nats.ts";
 import { print, printJson, styled } from "./output.ts";
-import { type Place, visit, withNats } from "./visit.ts";
+import { type Place, placesOf, visit, withNats } from "./visit.ts";
 
 /** Prints what was found; resolves to whether a gateway could serve. */
 export async function check(place: Place, given: Gathered, isJson: boolean): Promise<boolean> {
   const { streamReplicas: replicas, streamMaxBytes: maxBytes } = readStreamSize(given);
-  const checked = { ...place, replicas, maxBytes, hasServiceBus: hasServiceBus(given) };
+  const wanted = { replicas, maxBytes, storeDir: place.dataDir, hasServiceBus: hasServiceBus(given) };
   const findings: Finding[] = [];
-  const note: Note = (state, what, text) => {
-    findings.push({ state, what, text });
-  };
-  try {
-    const isThere = await withNats(place, ({ publishing }) => checkNats(publishing, checked, note));
-    if (isThere && !findings.some(({ state }) => state === "failed")) {
-      const { items } = await visit(place, (broker) => gateways(broker));
-      note(...describeGateways(items));
+  for (const [account, each] of await placesOf(place)) {
+    const note: Note = (state, what, text) => {
+      findings.push({ state, what: account === "" ? what : `${account}: ${what}`, text });
+    };
+    const first = findings.length;
+    try {
+      const checked = { ...each, ...wanted };
+      const isThere = await withNats(each, ({ publishing }) => checkNats(publishing, checked, note));
+      if (account !== "") await checkLogins(each.nats);
+      if (isThere && !findings.slice(first).some(({ state }) => state === "failed")) {
+        const { items } = await visit(each, (broker) => gateways(broker));
+        note(...describeGateways(items));
+      }
+    } catch (error) {
+      if (!(error instanceof Error)) throw error;
+      note("failed", "NATS", error.message);
     }
-  } catch (error) {
-    if (!(error instanceof Error)) throw error;
-    note("failed", "NATS", error.message);
   }
   if (isJson) printJson(findings);
   else {

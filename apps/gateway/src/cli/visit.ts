@@ -3,13 +3,16 @@
  * creates nothing; it sees what the gateways see, and has their topology leader change exchanges, queues and bindings.
  * Without `NATS_URL` it looks for the embedded nats-server of a gateway on this machine.
  */
+
 import process from "node:process";
 import { isRefusal, type Management, openBroker, type Refusal, type RunningBroker } from "@amqp/broker";
 import type { Command } from "commander";
 import { BootError } from "../boot-error.ts";
-import { type LogLevel, type NatsConfig, readLogLevel, readNatsConfig } from "../config/config.ts";
+import { readAccounts } from "../config/accounts.ts";
+import { type LogLevel, type NatsConfig, readLogLevel, readNats, readNatsConfig } from "../config/config.ts";
 import type { Machine } from "../config/folders.ts";
 import { gatherSettings, unknownVariables } from "../config/gather.ts";
+import type { NamedFile } from "../config/named-file.ts";
 import { nearest } from "../config/nearest.ts";
 import { addSettings, settingFlags } from "../config/options.ts";
 import type { SettingName } from "../config/settings.ts";
@@ -33,6 +36,8 @@ const PLACE: readonly SettingName[] = [
   "natsKey",
   "natsTlsFirst",
   "natsJsDomain",
+  "auth",
+  "natsAccounts",
   "natsPort",
   "dataDir",
   "stream",
@@ -45,7 +50,11 @@ const PATIENCE = 5_000;
 
 /** Adds the options by which a command finds the broker, at the end of its help. */
 export function addPlace(command: Command): Command {
-  return addSettings(command, PLACE).option("--vhost <NAME>", "virtual host, organization or tenant", "/");
+  return addSettings(command, PLACE).option(
+    "--vhost <NAME>",
+    "virtual host, organization, tenant or NATS account",
+    "/",
+  );
 }
 
 /** Where the broker's NATS servers are. */
@@ -55,6 +64,8 @@ export interface Place {
   readonly bucket: string;
   /** Nobody named the servers: the data folder of the gateway that is looked for. */
   readonly dataDir?: string;
+  /** With `AMQP_AUTH=nats`: the gateway's logins, and the account that `--vhost` names (`/`: none). */
+  readonly accounts?: { readonly file: NamedFile; readonly selected: string };
   readonly logLevel: LogLevel;
 }
 
@@ -66,6 +77,11 @@ export function readPlace(command: Command, machine: Machine): Place {
   // What a gateway tells at its start and end is no news of a command.
   const logLevel = gathered.logLevel?.isDefault ? "warn" : readLogLevel(gathered);
   const nats = readNatsConfig(gathered, machine);
+  // An explicit login selects its own account.
+  if (nats.kind === "servers" && nats.login.kind === "none" && gathered.auth?.text === "nats") {
+    const accounts = { file: readNats(gathered).accountsFile, selected: command.opts<{ vhost: string }>().vhost };
+    return { nats, stream, bucket, logLevel, accounts };
+  }
   if (nats.kind === "servers") return { nats, stream, bucket, logLevel };
   const { dataDir, port } = nats;
   const servers = [`nats://127.0.0.1:${portServedFrom(dataDir) ?? port}`];
@@ -73,9 +89,26 @@ export function readPlace(command: Command, machine: Machine): Place {
   return { nats: embedded, stream, bucket, logLevel, dataDir };
 }
 
+/** The place with the login of each selected account, by its name. Without accounts, the place itself under "". @throws BootError */
+export async function placesOf({ accounts, ...place }: Place): Promise<ReadonlyMap<string, Place>> {
+  if (accounts === undefined) return new Map([["", place]]);
+  const logins = await readAccounts(accounts.file);
+  const selected = [...logins].filter(([name]) => accounts.selected === "/" || accounts.selected === name);
+  if (selected.length === 0) {
+    throw new BootError(`${accounts.file.path} has no account ${accounts.selected}`, chooseAccount(logins));
+  }
+  return new Map(selected.map(([name, login]) => [name, { ...place, nats: { ...place.nats, login } }]));
+}
+
+function chooseAccount(accounts: ReadonlyMap<string, unknown>): string {
+  return `set --vhost to one of ${[...accounts.keys()].join(", ")}`;
+}
+
 /** Connects to NATS while `use` runs. @throws BootError */
 export async function withNats<T>(place: Place, use: (connections: NatsConnections) => Promise<T>): Promise<T> {
-  const { nats, dataDir, logLevel } = place;
+  const places = await placesOf(place);
+  if (places.size > 1) throw new BootError("the gateway serves several NATS accounts", chooseAccount(places));
+  const [{ nats, dataDir, logLevel } = place] = places.values();
   const connections = await connectNats(nats, createErrorLog(logLevel), PATIENCE).catch((error: unknown) => {
     if (dataDir === undefined) throw error;
     const what = `no gateway with an embedded nats-server runs on ${dataDir}`;
@@ -159,8 +192,9 @@ export async function manage<T>(
   use: (management: Management) => Promise<T>,
 ): Promise<T> {
   const { vhost } = command.opts<{ readonly vhost: string }>();
-  return await visit(readPlace(command, machine), async (broker) => {
-    const management = await broker.manage(vhost);
+  const place = readPlace(command, machine);
+  return await visit(place, async (broker) => {
+    const management = await broker.manage(place.accounts === undefined ? vhost : "/");
     if (management === undefined) {
       throw new BootError(`there can be no vhost ${vhost}`, "use / or 1 to 63 characters A-Z a-z 0-9 _ -");
     }

@@ -168,7 +168,8 @@ export interface Config {
 
 /** A configuration whose NATS servers run, embedded or not. */
 export interface ConfigOnNats extends Config {
-  readonly nats: NatsConfig & { readonly kind: "servers" };
+  /** `storeDir`: the data folder, if the server is the embedded one. */
+  readonly nats: NatsConfig & { readonly kind: "servers"; readonly storeDir?: string };
 }
 
 /** @throws BadSetting */
@@ -510,7 +511,8 @@ function readVirtualHosts(given: Given): AuthConfig {
   });
 }
 
-function readNats(given: Gathered): AuthConfig {
+/** The settings of `AMQP_AUTH=nats`. @throws BadSetting */
+export function readNats(given: Gathered): AuthConfig & { readonly kind: "nats" } {
   if (given.natsUrl === undefined) {
     const about = "the embedded nats-server knows no logins";
     throw bad({ text: "", from: "NATS_URL" }, "is missing", { instead: `AMQP_AUTH=nats needs it, for ${about}` });

@@ -7,7 +7,9 @@
  *
  * A first start that fails is a boot failure; a later one is tried for ever, with a growing delay.
  */
+
 import { writeFileSync } from "node:fs";
+import { statfs } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { BootError } from "../boot-error.ts";
@@ -38,6 +40,9 @@ const SYNC_INTERVAL = "2m";
 const STABLE_RUN_MS = 30_000;
 /** How long the server may take to shut down gracefully. */
 const STOP_TIMEOUT_MS = 8_000;
+/** After a full disk, the server is restarted once it has room to rewrite a block of its store. */
+const RESTART_FREE_BYTES = 8 * 1024 * 1024;
+const DISK_POLL_MS = 250;
 
 /** A nats-server that runs until `stop`. */
 export class EmbeddedServer {
@@ -119,6 +124,7 @@ export class EmbeddedServer {
     let delay = 0;
     let since = Date.now();
     for (;;) {
+      void this.#restartAfterFullDisk(this.#serving);
       const { how } = await this.#serving.ended;
       if (signal.aborted) return;
       delay = Date.now() - since > STABLE_RUN_MS || delay === 0 ? first : Math.min(delay * 2, first * 50);
@@ -133,6 +139,25 @@ export class EmbeddedServer {
       // stop() may have come while the new run was starting: it has signalled the old one only.
       if (signal.aborted) this.#serving.signal("SIGTERM");
     }
+  }
+
+  /** Ends that run once its full disk has room again, so that it can still write its state. */
+  async #restartAfterFullDisk(serving: Serving): Promise<void> {
+    const { log, dataDir } = this.#options;
+    await serving.diskFull;
+    log.error(`the disk of ${dataDir} is full: the embedded nats-server is restarted as soon as there is room`);
+    for (let free = 0; free < RESTART_FREE_BYTES; ) {
+      await sleep(DISK_POLL_MS, undefined, { ref: false });
+      if (this.#stopping.signal.aborted || this.#serving !== serving) return;
+      free = await statfs(dataDir).then(
+        ({ bavail, bsize }) => bavail * bsize,
+        () => 0,
+      );
+    }
+    serving.signal("SIGTERM");
+    const late = setTimeout(() => serving.signal("SIGKILL"), STOP_TIMEOUT_MS);
+    await serving.ended;
+    clearTimeout(late);
   }
 
   async #restart(): Promise<boolean> {
@@ -167,6 +192,8 @@ function configure(options: EmbeddedOptions, port: number): string {
     "disable_sublist_cache: true",
     "jetstream {",
     `  store_dir: ${JSON.stringify(dataDir)}`,
+    // The gateway watches the disk. The default is a part of the free space at the start, which a stored backlog can exceed.
+    `  max_file_store: ${Number.MAX_SAFE_INTEGER}`,
     `  sync_interval: "${syncInterval(options)}"`,
     "}",
     "",

@@ -24,6 +24,8 @@ export interface Serving {
   readonly pid: number;
   readonly port: number;
   readonly ended: Promise<Ended>;
+  /** Resolves when a write found the disk full. The server then refuses writes to that stream until it is restarted. */
+  readonly diskFull: Promise<void>;
   signal(name: NodeJS.Signals): void;
 }
 
@@ -42,6 +44,7 @@ export class NeverReady extends Error {
   }
 }
 
+const DISK_FULL = /no space left on device|dis[ck] quota exceeded|not enough space on the disk/i;
 /** How many complaints are kept. */
 const KEPT = 5;
 /** With so many cores or fewer, the gateway and its clients want the others. */
@@ -75,16 +78,35 @@ export async function serveNats(
     stdio: ["ignore", "ignore", "pipe"],
   });
   const complaints: string[] = [];
-  const ready = new Promise<"ready">((resolve) => listen(child, log, complaints, () => resolve("ready")));
+  let onDiskFull = (): void => undefined;
+  const diskFull = new Promise<void>((resolve) => {
+    onDiskFull = resolve;
+  });
+  const ready = new Promise<"ready">((resolve) => listen(child, log, complaints, () => resolve("ready"), onDiskFull));
   const ended = endOf(child, complaints);
-  if (child.pid !== undefined) started(child.pid);
+  // A start on a full disk can skip streams, or never write the ports file.
+  let isStarting = true;
+  void diskFull.then(() => isStarting && child.kill("SIGKILL"));
+  try {
+    if (child.pid !== undefined) started(child.pid);
+  } catch (error) {
+    child.kill("SIGKILL");
+    throw error;
+  }
   const first = await Promise.race([ready, ended]);
   if (first !== "ready" || child.pid === undefined) throw new NeverReady(await ended);
   const port = await readPort(portsFolder, child.pid, ended);
-  return { pid: child.pid, port, ended, signal: (name) => child.kill(name) };
+  isStarting = false;
+  return { pid: child.pid, port, ended, diskFull, signal: (name) => child.kill(name) };
 }
 
-function listen(child: ChildProcess, log: Logger, complaints: string[], isReady: () => void): void {
+function listen(
+  child: ChildProcess,
+  log: Logger,
+  complaints: string[],
+  isReady: () => void,
+  onDiskFull: () => void,
+): void {
   if (child.stderr === null) return;
   createInterface({ input: child.stderr }).on("line", (line) => {
     const [, level = "", text = line] = /^\[\d+\] \S+ \S+ \[(\w+)\] (.*)$/.exec(line) ?? [];
@@ -94,6 +116,7 @@ function listen(child: ChildProcess, log: Logger, complaints: string[], isReady:
       return;
     }
     log.warn({ from: "nats-server" }, text);
+    if (DISK_FULL.test(text)) onDiskFull();
     complaints.push(text);
     if (complaints.length > KEPT) complaints.shift();
   });

@@ -5,8 +5,9 @@
  * nothing to abuse; where no password is needed, a port of this machine answers to this machine's names only. It is the
  * application's: the packages register no HTTP route (HIP §7). Used by boot.ts.
  */
+
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { NotStored, type RunningBroker } from "@amqp/broker";
+import { limitIn, NotStored, type RunningBroker } from "@amqp/broker";
 import type { AuthConfig, ManagementConfig } from "../config/config.ts";
 import { isLoopback } from "../config/values.ts";
 import { readBody } from "../http/body.ts";
@@ -153,6 +154,9 @@ export class ManagementListener {
     if (error instanceof RangeError || (error instanceof Error && error.name === "CodecError"))
       return { status: 400, body: { error: "bad_request", reason: error.message } };
     if (error instanceof NotStored) return { status: 503, body: { error: "not_stored", reason: error.message } };
+    const limit = error instanceof Error ? limitIn(error.message) : undefined;
+    if (limit !== undefined)
+      return { status: 507, body: { error: "resource_error", reason: `a limit of NATS is reached: ${limit}` } };
     this.#log.error({ err: error, method, url }, "a request to the management API failed");
     // What the broker throws where JetStream fails says whether that was a time-out or known at once, as while it is disconnected.
     const isUnavailable = error instanceof Error && typeof (error as { timeout?: unknown }).timeout === "boolean";

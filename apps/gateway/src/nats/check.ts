@@ -23,6 +23,9 @@ export interface Checked extends Omit<InspectOptions, "domain"> {
 /** Since this version JetStream removes what was consumed without losing anything on the way. */
 const RECOMMENDED = "2.15.1";
 
+/** A gateway cannot start without room for its leases. */
+const LEASE_BYTES = 1_024;
+
 /** Notes what it finds; resolves to whether there is a broker already. */
 export async function checkNats(connection: NatsConnection, checked: Checked, note: Note): Promise<boolean> {
   checkServer(connection, checked, note);
@@ -47,7 +50,7 @@ function checkServer({ info }: NatsConnection, { nats }: Checked, note: Note): v
 /** Where a gateway writes, with requests that change nothing, and what it subscribes to. */
 async function checkPermissions(
   connection: NatsConnection,
-  { bucket, stream, nats }: Checked,
+  { bucket, stream, nats, hasServiceBus }: Checked,
   note: Note,
 ): Promise<void> {
   const block = headers();
@@ -60,7 +63,8 @@ async function checkPermissions(
     `${api}.STREAM.INFO.${stream}`,
     `$JS.ACK.${stream}.$check.1.1.1.0.0`,
     "$JS.FC.$check",
-    `$KV.${bucket}.$check`,
+    `${nats.domain === undefined ? "" : `${api}.`}$KV.${bucket}.$check`,
+    ...(hasServiceBus === true ? ["amqp-sb.$check"] : []),
     "_AMQP.$check",
     ...(isClustered ? ["$SYS.REQ.ACCOUNT.PING.STATZ"] : []),
   ];
@@ -73,7 +77,7 @@ async function checkPermissions(
       if (isDenied(error)) denied.push(`publish to ${subject.replace("$check", ">")}`);
     }),
   );
-  for (const subject of ["_AMQP.>", "$JS.EVENT.ADVISORY.>"]) {
+  for (const subject of ["_AMQP.>", "$JS.EVENT.ADVISORY.>", ...(hasServiceBus === true ? ["amqp-sb-changed"] : [])]) {
     const subscription = connection.subscribe(subject, {
       callback: (error) => {
         if (error !== null) denied.push(`subscribe to ${subject}`);
@@ -94,9 +98,22 @@ function isDenied(error: unknown): boolean {
 async function checkStreams(connection: NatsConnection, checked: Checked, note: Note): Promise<boolean> {
   const { nats, bucket } = checked;
   const manager = await jetstreamManager(connection, nats.domain === undefined ? {} : { domain: nats.domain });
-  const { storage, limits, streams } = await manager.getAccountInfo();
+  const info = await manager.getAccountInfo();
+  const { storage, limits, streams } = info.tiers?.[`R${checked.replicas ?? 1}` as "R1"] ?? info;
   const most = limits.max_storage > 0 ? ` of ${size(limits.max_storage)}` : "";
   note("ok", "JetStream", `${streams} streams, ${size(storage)}${most} stored on disk`);
+  if (limits.max_consumers > 0)
+    note(
+      "warning",
+      "JetStream",
+      `max_consumers of the account allows ${limits.max_consumers} queues, and as many Service Bus receivers of different entities or sessions`,
+    );
+  // A tier's limit is for one replica.
+  const capacity = limits.max_storage * (info.tiers === undefined ? 1 : (checked.replicas ?? 1));
+  if (capacity > 0 && storage > 0.7 * capacity) {
+    const state = capacity - storage < LEASE_BYTES ? "failed" : "warning";
+    note(state, "JetStream", "the account's storage is nearly full: consume messages, or raise its max_file");
+  }
   const reports = await inspectStorage(connection, { ...checked, domain: nats.domain });
   for (const { stream: name, exists, refusal, warnings } of reports) {
     const isBucket = name === `KV_${bucket}`;
@@ -121,7 +138,12 @@ function noteUsage(
   const { config, state } = info;
   const limit = config.max_bytes > 0 ? ` of ${size(config.max_bytes)}` : ", without a limit";
   note("ok", `${state.messages} ${isBucket ? "records" : `messages, ${size(state.bytes)}${limit}`}, ${copies(info)}`);
-  if (config.max_bytes > 0 && state.bytes > 0.9 * config.max_bytes)
+  if (config.max_consumers > 0 && state.consumer_count >= 0.9 * config.max_consumers)
+    note(
+      "warning",
+      `has ${state.consumer_count} of ${config.max_consumers} consumers: raise max_consumers of the account`,
+    );
+  if (config.max_bytes > 0 && state.bytes > 0.85 * config.max_bytes)
     note(
       "warning",
       "is nearly full, and refuses writes then: consume messages, or raise its max_bytes (AMQP_STREAM_MAX_BYTES for the message stream)",

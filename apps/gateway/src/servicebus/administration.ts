@@ -8,12 +8,14 @@
  *
  * Used by http/endpoint.ts.
  */
+
 import type { IncomingMessage, ServerResponse } from "node:http";
 import {
   type AdministeredEntity,
   AdministrationError,
   type AdministrationFailure,
   type EntityKind,
+  limitIn,
   type Properties,
   type RuleDescription,
   type ServiceBusAdministration,
@@ -85,6 +87,11 @@ export class AdministrationApi {
       if (error instanceof AdministrationError) {
         const [failed, prefix] = STATUS[error.failure];
         return { status: failed, body: writeError(failed, `${prefix} ${error.message}`) };
+      }
+      const limit = limitIn(String(error));
+      if (limit !== undefined) {
+        const [failed, prefix] = STATUS["quota-exceeded"];
+        return { status: failed, body: writeError(failed, `${prefix} A limit of NATS is reached: ${limit}`) };
       }
       // Nearly always JetStream, which does not answer: clients try again.
       client.services.log.error({ peer: client.remote, url: message.url, err: error }, "administration failed");

@@ -9,6 +9,7 @@
  *      │            └─ an error: connection.close sent ─► closing ─ close-ok, or time up ─► closed
  *      └─ another protocol: answered with the header of this one ─► closed
  */
+
 import {
   CodecError,
   decodeMethod,
@@ -26,6 +27,7 @@ import type { PublishOutcome } from "../core/jetstream.ts";
 import type { Delivery } from "../core/message.ts";
 import type { Client, VirtualHost } from "../core/virtual-host.ts";
 import { free } from "../free.ts";
+import { toRefusal } from "../nats-limits.ts";
 import { isRefusal, type Refusal, refuse } from "../refusals.ts";
 import type { DeliveryGateOwner } from "../server/delivery-gate.ts";
 import { ReadPauses } from "../server/flow-control.ts";
@@ -44,7 +46,7 @@ import { Handshake, type HandshakeConnection, type Tuning } from "./handshake.ts
 import { Heartbeat } from "./heartbeat.ts";
 import { dispatch } from "./methods/table.ts";
 import { Outbox } from "./outbox.ts";
-import { type CloseReason, toCloseReason, toRefusal } from "./reply.ts";
+import { type CloseReason, toCloseReason } from "./reply.ts";
 
 const NOTHING: Buffer = Buffer.alloc(0);
 /** What a TLS handshake begins with: a record of type 22, version 3. */

@@ -6,8 +6,7 @@
  * class and method that were refused.
  */
 import { CodecError, METHODS, type MethodName, ReplyCode, truncateShortstr } from "@amqp/codec";
-import { isJetStreamFailure } from "../core/jetstream.ts";
-import { type Refusal, refuse } from "../refusals.ts";
+import type { Refusal } from "../refusals.ts";
 
 /** The fields of a channel.close or connection.close. */
 export interface CloseReason {
@@ -32,9 +31,4 @@ export function toCloseReason(cause: Refusal | CodecError, method?: MethodName, 
   const text = vhost === "/" ? cause.text : cause.text.replaceAll("in vhost '/'", () => `in vhost '${vhost}'`);
   const replyText = truncateShortstr(`${NAMES.get(cause.code) ?? cause.code} - ${text}`);
   return { replyCode: cause.code, replyText, classId: ids.classId, methodId: ids.methodId };
-}
-
-/** What was thrown, as a refusal: JetStream did not answer (the shape of core/jetstream.ts), or else it is a bug. */
-export function toRefusal(error: unknown): Refusal {
-  return refuse(isJetStreamFailure(error) ? "jetstream-silent" : "bug");
 }

@@ -2,6 +2,7 @@
 // It feeds the engine what the socket gives and answers its events. Who logs in, how many may, and what they may do is decided
 // where AMQP 0-9-1 asks too. When it ends, in whichever way, its links have given back what they held; then its exclusive
 // queues go, and the client is answered.
+
 import { createHash } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { fields, type Open, SaslCode, type Value } from "@amqp/codec10";
@@ -9,6 +10,7 @@ import { type CloseEvent, Engine, type Event, type SaslInitEvent } from "@amqp/e
 import type { Credentials } from "../auth/authenticator.ts";
 import type { Credit } from "../core/credit.ts";
 import type { Client, VirtualHost } from "../core/virtual-host.ts";
+import { toRefusal } from "../nats-limits.ts";
 import { type Refusal, refuse } from "../refusals.ts";
 import { ReadPauses } from "../server/flow-control.ts";
 import { certificateUser, Login, type LoginOwner } from "../server/login.ts";
@@ -20,7 +22,7 @@ import { atMostUntil } from "../util/at-most.ts";
 import { Deadline } from "../util/deadline.ts";
 import { attach } from "./attach.ts";
 import { describing } from "./description.ts";
-import { ofLink, toError, toRefusal } from "./errors.ts";
+import { ofLink, toError } from "./errors.ts";
 import { KeptSubscriptions } from "./kept-subscriptions.ts";
 import type { IncomingLink, LinkConnection, OutgoingLink, ResponseLink } from "./link-connection.ts";
 import type { ConnectionNodes, Nodes } from "./nodes.ts";

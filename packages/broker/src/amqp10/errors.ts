@@ -1,7 +1,6 @@
 // Refusals of the core as errors of AMQP 1.0: a condition and the sentence that names the remedy (AMQP 2.8.14).
 import { type ErrorCondition as Condition, ErrorCondition } from "@amqp/codec10";
 import { type ErrorInput, errorOf } from "@amqp/engine10";
-import { isJetStreamFailure } from "../core/jetstream.ts";
 import { type Refusal, type RefusalName, refuse } from "../refusals.ts";
 
 /** By the refusal's reply code of AMQP 0-9-1, where its name is not among {@link BY_NAME}. */
@@ -31,9 +30,4 @@ export function toError({ name, code, text }: Refusal): ErrorInput {
 export function ofLink({ condition, description = condition }: ErrorInput): Refusal {
   const name = condition === ErrorCondition.MESSAGE_SIZE_EXCEEDED ? "message-too-large" : "link-error";
   return { ...refuse(name), text: description };
-}
-
-/** What was thrown, as a refusal: JetStream did not answer, or else a bug. */
-export function toRefusal(error: unknown): Refusal {
-  return refuse(isJetStreamFailure(error) ? "jetstream-silent" : "bug");
 }

@@ -52,8 +52,13 @@ export interface BrokerOptions {
   readonly bucket?: string;
   /** Replicas of the streams and the bucket on a NATS cluster; 1 for new ones by default. Never lowered. */
   readonly replicas?: number;
-  /** Octets that the stream may take; unlimited by default. When it is full, publishes are refused; nothing is dropped. */
+  /**
+   * Bytes that the message stream may take, and the Service Bus stream again; by default the account's storage. Near the limit
+   * publishes are refused; nothing is dropped.
+   */
   readonly maxBytes?: number;
+  /** The store directory of a NATS server on this machine: publishes are refused before its disk is full. */
+  readonly storeDir?: string | undefined;
   /** How much of the stream is kept after every queue is done with it, for native readers that come later; none by default. */
   readonly keep?: Keep;
   /**
@@ -303,6 +308,8 @@ async function openServiceBus(
     virtualHost,
     stream: serviceBusStream(stream),
     owner: { stream, bucket },
+    maxBytes: options.maxBytes,
+    storeDir: options.storeDir,
     groupCommit,
     visits,
     natsTimeout,
@@ -390,6 +397,7 @@ export async function openStorage(
     bucket: bucketName,
     replicas,
     maxBytes,
+    storeDir: options.storeDir,
     domain,
     unconfirmed,
     natsTimeout,

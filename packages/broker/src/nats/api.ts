@@ -4,13 +4,17 @@
  * A read is repeated until its timeout. A write is repeated only if it was certainly not done. While a gateway boots nobody
  * holds a lease yet, so everything is repeated (`BootRequests`, `retryUnanswered`).
  */
+
 import type { LeaseCheck } from "@amqp/topology";
 import { errors, type Msg } from "@nats-io/nats-core";
 import { isJetStreamFailure, type JetStreamFailure } from "../core/jetstream.ts";
 import type { Log } from "../logger.ts";
+import { limitIn } from "../nats-limits.ts";
 import { retry } from "../util/retry.ts";
 import type { Connection, RequestConnection } from "./connection/connection.ts";
 import type { Latency } from "./latency.ts";
+import { isBehindLeaf, requestWithinPayload } from "./leaf.ts";
+import { ReplyWindow } from "./reply-window.ts";
 
 interface ApiReply {
   readonly cluster?: { readonly leader?: string };
@@ -39,6 +43,8 @@ export class Requests {
   readonly #options: RequestsOptions;
   /** Called when the connection goes down or comes up. */
   readonly #waiting: Set<() => void> = new Set();
+  readonly #messageReads: ReplyWindow = new ReplyWindow(() => this.#connection.client.info?.max_payload ?? 0);
+  #maxPullMessages: number = Number.POSITIVE_INFINITY;
 
   constructor(connection: RequestConnection, options: RequestsOptions) {
     this.#connection = connection;
@@ -51,8 +57,14 @@ export class Requests {
     return `${this.#prefix}.${verb}`;
   }
 
+  /** Replies cross a leaf node's link, and must not exceed `max_payload`. */
+  get isBehindLeaf(): boolean {
+    return isBehindLeaf(this.#connection.client, this.#options.domain);
+  }
+
   /** The connection's state changed. */
   changed(): void {
+    if (!this.#connection.isUp) this.#messageReads.disconnected();
     const waiting = [...this.#waiting];
     this.#waiting.clear();
     for (const wake of waiting) wake();
@@ -89,13 +101,27 @@ export class Requests {
 
   /** The messages that answer a pull request for up to `count`, in an inbox of their own; it does not wait for more. */
   async pull(verb: string, count: number): Promise<readonly Msg[]> {
+    const messages: Msg[] = [];
+    while (messages.length < count) {
+      const batch = Math.min(count - messages.length, this.#maxPullMessages);
+      const pulled = await this.#pullBatch(verb, batch);
+      for (const message of pulled) messages.push(message);
+      if (pulled.length < batch && batch <= this.#maxPullMessages) break;
+    }
+    return messages;
+  }
+
+  async #pullBatch(verb: string, count: number): Promise<readonly Msg[]> {
     const request = JSON.stringify({ batch: count, no_wait: true });
     const options = { strategy: "count", maxMessages: count, maxWait: FIRST_ATTEMPT_MS, noMux: true } as const;
     const messages: Msg[] = [];
     try {
       for await (const answer of await this.#connection.client.requestMany(this.subject(verb), request, options)) {
-        // A status: there are no more.
-        if (answer.reply === undefined || answer.reply === "") break;
+        if (answer.reply === undefined || answer.reply === "") {
+          // A status: there are no more, or the batch is too large.
+          this.#maxPullMessages = pullLimitOf(answer.headers?.description ?? "")?.messages ?? this.#maxPullMessages;
+          break;
+        }
         messages.push(answer);
       }
     } catch (error) {
@@ -120,7 +146,10 @@ export class Requests {
 
   async #once<T>(verb: string, body: object | undefined, deadline: number, leaseCheck?: LeaseCheck): Promise<T> {
     const payload = body === undefined ? "" : JSON.stringify(body);
-    const reply = await this.#send(this.subject(verb), payload, deadline, leaseCheck);
+    const send = (): Promise<string> => this.#send(this.subject(verb), payload, deadline, leaseCheck);
+    const sendInTime = (): Promise<string> =>
+      Date.now() <= deadline ? send() : Promise.reject(toBusError(verb, undefined));
+    const reply = await (verb.startsWith("STREAM.MSG.GET.") ? this.#messageReads.run(sendInTime) : send());
     try {
       return readReply<T>(verb, reply);
     } catch (error) {
@@ -142,7 +171,10 @@ export class Requests {
       const timeout = Math.max(1, deadline - Date.now());
       const began = performance.now();
       // Sent in the tick of the lease check.
-      const answer = this.#connection.request(subject, payload, { timeout, atOnce: leaseCheck !== undefined });
+      const answer = requestWithinPayload(this.#connection, subject, payload, {
+        timeout,
+        atOnce: leaseCheck !== undefined,
+      });
       const answered = await Promise.race([answer, lost]);
       this.#options.latency?.answered(began);
       return answered;
@@ -184,6 +216,26 @@ function readReply<T>(what: string, text: string): T {
     code: reply.error.err_code ?? reply.error.code,
     timeout: false,
   });
+}
+
+/** The most that a consumer allows in one pull request. */
+export interface PullLimits {
+  readonly messages?: number;
+  readonly bytes?: number;
+  readonly expiresMs?: number;
+}
+
+/** The limit that the status of a refused pull request names. */
+export function pullLimitOf(description: string): PullLimits | undefined {
+  const [, name, value, unit] = /^Exceeded MaxRequest(\w+) of ([\d.]+)(m?s)?$/.exec(description) ?? [];
+  if (name === "Batch") return { messages: Number(value) };
+  if (name === "MaxBytes") return { bytes: Number(value) };
+  return name === "Expires" ? { expiresMs: Math.floor(Number(value) * (unit === "s" ? 1_000 : 1)) } : undefined;
+}
+
+/** The number of messages that the refusal of an atomic batch names as the limit; infinite for any other text. */
+export function batchLimitOf(description: string): number {
+  return Number(/batch is too large: (\d+)/.exec(description)?.[1] ?? Number.POSITIVE_INFINITY);
 }
 
 /** Not done, and it may work in a moment. */
@@ -309,7 +361,7 @@ export const Code = {
  * other versions know it by its `name`.
  */
 export class JetStreamError extends Error implements JetStreamFailure {
-  override readonly name: string = "BusError";
+  override readonly name: string;
   /** JetStream's `err_code`; 503 if no server answers for the subject; 0 without an answer. */
   readonly code: number;
   readonly timeout: boolean;
@@ -319,6 +371,8 @@ export class JetStreamError extends Error implements JetStreamFailure {
     details: { readonly code: number; readonly timeout: boolean; readonly cause?: unknown },
   ) {
     super(message, details.cause === undefined ? undefined : { cause: details.cause });
+    // A replica repeats a call that failed with a BusError on the leader.
+    this.name = limitIn(message) === undefined ? "BusError" : "LimitReached";
     this.code = details.code;
     this.timeout = details.timeout;
   }
@@ -367,5 +421,7 @@ export function toBootError(what: string, error: unknown): Error {
   if (hasCode(error, Code.storageResources, Code.insufficientResources, Code.accountResources)) {
     return new BootError(`${what}: ${error.message}; give JetStream more storage or lower AMQP_STREAM_MAX_BYTES`);
   }
+  const limit = limitIn(error.message);
+  if (limit !== undefined) return new BootError(`${what}: raise ${limit}`);
   return new BootError(`${what}: ${error.message} (${error.code}); correct AMQP_STREAM_REPLICAS or JetStream's limits`);
 }

@@ -9,7 +9,7 @@ import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Publication, PublishOutcome } from "../core/jetstream.ts";
 import type { Log } from "../logger.ts";
-import { Code, isLeaderless } from "./api.ts";
+import { batchLimitOf, Code, isLeaderless, JetStreamError } from "./api.ts";
 import type { Connection } from "./connection/connection.ts";
 import { PropsHeader } from "./message.ts";
 import { isFull } from "./publisher.ts";
@@ -58,6 +58,7 @@ export class Batches {
     this.#options = options;
   }
 
+  /** @throws JetStreamError if the server allows no batch of that many messages */
   async publish(messages: readonly Publication[]): Promise<PublishOutcome | "late"> {
     const { timeout } = this.#options;
     const id = randomBytes(12).toString("base64url");
@@ -103,6 +104,7 @@ export class Batches {
       if (isNew && connection.guard?.mayConfirm(ack.seq, messages.length, known) === false) return "unknown";
       return this.#read(ack, messages);
     } catch (error) {
+      if (error instanceof JetStreamError) throw error;
       if (messages.some(({ subject }) => this.#denied.has(subject))) return "denied";
       log.debug({ err: error }, "a batch of publishes was not answered; asking again");
       return "silent";
@@ -117,6 +119,8 @@ export class Batches {
     if (cause === Code.batchDuplicate) return "stored";
     if (cause === Code.wrongSequence || cause === Code.wrongSequenceNow) return "late";
     if (isLeaderless(cause) || AGAIN.has(cause) || description.includes(TOO_MANY)) return "again";
+    if (Number.isFinite(batchLimitOf(description)))
+      throw new JetStreamError(description, { code: cause, timeout: false });
     if (isFull(cause, description)) {
       this.#options.full(messages.reduce((sum, { body }) => body.reduce((all, { length }) => all + length, sum), 0));
       return "full";

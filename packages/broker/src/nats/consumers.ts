@@ -160,7 +160,9 @@ export class Consumers {
    */
   async durable(): Promise<readonly ConsumerState[]> {
     const all = await this.names();
-    const listed = this.#isClustered() ? new Map<string, ConsumerInfo>() : await this.#listStates();
+    // A page of states can exceed the payload limit of a leaf node.
+    const listed =
+      this.#isClustered() || this.#requests.isBehindLeaf ? new Map<string, ConsumerInfo>() : await this.#listStates();
     const names = all.filter((name) => !listed.has(name));
     const states = [...listed.values()].filter(({ config }) => config.durable_name !== undefined).map(toState);
     let next = 0;

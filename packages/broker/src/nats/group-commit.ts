@@ -17,7 +17,7 @@ const BATCH_MIN_MESSAGES = 16;
 const BATCH_MAX_MESSAGES = 500;
 const BATCH_MAX_BYTES: number = 4 * 1024 * 1024;
 /** An upper bound for the headers that make a message part of a batch. */
-const BATCH_HEADER_BYTES = 100;
+export const BATCH_HEADER_BYTES = 100;
 /** No batches for this long after one failed: a full stream or a missing permission would fail the next one too. */
 const FAILURE_COOLDOWN_MS = 1_000;
 
@@ -38,6 +38,7 @@ export class GroupCommit {
   /** The number of the publish whose answer ends the group. */
   #last = 0;
   #singlesUntil = 0;
+  #maxMessages: number = BATCH_MAX_MESSAGES;
   #isScheduled: boolean = false;
 
   constructor(options: GroupCommitOptions) {
@@ -73,6 +74,11 @@ export class GroupCommit {
     return batch;
   }
 
+  /** Keeps later batches within the server's limit. */
+  limitTo(messages: number): void {
+    this.#maxMessages = Math.min(this.#maxMessages, messages);
+  }
+
   /** A batch failed: sends these publishes of it singly, so that each gets its own answer. */
   fallBack(publishes: readonly Publish[]): void {
     this.#singlesUntil = performance.now() + FAILURE_COOLDOWN_MS;
@@ -104,7 +110,7 @@ export class GroupCommit {
     const { maxPayload } = this.#options.link;
     let [count, bytes] = [0, 0];
     for (const each of this.#waiting) {
-      if (typeof each === "function" || count === BATCH_MAX_MESSAGES || bytes >= BATCH_MAX_BYTES) break;
+      if (typeof each === "function" || count === this.#maxMessages || bytes >= BATCH_MAX_BYTES) break;
       if (each.size + BATCH_HEADER_BYTES > maxPayload || each.head.length + BATCH_HEADER_BYTES > HEADER_LIMIT) break;
       count++;
       bytes += each.size;

@@ -6,6 +6,8 @@ import type { Outgoing } from "./connection/wire.ts";
 export interface Publish extends Outgoing {
   readonly sink: PublishSink;
   readonly tag: number;
+  /** A dead letter, which may use the reserve of a full stream. */
+  readonly usesReserve?: boolean;
   /** Of the last time it was sent. */
   number: number;
   /** The highest stream sequence known when it was sent: it must be stored above that. */
@@ -26,6 +28,7 @@ export class InFlight {
   #oldest = 1;
   #count = 0;
   #octets = 0;
+  #subjectBytes = 0;
 
   constructor(windowOctets: number = WINDOW_OCTETS) {
     this.#windowOctets = windowOctets;
@@ -33,6 +36,11 @@ export class InFlight {
 
   get count(): number {
     return this.#count;
+  }
+
+  /** Of subjects, headers and bodies. */
+  get bytes(): number {
+    return this.#octets + this.#subjectBytes;
   }
 
   /** The number that the next one gets. */
@@ -56,6 +64,7 @@ export class InFlight {
     this.#ring[number % RING] = publish;
     this.#count++;
     this.#octets += publish.size;
+    this.#subjectBytes += publish.subject.length;
     return number;
   }
 
@@ -69,6 +78,7 @@ export class InFlight {
     this.#ring[publish.number % RING] = undefined;
     this.#count--;
     this.#octets -= publish.size;
+    this.#subjectBytes -= publish.subject.length;
   }
 
   /** The first unanswered publish to that subject. */

@@ -5,6 +5,7 @@
  * Publishes have a connection of their own. Deliveries, acknowledgements and API requests share the other one: a request
  * must not overtake an acknowledgement, and a client that reads slowly may cost that connection.
  */
+
 import { setTimeout as sleep } from "node:timers/promises";
 import type { LeaseCheck, ServerRun } from "@amqp/topology";
 import type {
@@ -37,7 +38,9 @@ import { Elections } from "./cluster.ts";
 import { Connections, type ConnectionUse, type NatsConnections } from "./connection/connection.ts";
 import type { RequestOptions } from "./connection/reply-inbox.ts";
 import { Consumers } from "./consumers.ts";
+import { BATCH_HEADER_BYTES } from "./group-commit.ts";
 import type { Latencies } from "./latency.ts";
+import { requestWithinPayload } from "./leaf.ts";
 import { base64Length, HEADER_LIMIT, HEADER_OVERHEAD } from "./message.ts";
 import { provisionDeployment } from "./provision/deployment.ts";
 import { StreamGuard } from "./provision/guard.ts";
@@ -47,18 +50,17 @@ import { Pulls } from "./pull.ts";
 import type { RollbackGuard } from "./rollback.ts";
 import { TrimCalls } from "./rpc.ts";
 import { askServers, checkServer } from "./servers.ts";
+import { RECORD_BYTES, type SpaceWriter, StreamSpace } from "./space.ts";
 import {
   messageAbove,
   nextAbove,
   publishedAt,
   purgeBelow,
   purgeTo,
-  readFreeSpace,
   readStreamState,
   readSubjects,
   removeMessages,
   StreamInfoCache,
-  StreamSpace,
   streamExists,
 } from "./stream.ts";
 import { watchPublishes } from "./watch.ts";
@@ -74,12 +76,14 @@ export interface JetStreamOptions extends NatsConnections {
   /** Undefined: 1 for a new stream; an existing one keeps its number. */
   readonly replicas?: number | undefined;
   readonly maxBytes?: number | undefined;
+  /** The store directory of a NATS server on this machine. */
+  readonly storeDir?: string | undefined;
   /** Neither creates nor changes the stream: it fails if there is none. */
   readonly visits?: boolean | undefined;
   /** Nothing is provisioned unless the Service Bus stream is usable too. */
   readonly hasServiceBus?: boolean | undefined;
   /** For a login that does not open the stream itself: the instance that did. */
-  readonly guardedBy?: Pick<NatsJetStream, "refusesPublishes" | "publish">;
+  readonly guardedBy?: NatsJetStream;
   /** Sends waiting publishes as atomic batches. */
   readonly groupCommit?: boolean | undefined;
   /** JetStream domain. */
@@ -138,6 +142,8 @@ export class NatsJetStream implements JetStream, TrimmedStream {
   readonly #acks: Acks;
   readonly #consumers: Consumers;
   readonly #space: StreamSpace;
+  readonly #spaceWriter: SpaceWriter;
+  #pendingBatchBytes = 0;
   readonly #elections: Elections;
   readonly #infoCache: StreamInfoCache;
   #trimCalls: TrimCalls | undefined;
@@ -176,14 +182,20 @@ export class NatsJetStream implements JetStream, TrimmedStream {
     // On the connection of the acknowledgements, to be processed after them, whichever connection has the other
     // requests.
     this.#deliveryRequests = api === delivering ? this.#requests : new Requests(delivering, requesting);
-    this.#space = new StreamSpace({
-      read: () => readFreeSpace(this.#requests, stream),
-      full: (full) => listener.full(full),
-      log,
-    });
+    const { guardedBy, storeDir } = options;
+    this.#space =
+      guardedBy === undefined ? new StreamSpace({ requests: this.#requests, stream, storeDir, log }) : guardedBy.#space;
+    this.#spaceWriter = {
+      pendingBytes: () => this.#publisher.pendingBytes + this.#pendingBatchBytes,
+      retry: () => this.#publisher.retry(),
+      full: (isFull) => listener.full(isFull),
+    };
+    this.#space.writers.add(this.#spaceWriter);
+    if (this.#space.isFull) listener.full(true);
     this.#publisher = new Publisher({
       windowOctets: options.unconfirmed,
       link: publishing,
+      space: this.#space,
       groupCommit: options.groupCommit,
       refuses: () => this.refusesPublishes,
       listener: {
@@ -227,7 +239,7 @@ export class NatsJetStream implements JetStream, TrimmedStream {
       const known = options.rollback?.highest ?? 0;
       const state = await readStreamState(this.#requests, stream);
       await options.rollback?.sawEnd(state.lastSequence, known);
-      return state;
+      return { ...state, maxBytes: this.#space.effectiveLimit(state) };
     });
     this.#elections = new Elections({
       connection: api.client,
@@ -248,11 +260,13 @@ export class NatsJetStream implements JetStream, TrimmedStream {
     this.#streamGuard = new StreamGuard(messageSpec(deployment), messages, guarding);
     this.#bucketGuard = new StreamGuard(topologySpec(deployment), topology, guarding);
     this.#trimCalls = new TrimCalls(this.#connections.api, bucket, listener);
+    await this.#space.read();
   }
 
   /** Ends every pull. Does not wait for publishes in flight; the caller closes the connections. */
   async close(): Promise<void> {
-    this.#space.close();
+    this.#space.writers.delete(this.#spaceWriter);
+    if (this.#options.guardedBy === undefined) this.#space.close();
     this.#streamGuard?.close();
     this.#bucketGuard?.close();
     this.#elections.close();
@@ -283,7 +297,7 @@ export class NatsJetStream implements JetStream, TrimmedStream {
 
   /** A request on the publishing connection, for others that use it too. */
   request(subject: string, payload: string | Uint8Array, options: RequestOptions): Promise<string> {
-    return this.#connections.publishing.request(subject, payload, options);
+    return requestWithinPayload(this.#connections.publishing, subject, payload, options);
   }
 
   get isConnected(): boolean {
@@ -312,10 +326,31 @@ export class NatsJetStream implements JetStream, TrimmedStream {
     guardedBy.publish(subject, properties, body, { published }, tag, format, routed);
   }
 
-  publishAll(messages: readonly Publication[]): Promise<PublishOutcome | "late"> {
-    return this.#publisher.inOrder(async () =>
-      this.refusesPublishes ? "refused" : await this.#batches.publish(messages),
-    );
+  async publishAll(messages: readonly Publication[]): Promise<PublishOutcome | "late"> {
+    let bytes = 0;
+    for (const { subject, properties, body } of messages) {
+      bytes += RECORD_BYTES + BATCH_HEADER_BYTES + subject.length + base64Length(properties.length);
+      for (const piece of body) bytes += piece.length;
+    }
+    // A transaction that only acknowledges stores nothing but records, and drains its queues.
+    const usesReserve = messages.every(({ first }) => first === true);
+    for (;;) {
+      const admission =
+        this.#publisher.awaitsAdmission && this.#space.writers.has(this.#spaceWriter)
+          ? "wait"
+          : this.#space.admit(bytes, usesReserve);
+      if (admission === "full") return "full";
+      if (admission === "admitted") break;
+      await this.#space.read();
+    }
+    this.#pendingBatchBytes += bytes;
+    try {
+      return await this.#publisher.inOrder(async () =>
+        this.refusesPublishes ? "refused" : await this.#batches.publish(messages),
+      );
+    } finally {
+      this.#pendingBatchBytes -= bytes;
+    }
   }
 
   openPull(queue: string, sink: PullSink): Pull {

@@ -62,7 +62,9 @@ let latest: { readonly block: Buffer; readonly properties: Properties; readonly 
 export function toPulledMessage(frame: Frame, log: Log): PulledMessage | undefined {
   const known = frame.inReply(readAckSubject);
   if (known === undefined) return undefined;
-  const { reply: token, subject, body } = frame;
+  const { reply, subject, body } = frame;
+  // Servers accept both forms, and permissions are documented for the short one.
+  const token = known.isV2 ? `$JS.ACK.${reply.split(".").slice(4, 11).join(".")}` : reply;
   if (frame.hasHead(latest.block))
     return new Delivered(subject, latest.properties, latest.format, body, token, known, undefined);
   const { head } = frame;
@@ -89,10 +91,12 @@ export interface AckFacts {
   deliverySequence: number;
   /** Milliseconds since the epoch. */
   time: number;
+  /** It is the long form, with domain and account. */
+  isV2: boolean;
 }
 
 /** One object for all: what {@link readAckSubject} returns holds until its next call. */
-const facts: AckFacts = { attempts: 0, sequence: 0, deliverySequence: 0, time: 0 };
+const facts: AckFacts = { attempts: 0, sequence: 0, deliverySequence: 0, time: 0, isV2: false };
 
 /** Reads an ack subject in these octets; undefined if it is none. As a string it takes three times as long. */
 export function readAckSubject(octets: Uint8Array, start: number, end: number): AckFacts | undefined {
@@ -106,6 +110,7 @@ export function readAckSubject(octets: Uint8Array, start: number, end: number): 
   const sequence = endOfToken(octets, attempts + 1, end);
   const deliverySequence = endOfToken(octets, sequence + 1, end);
   const time = endOfToken(octets, deliverySequence + 1, end);
+  facts.isV2 = tokens > 9;
   facts.attempts = toNumber(octets, at, attempts);
   facts.sequence = toNumber(octets, attempts + 1, sequence);
   facts.deliverySequence = toNumber(octets, sequence + 1, deliverySequence);

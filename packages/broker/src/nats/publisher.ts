@@ -10,13 +10,14 @@
  * When the connection is lost, everything in flight is answered `unknown`. 503 (no leader) and 429 (too many requests) mean
  * "not stored": those are sent again in their order, one first as a probe.
  */
+
 import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
 import type { PublishOutcome, PublishSink, Routed } from "../core/jetstream.ts";
 import type { MessageFormat, Properties } from "../core/message.ts";
 import type { Log } from "../logger.ts";
 import { Fifo } from "../util/fifo.ts";
-import { Code, isLeaderless } from "./api.ts";
+import { batchLimitOf, Code, isLeaderless } from "./api.ts";
 import type { Connection } from "./connection/connection.ts";
 import { type Frame, readStatus } from "./connection/frame.ts";
 import type { WireSubscription } from "./connection/wire.ts";
@@ -24,6 +25,7 @@ import { GroupCommit } from "./group-commit.ts";
 import { InFlight, type Publish } from "./in-flight.ts";
 import type { Latency } from "./latency.ts";
 import { PropsHeader } from "./message.ts";
+import { RECORD_BYTES, type StreamSpace } from "./space.ts";
 
 /** There is capacity again below this part of the window. */
 const AGAIN = 0.75;
@@ -52,6 +54,8 @@ export interface PublisherOptions {
   readonly groupCommit?: boolean | undefined;
   /** Asked before each publish is sent; true: it is answered `refused` instead. */
   readonly refuses?: () => boolean;
+  /** Admits each publish. Its readings must be followed by {@link Publisher.retry}. */
+  readonly space?: Pick<StreamSpace, "admit">;
   readonly log: Log;
   readonly latency?: Latency | undefined;
 }
@@ -104,6 +108,21 @@ export class Publisher {
     return this.#hasCapacity;
   }
 
+  /** The storage that the publishes in flight will take. */
+  get pendingBytes(): number {
+    return this.#inFlight.bytes + this.#inFlight.count * RECORD_BYTES;
+  }
+
+  /** Publishes are held only because they have not been admitted yet. */
+  get awaitsAdmission(): boolean {
+    return this.#held.length > 0 && this.#maySend();
+  }
+
+  /** Sends the publishes that waited for their admission. */
+  retry(): void {
+    this.#flush();
+  }
+
   publish(
     subject: string,
     properties: Properties,
@@ -113,19 +132,26 @@ export class Publisher {
     format?: MessageFormat,
     routed?: Routed,
   ): void {
-    this.publishBlock(subject, this.#header.block(properties, format, routed), body, sink, tag);
+    this.publishBlock(subject, this.#header.block(properties, format, routed), body, sink, tag, routed?.isDeadLetter);
   }
 
   /** As {@link publish}, with any headers: an encoded block that the publisher may use for several messages. */
-  publishBlock(subject: string, head: Uint8Array, body: readonly Uint8Array[], sink: PublishSink, tag: number): void {
+  publishBlock(
+    subject: string,
+    head: Uint8Array,
+    body: readonly Uint8Array[],
+    sink: PublishSink,
+    tag: number,
+    usesReserve: boolean = false,
+  ): void {
     let size = head.length;
     for (const piece of body) size += piece.length;
-    const publish: Publish = { subject, head, body, size, sink, tag, number: 0, floor: 0 };
-    if (this.#held.length > 0 || !this.#maySend()) {
+    const publish: Publish = { subject, head, body, size, sink, tag, usesReserve, number: 0, floor: 0 };
+    if (this.#held.length > 0 || !this.#maySend() || !this.#admit(publish)) {
       this.#held.push(publish);
       this.#hasCapacity = false;
       if (this.#state === "stalled") this.#scheduleProbe();
-    } else this.#send(publish);
+    }
   }
 
   /** Calls `send`, which writes to the same connection, without overtaking publishes that wait for their group. */
@@ -177,7 +203,15 @@ export class Publisher {
     return this.#state === "flowing" && this.#inFlight.free;
   }
 
-  #send(publish: Publish): void {
+  /** Sends or refuses the publish; false if it has to wait. */
+  #admit(publish: Publish): boolean {
+    const bytes = publish.size + publish.subject.length + RECORD_BYTES;
+    const admission = this.#options.space?.admit(bytes, publish.usesReserve === true);
+    if (admission !== "wait") this.#send(publish, admission === "full");
+    return admission !== "wait";
+  }
+
+  #send(publish: Publish, isFull: boolean = false): void {
     const number = this.#inFlight.add(publish);
     publish.floor = this.#options.link.guard?.highest ?? 0;
     if (this.#inFlight.isFull()) this.#hasCapacity = false;
@@ -186,6 +220,7 @@ export class Publisher {
       this.#timedAt = performance.now();
     }
     if (this.#options.refuses?.() === true) queueMicrotask(() => this.#settled(publish, number, "refused"));
+    else if (isFull) queueMicrotask(() => this.#settled(publish, number, "full"));
     else if (this.#groups === undefined) this.#sendSingle(publish);
     else this.#groups.add(publish);
   }
@@ -225,6 +260,7 @@ export class Publisher {
   #batchFailed(batch: readonly Publish[], message: Frame): void {
     const { code, text } = readError(message);
     this.#options.log.debug({}, `a batch of ${batch.length} publishes failed: ${readRefusal(message).text}`);
+    this.#groups?.limitTo(batchLimitOf(text));
     // The server checks the stream's limits before it writes a batch, but can run out of storage at its last message.
     // Repeating the batch would then duplicate the others.
     const mayBeStored = code === Code.storeFailed ? !isFull(code, text) : isFull(code, text);
@@ -331,7 +367,7 @@ export class Publisher {
   }
 
   #flush(): void {
-    while (this.#held.length > 0 && this.#maySend()) this.#send(this.#held.shift() as Publish);
+    while (this.#held.length > 0 && this.#maySend() && this.#admit(this.#held.peek() as Publish)) this.#held.shift();
     if (this.#hasCapacity || this.#state !== "flowing" || this.#held.length > 0) return;
     if (this.#inFlight.isFull(AGAIN)) return;
     this.#hasCapacity = true;

@@ -6,10 +6,12 @@
  * closes a connection as too slow. Half of it is shared evenly, so that thousands of idle queues each have a
  * share; the rest goes to queues that receive messages.
  */
+
 import { Buffer } from "node:buffer";
 import type { PulledMessage } from "../core/jetstream.ts";
 import type { Log } from "../logger.ts";
 import { Fifo } from "../util/fifo.ts";
+import { type PullLimits, pullLimitOf } from "./api.ts";
 import type { Connection } from "./connection/connection.ts";
 import { type Frame, readHeader, readStatus } from "./connection/frame.ts";
 import type { WireSubscription } from "./connection/wire.ts";
@@ -18,11 +20,14 @@ import { toPulledMessage } from "./message.ts";
 
 /**
  * How a request ended. `done`: every message came. `narrow`: the next message does not fit the octets left. `busy`:
- * nothing for a no-wait request, but other pulls wait, so it says little. The others as in `PullSink.ended`.
+ * nothing for a no-wait request, but other pulls wait, so it says little. `limited`: it exceeded a limit of
+ * the consumer. The others as in `PullSink.ended`.
  */
-export type RequestEnd = "done" | "narrow" | "busy" | "empty" | "expired" | "gone" | "absent" | "lost";
+export type RequestEnd = "done" | "limited" | "narrow" | "busy" | "empty" | "expired" | "gone" | "absent" | "lost";
 
 export interface RequestOwner {
+  /** The limits of the consumer, as far as refused requests have shown them. */
+  readonly limits: PullLimits;
   arrived(message: PulledMessage, octets: number): void;
   ended(ask: PullRequest, end: RequestEnd): void;
 }
@@ -48,6 +53,8 @@ export class PullRequest {
   large: boolean = false;
   /** Octets left, while it has any. */
   #left = 0;
+  /** Bytes of the budget that the consumer's limit kept it from requesting. */
+  #surplus = 0;
   #holds: boolean = false;
   /** How it ends when all but `missing` messages have arrived. */
   #ending: { readonly end: RequestEnd; readonly missing: number } | undefined;
@@ -75,13 +82,16 @@ export class PullRequest {
     this.#holds = true;
     this.large = large;
     this.wait = wait;
-    const { expires } = this.#context;
+    const { expiresMs: expires = this.#context.expires, bytes: maxBytes = octets } = this.#owner.limits;
     const now = performance.now();
     this.#deadline = now + expires + SLACK_MS;
     const isWaiting = wait && !large;
     this.#began = isWaiting ? 0 : now;
     const until = isWaiting ? `"expires":${expires}000000` : '"no_wait":true';
-    const request = Buffer.from(`{"batch":${count},${until},"max_bytes":${octets}}`);
+    // A single message of any size needs no byte limit, and may exceed that of the consumer.
+    const bytes = large && octets > maxBytes ? 0 : Math.min(octets, maxBytes);
+    this.#surplus = bytes === 0 ? 0 : octets - bytes;
+    const request = Buffer.from(`{"batch":${count},${until},"max_bytes":${bytes}}`);
     this.#context.connection.wire.publish(subject, this.#inbox, request);
   }
 
@@ -138,13 +148,15 @@ export class PullRequest {
     if (this.outstanding === 0) this.#end("done");
     else if (this.#ending !== undefined && this.outstanding <= this.#ending.missing) this.#end(this.#ending.end);
     // The server ends a request without a status if its octets are used up exactly.
-    else if (this.#left === 0) this.#end("narrow");
+    else if (this.#left <= this.#surplus) this.#end("narrow");
   }
 
   #status(message: Frame): void {
     if (this.outstanding === 0) return;
     const { code, description } = readStatus(message.head);
-    const end = toEnd(code, description);
+    const limit = pullLimitOf(description);
+    Object.assign(this.#owner.limits, limit);
+    const end = limit === undefined ? toEnd(code, description) : "limited";
     if (end === undefined) return;
     if (end === "lost") this.#context.log.debug({}, `a pull ended: ${code} ${description}`);
     // A replicated server holds messages back until a quorum has them, but not this status: more may be on their way.
@@ -205,16 +217,16 @@ export class PullBudget {
   readonly #waiting: Fifo<BudgetWaiter> = new Fifo();
   readonly #waitingLarge: Fifo<BudgetWaiter> = new Fifo();
   #free: number = PULL_OCTETS;
-  #freeLarge: number;
+  #grantedLarge = 0;
   #largest: number;
+  /** The part of the budget that is used: less than 1 for a server with a low `max_pending`. */
+  scale: number = 1;
   /** How many pulls share it. */
   pulls = 0;
 
   /** `largest`: octets of the largest message with its subjects and headers. */
   constructor(largest: number) {
     this.#largest = largest;
-    // At least one of the largest messages must fit.
-    this.#freeLarge = Math.max(LARGE_OCTETS, largest);
   }
 
   get largest(): number {
@@ -224,6 +236,11 @@ export class PullBudget {
   /** Octets not given out. */
   get free(): number {
     return this.#free;
+  }
+
+  /** The most bytes that the open requests can bring. */
+  get granted(): number {
+    return PULL_OCTETS - this.#free + this.#grantedLarge;
   }
 
   /** Gives a share, now or later. */
@@ -245,7 +262,7 @@ export class PullBudget {
   }
 
   giveBackLargest(): void {
-    this.#freeLarge += this.#largest;
+    this.#grantedLarge -= this.#largest;
     this.#dealLarge();
   }
 
@@ -260,17 +277,21 @@ export class PullBudget {
   }
 
   #share(appetite: number): number {
-    const even = Math.min(FIRST_SHARE, Math.floor(PULL_OCTETS / 2 / Math.max(1, this.pulls)));
-    const wanted = appetite > even ? Math.min(appetite, MOST_SHARE, Math.max(even, this.#free >> 2)) : even;
+    const total = PULL_OCTETS * this.scale;
+    const free = this.#free - (PULL_OCTETS - total);
+    const even = Math.min(FIRST_SHARE, Math.floor(total / 2 / Math.max(1, this.pulls)));
+    const wanted = appetite > even ? Math.min(appetite, MOST_SHARE, Math.max(even, free >> 2)) : even;
     return Math.min(this.#free, Math.max(LEAST_SHARE, wanted));
   }
 
   #dealLarge(): void {
-    while (this.#waitingLarge.length > 0 && this.#freeLarge >= this.#largest) {
+    // At least one of the largest messages must fit.
+    const reserve = Math.max(LARGE_OCTETS * this.scale, this.#largest);
+    while (this.#waitingLarge.length > 0 && this.#grantedLarge + this.#largest <= reserve) {
       const waiter = this.#waitingLarge.shift();
       if (waiter === undefined) return;
-      this.#freeLarge -= this.#largest;
-      if (!waiter.granted(this.#largest)) this.#freeLarge += this.#largest;
+      this.#grantedLarge += this.#largest;
+      if (!waiter.granted(this.#largest)) this.#grantedLarge -= this.#largest;
     }
   }
 }
@@ -285,6 +306,7 @@ const DECAY = 1 / 256;
 const NUMBERS = 64;
 
 export class MessageSizes {
+  readonly limits: PullLimits = {};
   #octets: number = ASSUMED;
   #seen = false;
   /** The next message is larger than this: it did not fit a request of that size. */
@@ -321,7 +343,8 @@ export class MessageSizes {
 
   /** How many messages to request with so many octets. */
   fitting(octets: number): number {
-    return Math.max(1, Math.floor(octets / this.#octets));
+    const { bytes = octets, messages = Number.POSITIVE_INFINITY } = this.limits;
+    return Math.max(1, Math.min(messages, Math.floor(Math.min(octets, bytes) / this.#octets)));
   }
 }
 

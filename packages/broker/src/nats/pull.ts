@@ -4,9 +4,11 @@
  * All that is asked for in one tick is one request. While one is open, the next is sent when at least as much is wanted as
  * is still expected, so a busy queue has two in turn, and a little credit at a time does not make one request a message.
  */
+
 import { createInbox } from "@nats-io/nats-core";
 import type { Pull, PulledMessage, PullSink } from "../core/jetstream.ts";
 import type { Log } from "../logger.ts";
+import type { PullLimits } from "./api.ts";
 import type { Connection } from "./connection/connection.ts";
 import type { Latency } from "./latency.ts";
 import {
@@ -35,7 +37,17 @@ export interface PullsOptions {
 /** Octets of a message's subject, ack subject and headers beyond its payload. */
 const LARGEST_SLACK: number = 16 * 1024;
 
+const BUDGET_REDUCTION = 4;
+const MIN_BUDGET_SCALE: number = 1 / 256;
+const BUDGET_RESTORE_MS = 600_000;
+/** A single disconnect, as in a rolling restart, reduces nothing. */
+const REPEATED_DISCONNECT_MS = 30_000;
+
 export class Pulls {
+  /** The server's id, if the connection was lost while pulls could have exceeded its `max_pending`. */
+  #overrunServer: string | undefined;
+  #reducedAt = 0;
+  #disconnectedAt: number = Number.NEGATIVE_INFINITY;
   readonly #context: PullContext;
   readonly #pulls: Set<NatsPull> = new Set();
   /** Kept between a queue's pulls, until {@link forget}. */
@@ -61,6 +73,7 @@ export class Pulls {
     this.#tick = setInterval(() => {
       const now = performance.now();
       for (const pull of this.#pulls) pull.overdue(now);
+      if (now - this.#reducedAt > BUDGET_RESTORE_MS) this.#context.budget.scale = 1;
     }, 1_000);
     this.#tick.unref();
   }
@@ -82,10 +95,25 @@ export class Pulls {
   }
 
   down(): void {
+    const { budget, connection } = this.#context;
+    const isRepeated = performance.now() - this.#disconnectedAt < REPEATED_DISCONNECT_MS;
+    this.#disconnectedAt = performance.now();
+    // A server's max_pending is at least its max_payload.
+    this.#overrunServer = isRepeated && budget.granted > connection.maxPayload ? connection.serverId : undefined;
     for (const pull of [...this.#pulls]) pull.down();
   }
 
+  /** A server neither reveals its `max_pending` nor says why it disconnects. If it is still running, that may be the reason. */
   up(): void {
+    const { budget, connection, log } = this.#context;
+    if (this.#overrunServer !== undefined && (connection.isClustered || this.#overrunServer === connection.serverId)) {
+      budget.scale = Math.max(MIN_BUDGET_SCALE, budget.scale / BUDGET_REDUCTION);
+      this.#reducedAt = performance.now();
+      log.info(
+        {},
+        "pulling less at a time after a disconnect: if NATS logs a slow consumer, set its max_pending to 64MB",
+      );
+    }
     for (const pull of [...this.#pulls]) pull.up();
   }
 
@@ -140,6 +168,10 @@ export class NatsPull implements Pull, RequestOwner, BudgetWaiter {
     this.#sizes = context.sizes(queue);
     this.#sink = sink;
     this.#closed = closed;
+  }
+
+  get limits(): PullLimits {
+    return this.#sizes.limits;
   }
 
   get wanted(): number {
@@ -201,8 +233,11 @@ export class NatsPull implements Pull, RequestOwner, BudgetWaiter {
     switch (end) {
       case "done":
         break;
+      case "limited":
       case "narrow":
-        this.#tooNarrow(request, missing);
+        if (request.wait) this.#want += missing;
+        else this.#wantNow += missing;
+        if (end === "narrow" && request.came === 0) this.#sizes.exceeded(request.width);
         break;
       case "absent":
         void this.#absent(missing);
@@ -338,12 +373,6 @@ export class NatsPull implements Pull, RequestOwner, BudgetWaiter {
     const request = new PullRequest(this.#context, this);
     this.#requests.push(request);
     return request;
-  }
-
-  #tooNarrow(request: PullRequest, missing: number): void {
-    if (request.wait) this.#want += missing;
-    else this.#wantNow += missing;
-    if (request.came === 0) this.#sizes.exceeded(request.width);
   }
 
   async #absent(missing: number): Promise<void> {

@@ -3,7 +3,6 @@
  */
 import type { LeaseCheck, StreamSettings } from "@amqp/topology";
 import type { ReadMessage, StreamState } from "../core/jetstream.ts";
-import type { Log } from "../logger.ts";
 import { Code, hasCode, type Requests } from "./api.ts";
 import { formatOf, NO_PROPERTIES, readProps } from "./message.ts";
 import { readAllPages } from "./paging.ts";
@@ -110,13 +109,6 @@ export async function removeMessages(
   }
 }
 
-/** Octets left in the stream; infinite without a limit. */
-export async function readFreeSpace(requests: Requests, stream: string): Promise<{ free: number; bound: number }> {
-  const { config, state } = await requests.read<StreamInfo>(`STREAM.INFO.${stream}`);
-  const bound = Number(config.max_bytes ?? -1);
-  return bound <= 0 ? { free: Number.POSITIVE_INFINITY, bound: 0 } : { free: bound - state.bytes, bound };
-}
-
 async function readInfo(requests: Requests, stream: string): Promise<StreamInfo | undefined> {
   try {
     return await requests.read<StreamInfo>(`STREAM.INFO.${stream}`);
@@ -213,66 +205,5 @@ export class StreamInfoCache {
       return (await this.state()).lastSequence;
     });
     return this.#last;
-  }
-}
-
-const POLL_MS = 250;
-/** The stream has room again when so many messages as large as the one refused fit, and a part of the whole. */
-const ROOM_FOR = 4;
-const PART = 0.01;
-
-export interface StreamSpaceOptions {
-  /** Octets left in the stream, and its limit. */
-  read(): Promise<{ free: number; bound: number }>;
-  full(full: boolean): void;
-  readonly log: Log;
-}
-
-export class StreamSpace {
-  readonly #options: StreamSpaceOptions;
-  #full: boolean = false;
-  #largest = 0;
-  #timer: NodeJS.Timeout | undefined;
-
-  constructor(options: StreamSpaceOptions) {
-    this.#options = options;
-  }
-
-  /** A message of that size was refused. */
-  refused(octets: number): void {
-    this.#largest = Math.max(this.#largest, octets);
-    if (this.#full) return;
-    this.#full = true;
-    this.#options.log.warn({}, "the stream is full: publishes are refused until messages are consumed");
-    this.#options.full(true);
-    this.#schedule();
-  }
-
-  close(): void {
-    clearTimeout(this.#timer);
-    this.#full = true;
-  }
-
-  #schedule(): void {
-    this.#timer = setTimeout(() => {
-      this.#poll().catch((error: unknown) => {
-        this.#options.log.debug({}, `the stream's state could not be read: ${String(error)}`);
-        this.#schedule();
-      });
-    }, POLL_MS);
-    this.#timer.unref();
-  }
-
-  async #poll(): Promise<void> {
-    const { free, bound } = await this.#options.read();
-    const wanted = Math.min(Math.max(this.#largest * ROOM_FOR, bound * PART), bound / 2);
-    if (free < wanted) {
-      this.#schedule();
-      return;
-    }
-    this.#full = false;
-    this.#largest = 0;
-    this.#options.log.info({}, "the stream has room again");
-    this.#options.full(false);
   }
 }

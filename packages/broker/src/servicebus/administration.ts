@@ -138,8 +138,6 @@ export interface ServiceBusAdministration {
 const ATTEMPTS = 100;
 /** Milliseconds after which a probe has failed. */
 const PROBE = 2_000;
-/** Messages of which the size is read. */
-const SAMPLE = 100;
 
 export class Administration implements ServiceBusAdministration {
   readonly #shared: Shared;
@@ -213,9 +211,9 @@ export class Administration implements ServiceBusAdministration {
     const transferDeadLetter = countsOf(token + TRANSFER_SUFFIX).active;
     const { active, deadLetter, scheduled } = counts;
     const sizes = [
-      this.#sizeOf(`${own}>`, active + scheduled),
-      this.#sizeOf(`${dead}>`, deadLetter),
-      this.#sizeOf(`${transfer}>`, transferDeadLetter),
+      store.sizeOf(`${own}>`, active + scheduled),
+      store.sizeOf(`${dead}>`, deadLetter),
+      store.sizeOf(`${transfer}>`, transferDeadLetter),
     ];
     return {
       ...counts,
@@ -418,13 +416,6 @@ export class Administration implements ServiceBusAdministration {
       createdAt,
       updatedAt,
     };
-  }
-
-  async #sizeOf(subjects: string, count: number): Promise<number> {
-    if (count === 0) return 0;
-    const some = await this.#shared.store.browse(subjects, 1, SAMPLE);
-    const octets = some.reduce((size, { payload }) => size + payload.length, 0);
-    return some.length === 0 ? 0 : Math.round((octets * Math.max(count, some.length)) / some.length);
   }
 }
 

@@ -7,7 +7,6 @@ import { TaskStatus, untilDone } from "../util/background.ts";
 import { type Backoff, backoffMs } from "../util/retry.ts";
 import type { Target } from "./entities/target.ts";
 import { readMessage, withId } from "./message.ts";
-import { BATCH_MAX } from "./nats/batches.ts";
 import { ROOT, type Store } from "./nats/store.ts";
 import { Records } from "./queue/records.ts";
 
@@ -99,8 +98,8 @@ export class DueMessages implements PullSink {
     if (copies.length > 0) {
       const all = [...copies, this.#records.toMessage(sequence, { state: "moved", changed: [] }, undefined)];
       // Nearly always one batch.
-      for (let from = 0; from < all.length; from += BATCH_MAX) {
-        await this.#store.append(all.slice(from, from + BATCH_MAX));
+      for (let from = 0, size = this.#store.maxBatchMessages; from < all.length; from += size) {
+        await this.#store.append(all.slice(from, from + size));
       }
     }
     await this.#store.remove(sequence);

@@ -14,7 +14,7 @@ import { allows, type Entities } from "./entities/entities.ts";
 import type { EntityRecords } from "./entities/records.ts";
 import { copiesOf } from "./entities/target.ts";
 import { readMessage, withId, withSubject } from "./message.ts";
-import { BATCH_MAX, type NewMessage } from "./nats/batches.ts";
+import type { NewMessage } from "./nats/batches.ts";
 import { marked, marksOf, toMark } from "./nats/marks.ts";
 import { ROOT, type Store } from "./nats/store.ts";
 
@@ -139,7 +139,7 @@ export class TopicExchanges implements Subscriber {
       log.warn({ exchange, octets: octets.length }, "a message was dropped: it is too large for its topic");
       return undefined;
     }
-    const copies = copiesOf(target, message);
+    const copies = copiesOf(target, message, this.#options.store.maxBatchMessages);
     if (copies.length === 0) return undefined;
     // With the time, because a stream that has lost data assigns sequences again.
     return { delivery, copies: marked(copies, toMark(`${ROOT}.$exchange.${sequence}-${time}`, COPY_MARK_TTL_MS)) };
@@ -180,7 +180,7 @@ export class TopicExchanges implements Subscriber {
     let [count, size] = [0, 0];
     for (const { copies } of this.#waiting) {
       size += marksOf(copies).length + copies.length;
-      if (count > 0 && size > BATCH_MAX) break;
+      if (count > 0 && size > this.#options.store.maxBatchMessages) break;
       count++;
     }
     return count;

@@ -38,7 +38,7 @@ describe("ack subjects", () => {
           const tail = `${stream}.${queue}.${n}.${s}.${c}.${ms}123456.7`;
           const expected = { attempts: n, sequence: s, deliverySequence: c, time: ms };
           for (const subject of [`$JS.ACK.${tail}`, `$JS.ACK.hub.A1B2.${tail}`, `$JS.ACK._.A1B2.${tail}.rAnDoM`]) {
-            expect(read(subject)).toEqual(expected);
+            expect(read(subject)).toEqual({ ...expected, isV2: subject !== `$JS.ACK.${tail}` });
           }
         },
       ),

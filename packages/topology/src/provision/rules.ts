@@ -24,8 +24,19 @@ export interface StreamSnapshot {
 
 /** JetStream's answer to `INFO`: the limits of the account, or of each of its tiers (`R1`, `R3`). */
 export interface AccountLimits {
-  readonly limits?: { readonly max_consumers?: number };
-  readonly tiers?: Readonly<Record<string, Pick<AccountLimits, "limits">>>;
+  /** Bytes on disk, of all replicas. */
+  readonly storage?: number;
+  /** The sum of the streams' `max_bytes`. */
+  readonly reserved_storage?: number;
+  readonly streams?: number;
+  readonly limits?: {
+    readonly max_consumers?: number;
+    readonly max_streams?: number;
+    readonly max_storage?: number;
+    readonly storage_max_stream_bytes?: number;
+    readonly max_bytes_required?: boolean;
+  };
+  readonly tiers?: Readonly<Record<string, Omit<AccountLimits, "tiers">>>;
 }
 
 /** The names that identify a deployment. */
@@ -47,6 +58,8 @@ export interface StreamSpec {
   readonly replicas?: number | undefined;
   /** Undefined: no limit for a new stream; an existing one keeps its own. */
   readonly maxBytes?: number | undefined;
+  /** Its `max_bytes` in an account that requires one: a share of the unreserved storage, up to a size. */
+  readonly requiredSize: { readonly share: number; readonly maxBytes?: number | undefined };
   /** Requested as far as the account allows. The server's default is 1,000, and -1 does not lift it. */
   readonly maxConsumers: number;
   /** Settings whose other values make NATS drop messages. They are restored at boot and while a gateway runs. */
@@ -88,6 +101,8 @@ const OWNER_BUCKET = "amqp-bucket";
 /** Kept free below a limit at which NATS drops messages; half of a smaller limit. */
 const RESERVE_BYTES: number = 64 * 1024 * 1024;
 const RESERVE_MESSAGES = 10_000;
+/** Shared out if an account requires `max_bytes` but has no storage limit. */
+const ASSUMED_STORAGE_BYTES: number = 2 * 1024 ** 3;
 
 /** The deployment that a stream's metadata names. */
 export function ownerOf({ metadata }: StreamSettings): Deployment | undefined {
@@ -105,7 +120,7 @@ export function foreignOwner(label: string, { stream, bucket }: Deployment): str
 
 /** The configuration of a new stream. */
 export function initialSettings(spec: StreamSpec, account: AccountLimits): StreamSettings {
-  const { name, description, subject, owner, replicas = 1, maxBytes = -1 } = spec;
+  const { name, description, subject, owner, replicas = 1, maxBytes = requiredBytes(spec, account, replicas) } = spec;
   return {
     name,
     description,
@@ -122,7 +137,7 @@ export function initialSettings(spec: StreamSpec, account: AccountLimits): Strea
 }
 
 /** Applies the rules to an existing stream. */
-export function planStream(spec: StreamSpec, { config }: StreamSnapshot, account: AccountLimits): StreamPlan {
+export function planStream(spec: StreamSpec, { config, state }: StreamSnapshot, account: AccountLimits): StreamPlan {
   const { label, owner, replicas, maxBytes } = spec;
   const hazards = differing(config, spec.protective).map(
     ([setting, value]) =>
@@ -135,8 +150,16 @@ export function planStream(spec: StreamSpec, { config }: StreamSnapshot, account
   const copies = config.num_replicas ?? 1;
   const consumers = config.max_consumers ?? -1;
   const allowed = consumerLimit(account, Math.max(copies, replicas ?? 1));
-  // The server refuses every update of a stream that asks for more consumers than the account has.
-  const clamped = consumers > allowed ? { max_consumers: allowed } : {};
+  const required = requiredBytes(spec, account, copies);
+  const lacksSize = required > 0 && (config.max_bytes ?? -1) <= 0;
+  // The server refuses every update of a stream that asks for more consumers than the account has, or lacks a required size.
+  const clamped = {
+    ...(consumers > allowed && { max_consumers: allowed }),
+    // Without `discard: new`, NATS would drop the messages above the size.
+    ...(lacksSize && {
+      max_bytes: config.discard === "new" ? (maxBytes ?? required) : Math.max(required, state.bytes * 2),
+    }),
+  };
   const changes: StreamChange[] = [];
   const change = (setting: string, value: unknown, text = `from ${show(config[setting])} to ${show(value)}`): void => {
     changes.push({ setting, update: { ...clamped, [setting]: value }, text });
@@ -163,7 +186,7 @@ export function planStream(spec: StreamSpec, { config }: StreamSnapshot, account
     const sizes = Object.entries(quota).flatMap(([unit, most]) => (Number.isFinite(most) ? [`${most} ${unit}`] : []));
     warnings.push(
       `${label}: NATS drops its oldest messages at max_bytes or max_msgs, so sends are slower, and refused above ` +
-        `${sizes.join(" or ")}: set both to -1 to lift this`,
+        `${sizes.join(" or ")}: set both to -1 to lift this, unless the account requires max_bytes`,
     );
   }
   return { changes, warnings, hazards, ...(quota && { quota }) };
@@ -228,6 +251,46 @@ function belowReserve(limit: number, reserve: number): number {
   return Math.max(Math.floor(limit / 2), limit - reserve);
 }
 
+/** -1 unless the account requires a size. */
+function requiredBytes({ requiredSize }: StreamSpec, account: AccountLimits, replicas: number): number {
+  const { limits } = account.tiers?.[`R${replicas}`] ?? account;
+  if (limits?.max_bytes_required !== true) return -1;
+  const unreserved = unreservedBytes(account, replicas);
+  const share = Math.floor((Number.isFinite(unreserved) ? unreserved : ASSUMED_STORAGE_BYTES) * requiredSize.share);
+  return Math.max(1, Math.min(share, limitOf(requiredSize.maxBytes), limitOf(limits.storage_max_stream_bytes)));
+}
+
+/** Without tiers each replica counts. NATS reports reservations without replicas, so other streams are assumed to have as many. */
+function unreservedBytes(account: AccountLimits, replicas: number): number {
+  const tier = account.tiers?.[`R${replicas}`];
+  const { limits, reserved_storage: reserved = 0 } = tier ?? account;
+  return limitOf(limits?.max_storage) / (tier === undefined ? replicas : 1) - reserved;
+}
+
+/** Why the account has no room for a new stream. `earlier`: the streams that are created before it. */
+export function creationRefusal(
+  spec: StreamSpec,
+  account: AccountLimits,
+  earlier: readonly StreamSpec[],
+): string | undefined {
+  const { label, replicas = 1, maxBytes = 1 } = spec;
+  const tier = account.tiers?.[`R${replicas}`];
+  const tiers = Object.keys(account.tiers ?? {});
+  if (tiers.length > 0 && tier === undefined) {
+    return `${label}: the NATS account has no tier R${replicas}: set AMQP_STREAM_REPLICAS for one of ${tiers.join(", ")}`;
+  }
+  const { limits, streams = 0, reserved_storage: reserved = 0 } = tier ?? account;
+  const exceeds = (setting: string, value: number | undefined): string =>
+    `${label} exceeds ${setting} of the NATS account (${value}): raise it`;
+  if (streams + earlier.length >= limitOf(limits?.max_streams)) return exceeds("max_streams", limits?.max_streams);
+  if (maxBytes > limitOf(limits?.storage_max_stream_bytes)) {
+    return `${exceeds("disk_max_stream_bytes", limits?.storage_max_stream_bytes)}, or lower AMQP_STREAM_MAX_BYTES`;
+  }
+  const wanted = earlier.reduce((sum, other) => sum + (other.maxBytes ?? 0), maxBytes) * (tier ? 1 : replicas);
+  if (limits?.max_storage !== 0 && reserved + wanted <= limitOf(limits?.max_storage)) return undefined;
+  return `${exceeds("max_file", limits?.max_storage)}, or lower AMQP_STREAM_MAX_BYTES`;
+}
+
 function consumerLimit(account: AccountLimits, replicas: number): number {
   return limitOf((account.tiers?.[`R${replicas}`] ?? account).limits?.max_consumers);
 }
@@ -248,5 +311,5 @@ function differing(config: StreamSettings, wanted: StreamSettings): [string, unk
 }
 
 function show(value: unknown): string {
-  return String(value ?? "unset");
+  return typeof value === "object" && !Array.isArray(value) ? JSON.stringify(value) : String(value ?? "unset");
 }

@@ -4,7 +4,10 @@
  * All streams are surveyed before any is created or changed. The message stream comes first: an account can have only one
  * stream on its subjects, so whoever owns it owns the deployment.
  */
+
 import {
+  type AccountLimits,
+  creationRefusal,
   ownerOf,
   Provisioner,
   type StreamApi,
@@ -18,10 +21,14 @@ import { ROOT } from "@amqp/translator";
 import type { NatsConnection } from "@nats-io/nats-core";
 import type { Log } from "../../logger.ts";
 import { BootError, type BootRequests, toBootError } from "../api.ts";
+import { accountUsage, orUnlimited } from "../room.ts";
 import { adoptionRefusal, withAdoptionLock } from "./adoption.ts";
 import { type DeploymentOptions, messageSpec, serviceBusSpec, serviceBusStream, topologySpec } from "./specs.ts";
 
 const INSPECT_TIMEOUT_MS = 5_000;
+const UNKNOWN_CAPACITY: string =
+  "the capacity of NATS is unknown, and a backlog that fills it stops consumers too: set max_file for the NATS account " +
+  "below the server's max_file_store, or AMQP_STREAM_MAX_BYTES to at most 40 % of it";
 
 /** Creates or updates the message stream and the bucket; a visitor only checks them. @throws BootError */
 export async function provisionDeployment(
@@ -42,6 +49,7 @@ export async function provisionDeployment(
         `there is no ${kind} ${options[kind]}: start a gateway, which creates it, or name another ${kind}`,
       );
     }
+    for (const { capacityWarning } of surveys) if (capacityWarning !== undefined) log.warn({}, capacityWarning);
     const provisioner = toProvisioner(requests, log);
     if (messages === undefined) {
       // No `first_seq`: it would purge the messages of a stream whose configuration file alone was lost.
@@ -76,6 +84,7 @@ export interface InspectOptions {
   readonly domain?: string | undefined;
   readonly replicas?: number | undefined;
   readonly maxBytes?: number | undefined;
+  readonly storeDir?: string | undefined;
   /** Without it, a Service Bus stream is inspected only if it exists, and cannot prevent the start. */
   readonly hasServiceBus?: boolean | undefined;
 }
@@ -98,7 +107,7 @@ export async function inspectStorage(
 ): Promise<readonly StorageReport[]> {
   const api = streamApi(connection, options.domain, INSPECT_TIMEOUT_MS);
   const surveys = await survey(api, { ...options, root: ROOT, hasServiceBus: true });
-  return surveys.flatMap(({ spec, present, refusal, changes, warnings, hazards }) => {
+  return surveys.flatMap(({ spec, present, refusal, changes, warnings, hazards, capacityWarning }) => {
     const isNeeded = options.hasServiceBus === true || spec.name !== serviceBusStream(options.stream);
     if (!isNeeded && present === undefined) return [];
     const pending = changes.map(({ setting, text }) => `${spec.label}: the next start changes ${setting} ${text}`);
@@ -106,12 +115,17 @@ export async function inspectStorage(
       stream: spec.name,
       exists: present !== undefined,
       refusal: isNeeded ? refusal : undefined,
-      warnings: refusal === undefined ? [...hazards, ...warnings, ...pending] : isNeeded ? [] : [refusal],
+      warnings:
+        refusal === undefined
+          ? [...hazards, ...warnings, ...pending, ...(capacityWarning ? [capacityWarning] : [])]
+          : isNeeded
+            ? []
+            : [refusal],
     };
   });
 }
 
-type Surveyed = StreamSurvey & { readonly spec: StreamSpec };
+type Surveyed = StreamSurvey & { readonly spec: StreamSpec; readonly capacityWarning: string | undefined };
 
 /** The message stream, the bucket and the Service Bus stream, in this order. */
 async function survey(api: StreamApi, options: DeploymentOptions): Promise<readonly Surveyed[]> {
@@ -119,11 +133,21 @@ async function survey(api: StreamApi, options: DeploymentOptions): Promise<reado
   const specs = [messageSpec(options), topologySpec(options)];
   if (hasServiceBus === true) specs.push(serviceBusSpec(serviceBusStream(stream), { stream, bucket }, replicas));
   const surveys: Surveyed[] = [];
+  // Read first: a stream that another gateway creates meanwhile must not count twice.
+  const account = await api<AccountLimits>("INFO");
   for (const spec of specs) {
     const found = await new Provisioner(api).survey(spec);
     const adopts = spec.name === stream && found.present !== undefined && ownerOf(found.present.config) === undefined;
-    const refusal = found.refusal ?? (adopts ? await adoptionRefusal(api, options) : undefined);
-    surveys.push({ ...found, ...(refusal !== undefined && { refusal }), spec });
+    const missing = surveys.filter(({ present }) => present === undefined).map((earlier) => earlier.spec);
+    const refusal =
+      found.refusal ??
+      (found.present === undefined ? creationRefusal(spec, account, missing) : undefined) ??
+      (adopts ? await adoptionRefusal(api, options) : undefined);
+    const { max_bytes: maxBytes, num_replicas: copies = replicas ?? 1 } = found.present?.config ?? {};
+    const limit = Math.min(orUnlimited(options.maxBytes ?? maxBytes), accountUsage(account, copies).accountLimit);
+    const isUnbounded = spec.holds === "messages" && options.storeDir === undefined && !Number.isFinite(limit);
+    const capacityWarning = isUnbounded ? `${spec.label}: ${UNKNOWN_CAPACITY}` : undefined;
+    surveys.push({ ...found, ...(refusal !== undefined && { refusal }), spec, capacityWarning });
   }
   return surveys;
 }

@@ -6,6 +6,8 @@ export interface DeploymentOptions extends Deployment {
   readonly root: string;
   readonly replicas?: number | undefined;
   readonly maxBytes?: number | undefined;
+  /** The store directory of a NATS server on this machine, whose capacity is therefore known. */
+  readonly storeDir?: string | undefined;
   /** The Service Bus stream has to be usable too. */
   readonly hasServiceBus?: boolean | undefined;
 }
@@ -14,6 +16,8 @@ export interface DeploymentOptions extends Deployment {
 export const SERVICE_BUS_ROOT = "amqp-sb";
 
 const REMEDY = "use another NATS account, or set AMQP_STREAM to another name if the subjects do not overlap";
+/** Queues would inherit an `inactive_threshold`, and be deleted while idle. */
+const NO_CONSUMER_LIMITS = { consumer_limits: {} } as const;
 const NO_EXPIRY = { retention: "limits", max_age: 0, max_msgs_per_subject: -1 } as const;
 
 export function messageSpec({ stream, bucket, root, replicas, maxBytes }: DeploymentOptions): StreamSpec {
@@ -25,11 +29,13 @@ export function messageSpec({ stream, bucket, root, replicas, maxBytes }: Deploy
     owner: { stream, bucket },
     replicas,
     maxBytes,
+    requiredSize: { share: 1 / 2 },
     maxConsumers: 100_000,
     // NATS refuses to lift the limit per subject while discard_new_per_subject is set.
     protective: { discard_new_per_subject: false, ...NO_EXPIRY, discard: "new" },
-    corrected: { max_msgs: -1, max_msg_size: -1, no_ack: false, allow_atomic: true },
-    defaults: {},
+    corrected: { max_msgs: -1, max_msg_size: -1, no_ack: false, allow_atomic: true, ...NO_CONSUMER_LIMITS },
+    // Large messages cross a leaf node only by a direct get.
+    defaults: { allow_direct: true },
     identifying: ["discard"],
     remedy: REMEDY,
     holds: "messages",
@@ -59,9 +65,10 @@ export function serviceBusSpec(name: string, owner: Deployment | undefined, repl
     description: "AMQP: the messages of Service Bus entities",
     owner,
     replicas,
+    requiredSize: { share: 3 / 4 },
     maxConsumers: 1_000_000,
     protective: NO_EXPIRY,
-    corrected: { ...features, no_ack: false },
+    corrected: { ...features, no_ack: false, ...NO_CONSUMER_LIMITS },
     // The only policy that NATS allows with schedules, so the gateway itself has to keep below a size limit.
     defaults: { discard: "old" },
     identifying: ["retention", ...Object.keys(features)],

@@ -31,6 +31,8 @@ export interface EntityOptions {
   readonly timeToLive: number;
   /** Octets of a message; infinite: as many as all entities take. */
   readonly maxMessageSize: number;
+  /** Sends to a queue or topic are refused above this size. */
+  readonly maxBytes: number;
   /** For how long the ids of messages are remembered, so that none is taken twice; undefined: they are not. */
   readonly duplicateWindow?: number;
   /** The entity is deleted when nobody has used it for so long; infinite: never. */
@@ -173,6 +175,11 @@ export function readOptions(description: Pick<EntityDescription, "kind" | "path"
     lockDuration,
     maxDeliveryCount,
     maxMessageSize: kilobytes === undefined ? Number.POSITIVE_INFINITY : Number(kilobytes) * 1_024,
+    // A stored record may have an invalid size.
+    maxBytes:
+      Number(properties.MaxSizeInMegabytes) >= 1
+        ? Number(properties.MaxSizeInMegabytes) * 1_024 ** 2
+        : Number.POSITIVE_INFINITY,
     timeToLive: duration("DefaultMessageTimeToLive"),
     requiresSession: flag("RequiresSession"),
     deadLetterExpired: flag("DeadLetteringOnMessageExpiration"),

@@ -143,10 +143,26 @@ export class Entities {
     if (entity.due !== undefined) this.#due.set(`${ROOT}.${tokenOf(path)}.m.due`, entity.due);
     const [topic] = splitSubscription(path) ?? [];
     if (topic !== undefined && entity.subscription !== undefined) this.#of(topic).set(path, entity.subscription);
+    if (topic !== undefined) return;
+    this.#context.store.admission.entities.set(tokenOf(path), {
+      name: withoutNamespace(record.path),
+      maxBytes: () => entity.settings.options.maxBytes,
+      measure: () => this.#measure(path),
+    });
+  }
+
+  async #measure(path: string): Promise<number> {
+    let bytes = 0;
+    for (const token of [path, ...(this.#subscriptions.get(path)?.keys() ?? [])].map(tokenOf)) {
+      for (const part of [token, `${token}$dlq`, token + TRANSFER_SUFFIX])
+        bytes += await this.#context.store.sizeOf(`${ROOT}.${part}.m.>`);
+    }
+    return bytes;
   }
 
   #remove(path: string, entity: Entity): void {
     this.#entities.delete(path);
+    this.#context.store.admission.entities.delete(tokenOf(path));
     const [topic] = splitSubscription(path) ?? [];
     if (topic !== undefined) this.#of(topic).delete(path);
     this.#due.delete(`${ROOT}.${tokenOf(path)}.m.due`);

@@ -137,8 +137,8 @@ export class EntityRecords implements Described {
     before: readonly EntityRecord[] = [],
   ): Promise<readonly EntityRecord[]> {
     const refused: EntityRecord[] = [];
-    for (let from = 0; from < records.length; from += BATCH_MAX) {
-      const some = records.slice(from, from + BATCH_MAX);
+    for (let from = 0, size = this.#store.maxBatchMessages; from < records.length; from += size) {
+      const some = records.slice(from, from + size);
       const messages = some.map((record, index) => {
         const kept = this.#byPath.get(pathOf(record.path));
         return toMessage(record, kept !== undefined && kept.record === before[from + index] ? kept.sequence : 0);

@@ -1,6 +1,6 @@
 // What clients can send to, and entities forward to: a queue or a topic.
 import type { Message } from "@amqp/codec10";
-import { BATCH_MAX, type NewMessage } from "../nats/batches.ts";
+import type { NewMessage } from "../nats/batches.ts";
 import { marked, marksOf } from "../nats/marks.ts";
 import type { Duplicates } from "../queue/duplicates.ts";
 
@@ -24,10 +24,10 @@ export interface Target {
 }
 
 /** What is stored of a message that comes to a target from outside, with the id by which duplicates are detected. */
-export function copiesOf(target: Target, message: Message): readonly NewMessage[] {
+export function copiesOf(target: Target, message: Message, maxBatchMessages: number): readonly NewMessage[] {
   const copies = target.copies(message);
   // Too many for one batch, with two marks more: they are made as if the message had been scheduled.
-  const isLarge = copies.length + marksOf(copies).length > BATCH_MAX - 2;
+  const isLarge = copies.length + marksOf(copies).length > maxBatchMessages - 2;
   const stored = isLarge ? [{ subject: target.due, payload: message.octets }] : copies;
   return marked(stored, target.duplicates?.idOf(message));
 }

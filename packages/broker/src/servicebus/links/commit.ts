@@ -6,6 +6,8 @@ import { errorOf } from "@amqp/engine10";
 import type { Commit } from "../../amqp10/transactions.ts";
 import { isUnanswered } from "../../core/jetstream.ts";
 import type { Log } from "../../logger.ts";
+import { limitIn } from "../../nats-limits.ts";
+import { QuotaError } from "../nats/quota.ts";
 import type { Store } from "../nats/store.ts";
 import type { HeldMessage, Step } from "../queue/held-message.ts";
 import type { Write } from "./transactions.ts";
@@ -52,7 +54,8 @@ export function committer(store: Store, log: Log): Commit<Write, HeldMessage> {
       );
       if (
         !isWhole ||
-        (all.length > 0 && (await store.append(all, { before, isSend: messages.length > 0 })) === undefined)
+        (all.length > 0 &&
+          (await store.append(all, { before, isSend: messages.length > sessions.length })) === undefined)
       ) {
         resumeLocks();
         return settlements.length === 0 ? NOT_SCHEDULED : "lost";
@@ -60,6 +63,8 @@ export function committer(store: Store, log: Log): Commit<Write, HeldMessage> {
     } catch (error) {
       log.warn({ err: error }, "a transaction over Service Bus entities was not committed");
       resumeLocks();
+      if (error instanceof QuotaError) return "full";
+      if (limitIn(String(error)) !== undefined) throw error;
       return isUnanswered(error) ? "unknown" : "refused";
     }
     for (const [{ queue }, step] of steps) queue.settlement.finish(step);

@@ -1,5 +1,6 @@
 // Attaches one connection's links to Service Bus entities: resolves the address, checks the authorization and creates the
 // link's handler.
+
 import {
   ErrorCondition,
   fields,
@@ -12,6 +13,7 @@ import {
 } from "@amqp/codec10";
 import { errorOf, type Receiver, type Sender } from "@amqp/engine10";
 import { Coordinator } from "../../amqp10/coordinator.ts";
+import { toError } from "../../amqp10/errors.ts";
 import type { ConnectionNodes, NodeConnection } from "../../amqp10/nodes.ts";
 import { Transactions } from "../../amqp10/transactions.ts";
 import type { Log } from "../../logger.ts";
@@ -111,7 +113,7 @@ export class ServiceBusConnection implements ConnectionNodes {
     try {
       await this.#shared.entities.read(inNamespace(this.#authorizations.namespace ?? "", path));
     } catch (error) {
-      link.refuse(errorOf(ErrorCondition.INTERNAL_ERROR, this.#connection.broke(error).text));
+      link.refuse(toError(this.#connection.broke(error)));
       return;
     }
     const node = this.#find(path);
@@ -228,7 +230,7 @@ export class ServiceBusConnection implements ConnectionNodes {
     try {
       await queue.open();
     } catch (error) {
-      link.refuse(errorOf(ErrorCondition.INTERNAL_ERROR, this.#connection.broke(error).text));
+      link.refuse(toError(this.#connection.broke(error)));
       return;
     }
     this.#startConsumer(link, queue, undefined);
@@ -244,7 +246,7 @@ export class ServiceBusConnection implements ConnectionNodes {
       else if (wanted === null) link.refuse(errorOf(TIMEOUT, "no session has messages that is not locked"));
       else link.refuse(errorOf(CANNOT_BE_LOCKED, `another client has the session '${wanted}'`));
     } catch (error) {
-      link.refuse(errorOf(ErrorCondition.INTERNAL_ERROR, this.#connection.broke(error).text));
+      link.refuse(toError(this.#connection.broke(error)));
     }
   }
 

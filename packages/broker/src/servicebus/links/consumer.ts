@@ -1,5 +1,6 @@
 // A link on which a client receives from a queue. It pulls as many messages as the client has credit for, locks each, and
 // applies the client's outcomes. In receive-and-delete mode a message is deleted before it is sent.
+
 import { ACCEPTED, type DeliveryState, type Outcome } from "@amqp/codec10";
 import {
   type DetachEvent,
@@ -10,6 +11,7 @@ import {
   type Sender,
   type StateInput,
 } from "@amqp/engine10";
+import { toError } from "../../amqp10/errors.ts";
 import type { OutgoingLink } from "../../amqp10/link-connection.ts";
 import type { NodeConnection } from "../../amqp10/nodes.ts";
 import type { TransactionalState } from "../../amqp10/transactions.ts";
@@ -174,7 +176,7 @@ export class Consumer implements OutgoingLink, PullSink {
     } catch (error) {
       // The session's next holder receives all of its messages.
       if (this.#session?.ending === undefined) {
-        this.#link.detach(errorOf("amqp:internal-error", this.#connection.broke(error).text));
+        this.#link.detach(toError(this.#connection.broke(error)));
       }
       return;
     }
@@ -260,7 +262,7 @@ export class Consumer implements OutgoingLink, PullSink {
       } catch (error) {
         // The credit is spent, and the result of the deletion is unknown.
         this.#link.cancelReservation();
-        this.#link.detach(errorOf("amqp:internal-error", this.#connection.broke(error).text));
+        this.#link.detach(toError(this.#connection.broke(error)));
       }
     });
   }
@@ -327,7 +329,7 @@ export class Consumer implements OutgoingLink, PullSink {
       answer = await this.#apply(held, state);
     } catch (error) {
       this.#returned.delete(held.sequence);
-      answer = { type: "rejected", error: errorOf("amqp:internal-error", this.#connection.broke(error).text) };
+      answer = { type: "rejected", error: toError(this.#connection.broke(error)) };
     }
     if (answer !== undefined && !settled) delivery.settle(answer);
   }

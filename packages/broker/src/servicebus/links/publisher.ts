@@ -16,7 +16,10 @@ import { type SentMessage, toBatches, toSent } from "../sending.ts";
 import type { EntityTransactions } from "./transactions.ts";
 
 const NOT_STORED: NotStored = {
-  full: errorOf(ErrorCondition.RESOURCE_LIMIT_EXCEEDED, "the stream is full; receive some of its messages"),
+  full: errorOf(
+    ErrorCondition.RESOURCE_LIMIT_EXCEEDED,
+    "the entity has reached MaxSizeInMegabytes, or the stream is full; receive messages, or raise the limit",
+  ),
   denied: errorOf(ErrorCondition.UNAUTHORIZED_ACCESS, "NATS does not permit the gateway to publish there"),
   refused: errorOf(ErrorCondition.INTERNAL_ERROR, "JetStream refused the message; the gateway's log says why"),
 };
@@ -58,7 +61,9 @@ export class Publisher implements IncomingLink {
     }
     let messages: readonly SentMessage[];
     try {
-      messages = messagesOf(delivery.message, delivery.messageFormat).map((octets) => toSent(this.#target, octets));
+      messages = messagesOf(delivery.message, delivery.messageFormat).map((octets) =>
+        toSent(this.#target, octets, this.#store.maxBatchMessages),
+      );
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
       this.#confirms.reject(delivery, errorOf(error.condition, `the message is malformed: ${error.message}`));
@@ -94,7 +99,9 @@ export class Publisher implements IncomingLink {
       this.#store.publish(first.subject, first.payload, this.#confirms, this.#confirms.expect(delivery));
     } else {
       // Queue all batches in one tick, so that no other message comes between them.
-      const storing = toBatches(messages).map((part) => this.#store.append(part, { mayWait: true, isSend: true }));
+      const storing = toBatches(messages, this.#store.maxBatchMessages).map((part) =>
+        this.#store.append(part, { mayWait: true, isSend: true }),
+      );
       this.#connection.finish(this.#confirmWhenStored(delivery, Promise.all(storing)));
     }
   }

@@ -4,7 +4,7 @@
 // send waits until NATS is there again. All else was decided by somebody who holds a lock, which others may have by then.
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Code, isTransient, JetStreamError, toBusError } from "../../nats/api.ts";
+import { batchLimitOf, Code, isTransient, JetStreamError, toBusError } from "../../nats/api.ts";
 import type { Connection } from "../../nats/connection/connection.ts";
 import { encodeHeaders } from "../../nats/connection/reply-inbox.ts";
 import { atMost } from "../../util/at-most.ts";
@@ -84,6 +84,7 @@ const LATE = 2_500;
 const PAUSE = 100;
 
 export class Batches {
+  maxMessages: number = BATCH_MAX;
   readonly #connection: Connection;
   readonly #timeout: number;
   readonly #knowsLocks: () => boolean;
@@ -104,6 +105,14 @@ export class Batches {
     this.#connection = connection;
     this.#timeout = timeout;
     this.#knowsLocks = knowsLocks;
+  }
+
+  /** Asks for the server's limit with the last message of a batch that was never begun, which NATS always refuses. */
+  async readLimit(subject: string): Promise<void> {
+    const headers = { "Nats-Batch-Id": randomBytes(12).toString("hex"), "Nats-Batch-Sequence": BATCH_MAX };
+    // Without an answer, the first batch that is too large shows the limit.
+    const answer = await this.#connection.request(subject, "", { headers, timeout: LATE }).catch(() => "");
+    this.maxMessages = Math.min(BATCH_MAX, batchLimitOf(answer));
   }
 
   /** See {@link Store.append}. */
@@ -150,7 +159,7 @@ export class Batches {
   #next(): readonly Unit[] {
     let [units, count, octets] = [0, 0, 0];
     for (const { messages } of this.#waiting) {
-      if (units === this.#most || octets >= ENOUGH || count + messages.length > BATCH_MAX) break;
+      if (units === this.#most || octets >= ENOUGH || (units > 0 && count + messages.length > this.maxMessages)) break;
       units++;
       count += messages.length;
       for (const { payload } of messages) octets += payload.length;
@@ -263,6 +272,7 @@ export class Batches {
     }
     const { seq, error } = JSON.parse(answer) as PubAck;
     if (error === undefined) return seq;
+    this.maxMessages = Math.min(this.maxMessages, batchLimitOf(answer));
     const code = error.err_code ?? error.code;
     if (code === Code.wrongSequence || code === Code.wrongSequenceNow) {
       return { found: Number(/\d+$/.exec(error.description ?? "")?.[0] ?? 0) };

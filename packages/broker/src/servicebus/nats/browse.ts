@@ -18,7 +18,6 @@ export interface BrowseSource {
   nextOnLeader(from: number): Promise<StoredMessage | undefined>;
 }
 
-/** The server's default limit for a batch is the backlog at which it disconnects a slow consumer. */
 const MAX_BATCH_BYTES: number = 8 * 1024 * 1024;
 const DIRECT_GET_TIMEOUT_MS = 2_500;
 
@@ -29,8 +28,25 @@ export async function browse(
   from: number,
   count: number,
 ): Promise<readonly StoredMessage[]> {
-  const found = await readDirect(source, filter, from, count);
-  let bytes = found.reduce((sum, { payload }) => sum + payload.length, 0);
+  // The server's max_pending is unknown, but at least its max_payload.
+  const stepBytes = Math.ceil((source.client.info?.max_payload ?? MAX_BATCH_BYTES) / 2);
+  const found: StoredMessage[] = [];
+  let bytes = 0;
+  for (let hasMore = true; hasMore && found.length < count && bytes < MAX_BATCH_BYTES; ) {
+    const next = (found.at(-1)?.sequence ?? from - 1) + 1;
+    const step = await readDirect(
+      source,
+      filter,
+      next,
+      count - found.length,
+      Math.min(stepBytes, MAX_BATCH_BYTES - bytes),
+    );
+    for (const message of step.found) {
+      found.push(message);
+      bytes += message.payload.length;
+    }
+    hasMore = step.hasMore;
+  }
   while (found.length < count && bytes < MAX_BATCH_BYTES) {
     const last = found.at(-1);
     const next = await source.nextOnLeader(last === undefined ? from : last.sequence + 1);
@@ -47,20 +63,22 @@ async function readDirect(
   filter: string,
   from: number,
   count: number,
-): Promise<StoredMessage[]> {
+  maxBytes: number,
+): Promise<{ readonly found: readonly StoredMessage[]; readonly hasMore: boolean }> {
   const found: StoredMessage[] = [];
-  const request = JSON.stringify({ seq: from, next_by_subj: filter, batch: count, max_bytes: MAX_BATCH_BYTES });
+  const request = JSON.stringify({ seq: from, next_by_subj: filter, batch: count, max_bytes: maxBytes });
   const options = { strategy: "count", maxMessages: count + 1, maxWait: DIRECT_GET_TIMEOUT_MS, noMux: true } as const;
   try {
     for await (const message of await client.requestMany(directSubject, request, options)) {
-      if (message.headers?.code !== 0) break;
+      if (message.headers?.code !== 0)
+        return { found, hasMore: found.length > 0 && Number(message.headers?.last("Nats-Num-Pending")) > 0 };
       if (Number(message.headers.last("Nats-Last-Sequence")) !== (found.at(-1)?.sequence ?? 0)) break;
       found.push(toStored(message));
     }
   } catch {
     // The request to the leader reports a failure that persists.
   }
-  return found;
+  return { found, hasMore: false };
 }
 
 function toStored({ headers, data: payload }: Msg): StoredMessage {

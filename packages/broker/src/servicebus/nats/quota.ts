@@ -2,9 +2,11 @@
 // schedules, so at a limit it would drop the oldest messages, the records of entities among them.
 // Each write is checked against the stream's state, and expects the last sequence of that state: so the check also holds when
 // several gateways write. New messages stop at the quota; the rest is left for locks, dead letters and due messages.
+
 import { planStream, type StreamSnapshot, type StreamSpec } from "@amqp/topology";
 import { Code, JetStreamError } from "../../nats/api.ts";
 import { encodeHeaders } from "../../nats/connection/reply-inbox.ts";
+import { orUnlimited } from "../../nats/room.ts";
 import type { NewMessage } from "./batches.ts";
 
 /** An upper bound for the file store's record around a message, and the headers of a batch. */
@@ -38,8 +40,4 @@ export function requireRoom(
   }
   if (bytes <= limit.bytes && state.messages + messages.length <= limit.messages) return;
   throw new QuotaError(`${spec.label} is full: receive messages, or raise its max_bytes and max_msgs`);
-}
-
-function orUnlimited(limit: number = -1): number {
-  return limit > 0 ? limit : Number.POSITIVE_INFINITY;
 }

@@ -1,5 +1,6 @@
 // The stream that stores the messages of all Service Bus entities: writes, reads and deletions. It has limits retention and
 // a message leaves it only by deletion, so every stored message is still unsettled.
+
 import type { Deployment, StreamSnapshot, StreamSpec } from "@amqp/topology";
 import type { NatsConnection } from "@nats-io/nats-core";
 import type { PublishOutcome, PublishSink, StreamState } from "../../core/jetstream.ts";
@@ -11,7 +12,9 @@ import { StreamGuard } from "../../nats/provision/guard.ts";
 import { SERVICE_BUS_ROOT, serviceBusSpec } from "../../nats/provision/specs.ts";
 import { isFull, Publisher } from "../../nats/publisher.ts";
 import { RollbackGuard } from "../../nats/rollback.ts";
+import { StreamSpace } from "../../nats/space.ts";
 import { readStreamState, readSubjects } from "../../nats/stream.ts";
+import { SendAdmission, storedBytes } from "./admission.ts";
 import { Announcements, type Follower, type LockRequest } from "./announcements.ts";
 import { Batches, type NewMessage, type Terms } from "./batches.ts";
 import { browse, type StoredMessage } from "./browse.ts";
@@ -32,6 +35,10 @@ export interface StoreOptions {
   readonly visits?: boolean | undefined;
   /** Single messages share atomic batches too, and with them the server's disk syncs. */
   readonly groupCommit?: boolean | undefined;
+  /** Sends are refused near this size of the stream. */
+  readonly maxBytes?: number | undefined;
+  /** The store directory of a NATS server on this machine. */
+  readonly storeDir?: string | undefined;
   readonly replicas?: number | undefined;
   readonly domain?: string | undefined;
   /** The maximum size of a client's message in bytes, if lower than the limit of NATS. */
@@ -50,6 +57,7 @@ export const ROOT: string = SERVICE_BUS_ROOT;
 /** The part of the maximum payload that is reserved for JetStream's headers. */
 const RESERVED_HEADER_BYTES = 1_024;
 const MAX_BATCH_HEADER_BYTES = 200;
+const SIZE_SAMPLE_MESSAGES = 100;
 const EMPTY_HEADER_BLOCK = Buffer.from("NATS/1.0\r\n\r\n");
 /** Makes a write conditional on the last sequence of its subject. */
 const EXPECTED_SEQUENCE_HEADER = "Nats-Expected-Last-Subject-Sequence";
@@ -70,6 +78,10 @@ interface RawMessage {
 
 export class Store {
   readonly consumers: EntityConsumers;
+  readonly admission: SendAdmission;
+  readonly #space: StreamSpace;
+  /** Of admitted writes in the batches. */
+  #pendingBytes = 0;
   readonly #options: StoreOptions;
   readonly #connections: Connections;
   readonly #rollback: RollbackGuard | undefined;
@@ -123,6 +135,9 @@ export class Store {
     this.#requests = new Requests(connection, { domain, writeTimeout: REQUEST_TIMEOUT_MS, readTimeout: natsTimeout });
     const listener = { writable: nothing, leaderless: nothing, full: nothing };
     this.#publisher = new Publisher({ link, listener, inboxPrefix: "_INBOX", timeout: natsTimeout, log });
+    const { maxBytes, storeDir } = options;
+    this.#space = new StreamSpace({ requests: this.#requests, stream, maxBytes, storeDir, log });
+    this.admission = new SendAdmission(this.#space, () => this.#pendingBytes + this.#publisher.pendingBytes);
     this.#spec = serviceBusSpec(stream, options.owner, options.replicas);
     this.#batches = new Batches(link, natsTimeout, () => this.#connections.isUp, {
       mayDrop: () => this.#guard?.mayDrop === true,
@@ -148,11 +163,13 @@ export class Store {
         : await provisionStream(requests, this.#spec, log);
     const connection = this.#connections.delivering.client;
     this.#guard = new StreamGuard(this.#spec, present, { connection, requests: this.#requests, visits, log });
+    await Promise.all([this.#space.read(), this.#batches.readLimit(`${ROOT}.$probe`)]);
   }
 
   async close(): Promise<void> {
     this.#announcements?.close();
     this.#guard?.close();
+    this.#space.close();
     this.#pings.close();
     await this.consumers.close();
     this.#deletions.close();
@@ -185,6 +202,11 @@ export class Store {
     return this.maxPayload - MAX_BATCH_HEADER_BYTES;
   }
 
+  /** The most messages in one atomic batch. */
+  get maxBatchMessages(): number {
+    return this.#batches.maxMessages;
+  }
+
   /** A lower bound for when the server sent any message that arrives now, by the monotonic clock. */
   get sentAfter(): number {
     return this.#pings.answered;
@@ -198,6 +220,14 @@ export class Store {
 
   /** Stores messages in call order and reports each outcome to the sink. */
   publish(subject: string, payload: Uint8Array, sink: PublishSink, tag: number): void {
+    this.admission.admit(
+      [{ subject, payload }],
+      () => this.#publish(subject, payload, sink, tag),
+      (error) => sink.published(tag, toOutcome(error), subject),
+    );
+  }
+
+  #publish(subject: string, payload: Uint8Array, sink: PublishSink, tag: number): void {
     if (this.#options.groupCommit !== true && this.#guard?.mayDrop !== true && this.#batchedPublishes === 0) {
       this.#publisher.publishBlock(subject, EMPTY_HEADER_BLOCK, [payload], sink, tag);
       return;
@@ -207,7 +237,7 @@ export class Store {
       sink.published(tag, outcome, subject);
     };
     this.#batchedPublishes++;
-    this.#batches.append([{ subject, payload }], { mayWait: true, isSend: true }).then(
+    this.#appendAdmitted([{ subject, payload }], { mayWait: true, isSend: true }).then(
       () => answer("stored"),
       (error: unknown) => {
         const outcome = toOutcome(error);
@@ -223,6 +253,28 @@ export class Store {
    * lock, so they are stored now or never. Messages whose mark already exists are omitted; the result is 0 if none remain.
    */
   async append(messages: readonly NewMessage[], terms: Terms = {}): Promise<number | undefined> {
+    const { restarts } = this;
+    const store = async (): Promise<number | undefined> => {
+      if (terms.mayWait === true || restarts === this.restarts) return await this.#appendAdmitted(messages, terms);
+      throw new JetStreamError("NATS was restarted", { code: Code.noResponders, timeout: false });
+    };
+    if (terms.isSend === true) {
+      return await new Promise((resolve, reject) => this.admission.admit(messages, () => resolve(store()), reject));
+    }
+    return await this.#append(messages, terms);
+  }
+
+  async #appendAdmitted(messages: readonly NewMessage[], terms: Terms): Promise<number | undefined> {
+    const bytes = storedBytes(messages);
+    this.#pendingBytes += bytes;
+    try {
+      return await this.#append(messages, terms);
+    } finally {
+      this.#pendingBytes -= bytes;
+    }
+  }
+
+  async #append(messages: readonly NewMessage[], terms: Terms): Promise<number | undefined> {
     let left = withoutRepeated(messages);
     for (let marks = marksOf(left); marks.length > 0; marks = marksOf(left)) {
       const last = await this.#batches.append([...marks, ...left], terms);
@@ -323,6 +375,15 @@ export class Store {
   /** How many messages there are on each subject of a filter. */
   async subjects(filter: string): Promise<ReadonlyMap<string, number>> {
     return await readSubjects(this.#requests, this.#options.stream, filter);
+  }
+
+  /** The payload bytes on a filter, extrapolated from its oldest messages. `known`: their number, if the caller has it. */
+  async sizeOf(filter: string, known?: number): Promise<number> {
+    const count = known ?? [...(await this.subjects(filter)).values()].reduce((sum, each) => sum + each, 0);
+    if (count === 0) return 0;
+    const sample = await this.browse(filter, 1, SIZE_SAMPLE_MESSAGES);
+    const bytes = sample.reduce((sum, { payload }) => sum + payload.length, 0);
+    return sample.length === 0 ? 0 : Math.round((bytes * Math.max(count, sample.length)) / sample.length);
   }
 
   /** See {@link Limits.admit}. */

@@ -47,12 +47,14 @@ export class Messaging implements RestMessaging {
     const { target } = await this.#find("Send");
     if (target === undefined) throw new RestError(400, "Messages can be sent only to a queue or topic.");
     try {
-      const sent = messages.map((message) => toSent(target, fromRest(message, Date.now())));
+      const sent = messages.map((message) =>
+        toSent(target, fromRest(message, Date.now()), this.#store.maxBatchMessages),
+      );
       const size = sent.reduce((sum, { message }) => sum + message.octets.length, 0);
       if (size > target.maxMessageSize) throw new TooLargeError(size, target.maxMessageSize);
       const refused = sent.map(({ message }) => target.refuses(message)).find((text) => text !== undefined);
       if (refused !== undefined) throw new RestError(400, refused);
-      const batches = toBatches(sent).filter((batch) => batch.length > 0);
+      const batches = toBatches(sent, this.#store.maxBatchMessages).filter((batch) => batch.length > 0);
       await Promise.all(batches.map((batch) => this.#store.append(batch, { mayWait: true, isSend: true })));
     } catch (error) {
       if (error instanceof CodecError) throw new RestError(400, `The message is malformed: ${error.message}`);

@@ -1,0 +1,35 @@
+/**
+ * Recognises the limits of NATS in errors, and names their settings.
+ *
+ * By the server's text, which survives the RPC between replicas; its error code does not.
+ */
+
+import { isJetStreamFailure } from "./core/jetstream.ts";
+import { type Refusal, refuse } from "./refusals.ts";
+
+const LIMITS: readonly (readonly [text: RegExp, setting: string])[] = [
+  [/maximum consumers limit reached/, "max_consumers of the stream or account"],
+  [/maximum number of streams reached/, "max_streams of the account"],
+  [/resource limits exceeded for account/, "max_file of the account"],
+  [/insufficient (storage )?resources/, "max_file_store of the server, or max_file of the account"],
+  [/maximum bytes exceeded/, "max_bytes of the stream or bucket"],
+  [/exceeds account limit max stream bytes/, "disk_max_stream_bytes of the account"],
+  [/atomic publish batch is too large: \d+/, "limits.batch.max_msgs of the server"],
+  [/(request|reply) is too large for NATS/, "max_payload"],
+];
+
+/** The setting of the limit that an error's message reports, with the server's words; undefined for other errors. */
+export function limitIn(message: string): string | undefined {
+  for (const [text, setting] of LIMITS) {
+    const found = text.exec(message);
+    if (found !== null) return `${setting} (${found[0]})`;
+  }
+  return undefined;
+}
+
+/** A thrown error as a refusal: NATS is at a limit, JetStream did not answer, or else a bug. */
+export function toRefusal(error: unknown): Refusal {
+  const limit = error instanceof Error ? limitIn(error.message) : undefined;
+  if (limit !== undefined) return refuse("jetstream-limit", { text: limit });
+  return refuse(isJetStreamFailure(error) ? "jetstream-silent" : "bug");
+}

@@ -1,0 +1,134 @@
+// Admits clients' sends in their order, while the stream has room and their entities are below MaxSizeInMegabytes.
+// NATS counts no bytes per subject, so an entity's size is estimated, and only once the whole stream exceeds the entity's limit.
+import { setTimeout as sleep } from "node:timers/promises";
+import { SERVICE_BUS_ROOT } from "../../nats/provision/specs.ts";
+import { RECORD_BYTES, type StreamSpace } from "../../nats/space.ts";
+import type { NewMessage } from "./batches.ts";
+import { QuotaError } from "./quota.ts";
+
+/** The part of an entity's limit that one measurement allows: each further gateway can overshoot by as much. */
+const ALLOWANCE_RATIO: number = 1 / 16;
+/** A full entity is measured again after this multiple of the time that a measurement takes. */
+const REMEASURE_PAUSE_FACTOR = 10;
+const PENDING_POLL_MS = 2;
+const MESSAGE_SUBJECT = new RegExp(`^${SERVICE_BUS_ROOT}\\.([^.$]+)[^.]*\\.m\\.`);
+
+/** A queue or topic. */
+export interface SizedEntity {
+  readonly name: string;
+  maxBytes(): number;
+  /** The size of its messages, with those of its subscriptions and dead-letter queues. */
+  measure(): Promise<number>;
+}
+
+interface Measurement {
+  readonly bytes: number;
+  /** Until then, by the monotonic clock, it is reason enough for a refusal. */
+  readonly validUntil: number;
+  admittedBytes: number;
+}
+
+export function storedBytes(messages: readonly NewMessage[]): number {
+  return messages.reduce((sum, { subject, payload }) => sum + RECORD_BYTES + subject.length + payload.length, 0);
+}
+
+export class SendAdmission {
+  /** By their subject tokens. */
+  readonly entities: Map<string, SizedEntity> = new Map();
+  readonly #measurements: WeakMap<SizedEntity, Measurement> = new WeakMap();
+  readonly #space: StreamSpace;
+  readonly #pendingBytes: () => number;
+  #last: Promise<void> = Promise.resolve();
+  #waiting = 0;
+
+  /** @param pendingBytes of the admitted sends that JetStream has not answered */
+  constructor(space: StreamSpace, pendingBytes: () => number) {
+    this.#space = space;
+    this.#pendingBytes = pendingBytes;
+    space.writers.add({ pendingBytes });
+  }
+
+  /** Calls `store`, usually at once, or `refuse`. */
+  admit(messages: readonly NewMessage[], store: () => void, refuse: (error: unknown) => void): void {
+    if (this.#waiting === 0 && this.#tryAdmit(messages)) {
+      store();
+      return;
+    }
+    this.#waiting++;
+    const arrivedAt = performance.now();
+    this.#last = this.#last
+      .then(() => this.#admitSlowly(messages, arrivedAt))
+      .then(store)
+      .catch(refuse)
+      .then(() => void this.#waiting--);
+  }
+
+  #tryAdmit(messages: readonly NewMessage[]): boolean {
+    const shares = this.#sharesOf(messages);
+    for (const [entity, bytes] of shares) if (!this.#isAllowed(entity, bytes)) return false;
+    if (this.#space.admit(storedBytes(messages), false) !== "admitted") return false;
+    this.#count(shares);
+    return true;
+  }
+
+  async #admitSlowly(messages: readonly NewMessage[], arrivedAt: number): Promise<void> {
+    const shares = this.#sharesOf(messages);
+    for (const [entity, bytes] of shares) if (!this.#isAllowed(entity, bytes)) await this.#requireRoom(entity, bytes);
+    for (;;) {
+      const admission = this.#space.admit(storedBytes(messages), false);
+      if (admission === "admitted") break;
+      // The client may have just made room, and does not retry this error.
+      if (admission === "full" && this.#space.readAt > arrivedAt) throw streamFull(this.#space);
+      await this.#space.read();
+    }
+    this.#count(shares);
+  }
+
+  async #requireRoom(entity: SizedEntity, bytes: number): Promise<void> {
+    const maxBytes = entity.maxBytes();
+    let known = this.#measurements.get(entity);
+    if (known === undefined || known.bytes + bytes <= maxBytes || performance.now() > known.validUntil) {
+      while (this.#pendingBytes() > 0 && !this.#space.isClosed) await sleep(PENDING_POLL_MS);
+      const start = performance.now();
+      // If NATS does not answer, the send waits for it and reports the failure.
+      const size = await entity.measure().catch(() => 0);
+      const end = performance.now();
+      known = { bytes: size, validUntil: end + (end - start) * REMEASURE_PAUSE_FACTOR, admittedBytes: 0 };
+      this.#measurements.set(entity, known);
+    }
+    if (known.bytes + bytes <= maxBytes) return;
+    throw new QuotaError(
+      `'${entity.name}' holds ${known.bytes} of ${maxBytes} bytes: receive messages, or raise its MaxSizeInMegabytes`,
+    );
+  }
+
+  #isAllowed(entity: SizedEntity, bytes: number): boolean {
+    const maxBytes = entity.maxBytes();
+    if (this.#space.streamBytes + bytes <= maxBytes) return true;
+    const known = this.#measurements.get(entity);
+    return (
+      known !== undefined && known.admittedBytes + bytes <= Math.min(maxBytes - known.bytes, maxBytes * ALLOWANCE_RATIO)
+    );
+  }
+
+  #count(shares: ReadonlyMap<SizedEntity, number>): void {
+    for (const [entity, bytes] of shares) {
+      const known = this.#measurements.get(entity);
+      if (known !== undefined) known.admittedBytes += bytes;
+    }
+  }
+
+  /** The payload bytes for each entity. The token of a subscription or dead-letter queue is its entity's, `$` and more. */
+  #sharesOf(messages: readonly NewMessage[]): ReadonlyMap<SizedEntity, number> {
+    const shares = new Map<SizedEntity, number>();
+    for (const { subject, payload } of messages) {
+      const entity = this.entities.get(MESSAGE_SUBJECT.exec(subject)?.[1] ?? "");
+      if (entity !== undefined) shares.set(entity, (shares.get(entity) ?? 0) + payload.length);
+    }
+    return shares;
+  }
+}
+
+function streamFull({ limit }: StreamSpace): QuotaError {
+  return new QuotaError(`the storage is full (limit: ${limit}): receive messages, or raise the limit`);
+}
