@@ -1,11 +1,15 @@
 // What a torture run is on: one nats-server, or three with three copies of everything, and how a part of it dies and comes
 // back. Separate from processes.ts, which knows that something can be killed and not what.
 import { setTimeout as sleep } from "node:timers/promises";
+import { PARTITIONS } from "../cluster/network.ts";
 import { NatsCluster } from "../cluster/servers.ts";
 import { type NatsServer, startNats } from "../harness/nats-server.ts";
 import type { Namespace } from "./namespaces.ts";
+import type { StorageSetup } from "./setup.ts";
 
 const STREAMS: readonly string[] = ["AMQP", "KV_amqp"];
+/** Long enough for connections to move and the first elections to begin. */
+const MIN_PARTITION_MS = 6_000;
 
 /** A bus that can be struck. */
 export interface BusProcesses {
@@ -34,20 +38,32 @@ export function oneServer(nats: NatsServer): BusProcesses {
   };
 }
 
-/** Killed one at a time: the next one after all copies are up to date, as docs/cluster.md asks of whoever rolls servers. */
-async function threeServers({ nats }: Namespace, streams: readonly string[]): Promise<BusProcesses> {
-  const cluster = await NatsCluster.start(nats);
+/** Killed or cut off one at a time: the next one after all copies are up to date, as docs/cluster.md asks of whoever rolls servers. */
+async function threeServers(
+  { nats }: Namespace,
+  streams: readonly string[],
+  partitionable: boolean,
+): Promise<BusProcesses> {
+  const cluster = await NatsCluster.start({ ...nats, partitionable });
+  let turn: number | undefined;
   return {
     urls: cluster.urls,
     env: { AMQP_STREAM_REPLICAS: String(cluster.servers.length) },
     faultKind: "server-kill",
     strike: async (away, draw, whileDead) => {
-      const victim = cluster.servers[Math.floor(draw * cluster.servers.length)];
-      await victim?.kill();
-      await whileDead?.();
-      // An election takes five to nine seconds.
-      await sleep(away * 2);
-      await victim?.start();
+      const victim = cluster.server(`n${Math.floor(draw * cluster.servers.length) + 1}`);
+      if (partitionable) {
+        turn = (turn ?? Math.floor(away)) + 1;
+        cluster.isolate(victim, PARTITIONS[turn % PARTITIONS.length] ?? "routes");
+        await sleep(MIN_PARTITION_MS + away * 2);
+        cluster.heal();
+      } else {
+        await victim.kill();
+        await whileDead?.();
+        // An election takes five to nine seconds.
+        await sleep(away * 2);
+        await victim.start();
+      }
       await cluster.whole(streams);
     },
     stop: () => cluster.stop(),
@@ -57,11 +73,12 @@ async function threeServers({ nats }: Namespace, streams: readonly string[]): Pr
 /** `streams`: those of which three servers must have all copies before the next one is killed. */
 export async function startBus(
   servers: 1 | 3,
+  { serverFault }: StorageSetup,
   namespace: Namespace,
   storage: { readonly storeDir: string; readonly conf: string } | undefined,
   streams: readonly string[] = STREAMS,
 ): Promise<BusProcesses> {
-  if (servers === 3) return await threeServers(namespace, streams);
+  if (servers === 3) return await threeServers(namespace, streams, serverFault === "partition");
   const conf = `${namespace.nats?.conf ?? ""}\n${storage?.conf ?? ""}`;
   return oneServer(await startNats(storage === undefined ? { conf } : { conf, storeDir: storage.storeDir }));
 }

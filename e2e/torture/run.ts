@@ -63,7 +63,7 @@ export async function torture(options: TortureOptions): Promise<TortureResult> {
   const patience = servers === 3 ? PATIENCE_OF_THREE : PATIENCE;
   const world: World = new World(setup, namespace, gateways, patience, (gateway) => processes.portOf(gateway));
   const { history } = world;
-  const bus = await startBus(servers, namespace, storage);
+  const bus = await startBus(servers, setup, namespace, storage);
   const processes = await Processes.start(gateways, bus, history.faults, namespace.env, program);
   const observer = await openBus(bus.urls, namespace.nats?.login);
   let reader: Reader | undefined;

@@ -7,4 +7,8 @@ export const CI_SEEDS = {
   damagedFiles: [7852, 60, 1497, 471],
 } as const;
 
+/** Run on three servers, with partitions. */
+export const PARTITION_SEED = 7;
+export const SERVICE_BUS_PARTITION_SEED = 7;
+
 export const SERVICE_BUS_CI_SEEDS = [2, 88, 155, 1971] as const;

@@ -1,11 +1,12 @@
 // The drawing of setups, and the coverage of the seeds that CI runs.
 import { expect, it } from "vitest";
-import { CI_SEEDS, SERVICE_BUS_CI_SEEDS } from "./seeds.ts";
+import { CI_SEEDS, PARTITION_SEED, SERVICE_BUS_CI_SEEDS, SERVICE_BUS_PARTITION_SEED } from "./seeds.ts";
 import { DIMENSIONS, describeSetup, drawSetup, SERVICE_BUS_DIMENSIONS, type Setup } from "./setup.ts";
 
 const setups = Object.values(CI_SEEDS)
   .flat()
-  .map((seed) => drawSetup(DIMENSIONS, { seed }));
+  .map((seed) => drawSetup(DIMENSIONS, { seed }))
+  .concat(drawSetup(DIMENSIONS, { seed: PARTITION_SEED, servers: 3 }));
 
 it.each(Object.keys(DIMENSIONS) as (keyof Setup)[])("CI covers the dimension %s", (name) => {
   // Queue counts are covered by the page sizes that they exceed.
@@ -17,6 +18,12 @@ it.each(Object.keys(DIMENSIONS) as (keyof Setup)[])("CI covers the dimension %s"
 it.each(["namespace", "settle", "storage", "outage"] as const)("CI covers Service Bus's dimension %s", (name) => {
   const drawn = SERVICE_BUS_CI_SEEDS.map((seed) => drawSetup(SERVICE_BUS_DIMENSIONS, { seed })[name]);
   expect(new Set(drawn)).toEqual(new Set(SERVICE_BUS_DIMENSIONS[name]));
+});
+
+it("CI covers Service Bus under partitions", () => {
+  expect(drawSetup(SERVICE_BUS_DIMENSIONS, { seed: SERVICE_BUS_PARTITION_SEED, servers: 3 }).serverFault).toBe(
+    "partition",
+  );
 });
 
 it("a setup survives a new dimension, and its description reproduces it", () => {

@@ -17,6 +17,8 @@ const STORAGE_DIMENSIONS = {
   bucket: FILE_STATES,
   /** Whether the storage fault kills only nats-server or the gateways too. */
   outage: ["nats", "machine"],
+  /** What happens to one of three servers. */
+  serverFault: ["kill", "partition"],
 } as const;
 
 /** Queues whose backlog waits until the end. JetStream lists consumers in pages of 256, and their names in pages of 1,024. */
@@ -73,6 +75,7 @@ export function drawSetup<D extends Dimensions & typeof STORAGE_DIMENSIONS>(
   };
   const parts = ["stream", "consumers", "bucket"];
   if (servers === 3) force("storage", "none", "on three servers");
+  else force("serverFault", "kill", "on one server");
   if (setup.storage === "none") force("outage", "nats", "with storage=none");
   if (setup.storage !== "files") for (const part of parts) force(part, "intact", "without storage=files");
   else if (parts.every((part) => setup[part] === "intact")) force("stream", "truncated", "if no other file is damaged");

@@ -6,14 +6,14 @@ import { report, type TortureOptions, torture } from "./run.ts";
 import { DIMENSIONS, drawSetup } from "./setup.ts";
 import { whyUnsupported } from "./storage.ts";
 
-export function testSeeds(seeds: readonly number[], defaultSeconds: number): void {
+export function testSeeds(seeds: readonly number[], defaultSeconds: number, more: Partial<TortureOptions> = {}): void {
   const seconds = Number(process.env.AMQP_TORTURE_SECONDS ?? defaultSeconds);
   const offset = Number(process.env.AMQP_TORTURE_SEED ?? 0);
   const timeout = 2 * seconds * 1_000 + 4 * PATIENCE;
   afterEach(releaseAll);
 
   it.for(seeds.map((seed) => seed + offset))("keeps every law with seed %i", { timeout }, async (seed, { skip }) => {
-    const options: TortureOptions = { seed, seconds, faults: ["kill", "stop", "restart", "bus"] };
+    const options: TortureOptions = { seed, seconds, faults: ["kill", "stop", "restart", "bus"], ...more };
     const setup = drawSetup(DIMENSIONS, options);
     const reason = await whyUnsupported(setup);
     skip(reason !== undefined, reason);

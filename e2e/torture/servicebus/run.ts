@@ -60,7 +60,7 @@ export async function tortureServiceBus(options: RunOptions): Promise<{
     ...[QUEUE, ...parked, ...deleting].map((Name) => ({ Name, Properties })),
     { Name: SESSIONS, Properties: { ...Properties, RequiresSession: true } },
   ];
-  const bus = await startBus(servers, namespace, storage, ["AMQP", "KV_amqp", "AMQP_SB"]);
+  const bus = await startBus(servers, setup, namespace, storage, ["AMQP", "KV_amqp", "AMQP_SB"]);
   const env = { ...namespace.env, AMQP_SERVICEBUS_CONFIG: entityFile(entities) };
   const processes = await Processes.start(GATEWAYS, bus, dealt, env, program);
   const stopping = new AbortController();

@@ -14,7 +14,7 @@ export interface ElectionsOptions {
   readonly connection: NatsConnection;
   readonly stream: string;
   /** That queue's consumer has a new leader, or its first one. */
-  elected(queue: string): void;
+  elected?(queue: string): void;
   /** The stream has a new leader. */
   logElected(): void;
 }
@@ -28,7 +28,7 @@ export class Elections {
     this.#subscriptions = [
       connection.subscribe(`${consumers}*`, {
         callback: (error, message) => {
-          if (error === null) elected(message.subject.slice(consumers.length));
+          if (error === null) elected?.(message.subject.slice(consumers.length));
         },
       }),
       connection.subscribe(`$JS.EVENT.ADVISORY.STREAM.LEADER_ELECTED.${stream}`, {

@@ -30,6 +30,8 @@ const AT_ONCE = 512;
 const SOON_MS = 500;
 /** How long the creation of a single copy may take: on a live server it takes milliseconds. */
 const SINGLE_COPY_MS = 1_000;
+/** Enough to outlast an election. The last attempt has the full timeout. */
+const PLACEMENT_ATTEMPTS = 15;
 /** How long a consumer without a leader is waited for in a list. */
 const SILENT_MS = 2_500;
 
@@ -214,8 +216,8 @@ export class Consumers {
   /** One server counts, after it has caught up with the stream's leader. */
   async count(filters: readonly string[], above: number | Date): Promise<number> {
     if (filters.length === 0) return 0;
-    const name = COUNTING + nuid.next();
-    let info = await this.#throwaway(name, filters, above);
+    let info = await this.#throwaway(COUNTING, filters, above);
+    const { name } = info;
     if (this.#isClustered()) {
       const isLeader = await untilCaughtUp(this.#requests, this.#stream, name);
       if (!isLeader) await sleep(HEARING);
@@ -228,15 +230,12 @@ export class Consumers {
 
   /** A consumer that reads the stream and acknowledges nothing; resolves to its name. It expires when it is not used. */
   async createCursor(filters: readonly string[], above: number): Promise<string> {
-    const name = CURSOR + nuid.next();
-    await this.#throwaway(name, filters, above, true);
-    return name;
+    return (await this.#throwaway(CURSOR, filters, above, true)).name;
   }
 
   /** The first `count` messages above `above` on these filters, without their contents. */
   async list(filters: readonly string[], above: number, count: number): Promise<readonly StoredMessage[]> {
-    const name = LISTING + nuid.next();
-    await this.#throwaway(name, filters, above);
+    const { name } = await this.#throwaway(LISTING, filters, above);
     const messages = await this.#requests.pull(this.#verb("MSG.NEXT", name), count);
     void this.delete(name).catch(() => false);
     const listed: StoredMessage[] = [];
@@ -250,7 +249,7 @@ export class Consumers {
 
   /** One copy in memory costs a cluster next to nothing. */
   async #throwaway(
-    name: string,
+    prefix: string,
     filters: readonly string[],
     above: number | Date,
     withBodies: boolean = false,
@@ -259,23 +258,30 @@ export class Consumers {
       typeof above === "number"
         ? { deliver_policy: "by_start_sequence", opt_start_seq: above + 1 }
         : { deliver_policy: "by_start_time", opt_start_time: above.toISOString() };
-    const request = {
-      stream_name: this.#stream,
-      config: {
-        name,
-        ...toFilters(filters),
-        ack_policy: "none",
-        ...start,
-        replay_policy: "instant",
-        headers_only: !withBodies,
-        num_replicas: 1,
-        mem_storage: true,
-        inactive_threshold: 30 * SECOND,
-      },
-      action: "create",
+    const config = {
+      ...toFilters(filters),
+      ack_policy: "none",
+      ...start,
+      replay_policy: "instant",
+      headers_only: !withBodies,
+      num_replicas: 1,
+      mem_storage: true,
+      inactive_threshold: 30 * SECOND,
     };
-    // As safe to repeat as a read: the same consumer may exist already, and a forgotten one expires.
-    return await this.#requests.read<ConsumerInfo>(this.#verb("CREATE", name), request);
+    // For minutes, a cluster keeps placing consumers on an unreachable server. Another name may get another server.
+    for (let attempt = 1; ; attempt++) {
+      const name = prefix + nuid.next();
+      const request = { stream_name: this.#stream, config: { name, ...config }, action: "create" };
+      const timeout = this.#isClustered() && attempt < PLACEMENT_ATTEMPTS ? SINGLE_COPY_MS : undefined;
+      try {
+        // As safe to repeat as a read: the same consumer may exist already, and a forgotten one expires.
+        return await this.#requests.read<ConsumerInfo>(this.#verb("CREATE", name), request, timeout);
+      } catch (error) {
+        const isUnanswered = error instanceof JetStreamError && (error.timeout || isTransient(error.code));
+        if (timeout === undefined || !isUnanswered) throw error;
+        void this.delete(name).catch(() => false);
+      }
+    }
   }
 
   #verb(verb: string, consumer: string): string {

@@ -161,6 +161,8 @@ export class NatsJetStream implements JetStream, TrimmedStream {
       disconnected: () => listener.disconnected(),
       reconnected: (restarted: boolean) => {
         void this.#streamGuard?.check();
+        // The announcement of an election may have been missed.
+        if (this.isClustered) this.#publisher.elected();
         listener.reconnected(restarted);
       },
       down: (use: ConnectionUse) => this.#down(use),

@@ -32,7 +32,7 @@ const AGAIN = 0.75;
 const PROBE_MIN_MS = 50;
 const PROBE_MAX_MS = 1_000;
 /** How long a former stream leader may take to answer; an election takes longer. */
-const LAST_ANSWER_MS = 3_000;
+export const LAST_ANSWER_MS = 3_000;
 
 export interface PublisherListener {
   writable(): void;

@@ -40,7 +40,11 @@ const HEARTBEAT = 1_000;
 const SILENCE = 3_500;
 const FIRST_PAUSE = 5;
 const LAST_PAUSE = 50;
-const LAST_RETRY = 1_000;
+const LAST_RETRY = 250;
+/** For minutes, a cluster keeps placing consumers on an unreachable server. Another consumer may get another server. */
+const PLACEMENT_TIMEOUT_MS = 500;
+/** Every so many attempts, the full timeout applies: the cluster may just be slow. */
+const PATIENT_ATTEMPT = 5;
 
 /** A running watch of every key. */
 export class BucketWatch implements Watch {
@@ -107,7 +111,7 @@ export class BucketWatch implements Watch {
   }
 
   /** Makes this generation's consumer, which replays the latest entry of every key and goes on from there. */
-  async #open(generation: number): Promise<void> {
+  async #open(generation: number, isHurried = false): Promise<void> {
     const { connection, manager, stream, prefix } = this.#bucket;
     const { reached } = this.#waiters;
     const created = await this.#bucket.created();
@@ -128,7 +132,7 @@ export class BucketWatch implements Watch {
         if (error === null && generation === this.#generation) this.#take(message);
       },
     });
-    await manager.consumers.add(stream, {
+    const adding = manager.consumers.add(stream, {
       name: this.#consumer,
       deliver_subject: inbox,
       deliver_policy: DeliverPolicy.LastPerSubject,
@@ -140,6 +144,7 @@ export class BucketWatch implements Watch {
       mem_storage: true,
       num_replicas: 1,
     });
+    await (isHurried && connection.info?.cluster !== undefined ? Promise.race([adding, placementTimeout()]) : adding);
   }
 
   /** What this consumer sent may not be all: another one replays. Goes on until there is one, or the bucket is gone. */
@@ -151,9 +156,10 @@ export class BucketWatch implements Watch {
   }
 
   async #retry(generation: number): Promise<void> {
+    let attempts = 0;
     for (let pause = FIRST_PAUSE; generation === this.#generation; pause = Math.min(pause * 2, LAST_RETRY)) {
       try {
-        await this.#open(generation);
+        await this.#open(generation, ++attempts % PATIENT_ATTEMPT !== 0);
         return await this.#probe(0);
       } catch (error) {
         if (generation !== this.#generation) return;
@@ -288,6 +294,11 @@ export class BucketWatch implements Watch {
 
 /** The bucket is no longer the one that was watched. */
 class BucketGone extends Error {}
+
+async function placementTimeout(): Promise<never> {
+  await elapsed(PLACEMENT_TIMEOUT_MS);
+  throw new BucketSilent("the server of the watch does not answer");
+}
 
 function codeOf(error: unknown): number | undefined {
   return (error as { code?: number }).code;

@@ -9,6 +9,8 @@ import { createInbox, type Msg, type NatsConnection, type Subscription } from "@
 
 /** Every server answers this for any account. */
 export const SERVER_PING_SUBJECT = "$SYS.REQ.ACCOUNT.PING.STATZ";
+/** The fewest servers that tolerate the loss of one. */
+const SMALLEST_CLUSTER = 3;
 const ROUND_MS = 1_000;
 /** Below the shortest election timeout of nats-server, 4 s: connections have moved when the majority has new leaders. */
 const SILENT_ROUNDS = 3;
@@ -22,8 +24,13 @@ export class Reachability {
   /** The round of each server's latest reply. */
   readonly #heard: Map<string, number> = new Map();
   #round = 0;
-  #clusterSize = 0;
+  #clusterSize: number;
   #futileMoves = 0;
+
+  /** @param clusterSize a lower bound, for an observer that starts on the wrong side of a partition */
+  constructor(clusterSize = 0) {
+    this.#clusterSize = clusterSize;
+  }
 
   heard(server: string): void {
     this.#heard.set(server, this.#round);
@@ -67,7 +74,7 @@ const watches: Map<NatsConnection, PeerWatch> = new Map();
 export class PeerWatch {
   readonly #observer: NatsConnection;
   readonly #members: Set<MovableConnection> = new Set();
-  readonly #reachability: Reachability = new Reachability();
+  readonly #reachability: Reachability;
   readonly #timer: NodeJS.Timeout = setInterval(() => this.#nextRound(), ROUND_MS).unref();
   #replies: Subscription | undefined;
   #info: { readonly server_id: string; readonly client_id: number } | undefined;
@@ -76,6 +83,9 @@ export class PeerWatch {
 
   private constructor(observer: NatsConnection) {
     this.#observer = observer;
+    // A single leaf node names its cluster after itself. Several addresses may belong to one server, hence the cap.
+    const isSingle = observer.info?.cluster === observer.info?.server_name;
+    this.#reachability = new Reachability(isSingle ? 1 : Math.min(observer.getServers().length, SMALLEST_CLUSTER));
     this.#nextRound();
   }
 

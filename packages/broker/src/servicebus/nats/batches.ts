@@ -7,6 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { batchLimitOf, Code, isTransient, JetStreamError, toBusError } from "../../nats/api.ts";
 import type { Connection } from "../../nats/connection/connection.ts";
 import { encodeHeaders } from "../../nats/connection/reply-inbox.ts";
+import { LAST_ANSWER_MS } from "../../nats/publisher.ts";
 import { atMost } from "../../util/at-most.ts";
 
 /** A message to be stored. */
@@ -138,6 +139,11 @@ export class Batches {
   down(): void {
     for (const end of this.#unanswered) end();
     this.#waiting = this.#patient(this.#waiting, disconnected());
+  }
+
+  /** The stream has a new leader: what the former one does not answer soon has an unknown outcome. */
+  elected(): void {
+    for (const end of this.#unanswered) setTimeout(end, LAST_ANSWER_MS).unref();
   }
 
   #start(): void {

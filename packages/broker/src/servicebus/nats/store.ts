@@ -6,6 +6,7 @@ import type { NatsConnection } from "@nats-io/nats-core";
 import type { PublishOutcome, PublishSink, StreamState } from "../../core/jetstream.ts";
 import type { Log } from "../../logger.ts";
 import { BootError, BootRequests, Code, hasCode, JetStreamError, Requests, toBootError } from "../../nats/api.ts";
+import { Elections } from "../../nats/cluster.ts";
 import { Connections, type ConnectionUse, unguarded } from "../../nats/connection/connection.ts";
 import { provisionStream } from "../../nats/provision/deployment.ts";
 import { StreamGuard } from "../../nats/provision/guard.ts";
@@ -90,6 +91,7 @@ export class Store {
   readonly #batches: Batches;
   readonly #deletions: Deletions;
   readonly #pings: Pings;
+  readonly #elections: Elections;
   readonly #spec: StreamSpec;
   #guard: StreamGuard | undefined;
   /** Calls of {@link publish} that wait in the batches; later ones must not overtake them. */
@@ -144,6 +146,11 @@ export class Store {
       admit: (messages, isSend) => this.#admit(messages, isSend),
     });
     this.#deletions = new Deletions(connection, stream, (verb) => this.#requests.subject(verb), log);
+    const logElected = (): void => {
+      this.#publisher.elected();
+      this.#batches.elected();
+    };
+    this.#elections = new Elections({ connection: publishing, stream, logElected });
     this.#pings = new Pings(connection.client);
     this.consumers = new EntityConsumers(this, { stream, connection, requests: this.#requests, rollback: guard, log });
   }
@@ -171,6 +178,7 @@ export class Store {
     this.#guard?.close();
     this.#space.close();
     this.#pings.close();
+    this.#elections.close();
     await this.consumers.close();
     this.#deletions.close();
     this.#publisher.close();
