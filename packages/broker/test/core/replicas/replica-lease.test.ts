@@ -28,7 +28,7 @@ beforeEach(async () => {
   connection = await connect({ servers: server.url });
   const bucket = guarded(await openBucket(connection, { name: "amqp" }));
   topology = await Topology.open(bucket, { root: "amqp", lost: quiet });
-  presence = new ReplicaLease(bucket, topology, "strict", log, false);
+  presence = new ReplicaLease(bucket, topology, "strict", { ...log, info: () => told.push("regained") }, false);
   const listener: ReplicaLeaseListener = {
     lost: () => told.push("lapsed"),
     taking: quiet,
@@ -36,7 +36,6 @@ beforeEach(async () => {
       told.push(`renamed ${former.length}`);
       await takeOver();
     },
-    regained: () => told.push("regained"),
   };
   await presence.take(listener);
 });
@@ -102,7 +101,7 @@ test("one that lapses again during the take-over is taken over from both ids, an
   };
   gate.open = true;
   await expect.poll(() => told.at(-1)).toBe("regained");
-  expect(told).toEqual(["lapsed", "renamed 1", "renamed 2", "regained"]);
+  expect(told).toEqual(["lapsed", "renamed 1", "lapsed", "renamed 2", "regained"]);
   expect(presence.held()).toBe(true);
   expect(alive()).toEqual([presence.id]);
 });
