@@ -52,7 +52,8 @@ describe("a message", () => {
       await sender.sendMessages(each);
       const { _rawAmqpMessage: raw, body, lockToken = "" } = await next(receiver);
       expect({ ...raw, body }).toMatchObject(sent);
-      expect(raw.deliveryAnnotations?.["x-opt-lock-token"]).toEqual(Buffer.from(lockToken.replaceAll("-", ""), "hex"));
+      const token = Buffer.from(Object.values<number>(raw.deliveryAnnotations?.["x-opt-lock-token"]));
+      expect(token.toString("hex")).toBe(lockToken.replaceAll("-", ""));
     }
   });
 

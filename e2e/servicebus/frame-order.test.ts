@@ -154,7 +154,8 @@ describe("a transaction", () => {
     const [numbers, txn] = [await schedule(queue), await client.declare()];
     await client.send(await client.sender(queue), "never", txn);
     for (const each of [txn, undefined]) await call(queue, "cancel-scheduled-message", numbers, each);
-    expect(await client.discharge(txn)).toMatchObject(ROLLED_BACK);
+    const description = expect.stringContaining("no longer scheduled");
+    expect(await client.discharge(txn)).toMatchObject({ error: { ...ROLLED_BACK.error, description } });
     expect(await count(queue)).toBe(0);
   });
 
