@@ -92,11 +92,12 @@ export function authorize(
   return { scope, rights: key.rights, namespace, expiresAt, ...(entityKey && { entity: entityKey.entity }) };
 }
 
-/** Clients sign a URL, with or without scheme, port and query. A first segment that names an entity is not taken for a host. */
+/** Clients sign a URL, with or without scheme, port and query. In doubt the first segment is an entity: the narrower scope. */
 function scopeOf(resource: string, exists: (path: string) => boolean): string {
   const url = resource.replace(/\?.*$/s, "");
   const [first = ""] = url.split("/", 1);
-  const isHost = !url.includes("://") && (first.includes(":") || !exists(first.toLowerCase()));
+  const isHost =
+    !url.includes("://") && (first.includes(":") || (/^localhost$|\./i.test(first) && !exists(first.toLowerCase())));
   return parseAddress(isHost ? url.slice(first.length) : url).path;
 }
 

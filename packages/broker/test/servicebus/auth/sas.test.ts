@@ -45,9 +45,10 @@ describe("a shared access signature", () => {
     ["[::1]:5672/orders?api-version=1", "orders"],
     ["/other", "other"],
     ["orders", "orders"],
+    ["queue.1", "queue.1"],
     ["orders/subscriptions/a", "orders/subscriptions/a"],
   ])("for %s, without a scheme, has the scope '%s'", (resource, scope) => {
-    const context = { entityKeys: [], exists: (path: string) => path === "orders" };
+    const context = { entityKeys: [], exists: (path: string) => path === "queue.1" };
     expect(authorize(sign(resource), [KEY], NOW, context)).toMatchObject({ scope });
   });
 
