@@ -201,6 +201,7 @@ function brokerOptions(config: ConfigOnNats): Omit<BrokerOptions, "log"> {
     stream,
     bucket,
     names,
+    profile: config.profile,
     natsTimeout,
     unconfirmed,
     storeDir: nats.storeDir,

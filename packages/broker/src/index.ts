@@ -151,4 +151,5 @@ export type BrokerHandle = RunningBroker;
  * @deprecated Use {@link BrokerOptions}.
  */
 export type PlaceOptions = BrokerOptions;
+export type { Profile } from "./core/profile.ts";
 export { limitIn } from "./nats-limits.ts";

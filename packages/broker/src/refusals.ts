@@ -390,7 +390,7 @@ export function notImplemented(): readonly NotImplemented[] {
     { what: "`headers` exchanges", class: "exchange", answer: faultText(checkKind("headers")) },
     { what: "`#` before the end of a binding key", class: "queue", answer: faultText(toFilters("topic", "t", "#.a")) },
   ];
-  const detail: Detail = { wanted: "1", argument: "…", text: "leave it out, or do this in the client" };
+  const detail: Detail = { wanted: "1", argument: "…", text: "leave it out, or set AMQP_PROFILE=rabbitmq" };
   for (const [name, row] of Object.entries(REFUSALS) as [RefusalName, RefusalRow][]) {
     if (row.notImplemented !== undefined) rows.push({ ...row.notImplemented, answer: refuse(name, detail).text });
   }

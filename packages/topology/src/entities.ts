@@ -50,6 +50,15 @@ export interface QueuePolicy {
   readonly deliveryLimit?: number;
   /** One consumer at a time gets messages; the others wait for its end. */
   readonly isSingleActive?: true;
+  /** Limits on the ready messages: their number, and the sum of their body sizes. */
+  readonly maxLength?: number;
+  readonly maxBytes?: number;
+  /** What happens at a limit; absent: `drop-head`. */
+  readonly overflow?: "drop-head" | "reject-publish" | "reject-publish-dlx";
+  /** The highest priority that a classic queue distinguishes. */
+  readonly maxPriority?: number;
+  /** Strategy `at-least-once`. With `reject-publish`, a dead letter waits until a queue takes it. */
+  readonly keepsDeadLetters?: true;
 }
 
 /** A queue as stored under `q.<queue>`. */

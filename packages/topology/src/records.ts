@@ -59,14 +59,19 @@ export function toQueue(raw: RawRecord): QueueRecord | undefined {
   return { ...rest, exclusive: { replica, connection } };
 }
 
+const POLICY_NUMBERS = ["ttl", "expires", "deliveryLimit", "maxLength", "maxBytes", "maxPriority"] as const;
+
 /** What is no number, or no exchange, is none: the queue stays usable. */
-function toPolicy({ ttl, expires, deliveryLimit, deadLetter, isSingleActive }: RawRecord): QueuePolicy {
+function toPolicy(raw: RawRecord): QueuePolicy {
+  const { deadLetter, isSingleActive, keepsDeadLetters, overflow } = raw;
   const { exchange, key } = isObject(deadLetter) ? deadLetter : {};
   const routed = typeof key === "string" ? { key } : {};
   return {
-    ...(typeof ttl === "number" ? { ttl } : {}),
-    ...(typeof expires === "number" ? { expires } : {}),
-    ...(typeof deliveryLimit === "number" ? { deliveryLimit } : {}),
+    ...Object.fromEntries(POLICY_NUMBERS.flatMap((name) => (typeof raw[name] === "number" ? [[name, raw[name]]] : []))),
+    ...(overflow === "drop-head" || overflow === "reject-publish" || overflow === "reject-publish-dlx"
+      ? { overflow }
+      : {}),
+    ...(keepsDeadLetters === true ? { keepsDeadLetters } : {}),
     ...(typeof exchange === "string" ? { deadLetter: { exchange, ...routed } } : {}),
     ...(isSingleActive === true ? { isSingleActive } : {}),
   };

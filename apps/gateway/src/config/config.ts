@@ -3,6 +3,7 @@
  * lookups and opens no file except the configuration file.
  */
 import { join, resolve } from "node:path";
+import type { Profile } from "@amqp/broker";
 import {
   type AuthOptions as BrokerAuth,
   type Keep,
@@ -141,6 +142,8 @@ export interface Config {
   readonly bucket: string;
   /** Which names and routing keys clients may use. */
   readonly names: NameRule;
+  /** `hip` if absent. */
+  readonly profile?: Profile;
   /** The product name announced to clients. */
   readonly product: string;
   /** Copies of stream and bucket; undefined: 1 of new ones, and existing ones keep what they have. */
@@ -200,7 +203,7 @@ export function readConfig(given: Gathered, machine: Machine): Config {
     webSocket: readWebSocket(given),
     stream: word(required(given, "stream")),
     bucket: word(required(given, "bucket")),
-    names: readNames(required(given, "names")),
+    ...readProfile(required(given, "profile"), required(given, "names")),
     product: word(required(given, "product")),
     streamReplicas,
     streamMaxBytes,
@@ -283,6 +286,15 @@ const EXTERNAL_SYNC_WARNING: string =
 function readSync(given: Given): "interval" | "always" {
   if (given.text === "interval" || given.text === "always") return given.text;
   throw bad(given, `is not ${quoted(given)}`, { instead: "use interval or always" });
+}
+
+function readProfile(profile: Given, names: Given): Pick<Config, "profile" | "names"> {
+  if (profile.text === "hip") return { names: readNames(names) };
+  if (profile.text !== "rabbitmq")
+    throw bad(profile, `cannot be ${quoted(profile)}`, { instead: "use hip or rabbitmq" });
+  if (readNames(names) === "strict" && names.isDefault !== true)
+    throw bad(names, "cannot be strict under the RabbitMQ profile", { instead: "unset it" });
+  return { profile: "rabbitmq", names: "escaped" };
 }
 
 function readNames(given: Given): NameRule {

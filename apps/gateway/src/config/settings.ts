@@ -372,6 +372,13 @@ export const SETTINGS: Readonly<Record<SettingName, Setting>> = {
     fallback: "amqp",
     about: "name of the key-value bucket that stores exchanges, queues and bindings",
   },
+  profile: {
+    env: "AMQP_PROFILE",
+    flag: "--profile",
+    value: "PROFILE",
+    fallback: "hip",
+    about: "hip (HIP-1326 exactly) or rabbitmq (also the RabbitMQ features that it refuses); the same on all gateways",
+  },
   names: {
     env: "AMQP_NAMES",
     flag: "--names",

@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import type { FieldTable } from "@amqp/codec";
 import { arrayOf, type Entries, textOf, typed, type Value } from "@amqp/codec10";
-import { exchangeArguments, queueArguments } from "../arguments/arguments.ts";
+import { exchangeArguments, queueArguments, rulesFor } from "../arguments/arguments.ts";
 import { canonical } from "../arguments/canonical.ts";
 import type { BindingSpec, QueueCounts, QueueDescription } from "../core/virtual-host.ts";
 import { queueNamed } from "../message/addresses.ts";
@@ -96,15 +96,18 @@ async function putQueue(connection: LinkConnection, { names: [name = ""], body }
   const { virtualHost, client, quota } = connection;
   if (name === "") return badRequest("a queue needs a name");
   const fields = readBody(body, ["durable", "exclusive", "auto_delete", "arguments"]);
-  const args = queueArguments(name, tableOf(fields.get("arguments")));
+  const flags = {
+    durable: booleanOf(fields, "durable", true),
+    exclusive: booleanOf(fields, "exclusive", false),
+    autoDelete: booleanOf(fields, "auto_delete", false),
+  };
+  const args = queueArguments(name, tableOf(fields.get("arguments")), rulesFor(virtualHost, flags));
   const refusal = isRefusal(args) ? args : quota.forQueue(name);
   if (isRefusal(args) || refusal !== undefined) return refusal as Refusal;
   const isNew = virtualHost.describeQueue(name) === undefined;
   const declared = await virtualHost.declareQueue(client, {
     name,
-    durable: booleanOf(fields, "durable", true),
-    exclusive: booleanOf(fields, "exclusive", false),
-    autoDelete: booleanOf(fields, "auto_delete", false),
+    ...flags,
     type: args.type,
     arguments: args.canonical,
     policy: args.policy,
@@ -160,7 +163,7 @@ async function putExchange(
   if (name === "") return refuse("default-exchange");
   const fields = readBody(body, ["type", "durable", "auto_delete", "internal", "arguments"]);
   const kind = fields.has("type") ? textField(fields, "type") : "direct";
-  const args = exchangeArguments({ name, kind }, tableOf(fields.get("arguments")));
+  const args = exchangeArguments({ name, kind }, tableOf(fields.get("arguments")), virtualHost);
   if (isRefusal(args)) return args;
   const refusal = await virtualHost.declareExchange({
     name,

@@ -2,14 +2,31 @@
 import { type FieldTable, type FieldValue, getField } from "@amqp/codec";
 import type { QueuePolicy } from "@amqp/topology";
 import { checkKind, isFault, toWord } from "@amqp/translator";
-import type { ExchangeSpec } from "../core/virtual-host.ts";
+import type { ExchangeSpec, QueueSpec, VirtualHost } from "../core/virtual-host.ts";
 import { isRefusal, type Refusal, refuse, refuseFault } from "../refusals.ts";
 import { canonical, toText } from "./canonical.ts";
 import { findArgument, type Policy, type QueueType } from "./table.ts";
 
+/** What the virtual host decides about arguments. */
+export type ArgumentRules = Pick<VirtualHost, "profile" | "defaultQueueType">;
+
+/** As in RabbitMQ, the default type applies only to a queue that can be a quorum queue. */
+export function rulesFor(
+  { profile = "hip", defaultQueueType }: ArgumentRules,
+  { durable, exclusive, autoDelete }: Pick<QueueSpec, "durable" | "exclusive" | "autoDelete">,
+): ArgumentRules {
+  return durable && !exclusive && !autoDelete ? { profile, defaultQueueType } : { profile };
+}
+
+/** Whether the profile accepts an argument that does not apply. One with a remedy has an effect in RabbitMQ, and stays refused. */
+function isIgnored(argument: string, { profile }: ArgumentRules): boolean {
+  const row = findArgument(argument, profile);
+  return profile === "rabbitmq" && (row === undefined || row.appliesTo !== undefined);
+}
+
 function refuseArgument(argument: string): Refusal {
   const row = findArgument(argument);
-  const text = row !== undefined && "remedy" in row ? row.remedy : "leave it out, or do this in the client";
+  const text = row !== undefined && "remedy" in row ? row.remedy : "leave it out, or set AMQP_PROFILE=rabbitmq";
   return refuse("argument", { argument, text });
 }
 
@@ -21,26 +38,31 @@ export interface QueueArguments {
 }
 
 /** The arguments of queue.declare; those without `x-` are the client's own, which RabbitMQ does not compare either. */
-export function queueArguments(name: string, table: FieldTable): QueueArguments | Refusal {
+export function queueArguments(name: string, table: FieldTable, rules: ArgumentRules = {}): QueueArguments | Refusal {
   const queue = toWord("queue", name);
   const compared: [string, FieldValue][] = [];
   const policy: Policy = {};
-  const type = queueType(queue, getField(table, "x-queue-type"));
+  const type = queueType(queue, getField(table, "x-queue-type"), rules);
   if (isRefusal(type)) return type;
+  const ignored: [string, FieldValue][] = [];
   for (const [argument, field] of table) {
-    if (argument === "x-queue-type" || !argument.startsWith("x-")) continue;
-    const row = findArgument(argument);
-    if (row?.appliesTo !== "queue") return refuseArgument(argument);
+    if (argument === "x-queue-type") continue;
+    const row = findArgument(argument, rules.profile);
+    if (row?.appliesTo !== "queue") {
+      if (isIgnored(argument, rules)) ignored.push([argument, field]);
+      else if (argument.startsWith("x-")) return refuseArgument(argument);
+      continue;
+    }
     const fault = row.read?.(field, policy, type, table);
     if (fault !== undefined) return refuse("invalid-argument", { argument, queue, text: fault });
     compared.push([argument, field]);
   }
   const isPlain = Object.keys(policy).length === 0;
-  return { type, canonical: canonical(compared), policy: isPlain ? undefined : policy };
+  return { type, canonical: canonical(compared, ignored), policy: isPlain ? undefined : policy };
 }
 
-function queueType(queue: string, field: FieldValue | undefined): QueueType | Refusal {
-  if (field === undefined) return "classic";
+function queueType(queue: string, field: FieldValue | undefined, rules: ArgumentRules): QueueType | Refusal {
+  if (field === undefined) return rules.defaultQueueType ?? "classic";
   if (field.type !== "longstr") {
     return refuse("unacceptable-type", { argument: "x-queue-type", queue, wanted: field.type });
   }
@@ -59,31 +81,40 @@ export interface ExchangeArguments {
 export function exchangeArguments(
   { name: exchange, kind }: Pick<ExchangeSpec, "name" | "kind">,
   table: FieldTable,
+  rules: ArgumentRules = {},
 ): ExchangeArguments | Refusal {
   const known = checkKind(kind);
   if (isFault(known)) return refuseFault(known);
-  for (const [name] of table)
-    if (name.startsWith("x-") && findArgument(name)?.appliesTo !== "exchange") return refuseArgument(name);
+  const foreign = table.filter(([name]) => findArgument(name, rules.profile)?.appliesTo !== "exchange");
+  const ignored = rules.profile === "rabbitmq" ? foreign : [];
+  for (const [name] of foreign) if (ignored.length === 0 && name.startsWith("x-")) return refuseArgument(name);
   const settings: { alternate: string | undefined } = { alternate: undefined };
   const compared = new Map<string, FieldValue>();
   for (const [argument, field] of table) {
-    const row = findArgument(argument);
+    const row = findArgument(argument, rules.profile);
     if (row?.appliesTo !== "exchange" || compared.has(argument)) continue;
     const wanted = row.read(field, settings);
     if (wanted !== undefined)
       return refuse("invalid-type", { argument, wanted, exchange: toWord("exchange", exchange) });
     compared.set(argument, field);
   }
-  return { ...settings, canonical: canonical([...compared]) };
+  return { ...settings, canonical: canonical([...compared], ignored) };
 }
 
 /** The arguments of basic.consume. */
-export function consumerArguments(name: string, table: FieldTable): { readonly priority: number } | Refusal {
+export function consumerArguments(
+  name: string,
+  table: FieldTable,
+  rules: ArgumentRules = {},
+): { readonly priority: number } | Refusal {
   const settings = { priority: 0 };
   for (const [argument, field] of table) {
     if (!argument.startsWith("x-")) continue;
     const row = findArgument(argument);
-    if (row?.appliesTo !== "consumer") return refuseArgument(argument);
+    if (row?.appliesTo !== "consumer") {
+      if (isIgnored(argument, rules)) continue;
+      return refuseArgument(argument);
+    }
     const text = row.read?.(field, settings);
     if (text !== undefined) return refuse("invalid-argument", { argument, queue: toWord("queue", name), text });
   }

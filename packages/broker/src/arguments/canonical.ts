@@ -4,10 +4,13 @@
  */
 import type { FieldTable, FieldValue } from "@amqp/codec";
 
-/** Sorted by name, the first of a repeated name, integers of every width alike; empty for an empty table. */
-export function canonical(table: FieldTable): string {
-  if (table.length === 0) return "";
-  return JSON.stringify(canonicalTable(table));
+/**
+ * Sorted by name, the first of a repeated name, integers of every width alike; empty for an empty table. `ignored` arguments follow,
+ * with a marker that excludes them from comparisons.
+ */
+export function canonical(table: FieldTable, ignored: FieldTable = []): string {
+  if (table.length + ignored.length === 0) return "";
+  return JSON.stringify([...canonicalTable(table), ...canonicalTable(ignored).map((entry) => [...entry, "ignored"])]);
 }
 
 type Canonical = readonly [type: string, value: unknown];

@@ -1,10 +1,11 @@
 /**
  * Every known argument of queues, exchanges and consumers. An `x-` argument that is not accepted here is refused by
- * name, never ignored.
+ * name. The RabbitMQ profile accepts more, and stores unknown ones without effect, as RabbitMQ does.
  */
 import { type FieldTable, type FieldValue, getField } from "@amqp/codec";
 import type { QueuePolicy } from "@amqp/topology";
 import { toWord } from "@amqp/translator";
+import type { Profile } from "../core/profile.ts";
 import { toText } from "./canonical.ts";
 
 export type QueueType = "classic" | "quorum";
@@ -27,7 +28,9 @@ type Argument =
 const MAX_ROUTING_KEY_BYTES = 255;
 /** Ten years in milliseconds, the longest time that RabbitMQ accepts. Also bounds the delivery limit. */
 const MAX_INTEGER_VALUE = 315_360_000_000;
-const LENGTH_REMEDY = "limit the age of messages with x-message-ttl, or the stream with AMQP_STREAM_MAX_BYTES";
+const LENGTH_REMEDY = "set AMQP_PROFILE=rabbitmq, or limit ages (x-message-ttl) or AMQP_STREAM_MAX_BYTES";
+const MAX_PRIORITY = 255;
+const OVERFLOWS = ["drop-head", "reject-publish", "reject-publish-dlx"] as const;
 
 const ARGUMENTS: Readonly<Record<string, Argument>> = {
   // `queueArguments` reads the type first, because other readers depend on it.
@@ -108,22 +111,66 @@ const ARGUMENTS: Readonly<Record<string, Argument>> = {
   "x-max-length": { remedy: LENGTH_REMEDY },
   "x-max-length-bytes": { remedy: LENGTH_REMEDY },
   "x-overflow": { remedy: LENGTH_REMEDY },
-  "x-max-priority": { remedy: "use a queue for each priority" },
+  "x-max-priority": { remedy: "set AMQP_PROFILE=rabbitmq, or use a queue for each priority" },
   "x-queue-type=stream": { remedy: "use quorum, or read the messages from NATS (AMQP_STREAM_KEEP)" },
   "x-stream-offset": { remedy: "read the messages from NATS (AMQP_STREAM_KEEP)" },
+  "x-delayed-retry-type": { remedy: "retry through a queue with x-message-ttl and a dead-letter exchange" },
   "x-consumer-timeout": { remedy: "set AMQP_CONSUMER_TIMEOUT" },
 };
 
-export function findArgument(name: string): Argument | undefined {
+/** These rows replace those above under the RabbitMQ profile. */
+const PROFILE_ARGUMENTS: Readonly<Record<string, Argument>> = {
+  "x-max-length": {
+    appliesTo: "queue",
+    read: (field, policy) => readInteger(field, 0, (count) => (policy.maxLength = count), Number.POSITIVE_INFINITY),
+  },
+  "x-max-length-bytes": {
+    appliesTo: "queue",
+    read: (field, policy) => readInteger(field, 0, (bytes) => (policy.maxBytes = bytes), Number.POSITIVE_INFINITY),
+  },
+  "x-overflow": {
+    appliesTo: "queue",
+    read: (field, policy, type) => {
+      const overflow = OVERFLOWS.find((each) => each === field.value);
+      if (overflow === undefined) return "invalid_overflow";
+      // RabbitMQ's quorum queues accept this value and fall back to the default.
+      policy.overflow = type === "quorum" && overflow === "reject-publish-dlx" ? "drop-head" : overflow;
+      return undefined;
+    },
+  },
+  "x-dead-letter-strategy": {
+    appliesTo: "queue",
+    read: ({ value }, policy, type) => {
+      if (type !== "quorum") return "only a quorum queue has a dead-letter strategy";
+      if (value === "at-least-once") policy.keepsDeadLetters = true;
+      return value === "at-least-once" || value === "at-most-once" ? undefined : "invalid_dlx_strategy";
+    },
+  },
+  "x-max-priority": {
+    appliesTo: "queue",
+    read: (field, policy, type) =>
+      type === "quorum"
+        ? "a quorum queue always has the priorities 0 to 31"
+        : readInteger(field, 0, (priority) => (policy.maxPriority = priority), MAX_PRIORITY),
+  },
+};
+
+export function findArgument(name: string, profile: Profile = "hip"): Argument | undefined {
+  if (profile === "rabbitmq" && Object.hasOwn(PROFILE_ARGUMENTS, name)) return PROFILE_ARGUMENTS[name];
   return Object.hasOwn(ARGUMENTS, name) ? ARGUMENTS[name] : undefined;
 }
 
-function readInteger(field: FieldValue, min: number, take: (value: number) => void): string | undefined {
+function readInteger(
+  field: FieldValue,
+  min: number,
+  take: (value: number) => void,
+  max: number = MAX_INTEGER_VALUE,
+): string | undefined {
   const number = toInteger(field);
   if (number === undefined) return `{unacceptable_type,${field.type}}`;
   if (number < 0) return `{value_negative,${number}}`;
   if (number < min) return `{value_zero,${number}}`;
-  if (number > MAX_INTEGER_VALUE) return `{value_too_large,${number}}`;
+  if (number > max) return `{value_too_large,${number}}`;
   take(number);
   return undefined;
 }

@@ -19,7 +19,7 @@ import { isUnanswered, type JetStreamFailure } from "../core/jetstream.ts";
 import { LocalVirtualHost, type LocalVirtualHostOptions } from "../core/local-virtual-host.ts";
 import type { Tracer } from "../core/monitoring/tracer.ts";
 import { type Namespace, NamespacedJetStream, toNamespace } from "../core/namespace.ts";
-import { DifferentNames } from "../core/replicas/replica-lease.ts";
+import { type Profile, SettingsMismatch } from "../core/profile.ts";
 import type { Keep } from "../core/retention/trim-pace.ts";
 import { type Counters, toCounters, upgradeLimits, upgradeOptions } from "../deprecated.ts";
 import { childLogger, type Log } from "../logger.ts";
@@ -66,6 +66,8 @@ export interface BrokerOptions {
    * default), or any (`escaped`). All gateways on a bucket must have the same.
    */
   readonly names?: NameRule;
+  /** `rabbitmq` serves the RabbitMQ features that HIP-1326 refuses, and implies escaped names. The same on all gateways. */
+  readonly profile?: Profile | undefined;
   readonly domain?: string;
   /** Milliseconds that NATS may be unreachable before connections are closed; 30,000 by default. */
   readonly natsTimeout?: number;
@@ -197,8 +199,8 @@ export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
     };
     const vhosts = auth.kind === "none" ? (auth.vhosts ?? []) : [];
     // A visiting broker takes these settings from the gateways.
-    const { names, isServedElsewhere: opensOnDemand } = opened.virtualHost;
-    const named = { ...storage, virtualHost: { ...virtualHost, names, opensOnDemand } };
+    const { names, profile, isServedElsewhere: opensOnDemand } = opened.virtualHost;
+    const named = { ...storage, virtualHost: { ...virtualHost, names, profile, opensOnDemand } };
     const opening = vhosts === "*" ? openAny(named) : withBootError(openNamed(named, vhosts));
     const others = await closeOnFailure(Promise.resolve(opening), { close: closeAll });
     const end = async (): Promise<void> => {
@@ -433,6 +435,7 @@ export async function openStorage(
     rpc: rpc(),
     replies: replies(),
     names: options.names,
+    profile: options.profile,
     visits,
     tracer: options.tracer,
     log,
@@ -557,7 +560,7 @@ export async function withBootError<T>(opening: Promise<T>): Promise<T> {
   try {
     return await opening;
   } catch (error) {
-    if (error instanceof DifferentNames) throw new BootError(error.message, { cause: error });
+    if (error instanceof SettingsMismatch) throw new BootError(error.message, { cause: error });
     throw isUnanswered(error) ? toBootError(error) : error;
   }
 }

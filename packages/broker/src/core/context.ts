@@ -9,6 +9,7 @@ import { type Refusal, refuse } from "../refusals.ts";
 import type { RetriedTask } from "../util/background.ts";
 import type { KeyedMutex } from "../util/keyed-mutex.ts";
 import type { JetStream } from "./jetstream.ts";
+import type { Profile } from "./profile.ts";
 import type { LocalQueues } from "./queue/queue.ts";
 import type { LeaderElection } from "./replicas/leader-election.ts";
 import type { Replicas } from "./replicas/replicas.ts";
@@ -23,6 +24,7 @@ export interface ReplicaContext {
   readonly log: Log;
   /** The same on every replica. */
   readonly names: NameRule;
+  readonly profile: Profile;
 }
 
 /** The keys of the mutex for a queue and for an exchange, which may have the same name. */

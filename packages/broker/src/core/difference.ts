@@ -11,10 +11,18 @@ export interface Difference {
 
 /** The first that differs. `arguments` are in their canonical form, and the first one that differs among them is named. */
 export function firstDifference(pairs: readonly Compared[]): Difference | undefined {
-  const [argument, wanted, present] = pairs.find(([, one, other]) => one !== other) ?? [];
-  if (argument === undefined) return undefined;
-  if (argument === "arguments") return differentArgument(String(wanted), String(present));
-  return { argument, wanted: `'${wanted}'`, present: `'${present}'` };
+  for (const [argument, wanted, present] of pairs) {
+    if (wanted === present) continue;
+    if (argument !== "arguments") return { argument, wanted: `'${wanted}'`, present: `'${present}'` };
+    const different = differentArgument(String(wanted), String(present));
+    if (different !== undefined) return different;
+  }
+  return undefined;
+}
+
+/** The names of the arguments that are stored, but have no effect and are not compared. */
+export function ignoredArguments(canonical: string): readonly string[] {
+  return readEntries(canonical).flatMap(([name, , marker]) => (marker === undefined ? [] : [name]));
 }
 
 type Argument = readonly [type: string, value: unknown];
@@ -34,7 +42,13 @@ function differentArgument(wanted: string, present: string): Difference | undefi
 }
 
 function readArguments(canonical: string): ReadonlyMap<string, Argument> {
-  return new Map(canonical === "" ? [] : (JSON.parse(canonical) as [string, Argument][]));
+  return new Map(
+    readEntries(canonical).flatMap(([name, value, marker]) => (marker === undefined ? [[name, value]] : [])),
+  );
+}
+
+function readEntries(canonical: string): readonly (readonly [string, Argument, "ignored"?])[] {
+  return canonical === "" ? [] : JSON.parse(canonical);
 }
 
 function describeArgument(argument: Argument | undefined): string {

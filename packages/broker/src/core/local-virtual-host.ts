@@ -22,12 +22,14 @@ import { isRefusal, type Refusal, refuse, refuseFault } from "../refusals.ts";
 import { atMost } from "../util/at-most.ts";
 import { KeyedMutex } from "../util/keyed-mutex.ts";
 import { queueLock, usableQueue } from "./context.ts";
+import { ignoredArguments } from "./difference.ts";
 import type { Permissions, PublishSink, StreamState } from "./jetstream.ts";
 import { bindingFilters } from "./leader/bindings.ts";
 import type { Delivery, MessageFormat, Properties } from "./message.ts";
 import type { DescribedConnection, Inspector } from "./monitoring/reports.ts";
 import type { Tracer } from "./monitoring/tracer.ts";
 import { Names } from "./names.ts";
+import type { Profile } from "./profile.ts";
 import type { QueueSubscription } from "./queue/queue.ts";
 import { Replica, type ReplicaOptions } from "./replica.ts";
 import { uniqueId } from "./replicas/replica-lease.ts";
@@ -60,6 +62,8 @@ const CLOSE_AGAIN = 2_000;
 /** How long the end of a channel or connection waits for JetStream to requeue what it held, milliseconds. */
 const REQUEUE_PATIENCE = 4_000;
 
+const MAX_LOGGED_ARGUMENTS = 1_000;
+
 export interface LocalVirtualHostOptions extends ReplicaOptions {
   /** Of the one login that uses it; without it everything is permitted. */
   readonly permissions?: Permissions | undefined;
@@ -87,6 +91,8 @@ export class LocalVirtualHost implements VirtualHost {
   readonly #mutex: KeyedMutex = new KeyedMutex();
   /** Subscriptions that have a name, by queue and name. */
   readonly #named: Map<string, NamedSubscription> = new Map<string, NamedSubscription>();
+  /** The ignored arguments that were logged. */
+  readonly #logged: Set<string> = new Set();
 
   /** Called when a client has declared an exchange, before it is answered. */
   declared: (exchange: string) => Promise<void> = () => Promise.resolve();
@@ -127,6 +133,10 @@ export class LocalVirtualHost implements VirtualHost {
   /** Which names clients may use. */
   get names(): NameRule {
     return this.#replica.context.names;
+  }
+
+  get profile(): Profile {
+    return this.#replica.context.profile;
   }
 
   /** Whether another replica serves clients. */
@@ -187,8 +197,10 @@ export class LocalVirtualHost implements VirtualHost {
       refusal ??
       (await this.#mayConfigureExchange(name)) ??
       (await this.#replica.leaderClient.call("declareExchange", { ...spec, name, ...alternate }));
-    if (refused === undefined) await this.declared(spec.name);
-    return refused;
+    if (refused !== undefined) return refused;
+    this.#logIgnored("exchange", spec);
+    await this.declared(spec.name);
+    return undefined;
   }
 
   async checkExchange(name: string): Promise<Refusal | undefined> {
@@ -219,6 +231,7 @@ export class LocalVirtualHost implements VirtualHost {
       for (;;) {
         const declared = await this.#replica.leaderClient.call("declareQueue", question);
         if (isRefusal(declared)) return declared;
+        this.#logIgnored("queue", spec);
         if (declared.made) return { name, messages: 0, consumers: 0 };
         const counts = await this.checkQueue(client, name);
         // Somebody may have deleted it since: then it is declared anew.
@@ -600,6 +613,14 @@ export class LocalVirtualHost implements VirtualHost {
       await this.#cancelled(named.queue);
       return true;
     });
+  }
+
+  #logIgnored(kind: Named, spec: ExchangeSpec | QueueSpec): void {
+    for (const argument of ignoredArguments(spec.arguments)) {
+      if (this.#logged.has(argument) || this.#logged.size >= MAX_LOGGED_ARGUMENTS) continue;
+      this.#logged.add(argument);
+      this.#replica.context.log.warn({ argument, [kind]: spec.name }, "an argument is stored but has no effect");
+    }
   }
 
   #asker(client: Client): Owner {

@@ -16,12 +16,19 @@ import type { PropertyCodec } from "./message.ts";
 import { Clients } from "./monitoring/clients.ts";
 import { ReplicaInspector } from "./monitoring/inspector.ts";
 import type { Tracer } from "./monitoring/tracer.ts";
+import { findProfileRecord, type Profile, SettingsMismatch } from "./profile.ts";
 import { DeadLetters } from "./queue/dead-letters.ts";
 import { LocalQueues } from "./queue/queue.ts";
 import { Trims } from "./queue/trims.ts";
 import { LeaderClient } from "./replicas/leader-client.ts";
 import { LeaderElection } from "./replicas/leader-election.ts";
-import { type Absence, ReplicaLease, type ReplicaLeaseListener, wasRequeued } from "./replicas/replica-lease.ts";
+import {
+  type Absence,
+  PROFILE_NAMES,
+  ReplicaLease,
+  type ReplicaLeaseListener,
+  wasRequeued,
+} from "./replicas/replica-lease.ts";
 import { Replicas } from "./replicas/replicas.ts";
 import type { Holding, ReplicaRpc } from "./replicas/rpc.ts";
 import type { TrimOptions } from "./retention/trim.ts";
@@ -50,6 +57,8 @@ export interface ReplicaOptions {
   readonly opensOnDemand?: boolean | undefined;
   /** Which names and routing keys clients may use; `strict` by default, of a visitor those of the gateways. */
   readonly names?: NameRule | undefined;
+  /** `hip` by default, of a visitor that of the gateways. `rabbitmq` implies escaped names. */
+  readonly profile?: Profile | undefined;
   readonly health: Health;
   readonly log: Log;
   /** Called once: the topology cannot be followed any more. Connections are closed by then; accept no others. */
@@ -85,6 +94,12 @@ interface Details {
 function namesOf(topology: Topology): NameRule {
   for (const { value } of topology.replicas().values()) if (value.names === "escaped") return "escaped";
   return "strict";
+}
+
+/** The profile of the running gateways, or the one that the records need. */
+function profileOf(topology: Topology): Profile {
+  const isRunning = [...topology.replicas().values()].some(({ value }) => value.names === PROFILE_NAMES);
+  return isRunning || findProfileRecord(topology) !== undefined ? "rabbitmq" : "hip";
 }
 
 export class Replica {
@@ -130,16 +145,22 @@ export class Replica {
       },
     });
     if (options.trim !== undefined) options.witness?.follow(topology);
-    const names = options.names ?? (visits ? namesOf(topology) : "strict");
-    const lease = new ReplicaLease(bucket, topology, names, log, visits);
+    const profile = options.profile ?? (visits ? profileOf(topology) : "hip");
+    const names = profile === "rabbitmq" ? "escaped" : (options.names ?? (visits ? namesOf(topology) : "strict"));
+    const lease = new ReplicaLease(bucket, topology, profile === "rabbitmq" ? PROFILE_NAMES : names, log, visits);
     try {
       // A follower comes after its leader, and need not know the other replicas.
       const starting = options.follows !== true && !visits && (await lease.others()).length === 0;
       lease.requireSameNames();
+      const needed = profile === "hip" ? findProfileRecord(topology) : undefined;
+      if (needed !== undefined)
+        throw new SettingsMismatch(
+          `${needed} needs AMQP_PROFILE=rabbitmq: set it, and delete such records before you turn it off`,
+        );
       // After a crash of all replicas it is not known what was delivered last.
       const flaggedUpTo =
         starting && !topology.fleet().clean ? await jetstream.lastSequence() : (options.flaggedUpTo ?? 0);
-      replica = new Replica({ ...options, names }, topology, lease, { starting, flaggedUpTo });
+      replica = new Replica({ ...options, names, profile }, topology, lease, { starting, flaggedUpTo });
       await lease.take(replica.#leaseListener());
       // From now on changes wait for this replica; earlier ones are in the cache after this.
       await topology.sync();
@@ -206,8 +227,18 @@ export class Replica {
     const election = new LeaderElection(bucket, topology, lease, log, mayLead, () =>
       this.leader.takeOver(this.#starting, () => localQueues.subscribed()),
     );
-    const { names = "strict" } = options;
-    this.context = { jetstream, topology, replicas, mutex: new KeyedMutex(), localQueues, election, log, names };
+    const { names = "strict", profile = "hip" } = options;
+    this.context = {
+      jetstream,
+      topology,
+      replicas,
+      mutex: new KeyedMutex(),
+      localQueues,
+      election,
+      log,
+      names,
+      profile,
+    };
     this.health = health;
     this.#rpc = rpc;
     this.#lease = lease;

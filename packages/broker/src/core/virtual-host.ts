@@ -10,6 +10,7 @@ import type { Credit } from "./credit.ts";
 import type { PublishSink } from "./jetstream.ts";
 import type { Delivery, MessageFormat, Properties } from "./message.ts";
 import type { DescribedConnection, Inspector } from "./monitoring/reports.ts";
+import type { Profile } from "./profile.ts";
 import type { BindingSpec, ExchangeSpec, QueueSpec } from "./specs.ts";
 import type { CommitOutcome, Settlement } from "./transaction.ts";
 
@@ -145,6 +146,10 @@ export interface Browser {
 
 /** The operations on a virtual host, independent of the client's protocol. */
 export interface VirtualHost {
+  /** `hip` if absent. */
+  readonly profile?: Profile;
+  /** The type of a durable queue that is declared without one; `classic` if absent. */
+  readonly defaultQueueType?: "classic" | "quorum" | undefined;
   /** `connection` is asked when somebody wants to see it; absent for a client that has none. */
   openClient(connection?: DescribedConnection): Client;
   /** Deletes its exclusive queues. Its front end has cancelled its subscriptions and requeued its deliveries before. */

@@ -5,7 +5,7 @@
  */
 import { type FieldTable, fromPlain, type PlainTable } from "@amqp/codec";
 import { toName } from "@amqp/translator";
-import { exchangeArguments, queueArguments } from "../arguments/arguments.ts";
+import { type ArgumentRules, exchangeArguments, queueArguments, rulesFor } from "../arguments/arguments.ts";
 import { canonical } from "../arguments/canonical.ts";
 import type { QueueReport } from "../core/monitoring/reports.ts";
 import type { BindingSpec, ExchangeSpec, QueueSpec } from "../core/specs.ts";
@@ -42,22 +42,35 @@ export interface BindingDeclaration {
   readonly arguments?: JsonObject;
 }
 
-export function toExchangeSpec(name: string, declaration: ExchangeDeclaration): ExchangeSpec | Refusal {
+export function toExchangeSpec(
+  name: string,
+  declaration: ExchangeDeclaration,
+  rules: ArgumentRules,
+): ExchangeSpec | Refusal {
   const { type: kind = "direct", durable = true, autoDelete = false, internal = false } = declaration;
-  const declared = exchangeArguments({ name, kind }, toTable(declaration.arguments));
+  const declared = exchangeArguments({ name, kind }, toTable(declaration.arguments), rules);
   if (isRefusal(declared)) return declared;
-  const applied = exchangeArguments({ name, kind }, toTable({ ...declaration.arguments, ...declaration.policy }));
+  const applied = exchangeArguments(
+    { name, kind },
+    toTable({ ...declaration.arguments, ...declaration.policy }),
+    rules,
+  );
   if (isRefusal(applied)) return applied;
   const { alternate } = applied;
   return { name, kind, durable, autoDelete, internal, arguments: declared.canonical, alternate };
 }
 
 /** An empty name asks for a generated one. */
-export function toQueueSpec(name: string, declaration: QueueDeclaration): QueueSpec | Refusal {
+export function toQueueSpec(
+  name: string,
+  declaration: QueueDeclaration,
+  hostRules: ArgumentRules,
+): QueueSpec | Refusal {
   const { durable = true, exclusive = false, autoDelete = false } = declaration;
-  const declared = queueArguments(name, toTable(declaration.arguments));
+  const rules = rulesFor(hostRules, { durable, exclusive, autoDelete });
+  const declared = queueArguments(name, toTable(declaration.arguments), rules);
   if (isRefusal(declared)) return declared;
-  const applied = queueArguments(name, toTable({ ...declaration.arguments, ...declaration.policy }));
+  const applied = queueArguments(name, toTable({ ...declaration.arguments, ...declaration.policy }), rules);
   if (isRefusal(applied)) return applied;
   const { type, canonical: args } = declared;
   return { name, durable, exclusive, autoDelete, type, arguments: args, policy: applied.policy };

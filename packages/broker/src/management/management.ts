@@ -128,7 +128,7 @@ export class Management {
   }
 
   async declareExchange(name: string, declaration: ExchangeDeclaration): Promise<Refusal | undefined> {
-    const spec = toExchangeSpec(name, declaration);
+    const spec = toExchangeSpec(name, declaration, this.#virtualHost);
     if (isRefusal(spec)) return spec;
     return await this.#virtualHost.declareExchange(spec);
   }
@@ -139,7 +139,7 @@ export class Management {
 
   /** An empty name asks for a generated one. */
   async declareQueue(name: string, declaration: QueueDeclaration): Promise<Refusal | QueueCounts> {
-    const spec = toQueueSpec(name, declaration);
+    const spec = toQueueSpec(name, declaration, this.#virtualHost);
     if (isRefusal(spec)) return spec;
     return await this.#virtualHost.declareQueue(this.#client, spec);
   }

@@ -38,7 +38,7 @@ export class Previewer {
   }
 
   exchange(name: string, declaration: ExchangeDeclaration): Preview {
-    const spec = toExchangeSpec(name, declaration);
+    const spec = toExchangeSpec(name, declaration, this.#virtualHost);
     if (isRefusal(spec)) return spec;
     const refusal = this.#virtualHost.checkNew("exchange", name);
     if (refusal !== undefined) return refusal;
@@ -48,7 +48,7 @@ export class Previewer {
   }
 
   queue(name: string, declaration: QueueDeclaration): Preview {
-    const spec = toQueueSpec(name, declaration);
+    const spec = toQueueSpec(name, declaration, this.#virtualHost);
     if (isRefusal(spec)) return spec;
     const refusal = this.#virtualHost.checkNew("queue", name) ?? checkQuorum(spec);
     if (refusal !== undefined) return refusal;

@@ -26,7 +26,7 @@ export const BASIC: Handlers<"basic"> = {
     const { quota } = channel.connection;
     const tag = fields.consumerTag === "" ? `amq.ctag-${randomBytes(16).toString("base64url")}` : fields.consumerTag;
     if (channel.consumers.has(tag)) return refuse("consumer-tag-in-use", { tag });
-    const args = consumerArguments(queue, fields.arguments);
+    const args = consumerArguments(queue, fields.arguments, channel.virtualHost);
     const refusal = isRefusal(args) ? args : quota.forConsumer();
     if (isRefusal(args) || refusal !== undefined) return refusal;
     if (queue === REPLY_TO) return consumeReplies(channel, tag, fields);

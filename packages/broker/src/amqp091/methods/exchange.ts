@@ -32,7 +32,7 @@ async function declare(
   fields: Declare[1],
 ): ReturnType<Declare[0]["virtualHost"]["declareExchange"]> {
   const { exchange: name, type: kind, durable, autoDelete, internal } = fields;
-  const args = exchangeArguments({ name, kind }, fields.arguments);
+  const args = exchangeArguments({ name, kind }, fields.arguments, channel.virtualHost);
   if (isRefusal(args)) return args;
   const { alternate, canonical } = args;
   const spec = { name, kind, durable, autoDelete, internal, arguments: canonical, alternate };

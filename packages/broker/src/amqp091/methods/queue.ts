@@ -3,7 +3,7 @@
  */
 import type { FieldsOf } from "@amqp/codec";
 import { toWord } from "@amqp/translator";
-import { queueArguments } from "../../arguments/arguments.ts";
+import { queueArguments, rulesFor } from "../../arguments/arguments.ts";
 import { canonical } from "../../arguments/canonical.ts";
 import { type BindingSpec, isReplyAddress, type QueueCounts, REPLY_TO } from "../../core/virtual-host.ts";
 import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
@@ -98,7 +98,7 @@ async function declare(
   const { quota } = channel.connection;
   const refusal = quota.forQueue(name);
   if (refusal !== undefined) return refusal;
-  const args = queueArguments(name, fields.arguments);
+  const args = queueArguments(name, fields.arguments, rulesFor(channel.virtualHost, fields));
   if (isRefusal(args)) return args;
   const { type, canonical, policy } = args;
   const spec = { name, durable, exclusive, autoDelete, type, arguments: canonical, policy };

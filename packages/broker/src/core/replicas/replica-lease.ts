@@ -10,6 +10,7 @@ import { type Bucket, type Fleet, Lease, type ReplicaRecord, replicaKey, type To
 import type { NameRule } from "@amqp/translator";
 import type { Log } from "../../logger.ts";
 import { untilDone } from "../../util/background.ts";
+import { SettingsMismatch } from "../profile.ts";
 
 /** How long a lease lasts without a refresh, milliseconds: what a crash costs before others may take over. */
 export const LEASE_TTL = 3000;
@@ -26,6 +27,9 @@ const LONGEST_PAUSE = 500;
  * Versions before that wrote none, and nothing is trimmed while one of them is alive.
  */
 export const FORMAT = 2;
+/** The `names` of a lease under the RabbitMQ profile. Versions without profiles compare this field, and so refuse to join. */
+export const PROFILE_NAMES = "escaped (AMQP_PROFILE=rabbitmq)";
+export type LeaseNames = NameRule | typeof PROFILE_NAMES;
 /** How many former ids a lease names. */
 const FORMER = 16;
 
@@ -70,7 +74,7 @@ export interface ReplicaLeaseListener {
 export class ReplicaLease {
   readonly #bucket: Bucket;
   readonly #topology: Topology;
-  readonly #names: NameRule;
+  readonly #names: LeaseNames;
   readonly #log: Log;
   #listener: ReplicaLeaseListener | undefined;
   #id: string = uniqueId();
@@ -82,7 +86,7 @@ export class ReplicaLease {
   readonly #visits: boolean;
 
   /** `visits`: see {@link isVisitor}. */
-  constructor(bucket: Bucket, topology: Topology, names: NameRule, log: Log, visits: boolean) {
+  constructor(bucket: Bucket, topology: Topology, names: LeaseNames, log: Log, visits: boolean) {
     this.#visits = visits;
     this.#bucket = bucket;
     this.#topology = topology;
@@ -115,14 +119,13 @@ export class ReplicaLease {
   }
 
   /**
-   * Throws {@link DifferentNames} if another replica's clients may use other names: what is declared on the one could not be
+   * Throws {@link SettingsMismatch} if another replica's clients may use other names: what is declared on the one could not be
    * used on the other. Versions before this setting had the strict rule.
    */
   requireSameNames(): void {
     for (const [id, { value }] of this.#topology.replicas()) {
       const names = value.names ?? "strict";
-      if (id !== this.#id && value.visits !== true && names !== this.#names)
-        throw new DifferentNames(this.#names, String(names));
+      if (id !== this.#id && value.visits !== true && names !== this.#names) throw mismatch(this.#names, String(names));
     }
   }
 
@@ -208,13 +211,13 @@ export class ReplicaLease {
   }
 }
 
-/** This replica's rule of names is not that of the others. */
-export class DifferentNames extends Error {
-  override readonly name: string = "DifferentNames";
-
-  constructor(own: NameRule, others: string) {
-    super(`AMQP_NAMES is ${own} here and ${others} on the gateways that run: set it alike, or stop all of them first`);
-  }
+function mismatch(own: LeaseNames, others: string): SettingsMismatch {
+  const profileOf = (names: string): string => (names === PROFILE_NAMES ? "rabbitmq" : "hip");
+  const difference =
+    profileOf(own) === profileOf(others)
+      ? `AMQP_NAMES is ${own} here and ${others}`
+      : `AMQP_PROFILE is ${profileOf(own)} here and ${profileOf(others)}`;
+  return new SettingsMismatch(`${difference} on the gateways that run: set it alike, or stop all of them first`);
 }
 
 /** 128 random bits as 22 characters that are valid in a subject. */

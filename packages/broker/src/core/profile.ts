@@ -1,0 +1,28 @@
+/** The profile decides whether RabbitMQ features beyond HIP-1326 are served. It is the same on all gateways of a bucket. */
+import type { NamespaceRecords, Topology } from "@amqp/topology";
+import { toName } from "@amqp/translator";
+
+/** `hip`: HIP-1326 exactly. `rabbitmq`: also the RabbitMQ features that the HIP refuses, and escaped names. */
+export type Profile = "hip" | "rabbitmq";
+
+/** This gateway's settings do not fit the other gateways or the stored records. */
+export class SettingsMismatch extends Error {
+  override readonly name: string = "SettingsMismatch";
+}
+
+/** Describes a record, of any virtual host, that only the RabbitMQ profile honours. */
+export function findProfileRecord(topology: Topology): string | undefined {
+  for (const [vhost, records] of [["/", topology] as const, ...topology.tenants()]) {
+    const found = findIn(records);
+    if (found !== undefined) return `${found} in vhost '${vhost}'`;
+  }
+  return undefined;
+}
+
+function findIn(records: NamespaceRecords): string | undefined {
+  for (const { name, policy = {} } of records.queues()) {
+    if ((policy.maxLength ?? policy.maxBytes ?? policy.maxPriority ?? policy.keepsDeadLetters) !== undefined)
+      return `queue '${toName(name)}'`;
+  }
+  return undefined;
+}
