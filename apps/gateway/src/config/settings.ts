@@ -71,6 +71,7 @@ export type SettingName =
   | "sync"
   | "stream"
   | "bucket"
+  | "profile"
   | "names"
   | "product"
   | "streamReplicas"
