@@ -8,7 +8,7 @@
  * A first start that fails is a boot failure; a later one is tried for ever, with a growing delay.
  */
 
-import { writeFileSync } from "node:fs";
+import { statfsSync, writeFileSync } from "node:fs";
 import { statfs } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -43,6 +43,8 @@ const STOP_TIMEOUT_MS = 8_000;
 /** After a full disk, the server is restarted once it has room to rewrite a block of its store. */
 const RESTART_FREE_BYTES = 8 * 1024 * 1024;
 const DISK_POLL_MS = 250;
+/** The server's own limit is this multiple of the disk, which may compress or be enlarged while it runs. */
+const DISK_GROWTH_FACTOR = 100;
 
 /** A nats-server that runs until `stop`. */
 export class EmbeddedServer {
@@ -182,6 +184,7 @@ function syncInterval({ sync }: EmbeddedOptions): string {
 function configure(options: EmbeddedOptions, port: number): string {
   const { dataDir } = options;
   const file = join(dataDir, "nats-server.conf");
+  const { blocks, bsize } = statfsSync(dataDir);
   const lines = [
     "# Written by amqp-gateway at every start; what is changed here is lost.",
     `host: "${HOST}"`,
@@ -193,7 +196,7 @@ function configure(options: EmbeddedOptions, port: number): string {
     "jetstream {",
     `  store_dir: ${JSON.stringify(dataDir)}`,
     // The gateway watches the disk. The default is a part of the free space at the start, which a stored backlog can exceed.
-    `  max_file_store: ${Number.MAX_SAFE_INTEGER}`,
+    `  max_file_store: ${Math.min(blocks * bsize * DISK_GROWTH_FACTOR, Number.MAX_SAFE_INTEGER)}`,
     `  sync_interval: "${syncInterval(options)}"`,
     "}",
     "",
