@@ -153,7 +153,7 @@ describe("a topic", () => {
     await manager.createRule("correlation", { subject: "s", applicationProperties: { kind: "b" } });
     await manager.deleteRule("$Default");
     expect(await names()).toEqual(["correlation", "sql"]);
-    await expect(manager.createRule("sql", { sqlExpression: "1=1" })).rejects.toThrow("there is a rule 'sql'");
+    await expect(manager.createRule("sql", { sqlExpression: "1=1" })).rejects.toThrow("'sql' already exists");
     await expect(manager.createRule("bad", { sqlExpression: "kind ==" })).rejects.toThrow("expected");
     await expect(manager.deleteRule("none")).rejects.toMatchObject({ code: "MessagingEntityNotFound" });
     await send(
