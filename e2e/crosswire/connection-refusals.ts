@@ -278,6 +278,8 @@ export const CONNECTION: Partial<Record<RefusalName, readonly Case[]>> = {
 export const ELSEWHERE: Partial<Record<RefusalName, string>> = {
   "native-consumer": "a NATS client beside it: packages/broker/test/core/leader/native-consumers.test.ts",
   "not-permitted": "a login whose rights the bus decides: e2e/security/modes-nats.test.ts",
+  "invalid-setting": "the management API: e2e/profile/policies.slow.test.ts",
+  transaction: "the RabbitMQ profile: e2e/profile/transactions.slow.test.ts",
   "link-error": "takes AMQP 1.0: e2e/amqp10/limits.test.ts",
   forced: "the gateway's own stop: e2e/durability/restart.test.ts",
   bug: "a bug; that one is answered so is tried in packages/broker",

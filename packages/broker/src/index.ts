@@ -151,5 +151,6 @@ export type BrokerHandle = RunningBroker;
  * @deprecated Use {@link BrokerOptions}.
  */
 export type PlaceOptions = BrokerOptions;
+export { checkSettingsChange, isPlacementKey, type PolicyKind, type SettingsChange } from "./core/policies/changes.ts";
 export type { Profile } from "./core/profile.ts";
 export { limitIn } from "./nats-limits.ts";

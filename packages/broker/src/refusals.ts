@@ -86,7 +86,7 @@ export const REFUSALS = {
   transactions: {
     code: 540,
     scope: "channel",
-    text: "transactions are not implemented; a publish is confirmed one at a time through confirm.select",
+    text: "transactions are not implemented; a publish is confirmed one at a time through confirm.select, or set AMQP_PROFILE=rabbitmq",
     notImplemented: { what: "transactions (`tx.*`)", class: "tx" },
   },
   "prefetch-size": {
@@ -150,6 +150,8 @@ export const REFUSALS = {
     scope: "channel",
     text: "invalid type '{wanted:30}' for arg '{argument}' in exchange '{exchange}' in vhost '/'",
   },
+  "invalid-setting": { code: 406, scope: "channel", text: "{text}" },
+  transaction: { code: 406, scope: "channel", text: "{text}" },
   "reply-consumer": { code: 406, scope: "channel", text: "{text}" },
   "routing-header": {
     code: 406,
@@ -196,7 +198,7 @@ export const REFUSALS = {
   "too-much-assembling": {
     code: 506,
     scope: "connection",
-    text: "more than {present} octets of bodies are announced and not complete; send them one after another",
+    text: "more than {present} octets of bodies are announced and not complete, or not committed; send them one after another",
   },
   "too-many-connections": {
     code: 530,

@@ -7,9 +7,10 @@ import { PREDECLARED, toWord } from "@amqp/translator";
 import type { Entry } from "./bucket.ts";
 import type { Binding, Exchange, Fleet, Queue, ReplicaRecord } from "./entities.ts";
 import { Intervals } from "./intervals.ts";
-import { type BindingPlace, bindingKey, FLEET_KEY, isWord, type ParsedKey, parseKey } from "./keys.ts";
+import { type BindingPlace, bindingKey, FLEET_KEY, isWord, type ParsedKey, parseKey, SETTINGS_KEY } from "./keys.ts";
 import { decodeRecord, idOf, type RawRecord, toBinding, toExchange, toQueue, toReplica } from "./records.ts";
 import { Routes } from "./routes.ts";
+import { type Settings, toSettings } from "./settings.ts";
 
 /**
  * Who is told of changes, after they are in the cache. An entity may be replaced by another life of it in one step
@@ -32,12 +33,13 @@ export interface NamespaceRecords {
   readonly root: string;
   queue(name: string): Queue | undefined;
   queues(): Iterable<Queue>;
+  settings(): Settings;
   bindingsOf(queue: string): readonly Binding[];
   filters(queue: string): string[];
 }
 
-/** The key of an exchange, a queue or a binding, after an optional tenant prefix. */
-const RECORD_KEY = /^(?:o\.([^.]+)\.)?([xqb]\..+)$/;
+/** The key of an exchange, a queue, a binding or the settings, after an optional tenant prefix. */
+const RECORD_KEY = /^(?:o\.([^.]+)\.)?([xqb]\..+|settings)$/;
 
 /** A key's latest value, kept to write back what this version does not know. */
 interface Held {
@@ -77,6 +79,7 @@ export class TopologyCache {
   readonly #tenants = new Map<string, TopologyCache>();
   readonly #routes: Routes;
   #leader: string | undefined;
+  #settings: Settings = toSettings();
   #version = 0;
   #revision = 0;
 
@@ -155,6 +158,10 @@ export class TopologyCache {
     return this.#leader;
   }
 
+  settings(): Settings {
+    return this.#settings;
+  }
+
   fleet(): Fleet {
     const held = this.#records.get(FLEET_KEY);
     const { clean, requeued } = held?.raw ?? {};
@@ -203,10 +210,14 @@ export class TopologyCache {
     if (key !== undefined) this.lastChange = entry;
     if (key !== undefined && tenant !== undefined) this.#applyToTenant(tenant, { ...entry, key });
     const parsed = parseKey(entry.key);
-    if (parsed === undefined) return;
+    if (parsed === undefined && entry.key !== SETTINGS_KEY) return;
     const raw = entry.value === undefined ? undefined : decodeRecord(entry.value);
     if (raw === undefined) this.#records.delete(entry.key);
     else this.#records.set(entry.key, { raw, revision: entry.revision });
+    if (parsed === undefined) {
+      this.#settings = toSettings(raw, entry.revision);
+      return;
+    }
     const readable = this.#applyTo(parsed, entry, raw);
     if (entry.value !== undefined && !readable) this.#unreadable(entry.key);
   }

@@ -5,6 +5,16 @@
  */
 import type { ExchangeKind } from "@amqp/translator";
 
+/** The policies that match a queue or an exchange. */
+export interface AppliedPolicies<Declared> {
+  readonly policy?: string;
+  readonly operatorPolicy?: string;
+  /** Their merged definitions. */
+  readonly definition: Readonly<Record<string, unknown>>;
+  /** What applies again when no policy matches. */
+  readonly declared?: Declared;
+}
+
 /** An exchange as stored under `x.<exchange>`. */
 export interface ExchangeRecord {
   /** `deleting`: its bindings are being closed; absent to every client, finished by whoever leads. */
@@ -17,6 +27,8 @@ export interface ExchangeRecord {
   readonly arguments: string;
   /** The exchange that gets what no queue of this one takes. It need not exist. */
   readonly alternate?: string;
+  /** Present while a policy matches; `alternate` then includes its effect. */
+  readonly applied?: AppliedPolicies<string>;
 }
 
 /** Who holds an exclusive queue: a connection of a replica. An owner whose lease is gone is gone. */
@@ -76,6 +88,8 @@ export interface QueueRecord {
   readonly arguments: string;
   /** Absent for most queues. */
   readonly policy?: QueuePolicy;
+  /** Present while policies or the defaults of the RabbitMQ profile apply; `policy` then includes their effect. */
+  readonly applied?: AppliedPolicies<QueuePolicy>;
   /**
    * An auto-delete queue that had a consumer since the replicas started: it goes with its last one, also where a leader died
    * in between.

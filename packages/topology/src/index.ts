@@ -15,6 +15,7 @@ export {
 export type { NamespaceRecords, TopologyListener } from "./cache.ts";
 export { Fence, type Permit } from "./deprecated.ts";
 export type {
+  AppliedPolicies,
   Binding,
   BindingRecord,
   DeadLetterPolicy,
@@ -41,6 +42,7 @@ export {
   parseKey,
   queueKey,
   replicaKey,
+  SETTINGS_KEY,
 } from "./keys.ts";
 export { Lease, type LeaseOptions } from "./lease.ts";
 export { type SendRequest, type StreamApi, streamApi } from "./nats/api.ts";
@@ -60,5 +62,6 @@ export {
   type StreamSnapshot,
   type StreamSpec,
 } from "./provision/rules.ts";
+export type { Policy, Settings, VirtualHostMetadata } from "./settings.ts";
 export { Sync } from "./sync.ts";
 export { Topology, type TopologyOptions } from "./topology.ts";

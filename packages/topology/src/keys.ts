@@ -27,6 +27,9 @@ export const FLEET_KEY = "fleet";
 /** The key of the leader's lease: whoever holds it makes every change of the topology. */
 export const LEADER_KEY = "leader";
 
+/** The key of a virtual host's policies and metadata. */
+export const SETTINGS_KEY = "settings";
+
 const WORD = /^[A-Za-z0-9_=-]+$/;
 
 /** The key of an exchange: `x.<exchange>`. The default exchange is derived, never stored (HIP §2). */

@@ -4,7 +4,15 @@
  * Replicas of different versions share this format: a record is validated before it is used, and a field that this version
  * does not know survives its updates.
  */
-import type { BindingRecord, ExchangeRecord, Interval, QueuePolicy, QueueRecord, ReplicaRecord } from "./entities.ts";
+import type {
+  AppliedPolicies,
+  BindingRecord,
+  ExchangeRecord,
+  Interval,
+  QueuePolicy,
+  QueueRecord,
+  ReplicaRecord,
+} from "./entities.ts";
 
 /** A record as it lies in the bucket, unknown fields included. */
 export type RawRecord = Readonly<Record<string, unknown>>;
@@ -36,7 +44,16 @@ export function toExchange(raw: RawRecord): ExchangeRecord | undefined {
   if (typeof durable !== "boolean" || typeof autoDelete !== "boolean" || typeof internal !== "boolean")
     return undefined;
   const alternate = typeof raw.alternate === "string" ? { alternate: raw.alternate } : {};
-  return { state, kind, durable, autoDelete, internal, arguments: args, ...alternate };
+  return {
+    state,
+    kind,
+    durable,
+    autoDelete,
+    internal,
+    arguments: args,
+    ...alternate,
+    ...toApplied(raw.applied, String),
+  };
 }
 
 export function toQueue(raw: RawRecord): QueueRecord | undefined {
@@ -51,7 +68,14 @@ export function toQueue(raw: RawRecord): QueueRecord | undefined {
   const policy = isObject(raw.policy) ? { policy: toPolicy(raw.policy) } : {};
   const common = { state, durable, autoDelete, type, arguments: args, from, consumed } as const;
   const active = typeof raw.active === "string" ? { active: raw.active } : {};
-  const rest = { ...common, ...suspect, ...server, ...policy, ...active };
+  const rest = {
+    ...common,
+    ...suspect,
+    ...server,
+    ...policy,
+    ...active,
+    ...toApplied(raw.applied, (declared) => toPolicy(isObject(declared) ? declared : {})),
+  };
   if (exclusive === null) return { ...rest, exclusive };
   if (!isObject(exclusive)) return undefined;
   const { replica, connection } = exclusive;
@@ -75,6 +99,12 @@ function toPolicy(raw: RawRecord): QueuePolicy {
     ...(typeof exchange === "string" ? { deadLetter: { exchange, ...routed } } : {}),
     ...(isSingleActive === true ? { isSingleActive } : {}),
   };
+}
+
+function toApplied<T>(raw: unknown, read: (declared: unknown) => T): { readonly applied?: AppliedPolicies<T> } {
+  if (!isObject(raw) || !isObject(raw.definition)) return {};
+  const declared = raw.declared === undefined ? {} : { declared: read(raw.declared) };
+  return { applied: { ...raw, definition: raw.definition, ...declared } };
 }
 
 function toServerRun(value: unknown): Pick<QueueRecord, "server"> {

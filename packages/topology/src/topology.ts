@@ -18,8 +18,9 @@ import type {
   ReplicaRecord,
   Stored,
 } from "./entities.ts";
-import { type BindingPlace, bindingKey, exchangeKey, FLEET_KEY, queueKey } from "./keys.ts";
+import { type BindingPlace, bindingKey, exchangeKey, FLEET_KEY, queueKey, SETTINGS_KEY } from "./keys.ts";
 import { encodeRecord } from "./records.ts";
+import type { Settings } from "./settings.ts";
 import { latestRevision, Sync } from "./sync.ts";
 
 /** Where the topology is, and who is told when it can no longer be followed. */
@@ -165,6 +166,11 @@ export class Topology {
     return this.#cache.leader();
   }
 
+  /** The policies and metadata of the virtual host. */
+  settings(): Settings {
+    return this.#cache.settings();
+  }
+
   /** What concerns all replicas; not clean where nothing is stored. */
   fleet(): Fleet {
     return this.#cache.fleet();
@@ -298,6 +304,13 @@ export class Topology {
         : this.#bucket.update(FLEET_KEY, record, known, leaseCheck);
     const revision = await this.#applied(write);
     return revision === "conflict" ? revision : { ...present, ...change, revision };
+  }
+
+  /** "conflict" if the record has changed since {@link settings} was read. */
+  writeSettings(change: Partial<Omit<Settings, "revision">>): Promise<Stored | "conflict"> {
+    const { revision } = this.settings();
+    const exists = this.#cache.raw(SETTINGS_KEY, revision) !== undefined;
+    return exists ? this.#update(SETTINGS_KEY, { id: revision, revision }, change) : this.#create(SETTINGS_KEY, change);
   }
 
   async #create(key: string, record: object, id?: number): Promise<Stored | "conflict"> {

@@ -4,7 +4,8 @@ import type { Management, RunningBroker } from "@amqp/broker";
 import { BootError } from "../boot-error.ts";
 import { exportDefinitions } from "../definitions/export.ts";
 import { BadDefinitions, type Definitions, parseDefinitions } from "../definitions/format.ts";
-import { type Plan, planImport, runImport, type Step } from "../definitions/import.ts";
+import { type Plan, planImport, runImport } from "../definitions/import.ts";
+import type { Step } from "../definitions/step.ts";
 import { readVersion } from "../version.ts";
 import { print, styled, withProgress } from "./output.ts";
 
@@ -12,7 +13,7 @@ import { print, styled, withProgress } from "./output.ts";
 export async function writeDefinitions(vhost: string, management: Management, file: string | undefined): Promise<void> {
   const exported = await exportDefinitions(vhost, management);
   const about = { product_name: "amqp-gateway", product_version: readVersion() };
-  const text = JSON.stringify({ ...about, users: [], permissions: [], parameters: [], ...exported }, undefined, 2);
+  const text = JSON.stringify({ ...about, users: [], permissions: [], ...exported }, undefined, 2);
   if (file === undefined) print(text);
   else writeFileSync(file, `${text}\n`);
 }
@@ -43,13 +44,17 @@ export async function importDefinitions(
   const opened = new Map<string, Management>();
   try {
     const plan = await withProgress("comparing with what is there", () =>
-      planImport(definitions, async (vhost) => {
-        const management = await broker.manage(vhost);
-        if (management !== undefined) opened.set(vhost, management);
-        return management;
-      }),
+      planImport(
+        definitions,
+        async (vhost) => {
+          const management = await broker.manage(vhost);
+          if (management !== undefined) opened.set(vhost, management);
+          return management;
+        },
+        true,
+      ),
     );
-    const all = [...plan.exchanges, ...plan.queues, ...plan.bindings];
+    const all = [...plan.settings, ...plan.exchanges, ...plan.queues, ...plan.bindings];
     for (const step of all) if (step.state !== "present") print(toLine(step));
     for (const note of plan.notes) print(styled("dim", `note: ${note}`));
     if (plan.problems.length > 0) throw refused(plan.problems);

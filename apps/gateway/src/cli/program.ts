@@ -15,6 +15,7 @@ import { showConfig } from "./config.ts";
 import { importDefinitions, readDefinitions, writeDefinitions } from "./definitions.ts";
 import { consume, type PublishOptions, peek, publish, trace } from "./messages.ts";
 import { PROGRAM, print, warn } from "./output.ts";
+import { addPolicies } from "./policies.ts";
 import { serve } from "./serve.ts";
 import { writeEntities } from "./servicebus.ts";
 import { showTopology } from "./topology.ts";
@@ -42,6 +43,7 @@ export function program(): Command {
   addCheck(line);
   addTopology(line);
   addDefinitions(line);
+  addPolicies(line, machine, examples);
   addQueue(line);
   addMessages(line);
   addServiceBus(line);

@@ -498,7 +498,10 @@ function readAuth(given: Gathered): AuthConfig {
     if (alone === undefined || mode.text === kind || isForServiceBus) continue;
     throw bad(alone, `is for AMQP_AUTH=${kind}`, { instead: "set that too, or unset this" });
   }
-  if (mode.text === "none") return given.vhosts === undefined ? { kind: "none" } : readVirtualHosts(given.vhosts);
+  if (mode.text === "none")
+    return given.vhosts === undefined
+      ? { kind: "none" }
+      : readVirtualHosts(given.vhosts, given.profile?.text === "rabbitmq");
   if (mode.text === "nats") return readNats(given);
   if (mode.text !== "jwt") throw bad(mode, `is not ${quoted(mode)}`, { instead: "use none, jwt or nats" });
   return { kind: "jwt", orgClaim: needed(given, "jwtOrgClaim").text, ...readTokens(given, "AMQP_AUTH=jwt") };
@@ -514,9 +517,10 @@ function readTokens(given: Gathered, by: string): Omit<ServiceBusTokens, "identi
   };
 }
 
-function readVirtualHosts(given: Given): AuthConfig {
+function readVirtualHosts(given: Given, allowsAnyName: boolean): AuthConfig {
   const vhosts = list(given);
   if (vhosts.length === 1 && vhosts[0] === "*") return { kind: "none", vhosts: "*" };
+  if (allowsAnyName && !vhosts.includes("*")) return { kind: "none", vhosts: vhosts.filter((name) => name !== "/") };
   if (vhosts.every((name) => /^[A-Za-z0-9_-]{1,63}$/.test(name))) return { kind: "none", vhosts };
   throw bad(given, `is not ${quoted(given)}`, {
     instead: "use names of 1 to 63 of A-Z a-z 0-9 _ -, separated by commas, or * alone",

@@ -4,11 +4,13 @@
  */
 import { type JsonObject, type Management, queuePolicy } from "@amqp/broker";
 import type { BindingDefinition, ExchangeDefinition, PolicyDefinition, QueueDefinition } from "./format.ts";
+import { fromMetadata } from "./settings.ts";
 
 /** The parts of the file that concern one virtual host. */
 export interface Exported {
   readonly vhosts: readonly { readonly name: string }[];
   readonly policies: readonly PolicyDefinition[];
+  readonly parameters: readonly { readonly vhost: string }[];
   readonly queues: readonly QueueDefinition[];
   readonly exchanges: readonly ExchangeDefinition[];
   readonly bindings: readonly BindingDefinition[];
@@ -18,7 +20,11 @@ export interface Exported {
 const RESERVED = "amq.";
 
 export async function exportDefinitions(vhost: string, management: Management): Promise<Exported> {
-  const policies: PolicyDefinition[] = [];
+  const { settings } = management;
+  const policies: PolicyDefinition[] = settings?.policies.map((policy) => ({ vhost, ...policy })) ?? [];
+  const parameters =
+    settings?.operatorPolicies.map(({ name, ...value }) => ({ vhost, component: "operator_policy", name, value })) ??
+    [];
   const addPolicy = (name: string, applyTo: string, args: JsonObject): void => {
     if (Object.keys(args).length === 0) return;
     const definition = Object.fromEntries(Object.entries(args).map(([key, value]) => [key.replace(/^x-/, ""), value]));
@@ -30,8 +36,13 @@ export async function exportDefinitions(vhost: string, management: Management): 
   for (const queue of items) {
     const { name, durable, exclusive, autoDelete, arguments: args } = queue;
     if (!durable || exclusive || name.startsWith(RESERVED)) continue;
-    queues.push({ vhost, name, durable, auto_delete: autoDelete, arguments: args });
-    addPolicy(name, "queues", queuePolicy(queue));
+    const type = settings?.metadata.defaultQueueType === "quorum" ? { "x-queue-type": queue.type } : {};
+    queues.push({ vhost, name, durable, auto_delete: autoDelete, arguments: { ...type, ...args } });
+    addPolicy(
+      name,
+      "queues",
+      queuePolicy(queue.applied === undefined ? queue : { ...queue, policy: queue.applied.declared }),
+    );
   }
   const exchanges: ExchangeDefinition[] = [];
   for (const exchange of management.exchanges()) {
@@ -42,7 +53,9 @@ export async function exportDefinitions(vhost: string, management: Management): 
     addPolicy(
       name,
       "exchanges",
-      alternate === undefined || alternate === declared ? {} : { "alternate-exchange": alternate },
+      alternate === undefined || exchange.applied !== undefined || alternate === declared
+        ? {}
+        : { "alternate-exchange": alternate },
     );
   }
   const [queueNames, exchangeNames] = [queues, exchanges].map((all) => new Set(all.map(({ name }) => name)));
@@ -60,5 +73,12 @@ export async function exportDefinitions(vhost: string, management: Management): 
       routing_key: key,
       arguments: args,
     }));
-  return { vhosts: [{ name: vhost }], policies, queues, exchanges, bindings };
+  return {
+    vhosts: [{ name: vhost, ...fromMetadata(settings?.metadata) }],
+    parameters,
+    policies,
+    queues,
+    exchanges,
+    bindings,
+  };
 }

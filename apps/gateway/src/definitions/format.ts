@@ -16,6 +16,8 @@ export interface ExchangeDefinition {
 }
 
 export interface QueueDefinition {
+  /** The type as the file gives it beside the arguments. */
+  readonly type?: string;
   readonly vhost: string;
   readonly name: string;
   readonly durable: boolean;
@@ -46,6 +48,8 @@ export interface Definitions {
   readonly queues: readonly QueueDefinition[];
   readonly bindings: readonly BindingDefinition[];
   readonly policies: readonly PolicyDefinition[];
+  readonly operatorPolicies: readonly PolicyDefinition[];
+  readonly vhosts: readonly (JsonObject & { readonly name: string })[];
   /** How many there are of what is no part of this broker: users, permissions, shovels, … */
   readonly others: ReadonlyMap<string, number>;
 }
@@ -73,8 +77,6 @@ const ABOUT: ReadonlySet<string> = new Set([
   "metadata",
   "description",
   "default_queue_type",
-  "vhosts",
-  "global_parameters",
 ]);
 
 /**
@@ -89,18 +91,29 @@ export function parseDefinitions(text: string, vhost: string): Definitions {
   } catch (error) {
     throw new BadDefinitions([`this is no JSON (${error instanceof Error ? error.message : String(error)})`]);
   }
-  if (!isObject(file) || !["queues", "exchanges", "bindings"].some((part) => part in file)) {
+  if (
+    !isObject(file) ||
+    !["queues", "exchanges", "bindings", "policies", "vhosts", "users"].some((part) => part in file)
+  ) {
     throw new BadDefinitions(["this is no definitions file: it has neither exchanges nor queues nor bindings"]);
   }
   const problems: string[] = [];
-  const items = <T>(part: string, read: (item: Reader) => T): T[] => {
-    const list = file[part] ?? [];
+  const items = <T>(part: string, read: (item: Reader) => T, list: unknown = file[part] ?? []): T[] => {
     if (!Array.isArray(list)) {
       problems.push(`${part} is no list`);
       return [];
     }
     return list.map((item: unknown, at) => read(new Reader(item, `${part}[${at}]`, problems)));
   };
+  const readPolicy = (item: Reader): PolicyDefinition => ({
+    vhost: item.text("vhost", vhost),
+    name: item.text("name"),
+    pattern: item.text("pattern"),
+    "apply-to": item.text("apply-to", "all"),
+    definition: item.object("definition"),
+    priority: item.number("priority", 0),
+  });
+  const operatorPolicies = Array.isArray(file.parameters) ? file.parameters.filter(isOperatorPolicy) : [];
   const definitions = {
     exchanges: items("exchanges", (item) => ({
       vhost: item.text("vhost", vhost),
@@ -116,6 +129,7 @@ export function parseDefinitions(text: string, vhost: string): Definitions {
       name: item.text("name"),
       durable: item.flag("durable", true),
       auto_delete: item.flag("auto_delete", false),
+      ...(item.text("type", "") === "classic" && { type: "classic" }),
       arguments: withType(item.text("type", "classic"), item.object("arguments")),
     })),
     bindings: items("bindings", (item) => ({
@@ -126,20 +140,26 @@ export function parseDefinitions(text: string, vhost: string): Definitions {
       routing_key: item.text("routing_key", ""),
       arguments: item.object("arguments"),
     })),
-    policies: items("policies", (item) => ({
-      vhost: item.text("vhost", vhost),
-      name: item.text("name"),
-      pattern: item.text("pattern"),
-      "apply-to": item.text("apply-to", "all"),
-      definition: item.object("definition"),
-      priority: item.number("priority", 0),
-    })),
+    policies: items("policies", readPolicy),
+    operatorPolicies: items(
+      "operator policies",
+      readPolicy,
+      operatorPolicies.map((item) => ({ ...item, ...(item.value as object) })),
+    ),
+    // A file of one virtual host has its properties at the top.
+    vhosts: items(
+      "vhosts",
+      (item) => ({ ...item.fields, name: item.text("name") }),
+      file.vhosts ?? [{ ...file, name: vhost }],
+    ),
   };
   problems.push(...contradictions("exchanges", definitions.exchanges), ...contradictions("queues", definitions.queues));
   if (problems.length > 0) throw new BadDefinitions(problems);
   const others = countOthers(file, definitions);
+  const limited = definitions.vhosts.filter(({ limits }: JsonObject) => Object.keys(limits ?? {}).length > 0);
+  if (limited.length > 0) others.set("limits of vhosts", limited.length);
   // RabbitMQ exports what it made or named itself too, such as amq.rabbitmq.log and amq.gen-…, and leaves such queues out again.
-  const exchanges = definitions.exchanges.filter(isNamedByClient);
+  const exchanges = definitions.exchanges.filter((exchange) => exchange.name !== "" && isNamedByClient(exchange));
   const queues = definitions.queues.filter(isNamedByClient);
   const bindings = definitions.bindings.filter(
     ({ destination: name, destination_type: type }) => type !== "queue" || isNamedByClient({ name }),
@@ -177,7 +197,10 @@ function countOthers(file: JsonObject, known: object): Map<string, number> {
   for (const [part, value] of Object.entries(file)) {
     if (part in known || ABOUT.has(part) || !Array.isArray(value)) continue;
     for (const item of value as readonly unknown[]) {
-      // Parameters are of shovels, federation, operator policies, …
+      const isClusterId =
+        part === "global_parameters" && isObject(item) && /cluster_(id|name|tags)$/.test(String(item.name));
+      if (isOperatorPolicy(item) || isClusterId) continue;
+      // Parameters are of shovels, federation, …
       const name =
         part === "parameters" && isObject(item) ? `${String(item.component)} parameters` : part.replaceAll("_", " ");
       others.set(name, (others.get(name) ?? 0) + 1);
@@ -197,6 +220,10 @@ class Reader {
     this.#item = isObject(item) ? item : {};
     this.#place = place;
     this.#problems = problems;
+  }
+
+  get fields(): JsonObject {
+    return this.#item;
   }
 
   text(name: string, fallback?: string): string {
@@ -223,6 +250,10 @@ class Reader {
     this.#problems.push(`${this.#place}.${name} is ${value === undefined ? "missing" : `not ${what}`}`);
     return empty;
   }
+}
+
+function isOperatorPolicy(item: unknown): item is JsonObject {
+  return isObject(item) && item.component === "operator_policy";
 }
 
 function isObject(value: unknown): value is JsonObject {

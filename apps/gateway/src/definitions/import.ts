@@ -2,22 +2,15 @@
  * Imports definitions: first a plan of everything that would be made, there already or refused, then, if nothing is refused, the
  * declarations. Used by the command `definitions import`. It only needs `Management`, so that any front end can use it.
  */
-import { isRefusal, type JsonObject, type Management, type Preview, type Refusal } from "@amqp/broker";
+import { isPlacementKey, isRefusal, type JsonObject, type Management, type Preview } from "@amqp/broker";
 import type { BindingDefinition, Definitions, ExchangeDefinition, QueueDefinition } from "./format.ts";
 import { type Applied, Policies } from "./policies.ts";
-
-export interface Step {
-  /** `queue invoices` */
-  readonly name: string;
-  /** Its arguments, and the policy that gives them. */
-  readonly details: string;
-  /** `new`: it would be made. `present`: it is there, as declared. */
-  readonly state: "new" | "present" | { readonly refused: string };
-  run(): Promise<Refusal | undefined>;
-}
+import { metadataIn, planSettings, toStep } from "./settings.ts";
+import type { Step } from "./step.ts";
 
 export interface Plan {
   /** In this order: a binding needs its exchange and its queue. */
+  readonly settings: readonly Step[];
   readonly exchanges: readonly Step[];
   readonly queues: readonly Step[];
   readonly bindings: readonly Step[];
@@ -30,19 +23,30 @@ export interface Plan {
 /** How many declarations are sent at once: the leader takes those of one queue together. */
 const AT_ONCE = 64;
 
-/** @param manage opens a virtual host; undefined: there can be none of that name */
+/**
+ * @param manage opens a virtual host; undefined: there can be none of that name
+ * @param createsVhosts under the RabbitMQ profile, the gateways will serve the file's virtual hosts
+ */
 export async function planImport(
   definitions: Definitions,
   manage: (vhost: string) => Promise<Management | undefined>,
+  createsVhosts = false,
 ): Promise<Plan> {
   const problems: string[] = [];
-  const steps: { exchanges: Step[]; queues: Step[]; bindings: Step[] } = { exchanges: [], queues: [], bindings: [] };
+  const steps: Record<"settings" | "exchanges" | "queues" | "bindings", Step[]> = {
+    settings: [],
+    exchanges: [],
+    queues: [],
+    bindings: [],
+  };
   const { exchanges, queues, bindings } = definitions;
   const names = [...exchanges, ...queues].map(({ name }) => name);
-  const policies = await Policies.read(definitions.policies, names, problems);
-  const vhosts = [...new Set([...exchanges, ...queues, ...bindings].map(({ vhost }) => vhost))];
+  const root = await manage("/");
+  const isLive = root?.settings !== undefined;
+  const policies = await Policies.read(isLive ? [] : definitions.policies, names, problems);
+  const vhosts = vhostsIn(definitions, isLive);
   for (const vhost of vhosts) {
-    const management = await manage(vhost);
+    const management = vhost === "/" ? root : await manage(vhost);
     if (management === undefined) {
       problems.push(
         `vhost ${vhost}: the gateways have none of that name: import it under another one, or add it to AMQP_VHOSTS (1 to 63 characters A-Z a-z 0-9 _ -)`,
@@ -52,25 +56,46 @@ export async function planImport(
     const where = vhost === "/" ? "" : ` in vhost ${vhost}`;
     const here = <T extends { readonly vhost: string }>(all: readonly T[]): T[] =>
       all.filter((one) => one.vhost === vhost);
+    if (isLive && createsVhosts && vhost !== "/")
+      steps.settings.push(
+        toStep(root, `vhost ${vhost}`, { part: "vhosts", add: vhost }, root.settings.vhosts.includes(vhost)),
+      );
+    const { settings } = management;
+    if (settings !== undefined) steps.settings.push(...planSettings(definitions, vhost, management, settings));
     const planned = await new VirtualHostPlan(management, policies, where).make(
       here(exchanges),
-      here(queues),
+      here(queues).map((queue) => (isLive ? withDefaultType(queue, definitions) : queue)),
       here(bindings),
     );
     steps.exchanges.push(...planned.exchanges);
     steps.queues.push(...planned.queues);
     steps.bindings.push(...planned.bindings);
   }
-  for (const { name, state } of [...steps.exchanges, ...steps.queues, ...steps.bindings])
+  for (const { name, state } of Object.values(steps).flat())
     if (typeof state === "object") problems.push(`${name}: ${state.refused}`);
-  return { ...steps, problems, notes: notesOn(definitions, vhosts) };
+  return { ...steps, problems, notes: notesOn(definitions, vhosts, isLive) };
+}
+
+/** `isLive`: under the RabbitMQ profile, which also stores policies and virtual hosts. */
+export function vhostsIn(definitions: Definitions, isLive: boolean): readonly string[] {
+  const { exchanges, queues, bindings, policies, operatorPolicies, vhosts } = definitions;
+  const settings = isLive ? [...policies, ...operatorPolicies, ...vhosts.map(({ name }) => ({ vhost: name }))] : [];
+  return [...new Set([...exchanges, ...queues, ...bindings, ...settings].map(({ vhost }) => vhost))];
+}
+
+/** The plan is made before the file's default queue type is stored. */
+function withDefaultType(queue: QueueDefinition, definitions: Definitions): QueueDefinition {
+  const metadata = metadataIn(definitions, queue.vhost);
+  const type =
+    queue.type || (typeof metadata === "object" && queue.durable && !queue.auto_delete && metadata.defaultQueueType);
+  return type ? { ...queue, arguments: { "x-queue-type": type, ...queue.arguments } } : queue;
 }
 
 /** Declares what is new. Resolves to the refusals, which only changes since the plan can bring. */
 export async function runImport(plan: Plan, done: (steps: number) => void): Promise<readonly string[]> {
   const refused: string[] = [];
   let finished = 0;
-  for (const steps of [plan.exchanges, plan.queues, plan.bindings]) {
+  for (const steps of [plan.settings, plan.exchanges, plan.queues, plan.bindings]) {
     const left = steps.filter(({ state }) => state === "new").values();
     const worker = async (): Promise<void> => {
       for (const step of left) {
@@ -180,8 +205,23 @@ function told(args: JsonObject, { policy, arguments: applied }: Applied = { argu
   return Object.keys(applied).length === 0 ? own : `${own}, by policy ${policy}: ${list(applied)}`;
 }
 
-function notesOn({ others, policies }: Definitions, vhosts: readonly string[]): readonly string[] {
+function notesOn(definitions: Definitions, vhosts: readonly string[], isLive: boolean): readonly string[] {
+  const { others, policies, operatorPolicies } = definitions;
   const notes = [...others].map(([what, count]) => `left out: ${what} (${count})`);
+  for (const { name, definition } of [...policies, ...operatorPolicies]) {
+    const unused = Object.keys(definition).filter(
+      (key) => isPlacementKey(key) || (!isLive && key.startsWith("federation")),
+    );
+    if (unused.length > 0) notes.push(`without effect: ${unused.join(", ")} of policy ${name}`);
+  }
+  if (isLive) return notes;
+  if (operatorPolicies.length > 0) notes.push(`left out: operator_policy parameters (${operatorPolicies.length})`);
+  for (const { name } of definitions.vhosts) {
+    const metadata = metadataIn(definitions, name);
+    if (typeof metadata === "string" || metadata.defaultQueueType === "quorum")
+      notes.push(`left out: the default queue type of vhost ${name}, which needs AMQP_PROFILE=rabbitmq`);
+    if (name !== "/" && !vhosts.includes(name)) notes.push(`left out: the empty vhost ${name}`);
+  }
   if (policies.length > 0)
     notes.push("policies apply to the queues and exchanges of this file: those that are declared later need arguments");
   const named = vhosts.filter((vhost) => vhost !== "/");

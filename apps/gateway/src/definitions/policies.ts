@@ -1,8 +1,8 @@
 /**
- * Policies of RabbitMQ as arguments of the queues and exchanges that they match. Of several that match the one with the highest
+ * Without the RabbitMQ profile: policies as arguments of the queues and exchanges that they match. Of several that match the one with the highest
  * priority applies. They are arguments that a client's declaration need not have, so that clients go on declaring as before.
  */
-import type { JsonObject } from "@amqp/broker";
+import { isPlacementKey, type JsonObject } from "@amqp/broker";
 import { matchNames } from "../patterns.ts";
 import type { PolicyDefinition } from "./format.ts";
 
@@ -13,8 +13,6 @@ export interface Applied {
   readonly arguments: JsonObject;
 }
 
-/** Where and how RabbitMQ keeps a queue: JetStream decides that here. */
-const PLACEMENT = /^(ha-.*|queue-mode|queue-version|queue-master-locator|queue-leader-locator|target-group-size)$/;
 /** Keys of policies for queues whose argument holds a number: the lower one applies. */
 const NUMBERS: ReadonlySet<string> = new Set([
   "message-ttl",
@@ -48,7 +46,7 @@ export class Policies {
     problems: string[],
   ): Promise<Policies> {
     if (policies.length === 0) return new Policies([]);
-    const patterns = policies.map(({ pattern }) => ({ source: pattern, flags: "u" }));
+    const patterns = policies.map(({ pattern }) => ({ source: pattern, flags: /\\[pP]\{/.test(pattern) ? "u" : "" }));
     const matched = await matchNames(patterns, [...new Set(names)]);
     if (matched === undefined) {
       problems.push("the patterns of the policies take too long: write them simpler");
@@ -76,7 +74,7 @@ export class Policies {
     if (policy === undefined) return { arguments: {} };
     const applied: Record<string, unknown> = {};
     for (const [key, value] of Object.entries(policy.definition)) {
-      if (PLACEMENT.test(key) || OF_EXCHANGES.has(key)) continue;
+      if (isPlacementKey(key) || OF_EXCHANGES.has(key)) continue;
       const own = declared[`x-${key}`];
       // An argument goes before a policy.
       if (own === undefined) applied[`x-${key}`] = value;

@@ -1,11 +1,15 @@
 /** `definitions` of the management API: RabbitMQ's definitions file, written and read as `amqp-gateway definitions` does. */
 import { exportDefinitions } from "../definitions/export.ts";
 import { BadDefinitions, type Definitions, parseDefinitions } from "../definitions/format.ts";
-import { planImport, runImport } from "../definitions/import.ts";
+import { planImport, runImport, vhostsIn } from "../definitions/import.ts";
+import type { Logger } from "../log.ts";
 import { type Answer, badRequest, Failure, NO_CONTENT, ok } from "./answer.ts";
 import type { Body } from "./body.ts";
 import type { About } from "./reports.ts";
 import type { Session } from "./sessions.ts";
+
+/** Proxies limit the size of headers; the log has all notes. */
+const MAX_NOTES_CHARS = 2_000;
 
 /** Of all virtual hosts that the user may use, or of one: then they do not name it, so that another one can import them. */
 export async function writeDefinitions(session: Session, { version }: About, vhost?: string): Promise<Answer> {
@@ -17,7 +21,7 @@ export async function writeDefinitions(session: Session, { version }: About, vho
     product_name: "amqp-gateway",
     product_version: version,
     ...(vhost === undefined ? { users: [], permissions: [], vhosts: all.flatMap(({ vhosts }) => vhosts) } : {}),
-    parameters: [],
+    parameters: items(all.map(({ parameters }) => parameters)),
     policies: items(all.map(({ policies }) => policies)),
     queues: items(all.map(({ queues }) => queues)),
     exchanges: items(all.map(({ exchanges }) => exchanges)),
@@ -26,8 +30,20 @@ export async function writeDefinitions(session: Session, { version }: About, vho
 }
 
 /** Changes nothing unless all of it can be done. `vhost`: that of items that name none. */
-export async function readDefinitions(session: Session, body: Body, vhost = "/"): Promise<Answer> {
-  const plan = await planImport(parse(body, vhost), async (name) => {
+export async function readDefinitions(
+  session: Session,
+  { auth, log }: { readonly auth: string; readonly log: Logger },
+  body: Body,
+  vhost = "/",
+): Promise<Answer> {
+  const definitions = parse(body, vhost);
+  const root = await session.manage("/");
+  const present = await session.virtualHosts();
+  const mayCreate = root.settings !== undefined && auth === "none";
+  // A virtual host must exist before the plan can look into it. An invalid name becomes a problem of the plan.
+  const created = mayCreate ? vhostsIn(definitions, true).filter((name) => !present.includes(name)) : [];
+  for (const add of created) await root.changeSettings({ part: "vhosts", add });
+  const plan = await planImport(definitions, async (name) => {
     try {
       return await session.manage(name);
     } catch (error) {
@@ -35,10 +51,25 @@ export async function readDefinitions(session: Session, body: Body, vhost = "/")
       throw error;
     }
   });
-  if (plan.problems.length > 0) throw badRequest(`nothing was imported: ${plan.problems.join("; ")}`);
+  if (plan.problems.length > 0) {
+    for (const remove of created) await root.changeSettings({ part: "vhosts", remove });
+    throw badRequest(`nothing was imported: ${plan.problems.join("; ")}`);
+  }
   const refusals = await runImport(plan, () => undefined);
   if (refusals.length > 0) throw badRequest(`something changed meanwhile, import it again: ${refusals.join("; ")}`);
-  return NO_CONTENT;
+  const { notes } = plan;
+  if (notes.length === 0) return NO_CONTENT;
+  // RabbitMQ's tools expect a 204, which has no body.
+  log.warn({ notes }, "definitions were imported with differences");
+  return {
+    ...NO_CONTENT,
+    headers: {
+      "import-notes": notes
+        .join("; ")
+        .replace(/[^ -~]/g, "?")
+        .slice(0, MAX_NOTES_CHARS),
+    },
+  };
 }
 
 /** @throws Failure */

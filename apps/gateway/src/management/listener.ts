@@ -50,7 +50,7 @@ export class ManagementListener {
     this.#log = log;
     this.#sessions = new Sessions(broker);
     const about = { version: readVersion(), clusterName: "amqp", listeners };
-    this.#api = { broker, auth, about, rates: new Rates() };
+    this.#api = { broker, auth, about, rates: new Rates(), log };
     this.#port = new HttpPort(LIMITS, (request, response) => void this.#serve(request, response));
   }
 

@@ -13,6 +13,7 @@ import {
   queuePolicy,
   type TrafficCounts,
 } from "@amqp/broker";
+import { fromMetadata } from "../definitions/settings.ts";
 import { notFound } from "./answer.ts";
 import type { Costly } from "./lists.ts";
 import type { Rates } from "./rates.ts";
@@ -31,7 +32,7 @@ async function opened(session: Session, vhost: string | undefined): Promise<(rea
   return await Promise.all(names.map(async (name) => [name, await session.manage(name)] as const));
 }
 
-async function ofEach(
+export async function ofEach(
   session: Session,
   vhost: string | undefined,
   list: (management: Management, vhost: string) => Promise<readonly Item[]> | readonly Item[],
@@ -81,8 +82,10 @@ function toQueue(queue: QueueItem, vhost: string): Item {
     messages_ready: ready,
     messages_unacknowledged: unacked,
     consumers,
-    policy: null,
-    effective_policy_definition: queuePolicy(queue),
+    policy: queue.applied?.policy ?? null,
+    operator_policy: queue.applied?.operatorPolicy ?? null,
+    effective_policy_definition: queue.applied?.definition ?? queuePolicy(queue),
+    ...(type === "quorum" && { delivery_limit: queue.policy?.deliveryLimit ?? "unlimited" }),
     ...(owner === undefined ? {} : { owner_pid_details: { name: owner } }),
   };
 }
@@ -118,7 +121,14 @@ export function agesOf(session: Session): Costly {
 
 export function listExchanges(session: Session, vhost?: string): Promise<readonly Item[]> {
   return ofEach(session, vhost, (management, name) => {
-    const kind = { kind: "direct", durable: true, autoDelete: false, internal: false, arguments: {} };
+    const kind = {
+      kind: "direct",
+      durable: true,
+      autoDelete: false,
+      internal: false,
+      arguments: {},
+      applied: undefined,
+    };
     return [{ name: "", ...kind }, ...management.exchanges()].map((exchange) => ({
       name: exchange.name,
       vhost: name,
@@ -127,7 +137,7 @@ export function listExchanges(session: Session, vhost?: string): Promise<readonl
       auto_delete: exchange.autoDelete,
       internal: exchange.internal,
       arguments: exchange.arguments,
-      policy: null,
+      policy: exchange.applied?.policy ?? null,
     }));
   });
 }
@@ -267,7 +277,7 @@ function toChannel(channel: ChannelReport, connection: ConnectionReport, connect
     connection_details: { name, ...peerOf(connection) },
     state: "running",
     confirm: channel.confirms,
-    transactional: false,
+    transactional: channel.transactional === true,
     consumer_count: channel.consumers,
     prefetch_count: channel.prefetch,
     global_prefetch_count: channel.globalPrefetch,
@@ -335,7 +345,7 @@ export async function listNodes(session: Session): Promise<readonly Item[]> {
 export async function listVhosts(session: Session): Promise<readonly Item[]> {
   return await ofEach(session, undefined, async (management, name) => {
     const { items } = await management.queues(ALLOW_UNCOUNTED);
-    return [{ name, tracing: false, ...totalsOf(items) }];
+    return [{ name, tracing: false, ...fromMetadata(management.settings?.metadata), ...totalsOf(items) }];
   });
 }
 
@@ -378,6 +388,7 @@ export async function overview(session: Session, rates: Rates, { version, cluste
     product_name: "amqp",
     product_version: version,
     cluster_name: clusterName,
+    disable_stats: false,
     rates_mode: "basic",
     message_stats: withRates(counts, rising),
     queue_totals: totalsOf(queues.flat()),

@@ -5,6 +5,7 @@
  */
 import type { RunningBroker } from "@amqp/broker";
 import type { AuthConfig } from "../config/config.ts";
+import type { Logger } from "../log.ts";
 import { type Answer, badRequest, Failure, NO_CONTENT, notFound, ok } from "./answer.ts";
 import type { Body } from "./body.ts";
 import { readDefinitions, writeDefinitions } from "./definitions.ts";
@@ -14,6 +15,7 @@ import { exchangeNamed } from "./operations.ts";
 import type { Rates } from "./rates.ts";
 import * as reports from "./reports.ts";
 import type { Session } from "./sessions.ts";
+import { SETTINGS_ROUTES } from "./settings.ts";
 
 export interface ApiRequest {
   readonly session: Session;
@@ -28,6 +30,7 @@ export interface Api {
   readonly broker: Pick<RunningBroker, "problems" | "isAway">;
   readonly about: reports.About;
   readonly rates: Rates;
+  readonly log: Logger;
 }
 
 type Handler = (request: ApiRequest, api: Api) => Promise<Answer> | Answer;
@@ -63,10 +66,6 @@ const instead =
   };
 
 const NO_USERS = instead("users are those of the token issuer or of NATS (AMQP_AUTH): change them there");
-const NO_VHOSTS = instead("virtual hosts are named by AMQP_VHOSTS, the token issuer or NATS: change them there");
-const NO_POLICIES = instead(
-  "there are no policies: set the arguments of queues, or import definitions, which applies them",
-);
 
 const healthy: Handler = async (_, { broker }) => {
   const problems = await broker.problems();
@@ -198,13 +197,12 @@ const ROUTES: Readonly<Record<string, Handler>> = {
 
   "GET definitions": ({ session }, { about }) => writeDefinitions(session, about),
   "GET definitions/*": ({ session, names: [vhost] }, { about }) => writeDefinitions(session, about, vhost),
-  "POST definitions": ({ session, body }) => readDefinitions(session, body),
-  "POST definitions/*": ({ session, names: [vhost], body }) => readDefinitions(session, body, vhost),
+  "POST definitions": ({ session, body }, api) => readDefinitions(session, api, body),
+  "POST definitions/*": ({ session, names: [vhost], body }, api) => readDefinitions(session, api, body, vhost),
 
   "GET vhosts": list((session) => reports.listVhosts(session)),
   "GET vhosts/*": one((session) => reports.listVhosts(session)),
-  "PUT vhosts/*": NO_VHOSTS,
-  "DELETE vhosts/*": NO_VHOSTS,
+  ...SETTINGS_ROUTES,
 
   // As with RabbitMQ where users come from elsewhere: it has none of its own.
   "GET users": nothing,
@@ -215,11 +213,6 @@ const ROUTES: Readonly<Record<string, Handler>> = {
   "GET permissions/*/*": noSuch,
   "PUT permissions/*/*": NO_USERS,
   "DELETE permissions/*/*": NO_USERS,
-  "GET policies": nothing,
-  "GET policies/*": nothing,
-  "GET policies/*/*": noSuch,
-  "PUT policies/*/*": NO_POLICIES,
-  "GET operator-policies": nothing,
   "GET parameters": nothing,
   "GET global-parameters": nothing,
   "GET vhost-limits": nothing,

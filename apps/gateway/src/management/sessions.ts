@@ -17,6 +17,8 @@ export class Session {
   readonly user: string;
   readonly #login: ManagementUser;
   readonly #open: Map<string, Promise<Management | undefined>> = new Map<string, Promise<Management | undefined>>();
+  /** The open virtual hosts that were created at run time. */
+  readonly #created: Set<string> = new Set();
 
   constructor(login: ManagementUser) {
     this.user = login.user;
@@ -34,6 +36,16 @@ export class Session {
 
   /** @throws Failure where the user may use none of that name */
   async manage(virtualHost: string): Promise<Management> {
+    const root = virtualHost === "/" ? undefined : await this.manage("/");
+    // It may have been deleted since this session opened it.
+    if (root?.settings?.vhosts.includes(virtualHost) === true) this.#created.add(virtualHost);
+    else if (this.#created.delete(virtualHost)) {
+      void this.#open
+        .get(virtualHost)
+        ?.then((deleted) => deleted?.close())
+        .catch(() => undefined);
+      this.#open.delete(virtualHost);
+    }
     let opening = this.#open.get(virtualHost);
     if (opening === undefined) {
       opening = this.#login.manage(virtualHost);

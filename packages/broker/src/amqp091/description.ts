@@ -31,12 +31,13 @@ export function describing(connection: Describable): DescribedConnection {
     }),
     close: (reason) => connection.fail(refuse("forced", { text: reason })),
     channels: () =>
-      connection.openChannels.map(({ number, prefetch, prefetchCount, unacked, confirms, consumers }) => ({
+      connection.openChannels.map(({ number, prefetch, prefetchCount, unacked, confirms, transaction, consumers }) => ({
         number,
         globalPrefetch: prefetch.count,
         prefetch: prefetchCount,
         unacked: unacked.size,
         confirms: confirms.selected,
+        transactional: transaction !== undefined,
         unconfirmed: confirms.outstanding,
         consumers: consumers.size,
       })),

@@ -5,7 +5,7 @@
 import { type FieldTable, type FieldValue, getField } from "@amqp/codec";
 import type { QueuePolicy } from "@amqp/topology";
 import { toWord } from "@amqp/translator";
-import type { Profile } from "../core/profile.ts";
+import type { Profile } from "../core/virtual-host.ts";
 import { toText } from "./canonical.ts";
 
 export type QueueType = "classic" | "quorum";

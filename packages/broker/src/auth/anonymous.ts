@@ -13,7 +13,7 @@ import type { Reference } from "./ref-counted.ts";
 type Use = Reference<{ readonly virtualHost: VirtualHost }>;
 
 /** Virtual hosts beside `/`, by name; undefined: there is none of that name. */
-export type FindVirtualHost = (vhost: string) => Use | undefined | Promise<Use>;
+export type FindVirtualHost = (vhost: string) => Use | undefined | Promise<Use | undefined>;
 
 export class AnonymousAuthenticator implements Authenticator {
   readonly acceptsAnonymous: boolean = true;
@@ -35,7 +35,7 @@ export class AnonymousAuthenticator implements Authenticator {
           return { virtualHost: resource.virtualHost, user, vhosts: [vhost], leave };
         };
         const found = this.#find(vhost);
-        if (found instanceof Promise) return found.then(toUser);
+        if (found instanceof Promise) return found.then((late) => late && toUser(late));
         return found === undefined ? undefined : toUser(found);
       },
       leave: () => undefined,

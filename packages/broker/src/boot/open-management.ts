@@ -13,6 +13,11 @@ export interface VirtualHosts {
   readonly find: FindVirtualHost;
 }
 
+/** Virtual hosts beside `/`, each a namespace like a tenant's. */
+export interface OtherVirtualHosts extends VirtualHosts {
+  close(): Promise<void>;
+}
+
 /** A user that is logged in to manage what it may use. */
 export interface ManagementUser {
   readonly user: string;

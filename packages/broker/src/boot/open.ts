@@ -5,9 +5,8 @@
  * `open-accounts.ts` shares the steps that do not depend on the auth mode.
  */
 import { BucketRolledBack, openBucket } from "@amqp/topology";
-import { type NameRule, ROOT } from "@amqp/translator";
+import { type NameRule, ROOT, toName } from "@amqp/translator";
 import { amqp10 } from "../amqp10/connection.ts";
-import { expirationOf } from "../amqp091/channel/publish.ts";
 import { amqp091 } from "../amqp091/connection.ts";
 import { AnonymousAuthenticator } from "../auth/anonymous.ts";
 import type { Authenticator } from "../auth/authenticator.ts";
@@ -24,6 +23,7 @@ import type { Keep } from "../core/retention/trim-pace.ts";
 import { type Counters, toCounters, upgradeLimits, upgradeOptions } from "../deprecated.ts";
 import { childLogger, type Log } from "../logger.ts";
 import { toDeadLetter, withDeliveryCount } from "../message/dead-letter.ts";
+import { expirationOf } from "../message/expiration.ts";
 import { ttlOf } from "../message/stored-message.ts";
 import { BootError, retryUnanswered } from "../nats/api.ts";
 import { type NatsConnections, unguarded } from "../nats/connection/connection.ts";
@@ -41,8 +41,9 @@ import type { SharedAccessKey } from "../servicebus/auth/sas.ts";
 import type { EntityStatus } from "../servicebus/entities/counts.ts";
 import type { EntityFile } from "../servicebus/entities/file.ts";
 import { ServiceBus } from "../servicebus/service-bus.ts";
+import { withCreated } from "./created-virtual-hosts.ts";
 import { type BrokerStatistics, Monitor, Monitored, type StreamStatus, type VirtualHostStatus } from "./monitor.ts";
-import { type BrokerManagement, managing, type VirtualHosts } from "./open-management.ts";
+import { type BrokerManagement, managing, type OtherVirtualHosts, type VirtualHosts } from "./open-management.ts";
 
 /** How stream and bucket are kept, and how long NATS may be unreachable. */
 export interface BrokerOptions {
@@ -202,7 +203,11 @@ export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
     const { names, profile, isServedElsewhere: opensOnDemand } = opened.virtualHost;
     const named = { ...storage, virtualHost: { ...virtualHost, names, profile, opensOnDemand } };
     const opening = vhosts === "*" ? openAny(named) : withBootError(openNamed(named, vhosts));
-    const others = await closeOnFailure(Promise.resolve(opening), { close: closeAll });
+    const configured = await closeOnFailure(Promise.resolve(opening), { close: closeAll });
+    const others =
+      profile === "rabbitmq" && options.visits !== true
+        ? withCreated(opened.virtualHost, configured, vhosts === "*" ? configured : openAny(named), log)
+        : configured;
     const end = async (): Promise<void> => {
       await others.close();
       await closeAll();
@@ -239,16 +244,11 @@ export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
 /** The virtual hosts that have queues, whether they are open or not. */
 async function namesInUse(jetstream: NatsJetStream): Promise<readonly string[]> {
   const consumers = await jetstream.queueConsumers();
-  return consumers.flatMap(({ queue }) => (queue.includes("@") ? [queue.slice(0, queue.indexOf("@"))] : []));
+  return consumers.flatMap(({ queue }) => (queue.includes("@") ? [toName(queue.slice(0, queue.indexOf("@")))] : []));
 }
 
 function union(...names: readonly (readonly string[])[]): readonly string[] {
   return [...new Set(names.flat())].sort();
-}
-
-/** Virtual hosts beside `/`, each a namespace like a tenant's. */
-interface OtherVirtualHosts extends VirtualHosts {
-  close(): Promise<void>;
 }
 
 /** Virtual hosts of any name, each open while it is in use. */
@@ -257,7 +257,7 @@ function openAny(storage: Storage): OtherVirtualHosts {
   return {
     names: async () => union(opened.keys, await namesInUse(storage.virtualHost.jetstream)),
     find: (name) => {
-      const namespace = toNamespace(name);
+      const namespace = toNamespace(name, storage.virtualHost.profile);
       return namespace === undefined ? undefined : opened.use(name, () => openTenant(storage, namespace));
     },
     close: () => opened.close(),
@@ -268,7 +268,7 @@ function openAny(storage: Storage): OtherVirtualHosts {
 async function openNamed(storage: Storage, names: readonly string[]): Promise<OtherVirtualHosts> {
   const opened = new Map<string, Tenant>();
   for (const name of names) {
-    const namespace = toNamespace(name);
+    const namespace = toNamespace(name, storage.virtualHost.profile);
     if (namespace === undefined)
       throw new BootError(`'${name}' is no name of a virtual host; use 1 to 63 of A-Z a-z 0-9 _ -`);
     opened.set(name, await openTenant(storage, namespace));
@@ -331,10 +331,10 @@ async function openIdentities({ keys, identities, ...rules }: ServiceBusTokens, 
 /** A tenant's virtual host, on its part of the stream and the bucket. */
 async function openTenant({ virtualHost: whole, rpc, replies }: Storage, namespace: Namespace): Promise<Tenant> {
   const { org, root, keyPrefix, consumerPrefix } = namespace;
-  const log = childLogger(whole.log, { vhost: org });
+  const log = childLogger(whole.log, { vhost: toName(org) });
   const { virtualHost, close } = await openVirtualHost({
     ...whole,
-    vhost: org,
+    vhost: toName(org),
     root,
     consumerPrefix,
     jetstream: new NamespacedJetStream(whole.jetstream, namespace),

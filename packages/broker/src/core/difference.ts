@@ -25,6 +25,10 @@ export function ignoredArguments(canonical: string): readonly string[] {
   return readEntries(canonical).flatMap(([name, , marker]) => (marker === undefined ? [] : [name]));
 }
 
+export function hasArgument(canonical: string, name: string): boolean {
+  return readArguments(canonical).has(name);
+}
+
 type Argument = readonly [type: string, value: unknown];
 
 function differentArgument(wanted: string, present: string): Difference | undefined {

@@ -7,7 +7,16 @@
  * (`names.ts`).
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { bindingKey, exchangeKey, hasOpen, type Owner, type Queue, queueKey } from "@amqp/topology";
+import {
+  bindingKey,
+  exchangeKey,
+  hasOpen,
+  type Owner,
+  type Queue,
+  queueKey,
+  SETTINGS_KEY,
+  type Settings,
+} from "@amqp/topology";
 import {
   checkRoutingKey,
   type ExchangeKind,
@@ -29,6 +38,7 @@ import type { Delivery, MessageFormat, Properties } from "./message.ts";
 import type { DescribedConnection, Inspector } from "./monitoring/reports.ts";
 import type { Tracer } from "./monitoring/tracer.ts";
 import { Names } from "./names.ts";
+import type { SettingsChange } from "./policies/changes.ts";
 import type { Profile } from "./profile.ts";
 import type { QueueSubscription } from "./queue/queue.ts";
 import { Replica, type ReplicaOptions } from "./replica.ts";
@@ -137,6 +147,18 @@ export class LocalVirtualHost implements VirtualHost {
 
   get profile(): Profile {
     return this.#replica.context.profile;
+  }
+
+  get settings(): Settings {
+    return this.#replica.context.topology.settings();
+  }
+
+  get defaultQueueType(): QueueSpec["type"] | undefined {
+    return this.settings.metadata.defaultQueueType;
+  }
+
+  async changeSettings(change: SettingsChange): Promise<Refusal | undefined> {
+    return (await this.#mayConfigure(SETTINGS_KEY)) ?? this.#replica.leaderClient.call("changeSettings", change);
   }
 
   /** Whether another replica serves clients. */

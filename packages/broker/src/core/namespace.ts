@@ -5,7 +5,7 @@
  * a queue (HIP §2), so neither clients without a namespace nor other tenants can name what is inside.
  */
 import type { LeaseCheck, ServerRun } from "@amqp/topology";
-import { isWord, ROOT } from "@amqp/translator";
+import { checkWord, isWord, ROOT, toWord } from "@amqp/translator";
 import type {
   ConsumerSpec,
   ConsumerState,
@@ -24,9 +24,12 @@ import type {
   StreamState,
 } from "./jetstream.ts";
 import type { MessageFormat, Properties } from "./message.ts";
+import type { Profile } from "./profile.ts";
 
 /** A valid organisation name: one token of a subject, of a consumer name and of a bucket key. */
 const ORG = /^[A-Za-z0-9_-]{1,63}$/;
+/** A consumer's name holds the names of its virtual host and its queue. */
+const MAX_ESCAPED_BYTES = 128;
 
 /** One tenant's prefixes. */
 export interface Namespace {
@@ -39,9 +42,12 @@ export interface Namespace {
   readonly keyPrefix: string;
 }
 
-/** The namespace of an organisation; undefined if `org` is not a valid name. */
-export function toNamespace(org: unknown): Namespace | undefined {
-  if (typeof org !== "string" || !ORG.test(org)) return undefined;
+/** The namespace of an organisation; undefined if the name is invalid. The RabbitMQ profile escapes names. */
+export function toNamespace(name: unknown, profile: Profile = "hip"): Namespace | undefined {
+  if (typeof name !== "string") return undefined;
+  const isValid = profile === "hip" ? ORG.test(name) : checkWord("queue", name, MAX_ESCAPED_BYTES) === undefined;
+  if (!isValid) return undefined;
+  const org = toWord("queue", name);
   return { org, root: `${ROOT}.@${org}`, consumerPrefix: `${org}@`, keyPrefix: `o.${org}.` };
 }
 

@@ -14,12 +14,17 @@ export class SettingsMismatch extends Error {
 export function findProfileRecord(topology: Topology): string | undefined {
   for (const [vhost, records] of [["/", topology] as const, ...topology.tenants()]) {
     const found = findIn(records);
-    if (found !== undefined) return `${found} in vhost '${vhost}'`;
+    if (found !== undefined) return `${found} in vhost '${toName(vhost)}'`;
   }
   return undefined;
 }
 
 function findIn(records: NamespaceRecords): string | undefined {
+  const { policies, operatorPolicies, vhosts, metadata } = records.settings();
+  const [stored] = [...policies, ...operatorPolicies];
+  if (stored !== undefined) return `policy '${stored.name}'`;
+  if (vhosts.length > 0) return `the entry for the created vhost '${vhosts[0]}'`;
+  if (metadata.defaultQueueType === "quorum") return "the default queue type";
   for (const { name, policy = {} } of records.queues()) {
     if ((policy.maxLength ?? policy.maxBytes ?? policy.maxPriority ?? policy.keepsDeadLetters) !== undefined)
       return `queue '${toName(name)}'`;

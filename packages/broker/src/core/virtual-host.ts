@@ -4,17 +4,22 @@
  * Refusals are returned; a rejection is a bug, or JetStream is unavailable. An operation that counts or changes queues waits
  * for the acknowledgements sent before it; a front end first waits for its own unconfirmed publishes.
  */
+
+import type { Settings } from "@amqp/topology";
 import type { ExchangeKind, Named } from "@amqp/translator";
 import type { Refusal } from "../refusals.ts";
 import type { Credit } from "./credit.ts";
 import type { PublishSink } from "./jetstream.ts";
 import type { Delivery, MessageFormat, Properties } from "./message.ts";
 import type { DescribedConnection, Inspector } from "./monitoring/reports.ts";
+import type { SettingsChange } from "./policies/changes.ts";
 import type { Profile } from "./profile.ts";
 import type { BindingSpec, ExchangeSpec, QueueSpec } from "./specs.ts";
 import type { CommitOutcome, Settlement } from "./transaction.ts";
 
 export type { ConnectionDescription, DescribedConnection } from "./monitoring/reports.ts";
+export type { SettingsChange } from "./policies/changes.ts";
+export type { Profile } from "./profile.ts";
 export type { BindingSpec, ExchangeSpec, QueueSpec } from "./specs.ts";
 export type { CommitOutcome, Settlement } from "./transaction.ts";
 
@@ -150,6 +155,9 @@ export interface VirtualHost {
   readonly profile?: Profile;
   /** The type of a durable queue that is declared without one; `classic` if absent. */
   readonly defaultQueueType?: "classic" | "quorum" | undefined;
+  /** Policies and metadata, as of the last {@link sync}. */
+  readonly settings?: Settings;
+  changeSettings?(change: SettingsChange): Promise<Refusal | undefined>;
   /** `connection` is asked when somebody wants to see it; absent for a client that has none. */
   openClient(connection?: DescribedConnection): Client;
   /** Deletes its exclusive queues. Its front end has cancelled its subscriptions and requeued its deliveries before. */

@@ -6,13 +6,23 @@
  * others: exclusive queues of connections are closed to it. Separate from the front ends because nobody speaks AMQP here.
  */
 import { decodeProperties, encodeProperties, PROPERTIES } from "@amqp/codec";
+import type { Settings } from "@amqp/topology";
 import { toWord } from "@amqp/translator";
 import { Credit } from "../core/credit.ts";
 import type { PublishOutcome } from "../core/jetstream.ts";
 import { checkSize, type Delivery } from "../core/message.ts";
 import type { ExchangeReport, Gathered, Inspector, QueueDetails, QueueReport } from "../core/monitoring/reports.ts";
-import type { BindingSpec, Client, Published, QueueCounts, Subscriber, VirtualHost } from "../core/virtual-host.ts";
+import type {
+  BindingSpec,
+  Client,
+  Published,
+  QueueCounts,
+  SettingsChange,
+  Subscriber,
+  VirtualHost,
+} from "../core/virtual-host.ts";
 import { contentOf } from "../message/content.ts";
+import { checkExpiration } from "../message/expiration.ts";
 import { canonicalToJson, type JsonObject, tableToJson } from "../message/json.ts";
 import { isRefusal, type Refusal, refuse } from "../refusals.ts";
 import {
@@ -100,6 +110,19 @@ export class Management {
     this.#leave();
   }
 
+  /** Policies and metadata; undefined without the RabbitMQ profile. */
+  get settings(): Settings | undefined {
+    return this.#virtualHost.profile === "rabbitmq" ? this.#virtualHost.settings : undefined;
+  }
+
+  /** Resolves when the change applies on every gateway. */
+  async changeSettings(change: SettingsChange): Promise<Refusal | undefined> {
+    if (this.settings !== undefined) return await this.#virtualHost.changeSettings?.(change);
+    const text =
+      "there are no policies without AMQP_PROFILE=rabbitmq: set it on the gateways, or use arguments, or import definitions";
+    return refuse("invalid-setting", { text });
+  }
+
   exchanges(): readonly InJson<ExchangeReport>[] {
     return this.inspector.exchanges().map(inJson);
   }
@@ -170,6 +193,8 @@ export class Management {
     const route = this.#virtualHost.route(exchange, routingKey);
     if (isRefusal(route)) return route;
     const encoded = toOctets(properties);
+    const invalid = typeof properties.expiration === "string" ? checkExpiration(properties.expiration) : undefined;
+    if (invalid !== undefined) return invalid;
     const tooLarge = checkSize(this.#virtualHost, encoded.length, body.length);
     if (tooLarge !== undefined) return tooLarge;
     const routed = this.#virtualHost.routable(route);

@@ -37,6 +37,11 @@ export class Previewer {
     this.#bindings = new Set(inspector.bindings().map(toKey));
   }
 
+  /** Then only arguments are compared. */
+  get #hasLivePolicies(): boolean {
+    return this.#virtualHost.profile === "rabbitmq";
+  }
+
   exchange(name: string, declaration: ExchangeDeclaration): Preview {
     const spec = toExchangeSpec(name, declaration, this.#virtualHost);
     if (isRefusal(spec)) return spec;
@@ -44,7 +49,9 @@ export class Previewer {
     if (refusal !== undefined) return refusal;
     const present = this.#exchanges.get(name);
     if (present === undefined) return "new";
-    return exchangeDifference(spec, present) ?? "present";
+    return (
+      exchangeDifference(spec, this.#hasLivePolicies ? { ...present, alternate: spec.alternate } : present) ?? "present"
+    );
   }
 
   queue(name: string, declaration: QueueDeclaration): Preview {
@@ -54,7 +61,7 @@ export class Previewer {
     if (refusal !== undefined) return refusal;
     const present = this.#queues.get(name);
     if (present === undefined) return "new";
-    return queueDifference(spec, present) ?? "present";
+    return queueDifference(spec, this.#hasLivePolicies ? { ...present, policy: spec.policy } : present) ?? "present";
   }
 
   /** `type` is that of the exchange, which need not exist yet. */

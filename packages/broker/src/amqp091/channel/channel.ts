@@ -32,6 +32,7 @@ import { Confirms } from "./confirms.ts";
 import type { Consumer, ConsumerChannel, UnackedDelivery } from "./consumer.ts";
 import { Prefetch } from "./prefetch.ts";
 import { ChannelPublisher, type PublisherChannel, type PublisherConnection } from "./publish.ts";
+import type { Transaction } from "./transaction.ts";
 import { Unacked } from "./unacked.ts";
 
 /** The connection, as its channels know it. */
@@ -111,6 +112,8 @@ export class Channel implements ConsumerChannel, PublisherChannel {
   lastQueue: string | undefined;
   /** Where its consumer of direct replies receives them. */
   replyAddress: string | undefined;
+  /** Set by tx.select. */
+  transaction: Transaction | undefined;
   /** Commands that have arrived. */
   arrivals = 0;
 
@@ -137,7 +140,10 @@ export class Channel implements ConsumerChannel, PublisherChannel {
         if (stored) this.traffic.confirmed++;
         if (this.isOpen) this.outbox.confirm(number, tag, stored);
       },
-      notStored: (outcome) => connection.notStored(outcome),
+      notStored: (outcome) => {
+        if (this.transaction === undefined) connection.notStored(outcome);
+        else this.transaction.failure = outcome;
+      },
       denied: (text) => {
         if (this.isOpen) this.#refuse(refuse("not-permitted", { text }), "basic.publish");
       },
@@ -275,6 +281,7 @@ export class Channel implements ConsumerChannel, PublisherChannel {
     if (this.#state === "open") this.#state = "closed";
     const dropped = this.#commands.stop();
     this.publisher.end();
+    this.transaction?.take();
     clearTimeout(this.#tooLarge?.silence);
     this.#bodyAssembled();
     const cancelled = Promise.allSettled([...this.consumers.values()].map((consumer) => consumer.cancel()));

@@ -19,6 +19,7 @@ import {
 import { checkSize } from "../../core/message.ts";
 import { REPLY_TO, type Route, type VirtualHost } from "../../core/virtual-host.ts";
 import { Freeing, LEAST_FREED } from "../../free.ts";
+import { checkExpiration } from "../../message/expiration.ts";
 import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
 import type { Limits } from "../../server/limits.ts";
 import type { Traffic } from "../../traffic.ts";
@@ -102,6 +103,12 @@ export class ChannelPublisher {
     const own = this.#connection.limits.messageSize;
     if (bodySize > own) return refuse("message-too-large", { wanted: `${bodySize}`, present: `${own}` });
     return checkSize(this.#virtualHost, propertiesLength, bodySize);
+  }
+
+  /** Why {@link publish} would refuse the message, by the cached topology. */
+  check(fields: Publish, content: Content): Refusal | undefined {
+    if (fields.immediate) return refuse("immediate");
+    return [this.#route(fields.exchange, fields.routingKey), this.#read(content.properties)].find(isRefusal);
   }
 
   publish(fields: Publish, content: Content): Outcome {
@@ -261,33 +268,4 @@ function readKeys(properties: Uint8Array): Asked | Refusal | undefined {
 /** What is no string names no queue, as in RabbitMQ. */
 function textOf(field: FieldValue): readonly string[] {
   return field.type === "longstr" && typeof field.value === "string" ? [field.value] : [];
-}
-
-const TEN_YEARS = 315_360_000_000;
-const INTEGER = /^([+-]?\d+)(.*)$/su;
-
-/**
- * The refusal of an `expiration` that is not a number of milliseconds from 0 to ten years, in RabbitMQ's reading of it: a
- * leading `+` and leading zeros are accepted.
- */
-export function checkExpiration(wanted: string): Refusal | undefined {
-  const parts = INTEGER.exec(wanted);
-  if (parts === null) return refuse("invalid-expiration", { wanted, text: "no_integer" });
-  const [, digits = "", rest = ""] = parts;
-  if (rest !== "") return refuse("invalid-expiration", { wanted, text: `{leftover_string,"${rest}"}` });
-  const value = Number(digits);
-  if (value < 0) return refuse("invalid-expiration", { wanted, text: `{value_negative,${value}}` });
-  if (value > TEN_YEARS) return refuse("invalid-expiration", { wanted, text: `{value_too_large,${digits}}` });
-  return undefined;
-}
-
-/** The milliseconds that these properties let a message live; undefined for none, or for what only a native publisher writes. */
-export function expirationOf(properties: Uint8Array): number | undefined {
-  let wanted: string | undefined;
-  try {
-    wanted = peekProperty(properties, "expiration");
-  } catch {
-    return undefined; // no properties at all
-  }
-  return wanted === undefined || checkExpiration(wanted) !== undefined ? undefined : Number(wanted);
 }

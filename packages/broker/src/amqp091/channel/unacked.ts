@@ -89,6 +89,21 @@ export class Unacked<T> {
     return taken;
   }
 
+  has(tag: number): boolean {
+    const place = this.#find(tag);
+    const at = place & (this.#items.length - 1);
+    return place !== this.#tail && this.#tags[at] === tag && this.#items[at] !== undefined;
+  }
+
+  /** The booked tags at or below that one, ascending. */
+  tagsUpTo(last: number): number[] {
+    const tags: number[] = [];
+    const mask = this.#items.length - 1;
+    for (let place = this.#head; place < this.#tail && (this.#tags[place & mask] as number) <= last; place++)
+      if (this.#items[place & mask] !== undefined) tags.push(this.#tags[place & mask] as number);
+    return tags;
+  }
+
   /** Takes out everything, in the order of the tags. */
   takeAll(): T[] {
     return this.takeUpTo(Number.POSITIVE_INFINITY);

@@ -6,11 +6,15 @@ import type { Outcome as SettleOutcome } from "../../core/message.ts";
 import { REPLY_TO } from "../../core/virtual-host.ts";
 import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
 import type { Channel } from "../channel/channel.ts";
+import type { Content } from "../channel/command-queue.ts";
 import { Consumer, type UnackedDelivery } from "../channel/consumer.ts";
 import type { Handlers } from "./handlers.ts";
 
 export const BASIC: Handlers<"basic"> = {
-  "basic.publish": (channel, fields, content) => channel.publisher.publish(fields, content),
+  "basic.publish": (channel, fields, content) =>
+    channel.transaction === undefined
+      ? channel.publisher.publish(fields, content)
+      : publishInTransaction(channel, fields, content),
 
   "basic.qos": (channel, { prefetchSize, prefetchCount, global }) => {
     if (prefetchSize !== 0) return refuse("prefetch-size", { wanted: `${prefetchSize}` });
@@ -97,13 +101,33 @@ export const BASIC: Handlers<"basic"> = {
 
   // Everything outstanding goes back, whatever `requeue` says (HIP §3).
   "basic.recover": (channel) => {
-    settle(channel, channel.unacked.takeAll(), "requeue");
+    const { unacked, transaction } = channel;
+    const tags = unacked.tagsUpTo(unacked.lastTag).filter((tag) => !transaction?.settlements.has(tag));
+    settle(
+      channel,
+      tags.flatMap((tag) => unacked.take(tag) ?? []),
+      "requeue",
+    );
     channel.reply("basic.recover-ok", {});
     return undefined;
   },
 
   "basic.recover-async": () => refuse("recover-async"),
 };
+
+/** An invalid publish closes the channel now, before a commit could store the ones before it. */
+async function publishInTransaction(
+  channel: Channel,
+  fields: FieldsOf<"basic.publish">,
+  content: Content,
+): Promise<Refusal | undefined> {
+  if (channel.publisher.check(fields, content) !== undefined) {
+    await channel.virtualHost.sync();
+    const refusal = channel.publisher.check(fields, content);
+    if (refusal !== undefined || !channel.isOpen) return refusal;
+  }
+  return channel.transaction?.publish(fields, content);
+}
 
 /** Direct replies come without acknowledgement, and what the client does not read in time is dropped. */
 function consumeReplies(channel: Channel, tag: string, fields: FieldsOf<"basic.consume">): Refusal | undefined {
@@ -139,8 +163,16 @@ function consumeReplies(channel: Channel, tag: string, fields: FieldsOf<"basic.c
  * never given out says that the client has lost count: nothing is settled by it.
  */
 function settleTag(channel: Channel, deliveryTag: bigint, multiple: boolean, how: SettleOutcome): Refusal | undefined {
-  const { unacked } = channel;
+  const { unacked, transaction } = channel;
   const tag = Number(deliveryTag);
+  if (transaction !== undefined) {
+    const { settlements } = transaction;
+    const isKnown = multiple ? tag <= unacked.lastTag : unacked.has(tag) && !settlements.has(tag);
+    if (!isKnown) return refuse("unknown-tag", { tag: `${deliveryTag}` });
+    for (const each of multiple ? unacked.tagsUpTo(tag || unacked.lastTag) : [tag])
+      if (!settlements.has(each)) settlements.set(each, how);
+    return undefined;
+  }
   if (multiple && (tag <= unacked.lastTag || unacked.size === 0)) {
     settle(channel, tag === 0 ? unacked.takeAll() : unacked.takeUpTo(tag), how);
     return undefined;
@@ -155,7 +187,7 @@ function settleTag(channel: Channel, deliveryTag: bigint, multiple: boolean, how
  * Settles deliveries that were taken out of the channel's unacked ones: the queue is told first and the credit is granted
  * then, so that what is granted next is delivered behind it.
  */
-function settle(channel: Channel, unacked: readonly UnackedDelivery[], how: SettleOutcome): void {
+export function settle(channel: Channel, unacked: readonly UnackedDelivery[], how: SettleOutcome): void {
   for (const { delivery } of unacked) delivery.settle(how);
   if (how === "complete") {
     channel.traffic.acknowledged += unacked.length;

@@ -1,4 +1,4 @@
-/** Classes channel (20), access (30), confirm (85) and tx (90) on an open channel; opening one is the connection's. */
+/** Classes channel (20), access (30) and confirm (85) on an open channel; opening one is the connection's. */
 import { refuse } from "../../refusals.ts";
 import type { Handlers } from "./handlers.ts";
 
@@ -30,15 +30,10 @@ export const ACCESS: Handlers<"access"> = {
 /** From here on each publish of the channel is confirmed (HIP §4.1). */
 export const CONFIRM: Handlers<"confirm"> = {
   "confirm.select": (channel, { nowait }) => {
+    if (channel.transaction !== undefined)
+      return refuse("transaction", { text: "cannot switch from tx to confirm mode" });
     channel.confirms.select();
     if (!nowait) channel.reply("confirm.select-ok", {});
     return undefined;
   },
-};
-
-/** Transactions are not implemented (HIP §4). */
-export const TX: Handlers<"tx"> = {
-  "tx.select": () => refuse("transactions"),
-  "tx.commit": () => refuse("transactions"),
-  "tx.rollback": () => refuse("transactions"),
 };

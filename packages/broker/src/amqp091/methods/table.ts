@@ -8,10 +8,11 @@ import { refuse } from "../../refusals.ts";
 import type { Channel } from "../channel/channel.ts";
 import type { Content, Outcome } from "../channel/command-queue.ts";
 import { BASIC } from "./basic.ts";
-import { ACCESS, CHANNEL, CONFIRM, TX } from "./channel.ts";
+import { ACCESS, CHANNEL, CONFIRM } from "./channel.ts";
 import { EXCHANGE } from "./exchange.ts";
 import type { Handlers } from "./handlers.ts";
 import { QUEUE } from "./queue.ts";
+import { TX } from "./tx.ts";
 
 const HANDLERS: Handlers<Exclude<ClassName, "connection">> = {
   ...ACCESS,

@@ -7,6 +7,7 @@
  * the queue has consumers, which may only be busy, it looks more rarely. Queues without these arguments are not looked at.
  */
 import { setTimeout as sleep } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
 import type { Queue } from "@amqp/topology";
 import { TaskStatus } from "../../util/background.ts";
 import type { ReplicaContext } from "../context.ts";
@@ -85,7 +86,7 @@ export class Expiry {
     const before = this.#watched.get(name);
     if (queue?.policy === undefined || queue.state !== "ready") {
       if (before !== undefined) this.#watched.delete(name);
-    } else if (before?.queue.id !== queue.id) {
+    } else if (before?.queue.id !== queue.id || !isDeepStrictEqual(before.queue.policy, queue.policy)) {
       const unseen = { isBusy: false, lookedAt: 0, dueAt: Number.POSITIVE_INFINITY, expired: 0, empty: NEVER };
       this.#watched.set(name, { queue, usedAt: Date.now(), ...unseen, head: undefined, returned: undefined });
       this.#timer ??= setInterval(() => this.#look(), PAUSE).unref();

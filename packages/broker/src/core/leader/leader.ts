@@ -12,6 +12,7 @@ import { Cleanup } from "./cleanup.ts";
 import { DeadReplicas } from "./dead-replicas.ts";
 import { Exchanges } from "./exchanges.ts";
 import { Expiry } from "./expiry.ts";
+import { Policies } from "./policies.ts";
 import { QueueLifecycle, Queues } from "./queues.ts";
 import { reconcile } from "./reconcile.ts";
 import { Recovery } from "./recovery.ts";
@@ -31,6 +32,7 @@ export class Leader {
   readonly #queues: Queues;
   readonly #subscriptions: SubscriptionRegistry = new SubscriptionRegistry();
   readonly #expiry: Expiry;
+  readonly #policies: Policies;
   readonly #repair: Repair;
   readonly #recovery: Recovery;
   readonly #deadReplicas: DeadReplicas;
@@ -57,7 +59,16 @@ export class Leader {
     this.#deadReplicas = new DeadReplicas(context, this.#queues, this.#recovery);
     this.#expiry = new Expiry(context, codec, this.#subscriptions, (queue) => this.#queues.remove(queue));
     this.#trim = trim && new Trim(context, trim, this.#filters);
-    this.operations = toOperations(this.exchanges, this.#queues, bindings, this.#recovery, this.#expiry, this.#repair);
+    this.#policies = new Policies(context);
+    this.operations = toOperations(
+      this.exchanges,
+      this.#queues,
+      bindings,
+      this.#recovery,
+      this.#expiry,
+      this.#repair,
+      this.#policies,
+    );
   }
 
   /** Runs before this replica leads, while it is the only one that may write. */
@@ -81,6 +92,10 @@ export class Leader {
     await this.#queues.activateAll();
     await this.#deadReplicas.begin(starting);
     this.#expiry.begin();
+    // Not awaited: a queue whose consumer has no leader stays locked.
+    void untilDone(leaderTask(this.#context, "policies", "applying policies failed"), () =>
+      this.#policies.applyToAll(),
+    );
   }
 
   /** As {@link Trim.heldBy}. */
@@ -147,6 +162,7 @@ function toOperations(
   recovery: Recovery,
   expiry: Expiry,
   repair: Repair,
+  policies: Policies,
 ): LeaderOperations {
   return {
     ready: async () => {
@@ -154,11 +170,18 @@ function toOperations(
       await repair.records();
       return true;
     },
-    declareExchange: (spec) => exchanges.declare(spec),
+    declareExchange: async (spec) => {
+      const refusal = await exchanges.declare(spec);
+      await policies.applyToExchange(spec.name);
+      return refusal;
+    },
+    changeSettings: (change) => policies.change(change),
     deleteExchange: ({ name, ifUnused }) => exchanges.delete(name, { ifUnused }),
-    declareQueue: ({ asker, spec }) => {
+    declareQueue: async ({ asker, spec }) => {
       expiry.used(spec.name);
-      return queues.declare(asker, spec);
+      const declared = await queues.declare(asker, spec);
+      await policies.applyToQueue(spec.name);
+      return declared;
     },
     used: async ({ queue }) => {
       expiry.used(queue);

@@ -89,7 +89,16 @@ export class ReplicaInspector implements Inspector {
       const { state, name, kind, durable, autoDelete, internal, arguments: args, alternate } = exchange;
       if (state !== "ready") continue;
       const named = alternate === undefined ? undefined : toName(alternate);
-      reports.push({ name: toName(name), kind, durable, autoDelete, internal, arguments: args, alternate: named });
+      reports.push({
+        name: toName(name),
+        kind,
+        durable,
+        autoDelete,
+        internal,
+        arguments: args,
+        alternate: named,
+        applied: exchange.applied,
+      });
     }
     return reports;
   }
@@ -349,6 +358,7 @@ function toReport(queue: Queue, state: ConsumerState | undefined, use: QueueUse 
     type,
     arguments: args,
     policy,
+    applied: queue.applied,
     // An unacknowledged message that no client holds was requeued.
     ready: pending + Math.max(0, ackPending - unacked),
     unacked,

@@ -3,7 +3,7 @@
  *
  * Numbers are over all gateways. They are gathered when they are asked for, and cost nothing otherwise.
  */
-import type { QueuePolicy } from "@amqp/topology";
+import type { AppliedPolicies, QueuePolicy } from "@amqp/topology";
 import type { TrafficCounts } from "../../traffic.ts";
 import type { BindingSpec, ExchangeSpec, QueueSpec } from "../specs.ts";
 
@@ -33,6 +33,8 @@ export interface ChannelReport {
   readonly unacked: number;
   /** Its publishes are confirmed. */
   readonly confirms: boolean;
+  /** It has sent `tx.select`. */
+  readonly transactional?: boolean;
   /** Publishes that JetStream has not answered. */
   readonly unconfirmed: number;
   readonly consumers: number;
@@ -115,11 +117,13 @@ export interface GatewayReport {
 /** An exchange as it was declared. */
 export interface ExchangeReport extends Omit<ExchangeSpec, "alternate"> {
   readonly alternate: string | undefined;
+  readonly applied?: AppliedPolicies<string> | undefined;
 }
 
 /** A queue as it was declared, with its messages and consumers. */
 export interface QueueReport extends Omit<QueueSpec, "policy"> {
   readonly policy: QueuePolicy | undefined;
+  readonly applied?: AppliedPolicies<QueuePolicy> | undefined;
   readonly ready: number;
   readonly unacked: number;
   readonly consumers: number;

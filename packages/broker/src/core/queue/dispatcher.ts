@@ -43,7 +43,8 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
   readonly #jetstream: JetStream;
   readonly #options: QueueOptions;
   /** Undefined for most queues, whose messages have nothing more to be checked for. */
-  readonly #policy: QueuePolicy | undefined;
+  /** Follows the queue's record. */
+  policy: QueuePolicy | undefined;
   readonly #isQuorum: boolean;
   /** Messages that are given up, until their dead letters are stored. */
   readonly #letters: Set<Promise<void>> = new Set<Promise<void>>();
@@ -82,7 +83,7 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
     this.#jetstream = jetstream;
     this.#options = options;
     const queue = topology.queue(name);
-    this.#policy = queue?.policy;
+    this.policy = queue?.policy;
     this.#isQuorum = queue?.type === "quorum";
     this.#unacked = unacked;
     this.#settlements = settlements;
@@ -188,18 +189,18 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
    * isExpired}.
    */
   passes(message: PulledMessage, waitingSince: number): boolean {
-    if (isExpired(message, this.#options, this.#redelivered, waitingSince, this.#policy?.ttl)) {
+    if (isExpired(message, this.#options, this.#redelivered, waitingSince, this.policy?.ttl)) {
       this.#drop(message, "expired");
       return true;
     }
-    const limit = this.#policy?.deliveryLimit;
+    const limit = this.policy?.deliveryLimit;
     if (limit === undefined || this.#redelivered.countOf(message.sequence, message.attempts) <= limit) return false;
     this.#drop(message, "delivery_limit");
     return true;
   }
 
   #drop(message: PulledMessage, reason: DeathReason): void {
-    const unacked = this.#policy?.deadLetter === undefined ? undefined : this.toDelivery(message, true);
+    const unacked = this.policy?.deadLetter === undefined ? undefined : this.toDelivery(message, true);
     if (unacked === undefined) {
       this.#settlements.ack(message);
       return;
@@ -211,7 +212,7 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
 
   /** Removes a delivery that nobody settles any more; its dead letter is stored before, if the queue has them. */
   #giveUp(unacked: UnackedDelivery, reason: DeathReason): void {
-    const letter = this.#policy?.deadLetter;
+    const letter = this.policy?.deadLetter;
     if (letter === undefined) {
       this.#unacked.remove(unacked);
       this.#settlements.ack(unacked, "term");
@@ -342,8 +343,8 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
   }
 
   settled(unacked: UnackedDelivery, outcome: Outcome): void {
-    if (this.#policy !== undefined && (outcome === "discard" || outcome === "requeue")) {
-      const isSpent = unacked.deliveryCount >= (this.#policy.deliveryLimit ?? Number.POSITIVE_INFINITY);
+    if (this.policy !== undefined && (outcome === "discard" || outcome === "requeue")) {
+      const isSpent = unacked.deliveryCount >= (this.policy.deliveryLimit ?? Number.POSITIVE_INFINITY);
       if (outcome === "discard" || isSpent) {
         this.#giveUp(unacked, outcome === "discard" ? "rejected" : "delivery_limit");
         return;

@@ -168,6 +168,10 @@ export class LocalQueue {
     this.#redelivered.flagUpTo(sequence);
   }
 
+  policyChanged(policy: Queue["policy"]): void {
+    this.#dispatcher.policy = policy;
+  }
+
   /** A binding of the queue changed. */
   bindingChanged(): void {
     this.#parts.pendingCount.forget();
@@ -522,6 +526,7 @@ export class LocalQueues {
     if (present === undefined) return;
     if (queue?.state === "ready" && queue.id === present.queueId) {
       present.localQueue.flagUpTo(queue.suspect ?? 0);
+      present.localQueue.policyChanged(queue.policy);
       present.localQueue.activeChanged(queue.active);
       return;
     }

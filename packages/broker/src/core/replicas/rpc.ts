@@ -7,6 +7,7 @@
 import type { Owner } from "@amqp/topology";
 import type { Refusal } from "../../refusals.ts";
 import type { MessageFormat, Properties } from "../message.ts";
+import type { SettingsChange } from "../policies/changes.ts";
 import type { BindingSpec, ExchangeSpec, QueueSpec } from "../virtual-host.ts";
 
 /** Answers calls to this replica; what it throws reaches the caller as a {@link RemoteError}. */
@@ -72,6 +73,7 @@ export type Done = Refusal | undefined;
 export interface LeaderOperations {
   /** Is there a leader? Answered once it has reconciled. */
   ready(question: null): Promise<true>;
+  changeSettings(change: SettingsChange): Promise<Done>;
   declareExchange(spec: ExchangeSpec): Promise<Done>;
   deleteExchange(question: { readonly name: string; readonly ifUnused: boolean }): Promise<Done>;
   /** `made`: it did not exist, so it is empty. */

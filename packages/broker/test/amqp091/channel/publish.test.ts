@@ -1,6 +1,6 @@
 import { encodeProperties } from "@amqp/codec";
 import { expect, it } from "vitest";
-import { checkExpiration, expirationOf } from "../../../src/amqp091/channel/publish.ts";
+import { checkExpiration, expirationOf } from "../../../src/message/expiration.ts";
 
 it.each([
   ["0", 0],

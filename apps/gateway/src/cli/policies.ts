@@ -1,0 +1,54 @@
+/** `amqp-gateway policy`: the policies of the RabbitMQ profile. */
+import type { JsonObject, PolicyKind } from "@amqp/broker";
+import { type Command, InvalidArgumentError } from "commander";
+import { BootError } from "../boot-error.ts";
+import type { Machine } from "../config/folders.ts";
+import { printJson } from "./output.ts";
+import { addPlace, granted, manage } from "./visit.ts";
+
+export function addPolicies(line: Command, machine: Machine, examples: (line: string) => string): void {
+  const group = line.command("policy").description("list, set and delete policies (AMQP_PROFILE=rabbitmq)");
+  const add = (usage: string, description: string, example: string): Command =>
+    group
+      .command(usage)
+      .description(description)
+      .option("--operator", "operator policies, which cap all others")
+      .addHelpText("after", examples(`amqp-gateway policy ${example}`));
+
+  addPlace(add("list", "print the policies as JSON", "list")).action((_, command: Command) =>
+    manage(command, machine, async ({ settings }) => printJson(settings?.[kindOf(command)] ?? [])),
+  );
+
+  const set = add("set <name> <pattern>", "create or replace a policy", `set short '^jobs' '{"message-ttl":60000}'`)
+    .argument("<definition>", "a JSON object", toDefinition)
+    .option("--apply-to <what>", "all, exchanges, queues, classic_queues or quorum_queues", "all")
+    .option("--priority <number>", "of several matching policies the highest applies", Number, 0);
+  addPlace(set).action((name: string, pattern: string, definition: JsonObject) => {
+    const { applyTo, priority } = set.opts<{ applyTo: string; priority: number }>();
+    const put = { name, pattern, definition, priority, "apply-to": applyTo };
+    return manage(set, machine, async (management) =>
+      granted(await management.changeSettings({ part: kindOf(set), put })),
+    );
+  });
+
+  addPlace(add("delete <name>", "delete a policy", "delete short")).action((remove: string, _, command: Command) =>
+    manage(command, machine, async (management) => {
+      const part = kindOf(command);
+      if (management.settings?.[part].every(({ name }) => name !== remove))
+        throw new BootError(`there is no policy ${remove}`, "see policy list");
+      granted(await management.changeSettings({ part, remove }));
+    }),
+  );
+}
+
+function kindOf(command: Command): PolicyKind {
+  return command.opts().operator === true ? "operatorPolicies" : "policies";
+}
+
+function toDefinition(text: string): JsonObject {
+  try {
+    return { ...JSON.parse(text) };
+  } catch {
+    throw new InvalidArgumentError(`use JSON, such as '{"max-length":1000}'`);
+  }
+}

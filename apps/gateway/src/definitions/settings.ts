@@ -1,0 +1,65 @@
+/** The policies and virtual hosts of a definitions file, as changes to the settings of the RabbitMQ profile. */
+import { isDeepStrictEqual } from "node:util";
+import { checkSettingsChange, type JsonObject, type Management, type SettingsChange } from "@amqp/broker";
+import type { Definitions } from "./format.ts";
+import type { Step } from "./step.ts";
+
+type Settings = NonNullable<Management["settings"]>;
+type Metadata = Settings["metadata"];
+
+/** Reads a virtual host of the HTTP API or of a definitions file; returns the fault as a string. */
+export function toMetadata(vhost: JsonObject): Metadata | string {
+  const { description, tags, default_queue_type: type }: JsonObject = { ...(vhost.metadata as object), ...vhost };
+  // RabbitMQ exports an unset type as the string "undefined".
+  const isSet = type === "classic" || type === "quorum";
+  if (!isSet && type && type !== "undefined") return "default_queue_type must be classic or quorum";
+  const tagList = typeof tags === "string" ? tags.split(",").filter((tag) => tag !== "") : tags;
+  return {
+    ...(typeof description === "string" && { description }),
+    ...(Array.isArray(tagList) && { tags: tagList.map(String) }),
+    ...(isSet && { defaultQueueType: type }),
+  };
+}
+
+export function fromMetadata(metadata: Metadata | undefined): JsonObject {
+  if (metadata === undefined) return {};
+  const { description = "", tags = [], defaultQueueType = "classic" } = metadata;
+  const fields = { description, tags, default_queue_type: defaultQueueType };
+  return { ...fields, metadata: fields };
+}
+
+/** The file's metadata of a virtual host, or their fault. */
+export function metadataIn({ vhosts }: Definitions, vhost: string): Metadata | string {
+  return toMetadata(vhosts.find(({ name }) => name === vhost) ?? {});
+}
+
+export function planSettings(
+  definitions: Definitions,
+  vhost: string,
+  management: Management,
+  settings: Settings,
+): Step[] {
+  const steps = (["policies", "operatorPolicies"] as const).flatMap((part) =>
+    definitions[part].flatMap(({ vhost: own, ...put }) => {
+      if (own !== vhost) return [];
+      const isPresent = settings[part].some((policy) => isDeepStrictEqual(policy, put));
+      const name = `${part === "policies" ? "policy" : "operator policy"} ${put.name} in vhost ${vhost}`;
+      return { ...toStep(management, name, { part, put }, isPresent), details: `, ${JSON.stringify(put.definition)}` };
+    }),
+  );
+  const merge = metadataIn(definitions, vhost);
+  const name = `properties of vhost ${vhost}`;
+  if (typeof merge === "string")
+    return [...steps, { name, details: "", state: { refused: merge }, run: async () => undefined }];
+  const isPresent = isDeepStrictEqual(
+    fromMetadata({ ...settings.metadata, ...merge }),
+    fromMetadata(settings.metadata),
+  );
+  return isPresent ? steps : [...steps, toStep(management, name, { part: "metadata", merge }, false)];
+}
+
+export function toStep(management: Management, name: string, change: SettingsChange, isPresent: boolean): Step {
+  const refused = checkSettingsChange(change)?.text;
+  const state = refused !== undefined ? { refused } : isPresent ? "present" : "new";
+  return { name, details: "", state, run: () => management.changeSettings(change) };
+}

@@ -1,0 +1,12 @@
+/** One declaration of an import. */
+import type { Refusal } from "@amqp/broker";
+
+export interface Step {
+  /** `queue invoices` */
+  readonly name: string;
+  /** Its arguments, and the policy that gives them. */
+  readonly details: string;
+  /** `new`: it would be made. `present`: it is there, as declared. */
+  readonly state: "new" | "present" | { readonly refused: string };
+  run(): Promise<Refusal | undefined>;
+}

@@ -1,0 +1,57 @@
+/**
+ * The transaction of a channel after `tx.select`. Publishes and acknowledgements wait here until the commit, which stores the publishes
+ * and only then settles. As in RabbitMQ, a commit that fails may have stored some messages.
+ */
+import type { FieldsOf } from "@amqp/codec";
+import type { PublishOutcome } from "../../core/jetstream.ts";
+import type { Outcome } from "../../core/message.ts";
+import { type Refusal, refuse } from "../../refusals.ts";
+import type { Content, InboundLimits } from "./command-queue.ts";
+
+/** The memory of a buffered publish beside its content. */
+const PUBLISH_OVERHEAD_BYTES = 512;
+
+export interface TransactionWork {
+  readonly publishes: { readonly fields: FieldsOf<"basic.publish">; readonly content: Content }[];
+  /** By delivery tag. The deliveries stay unacknowledged on the channel until the commit. */
+  readonly settlements: Map<number, Outcome>;
+}
+
+export class Transaction {
+  /** Why a publish of the running commit was not stored. */
+  failure: PublishOutcome | undefined;
+  readonly #inbound: InboundLimits;
+  #work: TransactionWork = { publishes: [], settlements: new Map() };
+  #bytes = 0;
+
+  constructor(inbound: InboundLimits) {
+    this.#inbound = inbound;
+  }
+
+  get settlements(): Map<number, Outcome> {
+    return this.#work.settlements;
+  }
+
+  /** Buffered messages count towards the connection's limit of incomplete ones. */
+  publish(fields: FieldsOf<"basic.publish">, content: Content): Refusal | undefined {
+    const bytes = content.body.reduce(
+      (sum, { length }) => sum + length,
+      content.properties.length + PUBLISH_OVERHEAD_BYTES,
+    );
+    this.#bytes += bytes;
+    this.#work.publishes.push({ fields, content });
+    return (
+      this.#inbound.announced(bytes) &&
+      refuse("transaction", { text: "the transaction is too large; commit more often" })
+    );
+  }
+
+  /** Starts the next transaction. */
+  take(): TransactionWork {
+    const work = this.#work;
+    this.#work = { publishes: [], settlements: new Map() };
+    this.#inbound.assembled(this.#bytes);
+    this.#bytes = 0;
+    return work;
+  }
+}

@@ -1,0 +1,42 @@
+/** The virtual hosts that were created at run time. They stay open without clients, so that their messages expire. */
+import type { FindVirtualHost } from "../auth/anonymous.ts";
+import type { LocalVirtualHost } from "../core/local-virtual-host.ts";
+import type { Log } from "../logger.ts";
+import type { OtherVirtualHosts } from "./open-management.ts";
+
+const FOLLOW_INTERVAL_MS = 1_000;
+
+/** Adds those that the settings of `root` list to the configured ones. `onDemand` opens any name. */
+export function withCreated(
+  root: LocalVirtualHost,
+  configured: OtherVirtualHosts,
+  onDemand: OtherVirtualHosts,
+  log: Log,
+): OtherVirtualHosts {
+  const open = async (name: string): Promise<Awaited<ReturnType<FindVirtualHost>>> =>
+    await (configured.find(name) ?? onDemand.find(name));
+  const held = new Map<string, ReturnType<typeof open>>();
+  const timer = setInterval(() => {
+    const listed = new Set(root.settings.vhosts);
+    for (const name of listed) {
+      const failed = (err: unknown): undefined => {
+        if (held.delete(name)) log.warn({ err, vhost: name }, "a virtual host could not be opened");
+      };
+      if (!held.has(name)) held.set(name, open(name).catch(failed));
+    }
+    for (const [name, opening] of held) {
+      if (listed.has(name)) continue;
+      held.delete(name);
+      void opening.then((reference) => reference?.leave());
+    }
+  }, FOLLOW_INTERVAL_MS).unref();
+  return {
+    names: async () => [...new Set([...(await configured.names()), ...root.settings.vhosts])],
+    find: (name) => (root.settings.vhosts.includes(name) ? open(name) : configured.find(name)),
+    close: async () => {
+      clearInterval(timer);
+      held.clear();
+      await Promise.all([...new Set([configured, onDemand])].map((hosts) => hosts.close()));
+    },
+  };
+}

@@ -1,0 +1,120 @@
+/**
+ * Stores the settings of a virtual host, and writes the effect of its policies into the records of queues and exchanges. So only the
+ * leader matches patterns. A new leader completes what its predecessor left.
+ */
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
+import { type ExchangeRecord, type Queue, type QueueRecord, SETTINGS_KEY } from "@amqp/topology";
+import { toName } from "@amqp/translator";
+import { type Refusal, refuse } from "../../refusals.ts";
+import { exchangeLock, queueLock, type ReplicaContext, retryConflicts } from "../context.ts";
+import { applyChange, checkSettingsChange, type SettingsChange } from "../policies/changes.ts";
+import { declaredPolicy, effectiveOfExchange, effectiveOfQueue } from "../policies/effective.ts";
+import { compilePattern, firstMatch, PatternTooSlow } from "../policies/patterns.ts";
+
+/** Records that are updated at once. */
+const BATCH_SIZE = 64;
+
+export class Policies {
+  readonly #context: ReplicaContext;
+
+  constructor(context: ReplicaContext) {
+    this.#context = context;
+  }
+
+  /** Resolves when the change applies on every replica. */
+  async change(change: SettingsChange): Promise<Refusal | undefined> {
+    const { topology, mutex, replicas, jetstream } = this.#context;
+    const refusal = checkSettingsChange(change) ?? (await this.#tryPattern(change));
+    if (refusal !== undefined) return refusal;
+    return await mutex.run(SETTINGS_KEY, async () => {
+      const changed = { ...topology.settings(), ...applyChange(topology.settings(), change) };
+      if (Buffer.byteLength(JSON.stringify(changed)) > jetstream.maxPayload / 2)
+        return refuse("invalid-setting", { text: "the policies would exceed half of NATS's max_payload; delete some" });
+      await retryConflicts(this.#context, () => topology.writeSettings(applyChange(topology.settings(), change)));
+      await this.applyToAll();
+      await replicas.barrier(topology.revision);
+      return undefined;
+    });
+  }
+
+  async applyToAll(): Promise<void> {
+    const { topology } = this.#context;
+    const updates = [
+      ...[...topology.queues()].map(
+        ({ name }) =>
+          () =>
+            this.applyToQueue(name),
+      ),
+      ...[...topology.exchanges()].map(
+        ({ name }) =>
+          () =>
+            this.applyToExchange(name),
+      ),
+    ];
+    while (updates.length > 0) {
+      await Promise.all(updates.splice(0, BATCH_SIZE).map((update) => update()));
+      await nextTurn();
+    }
+  }
+
+  applyToQueue(name: string): Promise<void> {
+    const { topology } = this.#context;
+    return this.#update(queueLock(name), () => {
+      const queue = topology.queue(name);
+      if (queue?.state !== "ready") return undefined;
+      const { policy, applied } = this.#effective(queue);
+      if (isDeepStrictEqual([policy, applied], [queue.policy, queue.applied])) return undefined;
+      return () => topology.updateQueue(queue, { policy, applied } as Partial<QueueRecord>);
+    });
+  }
+
+  applyToExchange(name: string): Promise<void> {
+    const { topology } = this.#context;
+    return this.#update(exchangeLock(name), () => {
+      const exchange = topology.exchange(name);
+      // A predeclared exchange has no record.
+      if (exchange?.state !== "ready" || exchange.revision === 0) return undefined;
+      const { alternate, applied } = effectiveOfExchange(exchange, topology.settings());
+      if (isDeepStrictEqual([alternate, applied], [exchange.alternate, exchange.applied])) return undefined;
+      return () => topology.updateExchange(exchange, { alternate, applied } as Partial<ExchangeRecord>);
+    });
+  }
+
+  /** Without the profile its defaults end too. */
+  #effective(queue: Queue): { readonly policy?: Queue["policy"]; readonly applied?: Queue["applied"] } {
+    const { topology, profile } = this.#context;
+    return profile === "rabbitmq" ? effectiveOfQueue(queue, topology.settings()) : { policy: declaredPolicy(queue) };
+  }
+
+  /** `plan` returns the write that is due, if any. A field that the write sets to undefined is removed from the record. */
+  async #update(lock: string, plan: () => (() => Promise<unknown>) | undefined): Promise<void> {
+    const { topology, mutex, replicas, log } = this.#context;
+    try {
+      if (plan() === undefined) return;
+      await mutex.run(lock, () => retryConflicts(this.#context, async () => await plan()?.()));
+      await replicas.barrier(topology.revision);
+    } catch (error) {
+      if (!(error instanceof PatternTooSlow)) throw error;
+      log.warn({ reason: error.message }, "policies were not applied");
+      await nextTurn();
+    }
+  }
+
+  /** Refuses a pattern that is too slow for a name that exists. */
+  async #tryPattern(change: SettingsChange): Promise<Refusal | undefined> {
+    const { topology } = this.#context;
+    const pattern = "put" in change ? compilePattern(change.put.pattern) : undefined;
+    if (pattern === undefined) return undefined;
+    try {
+      for (const { name } of [...topology.queues(), ...topology.exchanges()]) {
+        firstMatch([pattern], toName(name));
+        await nextTurn();
+      }
+      return undefined;
+    } catch (error) {
+      if (!(error instanceof PatternTooSlow)) throw error;
+      return refuse("invalid-setting", { text: error.message });
+    }
+  }
+}

@@ -1,0 +1,82 @@
+/** Changes to the settings of a virtual host, and their validation. */
+import type { Policy, Settings, VirtualHostMetadata } from "@amqp/topology";
+import { type Refusal, refuse } from "../../refusals.ts";
+import { toNamespace } from "../namespace.ts";
+import { compilePattern } from "./patterns.ts";
+
+/** Operator policies cap what arguments and ordinary policies ask for. */
+export type PolicyKind = "policies" | "operatorPolicies";
+
+/** One change to the settings of a virtual host. `vhosts` is a part of the settings of `/`. */
+export type SettingsChange =
+  | { readonly part: PolicyKind; readonly put: Policy }
+  | { readonly part: PolicyKind | "vhosts"; readonly remove: string }
+  | { readonly part: "vhosts"; readonly add: string }
+  | { readonly part: "metadata"; readonly merge: VirtualHostMetadata };
+
+type Validator = (value: unknown) => boolean;
+
+const atLeast =
+  (min: number): Validator =>
+  (value) =>
+    Number.isInteger(value) && Number(value) >= min;
+const oneOf =
+  (...values: readonly unknown[]): Validator =>
+  (value) =>
+    values.includes(value);
+const isShortString: Validator = (value) => typeof value === "string" && Buffer.byteLength(value) <= 255;
+
+const OPERATOR_KEYS: ReadonlyMap<string, Validator> = new Map([
+  ["message-ttl", atLeast(0)],
+  ["expires", atLeast(1)],
+  ["max-length", atLeast(0)],
+  ["max-length-bytes", atLeast(0)],
+  ["delivery-limit", Number.isInteger],
+  ["overflow", oneOf("drop-head", "reject-publish", "reject-publish-dlx")],
+]);
+const KEYS: ReadonlyMap<string, Validator> = new Map([
+  ...OPERATOR_KEYS,
+  ["dead-letter-exchange", isShortString],
+  ["dead-letter-routing-key", isShortString],
+  ["dead-letter-strategy", oneOf("at-most-once", "at-least-once")],
+  ["alternate-exchange", isShortString],
+]);
+const TARGETS: readonly string[] = ["all", "exchanges", "queues", "classic_queues", "quorum_queues", "streams"];
+
+/** Whether a policy key only says where and how RabbitMQ stores a queue, which JetStream decides here. */
+export function isPlacementKey(key: string): boolean {
+  return /^(ha-.*|max-in-memory-.*|queue-(mode|version|master-locator|leader-locator)|target-group-size)$/.test(key);
+}
+
+/** Why the change is invalid, whatever the virtual host holds. */
+export function checkSettingsChange(change: SettingsChange): Refusal | undefined {
+  let text: string | undefined;
+  if ("put" in change) text = faultOf(change.put, change.part === "policies" ? KEYS : OPERATOR_KEYS);
+  if ("add" in change && toNamespace(change.add, "rabbitmq") === undefined)
+    text = "the name of the virtual host is empty, too long, or has control characters";
+  return text === undefined ? undefined : refuse("invalid-setting", { text });
+}
+
+function faultOf(policy: Policy, keys: ReadonlyMap<string, Validator>): string | undefined {
+  if (policy.name === "") return "a policy needs a name";
+  if (compilePattern(policy.pattern) === undefined)
+    return `the pattern is no valid JavaScript regular expression: ${policy.pattern}`;
+  if (!TARGETS.includes(policy["apply-to"])) return `apply-to must be one of ${TARGETS.join(", ")}`;
+  if (!Number.isInteger(policy.priority)) return "priority must be an integer";
+  const entries = Object.entries(policy.definition);
+  for (const [key, value] of entries.filter(([name]) => !isPlacementKey(name))) {
+    const isValid = keys.get(key);
+    if (isValid === undefined) return `'${key}' is not supported in this policy; use ${[...keys.keys()].join(", ")}`;
+    if (!isValid(value)) return `'${key}' cannot be ${JSON.stringify(value)}`;
+  }
+  return entries.length === 0 ? "the definition is empty" : undefined;
+}
+
+/** The changed part of the settings. */
+export function applyChange(settings: Settings, change: SettingsChange): Partial<Settings> {
+  if (change.part === "metadata") return { metadata: { ...settings.metadata, ...change.merge } };
+  if ("add" in change) return { vhosts: [...new Set([...settings.vhosts, change.add])] };
+  if (change.part === "vhosts") return { vhosts: settings.vhosts.filter((name) => name !== change.remove) };
+  const [changed, added] = "put" in change ? [change.put.name, [change.put]] : [change.remove, []];
+  return { [change.part]: [...settings[change.part].filter(({ name }) => name !== changed), ...added] };
+}

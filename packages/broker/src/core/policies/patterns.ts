@@ -1,0 +1,39 @@
+/** The regular expressions of policies. They run under a time limit, because one can backtrack for years. */
+import process from "node:process";
+import { type Context, createContext, Script } from "node:vm";
+
+const MATCH_TIMEOUT_MS = 100;
+const MATCH: Script = new Script("patterns.findIndex((pattern) => pattern.test(name))");
+/** PCRE syntax that JavaScript would silently read as plain characters. */
+const PCRE_ONLY = /(?<!\\)(?:\\\\)*\\[AZzQEGKRhHpP]|\[\[:\w+:\]/;
+
+let context: Context | undefined;
+
+/** Undefined if the pattern is invalid or not supported. */
+export function compilePattern(pattern: string): RegExp | undefined {
+  if (PCRE_ONLY.test(pattern)) return undefined;
+  const ignoresCase = pattern.startsWith("(?i)");
+  try {
+    return ignoresCase ? new RegExp(pattern.slice("(?i)".length), "i") : new RegExp(pattern);
+  } catch {
+    return undefined;
+  }
+}
+
+export class PatternTooSlow extends Error {}
+
+/** The index of the first pattern that matches, or -1. @throws PatternTooSlow */
+export function firstMatch(patterns: readonly RegExp[], name: string): number {
+  if (patterns.length === 0) return -1;
+  context = Object.assign(context ?? createContext({}), { patterns, name });
+  const before = process.cpuUsage();
+  // The timeout is in wall-clock time, which also passes while this process gets no CPU.
+  while (process.cpuUsage(before).user < MATCH_TIMEOUT_MS * 1_000) {
+    try {
+      return MATCH.runInContext(context, { timeout: MATCH_TIMEOUT_MS }) as number;
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== "ERR_SCRIPT_EXECUTION_TIMEOUT") throw error;
+    }
+  }
+  throw new PatternTooSlow(`a policy pattern takes too long to match '${name}'; simplify it`);
+}

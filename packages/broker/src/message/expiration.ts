@@ -1,0 +1,32 @@
+/** The `expiration` property of AMQP 0-9-1. */
+import { peekProperty } from "@amqp/codec";
+import { type Refusal, refuse } from "../refusals.ts";
+
+const TEN_YEARS = 315_360_000_000;
+const INTEGER = /^([+-]?\d+)(.*)$/su;
+
+/**
+ * The refusal of an `expiration` that is not a number of milliseconds from 0 to ten years, in RabbitMQ's reading of it: a
+ * leading `+` and leading zeros are accepted.
+ */
+export function checkExpiration(wanted: string): Refusal | undefined {
+  const parts = INTEGER.exec(wanted);
+  if (parts === null) return refuse("invalid-expiration", { wanted, text: "no_integer" });
+  const [, digits = "", rest = ""] = parts;
+  if (rest !== "") return refuse("invalid-expiration", { wanted, text: `{leftover_string,"${rest}"}` });
+  const value = Number(digits);
+  if (value < 0) return refuse("invalid-expiration", { wanted, text: `{value_negative,${value}}` });
+  if (value > TEN_YEARS) return refuse("invalid-expiration", { wanted, text: `{value_too_large,${digits}}` });
+  return undefined;
+}
+
+/** The milliseconds that these properties let a message live; undefined for none, or for what only a native publisher writes. */
+export function expirationOf(properties: Uint8Array): number | undefined {
+  let wanted: string | undefined;
+  try {
+    wanted = peekProperty(properties, "expiration");
+  } catch {
+    return undefined; // no properties at all
+  }
+  return wanted === undefined || checkExpiration(wanted) !== undefined ? undefined : Number(wanted);
+}
