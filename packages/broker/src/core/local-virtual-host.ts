@@ -466,7 +466,9 @@ export class LocalVirtualHost implements VirtualHost {
     if (refusal !== undefined) return refusal;
     const { context } = this.#replica;
     const queue = await this.#usableQueue(client, name);
-    return isRefusal(queue) ? queue : context.localQueues.of(queue).browse();
+    if (isRefusal(queue)) return queue;
+    const localQueue = context.localQueues.of(queue);
+    return await localQueue.withinLimit(async () => localQueue.browse());
   }
 
   async watch(exchange: string, key: string, watcher: Watcher): Promise<Refusal | { close(): void }> {
@@ -496,7 +498,7 @@ export class LocalVirtualHost implements VirtualHost {
     const queue = await this.#usableQueue(client, name);
     if (isRefusal(queue)) return queue;
     const localQueue = this.#replica.context.localQueues.of(queue);
-    const delivery = await localQueue.get();
+    const delivery = await localQueue.withinLimit(() => localQueue.get());
     if (delivery === undefined) return { delivery, messages: 0 };
     try {
       const messages = await localQueue.ready(true);
@@ -575,6 +577,7 @@ export class LocalVirtualHost implements VirtualHost {
       });
       if (refusal !== undefined) return refusal;
     }
+    await localQueue.enforceLimit()?.catch(() => undefined);
     // It may have been deleted meanwhile: then this LocalQueue has ended and would never be told. If it exists again,
     // what was known here was out of date.
     const present = context.topology.queue(name);

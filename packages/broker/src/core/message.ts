@@ -22,7 +22,7 @@ export type Outcome =
   | "discard";
 
 /** Why a queue gave a message up, in RabbitMQ's words. */
-export type DeathReason = "rejected" | "expired" | "delivery_limit";
+export type DeathReason = "rejected" | "expired" | "delivery_limit" | "maxlen";
 
 /** A queue that gave a message up. */
 export interface PastDeath {

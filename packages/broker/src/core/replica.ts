@@ -209,6 +209,7 @@ export class Replica {
       hadOthers: () => this.context.replicas.hasLost,
       lostOneLately: () => this.context.replicas.lostOneLately,
       unackedElsewhere: (queue) => this.context.replicas.unackedElsewhere(queue),
+      hasCreditElsewhere: (queue) => this.context.replicas.hasCreditElsewhere(queue),
       acknowledgedElsewhere: (queue, floor) => this.context.replicas.acknowledgedElsewhere(queue, floor),
       discountElsewhere: (queue, sequences) => this.context.replicas.discountElsewhere(queue, sequences),
       recover: async (queue) => (await this.leaderClient.call("sweep", { queue })).written,
@@ -418,6 +419,8 @@ export class Replica {
         return this.#holding(queue);
       case "acknowledged":
         return this.context.localQueues.find(queue)?.acknowledgedAbove(floor) ?? [];
+      case "credit":
+        return this.context.localQueues.find(queue)?.hasCredit === true;
       case "discount":
         return this.#discount(queue, sequences);
       case "inspect": {

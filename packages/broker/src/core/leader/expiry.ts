@@ -1,9 +1,9 @@
 /**
  * What expires without a client: messages that nobody reads, of queues that limit their life or have a dead-letter exchange,
- * and queues that nobody uses (`x-expires`).
+ * messages over a length limit, and queues that nobody uses (`x-expires`).
  *
  * Consumers drop expired messages themselves as they reach them (`queue/dispatcher.ts`). Here the leader looks at the first
- * message of each such queue twice a second, without fetching it, and again when that is due; then it fetches as many as are. If
+ * message of each such queue up to 20 times a second, without fetching it, and again when that is due; then it fetches as many as are. If
  * the queue has consumers, which may only be busy, it looks more rarely. Queues without these arguments are not looked at.
  */
 import { setTimeout as sleep } from "node:timers/promises";
@@ -13,10 +13,13 @@ import { TaskStatus } from "../../util/background.ts";
 import type { ReplicaContext } from "../context.ts";
 import { type ConsumerState, isRejection, type ReadMessage } from "../jetstream.ts";
 import type { PropertyCodec } from "../message.ts";
+import { dropHeadLimit } from "../queue/length-limit.ts";
 import type { SubscriptionRegistry } from "./subscriptions.ts";
 
-/** Between two looks, milliseconds. */
+/** The longest time between two looks, milliseconds. */
 const PAUSE = 500;
+/** With many queues, looks get rarer by this much for each. */
+const PAUSE_PER_QUEUE_MS = 5;
 /** The longest for a queue with consumers: one whose messages live shorter is looked at within their life. */
 const LONG_PAUSE = 5_000;
 /** The shortest, however soon the next message is due: those that follow closely expire together. */
@@ -26,7 +29,7 @@ const BATCH = 500;
 /** Filters searched at once. */
 const AT_ONCE = 16;
 /** How often a queue is found empty before it is not looked at until the stream grows. */
-const LOOKS = 4;
+const LOOKS = 40;
 const NEVER = { at: -1, looks: 0 };
 
 interface Watched {
@@ -36,6 +39,8 @@ interface Watched {
   isBusy: boolean;
   status?: TaskStatus;
   lookedAt: number;
+  /** When its length limit was last enforced, and where the stream ended then. */
+  limited?: { readonly at: number; readonly last: number };
   /** When its first message will expire, if the latest look has found one that does; one that has may be followed by others. */
   dueAt: number;
   /** How many had expired at the latest look. */
@@ -60,6 +65,7 @@ export class Expiry {
   readonly #subscriptions: SubscriptionRegistry;
   readonly #remove: (queue: Queue) => Promise<void>;
   readonly #watched: Map<string, Watched> = new Map<string, Watched>();
+  #lookedAt = 0;
   #timer: NodeJS.Timeout | undefined;
 
   /** `remove` deletes a queue that has expired. */
@@ -84,12 +90,13 @@ export class Expiry {
   /** To be called on every replica: only the leader acts. */
   queueChanged(name: string, queue: Queue | undefined): void {
     const before = this.#watched.get(name);
-    if (queue?.policy === undefined || queue.state !== "ready") {
+    const { expires, ttl, deadLetter } = queue?.policy ?? {};
+    if (queue?.state !== "ready" || (expires ?? ttl ?? deadLetter ?? dropHeadLimit(queue.policy)) === undefined) {
       if (before !== undefined) this.#watched.delete(name);
     } else if (before?.queue.id !== queue.id || !isDeepStrictEqual(before.queue.policy, queue.policy)) {
       const unseen = { isBusy: false, lookedAt: 0, dueAt: Number.POSITIVE_INFINITY, expired: 0, empty: NEVER };
       this.#watched.set(name, { queue, usedAt: Date.now(), ...unseen, head: undefined, returned: undefined });
-      this.#timer ??= setInterval(() => this.#look(), PAUSE).unref();
+      this.#timer ??= setInterval(() => this.#look(), SHORT_PAUSE).unref();
     }
   }
 
@@ -110,6 +117,8 @@ export class Expiry {
       this.#timer = undefined;
       return;
     }
+    if (performance.now() - this.#lookedAt < Math.min(PAUSE, this.#watched.size * PAUSE_PER_QUEUE_MS)) return;
+    this.#lookedAt = performance.now();
     for (const watched of this.#watched.values()) {
       if (watched.isBusy) continue;
       watched.isBusy = true;
@@ -151,11 +160,25 @@ export class Expiry {
       await this.#remove(queue);
       return;
     }
+    if (dropHeadLimit(queue.policy) !== undefined) await this.#enforceLimit(watched);
     if (ttl === undefined && deadLetter === undefined) return;
     const pause = this.#subscriptions.has(queue.name) ? Math.min(ttl ?? LONG_PAUSE, LONG_PAUSE) : 0;
     if (Date.now() < Math.min(watched.lookedAt + pause, watched.dueAt)) return;
     watched.lookedAt = Date.now();
     while ((await this.#expireSome(watched)) === BATCH);
+  }
+
+  async #enforceLimit(watched: Watched): Promise<void> {
+    const { jetstream, localQueues, topology } = this.#context;
+    const { at = 0, last = -1 } = watched.limited ?? {};
+    const waited = Date.now() - at;
+    if (waited < PAUSE) return;
+    const end = await jetstream.lastSequence();
+    const queue = topology.queue(watched.queue.name);
+    // In an idle stream only a requeue can exceed the limit.
+    if ((end === last && waited < LONG_PAUSE) || queue?.state !== "ready") return;
+    watched.limited = { at: Date.now(), last: end };
+    await localQueues.of(queue).enforceLimit();
   }
 
   /** Resolves to how many messages had expired. */

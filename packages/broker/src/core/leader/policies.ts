@@ -11,6 +11,7 @@ import { exchangeLock, queueLock, type ReplicaContext, retryConflicts } from "..
 import { applyChange, checkSettingsChange, type SettingsChange } from "../policies/changes.ts";
 import { declaredPolicy, effectiveOfExchange, effectiveOfQueue } from "../policies/effective.ts";
 import { compilePattern, firstMatch, PatternTooSlow } from "../policies/patterns.ts";
+import { dropHeadLimit } from "../queue/length-limit.ts";
 
 /** Records that are updated at once. */
 const BATCH_SIZE = 64;
@@ -65,7 +66,11 @@ export class Policies {
       if (queue?.state !== "ready") return undefined;
       const { policy, applied } = this.#effective(queue);
       if (isDeepStrictEqual([policy, applied], [queue.policy, queue.applied])) return undefined;
-      return () => topology.updateQueue(queue, { policy, applied } as Partial<QueueRecord>);
+      const write = (): Promise<unknown> => topology.updateQueue(queue, { policy, applied } as Partial<QueueRecord>);
+      // What was over the former limit must not come back under a higher one.
+      return dropHeadLimit(queue.policy) === undefined
+        ? write
+        : () => this.#context.localQueues.of(queue).withinLimit(write);
     });
   }
 

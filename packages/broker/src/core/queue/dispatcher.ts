@@ -42,14 +42,14 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
   readonly #root: string;
   readonly #jetstream: JetStream;
   readonly #options: QueueOptions;
-  /** Undefined for most queues, whose messages have nothing more to be checked for. */
-  /** Follows the queue's record. */
+  /** Undefined for most queues, whose messages have nothing more to be checked for. Follows the queue's record. */
   policy: QueuePolicy | undefined;
   readonly #isQuorum: boolean;
   /** Messages that are given up, until their dead letters are stored. */
   readonly #letters: Set<Promise<void>> = new Set<Promise<void>>();
   /** Called when there is capacity again, since dead letters were stored. */
   relieved: () => void = () => undefined;
+  credited: () => void = () => undefined;
   /** Called for every message of the shared pull or of a get, in the order of arrival. */
   observe: (message: PulledMessage) => void = () => undefined;
   /** Expired messages among them. */
@@ -91,9 +91,13 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
     this.bindingFilter = new BindingFilter(name, topology, this);
   }
 
+  /** Dead letters wait in memory: a client may reject faster than the stream takes them, or it is full. */
+  get isCongested(): boolean {
+    return this.#letters.size >= LETTERS_MAX;
+  }
+
   get capacity(): number {
-    // They are in memory: a client may reject faster than the stream takes dead letters, or it is full.
-    if (this.#letters.size >= LETTERS_MAX) return 0;
+    if (this.isCongested) return 0;
     // What waits for a sync has already taken some of that credit.
     const { waiting } = this.bindingFilter;
     return Math.max(0, this.subscriptions.wanted(MAX_OUTSTANDING + waiting) - waiting);
@@ -186,11 +190,15 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
 
   /**
    * Whether the message has expired, or was returned too often: then it is given up. `waitingSince`: see {@link
-   * isExpired}.
+   * isExpired}. Messages up to `edge` are over the length limit.
    */
-  passes(message: PulledMessage, waitingSince: number): boolean {
+  passes(message: PulledMessage, waitingSince: number, edge = 0): boolean {
     if (isExpired(message, this.#options, this.#redelivered, waitingSince, this.policy?.ttl)) {
       this.#drop(message, "expired");
+      return true;
+    }
+    if (message.sequence <= edge) {
+      this.#drop(message, "maxlen");
       return true;
     }
     const limit = this.policy?.deliveryLimit;
@@ -428,6 +436,8 @@ export interface QueueOptions {
   lostOneLately(): boolean;
   /** What clients of the other replicas have not acknowledged. */
   unackedElsewhere(queue: string): Promise<ReadonlySet<number>>;
+  /** Whether a subscription of another replica can take a message now. */
+  hasCreditElsewhere(queue: string): Promise<boolean>;
   /** What clients of the other replicas have acknowledged lately, above `floor`. */
   acknowledgedElsewhere(queue: string, floor: number): Promise<readonly number[]>;
   /** Tells the other replicas of deliveries that do not count as failed; resolves when they know. */

@@ -1,5 +1,5 @@
 /**
- * Removing expired messages from the head of a queue that nobody reads, or not fast enough.
+ * Removing expired messages, and those over a length limit, from the head of a queue.
  *
  * They are fetched like any others. The caller knows how many are due: a message that is not goes back, and every fetch makes
  * JetStream count a delivery.
@@ -19,23 +19,36 @@ const NONE: Expired = { expired: 0, returned: [] };
 
 /** Removes those of the first `count` messages that have expired. */
 export async function expire(parts: QueueParts, mutex: Mutex, isGone: () => boolean, count: number): Promise<Expired> {
-  const { sharedPull, settlements, dispatcher } = parts;
-  const result = await mutex.run(async () => {
+  const result = await removeFromHead(parts, mutex, isGone, count);
+  // The next ones wait for this: what is held here is limited. Other operations do not: in a full stream they make room.
+  await parts.dispatcher.lettersSent();
+  return result;
+}
+
+/** From the fetched messages, ascending: the sequence up to which they are over the length limit. */
+type FindEdge = (fetched: readonly PulledMessage[]) => number;
+
+export function removeFromHead(
+  parts: QueueParts,
+  mutex: Mutex,
+  isGone: () => boolean,
+  count: number,
+  findEdge?: FindEdge,
+): Promise<Expired> {
+  const { sharedPull, settlements } = parts;
+  return mutex.run(async () => {
     if (isGone()) return NONE;
     await sharedPull.pause();
     try {
       await settlements.settled();
-      return await takeExpired(parts, count);
+      return await takeExpired(parts, count, findEdge);
     } finally {
       sharedPull.resume();
     }
   });
-  // The next ones wait for this: what is held here is limited. Other operations do not: in a full stream they make room.
-  await dispatcher.lettersSent();
-  return result;
 }
 
-async function takeExpired(parts: QueueParts, count: number): Promise<Expired> {
+async function takeExpired(parts: QueueParts, count: number, findEdge: FindEdge | undefined): Promise<Expired> {
   const { jetstream, name, unacked, settlements, redelivered, dispatcher, options } = parts;
   const fetch = new Fetch(
     (sink) => jetstream.openPull(name, sink),
@@ -45,14 +58,14 @@ async function takeExpired(parts: QueueParts, count: number): Promise<Expired> {
   const back: PulledMessage[] = [];
   let expired = 0;
   try {
-    const { messages } = await fetch.request(count);
+    const messages = (await fetch.request(count)).messages.filter((message) => !unacked.renew(message));
+    const edge = findEdge?.(messages.sort((a, b) => a.sequence - b.sequence)) ?? 0;
     for (const message of messages) {
-      if (unacked.renew(message)) continue;
       const isInside = back.length === 0 && (await dispatcher.bindingFilter.decide(message));
       // Without the lease this process may acknowledge nothing: the next recovery requeues it.
       if (!options.holdsLease()) return { expired, returned: [] };
       if (isInside === false && back.length === 0) settlements.ack(message);
-      else if (isInside === true && dispatcher.passes(message, Date.now())) expired++;
+      else if (isInside === true && dispatcher.passes(message, Date.now(), edge)) expired++;
       else back.push(message);
     }
     return { expired, returned: back };

@@ -19,6 +19,8 @@ export type PullState = "idle" | "pulling" | "taking back" | "paused" | "gone";
 export interface PullHandler {
   /** Deliveries that the subscriptions can take now. */
   readonly capacity: number;
+  /** There is capacity after there was none. Called before anything is requested. */
+  credited?(): void;
   /** A message arrived: it is delivered, acknowledged or refused ({@link PullGeneration.refuse}). */
   arrived(message: PulledMessage, pull: PullGeneration): void;
   /** Resolves when everything that arrived is delivered, acknowledged or refused. */
@@ -116,6 +118,7 @@ export class SharedPull {
   #pauses = 0;
   #isUnavailable: boolean = false;
   #isDeleted: boolean = false;
+  #hadCapacity: boolean = false;
   #pumping: boolean = false;
   #retry: NodeJS.Timeout | undefined;
 
@@ -171,6 +174,11 @@ export class SharedPull {
     this.#pauses++;
     if (this.#pull !== undefined) this.#begin(this.#pull);
     await this.drained();
+  }
+
+  /** As {@link pause}, but what is requested still arrives. */
+  hold(): void {
+    this.#pauses++;
   }
 
   resume(): void {
@@ -243,7 +251,11 @@ export class SharedPull {
   #request(): void {
     if (this.#draining !== undefined || this.#pauses > 0 || this.#isUnavailable || this.#isDeleted || this.#pull?.lost)
       return;
-    const more = this.#batchSize.more(this.#handler.capacity, this.#pull?.outstanding ?? 0);
+    const { capacity } = this.#handler;
+    if (capacity > 0 && !this.#hadCapacity) this.#handler.credited?.();
+    this.#hadCapacity = capacity > 0;
+    if (this.#pauses > 0) return;
+    const more = this.#batchSize.more(capacity, this.#pull?.outstanding ?? 0);
     if (more === 0) return;
     const requeued = (this.#pull?.outstanding ?? 0) === 0 ? this.#handler.requeued() : undefined;
     const ready = requeued ?? this.#sorted();

@@ -17,6 +17,7 @@ import { countReady } from "./count.ts";
 import { Dispatcher, LocalSubscription, type QueueOptions } from "./dispatcher.ts";
 import { type Expired, expire } from "./expire.ts";
 import { GetRequests } from "./get.ts";
+import { LengthLimit } from "./length-limit.ts";
 import { Mutex, type QueueParts, tellDiscounts } from "./operation.ts";
 import { PendingCount } from "./pending-count.ts";
 import { type PullState, SharedPull } from "./pull.ts";
@@ -54,6 +55,7 @@ export class LocalQueue {
   readonly #sharedPull: SharedPull;
   readonly #parts: QueueParts;
   readonly #mutex: Mutex = new Mutex();
+  readonly #lengthLimit: LengthLimit;
   readonly #getRequests: GetRequests;
   readonly #woken: (subscription: LocalSubscription) => void;
   readonly #singleActive: SingleActive | undefined;
@@ -101,6 +103,7 @@ export class LocalQueue {
     this.#dispatcher.observe = (message) => {
       requeueOrder.arrived(message);
       pendingCount.arrived(message);
+      this.#lengthLimit.observe(message);
     };
     this.#dispatcher.relieved = () => this.#sharedPull.wanted();
     this.#woken = (subscription) => {
@@ -120,6 +123,8 @@ export class LocalQueue {
       requeueOrder,
       pendingCount,
     };
+    this.#lengthLimit = new LengthLimit(this.#parts, this.#mutex, () => this.#isDeleted);
+    this.#dispatcher.credited = () => this.#lengthLimit.credited();
     const record = topology.queue(name);
     if (record?.policy?.isSingleActive === true)
       this.#singleActive = new SingleActive(record.active === options.self());
@@ -129,6 +134,25 @@ export class LocalQueue {
   /** Subscriptions in this process. */
   get subscriptionCount(): number {
     return this.#dispatcher.subscriptions.size;
+  }
+
+  get hasCredit(): boolean {
+    return this.#dispatcher.capacity > 0;
+  }
+
+  /** See {@link LengthLimit.enforce}. */
+  enforceLimit(): Promise<void> | undefined {
+    return this.#isDeleted ? undefined : this.#lengthLimit.enforce();
+  }
+
+  /** See {@link LengthLimit.readyBytes}. */
+  readyBytes(): Promise<number> {
+    return this.#lengthLimit.readyBytes();
+  }
+
+  /** A limit that cannot be checked, as without a spare consumer, must not keep clients from reading or deleting the queue. */
+  withinLimit<T>(read: () => Promise<T>): Promise<T> {
+    return this.enforceLimit()?.then(read, read) ?? read();
   }
 
   /** Whether its only subscription here is exclusive. */
@@ -232,7 +256,7 @@ export class LocalQueue {
    * messages; expired ones do not count.
    */
   purge(): Promise<number> {
-    return purge(this.#parts, this.#mutex, () => this.#isDeleted);
+    return this.withinLimit(() => purge(this.#parts, this.#mutex, () => this.#isDeleted));
   }
 
   /** Removes those of the first `count` ready messages that have expired. */
@@ -245,7 +269,7 @@ export class LocalQueue {
    * last milliseconds.
    */
   ready(quick: boolean = false): Promise<number> {
-    return countReady(this.#parts, quick);
+    return quick ? countReady(this.#parts, true) : this.withinLimit(() => countReady(this.#parts, false));
   }
 
   /**
@@ -456,7 +480,7 @@ export class LocalQueue {
       // It is given back where its client takes no more meanwhile.
       if (!staysPending) this.complete(delivery);
     };
-    await Promise.all(Array.from({ length: count }, take));
+    await this.withinLimit(() => Promise.all(Array.from({ length: count }, take)));
     return fetched;
   }
 }

@@ -232,6 +232,12 @@ export class Replicas {
     return [...answers.values()].flat();
   }
 
+  /** A replica that does not answer counts as having credit. */
+  async hasCreditElsewhere(queue: string): Promise<boolean> {
+    const { answers, unresponsive } = await this.callAll<boolean>("credit", { queue }, COUNT_PATIENCE);
+    return unresponsive.length > 0 || [...answers.values()].includes(true);
+  }
+
   /** Tells the others of deliveries that do not count as failed. One that does not answer soon may count them. */
   async discountElsewhere(queue: string, sequences: readonly number[]): Promise<void> {
     await this.callAll("discount", { queue, sequences }, DISCOUNT_PATIENCE);

@@ -160,6 +160,7 @@ export class Site {
       isAlone: () => true,
       hadOthers: () => false,
       lostOneLately: () => false,
+      hasCreditElsewhere: async () => false,
       unackedElsewhere: async () => new Set(),
       acknowledgedElsewhere: async () => [],
       discountElsewhere: async () => undefined,

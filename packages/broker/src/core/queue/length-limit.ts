@@ -1,0 +1,188 @@
+/**
+ * Length limits with `drop-head`. Publishers store every message; the oldest are dropped before anybody could see them: before a get, a
+ * count, a new subscription or new credit, and at the leader's next look.
+ *
+ * A message is dropped only for newer ones that were read from the stream, so every lag errs towards keeping it. The consumer's pending
+ * count only saves that read: it counts twice under overlapping filters.
+ */
+import type { QueuePolicy } from "@amqp/topology";
+import { atMost } from "../../util/at-most.ts";
+import { Fetch } from "../fetch.ts";
+import type { ConsumerState, PulledMessage } from "../jetstream.ts";
+import { anyAbove } from "../stream-search.ts";
+import { Backlog, fits, type Size } from "./backlog.ts";
+import { removeFromHead } from "./expire.ts";
+import { ConsumerLag, Mutex, type QueueParts, untilAvailable } from "./operation.ts";
+
+const BATCH_SIZE = 500;
+/** Requeued messages are fetched together, to learn their sizes. */
+const MAX_REQUEUED = 10_000;
+/** How many confirmed messages a consumer's pending count is assumed to lack at most. */
+const PENDING_LAG = 100;
+/** New credit causes a check at most this often. */
+const CREDIT_CHECK_INTERVAL_MS = 10;
+/** A dead letter that cannot be stored must not block the queue's readers. */
+const DEAD_LETTER_WAIT_MS = 1_000;
+
+export function dropHeadLimit(policy: QueuePolicy | undefined): Size | undefined {
+  if (policy === undefined || (policy.maxLength ?? policy.maxBytes) === undefined) return undefined;
+  if ((policy.overflow ?? "drop-head") !== "drop-head") return undefined;
+  return { messages: policy.maxLength ?? Number.POSITIVE_INFINITY, bytes: policy.maxBytes ?? Number.POSITIVE_INFINITY };
+}
+
+export class LengthLimit {
+  readonly #parts: QueueParts;
+  readonly #queueMutex: Mutex;
+  readonly #isGone: () => boolean;
+  readonly #mutex: Mutex = new Mutex();
+  readonly #backlog: Backlog = new Backlog();
+  /** The stream is read up to this sequence. */
+  #readTo = 0;
+  /** The largest body seen here, which stands in for the unknown sizes of requeued messages. */
+  #largestBytes = 0;
+  /** So many requeued messages fitted before the backlog that ends at `readTo`. */
+  #fitted:
+    | { readonly requeued: number; readonly readTo: number; readonly policy?: QueuePolicy | undefined }
+    | undefined;
+  #checkedAt = 0;
+
+  constructor(parts: QueueParts, queueMutex: Mutex, isGone: () => boolean) {
+    this.#parts = parts;
+    this.#queueMutex = queueMutex;
+    this.#isGone = isGone;
+  }
+
+  observe({ body }: PulledMessage): void {
+    if (body.length > this.#largestBytes) this.#largestBytes = body.length;
+  }
+
+  /** Drops what exceeds the limit, unless a consumer has credit for it. Undefined if the queue has no such limit. */
+  enforce(): Promise<void> | undefined {
+    const { dispatcher } = this.#parts;
+    return dropHeadLimit(dispatcher.policy) && this.#mutex.run(() => this.#enforce(() => dispatcher.capacity > 0));
+  }
+
+  /** The subscriptions had no credit until now: they must not get what was over the limit meanwhile. */
+  credited(): void {
+    const { dispatcher, sharedPull, options, name } = this.#parts;
+    if (
+      dropHeadLimit(dispatcher.policy) === undefined ||
+      performance.now() - this.#checkedAt < CREDIT_CHECK_INTERVAL_MS
+    )
+      return;
+    sharedPull.hold();
+    void this.#mutex
+      .run(() => this.#enforce(() => false))
+      .catch((err: unknown) => options.log.debug({ err, queue: name }, "the length limit was not checked"))
+      .finally(() => sharedPull.resume());
+  }
+
+  /** The body bytes of the undelivered messages. Requeued ones are not included. */
+  readyBytes(): Promise<number> {
+    return this.#mutex.run(async () => {
+      const { jetstream, name } = this.#parts;
+      const until = await jetstream.lastSequence();
+      const state = await jetstream.consumerState(name);
+      if (state === undefined) return 0;
+      await this.#read(state, until);
+      return this.#backlog.size.bytes;
+    });
+  }
+
+  async #enforce(hasCredit: () => boolean): Promise<void> {
+    const { jetstream, name, dispatcher, settlements } = this.#parts;
+    const limit = dropHeadLimit(dispatcher.policy);
+    if (limit === undefined || hasCredit()) return;
+    try {
+      const rough =
+        Number.isFinite(limit.bytes) || limit.messages < PENDING_LAG ? undefined : await jetstream.consumerState(name);
+      if (rough !== undefined && rough.pending + rough.ackPending + PENDING_LAG <= limit.messages) return;
+      const [until, elsewhere] = await Promise.all([
+        jetstream.lastSequence(),
+        this.#parts.options.unackedElsewhere(name),
+        settlements.settled(),
+      ]);
+      const state = await jetstream.consumerState(name);
+      if (state === undefined) return;
+      const requeued = Math.max(
+        0,
+        state.ackPending - this.#parts.unacked.knownAt(state.deliveredSequence) - elsewhere.size,
+      );
+      await this.#read(state, until);
+      const drop = this.#plan(limit, requeued, state.delivered);
+      if (drop !== undefined && !(await this.#parts.options.hasCreditElsewhere(name)) && !hasCredit()) await drop();
+    } finally {
+      this.#checkedAt = performance.now();
+    }
+  }
+
+  #plan(limit: Size, requeued: number, delivered: number): (() => Promise<void>) | undefined {
+    const { count, edge } = this.#backlog.excess(limit);
+    // Requeued messages are older than all others.
+    if (count > 0) return () => this.#dropUpTo(edge, requeued + count);
+    const { messages, bytes } = this.#backlog.size;
+    const room = { messages: limit.messages - messages, bytes: limit.bytes - bytes };
+    const { policy } = this.#parts.dispatcher;
+    const fitted = this.#fitted;
+    if (fits({ messages: requeued, bytes: requeued * this.#largestBytes }, room)) return undefined;
+    if (fitted?.readTo === this.#readTo && fitted.policy === policy && requeued <= fitted.requeued) return undefined;
+    return async () => {
+      const dropped = await this.#drop(Math.min(requeued, MAX_REQUEUED), (fetched) => {
+        const returned = new Backlog();
+        for (const { sequence, body } of fetched) if (sequence <= delivered) returned.add(sequence, body.length);
+        return returned.excess(room).edge;
+      });
+      this.#fitted = { requeued: requeued - dropped, readTo: this.#readTo, policy };
+    };
+  }
+
+  async #dropUpTo(edge: number, count: number): Promise<void> {
+    let isPassed = false;
+    const findEdge = (fetched: readonly PulledMessage[]): number => {
+      isPassed = (fetched.at(-1)?.sequence ?? edge) >= edge;
+      return edge;
+    };
+    // Messages that no binding holds are fetched too, and do not count.
+    for (let left = count; !isPassed && !this.#isGone() && !this.#parts.dispatcher.isCongested; )
+      left -= await this.#drop(Math.max(1, Math.min(left, BATCH_SIZE)), findEdge);
+  }
+
+  async #drop(count: number, findEdge: (fetched: readonly PulledMessage[]) => number): Promise<number> {
+    await untilAvailable(this.#parts);
+    const { expired } = await removeFromHead(this.#parts, this.#queueMutex, this.#isGone, count, findEdge);
+    await atMost(DEAD_LETTER_WAIT_MS, this.#parts.dispatcher.lettersSent());
+    return expired;
+  }
+
+  async #read({ filters, delivered }: ConsumerState, until: number): Promise<void> {
+    const { jetstream, dispatcher } = this.#parts;
+    this.#backlog.removeUpTo(delivered);
+    this.#readTo = Math.max(this.#readTo, delivered);
+    const hasMore = (): Promise<boolean> => anyAbove(jetstream, filters, this.#readTo, until);
+    if (this.#readTo >= until || !(await hasMore())) return;
+    const cursor = await jetstream.openCursor(filters, this.#readTo);
+    const fetch = new Fetch(
+      (sink) => cursor.openPull(sink),
+      () => undefined,
+    );
+    const lag = new ConsumerLag(jetstream, until);
+    try {
+      while (this.#readTo < until) {
+        const { messages, reason } = await fetch.request(BATCH_SIZE);
+        for (const message of messages) {
+          if (message.sequence > until) return;
+          if (message.sequence <= this.#readTo) continue;
+          if (await dispatcher.bindingFilter.decide(message)) this.#backlog.add(message.sequence, message.body.length);
+          this.observe(message);
+          this.#readTo = message.sequence;
+        }
+        if (reason === "gone" || reason === "lost" || (reason !== undefined && !(await lag.isBehind(hasMore)))) return;
+      }
+    } finally {
+      void fetch
+        .close()
+        .catch(() => undefined)
+        .then(() => cursor.close());
+    }
+  }
+}
