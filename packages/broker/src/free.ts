@@ -29,6 +29,10 @@ export class Freeing implements PublishSink {
     this.#published = published;
   }
 
+  get publisher(): unknown {
+    return this.#sink.publisher ?? this.#sink;
+  }
+
   published(tag: number, outcome: PublishOutcome, subject?: string): void {
     // Otherwise it may still be on its way to NATS.
     if (outcome === "stored") this.#published.forEach(free);

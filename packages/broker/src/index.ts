@@ -151,6 +151,8 @@ export type BrokerHandle = RunningBroker;
  * @deprecated Use {@link BrokerOptions}.
  */
 export type PlaceOptions = BrokerOptions;
+export type { MessageContent } from "./core/message.ts";
 export { checkSettingsChange, isPlacementKey, type PolicyKind, type SettingsChange } from "./core/policies/changes.ts";
 export type { Profile } from "./core/profile.ts";
+export type { ExchangeBindingSpec } from "./core/specs.ts";
 export { limitIn } from "./nats-limits.ts";

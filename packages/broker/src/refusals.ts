@@ -110,7 +110,7 @@ export const REFUSALS = {
   "exchange-binding": {
     code: 540,
     scope: "channel",
-    text: "exchange-to-exchange binding is not implemented; bind the queue to each exchange it should read",
+    text: "exchange-to-exchange binding is not implemented; bind the queue to each exchange it should read, or set AMQP_PROFILE=rabbitmq",
     notImplemented: { what: "exchange-to-exchange binding", class: "exchange" },
   },
   "recover-async": {
@@ -134,6 +134,12 @@ export const REFUSALS = {
     code: 406,
     scope: "channel",
     text: "invalid arg 'x-queue-type' for queue '{queue}' in vhost '/': \"unsupported queue type '{wanted:30}'\"",
+  },
+  "invalid-binding": { code: 406, scope: "channel", text: "{text}" },
+  "invalid-hash-source": {
+    code: 406,
+    scope: "channel",
+    text: "a consistent-hash exchange takes either hash-header, or a hash-property of message_id, correlation_id or timestamp",
   },
   "invalid-argument": {
     code: 406,

@@ -3,12 +3,14 @@
  *
  * It does no I/O and never waits: an entry is applied within one call. `topology.ts` feeds it from a watch.
  */
-import { PREDECLARED, toWord } from "@amqp/translator";
+
+import { type ExchangeKind, PREDECLARED, toWord } from "@amqp/translator";
 import type { Entry } from "./bucket.ts";
 import type { Binding, Exchange, Fleet, Queue, ReplicaRecord } from "./entities.ts";
 import { Intervals } from "./intervals.ts";
 import { type BindingPlace, bindingKey, FLEET_KEY, isWord, type ParsedKey, parseKey, SETTINGS_KEY } from "./keys.ts";
 import { decodeRecord, idOf, type RawRecord, toBinding, toExchange, toQueue, toReplica } from "./records.ts";
+import { isRoutedKey, type RoutedBindings, RoutedIndex, toRouted } from "./routed.ts";
 import { Routes } from "./routes.ts";
 import { type Settings, toSettings } from "./settings.ts";
 
@@ -33,13 +35,15 @@ export interface NamespaceRecords {
   readonly root: string;
   queue(name: string): Queue | undefined;
   queues(): Iterable<Queue>;
+  exchanges(): Iterable<Exchange>;
+  readonly routed: RoutedBindings;
   settings(): Settings;
   bindingsOf(queue: string): readonly Binding[];
   filters(queue: string): string[];
 }
 
 /** The key of an exchange, a queue, a binding or the settings, after an optional tenant prefix. */
-const RECORD_KEY = /^(?:o\.([^.]+)\.)?([xqb]\..+|settings)$/;
+const RECORD_KEY = /^(?:o\.([^.]+)\.)?([xqbec]\..+|settings)$/;
 
 /** A key's latest value, kept to write back what this version does not know. */
 interface Held {
@@ -49,15 +53,6 @@ interface Held {
 
 const NO_BINDINGS: readonly Binding[] = [];
 
-/** Derived, never stored, like the default exchange: they are there before anything is declared, and cannot be deleted. */
-const PREDECLARED_EXCHANGES: ReadonlyMap<string, Exchange> = new Map(
-  [...PREDECLARED].map(([name, kind]) => {
-    const flags = { durable: true, autoDelete: false, internal: false, arguments: "" };
-    const exchange: Exchange = { name: toWord("exchange", name), state: "ready", kind, ...flags, revision: 0, id: 0 };
-    return [exchange.name, exchange];
-  }),
-);
-
 /** The entities of the bucket, as of the last entry applied. */
 export class TopologyCache {
   /** Told of changes; absent until somebody cares. */
@@ -65,6 +60,9 @@ export class TopologyCache {
   /** {@link Topology.lastChange}. */
   lastChange: Entry | undefined;
   readonly root: string;
+  readonly routed: RoutedIndex = new RoutedIndex();
+  /** Derived, never stored, like the default exchange: they are there before anything is declared, and cannot be deleted. */
+  readonly predeclared: Map<string, Exchange> = new Map();
   readonly #unreadable: (key: string) => void;
   readonly #records = new Map<string, Held>();
   readonly #exchanges = new Map<string, Exchange>();
@@ -87,6 +85,7 @@ export class TopologyCache {
   constructor(root: string, unreadable: (key: string) => void = () => {}) {
     this.root = root;
     this.#unreadable = unreadable;
+    for (const [name, kind] of PREDECLARED) this.predeclare(name, kind);
     this.#routes = new Routes(root, ({ binding, interval }) => {
       const queue = this.#queues.get(binding.queue);
       if (queue?.state !== "ready" || queue.id !== interval.queueId) return false;
@@ -95,13 +94,19 @@ export class TopologyCache {
     });
   }
 
+  predeclare(called: string, kind: ExchangeKind): void {
+    const name = toWord("exchange", called);
+    const flags = { durable: true, autoDelete: false, internal: false, arguments: "" };
+    this.predeclared.set(name, { name, state: "ready", kind, ...flags, revision: 0, id: 0 });
+  }
+
   /** Rises with every change of an exchange, a queue or a binding. */
   get version(): number {
     return this.#version;
   }
 
   get size(): { readonly queues: number; readonly bindings: number } {
-    return { queues: this.#queues.size, bindings: this.#bindings.size };
+    return { queues: this.#queues.size, bindings: this.#bindings.size + this.routed.size };
   }
 
   /** The highest revision applied. */
@@ -110,7 +115,7 @@ export class TopologyCache {
   }
 
   exchange(name: string): Exchange | undefined {
-    return this.#exchanges.get(name) ?? PREDECLARED_EXCHANGES.get(name);
+    return this.#exchanges.get(name) ?? this.predeclared.get(name);
   }
 
   queue(name: string): Queue | undefined {
@@ -210,15 +215,15 @@ export class TopologyCache {
     if (key !== undefined) this.lastChange = entry;
     if (key !== undefined && tenant !== undefined) this.#applyToTenant(tenant, { ...entry, key });
     const parsed = parseKey(entry.key);
-    if (parsed === undefined && entry.key !== SETTINGS_KEY) return;
+    if (parsed === undefined && entry.key !== SETTINGS_KEY && !isRoutedKey(entry.key)) return;
     const raw = entry.value === undefined ? undefined : decodeRecord(entry.value);
     if (raw === undefined) this.#records.delete(entry.key);
     else this.#records.set(entry.key, { raw, revision: entry.revision });
-    if (parsed === undefined) {
+    if (entry.key === SETTINGS_KEY) {
       this.#settings = toSettings(raw, entry.revision);
       return;
     }
-    const readable = this.#applyTo(parsed, entry, raw);
+    const readable = parsed === undefined ? this.#setRouted(entry, raw) : this.#applyTo(parsed, entry, raw);
     if (entry.value !== undefined && !readable) this.#unreadable(entry.key);
   }
 
@@ -263,6 +268,13 @@ export class TopologyCache {
       case "fleet":
         return raw !== undefined;
     }
+  }
+
+  #setRouted({ key, revision }: Entry, raw: RawRecord | undefined): boolean {
+    const record = raw && toRouted(raw);
+    this.routed.set(key, raw && record && { ...record, revision, id: idOf(raw, revision) });
+    this.#version++;
+    return record !== undefined;
   }
 
   #setExchange(name: string, exchange: Exchange | undefined): void {

@@ -62,6 +62,7 @@ export {
   type StreamSnapshot,
   type StreamSpec,
 } from "./provision/rules.ts";
+export { type RoutedBinding, type RoutedBindings, type RoutedPlace, type RoutedRecord, routedKey } from "./routed.ts";
 export type { Policy, Settings, VirtualHostMetadata } from "./settings.ts";
 export { Sync } from "./sync.ts";
 export { Topology, type TopologyOptions } from "./topology.ts";

@@ -4,6 +4,7 @@
  * Replicas of different versions share this format: a record is validated before it is used, and a field that this version
  * does not know survives its updates.
  */
+import { isRoutedKind } from "@amqp/translator";
 import type {
   AppliedPolicies,
   BindingRecord,
@@ -134,7 +135,7 @@ function isInterval(value: unknown): value is Interval {
 }
 
 function isKind(kind: unknown): kind is ExchangeRecord["kind"] {
-  return kind === "direct" || kind === "fanout" || kind === "topic";
+  return kind === "direct" || kind === "fanout" || kind === "topic" || isRoutedKind(kind);
 }
 
 function isObject(value: unknown): value is Record<string, unknown> {

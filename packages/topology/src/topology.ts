@@ -4,6 +4,7 @@
  * It stores and decides nothing. Every write is a compare-and-set and resolves when the local cache has it, so whoever is
  * answered next sees it (HIP §1).
  */
+import type { ExchangeKind } from "@amqp/translator";
 import { type Bucket, BucketRolledBack, type Entry, type LeaseCheck, type Watch, type Written } from "./bucket.ts";
 import { type NamespaceRecords, TopologyCache, type TopologyListener } from "./cache.ts";
 import { withPermit } from "./deprecated.ts";
@@ -20,6 +21,7 @@ import type {
 } from "./entities.ts";
 import { type BindingPlace, bindingKey, exchangeKey, FLEET_KEY, queueKey, SETTINGS_KEY } from "./keys.ts";
 import { encodeRecord } from "./records.ts";
+import { type RoutedBinding, type RoutedBindings, type RoutedRecord, routedKey } from "./routed.ts";
 import type { Settings } from "./settings.ts";
 import { latestRevision, Sync } from "./sync.ts";
 
@@ -133,6 +135,28 @@ export class Topology {
   /** One binding's record; `args` are its canonical arguments, empty where it has none. */
   binding(queue: string, exchange: string, key: string, args: string): Binding | undefined {
     return this.#cache.binding({ queue, exchange, key, arguments: args });
+  }
+
+  /** The bindings that no filter expresses. */
+  get routed(): RoutedBindings {
+    return this.#cache.routed;
+  }
+
+  /** Whether both ends of a routed binding are ready, and were not declared again since it was made. */
+  isActive({ source, sourceId, destinationType, destination, destinationId }: RoutedRecord): boolean {
+    const from = this.exchange(source);
+    const to = destinationType === "queue" ? this.queue(destination) : this.exchange(destination);
+    return from?.state === "ready" && from.id === sourceId && to?.state === "ready" && to.id === destinationId;
+  }
+
+  /** The exchanges that exist without a record. */
+  predeclared(): Iterable<Exchange> {
+    return this.#cache.predeclared.values();
+  }
+
+  /** Adds to the {@link predeclared} exchanges of this cache. */
+  predeclare(name: string, kind: ExchangeKind): void {
+    this.#cache.predeclare(name, kind);
   }
 
   /** The live leases of replicas: id → record. A live view, not a copy. */
@@ -284,6 +308,14 @@ export class Topology {
     const stored = await (present === undefined ? this.#create(key, record) : this.#update(key, present, record));
     if (stored === "conflict") return stored;
     return { queue: at.queue, exchange: at.exchange, key: at.key, ...record, ...stored };
+  }
+
+  createRouted(record: RoutedRecord): Promise<Stored | "conflict"> {
+    return this.#create(routedKey(record), record);
+  }
+
+  removeRouted(binding: RoutedBinding): Promise<"removed" | "conflict"> {
+    return this.#remove(routedKey(binding), binding);
   }
 
   removeBinding(binding: Binding): Promise<"removed" | "conflict"> {

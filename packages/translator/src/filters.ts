@@ -4,7 +4,7 @@
  * join the consumer's (through `antichain`). Separate from `subjects` because a binding key may hold wildcards.
  */
 import { type Fault, isFault, refuse } from "./fault.ts";
-import type { ExchangeKind } from "./names.ts";
+import { type ExchangeKind, isRoutedKind } from "./names.ts";
 import { lengthFault, ROOT, toPrefix, toWords } from "./subjects.ts";
 import { escapeWord, textFault } from "./words.ts";
 
@@ -23,6 +23,8 @@ export function toFilters(
 ): readonly string[] | Fault {
   const prefix = toPrefix(exchange, root);
   if (isFault(prefix)) return prefix;
+  if (isRoutedKind(kind))
+    return refuse(540, "exchange type ", kind, " has no NATS filters; bind a queue and read that");
   if (kind === "fanout") return withRest(prefix);
   if (bindingKey === "") return [prefix];
   const fault = textFault(540, WHAT, bindingKey) ?? lengthFault(540, WHAT, bindingKey);
@@ -42,7 +44,7 @@ function topicFilters(prefix: string, bindingKey: string): readonly string[] | F
   const fixed = isOpen ? words.slice(0, -1) : words;
   if (fixed.includes("#")) {
     const rule = " has # before its end, and NATS matches a rest-wildcard only in last position";
-    return refuse(540, WHAT, bindingKey, `${rule}; bind a key of * for each depth`);
+    return refuse(540, WHAT, bindingKey, `${rule}; bind a key of * for each depth, or set AMQP_PROFILE=rabbitmq`);
   }
   const filter = [prefix, ...fixed.map((word) => (word === "*" ? word : escapeWord(word)))].join(".");
   return isOpen ? withRest(filter) : [filter];

@@ -29,7 +29,7 @@ export function matches(filter: string, subject: string): boolean {
 }
 
 /**
- * Whether a binding of this kind takes a routing key, by AMQP's own rule: direct is equality, fanout takes all, and in
+ * Whether a binding of this kind takes a routing key, by AMQP's own rule: direct is equality, other kinds ignore the key, but in
  * a topic `*` is exactly one word and `#`, wherever it stands, zero words or more; the empty key has no word at all, so
  * that `*` does not match it and `#` does. Never more than the product of both lengths in steps. AMQP 3.1.3.
  */
@@ -37,10 +37,10 @@ export function keyMatches(kind: ExchangeKind, bindingKey: string, routingKey: s
   switch (kind) {
     case "direct":
       return bindingKey === routingKey;
-    case "fanout":
-      return true;
     case "topic":
       return topicMatches(wordsOf(bindingKey), wordsOf(routingKey));
+    default:
+      return true;
   }
 }
 

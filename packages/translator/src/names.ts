@@ -8,8 +8,16 @@
 import { type Fault, octetsOf, refuse } from "./fault.ts";
 import { escapeOctets, textFault, unescapeOctets } from "./words.ts";
 
-/** The exchange kinds that have a translation (HIP §2). */
-export type ExchangeKind = "direct" | "fanout" | "topic";
+/** The exchange kinds that have a translation (HIP §2), and those that only a gateway can route. */
+export type ExchangeKind = "direct" | "fanout" | "topic" | RoutedKind;
+
+/** The exchange kinds whose bindings have no filters. {@link checkKind} refuses them. */
+export type RoutedKind = "headers" | "x-consistent-hash" | "x-modulus-hash";
+
+/** Whether the text is a {@link RoutedKind}. */
+export function isRoutedKind(kind: unknown): kind is RoutedKind {
+  return kind === "headers" || kind === "x-consistent-hash" || kind === "x-modulus-hash";
+}
 
 /** What a name belongs to. */
 export type Named = "queue" | "exchange";
@@ -88,7 +96,8 @@ const UNTRANSLATABLE: ReadonlyMap<string, string> = new Map([
 export function checkKind(kind: string): ExchangeKind | Fault {
   if (kind === "direct" || kind === "fanout" || kind === "topic") return kind;
   const reason = UNTRANSLATABLE.get(kind);
-  if (reason !== undefined) return refuse(540, "exchange type ", kind, ` ${reason}`);
+  const profile = isRoutedKind(kind) ? ", or set AMQP_PROFILE=rabbitmq" : "";
+  if (reason !== undefined) return refuse(540, "exchange type ", kind, ` ${reason}${profile}`);
   return refuse(
     406,
     kind === "" ? "invalid exchange type " : "unknown exchange type ",

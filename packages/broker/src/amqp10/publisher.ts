@@ -99,7 +99,7 @@ export class Publisher implements IncomingLink {
       this.#confirms.reject(delivery, route);
       return true;
     }
-    if (!this.#isRoutable(route) || !(isCurrent || virtualHost.isCurrent)) {
+    if (!this.#isRoutable(route, stored) || !(isCurrent || virtualHost.isCurrent)) {
       if (!isCurrent) return false;
       const isDropped = isForTopic(this.#link, message);
       this.#count(delivery, isDropped ? "unroutableDropped" : "unroutableReturned");
@@ -135,8 +135,10 @@ export class Publisher implements IncomingLink {
     if (!settled) traffic.receivedConfirm++;
   }
 
-  #isRoutable(route: Route): boolean {
+  #isRoutable(route: Route, { head, payload }: StoredMessage): boolean {
     const { virtualHost } = this.#connection;
+    if (route.readsProperties === true)
+      return virtualHost.routable(route, { properties: head, body: [payload], format: "amqp-1.0" });
     const version = virtualHost.topologyVersion;
     if (this.#latest?.route !== route || this.#latest.version !== version) {
       this.#latest = { route, isRoutable: virtualHost.routable(route), version };

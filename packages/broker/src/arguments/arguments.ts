@@ -1,8 +1,9 @@
 /** Applies the table of arguments to queue, exchange and consumer declarations. */
+
 import { type FieldTable, type FieldValue, getField } from "@amqp/codec";
 import type { QueuePolicy } from "@amqp/topology";
-import { checkKind, isFault, toWord } from "@amqp/translator";
-import type { ExchangeSpec, QueueSpec, VirtualHost } from "../core/virtual-host.ts";
+import { isFault, toWord } from "@amqp/translator";
+import { checkExchangeKind, type ExchangeSpec, type QueueSpec, type VirtualHost } from "../core/virtual-host.ts";
 import { isRefusal, type Refusal, refuse, refuseFault } from "../refusals.ts";
 import { canonical, toText } from "./canonical.ts";
 import { findArgument, type Policy, type QueueType } from "./table.ts";
@@ -72,6 +73,9 @@ function queueType(queue: string, field: FieldValue | undefined, rules: Argument
   return refuse("invalid-queue-type", { queue, wanted });
 }
 
+const HASH_SOURCES: readonly string[] = ["hash-header", "hash-property"];
+const HASH_PROPERTIES: readonly unknown[] = ["message_id", "correlation_id", "timestamp"];
+
 export interface ExchangeArguments {
   readonly alternate: string | undefined;
   readonly canonical: string;
@@ -83,13 +87,20 @@ export function exchangeArguments(
   table: FieldTable,
   rules: ArgumentRules = {},
 ): ExchangeArguments | Refusal {
-  const known = checkKind(kind);
+  const known = checkExchangeKind(kind, rules.profile);
   if (isFault(known)) return refuseFault(known);
-  const foreign = table.filter(([name]) => findArgument(name, rules.profile)?.appliesTo !== "exchange");
+  const hashed = new Map(known === "x-consistent-hash" ? table.filter(([name]) => HASH_SOURCES.includes(name)) : []);
+  for (const [name, { type, value }] of hashed) {
+    const isKnown = name === "hash-header" ? type === "longstr" : HASH_PROPERTIES.includes(value);
+    if (!isKnown || hashed.size > 1) return refuse("invalid-hash-source");
+  }
+  const foreign = table.filter(
+    ([name]) => !hashed.has(name) && findArgument(name, rules.profile)?.appliesTo !== "exchange",
+  );
   const ignored = rules.profile === "rabbitmq" ? foreign : [];
   for (const [name] of foreign) if (ignored.length === 0 && name.startsWith("x-")) return refuseArgument(name);
   const settings: { alternate: string | undefined } = { alternate: undefined };
-  const compared = new Map<string, FieldValue>();
+  const compared = new Map<string, FieldValue>(hashed);
   for (const [argument, field] of table) {
     const row = findArgument(argument, rules.profile);
     if (row?.appliesTo !== "exchange" || compared.has(argument)) continue;

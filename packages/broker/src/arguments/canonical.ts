@@ -21,7 +21,7 @@ function canonicalTable(table: FieldTable): readonly (readonly [string, Canonica
   return [...first].sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0));
 }
 
-function canonicalValue(field: FieldValue): Canonical {
+export function canonicalValue(field: FieldValue): Canonical {
   switch (field.type) {
     case "int8":
     case "uint8":

@@ -4,6 +4,7 @@
  * Applies the options' defaults, composes core, front ends and NATS, and stops them in reverse order.
  * `open-accounts.ts` shares the steps that do not depend on the auth mode.
  */
+
 import { BucketRolledBack, openBucket } from "@amqp/topology";
 import { type NameRule, ROOT, toName } from "@amqp/translator";
 import { amqp10 } from "../amqp10/connection.ts";
@@ -24,6 +25,7 @@ import { type Counters, toCounters, upgradeLimits, upgradeOptions } from "../dep
 import { childLogger, type Log } from "../logger.ts";
 import { toDeadLetter, withDeliveryCount } from "../message/dead-letter.ts";
 import { expirationOf } from "../message/expiration.ts";
+import { routingFields } from "../message/routing-fields.ts";
 import { ttlOf } from "../message/stored-message.ts";
 import { BootError, retryUnanswered } from "../nats/api.ts";
 import { type NatsConnections, unguarded } from "../nats/connection/connection.ts";
@@ -505,6 +507,7 @@ async function openOnce(options: VirtualHostOptions, health: Health): Promise<Lo
       expirationOf: (properties, format) => (format === "amqp-1.0" ? ttlOf(properties) : expirationOf(properties)),
       toDeadLetter,
       withDeliveryCount,
+      routingFields,
     },
     lost: (error) => {
       if (isOpen) options.lost(error);

@@ -45,7 +45,7 @@ function differentArgument(wanted: string, present: string): Difference | undefi
   return undefined;
 }
 
-function readArguments(canonical: string): ReadonlyMap<string, Argument> {
+export function readArguments(canonical: string): ReadonlyMap<string, Argument> {
   return new Map(
     readEntries(canonical).flatMap(([name, value, marker]) => (marker === undefined ? [[name, value]] : [])),
   );

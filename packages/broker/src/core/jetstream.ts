@@ -14,6 +14,8 @@ export type PublishOutcome = "stored" | "full" | "denied" | "refused" | "unknown
 
 /** Called once for every publish, in no fixed order. `tag` is the publisher's own number. */
 export interface PublishSink {
+  /** Identifies the channel or link, whose messages keep their order. The sink itself by default. */
+  readonly publisher?: unknown;
   /** `subject` is given if it was `denied`. */
   published(tag: number, outcome: PublishOutcome, subject?: string): void;
 }

@@ -6,14 +6,16 @@
  * are checked by the server itself. Front ends call queues and exchanges by their names; from here on they have words
  * (`names.ts`).
  */
+
 import { setImmediate as nextTurn } from "node:timers/promises";
 import {
   bindingKey,
+  type DeadLetterPolicy,
   exchangeKey,
-  hasOpen,
   type Owner,
   type Queue,
   queueKey,
+  routedKey,
   SETTINGS_KEY,
   type Settings,
 } from "@amqp/topology";
@@ -33,8 +35,8 @@ import { KeyedMutex } from "../util/keyed-mutex.ts";
 import { queueLock, usableQueue } from "./context.ts";
 import { ignoredArguments } from "./difference.ts";
 import type { Permissions, PublishSink, StreamState } from "./jetstream.ts";
-import { bindingFilters } from "./leader/bindings.ts";
-import type { Delivery, MessageFormat, Properties } from "./message.ts";
+import { bindingFilters, checkKeyLength, planBinding } from "./leader/bindings.ts";
+import type { Delivery, MessageContent, MessageFormat, Properties } from "./message.ts";
 import type { DescribedConnection, Inspector } from "./monitoring/reports.ts";
 import type { Tracer } from "./monitoring/tracer.ts";
 import { Names } from "./names.ts";
@@ -46,6 +48,7 @@ import { uniqueId } from "./replicas/replica-lease.ts";
 import type { ReplyTransport } from "./replicas/rpc.ts";
 import { Replies } from "./replies.ts";
 import { ORIGIN_RESERVE_BYTES } from "./routing/routing.ts";
+import { type ExchangeBindingSpec, toRoutedPlace } from "./specs.ts";
 import { type CommitOutcome, commit, type Settlement } from "./transaction.ts";
 import {
   type BindingSpec,
@@ -75,8 +78,6 @@ const REQUEUE_PATIENCE = 4_000;
 const MAX_LOGGED_ARGUMENTS = 1_000;
 
 export interface LocalVirtualHostOptions extends ReplicaOptions {
-  /** Of the one login that uses it; without it everything is permitted. */
-  readonly permissions?: Permissions | undefined;
   /** The prefix of its queues in consumer names; absent where it has the whole stream. */
   readonly consumerPrefix?: string;
   /** Carries direct replies between gateways. */
@@ -116,7 +117,7 @@ export class LocalVirtualHost implements VirtualHost {
     this.#tracer = tracer;
     this.#replica = replica;
     this.#permissions = permissions;
-    this.#names = new Names(replica.context.names, consumerPrefix);
+    this.#names = new Names(replica.context.names, consumerPrefix, replica.context.profile);
     this.#replies = new Replies(replies);
     replica.displace = (queue, name) => this.#displace(queue, name);
   }
@@ -206,8 +207,8 @@ export class LocalVirtualHost implements VirtualHost {
     return this.#names.checkNew(what, name);
   }
 
-  checkBindingKey({ exchange, key }: BindingSpec, kind: ExchangeKind): Refusal | undefined {
-    const filters = bindingFilters(this.#replica.context, kind, exchange, key);
+  checkBindingKey(binding: BindingSpec, kind: ExchangeKind): Refusal | undefined {
+    const filters = planBinding(this.#replica.context, kind, binding.exchange, binding);
     return isRefusal(filters) ? filters : undefined;
   }
 
@@ -246,7 +247,8 @@ export class LocalVirtualHost implements VirtualHost {
     // Noted first: a connection that closes before there is an answer must not leave the queue behind.
     if (spec.exclusive) this.#own(client, word);
     const refusal = isGenerated ? undefined : this.#names.checkNew("queue", name);
-    const denied = refusal ?? (await this.#mayConfigureQueue(word)) ?? (await this.#mayDeadLetter(spec));
+    const denied =
+      refusal ?? (await this.#mayConfigureQueue(word)) ?? (await this.#mayForward(spec.policy?.deadLetter));
     if (denied !== undefined) return denied;
     const question = { asker: this.#asker(client), spec: { ...spec, name: word } };
     try {
@@ -318,13 +320,29 @@ export class LocalVirtualHost implements VirtualHost {
     return refusal ?? this.#replica.leaderClient.call("unbind", { asker: this.#asker(client), binding: inWords });
   }
 
+  async changeExchangeBinding(change: "bind" | "unbind", spec: ExchangeBindingSpec): Promise<Refusal | undefined> {
+    if (this.profile !== "rabbitmq") return refuse("exchange-binding");
+    if (spec.source === "" || spec.destination === "") return refuse("default-exchange");
+    const binding = {
+      ...spec,
+      source: toWord("exchange", spec.source),
+      destination: toWord("exchange", spec.destination),
+    };
+    const refusal =
+      this.#names.check("exchange", spec.source) ??
+      this.#names.check("exchange", spec.destination) ??
+      checkKeyLength(spec.key) ??
+      (await this.#mayConfigure(routedKey(toRoutedPlace(binding)))) ??
+      (change === "bind" ? await this.#mayForward({ exchange: binding.destination }) : undefined);
+    return refusal ?? this.#replica.leaderClient.call(`${change}Exchange`, binding);
+  }
+
   describeQueue(name: string): QueueDescription | undefined {
     const { topology } = this.#replica.context;
     const queue = topology.queue(toWord("queue", name));
     if (queue?.state !== "ready") return undefined;
     const { durable, autoDelete, type, exclusive } = queue;
-    const open = topology.bindingsOf(queue.name).filter((binding) => hasOpen(binding, queue));
-    const bindings = open.map((binding) => ({ ...binding, queue: name, exchange: toName(binding.exchange) }));
+    const bindings = this.inspector.bindings(name);
     const spec = { name, durable, autoDelete, type, exclusive: exclusive !== null, arguments: queue.arguments };
     return { spec, bindings };
   }
@@ -363,8 +381,8 @@ export class LocalVirtualHost implements VirtualHost {
     return this.#replica.leaseRestored();
   }
 
-  routable(route: Route): boolean {
-    return route.isReply === true || this.#replica.routing.takes(route);
+  routable(route: Route, content?: MessageContent, others?: readonly Route[]): boolean {
+    return route.isReply === true || this.#replica.routing.takes(route, content, others);
   }
 
   sync(): Promise<void> {
@@ -408,18 +426,18 @@ export class LocalVirtualHost implements VirtualHost {
   }
 
   async commit(messages: readonly RoutedMessage[], settlements: readonly Settlement[]): Promise<CommitOutcome> {
-    const areRoutable = (): boolean => messages.every(({ route, mandatory }) => !mandatory || this.routable(route));
+    const areRoutable = (): boolean =>
+      messages.every((message) => !message.mandatory || this.routable(message.route, message));
     if (!(this.isCurrent && areRoutable())) {
       await this.sync();
       if (!areRoutable()) return "unroutable";
     }
-    // Whether an alternate exchange gets a message is certain after a sync only.
-    if (messages.some(({ route }) => route.hasAlternate === true)) await this.sync();
     const { jetstream, topology } = this.#replica.context;
     const stored = messages.filter(({ route }) => route.isReply !== true);
-    const publications = stored.map(({ route, ...message }) => ({ ...message, ...this.#replica.routing.place(route) }));
     const place = { jetstream, root: topology.root, holdsLease: () => this.#replica.holdsLease };
-    const outcome = await commit(place, publications, settlements);
+    const outcome = await this.#replica.routing.commit(stored, (publications) =>
+      commit(place, publications, settlements),
+    );
     if (outcome === "stored") for (const message of messages) if (message.route.isReply === true) this.#reply(message);
     return outcome;
   }
@@ -439,7 +457,7 @@ export class LocalVirtualHost implements VirtualHost {
   }
 
   get hasCapacity(): boolean {
-    return this.#replica.context.jetstream.hasCapacity;
+    return this.#replica.routing.hasCapacity;
   }
 
   async subscribe(
@@ -684,10 +702,10 @@ export class LocalVirtualHost implements VirtualHost {
     return queue === "" ? undefined : await this.#mayConfigure(queueKey(queue));
   }
 
-  /** The gateway's login publishes dead letters, so whoever declares the queue must be permitted to use their target. */
-  async #mayDeadLetter({ policy }: QueueSpec): Promise<Refusal | undefined> {
-    if (this.#permissions === undefined || policy?.deadLetter === undefined) return undefined;
-    const { exchange, key } = policy.deadLetter;
+  /** The gateway's login publishes dead letters, so whoever directs messages to an exchange must be permitted to use it. */
+  async #mayForward(destination: DeadLetterPolicy | undefined): Promise<Refusal | undefined> {
+    if (this.#permissions === undefined || destination === undefined) return undefined;
+    const { exchange, key } = destination;
     const route = this.#replica.routing.toRoute(exchange, key ?? "");
     if (isFault(route)) return undefined;
     const denied = await this.#permissions.publish(key === undefined ? `${route.subject}.>` : route.subject);
@@ -731,6 +749,7 @@ function traced(
 ): PublishSink {
   const ended = tracer.published({ exchange: toName(exchange), routingKey, properties });
   return {
+    publisher: sink.publisher ?? sink,
     published: (tag, outcome, subject) => {
       ended(outcome);
       sink.published(tag, outcome, subject);

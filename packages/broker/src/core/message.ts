@@ -52,8 +52,24 @@ export interface DeadLetter {
   readonly isShortened?: true;
 }
 
+/** A message as it is published. The default format is AMQP 0-9-1. */
+export interface MessageContent {
+  readonly properties: Properties;
+  readonly body: readonly Uint8Array[];
+  readonly format?: MessageFormat | undefined;
+}
+
+/** The values that headers exchanges and hash exchanges read; undefined if the message lacks one. */
+export interface RoutingFields {
+  /** As JSON of the canonical form that arguments have. */
+  header(name: string): string | undefined;
+  /** `message_id`, `correlation_id` or `timestamp`. */
+  property(name: string): string | undefined;
+}
+
 /** What core/ has front ends do, since it reads no properties itself. */
 export interface PropertyCodec {
+  routingFields?(message: MessageContent): RoutingFields;
   /** The time to live in these properties, milliseconds; undefined: none. */
   expirationOf(properties: Properties, format: MessageFormat): number | undefined;
   /**

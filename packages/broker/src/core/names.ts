@@ -5,8 +5,8 @@
  * wherever it is used. Deleting and unbinding do not ask: what cannot exist is already gone. Inside core/, queues and
  * exchanges are known by their words (`toWord` of the translator).
  */
+
 import {
-  checkKind,
   checkName,
   checkWord,
   type Fault,
@@ -18,33 +18,34 @@ import {
   WORD_OCTETS,
 } from "@amqp/translator";
 import { type Refusal, refuse, refuseFault } from "../refusals.ts";
+import { checkExchangeKind, HEADERS_EXCHANGES, type Profile } from "./profile.ts";
 
 /** Names that only the broker gives (AMQP 3.1.2, 3.1.3). */
 const RESERVED = "amq.";
-/** The exchanges of the headers kind that RabbitMQ predeclares. */
-const HEADERS: ReadonlySet<string> = new Set(["amq.headers", "amq.match"]);
 
 export class Names {
   readonly #rule: NameRule;
   readonly #octets: number;
+  readonly #profile: Profile;
 
   /** `consumerPrefix`: what stands before a queue's word in the name of its consumer. */
-  constructor(rule: NameRule, consumerPrefix = "") {
+  constructor(rule: NameRule, consumerPrefix = "", profile: Profile = "hip") {
+    this.#profile = profile;
     this.#rule = rule;
     this.#octets = WORD_OCTETS - consumerPrefix.length;
   }
 
   /** Why there can be no queue or exchange of that name; undefined: there can. */
   check(what: Named, name: string): Refusal | undefined {
-    const isHeaders = what === "exchange" && HEADERS.has(name);
-    const fault = isHeaders ? checkKind("headers") : this.#check(what, name);
+    const isHeaders = what === "exchange" && HEADERS_EXCHANGES.has(name);
+    const fault = isHeaders ? checkExchangeKind("headers", this.#profile) : this.#check(what, name);
     return isFault(fault) ? refuseFault(fault) : undefined;
   }
 
   /** As {@link check}, for a declaration: reserved names are the broker's to give. */
   checkNew(what: Named, name: string): Refusal | undefined {
     const refusal = this.check(what, name);
-    const isPredeclared = what === "exchange" && PREDECLARED.has(name);
+    const isPredeclared = what === "exchange" && (PREDECLARED.has(name) || HEADERS_EXCHANGES.has(name));
     if (refusal !== undefined || !name.startsWith(RESERVED) || isPredeclared) return refusal;
     return refuse("reserved-name", { argument: what, wanted: name });
   }

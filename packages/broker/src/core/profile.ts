@@ -1,9 +1,17 @@
 /** The profile decides whether RabbitMQ features beyond HIP-1326 are served. It is the same on all gateways of a bucket. */
 import type { NamespaceRecords, Topology } from "@amqp/topology";
-import { toName } from "@amqp/translator";
+import { checkKind, type ExchangeKind, type Fault, isRoutedKind, toName } from "@amqp/translator";
 
 /** `hip`: HIP-1326 exactly. `rabbitmq`: also the RabbitMQ features that the HIP refuses, and escaped names. */
 export type Profile = "hip" | "rabbitmq";
+
+/** The headers exchanges that RabbitMQ predeclares. */
+export const HEADERS_EXCHANGES: ReadonlySet<string> = new Set(["amq.headers", "amq.match"]);
+
+/** Returns the exchange type if the profile has it. */
+export function checkExchangeKind(kind: string, profile: Profile | undefined): ExchangeKind | Fault {
+  return profile === "rabbitmq" && isRoutedKind(kind) ? kind : checkKind(kind);
+}
 
 /** This gateway's settings do not fit the other gateways or the stored records. */
 export class SettingsMismatch extends Error {
@@ -25,6 +33,10 @@ function findIn(records: NamespaceRecords): string | undefined {
   if (stored !== undefined) return `policy '${stored.name}'`;
   if (vhosts.length > 0) return `the entry for the created vhost '${vhosts[0]}'`;
   if (metadata.defaultQueueType === "quorum") return "the default queue type";
+  for (const { name, kind } of records.exchanges()) if (isRoutedKind(kind)) return `exchange '${toName(name)}'`;
+  const [routed] = records.routed.all();
+  if (routed !== undefined)
+    return `the binding from exchange '${toName(routed.source)}' to ${routed.destinationType} '${toName(routed.destination)}'`;
   for (const { name, policy = {} } of records.queues()) {
     if ((policy.maxLength ?? policy.maxBytes ?? policy.maxPriority ?? policy.keepsDeadLetters) !== undefined)
       return `queue '${toName(name)}'`;

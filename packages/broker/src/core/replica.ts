@@ -3,6 +3,7 @@
  *
  * It boots and stops them in order, answers the other replicas, and replaces its lease after it lapsed.
  */
+
 import { type Bucket, isClosing, Topology } from "@amqp/topology";
 import type { NameRule } from "@amqp/translator";
 import type { Log } from "../logger.ts";
@@ -10,13 +11,14 @@ import { atMostUntil } from "../util/at-most.ts";
 import { KeyedMutex } from "../util/keyed-mutex.ts";
 import type { ReplicaContext } from "./context.ts";
 import type { Health } from "./health.ts";
+import type { Permissions } from "./jetstream.ts";
 import { type JetStream, JetStreamUnavailable, type StorageWitness } from "./jetstream.ts";
 import { Leader } from "./leader/leader.ts";
 import type { PropertyCodec } from "./message.ts";
 import { Clients } from "./monitoring/clients.ts";
 import { ReplicaInspector } from "./monitoring/inspector.ts";
 import type { Tracer } from "./monitoring/tracer.ts";
-import { findProfileRecord, type Profile, SettingsMismatch } from "./profile.ts";
+import { findProfileRecord, HEADERS_EXCHANGES, type Profile, SettingsMismatch } from "./profile.ts";
 import { DeadLetters } from "./queue/dead-letters.ts";
 import { LocalQueues } from "./queue/queue.ts";
 import { Trims } from "./queue/trims.ts";
@@ -36,6 +38,8 @@ import { Routing } from "./routing/routing.ts";
 import { highestSequence } from "./stream-search.ts";
 
 export interface ReplicaOptions {
+  /** Of the one login that uses it; without it everything is permitted. */
+  readonly permissions?: Permissions | undefined;
   /** The prefix of every subject: `amqp`, or a namespace's own. */
   readonly root: string;
   readonly jetstream: JetStream;
@@ -194,7 +198,18 @@ export class Replica {
     const { jetstream, bucket, health, log, rpc } = options;
     this.#starting = boot.starting;
     this.#visits = options.visits === true;
-    this.routing = new Routing(topology, jetstream);
+    const { names = "strict", profile = "hip", codec, permissions } = options;
+    if (profile === "rabbitmq") for (const name of HEADERS_EXCHANGES) topology.predeclare(name, "headers");
+    this.routing = new Routing({
+      topology,
+      jetstream,
+      codec,
+      log,
+      profile,
+      permissions,
+      holdsLease: () => this.holdsLease,
+      writable: () => health.writable(),
+    });
     const trims = new Trims();
     const localQueues: LocalQueues = new LocalQueues(jetstream, topology, {
       log,
@@ -228,7 +243,6 @@ export class Replica {
     const election = new LeaderElection(bucket, topology, lease, log, mayLead, () =>
       this.leader.takeOver(this.#starting, () => localQueues.subscribed()),
     );
-    const { names = "strict", profile = "hip" } = options;
     this.context = {
       jetstream,
       topology,

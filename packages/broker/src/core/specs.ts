@@ -1,5 +1,5 @@
 /** What clients declare: exchanges, queues and bindings, by the names that they call them. */
-import type { QueuePolicy } from "@amqp/topology";
+import type { QueuePolicy, RoutedPlace } from "@amqp/topology";
 import { type Refusal, refuse } from "../refusals.ts";
 
 /** An exchange as a client declares it. */
@@ -35,6 +35,21 @@ export interface BindingSpec {
   readonly exchange: string;
   readonly key: string;
   readonly arguments: string;
+}
+
+/** A binding from one exchange to another; `arguments` in their canonical form. */
+export interface ExchangeBindingSpec {
+  readonly source: string;
+  readonly destination: string;
+  readonly key: string;
+  readonly arguments: string;
+}
+
+export function toRoutedPlace(spec: BindingSpec | ExchangeBindingSpec): RoutedPlace {
+  const common = { key: spec.key, arguments: spec.arguments };
+  return "queue" in spec
+    ? { ...common, source: spec.exchange, destinationType: "queue", destination: spec.queue }
+    : { ...common, source: spec.source, destinationType: "exchange", destination: spec.destination };
 }
 
 /** As in RabbitMQ, a quorum queue is durable, and neither exclusive nor auto-delete. */

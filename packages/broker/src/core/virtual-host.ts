@@ -7,20 +7,20 @@
 
 import type { Settings } from "@amqp/topology";
 import type { ExchangeKind, Named } from "@amqp/translator";
-import type { Refusal } from "../refusals.ts";
+import { type Refusal, refuse } from "../refusals.ts";
 import type { Credit } from "./credit.ts";
 import type { PublishSink } from "./jetstream.ts";
-import type { Delivery, MessageFormat, Properties } from "./message.ts";
+import type { Delivery, MessageContent, MessageFormat, Properties } from "./message.ts";
 import type { DescribedConnection, Inspector } from "./monitoring/reports.ts";
 import type { SettingsChange } from "./policies/changes.ts";
 import type { Profile } from "./profile.ts";
-import type { BindingSpec, ExchangeSpec, QueueSpec } from "./specs.ts";
+import type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "./specs.ts";
 import type { CommitOutcome, Settlement } from "./transaction.ts";
 
 export type { ConnectionDescription, DescribedConnection } from "./monitoring/reports.ts";
 export type { SettingsChange } from "./policies/changes.ts";
-export type { Profile } from "./profile.ts";
-export type { BindingSpec, ExchangeSpec, QueueSpec } from "./specs.ts";
+export { checkExchangeKind, type Profile } from "./profile.ts";
+export type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "./specs.ts";
 export type { CommitOutcome, Settlement } from "./transaction.ts";
 
 /** What a client calls its own address for direct replies: RabbitMQ's name for it. */
@@ -64,6 +64,8 @@ export interface Route {
   readonly isReply?: true;
   /** The exchange has an alternate exchange for what no queue takes. */
   readonly hasAlternate?: true;
+  /** The queues depend on the properties of each message. */
+  readonly readsProperties?: true;
 }
 
 /** A message of a transaction. */
@@ -190,6 +192,8 @@ export interface VirtualHost {
     bindings: readonly BindingSpec[],
   ): Promise<{ readonly done: number; readonly refusal: Refusal | undefined }>;
   unbind(client: Client, binding: BindingSpec): Promise<Refusal | undefined>;
+  /** Adds or removes an exchange-to-exchange binding. */
+  changeExchangeBinding?(change: "bind" | "unbind", binding: ExchangeBindingSpec): Promise<Refusal | undefined>;
 
   /** A queue as far as this replica has seen: `undefined` is provisional, see {@link sync}. */
   describeQueue(name: string): QueueDescription | undefined;
@@ -208,12 +212,15 @@ export interface VirtualHost {
   readonly holdsLease: boolean;
   /** While the lease is lapsed: resolves when there is a new one, to whether earlier deliveries are still valid. */
   leaseRestored?(): Promise<boolean>;
-  /** Whether any queue takes it. `false` is provisional, as above. */
-  routable(route: Route): boolean;
+  /**
+   * Whether any queue takes it. `false` is provisional, as above. `content` is needed for a route that reads properties; `others` are
+   * the further routing keys of the message.
+   */
+  routable(route: Route, content?: MessageContent, others?: readonly Route[]): boolean;
   /** Catches up with the topology as it is at this call. All calls of one tick share one request. */
   sync(): Promise<void>;
   /**
-   * Publishes without waiting. The order of the calls is the order in the stream. The sink is called once. The properties are
+   * Publishes without waiting. The messages of one publisher keep their order. The sink is called once. The properties are
    * those of AMQP 0-9-1 unless `format` says otherwise.
    */
   publish(
@@ -304,4 +311,14 @@ export interface FrontEnd {
   closing(reason: string): void;
   /** Connections can be accepted again. */
   serving(): void;
+}
+
+/** Refuses the change if the virtual host has no exchange-to-exchange bindings. */
+export async function changeExchangeBinding(
+  virtualHost: VirtualHost,
+  change: "bind" | "unbind",
+  binding: ExchangeBindingSpec,
+): Promise<Refusal | undefined> {
+  if (virtualHost.changeExchangeBinding === undefined) return refuse("exchange-binding");
+  return await virtualHost.changeExchangeBinding(change, binding);
 }

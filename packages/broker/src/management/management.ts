@@ -197,7 +197,7 @@ export class Management {
     if (invalid !== undefined) return invalid;
     const tooLarge = checkSize(this.#virtualHost, encoded.length, body.length);
     if (tooLarge !== undefined) return tooLarge;
-    const routed = this.#virtualHost.routable(route);
+    const routed = this.#virtualHost.routable(route, { properties: encoded, body: [body] });
     if (!routed) return { routed };
     const [outcome, subject] = await new Promise<readonly [PublishOutcome, string]>((resolve) => {
       const sink = { published: (_: number, told: PublishOutcome, where = "") => resolve([told, where]) };

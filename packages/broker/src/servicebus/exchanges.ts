@@ -214,7 +214,7 @@ export class TopicExchanges implements Subscriber {
       if (kind !== "topic" || namespaceOf(exchange) !== "" || status === undefined || !allows(status, "Send")) continue;
       const route = virtualHost.route(exchange, ANY);
       if (isRefusal(route)) continue; // there is none
-      if (route.exchangeKind === "direct") {
+      if (!["topic", "fanout", "headers"].includes(route.exchangeKind)) {
         const text = `topic '${exchange}' gets nothing from the exchange of its name: delete it, and declare it as topic or fanout`;
         if (!this.#direct.has(exchange)) log.warn({ exchange }, text);
         this.#direct.add(exchange);

@@ -121,17 +121,21 @@ export class ChannelPublisher {
     if (asked !== undefined && asked.keys.length > 0)
       return this.#publishToAll(fields, properties, content.body, asked.keys);
     if (fields.mandatory && route.isReply === true) return this.#reply(fields, route, properties, content.body);
+    const isRouted =
+      route.readsProperties === true
+        ? this.#virtualHost.routable(route, { properties, body: content.body })
+        : fields.mandatory
+          ? this.#virtualHost.routable(route)
+          : this.#unroutable.size === 0 || !this.#unroutable.has(route);
     const isProvisional = fields.mandatory && this.#upToDate < content.arrival;
-    if (isProvisional && !(this.#virtualHost.isCurrent && this.#virtualHost.routable(route)))
-      return this.#publishAgain(fields, content);
-    if (fields.mandatory && !this.#virtualHost.routable(route)) this.#return(fields, properties, content.body);
-    else this.#publish(route, properties, content.body);
+    if (isProvisional && !(this.#virtualHost.isCurrent && isRouted)) return this.#publishAgain(fields, content);
+    if (fields.mandatory && !isRouted) this.#return(fields, properties, content.body);
+    else this.#publish(route, properties, content.body, isRouted);
     return undefined;
   }
 
-  #publish(route: Route, properties: Uint8Array, body: Content["body"]): void {
+  #publish(route: Route, properties: Uint8Array, body: Content["body"], isRouted: boolean): void {
     const { confirms } = this.#channel;
-    const isRouted = this.#unroutable.size === 0 || !this.#unroutable.has(route);
     this.#count(isRouted ? "routed" : "unroutableDropped");
     const isFreed = (body[0]?.length ?? 0) >= LEAST_FREED && route.isReply !== true;
     const sink = isFreed ? new Freeing(confirms, body) : confirms;
@@ -157,7 +161,7 @@ export class ChannelPublisher {
   async #reply(fields: Publish, route: Route, properties: Uint8Array, body: Content["body"]): Promise<undefined> {
     const isHeard = await this.#virtualHost.hearsReplies(route.routingKey);
     if (!this.#channel.isOpen) return;
-    if (isHeard) this.#publish(route, properties, body);
+    if (isHeard) this.#publish(route, properties, body, true);
     else this.#return(fields, properties, body);
   }
 
@@ -178,12 +182,13 @@ export class ChannelPublisher {
       if (isRefusal(route)) return route;
       routes.push(route);
     }
-    if (fields.mandatory && !routes.some((route) => this.#virtualHost.routable(route))) {
+    const isRouted = this.#virtualHost.routable(first, { properties, body }, routes.slice(1));
+    if (fields.mandatory && !isRouted) {
       this.#return(fields, properties, body);
       return undefined;
     }
     const { confirms } = this.#channel;
-    this.#count(routes.some((route) => this.#virtualHost.routable(route)) ? "routed" : "unroutableDropped");
+    this.#count(isRouted ? "routed" : "unroutableDropped");
     this.#virtualHost.publishToAll(routes, properties, body, confirms, confirms.open());
     this.#connection.published();
     return undefined;

@@ -1,7 +1,10 @@
 /** Class exchange (40). Each method waits for the channel's publishes before it changes where they go. */
 
+import type { FieldsOf } from "@amqp/codec";
 import { exchangeArguments } from "../../arguments/arguments.ts";
-import { isRefusal, refuse } from "../../refusals.ts";
+import { canonical } from "../../arguments/canonical.ts";
+import { changeExchangeBinding } from "../../core/virtual-host.ts";
+import { isRefusal, type Refusal } from "../../refusals.ts";
 import type { Handlers } from "./handlers.ts";
 
 export const EXCHANGE: Handlers<"exchange"> = {
@@ -21,8 +24,8 @@ export const EXCHANGE: Handlers<"exchange"> = {
     return refusal;
   },
 
-  "exchange.bind": () => refuse("exchange-binding"),
-  "exchange.unbind": () => refuse("exchange-binding"),
+  "exchange.bind": (channel, fields) => changeBinding(channel, "bind", fields),
+  "exchange.unbind": (channel, fields) => changeBinding(channel, "unbind", fields),
 };
 
 type Declare = Parameters<Handlers<"exchange">["exchange.declare"]>;
@@ -37,4 +40,18 @@ async function declare(
   const { alternate, canonical } = args;
   const spec = { name, kind, durable, autoDelete, internal, arguments: canonical, alternate };
   return channel.virtualHost.declareExchange(spec);
+}
+
+async function changeBinding(
+  channel: Declare[0],
+  change: "bind" | "unbind",
+  fields: FieldsOf<"exchange.bind">,
+): Promise<Refusal | undefined> {
+  await channel.published();
+  const { source, destination, routingKey: key, nowait } = fields;
+  const binding = { source, destination, key, arguments: canonical(fields.arguments) };
+  const overQuota = change === "bind" ? channel.connection.quota.forBindings(1) : undefined;
+  const refusal = overQuota ?? (await changeExchangeBinding(channel.virtualHost, change, binding));
+  if (refusal === undefined && !nowait) channel.reply(`exchange.${change}-ok`, {});
+  return refusal;
 }

@@ -14,6 +14,7 @@
  * JetStream takes longer to change a consumer the more filters it has: 60 to 70 ms with a thousand. Where binds of such a queue
  * follow one another, its consumer gets all messages of the exchange for a moment, and `cleanup.ts` gives it its own filters back.
  */
+
 import type { Binding, Exchange, Interval, Queue } from "@amqp/topology";
 import { hasClosing, hasOpen, living, openInterval } from "@amqp/topology";
 import { antichain, checkBindingKey, type ExchangeKind, isFault, isSubset, toFilters, toName } from "@amqp/translator";
@@ -21,12 +22,16 @@ import { isRefusal, type Refusal, refuse, refuseFault } from "../../refusals.ts"
 import { isForeign, queueLock, type ReplicaContext, readyQueue, retryConflicts, usableQueue } from "../context.ts";
 import { isTimeout, type JetStream } from "../jetstream.ts";
 import type { LeaderElection } from "../replicas/leader-election.ts";
+import { bindingError } from "../routing/matchers.ts";
+import { type ExchangeBindingSpec, toRoutedPlace } from "../specs.ts";
 import type { BindingSpec } from "../virtual-host.ts";
+import { addRouted, removeRouted } from "./routed-bindings.ts";
 
 /** A binding that passed the checks and waits for its queue's mutex. */
 interface Bind {
   readonly spec: BindingSpec;
   readonly exchange: Exchange;
+  /** Empty for a routed binding. */
   readonly filters: readonly string[];
 }
 
@@ -40,6 +45,27 @@ export function bindingFilters(
   const fault = names === "strict" ? checkBindingKey(kind, key) : undefined;
   const filters = fault ?? toFilters(kind, exchange, key, topology.root);
   return isFault(filters) ? refuseFault(filters) : filters;
+}
+
+const MAX_KEY_BYTES = 255;
+
+/** AMQP 1.0 and HTTP can carry longer keys than AMQP 0-9-1. */
+export function checkKeyLength(key: string): Refusal | undefined {
+  if (Buffer.byteLength(key) <= MAX_KEY_BYTES) return undefined;
+  return refuse("invalid-binding", { text: `a binding key has at most ${MAX_KEY_BYTES} bytes; shorten it` });
+}
+
+/** As {@link bindingFilters}, but the RabbitMQ profile accepts a binding without filters: a routed one. */
+export function planBinding(
+  context: Pick<ReplicaContext, "names" | "topology" | "profile">,
+  kind: ExchangeKind,
+  exchange: string,
+  binding: Pick<BindingSpec, "key" | "arguments">,
+): readonly string[] | Refusal {
+  const filters = bindingFilters(context, kind, exchange, binding.key);
+  if (!isRefusal(filters) || context.profile === "hip") return filters;
+  const text = bindingError(kind, binding);
+  return text === undefined ? (checkKeyLength(binding.key) ?? []) : refuse("invalid-binding", { text });
 }
 
 /** With more filters than this a consumer is widened while binds follow one another. */
@@ -107,6 +133,23 @@ export class Bindings {
     return failed < 0 ? { done: answers.length, refusal } : { done: failed, refusal: answers[failed] };
   }
 
+  async bindExchange(spec: ExchangeBindingSpec): Promise<Refusal | undefined> {
+    const source = await this.#exchange(spec.source);
+    if (source === undefined) return refuse("no-exchange", { exchange: spec.source });
+    const destination = await this.#exchange(spec.destination);
+    if (destination === undefined) return refuse("no-exchange", { exchange: spec.destination });
+    const text = bindingError(source.kind, spec);
+    if (text !== undefined) return refuse("invalid-binding", { text });
+    await addRouted(this.#context, toRoutedPlace(spec), source, destination);
+    return undefined;
+  }
+
+  /** Resolves to the source if it is auto-delete and lost a binding. */
+  async unbindExchange(spec: ExchangeBindingSpec): Promise<readonly string[]> {
+    const present = this.#context.topology.routed.find(toRoutedPlace(spec));
+    return present === undefined ? [] : await removeRouted(this.#context, [present]);
+  }
+
   /** In RabbitMQ's order: default exchange, exchange, queue, exclusive owner; then what has no NATS filter. */
   async #check(connection: string, spec: BindingSpec): Promise<Bind | Refusal> {
     if (spec.exchange === "") return refuse("default-exchange");
@@ -114,7 +157,7 @@ export class Bindings {
     if (exchange === undefined) return refuse("no-exchange", { exchange: spec.exchange });
     const queue = await usableQueue(this.#context, connection, spec.queue);
     if (isRefusal(queue)) return queue;
-    const filters = bindingFilters(this.#context, exchange.kind, toName(exchange.name), spec.key);
+    const filters = planBinding(this.#context, exchange.kind, toName(exchange.name), spec);
     return isRefusal(filters) ? filters : { spec, exchange, filters };
   }
 
@@ -135,7 +178,8 @@ export class Bindings {
     const fresh = new Map<string, Bind>();
     for (const bind of binds) {
       const { exchange, key, arguments: args } = bind.spec;
-      if (openInterval(topology.binding(name, exchange, key, args), queue, bind.exchange) === undefined)
+      if (bind.filters.length === 0) await addRouted(this.#context, toRoutedPlace(bind.spec), bind.exchange, queue);
+      else if (openInterval(topology.binding(name, exchange, key, args), queue, bind.exchange) === undefined)
         fresh.set(JSON.stringify([exchange, key, args]), bind);
     }
     if (fresh.size > 0) {
@@ -207,6 +251,12 @@ export class Bindings {
       const queue = await readyQueue(this.#context, spec.queue);
       if (queue === undefined) return false;
       const { topology } = this.#context;
+      const routed = topology.routed.find(toRoutedPlace(spec));
+      if (routed !== undefined && topology.isActive(routed)) {
+        if (isForeign(connection, queue)) return refuse("queue-locked", { queue: spec.queue });
+        await removeRouted(this.#context, [routed]);
+        return true;
+      }
       const stands = (): boolean => {
         const binding = topology.binding(spec.queue, spec.exchange, spec.key, spec.arguments);
         return hasOpen(binding, queue) || hasClosing(binding, queue);

@@ -3,14 +3,17 @@
  *
  * An exchange is only a record. Its deletion survives a crash at any step.
  */
+
 import type { Exchange, ExchangeRecord } from "@amqp/topology";
 import { hasOpen } from "@amqp/topology";
-import { checkKind, checkName, isFault, isWord } from "@amqp/translator";
+import { checkName, isFault, isWord } from "@amqp/translator";
 import { type Refusal, refuse, refuseFault } from "../../refusals.ts";
 import { exchangeLock, type ReplicaContext, retryConflicts } from "../context.ts";
 import { firstDifference } from "../difference.ts";
+import { checkExchangeKind } from "../profile.ts";
 import type { ExchangeSpec } from "../virtual-host.ts";
 import type { Bindings } from "./bindings.ts";
+import { removeRouted } from "./routed-bindings.ts";
 
 export class Exchanges {
   readonly #context: ReplicaContext;
@@ -23,7 +26,7 @@ export class Exchanges {
 
   async declare(spec: ExchangeSpec): Promise<Refusal | undefined> {
     if (spec.name === "") return refuse("default-exchange");
-    const kind = checkKind(spec.kind);
+    const kind = checkExchangeKind(spec.kind, this.#context.profile);
     if (isFault(kind)) return refuseFault(kind);
     // Replicas of earlier versions leave this check to the leader.
     const fault = isWord("exchange", spec.name) ? undefined : checkName("exchange", spec.name);
@@ -37,11 +40,11 @@ export class Exchanges {
       arguments: spec.arguments,
       ...(spec.alternate === undefined ? {} : { alternate: spec.alternate }),
     };
-    return this.#context.mutex.run(exchangeLock(spec.name), () =>
+    return this.#locked(spec.name, (unbound) =>
       retryConflicts(this.#context, async () => {
         const present = this.#context.topology.exchange(spec.name);
         if (present?.state === "ready") return difference(spec, present);
-        if (present !== undefined) await this.finishDeletion(present);
+        if (present !== undefined) unbound.push(...(await this.#finishDeletion(present)));
         const written = await this.#context.topology.createExchange(spec.name, record);
         return written === "conflict" ? written : undefined;
       }),
@@ -59,19 +62,27 @@ export class Exchanges {
 
   async delete(name: string, options: { readonly ifUnused: boolean }): Promise<Refusal | undefined> {
     if (name === "") return refuse("default-exchange");
-    return this.#context.mutex.run(exchangeLock(name), async () => {
+    return this.#locked(name, async (unbound) => {
       await this.#context.topology.sync();
-      return this.#delete(name, options.ifUnused);
+      return this.#delete(name, options.ifUnused, unbound);
     });
   }
 
   /** Bindings of it were removed: an auto-delete exchange is deleted with its last one. */
   async bindingsRemoved(name: string): Promise<void> {
     if (this.#context.topology.exchange(name)?.autoDelete !== true) return;
-    await this.#context.mutex.run(exchangeLock(name), () => this.#delete(name, true));
+    await this.#locked(name, (unbound) => this.#delete(name, true, unbound));
   }
 
-  async #delete(name: string, ifUnused: boolean): Promise<Refusal | undefined> {
+  /** `task` collects the exchanges that lost a binding. They are checked after the mutex is released, because bindings can form cycles. */
+  async #locked<T>(name: string, task: (unbound: string[]) => Promise<T>): Promise<T> {
+    const unbound: string[] = [];
+    const result = await this.#context.mutex.run(exchangeLock(name), () => task(unbound));
+    for (const source of unbound) await this.bindingsRemoved(source);
+    return result;
+  }
+
+  async #delete(name: string, ifUnused: boolean, unbound: string[]): Promise<Refusal | undefined> {
     const { topology } = this.#context;
     const going = await retryConflicts(this.#context, async () => {
       const present = topology.exchange(name);
@@ -81,29 +92,41 @@ export class Exchanges {
       return topology.updateExchange(present, { state: "deleting" });
     });
     if (going === undefined || going.kind === "refusal") return going;
-    await this.finishDeletion(going);
+    unbound.push(...(await this.#finishDeletion(going)));
     return undefined;
   }
 
   #isUsed(name: string): boolean {
     const { topology } = this.#context;
+    if (topology.routed.from(name).some((binding) => topology.isActive(binding))) return true;
     return topology.bindingsFrom(name).some((binding) => {
       const queue = topology.queue(binding.queue);
       return queue?.state === "ready" && hasOpen(binding, queue);
     });
   }
 
-  /** From `deleting` to deleted. Every step may be repeated by the next leader after a crash. */
+  /** Completes a deletion that an earlier leader began. */
   async finishDeletion(exchange: Exchange): Promise<void> {
+    await this.#locked(exchange.name, async (unbound) => unbound.push(...(await this.#finishDeletion(exchange))));
+  }
+
+  /** From `deleting` to deleted. Every step may be repeated by the next leader after a crash. */
+  async #finishDeletion(exchange: Exchange): Promise<readonly string[]> {
     const { topology, replicas } = this.#context;
     // Nobody publishes to it when the intervals end: a replica that knows that they are closing also knows that it is
     // being deleted.
     await this.#bindings.closeAll(exchange);
+    const routed = [...topology.routed.from(exchange.name), ...topology.routed.to("exchange", exchange.name)];
+    const unbound = await removeRouted(
+      this.#context,
+      routed.filter((binding) => !topology.isActive(binding)),
+    );
     await retryConflicts(this.#context, async () => {
       const present = topology.exchange(exchange.name);
       return present?.id === exchange.id ? topology.removeExchange(present) : "removed";
     });
     await replicas.barrier(topology.revision);
+    return unbound;
   }
 }
 

@@ -61,6 +61,7 @@ export class Leader {
     this.#trim = trim && new Trim(context, trim, this.#filters);
     this.#policies = new Policies(context);
     this.operations = toOperations(
+      context,
       this.exchanges,
       this.#queues,
       bindings,
@@ -156,6 +157,7 @@ export class Leader {
 
 /** What replicas call on the leader, by the names that are part of the RPC format. */
 function toOperations(
+  { profile, replicas, topology }: ReplicaContext,
   exchanges: Exchanges,
   queues: Queues,
   bindings: Bindings,
@@ -164,6 +166,10 @@ function toOperations(
   repair: Repair,
   policies: Policies,
 ): LeaderOperations {
+  // Under the profile gateways route from their caches. A repeated call needs the barrier too: the first may have ended before it.
+  const routingChanged = async (): Promise<void> => {
+    if (profile === "rabbitmq") await replicas.barrier(topology.revision);
+  };
   return {
     ready: async () => {
       // The calling replica is about to accept publishes, and may have started before this one noticed a rollback.
@@ -173,6 +179,7 @@ function toOperations(
     declareExchange: async (spec) => {
       const refusal = await exchanges.declare(spec);
       await policies.applyToExchange(spec.name);
+      if (spec.alternate !== undefined) await routingChanged();
       return refusal;
     },
     changeSettings: (change) => policies.change(change),
@@ -181,6 +188,7 @@ function toOperations(
       expiry.used(spec.name);
       const declared = await queues.declare(asker, spec);
       await policies.applyToQueue(spec.name);
+      if (spec.policy !== undefined) await routingChanged();
       return declared;
     },
     used: async ({ queue }) => {
@@ -198,12 +206,24 @@ function toOperations(
     },
     bind: async ({ asker, bindings: specs }) => {
       const { done, refusal } = await bindings.bind(asker.connection, specs);
+      await routingChanged();
       return refusal === undefined ? { done } : { done, refusal };
     },
     unbind: async ({ asker, binding }) => {
       const closed = await bindings.unbind(asker.connection, binding);
       if (isRefusal(closed)) return closed;
+      await routingChanged();
       if (closed) await exchanges.bindingsRemoved(binding.exchange);
+      return undefined;
+    },
+    bindExchange: async (binding) => {
+      const refusal = await bindings.bindExchange(binding);
+      await routingChanged();
+      return refusal;
+    },
+    unbindExchange: async (binding) => {
+      for (const source of await bindings.unbindExchange(binding)) await exchanges.bindingsRemoved(source);
+      await routingChanged();
       return undefined;
     },
     consume: async ({ asker, queue, exclusive }) => {

@@ -18,6 +18,7 @@ import { checkQuorum, type QueueSpec } from "../specs.ts";
 import type { ConsumerFilters, QueueCleanup } from "./bindings.ts";
 import type { Exchanges } from "./exchanges.ts";
 import { FormerQueues } from "./former-queues.ts";
+import { autoDeleteSources, removeRouted } from "./routed-bindings.ts";
 import { endsWithServer, type SingleCopyQueues } from "./single-copy.ts";
 import type { SubscriptionRegistry } from "./subscriptions.ts";
 
@@ -236,7 +237,8 @@ export class Queues {
       const present = topology.queue(queue.name);
       if (present?.id !== queue.id) return undefined;
       if (present.state === "deleting") return present;
-      if (topology.bindingsOf(queue.name).length > 0) return topology.updateQueue(present, { state: "deleting" });
+      if (topology.bindingsOf(queue.name).length + topology.routed.to("queue", queue.name).length > 0)
+        return topology.updateQueue(present, { state: "deleting" });
       const removed = await topology.removeQueue(present);
       return removed === "conflict" ? removed : present;
     });
@@ -259,6 +261,7 @@ export class Queues {
     const { topology } = this.#context;
     try {
       const exchanges = autoDeleteExchanges(topology, topology.bindingsOf(queue.name));
+      exchanges.push(...autoDeleteSources(this.#context, topology.routed.to("queue", queue.name)));
       await Promise.all(exchanges.map((name) => this.#exchanges.bindingsRemoved(name)));
     } finally {
       const finished = this.#locked(queue.name, async () => {
@@ -476,6 +479,7 @@ export class QueueLifecycle {
     // As for most exclusive queues: the record is gone already, and every replica knows.
     if (bindings.length === 0 && topology.queue(queue.name) === undefined) return [];
     const exchanges = autoDeleteExchanges(topology, bindings);
+    exchanges.push(...(await removeRouted(this.#context, topology.routed.to("queue", queue.name))));
     await Promise.all(
       bindings.map((binding) =>
         retryConflicts(this.#context, async () => {

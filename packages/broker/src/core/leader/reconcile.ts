@@ -5,10 +5,11 @@
  * when all replicas were stopped), corrects every consumer's filters, and learns who is subscribed. Consumers without a record
  * are left to `cleanup.ts`: the record may still come.
  */
+
 import type { Queue } from "@amqp/topology";
 import { hasOpen } from "@amqp/topology";
 import { untilDone } from "../../util/background.ts";
-import { exchangeLock, leaderTask, queueLock, type ReplicaContext } from "../context.ts";
+import { leaderTask, queueLock, type ReplicaContext } from "../context.ts";
 import { type ConsumerState, isUnanswered } from "../jetstream.ts";
 import { ownConsumers } from "../namespace.ts";
 import type { Subscribed } from "../replicas/rpc.ts";
@@ -17,6 +18,7 @@ import type { Cleanup } from "./cleanup.ts";
 import type { Exchanges } from "./exchanges.ts";
 import type { QueueLifecycle } from "./queues.ts";
 import type { Repair } from "./repair.ts";
+import { removeRouted } from "./routed-bindings.ts";
 import type { SubscriptionRegistry } from "./subscriptions.ts";
 
 /** How many queues are reconciled at once. */
@@ -62,9 +64,10 @@ export async function reconcile(parts: ReconcileParts, starting: boolean): Promi
     }
     void reconcileLater(parts, queue, starting);
   });
+  const stale = [...context.topology.routed.all()].filter((binding) => !context.topology.isActive(binding));
+  for (const exchange of await removeRouted(context, stale)) unbound.add(exchange);
   for (const exchange of [...context.topology.exchanges()]) {
-    if (exchange.state === "deleting")
-      await context.mutex.run(exchangeLock(exchange.name), () => parts.exchanges.finishDeletion(exchange));
+    if (exchange.state === "deleting") await parts.exchanges.finishDeletion(exchange);
     else if (starting && !exchange.durable) await parts.exchanges.delete(exchange.name, { ifUnused: false });
     else if (unbound.has(exchange.name) || wasBound(context, exchange.name))
       await parts.exchanges.bindingsRemoved(exchange.name);

@@ -5,14 +5,16 @@
  * The `inspect` call crosses versions: a gateway that does not support it, or the requested kind, is reported as
  * missing.
  */
+
 import { hostname } from "node:os";
 import { hasOpen, type Queue } from "@amqp/topology";
-import { isFault, PREDECLARED, toName, toWord } from "@amqp/translator";
+import { isFault, toName, toWord } from "@amqp/translator";
 import { readConsumerState } from "../consumer-state.ts";
 import type { ReplicaContext } from "../context.ts";
 import type { ConsumerState } from "../jetstream.ts";
 import { ownConsumers } from "../namespace.ts";
 import type { Routing } from "../routing/routing.ts";
+import type { ExchangeBindingSpec } from "../specs.ts";
 import { intervalsOf, segmentsAbove } from "../stream-search.ts";
 import type { BindingSpec } from "../virtual-host.ts";
 import type { Clients } from "./clients.ts";
@@ -84,8 +86,7 @@ export class ReplicaInspector implements Inspector {
   exchanges(): readonly ExchangeReport[] {
     const reports: ExchangeReport[] = [];
     const { topology } = this.#context;
-    const predeclared = [...PREDECLARED.keys()].flatMap((name) => topology.exchange(toWord("exchange", name)) ?? []);
-    for (const exchange of new Set([...predeclared, ...topology.exchanges()])) {
+    for (const exchange of new Set([...topology.predeclared(), ...topology.exchanges()])) {
       const { state, name, kind, durable, autoDelete, internal, arguments: args, alternate } = exchange;
       if (state !== "ready") continue;
       const named = alternate === undefined ? undefined : toName(alternate);
@@ -115,8 +116,25 @@ export class ReplicaInspector implements Inspector {
         const { exchange, key, arguments: args } = binding;
         specs.push({ queue: toName(each.name), exchange: toName(exchange), key, arguments: args });
       }
+      for (const binding of topology.routed.to("queue", each.name)) {
+        const { source, key, arguments: args } = binding;
+        if (topology.isActive(binding))
+          specs.push({ queue: toName(each.name), exchange: toName(source), key, arguments: args });
+      }
     }
     return specs;
+  }
+
+  exchangeBindings(): readonly ExchangeBindingSpec[] {
+    const { topology } = this.#context;
+    return [...topology.routed.all()]
+      .filter((binding) => binding.destinationType === "exchange" && topology.isActive(binding))
+      .map(({ source, destination, key, arguments: args }) => ({
+        source: toName(source),
+        destination: toName(destination),
+        key,
+        arguments: args,
+      }));
   }
 
   async queues(options?: { readonly allowUncounted?: boolean }): Promise<Gathered<QueueReport>> {
@@ -210,7 +228,7 @@ export class ReplicaInspector implements Inspector {
     const word = toWord("exchange", exchange);
     if (exchange !== "" && topology.exchange(word)?.state !== "ready") return undefined;
     const route = this.#routing.toRoute(word, routingKey);
-    return isFault(route) ? [] : [...this.#routing.queuesFor(route)].map(toName);
+    return isFault(route) ? [] : this.#routing.queuesFor([route]).map(toName);
   }
 
   /** Answers another gateway. */

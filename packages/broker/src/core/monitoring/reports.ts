@@ -5,7 +5,7 @@
  */
 import type { AppliedPolicies, QueuePolicy } from "@amqp/topology";
 import type { TrafficCounts } from "../../traffic.ts";
-import type { BindingSpec, ExchangeSpec, QueueSpec } from "../specs.ts";
+import type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "../specs.ts";
 
 /** A consumer of a queue, on whichever gateway. */
 export interface ConsumerReport {
@@ -150,6 +150,8 @@ export interface Inspector {
   exchanges(): readonly ExchangeReport[];
   /** All bindings, or those of one queue, except the default exchange's. */
   bindings(queue?: string): readonly BindingSpec[];
+  /** The bindings between exchanges. */
+  exchangeBindings?(): readonly ExchangeBindingSpec[];
   /**
    * Numbers may be two seconds old, and `ready` may count messages that no binding holds any more. Rejects if a queue cannot be
    * counted; with `allowUncounted`, that queue's `ready` is NaN instead.

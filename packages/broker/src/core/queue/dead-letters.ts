@@ -58,12 +58,12 @@ export class DeadLetters {
       await this.#topology.sync();
       const routes = this.#routesOf(policy.exchange, keys);
       if (routes === undefined) return true;
-      const excluded = this.#circles(routes, letter.deaths);
+      const excluded = circles(letter.deaths);
       const { properties, format, body } = letter;
       const outcome = await new Promise<PublishOutcome>((resolve) => {
-        const sink = { published: (_: number, known: PublishOutcome) => resolve(known) };
-        const publish = { properties, format, body: [body], sink, tag: 0, isDeadLetter: true } as const;
-        this.#routing.publishToAll(routes, publish, excluded);
+        const sink = { publisher: queue, published: (_: number, known: PublishOutcome) => resolve(known) };
+        const publish = { properties, format, body: [body], sink, tag: 0, isDeadLetter: true, excluded } as const;
+        this.#routing.publishToAll(routes, publish);
       });
       if (outcome === "stored") return true;
       if (outcome === "denied")
@@ -83,18 +83,10 @@ export class DeadLetters {
     const [first, ...others] = routes;
     return first === undefined ? undefined : [first, ...others];
   }
+}
 
-  /** The queues of these routes where the message was before, if no client has rejected it since. */
-  #circles(routes: readonly Route[], deaths: readonly PastDeath[]): ReadonlySet<string> {
-    const found = new Set<string>();
-    for (const [place, { queue }] of deaths.entries()) {
-      // The latest death comes first.
-      if (deaths.slice(0, place + 1).some(({ reason }) => reason === "rejected")) break;
-      found.add(toWord("queue", queue));
-    }
-    const reached = routes.flatMap(({ exchange, routingKey, subject }) => [
-      ...this.#topology.queuesOf(exchange, routingKey, subject),
-    ]);
-    return new Set(reached.filter((queue) => found.has(queue)));
-  }
+/** The queues where the message was before, if no client has rejected it since. The latest death comes first. */
+function circles(deaths: readonly PastDeath[]): Set<string> {
+  const rejected = deaths.findIndex(({ reason }) => reason === "rejected");
+  return new Set((rejected < 0 ? deaths : deaths.slice(0, rejected)).map(({ queue }) => toWord("queue", queue)));
 }

@@ -8,7 +8,7 @@ import type { Owner } from "@amqp/topology";
 import type { Refusal } from "../../refusals.ts";
 import type { MessageFormat, Properties } from "../message.ts";
 import type { SettingsChange } from "../policies/changes.ts";
-import type { BindingSpec, ExchangeSpec, QueueSpec } from "../virtual-host.ts";
+import type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "../virtual-host.ts";
 
 /** Answers calls to this replica; what it throws reaches the caller as a {@link RemoteError}. */
 export type RpcHandler = (question: string, details: unknown) => Promise<unknown>;
@@ -98,6 +98,8 @@ export interface LeaderOperations {
     readonly bindings: readonly BindingSpec[];
   }): Promise<{ readonly done: number; readonly refusal?: Refusal }>;
   unbind(question: { readonly asker: Owner; readonly binding: BindingSpec }): Promise<Done>;
+  bindExchange(binding: ExchangeBindingSpec): Promise<Done>;
+  unbindExchange(binding: ExchangeBindingSpec): Promise<Done>;
   /** A replica subscribes to a queue for the first time, or exclusively. */
   consume(question: { readonly asker: Owner; readonly queue: string; readonly exclusive: boolean }): Promise<Done>;
   /** The replica's last subscription to that queue was cancelled. */

@@ -5,7 +5,7 @@
  * subjects, which `removable.ts` finds. The queue that keeps most is named in the log. Why nothing needed is removed:
  * docs/design-notes.md.
  */
-import { FilterIndex, intersects, PREDECLARED, toWord } from "@amqp/translator";
+import { FilterIndex, intersects } from "@amqp/translator";
 import type { ReplicaContext } from "../context.ts";
 import type { ConsumerState, StreamState, TrimmedStream } from "../jetstream.ts";
 import { recordFilter, recordsLike } from "../transaction.ts";
@@ -149,7 +149,7 @@ export class Compaction {
   async #subjects({ subjects, messages }: StreamState): Promise<ReadonlyMap<string, number>> {
     if (subjects > MAX_LISTED_SUBJECTS) {
       const { topology } = this.#context;
-      const predeclared = [...PREDECLARED.keys()].map((name) => toWord("exchange", name));
+      const predeclared = [...topology.predeclared()].map(({ name }) => name);
       const exchanges = ["_", "$txn", ...predeclared, ...[...topology.exchanges()].map(({ name }) => name)];
       return new Map(exchanges.map((name) => [`${topology.root}.${name}.>`, messages]));
     }

@@ -1,0 +1,82 @@
+/** Holds messages that cannot be routed yet, and the later messages of the same publisher. Other publishers do not wait. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { ELECTION_TIMEOUT } from "../jetstream.ts";
+
+/** Above this size, front ends stop reading from publishers. */
+const MAX_BACKLOG_BYTES: number = 32 * 1024 * 1024;
+const ENTRY_OVERHEAD_BYTES = 1_024;
+const RETRY_DELAY_MS = 100;
+
+/** The operation did nothing, and must be repeated when this promise resolves. */
+export type Wait = Promise<unknown>;
+
+export interface Waiting {
+  readonly bytes: number;
+  /** By `performance.now()`. */
+  readonly since: number;
+  attempt(): Wait | undefined;
+  /** Called instead of another attempt, if waits still fail after the time of an election. */
+  fail(error: unknown): void;
+}
+
+export class Backlog {
+  readonly #lines: Map<unknown, Waiting[]> = new Map();
+  readonly #writable: () => void;
+  #bytes = 0;
+
+  /** `writable` is called when {@link hasCapacity} becomes true. */
+  constructor(writable: () => void) {
+    this.#writable = writable;
+  }
+
+  get hasCapacity(): boolean {
+    return this.#bytes < MAX_BACKLOG_BYTES;
+  }
+
+  has(publisher: unknown): boolean {
+    return this.#lines.size > 0 && this.#lines.has(publisher);
+  }
+
+  /** `wait` is the result of the first attempt, unless the publisher has a backlog already. */
+  add(publisher: unknown, entry: Waiting, wait?: Wait): void {
+    this.#bytes += entry.bytes + ENTRY_OVERHEAD_BYTES;
+    const line = this.#lines.get(publisher);
+    if (line === undefined) void this.#drain(publisher, [entry], wait);
+    else line.push(entry);
+  }
+
+  /** Resolves when the messages that wait now have been routed. */
+  async routed(): Promise<void> {
+    const end = (publisher: unknown): Promise<unknown> =>
+      new Promise((done) => this.add(publisher, { bytes: 0, since: 0, attempt: () => void done(true), fail: done }));
+    await Promise.all([...this.#lines.keys()].map(end));
+  }
+
+  async #drain(publisher: unknown, line: Waiting[], first: Wait | undefined): Promise<void> {
+    this.#lines.set(publisher, line);
+    for (let wait = first; line.length > 0; ) {
+      let done = 0;
+      try {
+        await wait;
+      } catch (error) {
+        await sleep(RETRY_DELAY_MS, undefined, { ref: false });
+        const oldest = performance.now() - ELECTION_TIMEOUT;
+        while ((line[done]?.since ?? oldest) < oldest) line[done++]?.fail(error);
+      }
+      for (wait = undefined; done < line.length; done++) {
+        wait = line[done]?.attempt();
+        if (wait !== undefined) break;
+      }
+      this.#release(line.splice(0, done));
+      // Publishers that wait for room in the same queue take turns: one that made progress resumes last.
+      if (done > 0 && wait !== undefined) await undefined;
+    }
+    this.#lines.delete(publisher);
+  }
+
+  #release(entries: readonly Waiting[]): void {
+    const wasFull = !this.hasCapacity;
+    for (const { bytes } of entries) this.#bytes -= bytes + ENTRY_OVERHEAD_BYTES;
+    if (wasFull && this.hasCapacity) this.#writable();
+  }
+}

@@ -1,0 +1,104 @@
+/** Applies the walk to the cached topology, and remembers its results until the topology changes. */
+import type { Topology } from "@amqp/topology";
+import { implicitFilter, isFault, toName, toSubject } from "@amqp/translator";
+import type { MessageContent, PropertyCodec, RoutingFields } from "../message.ts";
+import type { Route } from "../virtual-host.ts";
+import { toMatcher } from "./matchers.ts";
+import { type ExchangeNode, walk } from "./walk.ts";
+
+const MAX_CACHED_SUBJECTS = 4_096;
+const NO_FIELDS: RoutingFields = { header: () => undefined, property: () => undefined };
+
+/** The routing keys of one message, on one exchange. */
+export type Routes = readonly [Route, ...Route[]];
+
+/** The queues that a message reaches. */
+export interface Reach {
+  readonly queues: readonly string[];
+  /** The one subject that reaches exactly these queues, if there is one. */
+  readonly subject: string | undefined;
+  /** Another message with the same route may reach other queues. */
+  readonly readsProperties: boolean;
+}
+
+export class ExchangeGraph {
+  readonly #topology: Topology;
+  readonly #codec: PropertyCodec;
+  readonly #nodes: Map<string, ExchangeNode & { readonly isPlain: boolean }> = new Map();
+  readonly #reaches: Map<string, Reach> = new Map();
+  readonly #queueSubjects: Map<string, string> = new Map();
+  #version = -1;
+
+  constructor(topology: Topology, codec: PropertyCodec) {
+    this.#topology = topology;
+    this.#codec = codec;
+  }
+
+  /** Whether NATS filters alone route the messages of this exchange. */
+  isPlain({ exchange, hasAlternate }: Route): boolean {
+    if (hasAlternate === true) return false;
+    if (this.#topology.routed.size === 0) return true;
+    this.#refresh();
+    return this.#nodeOf(exchange)?.isPlain !== false;
+  }
+
+  /** Without `content`, the message counts as having no properties. */
+  reach(routes: Routes, content?: MessageContent): Reach {
+    this.#refresh();
+    const [first] = routes;
+    const known = routes.length === 1 ? this.#reaches.get(first.subject) : undefined;
+    if (known !== undefined && !(known.readsProperties && content !== undefined)) return known;
+    let fields: RoutingFields | undefined;
+    const keys = routes.map(({ routingKey }) => routingKey);
+    const { queues, via } = walk(this.#nodeOf, first.exchange, keys, () => {
+      fields ??= (content && this.#codec.routingFields?.(content)) ?? NO_FIELDS;
+      return fields;
+    });
+    const subject = via === undefined ? undefined : this.#subjectOf(via, first.routingKey);
+    const reach = { queues: [...queues], subject, readsProperties: fields !== undefined };
+    if (routes.length === 1 && (fields === undefined || content === undefined)) {
+      if (this.#reaches.size >= MAX_CACHED_SUBJECTS) this.#reaches.clear();
+      this.#reaches.set(first.subject, reach);
+    }
+    return reach;
+  }
+
+  /** The subject that reaches only this queue. */
+  queueSubject(queue: string): string {
+    let subject = this.#queueSubjects.get(queue);
+    if (subject === undefined) {
+      subject = implicitFilter(toName(queue), this.#topology.root);
+      this.#queueSubjects.set(queue, subject);
+    }
+    return subject;
+  }
+
+  #refresh(): void {
+    if (this.#version === this.#topology.version) return;
+    this.#version = this.#topology.version;
+    for (const cache of [this.#nodes, this.#reaches, this.#queueSubjects]) cache.clear();
+  }
+
+  #subjectOf(exchange: string, key: string): string | undefined {
+    const subject = toSubject(toName(exchange), key, this.#topology.root);
+    return isFault(subject) ? undefined : subject;
+  }
+
+  readonly #nodeOf = (name: string): (ExchangeNode & { readonly isPlain: boolean }) | undefined => {
+    const known = this.#nodes.get(name);
+    if (known !== undefined) return known;
+    const topology = this.#topology;
+    const exchange = topology.exchange(name);
+    if (name !== "" && exchange?.state !== "ready") return undefined;
+    const bindings = topology.routed.from(name).filter((binding) => topology.isActive(binding));
+    bindings.sort((one, other) => one.id - other.id);
+    const node = {
+      isPlain: bindings.length === 0,
+      alternate: exchange?.alternate,
+      filtered: (key: string) => topology.queuesOf(name, key, this.#subjectOf(name, key) ?? ""),
+      routed: toMatcher(exchange?.kind ?? "direct", exchange?.arguments ?? "", bindings),
+    };
+    this.#nodes.set(name, node);
+    return node;
+  };
+}

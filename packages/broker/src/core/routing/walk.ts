@@ -1,0 +1,53 @@
+/** Follows bindings and alternate exchanges from an exchange to a set of queues. Each exchange is visited once. */
+import type { RoutingFields } from "../message.ts";
+import type { Matcher } from "./matchers.ts";
+
+export interface ExchangeNode {
+  /** Receives a message that none of this exchange's bindings matches. */
+  readonly alternate: string | undefined;
+  /** The queues whose NATS filters match the key. */
+  filtered(key: string): ReadonlySet<string>;
+  readonly routed: Matcher;
+}
+
+export interface Walked {
+  readonly queues: ReadonlySet<string>;
+  /** The exchange whose subject, with the first key, reaches exactly these queues. Undefined if the message needs copies. */
+  readonly via: string | undefined;
+}
+
+export function walk(
+  nodeOf: (exchange: string) => ExchangeNode | undefined,
+  start: string,
+  keys: readonly string[],
+  fields: () => RoutingFields,
+): Walked {
+  const queues = new Set<string>();
+  const exchanges = new Set([start]);
+  let via = start;
+  let needsCopies = false;
+  let hasFollowedBinding = false;
+  // The iteration includes the exchanges that are added during it.
+  for (const exchange of exchanges) {
+    const node = nodeOf(exchange);
+    if (node === undefined) continue;
+    const isIndirect: boolean = hasFollowedBinding;
+    let isMatched = false;
+    for (const [index, key] of keys.entries()) {
+      for (const queue of node.filtered(key)) {
+        isMatched = true;
+        needsCopies ||= isIndirect || (index > 0 && !queues.has(queue));
+        via = exchange;
+        queues.add(queue);
+      }
+      for (const { destinationType, destination } of node.routed(key, fields)) {
+        isMatched = true;
+        hasFollowedBinding = true;
+        needsCopies ||= destinationType === "queue";
+        (destinationType === "queue" ? queues : exchanges).add(destination);
+      }
+    }
+    if (!isMatched && node.alternate !== undefined) exchanges.add(node.alternate);
+  }
+  return { queues, via: needsCopies ? undefined : via };
+}
