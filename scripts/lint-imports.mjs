@@ -126,6 +126,7 @@ const broker = zone(
           "confirms",
           "coordinator",
           "errors",
+          "filters",
           "delivered",
           "transactions",
         ),

@@ -125,7 +125,10 @@ describe("where the users are those of NATS", () => {
   let port: number;
 
   beforeAll(async () => {
-    const { env } = await DocumentedBus.start();
+    const bus = await DocumentedBus.start();
+    const { env } = bus;
+    // Without this permission the consumer cannot commit.
+    bus.replace('"amqp.$txn.invoices.>", ', "");
     port = (await bootGateway({ env })).port;
     const channel = await (await login(port, app)).createChannel();
     await channel.assertQueue("invoices");
@@ -168,7 +171,10 @@ describe("where the users are those of NATS", () => {
       outcomes.push(await client.discharge(txn));
       client.destroy();
     }
-    expect(outcomes).toMatchObject([{ type: "accepted" }, { error: { description: /amqp\.\$txn\.>/ } }]);
+    expect(outcomes).toMatchObject([
+      { type: "accepted" },
+      { error: { description: expect.stringContaining("amqp.$txn.>") } },
+    ]);
   });
 
   it("a wrong password is refused", async () => {

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { type Connection, generate_uuid, type Message, types } from "rhea";
 import { describe, expect, it } from "vitest";
 import { exchangeName, openChannel, queueName, until } from "../clients/session.ts";
-import { connect10, openSender, send } from "./session.ts";
+import { connect10, openReceiver, openSender, send } from "./session.ts";
 
 interface Response {
   readonly status: number;
@@ -83,16 +83,43 @@ describe("management", () => {
     expect((await request("GET", `/bindings?src=${exchange}&dstq=${queue}&key=k`)).body).toEqual([]);
   });
 
-  it("gives a queue without a name one that is allowed, where a client made up another", async () => {
+  it("keeps the name that a client generates, so that the client can bind it again after a reconnect", async () => {
+    const connection = await connect10();
+    request = await openManagement(connection);
+    const name = `client.gen-${queueName()}`;
+    expect(await request("PUT", `/queues/${name}`, { exclusive: true, auto_delete: true })).toMatchObject({
+      status: 201,
+      body: { name },
+    });
+    expect(
+      (await request("POST", "/bindings", { source: "amq.direct", destination_queue: name, binding_key: name })).status,
+    ).toBe(204);
+    for (const address of [`/queues/${name}`, `/exchanges/amq.direct/${name}`])
+      await send(await openSender(connection, address), { body: "1" });
+    expect((await request("GET", `/queues/${name}`)).body).toMatchObject({ name, message_count: 2 });
+    const { texts } = await openReceiver(connection, `/queues/${name}`);
+    await expect.poll(() => texts).toEqual(["1", "1"]);
+  });
+
+  it("finds a generated queue that an earlier release stored with a dash", async () => {
     const connection = await connect10();
     request = await openManagement(connection);
     const made = `client.gen-${queueName()}`;
-    const { status, body } = await request("PUT", `/queues/${made}`, { exclusive: true, auto_delete: true });
-    const { name } = body as { readonly name: string };
-    expect([status, name]).toEqual([201, made.replace(".", "-")]);
-    const sender = await openSender(connection, `/queues/${name}`);
-    expect(await send(sender, { body: "1" })).toBe("accepted");
+    const name = made.replace(".", "-");
+    await request("PUT", `/queues/${name}`, { exclusive: true });
+    expect(await send(await openSender(connection, `/queues/${made}`), { body: "1" })).toBe("accepted");
     expect((await request("GET", `/queues/${made}`)).body).toMatchObject({ name, message_count: 1 });
+  });
+
+  it("tells whether a direct reply-to address still has its receiver", async () => {
+    const connection = await connect10();
+    request = await openManagement(connection);
+    const source = { dynamic: true, capabilities: ["rabbitmq:volatile-queue"] };
+    const { receiver } = await openReceiver(connection, { source, snd_settle_mode: 1 });
+    expect(await request("GET", receiver.source.address)).toMatchObject({ status: 200, body: { consumer_count: 1 } });
+    receiver.close();
+    await once(receiver, "receiver_close");
+    expect((await request("GET", receiver.source.address)).status).toBe(404);
   });
 
   it("serves AMQP 0-9-1 clients what it declared, and their queues to AMQP 1.0", async () => {

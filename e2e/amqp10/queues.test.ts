@@ -169,14 +169,6 @@ describe("an address", () => {
     await until(() => texts.length === 2);
     expect([...texts].sort()).toEqual(["from 0-9-1", "from 1.0"]);
     receiver.close();
-    await until(async () => (await send(sender, { to: address, body: "late" })) === "released");
-  });
-
-  it("that is dynamic is no topic", async () => {
-    const connection = await connect10();
-    const topic = { dynamic: true, capabilities: ["temporary-topic"] };
-    const refusal = { condition: "amqp:not-implemented" };
-    await expect(openSender(connection, { target: topic })).rejects.toMatchObject(refusal);
-    await expect(openReceiver(connection, { source: topic })).rejects.toMatchObject(refusal);
+    await until(async () => (await send(sender, { to: address, body: "late" })) === "rejected");
   });
 });

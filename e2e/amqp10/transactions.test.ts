@@ -103,19 +103,6 @@ describe("a transaction", () => {
     expect(await ready(to)).toBe(0);
   });
 
-  it("takes up to 1,000 messages", async () => {
-    const sender = await client.sender(to);
-    const sendAll = async (count: number): Promise<unknown> => {
-      const txn = await client.declare();
-      const sent = Array.from({ length: count }, (_, n) => client.send(sender, `${n}`, txn));
-      await Promise.all(sent);
-      return await client.discharge(txn);
-    };
-    expect(await sendAll(1_000)).toMatchObject({ type: "accepted" });
-    expect(await sendAll(1_001)).toMatchObject({ error: { condition: "amqp:transaction:rollback" } });
-    expect(await ready(to)).toBe(1_000);
-  });
-
   it("that is not declared is unknown", async () => {
     const unknown = { type: "rejected", error: { condition: "amqp:transaction:unknown-id" } };
     expect(await client.discharge(Buffer.from("none"))).toMatchObject(unknown);

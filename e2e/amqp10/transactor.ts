@@ -93,6 +93,11 @@ export class Transactor {
     return link;
   }
 
+  /** Uses a new coordinator link whose source lists these outcomes. */
+  async coordinateWith(outcomes: readonly string[]): Promise<void> {
+    this.#coordinator = await this.#attach("sender", { source: { outcomes }, target: { type: "coordinator" } });
+  }
+
   async declare(): Promise<Uint8Array> {
     const state = await this.#ask({ type: "declare" });
     if (state.type !== "declared") throw new Error(state.type);

@@ -1,6 +1,8 @@
 // RabbitMQ's HTTP API as tools use it: shapes, pages, errors, and operations. Two workers: one of them serves it for both.
+
 import { connect } from "amqplib";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { connectTo } from "../amqp10/rhea.ts";
 import { bootGateway } from "../harness/booted.ts";
 import { startGateway } from "../harness/gateway.ts";
 import { startNats } from "../harness/nats-server.ts";
@@ -35,7 +37,7 @@ describe("queues", () => {
       messages_ready: 2,
       messages_unacknowledged: 0,
       consumers: 0,
-      arguments: { "x-message-ttl": 60_000 },
+      arguments: { "x-queue-type": "classic", "x-message-ttl": 60_000 },
     });
     const peeked = await http.get(`${queue}/peek?count=5&truncate=2`);
     expect(peeked).toMatchObject([
@@ -222,4 +224,9 @@ it("tells at once that NATS is away, and what is known without it", async () => 
     });
   }
   expect(await client.get("exchanges/%2F/known")).toMatchObject({ name: "known" });
+});
+
+it("lists the container id of an AMQP 1.0 connection", async () => {
+  await connectTo(Number(new URL(amqpUrl).port), { container_id: "billing" });
+  await expect.poll(() => http.get("connections")).toContainEqual(expect.objectContaining({ container_id: "billing" }));
 });

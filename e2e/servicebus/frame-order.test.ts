@@ -232,3 +232,14 @@ it("the default rule is listed as an SQL filter", async () => {
   const { rules } = await call("listed/Subscriptions/s", "enumerate-rules", { skip: 0, top: 1 });
   expect(rules).toHaveProperty("0.value.0.1.value.0.value", ["1=1", 20]);
 });
+
+it("refuses a JMS selector instead of ignoring it", async () => {
+  const descriptor = { type: "ulong", value: 0x468c_0000_0004n } as const;
+  const link = await client.receiver(
+    await open(),
+    1,
+    false,
+    fields({ "jms-selector": { type: "described", descriptor, value: "a = 1" } }),
+  );
+  expect((await client.ended(link))?.description).toContain("a subscription with a SQL rule");
+});

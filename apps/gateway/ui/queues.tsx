@@ -50,7 +50,10 @@ const FIELDS =
 
 /** With the arguments that an imported policy gives it. */
 function features({ durable, exclusive, auto_delete: autoDelete, ...queue }: Queue): string {
-  const applied = named({ ...queue.arguments, ...queue.effective_policy_definition });
+  const declared = Object.entries(queue.arguments).filter(
+    ([name, value]) => name !== "x-queue-type" || value !== "classic",
+  );
+  const applied = named({ ...Object.fromEntries(declared), ...queue.effective_policy_definition });
   return [durable ? "" : "transient", exclusive ? "exclusive" : "", autoDelete ? "auto-delete" : "", applied]
     .filter(Boolean)
     .join(", ");

@@ -73,6 +73,7 @@ export {
   type MessageInput,
   type MessagePart,
   type MessagePatch,
+  peekProperties,
   type RUNS,
   withFooterLast,
 } from "./message.ts";

@@ -196,6 +196,18 @@ export function withFooterLast(octets: Uint8Array): Uint8Array {
   return octets;
 }
 
+/** Reads the properties from the start of a message, whose body may be cut off. Throws a CodecError for malformed sections. */
+export function peekProperties(octets: Uint8Array): Properties | undefined {
+  const reader = new Reader(octets, 0);
+  while (reader.position < reader.end) {
+    const name = readDescriptor(reader);
+    if (name === "properties") return readProperties(reader);
+    if (name === undefined || DESCRIBED[name].code > DESCRIBED.properties.code) break;
+    reader.skip();
+  }
+  return undefined;
+}
+
 function readMap(reader: Reader): Entries {
   return reader.map();
 }

@@ -11,6 +11,7 @@ import {
   Message,
   type MessageInput,
   type MessagePart,
+  peekProperties,
   typed,
   type Value,
 } from "../src/index.ts";
@@ -171,3 +172,14 @@ describe("Message", () => {
 function withoutNulls(patch: object): object {
   return Object.fromEntries(Object.entries(patch).map(([name, section]) => [name, section ?? undefined]));
 }
+
+test("peekProperties reads a message whose body is cut off after its descriptor", () => {
+  fc.assert(
+    fc.property(message, (input) => {
+      const whole = new Message(encodeMessage(input));
+      const head = whole.octets.subarray(0, whole.slice("header", "application-properties").length + 3);
+      expect(peekProperties(head)).toEqual(whole.properties);
+    }),
+    { seed: 1 },
+  );
+});

@@ -283,7 +283,11 @@ export class Engine {
     }
     const frame = this.#reader.next();
     if (frame === undefined) return false;
-    if (frame.performative === undefined) return true;
+    if (frame.performative === undefined) {
+      // AMQP 5.3.1
+      if (frame.type === "sasl") this.#fail(errorOf(ErrorCondition.FRAMING_ERROR, "an empty SASL frame"));
+      return true;
+    }
     if (this.#handshake.done) this.#receive(frame.performative, frame.channel, frame.payload);
     else this.#handshake.frame(frame.performative);
     return true;
@@ -291,7 +295,9 @@ export class Engine {
 
   #receive(frame: Performative, channel: number, payload: Uint8Array): void {
     if (this.peer === undefined) {
-      if (frame.type === "open") this.#peerOpened(frame);
+      if (frame.type === "open" && channel === 0) this.#peerOpened(frame);
+      else if (frame.type === "open")
+        this.#fail(errorOf(ErrorCondition.FRAMING_ERROR, `open on channel ${channel} instead of 0`));
       else this.#fail(errorOf(ErrorCondition.ILLEGAL_STATE, `${frame.type} where open is expected`));
       return;
     }

@@ -133,6 +133,16 @@ export class ReceiverEndpoint extends LinkEndpoint implements Receiver {
     this.#deliveryCount = advance(this.#deliveryCount, 1);
     if (aborted) return this.#aborted();
     const settled = transfer.settled ?? this.peer?.sndSettleMode === SenderSettleMode.SETTLED;
+    if (
+      !settled &&
+      transfer.rcvSettleMode === ReceiverSettleMode.SECOND &&
+      this.own.rcvSettleMode !== ReceiverSettleMode.SECOND
+    ) {
+      return this.#refused(
+        ErrorCondition.INVALID_FIELD,
+        "a transfer with rcv-settle-mode second on a link whose mode is first",
+      );
+    }
     const { length: size } = payload;
     if (!more && !this.#isOversized(size)) return new Incoming(this, id, tag, transfer, settled, size, payload);
     this.#unfinished = { id, tag, first: transfer, size: 0, message: new Assembly(), settled };
@@ -168,16 +178,20 @@ export class ReceiverEndpoint extends LinkEndpoint implements Receiver {
     if (this.#credit > 0) this.#tell();
   }
 
-  #continued(
-    unfinished: Unfinished,
-    { deliveryId, more, settled, aborted }: Transfer,
-    payload: Uint8Array,
-  ): IncomingDelivery | undefined {
+  #continued(unfinished: Unfinished, transfer: Transfer, payload: Uint8Array): IncomingDelivery | undefined {
+    const { deliveryId, more, settled, aborted } = transfer;
     const { id, tag, first } = unfinished;
     if (deliveryId !== undefined && deliveryId !== id) {
       return this.#refused(ErrorCondition.NOT_ALLOWED, `delivery ${deliveryId} before the end of ${id}`);
     }
     if (aborted) return this.#aborted();
+    const changed = changedField(unfinished, transfer);
+    if (changed !== undefined) {
+      return this.#refused(
+        ErrorCondition.INVALID_FIELD,
+        `the ${changed} differs from that of the delivery's first transfer`,
+      );
+    }
     if (!this.#keeps(unfinished, payload)) return undefined;
     unfinished.settled ||= settled === true;
     if (more) return undefined;
@@ -227,4 +241,13 @@ export class ReceiverEndpoint extends LinkEndpoint implements Receiver {
   #tell(): void {
     this.session.deferFlow(this);
   }
+}
+
+/** A continuation transfer may omit these fields, but not change them (AMQP 2.7.5, 4.4.1). */
+function changedField({ tag, first }: Unfinished, { deliveryTag, messageFormat, state }: Transfer): string | undefined {
+  if (deliveryTag !== undefined && Buffer.compare(deliveryTag, tag) !== 0) return "delivery-tag";
+  if (messageFormat !== undefined && messageFormat !== (first.messageFormat ?? 0)) return "message-format";
+  if (state?.type !== "transactional-state") return undefined;
+  const isSame = first.state?.type === "transactional-state" && Buffer.compare(first.state.txnId, state.txnId) === 0;
+  return isSame ? undefined : "transaction";
 }

@@ -1,7 +1,9 @@
 // What breaks a rule ends the smallest thing that it concerns, with the condition that the specification names for it.
+
 import { encodeFrame, type PerformativeInput } from "@amqp/codec10";
 import { describe, expect, test } from "vitest";
-import { ATTACH_RECEIVER, ATTACH_SENDER, BEGIN, type FrameInput, OPEN, Server } from "./wire.ts";
+import { Side } from "./pair.ts";
+import { ATTACH_RECEIVER, ATTACH_SENDER, BEGIN, type FrameInput, HEADER, OPEN, Server } from "./wire.ts";
 
 const transfer = (fields: object = {}): PerformativeInput => ({
   type: "transfer",
@@ -32,6 +34,24 @@ const ATTACHED = [BEGIN, ATTACH_SENDER, ATTACH_RECEIVER];
 
 const cases: readonly Case[] = [
   // links
+  ...Object.entries({
+    messageFormat: 1,
+    deliveryTag: Buffer.from("u"),
+    state: { type: "transactional-state", txnId: Buffer.from("x") },
+  }).map(
+    ([field, value]): Case => ({
+      does: `changes ${field} in mid-delivery`,
+      frames: [transfer({ more: true }), transfer({ [field]: value })],
+      ends: "detach",
+      condition: "amqp:invalid-field",
+    }),
+  ),
+  {
+    does: "asks for rcv-settle-mode second on a link whose mode is first",
+    frames: [transfer({ rcvSettleMode: 1 })],
+    ends: "detach",
+    condition: "amqp:invalid-field",
+  },
   {
     does: "sends a transfer without delivery-id",
     frames: [transfer({ deliveryId: undefined })],
@@ -204,4 +224,13 @@ describe("a peer that", () => {
     expect(server.all("close").length).toBe(ends === "close" ? 1 : 0);
     expect(server.all("end").length).toBe(ends === "detach" ? 0 : before.length === 0 ? 0 : 1);
   });
+});
+
+test.each([
+  ["an open on another channel than 0", [HEADER.amqp, encodeFrame(1, OPEN)]],
+  ["an empty SASL frame", [HEADER.sasl, Buffer.from("0000000802010000", "hex")]],
+])("%s is a framing error", (_, pieces) => {
+  const server = new Side({ server: { mechanisms: ["PLAIN"], saslOptional: true } });
+  server.feed(Buffer.concat(pieces));
+  expect(server.last("close").error?.condition).toBe("amqp:connection:framing-error");
 });

@@ -198,6 +198,8 @@ function configure(options: EmbeddedOptions, port: number): string {
     // The gateway watches the disk. The default is a part of the free space at the start, which a stored backlog can exceed.
     `  max_file_store: ${Math.min(blocks * bsize * DISK_GROWTH_FACTOR, Number.MAX_SAFE_INTEGER)}`,
     `  sync_interval: "${syncInterval(options)}"`,
+    // A transaction is one atomic batch: this fits 10,000 messages and as many acknowledgements.
+    "  limits { batch { max_msgs: 20000 } }",
     "}",
     "",
   ];

@@ -4,6 +4,7 @@
 //
 // Each step may be repeated, and another replica may take the same steps at the same time: the topology leader decides. The
 // link subscribes before the queue is bound, so that a replica which dies in between leaves no queue that collects messages.
+
 import {
   type Entries,
   ErrorCondition,
@@ -31,6 +32,7 @@ import type {
 } from "../core/virtual-host.ts";
 import { isRefusal, type Refusal } from "../refusals.ts";
 import { Consumer } from "./consumer.ts";
+import { DYNAMIC } from "./dynamic-nodes.ts";
 import { toError } from "./errors.ts";
 import { readFilters, toAccepts, toFilters } from "./filters.ts";
 import type { LinkConnection, OutgoingLink } from "./link-connection.ts";
@@ -142,12 +144,7 @@ class SubscriptionLink implements OutgoingLink, Subscriber {
     this.#link = link;
     this.#connection = connection;
     this.#plan = plan;
-    this.#consumer = new Consumer(
-      link,
-      connection,
-      () => this.#queue,
-      () => undefined,
-    );
+    this.#consumer = new Consumer(link, connection, () => this.#queue);
   }
 
   /** Makes what is missing. "again": somebody else has changed the subscription meanwhile. */
@@ -307,13 +304,15 @@ class SubscriptionLink implements OutgoingLink, Subscriber {
   /** A link that is closed gives up its subscription: a durable one is deleted, unless it is shared with others. */
   async #leave(isClosed: boolean): Promise<void> {
     const { virtualHost, client } = this.#connection;
+    let error: ErrorInput | undefined;
     try {
       await this.#left;
       if (this.#isPrivate || (isClosed && this.#plan.subscription.isDurable)) {
-        await virtualHost.deleteQueue(client, this.#queue, { ifUnused: true, ifEmpty: false });
+        const deleted = await virtualHost.deleteQueue(client, this.#queue, { ifUnused: true, ifEmpty: false });
+        if (isRefusal(deleted)) error = toInUse(deleted);
       }
     } finally {
-      this.#link.detach(undefined, isClosed);
+      this.#link.detach(error, isClosed);
     }
   }
 }
@@ -390,6 +389,7 @@ function toSource(subscription: Subscription, source: Source | undefined, filter
     outcomes: OUTCOMES,
     capabilities: capabilitiesOf(subscription),
     ...(filter.length > 0 && { filter }),
+    ...(source?.dynamic && DYNAMIC),
   };
 }
 

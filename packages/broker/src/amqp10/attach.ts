@@ -1,23 +1,19 @@
 // Answers an attach: finds the node that a terminus names, and makes the link's end there (AMQP 2.6.3, 3.5).
-// The answer says what the terminus is, not what was asked for: no filters are taken, and no state is kept when a link ends.
+// The answer says what the terminus is, not what was asked for: it lists only the filters that apply.
 // What is not there, or may not be had, is refused by an attach without a terminus and a detach that says why.
-import {
-  ErrorCondition,
-  type FieldsOf,
-  fields,
-  type Source,
-  StdDistMode,
-  TerminusExpiryPolicy,
-  toDescribed,
-} from "@amqp/codec10";
+
+import { ErrorCondition, type FieldsOf, type Source, StdDistMode, TerminusExpiryPolicy } from "@amqp/codec10";
 import { type ErrorInput, errorOf, type Receiver, type Sender } from "@amqp/engine10";
-import { type Address, isAddress, parseAddress } from "../message/addresses.ts";
+import { REPLY_TO } from "../core/virtual-host.ts";
+import { type Address, isAddress, parseAddress, queueNamed } from "../message/addresses.ts";
 import { isRefusal, type Refusal, refuse } from "../refusals.ts";
 import { attachSubscription, recoverSubscription } from "./attach-subscription.ts";
 import { BrowsingLink } from "./browsing-link.ts";
 import { Consumer } from "./consumer.ts";
 import { Coordinator } from "./coordinator.ts";
+import { DYNAMIC, declareDynamic } from "./dynamic-nodes.ts";
 import { toError } from "./errors.ts";
+import { type Filters, hasSelector, readFilters, toAccepts } from "./filters.ts";
 import type { LinkConnection } from "./link-connection.ts";
 import { Requests, Responses } from "./management.ts";
 import { Publisher } from "./publisher.ts";
@@ -30,16 +26,13 @@ type Node = Exclude<NodeAddress, { readonly type: "name" }>;
 /** What a receiver may answer a delivery with. */
 const OUTCOMES = ["amqp:accepted:list", "amqp:rejected:list", "amqp:released:list", "amqp:modified:list"];
 
-/** A dynamic node goes with the link that made it (AMQP 3.5.10). */
-const DYNAMIC = {
-  dynamic: true,
-  dynamicNodeProperties: fields({ "lifetime-policy": toDescribed({ type: "delete-on-close" }) }),
-};
+/** The capability by which RabbitMQ's clients ask for direct reply-to. */
+const VOLATILE_QUEUE = "rabbitmq:volatile-queue";
 
-/** What JMS calls a temporary topic. Each of its consumers would have a part of the messages. */
-const NO_TOPIC = errorOf(
+/** A queue's consumers share one position in the stream, so none of them can skip a message and leave it for the others. */
+const SELECTOR_ON_QUEUE = errorOf(
   ErrorCondition.NOT_IMPLEMENTED,
-  "temporary topics are not implemented; declare a topic exchange, or use a temporary queue",
+  "a consumer of a queue cannot have a message selector; subscribe to a topic with the selector, or use a queue for each kind of message",
 );
 
 /** Answers an attach, after the topology was asked. */
@@ -62,9 +55,9 @@ async function attachPublisher(link: Receiver, connection: LinkConnection): Prom
     return undefined;
   }
   if (target === undefined) return errorOf(ErrorCondition.INVALID_FIELD, "an attach without a target");
-  const queue = target.dynamic ? await declareDynamic(connection, target.capabilities) : undefined;
-  if (typeof queue === "object") return queue;
-  const named = queue ?? target.address;
+  const made = target.dynamic ? await declareDynamic(link, connection, target.capabilities) : undefined;
+  if (typeof made === "object") return made;
+  const named = made ?? target.address;
   let node: Node | undefined;
   if (named !== undefined) {
     const address = parseAddress(named);
@@ -74,11 +67,11 @@ async function attachPublisher(link: Receiver, connection: LinkConnection): Prom
     if (isRefusal(found)) return found;
     node = found;
   }
-  const publisher = new Publisher(link, connection, node, ending(queue, connection));
+  const publisher = new Publisher(link, connection, node);
   link.context = publisher;
   const answer = { address: named, expiryPolicy: TerminusExpiryPolicy.LINK_DETACH, capabilities: target.capabilities };
   link.accept({
-    target: { type: "target", ...answer, ...(queue !== undefined && DYNAMIC) },
+    target: { type: "target", ...answer, ...(made !== undefined && DYNAMIC) },
     maxMessageSize: BigInt(connection.messageSize),
   });
   if (link.detached) publisher.detached();
@@ -90,7 +83,12 @@ async function attachPublisher(link: Receiver, connection: LinkConnection): Prom
 async function attachConsumer(link: Sender, connection: LinkConnection): Promise<Refused> {
   const source = link.peer?.source;
   if (source === undefined) return recoverSubscription(link, connection);
-  const made = source.dynamic ? await declareDynamic(connection, source.capabilities) : undefined;
+  const filters = readFilters(source.filter, "queue");
+  if ("condition" in filters) return filters;
+  if (source.dynamic && link.presettled && source.capabilities?.includes(VOLATILE_QUEUE)) {
+    return hasSelector(source.filter) ? SELECTOR_ON_QUEUE : attachReplies(link, connection, source);
+  }
+  const made = source.dynamic ? await declareDynamic(link, connection, source.capabilities) : undefined;
   if (typeof made === "object") return made;
   const address = parseAddress(made ?? source.address ?? "");
   if (!isAddress(address)) return address;
@@ -100,11 +98,20 @@ async function attachConsumer(link: Sender, connection: LinkConnection): Promise
     address.type === "exchange" ? [address.key, { ...address, key: undefined }] : [undefined, address];
   const node = connection.quota.forConsumer() ?? (await find(sought, connection, source.capabilities));
   if (isRefusal(node)) return node;
-  if (node.type === "exchange") return await attachSubscription(link, connection, source, node.exchange, key);
-  if (source.distributionMode === StdDistMode.COPY && made === undefined) {
-    return await attachBrowser(link, connection, source, node.queue);
+  if (node.type === "exchange") {
+    return await attachSubscription(
+      link,
+      connection,
+      { ...source, address: made ?? source.address },
+      node.exchange,
+      key,
+    );
   }
-  const consumer = new Consumer(link, connection, () => node.queue, ending(made, connection));
+  if (source.distributionMode === StdDistMode.COPY && made === undefined) {
+    return await attachBrowser(link, connection, source, node.queue, filters);
+  }
+  if (hasSelector(source.filter)) return SELECTOR_ON_QUEUE;
+  const consumer = new Consumer(link, connection, () => node.queue);
   const credits = [connection.socketCredit, consumer.credit];
   const options = { acknowledge: !link.presettled, exclusive: false, credits };
   const subscription = await connection.virtualHost.subscribe(connection.client, node.queue, consumer, options);
@@ -115,18 +122,37 @@ async function attachConsumer(link: Sender, connection: LinkConnection): Promise
   return undefined;
 }
 
+/** Direct reply-to: replies are not stored, so those that the client cannot take at once are dropped. */
+function attachReplies(link: Sender, connection: LinkConnection, source: Source): Refused {
+  const refusal = connection.quota.forConsumer();
+  if (refusal !== undefined) return refusal;
+  const consumer = new Consumer(link, connection, () => REPLY_TO);
+  const replies = connection.virtualHost.openReplies({
+    deliver: (delivery) => {
+      if (link.credit > 0 && !connection.isCongested) consumer.deliver(delivery);
+    },
+    cancelled: () => undefined,
+  });
+  link.context = consumer;
+  link.accept({ source: { ...answerOf(source, `/queues/${replies.address}`), ...DYNAMIC } });
+  consumer.start({ cancel: async () => replies.close(), fetch: async () => 0 });
+  return undefined;
+}
+
 /** The client wants to see what is in a queue. */
 async function attachBrowser(
   link: Sender,
   connection: LinkConnection,
   source: Source,
   queue: string,
+  filters: Filters,
 ): Promise<Refused> {
   const browser = await connection.virtualHost.browse(connection.client, queue);
   if (isRefusal(browser)) return browser;
-  const browsing = new BrowsingLink(link, connection, browser);
+  const browsing = new BrowsingLink(link, connection, browser, toAccepts(filters, connection.clientMark));
+  const filter = filters.taken.length > 0 ? filters.taken : undefined;
   link.context = browsing;
-  link.accept({ source: { ...answerOf(source, undefined), distributionMode: StdDistMode.COPY } });
+  link.accept({ source: { ...answerOf(source, undefined), distributionMode: StdDistMode.COPY, filter } });
   browsing.start();
   return undefined;
 }
@@ -176,35 +202,10 @@ function look(address: NodeAddress, { virtualHost }: LinkConnection, isTopic: bo
     const route = virtualHost.route(address.exchange, address.key ?? "");
     return isRefusal(route) ? route : address;
   }
-  const name = address.type === "queue" ? address.queue : address.name;
+  const name = address.type === "queue" ? queueNamed(virtualHost, address.queue) : address.name;
   const route = virtualHost.route("", name);
   if (isRefusal(route)) return route;
   const isExchange = address.type === "name" && !isRefusal(virtualHost.route(name, ""));
   if (virtualHost.routable(route) && !(isTopic && isExchange)) return { type: "queue", queue: name };
   return isExchange ? { type: "exchange", exchange: name, key: undefined } : refuse("no-queue", { queue: name });
-}
-
-/** A queue of the client's own for a dynamic terminus. Its bare name is its address: as a reply-to it works in AMQP 0-9-1 too. */
-async function declareDynamic(
-  { virtualHost, client, quota }: LinkConnection,
-  capabilities: readonly string[] = [],
-): Promise<Refusal | ErrorInput | string> {
-  if (capabilities.includes("temporary-topic")) return NO_TOPIC;
-  const refusal = quota.forQueue("");
-  if (refusal !== undefined) return refusal;
-  const kind = { durable: false, exclusive: true, autoDelete: false, type: "classic", arguments: "" } as const;
-  const declared = await virtualHost.declareQueue(client, { name: "", ...kind });
-  if (isRefusal(declared)) return declared;
-  quota.declared(declared.name);
-  return declared.name;
-}
-
-/** What a link does at its end: a dynamic node goes with it. */
-function ending(queue: string | undefined, connection: LinkConnection): () => void {
-  if (queue === undefined) return () => undefined;
-  return () => {
-    const { virtualHost, client, quota } = connection;
-    quota.deleted(queue);
-    connection.finish(virtualHost.deleteQueue(client, queue, { ifUnused: false, ifEmpty: false }));
-  };
 }

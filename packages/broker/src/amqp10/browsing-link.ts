@@ -3,7 +3,7 @@
 import { type DetachEvent, errorOf, type OutcomeEvent, type Sender } from "@amqp/engine10";
 import type { Delivery } from "../core/message.ts";
 import type { Browser } from "../core/virtual-host.ts";
-import { DeliveryEncoder } from "./delivered.ts";
+import { DeliveryEncoder, detachIfOversized } from "./delivered.ts";
 import { toError } from "./errors.ts";
 import type { LinkConnection, OutgoingLink } from "./link-connection.ts";
 
@@ -16,11 +16,19 @@ export class BrowsingLink implements OutgoingLink {
   readonly #encoder: DeliveryEncoder = new DeliveryEncoder();
   readonly #connection: LinkConnection;
   readonly #browser: Browser;
+  /** The link's selector. */
+  readonly #accepts: ((message: Delivery) => boolean) | undefined;
   #isOver: boolean = false;
   #changed: () => void = () => undefined;
   #sent = 0;
 
-  constructor(link: Sender, connection: LinkConnection, browser: Browser) {
+  constructor(
+    link: Sender,
+    connection: LinkConnection,
+    browser: Browser,
+    accepts: ((message: Delivery) => boolean) | undefined,
+  ) {
+    this.#accepts = accepts;
     this.#link = link;
     this.#connection = connection;
     this.#browser = browser;
@@ -55,8 +63,8 @@ export class BrowsingLink implements OutgoingLink {
     let unsent: readonly Delivery[] = [];
     while (!this.#isOver) {
       const { credit, draining } = this.#link;
-      const wanted = Math.min(credit, batch);
-      if (wanted === 0) {
+      const wanted = this.#readSize(batch);
+      if (credit === 0) {
         await this.#change();
         continue;
       }
@@ -66,8 +74,9 @@ export class BrowsingLink implements OutgoingLink {
         this.#link.detach(errorOf("amqp:resource-deleted", "the queue was deleted; attach again when it is declared"));
         return;
       }
-      const isAll = unsent.length === 0 && found.length < wanted;
+      const isAtEnd = unsent.length === 0 && found.length < wanted;
       unsent = found.slice(this.#send(found));
+      const isAll = isAtEnd && unsent.length === 0;
       const largest = Math.max(1, ...found.map(({ body }) => body.length));
       batch = Math.max(1, Math.min(BATCH, Math.floor(OCTETS / largest)));
       if (isAll && draining) this.#link.drained();
@@ -77,12 +86,20 @@ export class BrowsingLink implements OutgoingLink {
     }
   }
 
-  /** Returns how many were sent: the client may have taken back its credit. */
+  /** Messages that a selector skips take no credit. */
+  #readSize(batch: number): number {
+    return this.#accepts === undefined ? Math.min(this.#link.credit, batch) : batch;
+  }
+
+  /** Returns how many were sent or skipped: the client may have taken back its credit. */
   #send(deliveries: readonly Delivery[]): number {
     for (const [place, delivery] of deliveries.entries()) {
+      if (this.#accepts?.(delivery) === false) continue;
+      const message = this.#encoder.encode(delivery);
+      if (detachIfOversized(this.#link, message)) return place;
       const tag = Buffer.allocUnsafe(4);
       tag.writeUInt32BE(this.#sent++ >>> 0);
-      if (this.#link.send(tag, this.#encoder.encode(delivery)) === undefined) return place;
+      if (this.#link.send(tag, message) === undefined) return place;
     }
     return deliveries.length;
   }

@@ -1,7 +1,9 @@
 // What a client has sent on a link and JetStream has not confirmed yet. Each message is settled when it is stored, and only then
 // the client gets credit for another one.
+
 import type { ErrorInput, IncomingDelivery, Receiver, StateInput } from "@amqp/engine10";
 import type { PublishOutcome, PublishSink } from "../core/jetstream.ts";
+import { mayReject } from "./errors.ts";
 import type { LinkConnection } from "./link-connection.ts";
 import { inTransaction } from "./transactions.ts";
 
@@ -55,9 +57,9 @@ export class Confirms implements PublishSink {
   }
 
   /** A client that wants no outcome learns by the end of the link that a message was not stored. */
-  reject(delivery: IncomingDelivery, error: ErrorInput): void {
+  reject(delivery: IncomingDelivery, error: ErrorInput, endsLink: boolean = false): void {
     this.#failTransaction(delivery, error.description ?? error.condition);
-    if (delivery.settled) this.#link.detach(error);
+    if (endsLink || !mayReject(delivery)) this.#link.detach(error);
     else this.settle(delivery, { type: "rejected", error });
   }
 

@@ -6,9 +6,10 @@
 import { createHash } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { fields, type Open, SaslCode, type Value } from "@amqp/codec10";
-import { type CloseEvent, Engine, type Event, type SaslInitEvent } from "@amqp/engine10";
+import { type CloseEvent, Engine, type ErrorInput, type Event, type Link, type SaslInitEvent } from "@amqp/engine10";
 import type { Credentials } from "../auth/authenticator.ts";
 import type { Credit } from "../core/credit.ts";
+import { BATCH_MAX } from "../core/jetstream.ts";
 import type { Client, VirtualHost } from "../core/virtual-host.ts";
 import { toRefusal } from "../nats-limits.ts";
 import { type Refusal, refuse } from "../refusals.ts";
@@ -25,8 +26,16 @@ import { describing } from "./description.ts";
 import { ofLink, toError } from "./errors.ts";
 import { KeptSubscriptions } from "./kept-subscriptions.ts";
 import type { IncomingLink, LinkConnection, OutgoingLink, ResponseLink } from "./link-connection.ts";
+import { modifiedProperties } from "./modified.ts";
 import type { ConnectionNodes, Nodes } from "./nodes.ts";
 import { Output, type OutputOwner } from "./output.ts";
+import {
+  CONTAINER_IN_USE,
+  CONTAINER_TAKEN,
+  DETECTION_POLICY,
+  SOLE_CONNECTION,
+  yieldsContainer,
+} from "./sole-connection.ts";
 import { Transactions } from "./transactions.ts";
 
 const LOGIN_UNAVAILABLE = "the credentials cannot be checked now";
@@ -38,10 +47,10 @@ const SETTLING = 2_000;
 const ANONYMOUS = { mechanism: "ANONYMOUS", user: "guest", password: "" } as const;
 /**
  * The RabbitMQ whose addresses and management are served here: its AMQP 1.0 clients go on with no broker whose version is
- * less than 4.0. The version of this software stands beside it.
+ * less than 4.0, and use direct reply-to from 4.2. The version of this software stands beside it.
  */
-const RABBITMQ_VERSION = "4.0.0";
-const CAPABILITIES = ["ANONYMOUS-RELAY", "LINK_PAIR_V1_0", "SHARED-SUBS"];
+const RABBITMQ_VERSION = "4.2.0";
+const CAPABILITIES = ["ANONYMOUS-RELAY", "LINK_PAIR_V1_0", "SHARED-SUBS", SOLE_CONNECTION];
 
 export class Connection implements ProtocolConnection, LoginOwner, LinkConnection, OutputOwner {
   readonly quota: Quota;
@@ -66,6 +75,8 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
   #opened: { readonly virtualHost: VirtualHost; readonly client: Client } | undefined;
   /** What the ends of links have yet to finish. */
   readonly #finishing: Set<Promise<unknown>> = new Set<Promise<unknown>>();
+  readonly #cleanUps: Map<Link, () => Promise<void>> = new Map<Link, () => Promise<void>>();
+  #releaseContainer: (() => void) | undefined;
   #isLoggedIn: boolean = false;
   #isClosed: boolean = false;
   /** Nothing leaves before the close. */
@@ -84,9 +95,14 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     this.traffic = services.countTraffic("amqp10");
     this.quota = new Quota(limits, () => this.virtualHost, this.traffic);
     this.transactions = new Transactions(
-      (...work) => this.virtualHost.commit(...work),
+      (messages, steps) =>
+        this.virtualHost.commit(
+          messages,
+          steps.map((step) => ({ ...step, properties: modifiedProperties(step.delivery, step.state, this) })),
+        ),
       limits.transactionTimeout,
       () => services.log.warn(this.#fields(), "a transaction was idle for too long, and rolled back"),
+      BATCH_MAX,
     );
     const isAnonymous = authenticator.acceptsAnonymous === true;
     this.#nodes = nodes?.open({
@@ -167,7 +183,14 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     if (this.#engine.closed) return;
     this.#services.refused(refusal.name);
     this.#opened?.client.refused(refusal);
-    this.#engine.close(toError(refusal));
+    this.#close(toError(refusal));
+  }
+
+  #close(error: ErrorInput): void {
+    // A close needs an open before it. This property makes the client wait for the error instead of reporting success.
+    if (this.#engine.peer !== undefined)
+      this.#engine.open({ properties: fields({ "amqp:connection-establishment-failed": true }) });
+    this.#engine.close(error);
     this.#handleEvents();
   }
 
@@ -245,6 +268,10 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     return this.#output.credit;
   }
 
+  get isCongested(): boolean {
+    return this.#output.congested;
+  }
+
   get messageSize(): number {
     return Math.min(this.#services.limits.messageSize, this.virtualHost.maxMessageSize);
   }
@@ -268,6 +295,11 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
   finish(work: Promise<unknown>): void {
     const finished = work.catch((error: unknown) => this.broke(error)).finally(() => this.#finishing.delete(finished));
     this.#finishing.add(finished);
+  }
+
+  onDetach(link: Link, cleanUp: () => Promise<void>): void {
+    if (link.detached) this.finish(cleanUp());
+    else this.#cleanUps.set(link, cleanUp);
   }
 
   failTransaction(txnId: Uint8Array, reason: string): void {
@@ -330,6 +362,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
         // Nobody else tells of it.
         if (event.by === "engine" && event.error !== undefined) this.refused(ofLink(event.error));
         (event.link.context as IncomingLink | OutgoingLink | undefined)?.detached(event);
+        this.#cleanUpAfter(event.link);
         return;
       case "close":
         this.#over(event);
@@ -344,6 +377,12 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
         return;
       default: // what is said to a side that asks for links
     }
+  }
+
+  #cleanUpAfter(link: Link): void {
+    const cleanUp = this.#cleanUps.get(link);
+    this.#cleanUps.delete(link);
+    if (cleanUp !== undefined) this.finish(cleanUp());
   }
 
   async #authenticate({ mechanism, response }: SaslInitEvent): Promise<void> {
@@ -370,7 +409,8 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     }
   }
 
-  async #open({ containerId, hostname = "" }: Open): Promise<void> {
+  async #open(open: Open): Promise<void> {
+    const { containerId, hostname = "", desiredCapabilities } = open;
     this.#container = containerId;
     // Without SASL nobody has logged in yet.
     if (!this.#isLoggedIn && (await this.#logIn(ANONYMOUS)) !== undefined) {
@@ -386,6 +426,9 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
       this.fail(refusal);
       return;
     }
+    const isSole = desiredCapabilities?.includes(SOLE_CONNECTION) === true;
+    if (isSole) await this.#claimContainer(open);
+    if (this.#engine.closed) return;
     this.#handshake.cancel();
     const { virtualHost } = this.#login;
     const opened = { vhost, user: this.user, peer: this.#transport.remote };
@@ -396,12 +439,22 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     const platform = `Node.js ${process.versions.node}`;
     const properties = { product: "amqp", version: RABBITMQ_VERSION, "product-version": version, platform };
     this.#engine.open({
-      properties: fields({ ...properties, cluster_name: clusterName }),
+      properties: [...fields({ ...properties, cluster_name: clusterName }), ...(isSole ? DETECTION_POLICY : [])],
       offeredCapabilities: CAPABILITIES,
     });
     this.#services.log.info(this.#fields(), "connection opened");
     this.#tick();
     this.#handleEvents();
+  }
+
+  /** Closes the connection if another one has its container-id. */
+  async #claimContainer(open: Open): Promise<void> {
+    const { virtualHost } = this.#login;
+    if (virtualHost.claimName === undefined) return;
+    const evict = yieldsContainer(open) ? (): void => this.#close(CONTAINER_TAKEN) : undefined;
+    this.#releaseContainer = await virtualHost.claimName(open.containerId, evict);
+    if (this.#releaseContainer === undefined) this.#close(CONTAINER_IN_USE);
+    else if (this.#engine.closed) this.#releaseContainer();
   }
 
   /** Keeps it alive, and ends it where the client is silent. Runs after the sockets were read. */
@@ -436,6 +489,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
   async #release(): Promise<void> {
     this.#handshake.cancel();
     clearTimeout(this.#ticker);
+    this.#releaseContainer?.();
     this.#nodes?.closed();
     await Promise.all(this.#finishing);
     try {

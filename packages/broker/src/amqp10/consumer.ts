@@ -1,13 +1,15 @@
 // A link on which a client receives from a queue. The client's credit is the subscription's, so that many links, and
 // consumers of AMQP 0-9-1 beside them, share the queue fairly.
+
 import { ACCEPTED, type DeliveryState } from "@amqp/codec10";
 import { type DetachEvent, errorOf, type OutcomeEvent, type Sender } from "@amqp/engine10";
 import { Credit } from "../core/credit.ts";
 import type { Delivery, Outcome } from "../core/message.ts";
 import type { Subscriber, Subscription } from "../core/virtual-host.ts";
-import { DeliveryEncoder } from "./delivered.ts";
+import { DeliveryEncoder, detachIfOversized, sizeLimitOf } from "./delivered.ts";
 import { toError } from "./errors.ts";
 import type { LinkConnection, OutgoingLink } from "./link-connection.ts";
+import { modifiedProperties } from "./modified.ts";
 
 /** Messages that are fetched at once for a link that is drained. */
 const BATCH = 100;
@@ -28,12 +30,10 @@ export class Consumer implements OutgoingLink, Subscriber {
   #delivered = 0;
 
   readonly #queue: () => string;
-  readonly #ended: () => void;
 
-  /** `queue` is the name of its queue; `ended` is called when the link has. */
-  constructor(link: Sender, connection: LinkConnection, queue: () => string, ended: () => void) {
+  /** `queue` is the name of its queue. */
+  constructor(link: Sender, connection: LinkConnection, queue: () => string) {
     this.#queue = queue;
-    this.#ended = ended;
     this.#link = link;
     this.#connection = connection;
   }
@@ -59,7 +59,8 @@ export class Consumer implements OutgoingLink, Subscriber {
 
   /** Subscriber. */
   mayDelay({ properties, body }: Pick<Delivery, "properties" | "body">): boolean {
-    return !this.#link.fitsWindow(body.length + properties.length * PROPERTIES_GROWTH_FACTOR + ANNOTATIONS_MAX_BYTES);
+    const bytes = body.length + properties.length * PROPERTIES_GROWTH_FACTOR + ANNOTATIONS_MAX_BYTES;
+    return this.#link.detached || !this.#link.fitsWindow(bytes) || bytes > sizeLimitOf(this.#link);
   }
 
   /** Subscriber. */
@@ -68,7 +69,8 @@ export class Consumer implements OutgoingLink, Subscriber {
     tag.writeUInt32BE(this.#delivered++ >>> 0);
     const options =
       this.#link.presettled && delivery.isPending ? { onWritten: () => this.#complete(delivery) } : undefined;
-    if (this.#link.send(tag, this.#encoder.encode(delivery), delivery, options) === undefined) {
+    const message = this.#encoder.encode(delivery);
+    if (detachIfOversized(this.#link, message) || this.#link.send(tag, message, delivery, options) === undefined) {
       delivery.settle("release");
       return;
     }
@@ -104,7 +106,7 @@ export class Consumer implements OutgoingLink, Subscriber {
     if (outcome === "complete") this.#connection.traffic.acknowledged += deliveries.length;
     for (const delivery of deliveries) {
       const held = delivery.context as Delivery;
-      held.settle(outcome);
+      held.settle(outcome, modifiedProperties(held, state, this.#connection));
       if (outcome === "complete") this.#connection.acknowledged(held.body);
       if (!settled) delivery.settle(state);
     }
@@ -118,7 +120,6 @@ export class Consumer implements OutgoingLink, Subscriber {
     const outcome = by === "transport" ? "requeue" : "release";
     for (const { context } of unsettled) (context as Delivery).settle(outcome);
     this.#connection.quota.consuming(-1);
-    this.#ended();
   }
 
   /** Removes a pre-settled message from its queue after this turn's output, which is written only under the lease. */

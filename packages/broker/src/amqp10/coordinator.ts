@@ -3,7 +3,7 @@
 // transactions that it has declared here.
 import { CodecError, ErrorCondition, Message, TxnCapability, toComposite } from "@amqp/codec10";
 import { type ErrorInput, errorOf, type IncomingDelivery, type Receiver } from "@amqp/engine10";
-import { toError } from "./errors.ts";
+import { mayReject, toError } from "./errors.ts";
 import type { IncomingLink, LinkConnection } from "./link-connection.ts";
 import { IN_DOUBT, type Transactions } from "./transactions.ts";
 
@@ -76,13 +76,19 @@ export class Coordinator implements IncomingLink {
       else if (error === IN_DOUBT) this.#link.detach(errorOf(ErrorCondition.INTERNAL_ERROR, DOUBT));
       else this.#reject(delivery, error);
     } catch (thrown) {
-      this.#reject(delivery, toError(this.#connection.broke(thrown)));
+      const refusal = this.#connection.broke(thrown);
+      // JetStream has stored nothing. With any other condition, JMS clients report the transaction as in doubt.
+      const isRolledBack = refusal.name === "jetstream-limit";
+      this.#reject(
+        delivery,
+        isRolledBack ? errorOf(ErrorCondition.TRANSACTION_ROLLBACK, refusal.text) : toError(refusal),
+      );
     }
   }
 
-  /** A client that wants no outcome learns by the end of the link. */
+  /** A client that takes no rejection learns by the end of the link. */
   #reject(delivery: IncomingDelivery, error: ErrorInput): void {
-    if (delivery.settled) this.#link.detach(error);
+    if (!mayReject(delivery)) this.#link.detach(error);
     else delivery.settle({ type: "rejected", error });
   }
 }

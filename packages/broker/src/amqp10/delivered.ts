@@ -1,6 +1,8 @@
 // What a receiver is sent of a message that a queue hands out: the message, in whichever protocol it was published, under a
 // header that tells of this delivery (AMQP 3.2.1). The body is passed on as it is.
-import { dataSectionHead, encodeMessage, type Header, Message } from "@amqp/codec10";
+
+import { dataSectionHead, ErrorCondition, encodeMessage, type Header, Message } from "@amqp/codec10";
+import { errorOf, type Sender } from "@amqp/engine10";
 import type { Delivery } from "../core/message.ts";
 import { toAmqp10 } from "../message/convert.ts";
 import { type OpenedMessage, openStored } from "../message/stored-message.ts";
@@ -37,6 +39,21 @@ export class DeliveryEncoder {
     }
     return pieces;
   }
+}
+
+/** The receiver's max-message-size, in bytes. */
+export function sizeLimitOf({ peer }: Sender): number {
+  return Number(peer?.maxMessageSize || Number.POSITIVE_INFINITY);
+}
+
+/** Ends the link, and returns true, if the message exceeds the receiver's max-message-size (AMQP 2.7.3). */
+export function detachIfOversized(link: Sender, message: readonly Uint8Array[]): boolean {
+  let bytes = 0;
+  for (const piece of message) bytes += piece.length;
+  if (bytes <= sizeLimitOf(link)) return false;
+  const text = `the next message has ${bytes} bytes; raise the link's max-message-size of ${sizeLimitOf(link)}`;
+  link.detach(errorOf(ErrorCondition.MESSAGE_SIZE_EXCEEDED, text));
+  return true;
 }
 
 /** All of a delivery on which the octets before its body depend. */

@@ -28,6 +28,7 @@ export function describing(
       return {
         ...opened,
         protocol: "AMQP 1.0",
+        containerId,
         clientProperties: { connection_name: containerId, ...said },
         frameMax: maxFrameSize,
         channelMax,

@@ -1,6 +1,6 @@
 // Refusals of the core as errors of AMQP 1.0: a condition and the sentence that names the remedy (AMQP 2.8.14).
 import { type ErrorCondition as Condition, ErrorCondition } from "@amqp/codec10";
-import { type ErrorInput, errorOf } from "@amqp/engine10";
+import { type ErrorInput, errorOf, type IncomingDelivery } from "@amqp/engine10";
 import { type Refusal, type RefusalName, refuse } from "../refusals.ts";
 
 /** By the refusal's reply code of AMQP 0-9-1, where its name is not among {@link BY_NAME}. */
@@ -24,6 +24,12 @@ const BY_NAME: Partial<Record<RefusalName, Condition>> = {
 
 export function toError({ name, code, text }: Refusal): ErrorInput {
   return errorOf(BY_NAME[name] ?? BY_CODE.get(code) ?? ErrorCondition.INTERNAL_ERROR, text);
+}
+
+/** Whether the sender takes the outcome `rejected` (AMQP 3.5.3, 4.3). Most clients list no outcomes and take all of them. */
+export function mayReject({ settled, link }: IncomingDelivery): boolean {
+  const outcomes = link.peer?.source?.outcomes ?? [];
+  return !settled && (outcomes.length === 0 || outcomes.includes("amqp:rejected:list"));
 }
 
 /** What the engine has ended a link for, in the words that the client was told. */

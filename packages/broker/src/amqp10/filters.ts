@@ -27,6 +27,12 @@ const DIRECT_BINDING = { code: 0x0000_468c_0000_0000n, name: "apache.org:legacy-
 const TOPIC_BINDING = { code: 0x0000_468c_0000_0001n, name: "apache.org:legacy-amqp-topic-binding:string" };
 const NO_LOCAL = { code: 0x0000_468c_0000_0003n, name: "apache.org:no-local-filter:list" };
 const SELECTOR = { code: 0x0000_468c_0000_0004n, name: "apache.org:selector-filter:string" };
+/** AMQP Filter Expressions, which RabbitMQ's clients send for streams. */
+const FILTER_EXPRESSIONS = [
+  { code: 0x120n, name: "amqp:sql-filter" },
+  { code: 0x173n, name: "amqp:properties-filter" },
+  { code: 0x174n, name: "amqp:application-properties-filter" },
+];
 
 const NOTHING = new Uint8Array(0);
 
@@ -40,12 +46,12 @@ export interface Filters {
 }
 
 /**
- * Of several of a kind the first is taken, and others are left out, as unknown ones are; and `no-local` where the subscription is
- * shared, since each of its links would mean another client.
+ * Unknown filters and a second binding key are left out (AMQP 3.5.3), and so is `no-local` on a queue or a shared subscription. A
+ * selector is applied or refused, because JMS clients do not check whether the answer lists it.
  */
 export function readFilters(
   filter: Entries | undefined,
-  kind: ExchangeKind,
+  kind: ExchangeKind | "queue",
   isShared: boolean = false,
 ): Filters | ErrorInput {
   let key: string | undefined;
@@ -55,23 +61,44 @@ export function readFilters(
   for (const entry of filter ?? []) {
     const described = entry[1];
     if (!isDescribed(described)) continue;
+    const error = checkFilter(described, selector !== undefined);
+    if (error !== undefined) return error;
     const { value: text } = described;
-    if (is(described, NO_LOCAL) && !noLocal && !isShared) noLocal = true;
+    if (is(described, NO_LOCAL) && !noLocal && !isShared && kind !== "queue") noLocal = true;
     else if (typeof text !== "string") continue;
-    else if (
-      key === undefined &&
-      is(described, kind === "topic" ? TOPIC_BINDING : DIRECT_BINDING) &&
-      kind !== "fanout"
-    ) {
-      key = text;
-    } else if (selector === undefined && is(described, SELECTOR)) {
-      const error = checkSelector(text);
-      if (error !== undefined) return error;
-      selector = text;
-    } else continue;
+    else if (key === undefined && isBinding(described, kind)) key = text;
+    else if (is(described, SELECTOR)) selector = text;
+    else continue;
     taken.push(entry);
   }
   return { key, selector, noLocal, taken };
+}
+
+/** Whether a source has a selector that is not blank. */
+export function hasSelector(filter: Entries = []): boolean {
+  return filter.some(
+    ([, each]) => isDescribed(each) && is(each, SELECTOR) && each.value !== null && textOf(each.value)?.trim() !== "",
+  );
+}
+
+function isBinding(filter: Described, kind: ExchangeKind | "queue"): boolean {
+  return kind === "topic" ? is(filter, TOPIC_BINDING) : kind === "direct" && is(filter, DIRECT_BINDING);
+}
+
+function checkFilter(filter: Described, followsSelector: boolean): ErrorInput | undefined {
+  const expression = FILTER_EXPRESSIONS.find((each) => is(filter, each));
+  if (expression !== undefined) {
+    return errorOf(
+      ErrorCondition.NOT_IMPLEMENTED,
+      `${expression.name} is not implemented; subscribe to an exchange with ${SELECTOR.name}`,
+    );
+  }
+  if (!is(filter, SELECTOR) || filter.value === null) return undefined;
+  if (followsSelector)
+    return errorOf(ErrorCondition.INVALID_FIELD, "a source takes one message selector; join them with AND");
+  if (typeof filter.value !== "string")
+    return errorOf(ErrorCondition.INVALID_FIELD, "a message selector must be a string");
+  return checkSelector(filter.value);
 }
 
 /** The filters of a subscription, for a client that has not said any. */
@@ -111,7 +138,7 @@ function checkSelector(text: string): ErrorInput | undefined {
  * its publishes are marked.
  */
 export function toAccepts(
-  { selector, noLocal }: Terms,
+  { selector, noLocal }: Pick<Terms, "selector" | "noLocal">,
   client: string,
 ): ((published: Published) => boolean) | undefined {
   if (selector === undefined && !noLocal) return undefined;

@@ -1,6 +1,6 @@
 // What a link needs of its connection, and what the connection tells it.
 import type { Value } from "@amqp/codec10";
-import type { DetachEvent, IncomingDelivery, OutcomeEvent } from "@amqp/engine10";
+import type { DetachEvent, IncomingDelivery, Link, OutcomeEvent } from "@amqp/engine10";
 import type { Credit } from "../core/credit.ts";
 import type { Client, VirtualHost } from "../core/virtual-host.ts";
 import type { Refusal } from "../refusals.ts";
@@ -35,6 +35,8 @@ export interface LinkConnection {
   readonly bindingArguments: Map<string, Value>;
   /** The socket's credit, which bounds every consumer. */
   readonly socketCredit: Credit;
+  /** The client does not read its socket fast enough. */
+  readonly isCongested: boolean;
   /** Octets of a message that the virtual host takes. */
   readonly messageSize: number;
   /** A delivery with this body was written: it needs the lease when it leaves. */
@@ -51,6 +53,8 @@ export interface LinkConnection {
   broke(error: unknown): Refusal;
   /** What the end of a link has yet to do: the connection ends after it. */
   finish(work: Promise<unknown>): void;
+  /** Runs `cleanUp` as {@link finish} does, when the link has ended or was refused. One for each link. */
+  onDetach(link: Link, cleanUp: () => Promise<void>): void;
   /** Resolves when all that was given to {@link finish} so far is done. */
   idle(): Promise<unknown>;
 }

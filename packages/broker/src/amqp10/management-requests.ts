@@ -4,7 +4,7 @@ import type { FieldTable } from "@amqp/codec";
 import { arrayOf, type Entries, textOf, typed, type Value } from "@amqp/codec10";
 import { exchangeArguments, queueArguments, rulesFor } from "../arguments/arguments.ts";
 import { canonical } from "../arguments/canonical.ts";
-import type { BindingSpec, QueueCounts, QueueDescription } from "../core/virtual-host.ts";
+import { type BindingSpec, isReplyAddress, type QueueCounts, type QueueDescription } from "../core/virtual-host.ts";
 import { queueNamed } from "../message/addresses.ts";
 import { toField } from "../message/convert.ts";
 import { isRefusal, type Refusal, refuse } from "../refusals.ts";
@@ -59,7 +59,9 @@ export async function answer(connection: LinkConnection, method: string, target:
   try {
     const toName = (part: string): string => {
       if (parts[0] === "bindings") return part;
-      return parts[0] === "queues" ? queueNamed(decodeURIComponent(part)) : decodeURIComponent(part);
+      return parts[0] === "queues"
+        ? queueNamed(connection.virtualHost, decodeURIComponent(part))
+        : decodeURIComponent(part);
     };
     const names = parts.filter(isName).map(toName);
     const answered = await operation(connection, { names, query: new URLSearchParams(query), body });
@@ -84,6 +86,12 @@ async function getQueue(
   { virtualHost, client }: LinkConnection,
   { names: [name = ""] }: Request,
 ): Promise<Answer | Refusal> {
+  if (isReplyAddress(name)) {
+    // A responder asks whether the requester is still there.
+    if (!(await virtualHost.hearsReplies(name))) return refuse("no-queue", { queue: name });
+    const spec = { name, durable: false, exclusive: true, autoDelete: true, type: "classic", arguments: "" } as const;
+    return { status: 200, body: toMap({ name, messages: 0, consumers: 1 }, { spec, bindings: [] }) };
+  }
   const counts = await virtualHost.checkQueue(client, name);
   const description = virtualHost.describeQueue(name);
   if (isRefusal(counts)) return counts;

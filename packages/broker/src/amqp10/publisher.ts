@@ -6,15 +6,16 @@ import { type ErrorInput, errorOf, type IncomingDelivery, type Receiver } from "
 import { checkSize } from "../core/message.ts";
 import type { Route } from "../core/virtual-host.ts";
 import { Freeing, LEAST_FREED } from "../free.ts";
-import { type Address, isAddress, parseAddress } from "../message/addresses.ts";
+import { type Address, isAddress, parseAddress, queueNamed } from "../message/addresses.ts";
 import { type StoredMessage, toStored } from "../message/stored-message.ts";
 import { isRefusal, type Refusal, refuse } from "../refusals.ts";
 import { ACCEPTED, Confirms, type NotStored, RELEASED } from "./confirms.ts";
 import { toError } from "./errors.ts";
 import type { IncomingLink, LinkConnection } from "./link-connection.ts";
 
-/** A destination of the type Topic, in the annotation `x-opt-jms-dest`. */
-const JMS_TOPIC = 1;
+/** Topic and TemporaryTopic, in the annotation `x-opt-jms-dest` and as capabilities of a target. */
+const JMS_TOPIC_TYPES: readonly unknown[] = [1, 3];
+const TOPIC_CAPABILITIES: readonly string[] = ["topic", "temporary-topic"];
 
 const NOT_STORED: NotStored = {
   full: errorOf(ErrorCondition.RESOURCE_LIMIT_EXCEEDED, "the stream is full; consume some of it, or raise its limit"),
@@ -36,11 +37,7 @@ export class Publisher implements IncomingLink {
   /** Where the latest message went, and whether a queue took it: as long as the topology stands still. */
   #latest: { readonly route: Route; readonly isRoutable: boolean; readonly version: number } | undefined;
 
-  readonly #ended: () => void;
-
-  /** `ended` is called when the link has. */
-  constructor(link: Receiver, connection: LinkConnection, target: Address | undefined, ended: () => void) {
-    this.#ended = ended;
+  constructor(link: Receiver, connection: LinkConnection, target: Address | undefined) {
     this.#link = link;
     this.#confirms = new Confirms(link, NOT_STORED, connection);
     this.#connection = connection;
@@ -55,7 +52,9 @@ export class Publisher implements IncomingLink {
   }
 
   delivery(delivery: IncomingDelivery): void {
-    if (this.#isCatchingUp) this.#waiting.push(delivery);
+    const error = checkTransfer(delivery);
+    if (error !== undefined) this.#confirms.reject(delivery, error);
+    else if (this.#isCatchingUp) this.#waiting.push(delivery);
     else if (!this.#publish(delivery, false)) this.#connection.finish(this.#catchUp(delivery));
   }
 
@@ -65,7 +64,6 @@ export class Publisher implements IncomingLink {
     this.#isOver = true;
     if (this.#isStarted) this.#connection.traffic.publishers--;
     this.#confirms.forget();
-    this.#ended();
   }
 
   /** True where the message is dealt with. `isCurrent`: the topology was caught up with since the message came. */
@@ -83,7 +81,7 @@ export class Publisher implements IncomingLink {
         this.#refuse(delivery, refuse("foreign-user", detail));
         return true;
       }
-      route = this.#routeOf(properties?.to, properties?.subject);
+      route = this.#routeOf(message, properties?.to, properties?.subject);
       stored = toStored(message, this.#connection.isMarking ? this.#connection.clientMark : undefined);
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
@@ -147,33 +145,44 @@ export class Publisher implements IncomingLink {
   }
 
   /** Where a message goes. A refusal is provisional. */
-  #routeOf(to: string | undefined, subject: string | undefined): Route | Refusal | ErrorInput {
+  #routeOf(message: Message, to: string | undefined, subject: string | undefined): Route | Refusal | ErrorInput {
     if (this.#target === undefined) {
       const address = parseAddress(to ?? "");
-      return isAddress(address) ? this.#routeTo(address, subject) : address;
+      return isAddress(address) ? this.#routeTo(address, subject, message) : address;
     }
     const isFixed = this.#target.type !== "exchange" || this.#target.key !== undefined;
     const { topologyVersion } = this.#connection.virtualHost;
     if (isFixed && this.#latest?.version === topologyVersion) return this.#latest.route;
-    return this.#routeTo(this.#target, subject);
+    return this.#routeTo(this.#target, subject, message);
   }
 
-  #routeTo(address: Address, subject: string | undefined): Route | Refusal | ErrorInput {
+  #routeTo(address: Address, subject: string | undefined, message: Message): Route | Refusal | ErrorInput {
     const { virtualHost } = this.#connection;
     switch (address.type) {
-      case "queue":
-        return virtualHost.route("", address.queue);
+      case "queue": {
+        const route = virtualHost.route("", queueNamed(virtualHost, address.queue));
+        // RabbitMQ releases a message whose own address is a missing `/queues/<queue>`, and its clients expect that.
+        if (this.#target === undefined || isRefusal(route) || virtualHost.routable(route)) return route;
+        return refuse("no-queue", { queue: address.queue });
+      }
       case "exchange":
         return virtualHost.route(address.exchange, address.key ?? subject ?? "");
-      case "name": {
-        const route = virtualHost.route("", address.name);
-        if (isRefusal(route) || virtualHost.routable(route)) return route;
-        const exchange = virtualHost.route(address.name, subject ?? "");
-        return isRefusal(exchange) ? route : exchange;
-      }
+      case "name":
+        return this.#routeToName(address.name, subject, isForTopic(this.#link, message));
       case "management":
         return errorOf(ErrorCondition.NOT_ALLOWED, "requests to /management need a link of their own");
     }
+  }
+
+  /** A bare name means the queue before the exchange, unless the message is for a topic. */
+  #routeToName(name: string, subject: string | undefined, isTopic: boolean): Route | Refusal {
+    const { virtualHost } = this.#connection;
+    const queue = virtualHost.route("", name);
+    const isQueue = !isRefusal(queue) && virtualHost.routable(queue);
+    if (isQueue && !isTopic) return queue;
+    if (!isRefusal(virtualHost.route(name, ""))) return virtualHost.route(name, subject ?? "");
+    if (isQueue || isRefusal(queue)) return queue;
+    return isTopic ? refuse("no-exchange", { exchange: name }) : refuse("no-queue", { queue: name });
   }
 
   /** Publishes what waits, in its order: each message after the topology was caught up with since it came. */
@@ -195,10 +204,22 @@ export class Publisher implements IncomingLink {
   }
 
   #refuse(delivery: IncomingDelivery, refusal: Refusal): void {
-    // What ends no link is told to the client alone: the log is no place for each of its messages.
-    if (delivery.settled) this.#connection.refused(refusal);
-    this.#confirms.reject(delivery, toError(refusal));
+    const isTargetDeleted =
+      this.#target !== undefined && (refusal.name === "no-queue" || refusal.name === "no-exchange");
+    // Only the end of a link is logged, not each rejected message.
+    if ((delivery.settled || isTargetDeleted) && !this.#link.detached) this.#connection.refused(refusal);
+    const error = isTargetDeleted ? errorOf("amqp:resource-deleted", refusal.text) : toError(refusal);
+    this.#confirms.reject(delivery, error, isTargetDeleted);
   }
+}
+
+function checkTransfer({ messageFormat, size }: IncomingDelivery): ErrorInput | undefined {
+  if (messageFormat !== 0) {
+    return errorOf(ErrorCondition.NOT_IMPLEMENTED, `message-format ${messageFormat} is not implemented; use 0`);
+  }
+  return size === 0
+    ? errorOf(ErrorCondition.DECODE_ERROR, "the transfer has no payload; a message needs a body")
+    : undefined;
 }
 
 function isRoute(route: Route | Refusal | ErrorInput): route is Route {
@@ -208,10 +229,10 @@ function isRoute(route: Route | Refusal | ErrorInput): route is Route {
 /** JMS publishes to a topic whether anybody has subscribed or not: its clients say so by the target, or in each message. */
 function isForTopic(link: Receiver, message: Message): boolean {
   const target = link.peer?.target;
-  if (target?.type === "target" && target.capabilities?.includes("topic")) return true;
+  if (target?.type === "target" && target.capabilities?.some((each) => TOPIC_CAPABILITIES.includes(each))) return true;
   try {
     const destination = lookup(message.messageAnnotations, "x-opt-jms-dest") as Typed | undefined;
-    return destination?.value === JMS_TOPIC;
+    return JMS_TOPIC_TYPES.includes(destination?.value);
   } catch {
     return false; // malformed: nobody else reads them here
   }

@@ -72,6 +72,13 @@ export function planSubscription(
   const present = existing(queue);
   if (source === undefined) {
     if (present) return { action: "recover", queue, subscription: present };
+    // Without capabilities, the suffix of the link's name identifies a shared subscription: `s|2`, `s|global`, `s|global2`.
+    const suffix = capabilities.length === 0 ? /^[^|]+\|(global)?\d*$/.exec(link) : null;
+    if (suffix !== null) {
+      const implied = suffix[1] === undefined ? ["shared"] : ["shared", "global"];
+      const plan = planSubscription({ container, link, capabilities: implied, source }, existing);
+      if (plan.action === "recover" && plan.subscription.isShared) return plan;
+    }
     return { action: "refuse", why: "not-found", text: `no durable subscription '${identity.name.slice(0, 128)}'` };
   }
   const subscription: Subscription = { ...identity, ...source.terms, isShared };

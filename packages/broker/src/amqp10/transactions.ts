@@ -17,8 +17,8 @@ export type TransactionalState = Extract<DeliveryState, { readonly type: "transa
 
 /** Transactions that a connection may have open. */
 const OPEN_MAX = 256;
-/** What a transaction may hold: JetStream takes so many messages as one. */
-const STEPS_MAX = 1_000;
+/** Messages and settlements of a transaction: nats-server's default limit of an atomic batch. */
+const DEFAULT_MAX_STEPS = 1_000;
 /** What all open ones of a connection may hold: they are in memory. */
 const OCTETS_MAX = 32 * 1024 * 1024;
 
@@ -68,9 +68,9 @@ class Transaction<M, D> {
   }
 
   /** False where it would hold too much: then it can only be rolled back. `held`: octets of all open ones. */
-  hasRoom(octets: number, held: number): boolean {
-    if (this.messages.length + this.steps.length >= STEPS_MAX || held + octets > OCTETS_MAX) {
-      const most = `${STEPS_MAX} messages and settlements, and all that are open ${OCTETS_MAX} octets`;
+  hasRoom(octets: number, held: number, maxSteps: number): boolean {
+    if (this.messages.length + this.steps.length >= maxSteps || held + octets > OCTETS_MAX) {
+      const most = `${maxSteps} messages and settlements, and all that are open ${OCTETS_MAX} octets`;
       this.failure ??= errorOf(ErrorCondition.TRANSACTION_ROLLBACK, `a transaction takes at most ${most}`);
     }
     return this.failure === undefined;
@@ -80,13 +80,15 @@ class Transaction<M, D> {
 export class Transactions<M = RoutedMessage, D extends Endable = Delivery> {
   readonly #open: Map<string, Transaction<M, D>> = new Map<string, Transaction<M, D>>();
   readonly #commit: Commit<M, D>;
+  readonly #maxSteps: number;
   readonly #timeout: number;
   readonly #timedOut: () => void;
   /** Of the messages in all of them. */
   #octets = 0;
 
   /** `timeout`: milliseconds that one may be idle with work in it, 0: for ever; `timedOut` is called when one was. */
-  constructor(commit: Commit<M, D>, timeout: number, timedOut: () => void) {
+  constructor(commit: Commit<M, D>, timeout: number, timedOut: () => void, maxSteps: number = DEFAULT_MAX_STEPS) {
+    this.#maxSteps = maxSteps;
     this.#commit = commit;
     this.#timeout = timeout;
     this.#timedOut = timedOut;
@@ -111,7 +113,7 @@ export class Transactions<M = RoutedMessage, D extends Endable = Delivery> {
     const transaction = this.#open.get(keyOf(txnId));
     if (transaction === undefined) return unknownId();
     this.#watch(transaction);
-    if (transaction.hasRoom(octets, this.#octets)) {
+    if (transaction.hasRoom(octets, this.#octets, this.#maxSteps)) {
       transaction.messages.push(message);
       transaction.octets += octets;
       this.#octets += octets;
@@ -140,7 +142,8 @@ export class Transactions<M = RoutedMessage, D extends Endable = Delivery> {
     if (transaction === undefined) return unknownId();
     this.#watch(transaction);
     // Where it holds too much, what the client has settled is still to be given back. The rest it can state again and again.
-    if (transaction.hasRoom(0, 0) || answer === undefined) transaction.steps.push({ delivery, outcome, answer, state });
+    if (transaction.hasRoom(0, 0, this.#maxSteps) || answer === undefined)
+      transaction.steps.push({ delivery, outcome, answer, state });
     return undefined;
   }
 

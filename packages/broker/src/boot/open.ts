@@ -504,7 +504,8 @@ async function openOnce(options: VirtualHostOptions, health: Health): Promise<Lo
     ...options,
     health,
     codec: {
-      expirationOf: (properties, format) => (format === "amqp-1.0" ? ttlOf(properties) : expirationOf(properties)),
+      expirationOf: (properties, format, storedAt) =>
+        format === "amqp-1.0" ? ttlOf(properties, storedAt) : expirationOf(properties),
       toDeadLetter,
       withDeliveryCount,
       routingFields,

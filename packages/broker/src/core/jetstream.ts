@@ -63,7 +63,7 @@ export interface PulledMessage {
 }
 
 /** A message of the stream, read without a consumer. */
-export type ReadMessage = Pick<PulledMessage, "sequence" | "time" | "properties" | "format">;
+export type ReadMessage = Pick<PulledMessage, "sequence" | "time" | "properties" | "format" | "routed">;
 
 export interface PullSink {
   message(message: PulledMessage): void;
@@ -240,8 +240,8 @@ export interface StreamPublisher {
   publishAll(messages: readonly Publication[]): Promise<PublishOutcome | "late">;
 }
 
-/** How many messages JetStream takes as one. */
-export const BATCH_MAX = 1_000;
+/** Enough to receive and send 10,000 messages in one transaction. The server's `limits.batch.max_msgs` may be lower. */
+export const BATCH_MAX = 20_000;
 
 /** Implemented by nats/pull.ts. */
 export interface QueuePulls {

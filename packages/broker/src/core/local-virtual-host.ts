@@ -137,6 +137,10 @@ export class LocalVirtualHost implements VirtualHost {
     return this.#replica.clients.open(connection);
   }
 
+  claimName(name: string, evict?: () => void): Promise<(() => void) | undefined> {
+    return this.#replica.claims.claim(name, evict);
+  }
+
   get inspector(): Inspector {
     return this.#replica.inspector;
   }

@@ -70,8 +70,11 @@ export interface RoutingFields {
 /** What core/ has front ends do, since it reads no properties itself. */
 export interface PropertyCodec {
   routingFields?(message: MessageContent): RoutingFields;
-  /** The time to live in these properties, milliseconds; undefined: none. */
-  expirationOf(properties: Properties, format: MessageFormat): number | undefined;
+  /**
+   * The time to live in these properties, milliseconds; undefined: none. With `storedAt` an absolute expiry time counts too, and the
+   * result is negative if the message had expired by then.
+   */
+  expirationOf(properties: Properties, format: MessageFormat, storedAt?: number): number | undefined;
   /**
    * Writes into a message that a queue has given it up. `isRerouted`: it gets another routing key; `fits`: whether properties
    * and a body of so many octets can be stored.
@@ -84,6 +87,20 @@ export interface PropertyCodec {
   ): DeadLetter;
   /** Writes into a message how many deliveries before this one have failed. */
   withDeliveryCount(properties: Properties, format: MessageFormat, count: number): Properties;
+}
+
+/** A message's own time to live in milliseconds. A dead letter still carries its absolute expiry time, which no longer applies. */
+export function ownLifetime(
+  message: Pick<Delivery, "properties" | "format" | "time"> & {
+    readonly routed?: { readonly isDeadLetter?: boolean | undefined } | undefined;
+  },
+  codec: PropertyCodec,
+): number | undefined {
+  return codec.expirationOf(
+    message.properties,
+    message.format,
+    message.routed?.isDeadLetter ? undefined : message.time,
+  );
 }
 
 /** A message as a queue hands it out. */
@@ -104,8 +121,11 @@ export interface Delivery {
   readonly deliveryCount: number;
   /** Whether it can still be ended: false once it was, and where the queue or this replica's lease is lost. */
   readonly isPending: boolean;
-  /** Ends the delivery, once. Ignored for a delivery without acknowledgement, and after this replica's lease lapsed. */
-  settle(outcome: Outcome): void;
+  /**
+   * Ends the delivery, once. Ignored for a delivery without acknowledgement, and after this replica's lease lapsed. `properties`
+   * replace the message's own in this queue's later deliveries and in its dead letter.
+   */
+  settle(outcome: Outcome, properties?: Properties): void;
 }
 
 /**

@@ -22,6 +22,8 @@ import { checkExchangeKind, HEADERS_EXCHANGES, type Profile } from "./profile.ts
 
 /** Names that only the broker gives (AMQP 3.1.2, 3.1.3). */
 const RESERVED = "amq.";
+/** RabbitMQ's AMQP 1.0 clients generate these queue names, so an application cannot avoid their dot. */
+const CLIENT_GENERATED = /^client\.gen-[\w-]*$/;
 
 export class Names {
   readonly #rule: NameRule;
@@ -58,7 +60,8 @@ export class Names {
 
   /** The specification of AMQP gives reserved names, whatever the rule. */
   #check(what: Named, name: string): Fault | undefined {
-    if (this.#rule === "strict" && !name.startsWith(RESERVED)) return checkName(what, name);
+    const isExempt = name.startsWith(RESERVED) || (what === "queue" && CLIENT_GENERATED.test(name));
+    if (this.#rule === "strict" && !isExempt) return checkName(what, name);
     return checkWord(what, name, this.#octets);
   }
 

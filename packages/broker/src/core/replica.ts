@@ -19,9 +19,11 @@ import { Clients } from "./monitoring/clients.ts";
 import { ReplicaInspector } from "./monitoring/inspector.ts";
 import type { Tracer } from "./monitoring/tracer.ts";
 import { findProfileRecord, HEADERS_EXCHANGES, type Profile, SettingsMismatch } from "./profile.ts";
+import { type Amendment, Amendments } from "./queue/amendments.ts";
 import { DeadLetters } from "./queue/dead-letters.ts";
 import { LocalQueues } from "./queue/queue.ts";
 import { Trims } from "./queue/trims.ts";
+import { Claims } from "./replicas/claims.ts";
 import { LeaderClient } from "./replicas/leader-client.ts";
 import { LeaderElection } from "./replicas/leader-election.ts";
 import {
@@ -32,7 +34,7 @@ import {
   wasRequeued,
 } from "./replicas/replica-lease.ts";
 import { Replicas } from "./replicas/replicas.ts";
-import type { Holding, ReplicaRpc } from "./replicas/rpc.ts";
+import { type Holding, type ReplicaRpc, UNKNOWN_QUESTION } from "./replicas/rpc.ts";
 import type { TrimOptions } from "./retention/trim.ts";
 import { Routing } from "./routing/routing.ts";
 import { highestSequence } from "./stream-search.ts";
@@ -73,6 +75,8 @@ export interface ReplicaOptions {
 
 /** A pause ends by itself if the leader never calls `resume`: later than any recovery waits for a live replica. */
 const LONGEST_PAUSE = 15_000;
+/** How long a requeue or a start waits for another replica to take or give amendments. */
+const AMENDMENT_TIMEOUT_MS = 2_000;
 
 interface Pause {
   /** The replica that asked for it; earlier versions do not say. */
@@ -113,9 +117,13 @@ export class Replica {
   readonly leaderClient: LeaderClient;
   readonly leader: Leader;
   readonly clients: Clients;
+  readonly claims: Claims;
   readonly inspector: ReplicaInspector;
   /** Ends the subscription of that name to that queue; resolves to whether there was one. Set by who makes them. */
   displace: (queue: string, name: string) => Promise<boolean> = async () => false;
+  readonly #amendments: Amendments = new Amendments((amendment) =>
+    this.context.replicas.callAll("amend", amendment, AMENDMENT_TIMEOUT_MS),
+  );
   readonly #rpc: ReplicaRpc;
   readonly #lease: ReplicaLease;
   readonly #election: LeaderElection;
@@ -175,6 +183,7 @@ export class Replica {
       if (!visits) {
         await replica.#election.campaign();
         await replica.leaderClient.call("ready", null);
+        await replica.#loadAmendments();
         // The records are repaired now, so the stream's end covers all their sequences.
         options.witness?.sawSequence(await jetstream.lastSequence());
       }
@@ -214,6 +223,7 @@ export class Replica {
     const localQueues: LocalQueues = new LocalQueues(jetstream, topology, {
       log,
       trims,
+      amendments: this.#amendments,
       codec: options.codec,
       tracer: options.tracer,
       deadLetters: new DeadLetters(topology, this.routing, options.codec, log),
@@ -259,6 +269,7 @@ export class Replica {
     this.#lease = lease;
     this.#election = election;
     this.clients = new Clients();
+    this.claims = new Claims(this.context);
     this.inspector = new ReplicaInspector(this.context, this.routing, this.clients, !this.#visits);
     this.leader = new Leader(this.context, options.trim, options.codec);
     const isAbandoned = (): boolean => options.witness?.isRolledBack === true;
@@ -317,6 +328,14 @@ export class Replica {
       await topology.sync();
       if (!this.#visits && replicas.serving.length === 0) await this.#markFleet(true);
     });
+  }
+
+  async #loadAmendments(): Promise<void> {
+    const { replicas } = this.context;
+    for (const other of replicas.serving) {
+      const amendments = await replicas.ask<readonly Amendment[]>(other, "amendments", null, AMENDMENT_TIMEOUT_MS);
+      if (amendments !== undefined) return this.#amendments.load(amendments);
+    }
   }
 
   /** `last` runs when this replica has released its leases. */
@@ -437,6 +456,12 @@ export class Replica {
         return this.context.localQueues.find(queue)?.hasCredit === true;
       case "discount":
         return this.#discount(queue, sequences);
+      case "amend":
+        return this.#amendments.add(details as Amendment);
+      case "amendments":
+        return this.#amendments.all;
+      case "contest":
+        return this.claims.contest(name, (details as Details).id);
       case "inspect": {
         const { kind = "", after } = details as Partial<Details>;
         return this.inspector.answer(kind, after, queue === "" ? undefined : queue);
@@ -452,7 +477,7 @@ export class Replica {
       case "resume":
         return this.#resume(queue);
       default:
-        throw new Error(`this version does not know the question ${question}`);
+        throw new Error(`${UNKNOWN_QUESTION} ${question}`);
     }
   }
 

@@ -8,7 +8,7 @@
  * as its queue may need it.
  */
 import type { JetStream, Publication, PublishOutcome } from "./jetstream.ts";
-import type { Delivery, Outcome } from "./message.ts";
+import type { Delivery, Outcome, Properties } from "./message.ts";
 
 /** No exchange has this name, since none contains a `$`. */
 const RECORDS = "$txn";
@@ -18,6 +18,8 @@ const NOTHING = new Uint8Array(0);
 export interface Settlement {
   readonly delivery: Delivery;
   readonly outcome: Outcome;
+  /** See {@link Delivery.settle}. */
+  readonly properties?: Properties | undefined;
 }
 
 /**
@@ -49,7 +51,7 @@ export async function commit(
     }
     if (outcome !== "stored") return outcome;
   }
-  for (const { delivery, outcome } of settlements) delivery.settle(outcome);
+  for (const { delivery, outcome, properties } of settlements) delivery.settle(outcome, properties);
   return "stored";
 }
 

@@ -164,6 +164,11 @@ export interface VirtualHost {
   openClient(connection?: DescribedConnection): Client;
   /** Deletes its exclusive queues. Its front end has cancelled its subscriptions and requeued its deliveries before. */
   closeClient(client: Client): Promise<void>;
+  /**
+   * Claims a name for one connection among those of all replicas. Resolves to the function that releases it, or to undefined if it
+   * is taken. With `evict`, a later claim succeeds and calls that function.
+   */
+  claimName?(name: string, evict?: () => void): Promise<(() => void) | undefined>;
 
   /** Why there can be no new queue or exchange of that name. */
   checkNew(what: Named, name: string): Refusal | undefined;

@@ -8,8 +8,10 @@
 //   <exchange>/<key>                 an exchange
 //
 // The parts of the forms with a slash in front are percent-encoded.
+
 import { ErrorCondition } from "@amqp/codec10";
 import { type ErrorInput, errorOf } from "@amqp/engine10";
+import type { VirtualHost } from "../core/virtual-host.ts";
 
 export type Address =
   | { readonly type: "queue"; readonly queue: string }
@@ -36,7 +38,7 @@ export function parseAddress(address: string): Address | ErrorInput {
   const [, kind, ...parts] = address.split("/");
   const [name, key = "", more] = parts.map(decode);
   if (name === undefined || name === "" || more !== undefined) return invalid(address);
-  if (kind === "queues" && parts.length === 1) return { type: "queue", queue: queueNamed(name) };
+  if (kind === "queues" && parts.length === 1) return { type: "queue", queue: name };
   if (kind === "exchanges" && !parts.map(decode).includes(undefined)) return { type: "exchange", exchange: name, key };
   return invalid(address);
 }
@@ -45,12 +47,11 @@ export function isAddress(parsed: Address | ErrorInput): parsed is Address {
   return !("condition" in parsed);
 }
 
-/**
- * RabbitMQ's clients name an anonymous queue `client.gen-…`. Dots are not allowed by default, so the dot becomes a
- * dash. The clients use the name in the response.
- */
-export function queueNamed(name: string): string {
-  return name.startsWith("client.gen-") ? name.replace(".", "-") : name;
+/** Earlier releases stored the queue `client.gen-X` as `client-gen-X`. Such a queue stays reachable by the name that declared it. */
+export function queueNamed(virtualHost: Pick<VirtualHost, "describeQueue">, name: string): string {
+  if (!name.startsWith("client.gen-") || virtualHost.describeQueue(name) !== undefined) return name;
+  const former = name.replace(".", "-");
+  return virtualHost.describeQueue(former) === undefined ? name : former;
 }
 
 /** The queue that an address names in the long form: in AMQP 0-9-1 a reply goes to the name alone. */

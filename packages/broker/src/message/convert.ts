@@ -237,7 +237,7 @@ function fromCodePoint(code: number): string {
 }
 
 /** The entries whose key is a text that a table can hold. */
-function toTable(entries: Entries): FieldTable {
+export function toTable(entries: Entries): FieldTable {
   const table: [string, FieldValue][] = [];
   for (const [key, value] of entries) {
     const name = textOf(key);

@@ -3,7 +3,17 @@
 // that was published, octet for octet, but for the delivery-annotations: they are the broker's own. The cut is made where the
 // content of a single data section or of a string begins, so that a NATS client reads just that; other bodies are the payload
 // with their encoding.
-import { type Described, decodeValue, encodeMessage, fields, lookup, Message, textOf, type Value } from "@amqp/codec10";
+import {
+  type Described,
+  decodeValue,
+  encodeMessage,
+  fields,
+  lookup,
+  Message,
+  peekProperties,
+  textOf,
+  type Value,
+} from "@amqp/codec10";
 
 /** The two parts of a message: see the head of this file. */
 export interface StoredMessage {
@@ -66,12 +76,24 @@ function cut(message: Message): StoredMessage {
 }
 
 /** The last head that {@link ttlOf} was asked for: messages with the same one share the object. */
-let latest: { readonly head: Uint8Array; readonly ttl: number | undefined } | undefined;
+let latest: { readonly head: Uint8Array; readonly ttl: number | undefined; readonly expiresAt: number } | undefined;
 
-/** A stored message's time to live in milliseconds; undefined if it never expires. */
-export function ttlOf(head: Uint8Array): number | undefined {
-  if (latest?.head !== head) latest = { head, ttl: headerOf(head)?.ttl };
-  return latest.ttl;
+/** A stored message's time to live: see `PropertyCodec.expirationOf`. */
+export function ttlOf(head: Uint8Array, storedAt?: number): number | undefined {
+  if (latest?.head !== head) latest = { head, ttl: headerOf(head)?.ttl, expiresAt: expiryTimeOf(head) };
+  const { ttl, expiresAt } = latest;
+  if (storedAt === undefined || expiresAt <= 0) return ttl;
+  // Never 0, with which a waiting consumer would still get the message.
+  return Math.min(ttl ?? Number.POSITIVE_INFINITY, expiresAt - storedAt || -1);
+}
+
+/** The absolute-expiry-time (AMQP 3.2.4). 0 means none, as it does for JMS and Proton. */
+function expiryTimeOf(head: Uint8Array): number {
+  try {
+    return Number(peekProperties(head)?.absoluteExpiryTime ?? 0);
+  } catch {
+    return 0; // Another NATS client wrote a malformed head.
+  }
 }
 
 /** A stored message for a receiver: what stands before its body, and the rest in pieces. */

@@ -4,7 +4,7 @@
 import type { LeaseCheck, StreamSettings } from "@amqp/topology";
 import type { ReadMessage, StreamState } from "../core/jetstream.ts";
 import { Code, hasCode, type Requests } from "./api.ts";
-import { formatOf, NO_PROPERTIES, readProps } from "./message.ts";
+import { formatOf, NO_PROPERTIES, readProps, readRouted } from "./message.ts";
 import { readAllPages } from "./paging.ts";
 import { canPurge } from "./servers.ts";
 
@@ -153,7 +153,7 @@ export async function messageAbove(
   const head = Buffer.from(message.hdrs ?? "", "base64");
   const format = formatOf(head);
   const properties = readProps(head, format) ?? NO_PROPERTIES;
-  return { sequence: message.seq, time: Date.parse(message.time), properties, format };
+  return { sequence: message.seq, time: Date.parse(message.time), properties, format, routed: readRouted(head) };
 }
 
 interface RawMessage {

@@ -88,7 +88,7 @@ describe("a message selector", () => {
   };
 
   const selects = (selector: string): ((published: Published) => boolean) =>
-    toAccepts({ exchange: "news", keys: ["#"], selector, noLocal: false }, "") as (published: Published) => boolean;
+    toAccepts({ selector, noLocal: false }, "") as (published: Published) => boolean;
 
   it.each([
     "region = 'eu' AND weight BETWEEN 2500 AND 3000",

@@ -12,7 +12,7 @@ import type { Queue } from "@amqp/topology";
 import { TaskStatus } from "../../util/background.ts";
 import type { ReplicaContext } from "../context.ts";
 import { type ConsumerState, isRejection, type ReadMessage } from "../jetstream.ts";
-import type { PropertyCodec } from "../message.ts";
+import { ownLifetime, type PropertyCodec } from "../message.ts";
 import { dropHeadLimit } from "../queue/length-limit.ts";
 import type { SubscriptionRegistry } from "./subscriptions.ts";
 
@@ -253,9 +253,9 @@ export class Expiry {
     return watched.head;
   }
 
-  #lifeOf({ time, properties, format }: ReadMessage, { policy }: Queue): Life {
-    const own = this.#codec.expirationOf(properties, format) ?? Number.POSITIVE_INFINITY;
-    return { time, lifetime: Math.min(own, policy?.ttl ?? own) };
+  #lifeOf(message: ReadMessage, { policy }: Queue): Life {
+    const own = Math.max(0, ownLifetime(message, this.#codec) ?? Number.POSITIVE_INFINITY);
+    return { time: message.time, lifetime: Math.min(own, policy?.ttl ?? own) };
   }
 
   async #first({ filters }: ConsumerState, above: number): Promise<ReadMessage | undefined> {

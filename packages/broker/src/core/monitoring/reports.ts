@@ -48,6 +48,8 @@ export interface ConnectionDescription {
   /** Its address and port: `127.0.0.1:50412`. */
   readonly peer: string;
   readonly protocol: "AMQP 0-9-1" | "AMQP 1.0";
+  /** Only in AMQP 1.0. */
+  readonly containerId?: string | undefined;
   /** The properties that the client announced, as JSON. */
   readonly clientProperties: Readonly<Record<string, unknown>>;
   /** Octets; 0 = no limit. */

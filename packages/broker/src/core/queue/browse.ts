@@ -138,7 +138,8 @@ export class QueueBrowser implements Browser {
       if (isExpired(message, options, redelivered, Number.POSITIVE_INFINITY, ttl)) continue;
       const address = fromSubject(message.routed?.origin ?? message.subject, topology.root);
       if (address === undefined) continue;
-      ready.push(new UnackedDelivery(name, message, address.exchange, address.routingKey, wasDelivered, 0, undefined));
+      const amended = options.amendments.apply(name, message);
+      ready.push(new UnackedDelivery(name, amended, address.exchange, address.routingKey, wasDelivered, 0, undefined));
     }
     return ready;
   }

@@ -5,6 +5,7 @@
  * is the hot path: no promise, no closure, one object a delivery. Subscriptions take turns (`turns.ts`); each has as much
  * capacity as the least of its credits.
  */
+
 import { setTimeout as sleep } from "node:timers/promises";
 import type { QueuePolicy, Topology } from "@amqp/topology";
 import { fromSubject, toName } from "@amqp/translator";
@@ -12,9 +13,10 @@ import type { Log } from "../../logger.ts";
 import type { Credit, CreditWaiter } from "../credit.ts";
 import { Fetch } from "../fetch.ts";
 import type { JetStream, PulledMessage } from "../jetstream.ts";
-import type { DeathReason, Outcome, PropertyCodec } from "../message.ts";
+import { type DeathReason, type Outcome, ownLifetime, type PropertyCodec } from "../message.ts";
 import type { Tracer } from "../monitoring/tracer.ts";
 import type { Published, SubscribeOptions, Subscriber } from "../virtual-host.ts";
+import type { Amendments } from "./amendments.ts";
 import { BindingFilter, type BindingFilterSink } from "./binding-filter.ts";
 import type { DeadLetters } from "./dead-letters.ts";
 import { MAX_OUTSTANDING, type PullGeneration, type PullHandler } from "./pull.ts";
@@ -176,7 +178,7 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
       return;
     }
     const { subscriber } = subscription;
-    const acknowledge = subscription.acknowledge || subscriber.mayDelay?.(message) === true;
+    const acknowledge = subscription.acknowledge || subscriber.mayDelay?.(this.#amended(message)) === true;
     const unacked = this.toDelivery(message, acknowledge);
     if (unacked === undefined) {
       this.#settlements.ack(message);
@@ -319,8 +321,13 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
     return this.#address;
   }
 
+  #amended(message: PulledMessage): PulledMessage {
+    return message.attempts > 1 ? this.#options.amendments.apply(this.#name, message) : message;
+  }
+
   /** The delivery of a message to a client; undefined if its subject is not an AMQP address. */
-  toDelivery(message: PulledMessage, acknowledge: boolean): UnackedDelivery | undefined {
+  toDelivery(pulled: PulledMessage, acknowledge: boolean): UnackedDelivery | undefined {
+    const message = this.#amended(pulled);
     const address = this.#addressOf(message);
     if (address === undefined) return undefined;
     const { sequence, attempts } = message;
@@ -350,7 +357,7 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
     this.#settlements.ackDelivered(unacked);
   }
 
-  settled(unacked: UnackedDelivery, outcome: Outcome): void {
+  settled(unacked: UnackedDelivery, outcome: Outcome, isAmended: boolean): void {
     if (this.policy !== undefined && (outcome === "discard" || outcome === "requeue")) {
       const isSpent = unacked.deliveryCount >= (this.policy.deliveryLimit ?? Number.POSITIVE_INFINITY);
       if (outcome === "discard" || isSpent) {
@@ -359,6 +366,7 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
       }
     }
     this.#unacked.remove(unacked);
+    if (isAmended && outcome !== "discard") this.#options.amendments.amend(this.#name, unacked, unacked.properties);
     if (outcome === "release") this.#redelivered.discount(unacked.sequence);
     if (outcome === "requeue" || outcome === "release") this.#settlements.requeue(unacked);
     else this.#settlements.ack(unacked, outcome === "discard" ? "term" : "ack");
@@ -419,6 +427,7 @@ export interface QueueOptions {
   readonly tracer?: Tracer | undefined;
   readonly deadLetters: Pick<DeadLetters, "send">;
   readonly trims: Trims;
+  readonly amendments: Amendments;
   /** Messages up to this sequence may have been delivered before a crash: they are flagged redelivered. */
   readonly flaggedUpTo: number;
   /** This replica's present id. */
@@ -459,7 +468,7 @@ export function isExpired(
   waitingSince: number,
   ttl?: number,
 ): boolean {
-  const own = options.codec.expirationOf(message.properties, message.format);
+  const own = ownLifetime(message, options.codec);
   const lifetime = ttl === undefined ? own : Math.min(ttl, own ?? ttl);
   if (lifetime === undefined) return false;
   if (lifetime === 0)

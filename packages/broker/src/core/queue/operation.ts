@@ -45,10 +45,12 @@ export class Mutex {
   }
 }
 
-/** Before messages are requeued: whichever replica delivers them next must know whether the last delivery counts. */
+/** Before messages are requeued: whichever replica delivers them next must know whether the last delivery counts, and their amendments. */
 export function tellDiscounts({ name, redelivered, options }: QueueParts): Promise<void> | undefined {
   const untold = redelivered.takeUntold();
-  return untold.length === 0 || options.isAlone() ? undefined : options.discountElsewhere(name, untold);
+  if (options.isAlone()) return undefined;
+  const shared = options.amendments.shared(name);
+  return untold.length === 0 ? shared : options.discountElsewhere(name, untold).then(() => shared);
 }
 
 /**

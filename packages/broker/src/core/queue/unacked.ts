@@ -8,7 +8,7 @@ import type { Delivery, MessageFormat, Outcome, Properties } from "../message.ts
 
 /** Told once how a delivery ended. */
 export interface Settler {
-  settled(held: UnackedDelivery, outcome: Outcome): void;
+  settled(held: UnackedDelivery, outcome: Outcome, isAmended: boolean): void;
 }
 
 /** A message that a client has received. */
@@ -17,7 +17,7 @@ export class UnackedDelivery implements Delivery {
   readonly sequence: number;
   readonly exchange: string;
   readonly routingKey: string;
-  readonly properties: Properties;
+  properties: Properties;
   readonly format: MessageFormat;
   readonly body: Uint8Array;
   readonly time: number;
@@ -60,11 +60,12 @@ export class UnackedDelivery implements Delivery {
     return this.#settler !== undefined;
   }
 
-  settle(outcome: Outcome): void {
+  settle(outcome: Outcome, properties?: Properties): void {
     const settler = this.#settler;
     if (settler === undefined) return;
     this.#settler = undefined;
-    settler.settled(this, outcome);
+    if (properties !== undefined) this.properties = properties;
+    settler.settled(this, outcome, properties !== undefined);
   }
 
   /** The queue was deleted, or this process lost its lease: what the client says later is ignored. */

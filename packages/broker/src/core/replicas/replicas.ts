@@ -6,7 +6,7 @@ import type { Owner, Topology } from "@amqp/topology";
 import type { Log } from "../../logger.ts";
 import { atMostUntil } from "../../util/at-most.ts";
 import { isVisitor } from "./replica-lease.ts";
-import { type Holding, NoSuchReplica, RemoteError, type ReplicaRpc, RpcTimeout } from "./rpc.ts";
+import { type Holding, NoSuchReplica, RemoteError, type ReplicaRpc, RpcTimeout, UNKNOWN_QUESTION } from "./rpc.ts";
 
 /** One attempt to reach a replica, milliseconds. */
 const ATTEMPT = 1000;
@@ -26,6 +26,10 @@ const UNCERTAIN = 30_000;
 
 function isUnanswered(error: unknown): boolean {
   return error instanceof NoSuchReplica || error instanceof RpcTimeout || error instanceof RemoteError;
+}
+
+function isUnknownQuestion(error: unknown): boolean {
+  return error instanceof RemoteError && error.message.startsWith(UNKNOWN_QUESTION);
 }
 
 export class Replicas {
@@ -176,6 +180,10 @@ export class Replicas {
             answers.set(replica, (await answer) as T);
             return;
           } catch (error) {
+            if (isUnknownQuestion(error)) {
+              unresponsive.push(replica);
+              return;
+            }
             // Also a replica that lost its connection or its cache: its lease will expire.
             if (!isUnanswered(error)) throw error;
             await new Promise((resolve) => setTimeout(resolve, PAUSE));

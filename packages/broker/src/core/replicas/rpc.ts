@@ -67,6 +67,9 @@ export class RemoteError extends Error {
   }
 }
 
+/** Begins the message of the {@link RemoteError} with which every version answers a question of a later one. */
+export const UNKNOWN_QUESTION = "this version does not know the question";
+
 /** A refusal, or undefined if it was done. */
 export type Done = Refusal | undefined;
 

@@ -14,6 +14,7 @@ import {
 import { errorOf, type Receiver, type Sender } from "@amqp/engine10";
 import { Coordinator } from "../../amqp10/coordinator.ts";
 import { toError } from "../../amqp10/errors.ts";
+import { hasSelector } from "../../amqp10/filters.ts";
 import type { ConnectionNodes, NodeConnection } from "../../amqp10/nodes.ts";
 import { Transactions } from "../../amqp10/transactions.ts";
 import type { Log } from "../../logger.ts";
@@ -192,6 +193,8 @@ export class ServiceBusConnection implements ConnectionNodes {
       else this.#attachPublisher(link, target);
     } else if (queue === undefined) refuse(link, `'${path}' is a topic: receive from one of its subscriptions`);
     else if (queue.isForwarding) refuse(link, `'${path}' forwards its messages: receive them where they go`);
+    else if (hasSelector(link.peer?.source?.filter))
+      refuse(link, "message selectors are not supported: use a subscription with a SQL rule");
     else {
       const filter = sessionFilter(link.peer?.source);
       if (filter === undefined && sessions === undefined) this.#connection.finish(this.#attachConsumer(link, queue));

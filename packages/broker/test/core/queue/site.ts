@@ -2,12 +2,14 @@
  * A real bus for the queue's tests: nats-server, the Bus on it, a topology, and cursors. One site a test file; each test
  * takes names of its own.
  */
+
 import { openBucket, type Queue, Topology } from "@amqp/topology";
 import { antichain, implicitFilter, isFault, toFilters } from "@amqp/translator";
 import { expect } from "vitest";
 import { until } from "../../../../../e2e/harness/patience.ts";
 import { NatsServer } from "../../../../topology/test/nats-server.ts";
 import type { JetStream, PublishSink } from "../../../src/core/jetstream.ts";
+import { Amendments } from "../../../src/core/queue/amendments.ts";
 import { LocalQueue, type QueueOptions } from "../../../src/core/queue/queue.ts";
 import { Trims } from "../../../src/core/queue/trims.ts";
 import { type NatsJetStream, openJetStream } from "../../../src/nats/jetstream.ts";
@@ -163,6 +165,7 @@ export class Site {
       hasCreditElsewhere: async () => false,
       unackedElsewhere: async () => new Set(),
       acknowledgedElsewhere: async () => [],
+      amendments: new Amendments(async () => undefined),
       discountElsewhere: async () => undefined,
       recover: async () => {
         while (!(await cursor.recover()));
