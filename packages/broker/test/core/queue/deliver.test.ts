@@ -109,28 +109,35 @@ describe("without acknowledgement", () => {
     expect(client.numbers).toEqual(numbers(500));
   });
 
-  it("is not done if the process is suspended before it can be written, for longer than its lease", async () => {
-    const client = new Client(10);
-    client.onDeliver = () => {
-      client.onDeliver = undefined;
-      queueMicrotask(() => {
-        // A request has what is to be said to JetStream written before the end of this turn.
-        void stage.site.bus.consumerState(stage.name);
-        stage.site.lease = false;
-      });
-    };
-    stage.cursor.subscribe(client, { acknowledge: false, exclusive: false, credits: client.credits });
-    await stage.publish(1);
-    await until(() => client.got.length === 1);
-    await sleep(50);
-    stage.cursor.leaseLost();
-    stage.site.lease = true;
-    stage.cursor.leaseRegained(false);
-    await until(() => client.got.length === 2);
-    expect(client.numbers).toEqual([0, 0]);
-    expect(await stage.cursor.ready()).toBe(0);
-    await stage.expectEmpty();
-  });
+  // A connection holds its output during the lapse, and writes it afterwards unless another replica has recovered the queue.
+  it.each([
+    [true, [0, 0]],
+    [false, [0]],
+  ])(
+    "waits for the next lease if the process is suspended before it can be written (recovered: %s)",
+    async (isRecovered, expected) => {
+      const client = new Client(10);
+      client.onDeliver = () => {
+        client.onDeliver = undefined;
+        queueMicrotask(() => {
+          // A request has what is to be said to JetStream written before the end of this turn.
+          void stage.site.bus.consumerState(stage.name);
+          stage.site.lease = false;
+        });
+      };
+      stage.cursor.subscribe(client, { acknowledge: false, exclusive: false, credits: client.credits });
+      await stage.publish(1);
+      await until(() => client.got.length === 1);
+      await sleep(50);
+      stage.cursor.leaseLost();
+      stage.site.lease = true;
+      stage.cursor.leaseRegained(isRecovered);
+      await until(() => client.got.length === expected.length);
+      expect(await stage.cursor.ready()).toBe(0);
+      await stage.expectEmpty();
+      expect(client.numbers).toEqual(expected);
+    },
+  );
 });
 
 describe("intervals", () => {
