@@ -92,12 +92,15 @@ export function authorize(
   return { scope, rights: key.rights, namespace, expiresAt, ...(entityKey && { entity: entityKey.entity }) };
 }
 
+/** Entity names can contain dots too, and a token for a deleted entity must not become one for the namespace. */
+const HOST = /^((.+\.)?localhost|\d+(\.\d+){3}|host\.docker\.internal|.+\.servicebus\.windows\.net)$/i;
+
 /** Clients sign a URL, with or without scheme, port and query. In doubt the first segment is an entity: the narrower scope. */
 function scopeOf(resource: string, exists: (path: string) => boolean): string {
   const url = resource.replace(/\?.*$/s, "");
   const [first = ""] = url.split("/", 1);
   const isHost =
-    !url.includes("://") && (first.includes(":") || (/^localhost$|\./i.test(first) && !exists(first.toLowerCase())));
+    !url.includes("://") && (first.includes(":") || (HOST.test(first) && !exists(first.toLowerCase())));
   return parseAddress(isHost ? url.slice(first.length) : url).path;
 }
 

@@ -41,7 +41,9 @@ describe("a shared access signature", () => {
 
   it.each([
     ["localhost", ""],
-    ["shop.example/Orders", "orders"],
+    ["shop.servicebus.windows.net/Orders", "orders"],
+["10.0.0.7", ""],
+["deleted.queue", "deleted.queue"],
     ["[::1]:5672/orders?api-version=1", "orders"],
     ["/other", "other"],
     ["orders", "orders"],
