@@ -182,7 +182,15 @@ async function startNats(config: Config, log: Logger, steps: Steps): Promise<Con
   const found = await steps.take(() => findNatsServer({ tell: (line) => log.info(line) }));
   log.debug({ ...found }, `nats-server ${found.version} from ${found.from}`);
   const { url } = await steps.take(
-    () => EmbeddedServer.start({ binary: found.path, port: nats.port, dataDir: nats.dataDir, sync: config.sync, log }),
+    () =>
+      EmbeddedServer.start({
+        binary: found.path,
+        port: nats.port,
+        dataDir: nats.dataDir,
+        sync: config.sync,
+        profile: config.profile,
+        log,
+      }),
     (embedded) => embedded.stop(),
   );
   return {

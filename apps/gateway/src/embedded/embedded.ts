@@ -12,6 +12,7 @@ import { statfsSync, writeFileSync } from "node:fs";
 import { statfs } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import type { Profile } from "@amqp/broker";
 import { BootError } from "../boot-error.ts";
 import type { Logger } from "../log.ts";
 import { type Claim, claimFolder } from "./claim.ts";
@@ -26,6 +27,8 @@ export interface EmbeddedOptions {
   readonly dataDir: string;
   /** `always`: every write is synced to disk before it is confirmed. `interval` by default. */
   readonly sync?: "interval" | "always" | undefined;
+  /** `rabbitmq` raises the size limit of messages. */
+  readonly profile?: Profile | undefined;
   readonly log: Logger;
   /** The first delay before a restart in milliseconds; it doubles up to 50 times that. Default 100. */
   readonly delay?: number;
@@ -34,6 +37,8 @@ export interface EmbeddedOptions {
 const HOST = "127.0.0.1";
 /** Limits body and properties together. The server's default is 1 MiB. */
 const MAX_PAYLOAD_BYTES = 8 * 1024 * 1024;
+/** RabbitMQ's default limit of a body, 16 MiB, and room for the properties. */
+const PROFILE_MAX_PAYLOAD_BYTES = (16 * 1024 + 256) * 1024;
 /** How often the store is synced to disk. What was confirmed since survives a killed process, not a power cut. */
 const SYNC_INTERVAL = "2m";
 /** A run of this length resets the restart backoff. */
@@ -190,7 +195,7 @@ function configure(options: EmbeddedOptions, port: number): string {
     `host: "${HOST}"`,
     `port: ${port === 0 ? -1 : port}`,
     'server_name: "amqp-gateway"',
-    `max_payload: ${MAX_PAYLOAD_BYTES}`,
+    `max_payload: ${options.profile === "rabbitmq" ? PROFILE_MAX_PAYLOAD_BYTES : MAX_PAYLOAD_BYTES}`,
     // Replies and acks have unique subjects that always miss the cache; disabling it gains 5 % throughput.
     "disable_sublist_cache: true",
     "jetstream {",

@@ -406,6 +406,7 @@ export async function openStorage(
     unconfirmed,
     natsTimeout,
     visits,
+    allowsLargeProperties: options.profile === "rabbitmq",
     hasServiceBus: options.serviceBus !== undefined,
     groupCommit: options.groupCommit,
     latencies: monitored.latencies,

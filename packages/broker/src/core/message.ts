@@ -130,19 +130,25 @@ export interface Delivery {
 
 /**
  * Octets of a message's properties: as base64 they take 65,000 of the 65,535 that NATS allows for all headers of a message. More of
- * them would have to travel in the body, which native readers take for the payload, or in a message of their own, which would have
- * to be stored and deleted together with this one.
+ * them travel in the payload, which native readers take for the body: only the RabbitMQ profile allows that.
  */
 const PROPERTIES_MAX = 48_750;
+/** What fits a content header frame of the default `frame_max`. */
+export const PROFILE_PROPERTIES_MAX_BYTES = 131_052;
 
 /** Why a message of so many octets cannot be stored. */
 export function checkSize(
-  virtualHost: { readonly maxMessageSize: number; encodedSize(propertiesLength: number): number },
+  virtualHost: {
+    readonly profile?: string;
+    readonly maxMessageSize: number;
+    encodedSize(propertiesLength: number): number;
+  },
   propertiesLength: number,
   bodyLength: number,
 ): Refusal | undefined {
-  if (propertiesLength > PROPERTIES_MAX)
-    return refuse("properties-too-large", { wanted: `${propertiesLength}`, present: `${PROPERTIES_MAX}` });
+  const limit = virtualHost.profile === "rabbitmq" ? PROFILE_PROPERTIES_MAX_BYTES : PROPERTIES_MAX;
+  if (propertiesLength > limit)
+    return refuse("properties-too-large", { wanted: `${propertiesLength}`, present: `${limit}` });
   const { maxMessageSize } = virtualHost;
   const size = bodyLength + virtualHost.encodedSize(propertiesLength);
   return size > maxMessageSize

@@ -11,7 +11,7 @@ import type { Publication, PublishOutcome } from "../core/jetstream.ts";
 import type { Log } from "../logger.ts";
 import { batchLimitOf, Code, isLeaderless, JetStreamError } from "./api.ts";
 import type { Connection } from "./connection/connection.ts";
-import { PropsHeader } from "./message.ts";
+import { PropsHeader, toPayload } from "./message.ts";
 import { isFull } from "./publisher.ts";
 
 export interface BatchesOptions {
@@ -141,7 +141,7 @@ export class Batches {
       const more = Buffer.from(`${lines.join("\r\n")}\r\n\r\n`, "latin1");
       // Before the empty line that ends the block.
       const head = Buffer.concat([block.subarray(0, block.length - 2), more]);
-      return { subject, head, payload: Buffer.concat(body) };
+      return { subject, head, payload: Buffer.concat(toPayload(properties, body, routed)) };
     });
   }
 }

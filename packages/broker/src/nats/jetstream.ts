@@ -30,6 +30,7 @@ import type {
   TrimmedStream,
 } from "../core/jetstream.ts";
 import type { MessageFormat, Properties } from "../core/message.ts";
+import { PROFILE_PROPERTIES_MAX_BYTES } from "../core/message.ts";
 import type { Log } from "../logger.ts";
 import { Acks } from "./acks.ts";
 import { BootRequests, Requests } from "./api.ts";
@@ -84,6 +85,8 @@ export interface JetStreamOptions extends NatsConnections {
   readonly hasServiceBus?: boolean | undefined;
   /** For a login that does not open the stream itself: the instance that did. */
   readonly guardedBy?: NatsJetStream;
+  /** Properties may exceed the limit of a NATS header. */
+  readonly allowsLargeProperties?: boolean;
   /** Sends waiting publishes as atomic batches. */
   readonly groupCommit?: boolean | undefined;
   /** JetStream domain. */
@@ -285,7 +288,11 @@ export class NatsJetStream implements JetStream, TrimmedStream {
 
   encodedSize(propertiesLength: number): number {
     const octets = base64Length(propertiesLength);
-    return octets + HEADER_OVERHEAD > HEADER_LIMIT ? Number.POSITIVE_INFINITY : octets;
+    const fits =
+      this.#options.allowsLargeProperties === true
+        ? propertiesLength <= PROFILE_PROPERTIES_MAX_BYTES
+        : octets + HEADER_OVERHEAD <= HEADER_LIMIT;
+    return fits ? octets : Number.POSITIVE_INFINITY;
   }
 
   /** The stream's present settings could drop messages. */

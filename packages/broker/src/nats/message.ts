@@ -2,7 +2,8 @@
  * Messages as JetStream delivers them: the ack subject, and the one header that has the AMQP properties as base64:
  * `Amqp-Props` those of AMQP 0-9-1 (HIP §2.2), `Amqp10-Head` all of an AMQP 1.0 message that stands before its payload. A
  * message that the broker itself has routed has `Amqp-Origin` before that: the subject of the exchange and key that clients
- * are told, and `dead-letter` if it was in a queue before.
+ * are told, and `dead-letter` if it was in a queue before. Properties that do not fit a NATS header start the payload instead, and
+ * `Amqp-Spilled` gives their length.
  *
  * Parsed by hand, since every message passes here: one object a delivery, no header map, no split. An ack subject is
  *
@@ -71,6 +72,9 @@ export function toPulledMessage(frame: Frame, log: Log): PulledMessage | undefin
   if (head === undefined) return new Delivered(subject, NO_PROPERTIES, "amqp-0-9-1", body, token, known, undefined);
   const routed = readRouted(head);
   const format = formatOf(head);
+  const spilled = readSpilled(head, body);
+  if (spilled !== undefined)
+    return new Delivered(subject, spilled.properties, format, spilled.body, token, known, routed);
   const properties = readProps(head, format);
   if (properties !== undefined) {
     if (head.length <= REMEMBERED_BLOCK && routed === undefined)
@@ -174,6 +178,10 @@ export class PropsHeader {
   #block: Buffer = encode(NO_PROPERTIES, "amqp-0-9-1");
 
   block(properties: Uint8Array, format: MessageFormat = "amqp-0-9-1", routed?: Routed): Uint8Array {
+    if (isSpilled(properties, routed)) {
+      const block = Buffer.from(`${HEADS[format]}${SPILLED}${properties.length}${TAIL}`, "latin1");
+      return routed === undefined ? block : withRouted(block, routed);
+    }
     if (routed !== undefined) return withRouted(encode(properties, format), routed);
     if (properties.length > REMEMBERED_LENGTH) return encode(properties, format);
     if (format !== this.#format || !equal(properties, this.#properties)) {
@@ -183,6 +191,35 @@ export class PropsHeader {
     }
     return this.#block;
   }
+}
+
+const SPILLED = "\r\nAmqp-Spilled: ";
+/** Room for the headers of a batch. */
+const OTHER_HEADERS_BYTES = 400;
+
+function isSpilled(properties: Uint8Array, routed: Routed | undefined): boolean {
+  if (properties.length < HEADER_LIMIT / 2) return false;
+  const origin = Buffer.byteLength(routed?.origin ?? "");
+  return base64Length(properties.length) + origin + OTHER_HEADERS_BYTES > HEADER_LIMIT;
+}
+
+/** The payload that goes with {@link PropsHeader.block}. */
+export function toPayload(
+  properties: Uint8Array,
+  body: readonly Uint8Array[],
+  routed: Routed | undefined,
+): readonly Uint8Array[] {
+  return isSpilled(properties, routed) ? [properties, ...body] : body;
+}
+
+/** Undefined if the payload is only the body. */
+export function readSpilled(head: Buffer, payload: Uint8Array): Pick<PulledMessage, "properties" | "body"> | undefined {
+  const at = payload.length < HEADER_LIMIT / 2 ? -1 : head.indexOf(SPILLED, 0, "latin1");
+  if (at < 0) return undefined;
+  const length = Number.parseInt(head.toString("latin1", at + SPILLED.length), 10);
+  if (!(length >= NO_PROPERTIES.length && length <= payload.length)) return undefined;
+  // Copied, because the memory of a large body is freed when it is acknowledged.
+  return { properties: Buffer.from(payload.subarray(0, length)), body: payload.subarray(length) };
 }
 
 function encode(properties: Uint8Array, format: MessageFormat): Buffer {

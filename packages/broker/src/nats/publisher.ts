@@ -24,7 +24,7 @@ import type { WireSubscription } from "./connection/wire.ts";
 import { GroupCommit } from "./group-commit.ts";
 import { InFlight, type Publish } from "./in-flight.ts";
 import type { Latency } from "./latency.ts";
-import { PropsHeader } from "./message.ts";
+import { PropsHeader, toPayload } from "./message.ts";
 import { RECORD_BYTES, type StreamSpace } from "./space.ts";
 
 /** There is capacity again below this part of the window. */
@@ -132,7 +132,14 @@ export class Publisher {
     format?: MessageFormat,
     routed?: Routed,
   ): void {
-    this.publishBlock(subject, this.#header.block(properties, format, routed), body, sink, tag, routed?.isDeadLetter);
+    this.publishBlock(
+      subject,
+      this.#header.block(properties, format, routed),
+      toPayload(properties, body, routed),
+      sink,
+      tag,
+      routed?.isDeadLetter,
+    );
   }
 
   /** As {@link publish}, with any headers: an encoded block that the publisher may use for several messages. */

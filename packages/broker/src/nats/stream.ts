@@ -4,7 +4,7 @@
 import type { LeaseCheck, StreamSettings } from "@amqp/topology";
 import type { ReadMessage, StreamState } from "../core/jetstream.ts";
 import { Code, hasCode, type Requests } from "./api.ts";
-import { formatOf, NO_PROPERTIES, readProps, readRouted } from "./message.ts";
+import { formatOf, NO_PROPERTIES, readProps, readRouted, readSpilled } from "./message.ts";
 import { readAllPages } from "./paging.ts";
 import { canPurge } from "./servers.ts";
 
@@ -152,7 +152,10 @@ export async function messageAbove(
   if (message === undefined) return undefined;
   const head = Buffer.from(message.hdrs ?? "", "base64");
   const format = formatOf(head);
-  const properties = readProps(head, format) ?? NO_PROPERTIES;
+  const properties =
+    readSpilled(head, Buffer.from(message.data ?? "", "base64"))?.properties ??
+    readProps(head, format) ??
+    NO_PROPERTIES;
   return { sequence: message.seq, time: Date.parse(message.time), properties, format, routed: readRouted(head) };
 }
 
@@ -160,6 +163,7 @@ interface RawMessage {
   readonly seq: number;
   readonly time: string;
   readonly hdrs?: string;
+  readonly data?: string;
 }
 
 async function readAbove(

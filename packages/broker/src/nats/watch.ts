@@ -5,7 +5,7 @@
 import type { NatsConnection } from "@nats-io/nats-core";
 import type { PublishWatcher } from "../core/jetstream.ts";
 import { ClientFrame } from "./connection/frame.ts";
-import { formatOf, NO_PROPERTIES, readProps, readRouted } from "./message.ts";
+import { formatOf, NO_PROPERTIES, readProps, readRouted, readSpilled } from "./message.ts";
 
 export function watchPublishes(
   connection: NatsConnection,
@@ -26,7 +26,7 @@ export function watchPublishes(
         }
         const format = formatOf(head);
         const properties = readProps(head, format) ?? NO_PROPERTIES;
-        received({ subject, properties, format, body, routed: readRouted(head) });
+        received({ subject, properties, format, body, ...readSpilled(head, body), routed: readRouted(head) });
       },
     }),
   );

@@ -99,8 +99,7 @@ const HOST = /^((.+\.)?localhost|\d+(\.\d+){3}|host\.docker\.internal|.+\.servic
 function scopeOf(resource: string, exists: (path: string) => boolean): string {
   const url = resource.replace(/\?.*$/s, "");
   const [first = ""] = url.split("/", 1);
-  const isHost =
-    !url.includes("://") && (first.includes(":") || (HOST.test(first) && !exists(first.toLowerCase())));
+  const isHost = !url.includes("://") && (first.includes(":") || (HOST.test(first) && !exists(first.toLowerCase())));
   return parseAddress(isHost ? url.slice(first.length) : url).path;
 }
 

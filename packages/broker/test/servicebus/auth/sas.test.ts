@@ -42,8 +42,8 @@ describe("a shared access signature", () => {
   it.each([
     ["localhost", ""],
     ["shop.servicebus.windows.net/Orders", "orders"],
-["10.0.0.7", ""],
-["deleted.queue", "deleted.queue"],
+    ["10.0.0.7", ""],
+    ["deleted.queue", "deleted.queue"],
     ["[::1]:5672/orders?api-version=1", "orders"],
     ["/other", "other"],
     ["orders", "orders"],
