@@ -24,7 +24,7 @@
 typedef uint8_t u8;
 typedef uint64_t u64;
 static struct {
-  const char *mode, *host, *user, *pass, *vhost, *queue, *exchange, *xtype, *key, *qtype, *label;
+  const char *mode, *host, *user, *pass, *vhost, *queue, *exchange, *xtype, *key, *qtype, *feature, *label;
   int port, conport, procs, pubs, cons, queues, window, prefetch, ackevery, noack, persistent, keep, hold, bindings, fan, transient;
   long n, size;
   double rate, timeout;
@@ -138,6 +138,7 @@ static const struct { char letter, kind; void *to; } options[] = {
     {'v', 's', &o.vhost},      {'n', 'l', &o.n},          {'s', 'l', &o.size},     {'w', 'i', &o.window},   {'d', '+', &o.persistent},
     {'N', '+', &o.noack},      {'f', 'i', &o.prefetch},   {'k', 'i', &o.ackevery}, {'c', 'i', &o.pubs},     {'C', 'i', &o.cons},
     {'q', 's', &o.queue},      {'Q', 'i', &o.queues},     {'T', '+', &o.transient}, {'y', 's', &o.qtype},   {'e', 's', &o.exchange},
+    {'u', 's', &o.feature},
     {'E', 's', &o.xtype},      {'K', 's', &o.key},        {'b', 'i', &o.bindings}, {'F', 'i', &o.fan},      {'r', 'd', &o.rate},
     {'P', 'i', &o.procs},      {'x', '+', &o.keep},       {'t', 'i', &o.hold},     {'L', 'd', &o.timeout},  {'l', 's', &o.label},
     {'O', 'i', &o.conport},
@@ -147,7 +148,7 @@ static const struct { char letter, kind; void *to; } options[] = {
 static int parse(int argc, char **argv) {
   int c, bad = 0;
   prctl(PR_SET_TIMERSLACK, 1, 0, 0, 0);
-  while ((c = getopt(argc, argv, "m:H:p:U:W:v:n:s:w:dNf:k:c:C:q:Q:Ty:e:E:K:b:F:r:P:xt:L:i:l:O:")) != -1) {
+  while ((c = getopt(argc, argv, "m:H:p:U:W:v:n:s:w:dNf:k:c:C:q:Q:Ty:e:E:K:b:F:r:P:xt:L:i:l:O:u:")) != -1) {
     if (c == 'i')
       for (char *s = strtok(optarg, ","); s && o.npids < 8; s = strtok(NULL, ",")) o.pids[o.npids++] = atol(s);
     bad |= c == '?';

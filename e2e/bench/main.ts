@@ -28,6 +28,7 @@ import { AMQP10, entities, SERVICE_BUS_ROWS } from "./rows/amqp10.ts";
 import { CALM } from "./rows/calm.ts";
 import { CONSUME } from "./rows/consume.ts";
 import { LARGE } from "./rows/large.ts";
+import { PROFILE, UNUSED_PROFILE } from "./rows/profile.ts";
 import { PUBLISH } from "./rows/publish.ts";
 import { THREE_SERVERS, THREE_SERVERS_SYNCED } from "./rows/three-servers.ts";
 import { startOurCluster, startOurs, startReference, startReferenceCluster } from "./targets.ts";
@@ -41,6 +42,12 @@ const PARTS: readonly Part[] = [
     title: "One server each",
     rows: [...PUBLISH, ...CONSUME, ...LARGE, ...CALM, ...AMQP10],
     ours: startOurs,
+    reference: startReference,
+  },
+  {
+    title: "The RabbitMQ profile",
+    rows: PROFILE,
+    ours: () => startOurs({ env: { AMQP_PROFILE: "rabbitmq" } }),
     reference: startReference,
   },
   {
@@ -72,6 +79,7 @@ const OWN: readonly OwnRow[] = [
   WORKERS_ROW,
   SERVICE_BUS,
   BOTH_PROTOCOLS,
+  UNUSED_PROFILE,
 ];
 
 const { values, positionals } = parseArgs({
