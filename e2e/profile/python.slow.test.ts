@@ -1,0 +1,21 @@
+// Python frameworks that need the RabbitMQ profile, unchanged. install.sh provides Celery.
+import { fileURLToPath } from "node:url";
+import { expect, it } from "vitest";
+import { missing, runScript } from "../clients/script.ts";
+import { ownTarget } from "../harness/target.ts";
+
+ownTarget({ AMQP_PROFILE: "rabbitmq" });
+
+const beside = (path: string) => fileURLToPath(new URL(path, import.meta.url));
+
+it.for([
+  ["celery", beside(".packages/celery/bin/python")],
+  ["aio_pika", "/usr/bin/python3"],
+] as const)("%s works", async ([name, python], { skip }) => {
+  const reason = missing(name, [python, "-c", `import ${name}`]);
+  skip(reason !== undefined, reason);
+  const script = new URL(`python/${name}_checks.py`, import.meta.url).href;
+  const { checks, code, stderr } = await runScript(python, script, { PYTHONPATH: beside("../clients/python") });
+  expect(checks, stderr).toMatchObject([{ ok: true }]);
+  expect(code, stderr).toBe(0);
+});
