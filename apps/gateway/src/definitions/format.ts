@@ -239,8 +239,10 @@ class Reader {
   }
 
   object(name: string): JsonObject {
-    // An empty table is [] in files of some versions.
-    if (Array.isArray(this.#item[name]) && this.#item[name].length === 0) return {};
+    // Some versions export a table as a list of pairs, and an empty one as [].
+    const value = this.#item[name];
+    if (Array.isArray(value) && value.every((pair) => Array.isArray(pair) && pair.length === 2))
+      return Object.fromEntries(value);
     return this.#read<JsonObject>(name, {}, {}, isObject, "an object");
   }
 
