@@ -32,6 +32,11 @@ export class NatsTap {
     this.#redirect = [subjects, to];
   }
 
+  /** Delays everything that nats-server sends, until {@link release}. */
+  deafen(): void {
+    for (const socket of this.#sockets) socket.cork();
+  }
+
   /** Drops all connections, and new ones until {@link release}. */
   cut(): void {
     this.#isCut = true;
@@ -42,6 +47,7 @@ export class NatsTap {
     this.#holding = undefined;
     this.#redirect = undefined;
     this.#isCut = false;
+    for (const socket of this.#sockets) socket.uncork();
     for (const send of this.#held.splice(0)) send();
   }
 

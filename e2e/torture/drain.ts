@@ -1,5 +1,6 @@
 // The end of a torture run: empties what is left through an ordinary client, deletes everything, and looks at what the
 // bus still keeps. Separate from the consumers, whose work is to be unpredictable.
+
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Bus } from "../crosswire/bus.ts";
 import { until } from "../harness/patience.ts";
@@ -7,6 +8,7 @@ import { type Leftovers, now } from "./history.ts";
 import { idOf } from "./publisher.ts";
 import type { Random } from "./random.ts";
 import { insistent } from "./reader.ts";
+import { RELAYED_QUEUES, relayOf } from "./relays.ts";
 import { deleteExchange, deleteQueue } from "./topologist.ts";
 import { EXCHANGES, QUEUES, type World } from "./world.ts";
 
@@ -91,7 +93,8 @@ export async function deleteAll(world: World, random: Random, bus: Bus, live: nu
   if (peer === undefined) return;
   await peer.ask(1, "channel.open", {});
   for (const queue of [...QUEUES, ...world.parked, ...world.late]) await deleteQueue(world, peer, queue);
-  for (const exchange of Object.keys(EXCHANGES)) await deleteExchange(world, peer, exchange);
+  for (const exchange of [...Object.keys(EXCHANGES), ...RELAYED_QUEUES.map(relayOf)])
+    await deleteExchange(world, peer, exchange);
   peer.destroy();
   for (let looks = 0; looks < 60; looks++) {
     world.history.leftovers = await look(bus, live, world.namespace.tenant);

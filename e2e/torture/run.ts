@@ -64,7 +64,8 @@ export async function torture(options: TortureOptions): Promise<TortureResult> {
   const world: World = new World(setup, namespace, gateways, patience, (gateway) => processes.portOf(gateway));
   const { history } = world;
   const bus = await startBus(servers, setup, namespace, storage);
-  const processes = await Processes.start(gateways, bus, history.faults, namespace.env, program);
+  const env = setup.profile === "hip" ? namespace.env : { ...namespace.env, AMQP_PROFILE: setup.profile };
+  const processes = await Processes.start(gateways, bus, history.faults, env, program);
   const observer = await openBus(bus.urls, namespace.nats?.login);
   let reader: Reader | undefined;
   const startReader = async (): Promise<void> => {

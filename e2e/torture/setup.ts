@@ -36,6 +36,8 @@ export const DIMENSIONS = {
   settle: ["acknowledged", "mixed", "mixed"],
   /** A lagging native reader delays the trim, which can hide its faults. */
   nativeReader: [true, false],
+  /** `rabbitmq` adds routed bindings. */
+  profile: ["hip", "rabbitmq"],
   ...STORAGE_DIMENSIONS,
 } as const;
 

@@ -1,8 +1,10 @@
 // An actor that changes the topology: binds, unbinds, declares and deletes on any gateway, while others publish and
 // consume. Separate from the other actors because its operations are what decides where messages belong.
+
 import type { Operation, OperationKind } from "./history.ts";
 import type { Answer, Peer } from "./peer.ts";
 import type { Random } from "./random.ts";
+import { changeRelayed, isRelayed } from "./relays.ts";
 import { CHURNED_EXCHANGE, CHURNED_QUEUES, EXCHANGES, QUEUES, type World } from "./world.ts";
 
 export async function topologist(world: World, random: Random): Promise<void> {
@@ -44,7 +46,9 @@ export function bindQueue(
   kind: "bind" | "unbind" = "bind",
 ): Promise<Answer> {
   return operated(world, peer, kind, { queue, exchange, key }, () =>
-    peer.ask(1, `queue.${kind}`, { queue, exchange, routingKey: key }),
+    isRelayed(world, { queue, exchange, key })
+      ? changeRelayed(peer, kind, { queue, exchange, key })
+      : peer.ask(1, `queue.${kind}`, { queue, exchange, routingKey: key }),
   );
 }
 

@@ -55,6 +55,7 @@ const ROUTING_KEYS: Readonly<Record<string, readonly string[]>> = {
   "t-churn": ["", "z"],
 };
 const ID_BINDING_KEYS: readonly string[] = ["order.*.failed", "order.*.ok", "order.#"];
+const ROUTED_BINDING_KEYS: readonly string[] = ["#.b", "a.#.c", "#.d.#", "#.failed"];
 
 /** What an operation is about, and who asks where that matters. */
 interface Asked {
@@ -108,6 +109,8 @@ export class World {
   }
 
   bindingKey(random: Random, exchange: string): string {
+    if (this.setup.profile === "rabbitmq" && exchange === "t-topic" && random.chance(0.4))
+      return random.pick(ROUTED_BINDING_KEYS);
     const hasId = this.setup.routingKeys === "ids" && exchange === "t-topic" && random.chance(0.5);
     return random.pick(hasId ? ID_BINDING_KEYS : (BINDING_KEYS[exchange] ?? [""]));
   }

@@ -119,6 +119,7 @@ export interface Consumer {
 export interface Binding {
   readonly source: string;
   readonly destination: string;
+  readonly destination_type: "queue" | "exchange";
   readonly routing_key: string;
   readonly arguments: Arguments;
   readonly properties_key: string;

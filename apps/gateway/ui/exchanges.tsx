@@ -46,7 +46,11 @@ export function ExchangePage({ route, vhost, name }: ExchangesProps & { readonly
             { title: "Key", cell: (binding) => <code>{binding.routing_key}</code> },
             {
               title: "Queue",
-              cell: ({ destination: queue }) => <a href={linkTo("queues", vhost, queue)}>{queue}</a>,
+              cell: ({ destination, destination_type: type }) => (
+                <a href={linkTo(`${type}s`, vhost, destination)}>
+                  {type === "queue" ? destination : `${destination} (exchange)`}
+                </a>
+              ),
             },
             { title: "Arguments", cell: (binding) => json(binding.arguments) },
           ]}

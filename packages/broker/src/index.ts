@@ -155,4 +155,5 @@ export type { MessageContent } from "./core/message.ts";
 export { checkSettingsChange, isPlacementKey, type PolicyKind, type SettingsChange } from "./core/policies/changes.ts";
 export type { Profile } from "./core/profile.ts";
 export type { ExchangeBindingSpec } from "./core/specs.ts";
+export type { ExchangeBindingDeclaration } from "./management/declarations.ts";
 export { limitIn } from "./nats-limits.ts";

@@ -135,6 +135,7 @@ export const REFUSALS = {
     scope: "channel",
     text: "invalid arg 'x-queue-type' for queue '{queue}' in vhost '/': \"unsupported queue type '{wanted:30}'\"",
   },
+  "queue-full": { code: 406, scope: "channel", text: "a queue is at its length limit and rejected the message" },
   "invalid-binding": { code: 406, scope: "channel", text: "{text}" },
   "invalid-hash-source": {
     code: 406,

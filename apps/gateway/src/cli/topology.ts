@@ -1,5 +1,7 @@
 /** `amqp-gateway topology`: exchanges, queues with their numbers, and bindings; as JSON by the names of RabbitMQ's HTTP API. */
+
 import { type JsonObject, type Management, queuePolicy } from "@amqp/broker";
+import { listedBindings } from "../definitions/bindings.ts";
 import { print, printJson, printTable, styled } from "./output.ts";
 import { warnOfMissing } from "./visit.ts";
 
@@ -7,7 +9,7 @@ export async function showTopology(management: Management, isJson: boolean): Pro
   const exchanges = [...management.exchanges()].sort(byName);
   const { items, missing } = await management.queues();
   const queues = [...items].sort(byName);
-  const bindings = management.bindings();
+  const bindings = listedBindings(management);
   warnOfMissing(missing);
   if (isJson) {
     printJson({
@@ -27,13 +29,7 @@ export async function showTopology(management: Management, isJson: boolean): Pro
         messages_unacknowledged: queue.unacked,
         consumers: queue.consumers,
       })),
-      bindings: bindings.map(({ exchange, queue, key, arguments: args }) => ({
-        source: exchange,
-        destination: queue,
-        destination_type: "queue",
-        routing_key: key,
-        arguments: args,
-      })),
+      bindings,
     });
     return;
   }
@@ -53,7 +49,11 @@ export async function showTopology(management: Management, isJson: boolean): Pro
   title("Bindings");
   printTable(
     ["exchange", "key", "queue"],
-    bindings.map(({ exchange, key, queue }) => [exchange, key, queue]),
+    bindings.map(({ source, routing_key: key, destination, destination_type: type }) => [
+      source,
+      key,
+      type === "queue" ? destination : `${destination} (exchange)`,
+    ]),
   );
 }
 

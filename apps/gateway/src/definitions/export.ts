@@ -2,7 +2,9 @@
  * Exports what was declared as a definitions file that RabbitMQ and `definitions import` read: exchanges, durable queues that
  * belong to no connection, and their bindings. Arguments that apply without being declared become policies again.
  */
+
 import { type JsonObject, type Management, queuePolicy } from "@amqp/broker";
+import { listedBindings } from "./bindings.ts";
 import type { BindingDefinition, ExchangeDefinition, PolicyDefinition, QueueDefinition } from "./format.ts";
 import { fromMetadata } from "./settings.ts";
 
@@ -58,21 +60,10 @@ export async function exportDefinitions(vhost: string, management: Management): 
         : { "alternate-exchange": alternate },
     );
   }
-  const [queueNames, exchangeNames] = [queues, exchanges].map((all) => new Set(all.map(({ name }) => name)));
-  const bindings = management
-    .bindings()
-    .filter(
-      ({ queue, exchange }) =>
-        queueNames?.has(queue) && (exchangeNames?.has(exchange) || exchange.startsWith(RESERVED)),
-    )
-    .map(({ exchange, queue, key, arguments: args }) => ({
-      source: exchange,
-      vhost,
-      destination: queue,
-      destination_type: "queue",
-      routing_key: key,
-      arguments: args,
-    }));
+  const queueNames = new Set(queues.map(({ name }) => name));
+  const bindings = listedBindings(management)
+    .filter(({ destination, destination_type: type }) => type === "exchange" || queueNames.has(destination))
+    .map(({ source, ...binding }) => ({ source, vhost, ...binding }));
   return {
     vhosts: [{ name: vhost, ...fromMetadata(settings?.metadata) }],
     parameters,

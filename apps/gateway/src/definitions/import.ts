@@ -174,15 +174,23 @@ class VirtualHostPlan {
         const name = `binding ${source} → ${destination}${key === "" ? "" : `, key ${key}`}${this.#where}`;
         const binding = { exchange: source, queue: destination, key, arguments: args };
         const type = types.get(source);
-        const state =
-          definition.destination_type !== "queue"
-            ? { refused: "exchange-to-exchange bindings are not implemented; bind the queue to each exchange" }
-            : type === undefined
-              ? { refused: `there is no exchange ${source}, here or in the file` }
-              : names.has(destination)
-                ? toState(previewer.binding(binding, type))
-                : { refused: `there is no queue ${destination}, here or in the file` };
-        return { name, details: told(args), state, run: () => management.bind(binding) };
+        const { destination_type: to } = definition;
+        const between = { source, destination, key, arguments: args };
+        const state = (): Step["state"] => {
+          if (to !== "queue" && to !== "exchange")
+            return { refused: `destination_type is ${to}: use queue or exchange` };
+          if (to === "exchange" && management.settings === undefined)
+            return {
+              refused:
+                "exchange-to-exchange bindings are not implemented; bind the queue to each exchange, or set AMQP_PROFILE=rabbitmq",
+            };
+          if (type === undefined) return { refused: `there is no exchange ${source}, here or in the file` };
+          if (!(to === "queue" ? names : types).has(destination))
+            return { refused: `there is no ${to} ${destination}, here or in the file` };
+          return toState(to === "queue" ? previewer.binding(binding, type) : previewer.exchangeBinding(between, type));
+        };
+        const run: Step["run"] = () => (to === "queue" ? management.bind(binding) : management.bindExchange(between));
+        return { name, details: told(args), state: state(), run };
       }),
     };
   }

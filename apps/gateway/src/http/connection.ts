@@ -257,9 +257,9 @@ export class HttpConnection implements ProtocolConnection, HttpClient {
 
 /** The same services; `opened` is told when the client is logged in. */
 function observed(services: Services, opened: () => void): Services {
-  const { id, limits, log, authenticator, version, product, clusterName } = services;
+  const { id, limits, log, authenticator, version, product, clusterName, profile } = services;
   return {
-    ...{ id, limits, log, authenticator, version, product, clusterName },
+    ...{ id, limits, log, authenticator, version, product, clusterName, profile },
     loginDelay: (atMost) => services.loginDelay(atMost),
     loginFailed: () => services.loginFailed(),
     opened: (user) => {

@@ -82,6 +82,35 @@ export async function unbind(
   return NO_CONTENT;
 }
 
+export async function bindExchange(
+  management: Management,
+  source: string,
+  destination: string,
+  body: Body,
+): Promise<Answer> {
+  const binding = { source, destination, key: text(body, "routing_key", ""), arguments: object(body, "arguments") };
+  const refusal = await management.bindExchange(binding);
+  if (refusal !== undefined) throw refused(refusal);
+  const location = [destination, propertiesKey(binding.key, binding.arguments)].map(encodeURIComponent).join("/");
+  return { status: 201, headers: { location } };
+}
+
+export async function unbindExchange(
+  management: Management,
+  source: string,
+  destination: string,
+  properties: string,
+): Promise<Answer> {
+  const found = management
+    .exchangeBindings()
+    .filter((binding) => binding.source === source && binding.destination === destination)
+    .find((binding) => propertiesKey(binding.key, binding.arguments) === properties);
+  if (found === undefined) throw notFound();
+  const refusal = await management.unbindExchange(found);
+  if (refusal !== undefined) throw refused(refusal);
+  return NO_CONTENT;
+}
+
 export async function publish(management: Management, exchange: string, body: Body): Promise<Answer> {
   const encoding = text(body, "payload_encoding", "string");
   if (encoding !== "string" && encoding !== "base64")

@@ -3,6 +3,7 @@
  *
  * A virtual host that is not named means all that the user may use. Used by routes.ts.
  */
+
 import {
   type ChannelReport,
   type ConnectionReport,
@@ -13,6 +14,7 @@ import {
   queuePolicy,
   type TrafficCounts,
 } from "@amqp/broker";
+import { listedBindings } from "../definitions/bindings.ts";
 import { fromMetadata } from "../definitions/settings.ts";
 import { notFound } from "./answer.ts";
 import type { Costly } from "./lists.ts";
@@ -153,25 +155,34 @@ export interface BindingFilter {
   /** An empty one is the default exchange. */
   readonly exchange?: string;
   readonly queue?: string;
+  /** A destination exchange. */
+  readonly destination?: string;
 }
 
 export function listBindings(session: Session, vhost?: string, filter: BindingFilter = {}): Promise<readonly Item[]> {
   return ofEach(session, vhost, async (management, name) => {
-    const { exchange, queue } = filter;
-    const made = exchange === "" ? [] : management.bindings(queue);
-    const wanted = exchange === undefined ? made : made.filter((binding) => binding.exchange === exchange);
+    const { exchange, queue, destination } = filter;
+    const wanted = listedBindings(management, queue)
+      .filter(({ source }) => exchange === undefined || source === exchange)
+      .filter(
+        (each) =>
+          destination === undefined || (each.destination_type === "exchange" && each.destination === destination),
+      );
     // Each queue is bound to the default exchange by its name.
-    const isWithDefault = exchange === undefined || exchange === "";
+    const isWithDefault = destination === undefined && (exchange === undefined || exchange === "");
     const names = isWithDefault ? (queue === undefined ? await queueNames(management) : [queue]) : [];
-    const implicit = names.map((each) => ({ exchange: "", queue: each, key: each, arguments: {} }));
-    return [...implicit, ...wanted].map((binding) => ({
-      source: binding.exchange,
-      vhost: name,
-      destination: binding.queue,
+    const implicit = names.map((each) => ({
+      source: "",
+      destination: each,
       destination_type: "queue",
-      routing_key: binding.key,
-      arguments: binding.arguments,
-      properties_key: propertiesKey(binding.key, binding.arguments),
+      routing_key: each,
+      arguments: {},
+    }));
+    return [...implicit, ...wanted].map(({ source, ...binding }) => ({
+      source,
+      vhost: name,
+      ...binding,
+      properties_key: propertiesKey(binding.routing_key, binding.arguments),
     }));
   });
 }
@@ -185,7 +196,13 @@ export function propertiesKey(key: string, args: object): string {
   const isPlain = Object.keys(args).length === 0;
   const escaped = encodeURIComponent(key).replaceAll("~", "%7E");
   if (isPlain) return escaped === "" ? "~" : escaped;
-  return `${escaped}~${Buffer.from(JSON.stringify(args)).toString("base64url")}`;
+  return `${escaped}~${Buffer.from(JSON.stringify(args, sortKeys)).toString("base64url")}`;
+}
+
+/** Stored arguments are sorted, so the key must not depend on the order in a request. */
+function sortKeys(_: string, value: unknown): unknown {
+  if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
+  return Object.fromEntries(Object.entries(value).sort(([one], [other]) => (one < other ? -1 : 1)));
 }
 
 // --- connections, channels, consumers ---

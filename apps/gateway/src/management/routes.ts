@@ -100,8 +100,10 @@ const bindingsBetween = (request: ApiRequest): Promise<readonly reports.Item[]> 
   return reports.listBindings(request.session, vhost, { exchange: exchangeNamed(exchange), queue });
 };
 
-/** Who is bound to an exchange in which bindings are made from exchanges to queues only. */
-const exchangeBinding = instead("exchanges cannot be bound to exchanges: bind the queue to both");
+const exchangeBindingsBetween = ({
+  session,
+  names: [vhost = "", exchange = "", destination = ""],
+}: ApiRequest): Promise<readonly reports.Item[]> => reports.listBindings(session, vhost, { exchange, destination });
 
 const ROUTES: Readonly<Record<string, Handler>> = {
   "GET overview": async ({ session, query }, { rates, about }) =>
@@ -171,7 +173,8 @@ const ROUTES: Readonly<Record<string, Handler>> = {
     operations.publish(await session.manage(vhost), exchangeNamed(name), body),
   "GET exchanges/*/*/bindings/source": async ({ session, names: [vhost = "", name = ""], query }) =>
     ok(await toList(await reports.listBindings(session, vhost, { exchange: exchangeNamed(name) }), query)),
-  "GET exchanges/*/*/bindings/destination": nothing,
+  "GET exchanges/*/*/bindings/destination": async ({ session, names: [vhost = "", destination = ""], query }) =>
+    ok(await toList(await reports.listBindings(session, vhost, { destination }), query)),
   // Not of RabbitMQ: where would this key go?
   "GET exchanges/*/*/route": async ({ session, names: [vhost = "", name = ""], query }) => {
     const { inspector } = await session.manage(vhost);
@@ -192,8 +195,16 @@ const ROUTES: Readonly<Record<string, Handler>> = {
   },
   "DELETE bindings/*/e/*/q/*/*": async ({ session, names: [vhost = "", exchange = "", queue = "", key = ""] }) =>
     operations.unbind(await session.manage(vhost), exchangeNamed(exchange), queue, key),
-  "GET bindings/*/e/*/e/*": nothing,
-  "POST bindings/*/e/*/e/*": exchangeBinding,
+  "GET bindings/*/e/*/e/*": async (request) => ok(await toList(await exchangeBindingsBetween(request), request.query)),
+  "POST bindings/*/e/*/e/*": async ({ session, names: [vhost = "", source = "", destination = ""], body }) =>
+    operations.bindExchange(await session.manage(vhost), exchangeNamed(source), exchangeNamed(destination), body),
+  "GET bindings/*/e/*/e/*/*": async (request) => {
+    const found = (await exchangeBindingsBetween(request)).find((each) => each.properties_key === request.names[3]);
+    if (found === undefined) throw notFound();
+    return ok(found);
+  },
+  "DELETE bindings/*/e/*/e/*/*": async ({ session, names: [vhost = "", source = "", destination = "", key = ""] }) =>
+    operations.unbindExchange(await session.manage(vhost), source, destination, key),
 
   "GET definitions": ({ session }, { about }) => writeDefinitions(session, about),
   "GET definitions/*": ({ session, names: [vhost] }, { about }) => writeDefinitions(session, about, vhost),

@@ -338,7 +338,8 @@ export class Connection
   }
 
   notStored(outcome: PublishOutcome): void {
-    if (this.#notStored++ === 0) this.warn({ outcome }, "a publish without confirm was not stored");
+    if (outcome !== "rejected" && this.#notStored++ === 0)
+      this.warn({ outcome }, "a publish without confirm was not stored");
   }
 
   channelRefused({ number }: Channel, refusal: Refusal): void {

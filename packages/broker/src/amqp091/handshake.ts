@@ -95,8 +95,10 @@ export class Handshake {
   start(): void {
     const { outbox, services, certificateUser } = this.#connection;
     this.#state = "starting";
+    const capabilities =
+      services.profile === "rabbitmq" ? [...CAPABILITIES, "exchange_exchange_bindings"] : CAPABILITIES;
     const serverProperties: FieldTable = [
-      ["capabilities", { type: "table", value: CAPABILITIES.map((name) => [name, { type: "bool", value: true }]) }],
+      ["capabilities", { type: "table", value: capabilities.map((name) => [name, { type: "bool", value: true }]) }],
       ["cluster_name", longstr(services.clusterName)],
       ["information", longstr("AMQP 0-9-1 on NATS JetStream. Licensed under the Apache License 2.0.")],
       ["platform", longstr(`Node.js ${process.versions.node}`)],

@@ -10,11 +10,15 @@ import { inTransaction } from "./transactions.ts";
 /** Messages that a client may send before the first of them is stored. */
 const CREDIT = 1_000;
 
+const QUEUE_FULL: StateInput = {
+  type: "rejected",
+  error: { condition: "amqp:resource-limit-exceeded", description: "a queue is at its length limit" },
+};
 export const ACCEPTED: StateInput = { type: "accepted" };
 export const RELEASED: StateInput = { type: "released" };
 
 /** Why a message was not stored, but for `unknown`: then it may have been, and the client is to send it again. */
-export type NotStored = Readonly<Record<Exclude<PublishOutcome, "stored" | "unknown">, ErrorInput>>;
+export type NotStored = Readonly<Record<Exclude<PublishOutcome, "stored" | "unknown" | "rejected">, ErrorInput>>;
 
 type ConfirmsConnection = Pick<LinkConnection, "traffic" | "failTransaction">;
 
@@ -53,6 +57,8 @@ export class Confirms implements PublishSink {
     if (outcome === "stored") {
       this.settle(delivery, ACCEPTED);
     } else if (outcome === "unknown") this.settle(delivery, RELEASED);
+    // A full queue drops a settled message without ending its link.
+    else if (outcome === "rejected") this.settle(delivery, QUEUE_FULL);
     else this.reject(delivery, this.#notStored[outcome]);
   }
 

@@ -1,10 +1,18 @@
 // What can be asked of /management, one function for each method and path, as RabbitMQ 4 answers it.
+
 import { createHash } from "node:crypto";
 import type { FieldTable } from "@amqp/codec";
 import { arrayOf, type Entries, textOf, typed, type Value } from "@amqp/codec10";
 import { exchangeArguments, queueArguments, rulesFor } from "../arguments/arguments.ts";
 import { canonical } from "../arguments/canonical.ts";
-import { type BindingSpec, isReplyAddress, type QueueCounts, type QueueDescription } from "../core/virtual-host.ts";
+import {
+  type BindingSpec,
+  changeExchangeBinding,
+  type ExchangeBindingSpec,
+  isReplyAddress,
+  type QueueCounts,
+  type QueueDescription,
+} from "../core/virtual-host.ts";
 import { queueNamed } from "../message/addresses.ts";
 import { toField } from "../message/convert.ts";
 import { isRefusal, type Refusal, refuse } from "../refusals.ts";
@@ -198,21 +206,43 @@ async function deleteExchange(
 /** Arguments of bindings that a connection has sent: only few bindings have any. */
 const REMEMBERED = 1_000;
 
+type AnyBinding = BindingSpec | ExchangeBindingSpec;
+
+async function findBindings(
+  { virtualHost }: LinkConnection,
+  toExchange: boolean,
+  [source, destination = "", key]: readonly string[],
+): Promise<readonly AnyBinding[] | Refusal> {
+  if (toExchange && virtualHost.profile !== "rabbitmq") return refuse("exchange-binding");
+  await virtualHost.sync();
+  const between: readonly AnyBinding[] | undefined = toExchange
+    ? virtualHost.inspector
+        .exchangeBindings?.()
+        .filter((each) => each.source === source && each.destination === destination)
+    : virtualHost.describeQueue(destination)?.bindings.filter((each) => each.exchange === source);
+  return between?.filter((each) => each.key === key) ?? [];
+}
+
 async function postBinding(connection: LinkConnection, { body }: Request): Promise<Answer | Refusal> {
   const { virtualHost, client, quota, bindingArguments } = connection;
   const fields = readBody(body, ["source", "destination_queue", "destination_exchange", "binding_key", "arguments"]);
-  if (fields.has("destination_exchange")) return refuse("exchange-binding");
-  const binding = {
-    exchange: textField(fields, "source"),
-    queue: textField(fields, "destination_queue"),
+  if (fields.has("destination_exchange") && virtualHost.profile !== "rabbitmq") return refuse("exchange-binding");
+  const source = textField(fields, "source");
+  const binding: AnyBinding = {
+    ...(fields.has("destination_exchange")
+      ? { source, destination: textField(fields, "destination_exchange") }
+      : { exchange: source, queue: textField(fields, "destination_queue") }),
     key: textField(fields, "binding_key"),
     arguments: canonical(tableOf(fields.get("arguments"))),
   };
   const over = quota.forBindings(1);
   if (over !== undefined) return over;
-  const { refusal } = await virtualHost.bind(client, [binding]);
+  const refusal =
+    "queue" in binding
+      ? (await virtualHost.bind(client, [binding])).refusal
+      : await changeExchangeBinding(virtualHost, "bind", binding);
   if (refusal !== undefined) return refusal;
-  quota.bound(binding.queue);
+  if ("queue" in binding) quota.bound(binding.queue);
   if (binding.arguments !== "") {
     if (bindingArguments.size >= REMEMBERED) bindingArguments.clear();
     bindingArguments.set(binding.arguments, fields.get("arguments") ?? null);
@@ -221,48 +251,47 @@ async function postBinding(connection: LinkConnection, { body }: Request): Promi
 }
 
 async function getBindings(connection: LinkConnection, { query }: Request): Promise<Answer | Refusal> {
-  const { virtualHost, bindingArguments } = connection;
-  const [exchange, queue, key] = [query.get("src"), query.get("dstq"), query.get("key")];
-  if (query.has("dste")) return refuse("exchange-binding");
-  if (exchange === null || queue === null || key === null)
+  const { bindingArguments } = connection;
+  const [source, destination, key] = [query.get("src"), query.get("dste") ?? query.get("dstq"), query.get("key")];
+  if (source === null || destination === null || key === null)
     return badRequest("bindings are asked for by src, dstq and key");
-  await virtualHost.sync();
-  const bindings = virtualHost.describeQueue(queue)?.bindings ?? [];
-  const asked = bindings.filter((binding) => binding.exchange === exchange && binding.key === key);
+  const asked = await findBindings(connection, query.has("dste"), [source, destination, key]);
+  if (isRefusal(asked)) return asked;
   // Clients look for the binding whose arguments are those that they sent, of the same types.
   return { status: 200, body: asked.map((each) => toBindingMap(each, bindingArguments.get(each.arguments))) };
 }
 
 const BINDING = /^src=([^;]+);dst([eq])=([^;]+);key=([^;]*);args=([\w-]*)$/;
 
-async function deleteBinding(
-  { virtualHost, client, quota }: LinkConnection,
-  { names }: Request,
-): Promise<Answer | Refusal> {
+async function deleteBinding(connection: LinkConnection, { names }: Request): Promise<Answer | Refusal> {
   const [, source = "", kind, destination = "", encodedKey = "", hash = ""] = BINDING.exec(names[0] ?? "") ?? [];
   if (kind === undefined) return badRequest("a binding is named by src, dstq, key and args");
-  if (kind === "e") return refuse("exchange-binding");
-  const [exchange = "", queue = "", key = ""] = [source, destination, encodedKey].map((name) =>
-    decodeURIComponent(name),
+  const { virtualHost, client, quota } = connection;
+  const bindings = await findBindings(
+    connection,
+    kind === "e",
+    [source, destination, encodedKey].map(decodeURIComponent),
   );
-  await virtualHost.sync();
-  const found = virtualHost
-    .describeQueue(queue)
-    ?.bindings.find((each) => each.exchange === exchange && each.key === key && hashOf(each.arguments) === hash);
+  if (isRefusal(bindings)) return bindings;
+  const found = bindings.find((each) => hashOf(each.arguments) === hash);
   if (found === undefined) return NO_CONTENT; // what is not bound is unbound
+  if (!("queue" in found)) return (await changeExchangeBinding(virtualHost, "unbind", found)) ?? NO_CONTENT;
   const refusal = await virtualHost.unbind(client, found);
-  if (refusal === undefined) quota.unbound(queue);
+  if (refusal === undefined) quota.unbound(found.queue);
   return refusal ?? NO_CONTENT;
 }
 
-function toBindingMap({ exchange, queue, key, arguments: args }: BindingSpec, sent: Value | undefined): Value {
-  const [source, destination, bindingKey] = [exchange, queue, key].map(encodeURIComponent);
+function toBindingMap(binding: AnyBinding, sent: Value | undefined): Value {
+  const { key, arguments: args } = binding;
+  const [type, from, to] =
+    "queue" in binding ? ["queue", binding.exchange, binding.queue] : ["exchange", binding.source, binding.destination];
+  const [source, destination, bindingKey] = [from, to, key].map(encodeURIComponent);
   return typed("map", [
-    ["source", exchange],
-    ["destination_queue", queue],
+    ["source", from],
+    [`destination_${type}`, to],
     ["binding_key", key],
     ["arguments", sent ?? argumentsOf(args, [])],
-    ["location", `/bindings/src=${source};dstq=${destination};key=${bindingKey};args=${hashOf(args)}`],
+    ["location", `/bindings/src=${source};dst${type[0]}=${destination};key=${bindingKey};args=${hashOf(args)}`],
   ]);
 }
 

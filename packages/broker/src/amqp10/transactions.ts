@@ -28,6 +28,8 @@ const FAILURES: Readonly<Record<Exclude<CommitOutcome, "stored" | "unknown">, st
   unroutable: "no queue takes one of the messages any more; declare or bind one, and publish again",
   full: "the stream is full; consume some of it, or raise its limit",
   denied: "this login may not publish there; grant it in NATS, with amqp.$txn.> for acknowledgements",
+  "too-many": "the copies of its messages and its acknowledgements exceed one JetStream batch; commit more often",
+  rejected: "the messages would exceed the length limit of a queue",
   refused: "JetStream refused the messages; the broker's log says why",
 };
 

@@ -99,7 +99,15 @@ export async function openAccounts(given: AccountsOptions): Promise<RunningBroke
   };
   // An account that is lost is opened again: the broker goes on.
   const { lost } = losing();
-  return toRunningBroker({ authenticator, log, lost, virtualHosts, close: closeAll, monitored });
+  return toRunningBroker({
+    authenticator,
+    log,
+    lost,
+    virtualHosts,
+    close: closeAll,
+    monitored,
+    profile: options.profile,
+  });
 }
 
 /** An account, with the gateway's own login: its stream, its bucket, its topology, and its leader if no other replica leads. */

@@ -220,7 +220,16 @@ export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
       find: (name) => (name === "/" ? whole : others.find(name)),
     };
     const authenticator = new AnonymousAuthenticator(opened.virtualHost, others.find);
-    return toRunningBroker({ authenticator, log, lost, virtualHosts, close: end, serviceBus, monitored });
+    return toRunningBroker({
+      authenticator,
+      log,
+      lost,
+      virtualHosts,
+      close: end,
+      serviceBus,
+      monitored,
+      profile: options.profile,
+    });
   }
   // This one has no clients: it trims the stream, which all tenants share. A tenant's is opened when its first user logs in.
   const leading = await closeOnFailure(withBootError(openVirtualHost(virtualHost)), jetstream);
@@ -240,7 +249,7 @@ export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
     await leading.close();
     await jetstream.close();
   };
-  return toRunningBroker({ authenticator, log, lost, virtualHosts, close, monitored });
+  return toRunningBroker({ authenticator, log, lost, virtualHosts, close, monitored, profile: options.profile });
 }
 
 /** The virtual hosts that have queues, whether they are open or not. */
@@ -524,6 +533,7 @@ async function openOnce(options: VirtualHostOptions, health: Health): Promise<Lo
 
 /** The components behind a broker's listeners. */
 export interface Opened {
+  readonly profile?: Profile | undefined;
   readonly authenticator: Authenticator;
   readonly log: Log;
   readonly lost: Promise<Error>;
@@ -536,7 +546,7 @@ export interface Opened {
 export function toRunningBroker(opened: Opened): RunningBroker {
   const { authenticator, log, lost, serviceBus, virtualHosts, monitored } = opened;
   const protocols = { amqp091, amqp10: amqp10(serviceBus) };
-  const server = new Server({ protocols, authenticator, log });
+  const server = new Server({ protocols, authenticator, log, profile: opened.profile });
   const monitor = new Monitor(server, monitored, serviceBus);
   return {
     ...managing(virtualHosts, server),

@@ -9,8 +9,9 @@ import type { MessageFormat, Properties } from "./message.ts";
 /**
  * What became of a publish. `stored`: PubAck received. `full`: the stream has reached its size limit. `denied`: the
  * login may not publish there. `refused`: any other refusal. `unknown`: the connection was lost before an answer.
+ * `rejected`: a queue is at its length limit; other queues got the message.
  */
-export type PublishOutcome = "stored" | "full" | "denied" | "refused" | "unknown";
+export type PublishOutcome = "stored" | "full" | "denied" | "refused" | "unknown" | "rejected";
 
 /** Called once for every publish, in no fixed order. `tag` is the publisher's own number. */
 export interface PublishSink {

@@ -218,7 +218,21 @@ export class Replica {
       permissions,
       holdsLease: () => this.holdsLease,
       writable: () => health.writable(),
+      hasCredit: async (queue) =>
+        localQueues.find(queue)?.hasCredit === true || (await this.context.replicas.hasCreditElsewhere(queue)),
+      gateways: () => this.context.replicas.serving.length + 1,
+      count: async ({ name, policy }) => {
+        const queue = topology.queue(name);
+        const local = queue?.state === "ready" ? localQueues.of(queue) : undefined;
+        const [messages = 0, bytes = 0] = await Promise.all([
+          policy?.maxLength === undefined ? 0 : local?.ready(),
+          policy?.maxBytes === undefined ? 0 : local?.readyBytes(),
+        ]);
+        return { messages, bytes };
+      },
+      overflowed: (queue, route, message) => deadLetters.overflowed(queue, route, message),
     });
+    const deadLetters: DeadLetters = new DeadLetters(topology, this.routing, codec, log);
     const trims = new Trims();
     const localQueues: LocalQueues = new LocalQueues(jetstream, topology, {
       log,
@@ -226,7 +240,7 @@ export class Replica {
       amendments: this.#amendments,
       codec: options.codec,
       tracer: options.tracer,
-      deadLetters: new DeadLetters(topology, this.routing, options.codec, log),
+      deadLetters,
       flaggedUpTo: boot.flaggedUpTo,
       self: () => this.id,
       holdsLease: () => this.holdsLease,
@@ -278,6 +292,7 @@ export class Replica {
       queueChanged: (name, queue) => {
         options.witness?.sawSequence(queue?.from ?? 0);
         localQueues.queueChanged(name, queue);
+        this.routing.queueChanged(name, queue);
         this.leader.queueChanged(name, queue);
       },
       bindingChanged: (queue, binding) => {

@@ -7,7 +7,7 @@
  * another client all the same, the transaction of that one fails: a subject takes one record. The trim keeps a record for as long
  * as its queue may need it.
  */
-import type { JetStream, Publication, PublishOutcome } from "./jetstream.ts";
+import { BATCH_MAX, type JetStream, type Publication, type PublishOutcome } from "./jetstream.ts";
 import type { Delivery, Outcome, Properties } from "./message.ts";
 
 /** No exchange has this name, since none contains a `$`. */
@@ -24,9 +24,9 @@ export interface Settlement {
 
 /**
  * `lost`: one of the deliveries is not the client's any more. `unroutable`: no queue takes one of the messages any more.
- * Otherwise as of a publish; only `stored` changes anything.
+ * `too-many`: the copies of its messages exceed one batch. Otherwise as of a publish; only `stored` changes anything.
  */
-export type CommitOutcome = PublishOutcome | "lost" | "unroutable";
+export type CommitOutcome = PublishOutcome | "lost" | "unroutable" | "too-many";
 
 /** `holdsLease`: whether this replica may acknowledge, in this tick. */
 export async function commit(
@@ -43,6 +43,7 @@ export async function commit(
     body: [],
     first: true,
   }));
+  if (publications.length + records.length > BATCH_MAX) return "too-many";
   if (publications.length + records.length > 0) {
     const outcome = await jetstream.publishAll([...publications, ...records]);
     if (outcome === "late") {

@@ -8,7 +8,7 @@ import { toName } from "@amqp/translator";
 import { type ArgumentRules, exchangeArguments, queueArguments, rulesFor } from "../arguments/arguments.ts";
 import { canonical } from "../arguments/canonical.ts";
 import type { QueueReport } from "../core/monitoring/reports.ts";
-import type { BindingSpec, ExchangeSpec, QueueSpec } from "../core/specs.ts";
+import type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "../core/specs.ts";
 import type { JsonObject } from "../message/json.ts";
 import { isRefusal, type Refusal } from "../refusals.ts";
 
@@ -40,6 +40,23 @@ export interface BindingDeclaration {
   readonly queue: string;
   readonly key?: string;
   readonly arguments?: JsonObject;
+}
+
+/** A binding between two exchanges, with its arguments as JSON. */
+export interface ExchangeBindingDeclaration {
+  readonly source: string;
+  readonly destination: string;
+  readonly key?: string;
+  readonly arguments?: JsonObject;
+}
+
+export function toExchangeBindingSpec({
+  source,
+  destination,
+  key = "",
+  arguments: args,
+}: ExchangeBindingDeclaration): ExchangeBindingSpec {
+  return { source, destination, key, arguments: canonical(toTable(args)) };
 }
 
 export function toExchangeSpec(

@@ -5,6 +5,7 @@
  * Used by the HTTP API and the command line of the gateway, and by any other program that has a broker. It is a client like
  * others: exclusive queues of connections are closed to it. Separate from the front ends because nobody speaks AMQP here.
  */
+import { isDeepStrictEqual } from "node:util";
 import { decodeProperties, encodeProperties, PROPERTIES } from "@amqp/codec";
 import type { Settings } from "@amqp/topology";
 import { toWord } from "@amqp/translator";
@@ -21,15 +22,18 @@ import type {
   Subscriber,
   VirtualHost,
 } from "../core/virtual-host.ts";
+import { changeExchangeBinding, type ExchangeBindingSpec } from "../core/virtual-host.ts";
 import { contentOf } from "../message/content.ts";
 import { checkExpiration } from "../message/expiration.ts";
 import { canonicalToJson, type JsonObject, tableToJson } from "../message/json.ts";
 import { isRefusal, type Refusal, refuse } from "../refusals.ts";
 import {
   type BindingDeclaration,
+  type ExchangeBindingDeclaration,
   type ExchangeDeclaration,
   type QueueDeclaration,
   toBindingSpec,
+  toExchangeBindingSpec,
   toExchangeSpec,
   toQueueSpec,
   toTable,
@@ -144,6 +148,10 @@ export class Management {
     return this.inspector.bindings(queue).map(inJson);
   }
 
+  exchangeBindings(): readonly InJson<ExchangeBindingSpec>[] {
+    return this.inspector.exchangeBindings?.().map(inJson) ?? [];
+  }
+
   /** Tells what declarations would do, by the topology as it is now. */
   async preview(): Promise<Previewer> {
     await this.#virtualHost.sync();
@@ -183,7 +191,24 @@ export class Management {
   }
 
   unbind(binding: BindingDeclaration): Promise<Refusal | undefined> {
-    return this.#virtualHost.unbind(this.#client, toBindingSpec(binding));
+    return this.#virtualHost.unbind(
+      this.#client,
+      asStored(toBindingSpec(binding), this.inspector.bindings(binding.queue)),
+    );
+  }
+
+  /** Needs the RabbitMQ profile. */
+  bindExchange(binding: ExchangeBindingDeclaration): Promise<Refusal | undefined> {
+    return changeExchangeBinding(this.#virtualHost, "bind", toExchangeBindingSpec(binding));
+  }
+
+  unbindExchange(binding: ExchangeBindingDeclaration): Promise<Refusal | undefined> {
+    const spec = toExchangeBindingSpec(binding);
+    return changeExchangeBinding(
+      this.#virtualHost,
+      "unbind",
+      asStored(spec, this.inspector.exchangeBindings?.() ?? []),
+    );
   }
 
   /** Resolves when JetStream has stored it. `routed`: a queue takes it. @throws NotStored */
@@ -204,6 +229,7 @@ export class Management {
       this.#virtualHost.publish(route, encoded, [body], sink, 0);
     });
     if (outcome === "denied") return refuse("not-permitted", { text: subject });
+    if (outcome === "rejected") return refuse("queue-full");
     if (outcome !== "stored") throw new NotStored(`the message was not stored: ${NOT_STORED[outcome]}`);
     return { routed };
   }
@@ -319,7 +345,7 @@ function sizeOf({ properties, body }: Delivery): number {
   return properties.length + body.length;
 }
 
-const NOT_STORED: Readonly<Record<Exclude<PublishOutcome, "stored" | "denied">, string>> = {
+const NOT_STORED: Readonly<Record<Exclude<PublishOutcome, "stored" | "denied" | "rejected">, string>> = {
   full: "the stream is full; consume some of it, or raise its limit",
   refused: "JetStream refused it; the broker's log says why",
   unknown: "NATS did not answer; it may have been stored",
@@ -327,6 +353,12 @@ const NOT_STORED: Readonly<Record<Exclude<PublishOutcome, "stored" | "denied">, 
 
 function inJson<T extends { readonly arguments: string }>(report: T): InJson<T> {
   return { ...report, arguments: canonicalToJson(report.arguments) };
+}
+
+/** JSON loses the types of arguments, such as that of a timestamp: finds the stored binding that is listed like this one. */
+function asStored<T extends { readonly arguments: string }>(spec: T, stored: readonly T[]): T {
+  const alike = stored.filter((each) => isDeepStrictEqual(inJson(each), inJson(spec)));
+  return alike.find((each) => each.arguments === spec.arguments) ?? alike[0] ?? spec;
 }
 
 /** The type of a queue is an argument too. */

@@ -5,17 +5,26 @@
  * Used by: management.ts. Separate because nothing here changes anything.
  */
 import type { QueuePolicy } from "@amqp/topology";
-import { checkKind, isFault } from "@amqp/translator";
+import { isFault } from "@amqp/translator";
 import { firstDifference } from "../core/difference.ts";
 import type { ExchangeReport, Inspector, QueueReport } from "../core/monitoring/reports.ts";
-import { type BindingSpec, checkQuorum, type ExchangeSpec, type QueueSpec } from "../core/specs.ts";
-import type { VirtualHost } from "../core/virtual-host.ts";
+import {
+  type BindingSpec,
+  checkQuorum,
+  type ExchangeBindingSpec,
+  type ExchangeSpec,
+  type QueueSpec,
+  toRoutedPlace,
+} from "../core/specs.ts";
+import { checkExchangeKind, type VirtualHost } from "../core/virtual-host.ts";
 import { isRefusal, type Refusal, refuse, refuseFault } from "../refusals.ts";
 import {
   type BindingDeclaration,
+  type ExchangeBindingDeclaration,
   type ExchangeDeclaration,
   type QueueDeclaration,
   toBindingSpec,
+  toExchangeBindingSpec,
   toExchangeSpec,
   toQueueSpec,
 } from "./declarations.ts";
@@ -34,7 +43,7 @@ export class Previewer {
     this.#virtualHost = virtualHost;
     this.#exchanges = new Map(inspector.exchanges().map((exchange) => [exchange.name, exchange]));
     this.#queues = new Map(queues.map((queue) => [queue.name, queue]));
-    this.#bindings = new Set(inspector.bindings().map(toKey));
+    this.#bindings = new Set([...inspector.bindings(), ...(inspector.exchangeBindings?.() ?? [])].map(toKey));
   }
 
   /** Then only arguments are compared. */
@@ -67,14 +76,21 @@ export class Previewer {
   /** `type` is that of the exchange, which need not exist yet. */
   binding(declaration: BindingDeclaration, type: string): Preview {
     const spec = toBindingSpec(declaration);
-    const kind = checkKind(type);
+    const kind = checkExchangeKind(type, this.#virtualHost.profile);
     const refusal = isFault(kind) ? refuseFault(kind) : this.#virtualHost.checkBindingKey(spec, kind);
     return refusal ?? (this.#bindings.has(toKey(spec)) ? "present" : "new");
   }
+
+  /** `type` is that of the source. */
+  exchangeBinding(declaration: ExchangeBindingDeclaration, type: string): Preview {
+    if (this.#virtualHost.profile !== "rabbitmq") return refuse("exchange-binding");
+    const checked = this.binding({ ...declaration, exchange: declaration.source, queue: "" }, type);
+    return this.#bindings.has(toKey(toExchangeBindingSpec(declaration))) ? "present" : checked;
+  }
 }
 
-function toKey({ queue, exchange, key, arguments: args }: BindingSpec): string {
-  return JSON.stringify([queue, exchange, key, args]);
+function toKey(spec: BindingSpec | ExchangeBindingSpec): string {
+  return JSON.stringify(toRoutedPlace(spec));
 }
 
 function exchangeDifference(spec: ExchangeSpec, present: ExchangeReport): Refusal | undefined {

@@ -3,7 +3,9 @@
  *
  * Used by: server. Separate because it needs no socket, so that a connection can be tested without one.
  */
+
 import type { Authenticator } from "../auth/authenticator.ts";
+import type { Profile } from "../core/virtual-host.ts";
 import type { Log } from "../logger.ts";
 import { type Refusal, type RefusalName, refuse } from "../refusals.ts";
 import type { Traffic } from "../traffic.ts";
@@ -30,6 +32,7 @@ export interface ConnectionsOptions {
   readonly version: string;
   readonly product: string;
   readonly clusterName: string;
+  readonly profile?: Profile | undefined;
 }
 
 export class Connections {
@@ -91,6 +94,7 @@ class AcceptedConnection implements Services, RegisteredConnection {
   readonly version: string;
   readonly product: string;
   readonly clusterName: string;
+  readonly profile?: Profile | undefined;
   connection: ProtocolConnection | undefined;
   readonly #registry: ConnectionRegistry;
   readonly #rateLimiter: LoginRateLimiter;
@@ -106,6 +110,7 @@ class AcceptedConnection implements Services, RegisteredConnection {
     this.authenticator = options.authenticator;
     this.version = options.version;
     this.product = options.product;
+    this.profile = options.profile;
     this.clusterName = options.clusterName;
     this.#registry = options.registry;
     this.#rateLimiter = options.rateLimiter;

@@ -9,7 +9,9 @@
  * connection gathers these octets, lets the chosen protocol accept the same transport with the same services, and hands
  * over the octets read so far by `receive`.
  */
+
 import type { Authenticator } from "../auth/authenticator.ts";
+import type { Profile } from "../core/virtual-host.ts";
 import type { Log } from "../logger.ts";
 import type { Refusal, RefusalName } from "../refusals.ts";
 import type { Traffic } from "../traffic.ts";
@@ -60,6 +62,7 @@ export interface Services {
   /** What clients of AMQP 0-9-1 are told the server is: libraries choose by it how they speak. */
   readonly product: string;
   readonly clusterName: string;
+  readonly profile?: Profile | undefined;
   /** Where the connection counts what it carries, until it is {@link closed}. Called once. */
   countTraffic(protocol: ProtocolName): Traffic;
   /**

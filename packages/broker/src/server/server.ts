@@ -5,6 +5,7 @@
  * truth; an accepted socket becomes a connection at once, so that a TLS handshake is under the same limits and the same
  * clock as what follows it. Used by: open, open-accounts, and the package's index, which shows its options.
  */
+
 import { createServer, type Server as NetServer, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
@@ -14,7 +15,7 @@ import {
   isLoginRefused,
   type LoginRefused,
 } from "../auth/authenticator.ts";
-import type { FrontEnd } from "../core/virtual-host.ts";
+import type { FrontEnd, Profile } from "../core/virtual-host.ts";
 import type { Log } from "../logger.ts";
 import type { TrafficCounts } from "../traffic.ts";
 import { untilDone } from "../util/background.ts";
@@ -74,6 +75,7 @@ export interface Listening {
 }
 
 export interface ServerOptions {
+  readonly profile?: Profile | undefined;
   readonly protocols: Protocols;
   readonly authenticator: Authenticator;
   readonly log: Log;

@@ -4,26 +4,31 @@
  * The message stays in its queue, held by this process, until JetStream has stored the dead letter: a crash in between makes it
  * come twice, and never loses it. Without that exchange it is dropped, as in RabbitMQ, and so is what would go round in a
  * circle without any client that rejects it.
+ * With the strategy `at-least-once`, it is held until it has a target queue and all its target queues have taken it.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { DeadLetterPolicy, Topology } from "@amqp/topology";
+import type { DeadLetterPolicy, Queue, Topology } from "@amqp/topology";
 import { isFault, toName, toWord } from "@amqp/translator";
 import type { Log } from "../../logger.ts";
 import { untilDone } from "../../util/background.ts";
-import type { PublishOutcome } from "../jetstream.ts";
-import type { DeathReason, PastDeath, PropertyCodec } from "../message.ts";
+import { ELECTION_TIMEOUT, type PublishOutcome } from "../jetstream.ts";
+import type { DeathReason, MessageContent, PastDeath, PropertyCodec } from "../message.ts";
 import type { Routing } from "../routing/routing.ts";
 import type { Route } from "../virtual-host.ts";
 import type { UnackedDelivery } from "./unacked.ts";
 
 /** Milliseconds until a dead letter that was not stored is published again. */
 const AGAIN = 1_000;
+const WARNING_INTERVAL_MS = 60_000;
+
+type Dying = Pick<UnackedDelivery, "exchange" | "routingKey" | "properties" | "format" | "body" | "isDeadLetter">;
 
 export class DeadLetters {
   readonly #topology: Topology;
   readonly #routing: Routing;
   readonly #codec: PropertyCodec;
   readonly #log: Log;
+  readonly #warnedAt: WeakMap<Queue, number> = new WeakMap();
 
   constructor(topology: Topology, routing: Routing, codec: PropertyCodec, log: Log) {
     this.#topology = topology;
@@ -34,14 +39,15 @@ export class DeadLetters {
 
   /**
    * Resolves to true when the message can be removed from its queue; to false when `isHeld` does not hold any more, and it is
-   * another process's.
+   * another process's. `parked` is called when the dead letter starts to wait for a queue that takes it.
    */
   async send(
     queue: string,
     policy: DeadLetterPolicy,
-    message: UnackedDelivery,
+    message: Dying,
     reason: DeathReason,
     isHeld: () => boolean,
+    parked: () => void = () => undefined,
   ): Promise<boolean> {
     const time = Date.now();
     const death = { queue: toName(queue), reason, time, exchange: message.exchange, routingKey: message.routingKey };
@@ -52,25 +58,56 @@ export class DeadLetters {
       // Whether it goes round in a circle cannot be told any more: then at least slowly.
       await sleep(AGAIN, undefined, { ref: false });
     }
-    const keys = policy.key === undefined ? [message.routingKey, ...letter.copies] : [policy.key];
+    const { properties, format, body } = letter;
+    const content = { properties, format, body: [body], isDeadLetter: true } as const;
+    const excluded = circles(letter.deaths);
+    const accepted = (queues: readonly string[]): void => {
+      for (const each of queues) excluded.add(each);
+    };
     const task = { name: "dead-letter", failure: "a dead letter was not stored", fields: { queue }, log: this.#log };
-    const isDone = await untilDone({ ...task, delayMs: AGAIN, isWanted: isHeld }, async () => {
-      await this.#topology.sync();
-      const routes = this.#routesOf(policy.exchange, keys);
-      if (routes === undefined) return true;
-      const excluded = circles(letter.deaths);
-      const { properties, format, body } = letter;
-      const outcome = await new Promise<PublishOutcome>((resolve) => {
-        const sink = { publisher: queue, published: (_: number, known: PublishOutcome) => resolve(known) };
-        const publish = { properties, format, body: [body], sink, tag: 0, isDeadLetter: true, excluded } as const;
-        this.#routing.publishToAll(routes, publish);
+    for (let target = policy; ; target = this.#topology.queue(queue)?.policy?.deadLetter ?? target) {
+      const keys = target.key === undefined ? [message.routingKey, ...letter.copies] : [target.key];
+      const isTaken = await untilDone({ ...task, delayMs: AGAIN, isWanted: isHeld }, async () => {
+        await this.#topology.sync();
+        const routes = this.#routesOf(target.exchange, keys);
+        if (routes === undefined) return false;
+        if (keepsDeadLetters(this.#topology.queue(queue)) && this.#routing.queuesFor(routes, content).length === 0)
+          return false;
+        const outcome = await new Promise<PublishOutcome>((resolve) => {
+          const sink = { publisher: queue, published: (_: number, known: PublishOutcome) => resolve(known) };
+          this.#routing.publishToAll(routes, { ...content, sink, tag: 0, excluded, accepted });
+        });
+        if (outcome === "stored" || outcome === "rejected") return outcome === "stored";
+        if (outcome === "denied")
+          throw new Error(`permit the gateway's NATS login to publish to ${this.#topology.root}.>`);
+        throw new Error(`its publish was answered "${outcome}"`);
       });
-      if (outcome === "stored") return true;
-      if (outcome === "denied")
-        throw new Error(`permit the gateway's NATS login to publish to ${this.#topology.root}.>`);
-      throw new Error(`its publish was answered "${outcome}"`);
-    });
-    return isDone === true;
+      const source = this.#topology.queue(queue);
+      if (isTaken !== false || source === undefined || !keepsDeadLetters(source)) return isTaken !== undefined;
+      parked();
+      this.#warnOfParked(source);
+      await sleep(AGAIN, undefined, { ref: false });
+    }
+  }
+
+  /** For `reject-publish-dlx`. No queue holds the message, and its publisher gets a nack, so the attempts end after a while. */
+  async overflowed(
+    { name, policy }: Queue,
+    route: Route,
+    message: MessageContent & { readonly isDeadLetter?: boolean },
+  ): Promise<void> {
+    if (policy?.deadLetter === undefined) return;
+    const { properties, format = "amqp-0-9-1", isDeadLetter = false } = message;
+    const address = { exchange: toName(route.exchange), routingKey: route.routingKey };
+    const dying = { ...address, properties, format, isDeadLetter, body: Buffer.concat(message.body) };
+    const end = performance.now() + ELECTION_TIMEOUT;
+    await this.send(name, policy.deadLetter, dying, "maxlen", () => performance.now() < end);
+  }
+
+  #warnOfParked(queue: Queue): void {
+    if (performance.now() - (this.#warnedAt.get(queue) ?? Number.NEGATIVE_INFINITY) < WARNING_INTERVAL_MS) return;
+    this.#warnedAt.set(queue, performance.now());
+    this.#log.warn({ queue: queue.name }, "dead letters wait, because their target queue is missing or full");
   }
 
   #routesOf(exchange: string, keys: readonly string[]): readonly [Route, ...Route[]] | undefined {
@@ -89,4 +126,10 @@ export class DeadLetters {
 function circles(deaths: readonly PastDeath[]): Set<string> {
   const rejected = deaths.findIndex(({ reason }) => reason === "rejected");
   return new Set((rejected < 0 ? deaths : deaths.slice(0, rejected)).map(({ queue }) => toWord("queue", queue)));
+}
+
+/** As in RabbitMQ, the strategy applies only together with `reject-publish`. */
+function keepsDeadLetters(queue: Queue | undefined): boolean {
+  const { keepsDeadLetters: keeps, overflow, deadLetter } = queue?.policy ?? {};
+  return keeps === true && overflow === "reject-publish" && deadLetter !== undefined;
 }

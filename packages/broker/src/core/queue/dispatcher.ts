@@ -49,6 +49,8 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
   readonly #isQuorum: boolean;
   /** Messages that are given up, until their dead letters are stored. */
   readonly #letters: Set<Promise<void>> = new Set<Promise<void>>();
+  /** Resolve when a dead letter is stored, or starts to wait for a target queue. */
+  readonly #attempts: Set<Promise<void>> = new Set<Promise<void>>();
   /** Called when there is capacity again, since dead letters were stored. */
   relieved: () => void = () => undefined;
   credited: () => void = () => undefined;
@@ -230,14 +232,25 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
     }
     const isHeld = (): boolean => this.#unacked.holds(unacked);
     if (reason === "expired") this.#expired.add(unacked);
-    const sent = this.#options.deadLetters.send(this.#name, letter, unacked, reason, isHeld).then((isSent) => {
-      this.#letters.delete(sent);
-      if (this.#letters.size === LETTERS_MAX - 1) this.relieved();
-      this.#expired.delete(unacked);
-      if (!isSent || !isHeld()) return;
-      this.#unacked.remove(unacked);
-      this.#settlements.ack(unacked, "term");
+    let attempted = (): void => undefined;
+    const attempt: Promise<void> = new Promise((resolve) => {
+      attempted = () => {
+        this.#attempts.delete(attempt);
+        resolve();
+      };
     });
+    this.#attempts.add(attempt);
+    const sent = this.#options.deadLetters
+      .send(this.#name, letter, unacked, reason, isHeld, attempted)
+      .then((isSent) => {
+        attempted();
+        this.#letters.delete(sent);
+        if (this.#letters.size === LETTERS_MAX - 1) this.relieved();
+        this.#expired.delete(unacked);
+        if (!isSent || !isHeld()) return;
+        this.#unacked.remove(unacked);
+        this.#settlements.ack(unacked, "term");
+      });
     this.#letters.add(sent);
   }
 
@@ -250,9 +263,9 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
     }
   }
 
-  /** Resolves when every message that was given up until now is removed. */
+  /** Resolves when every message that was given up until now is removed or, unless there are too many, waits for a target queue. */
   async lettersSent(): Promise<void> {
-    await Promise.all(this.#letters);
+    await Promise.all(this.isCongested ? this.#letters : this.#attempts);
   }
 
   /**

@@ -7,7 +7,8 @@
  *
  * Under the RabbitMQ profile every change of routing ends with a barrier, so a gateway that holds its lease routes from its cache.
  */
-import type { Topology } from "@amqp/topology";
+
+import type { Queue, Topology } from "@amqp/topology";
 import { type Fault, isFault, toName, toSubject } from "@amqp/translator";
 import type { Log } from "../../logger.ts";
 import { TaskStatus } from "../../util/background.ts";
@@ -16,6 +17,7 @@ import type { MessageContent, PropertyCodec } from "../message.ts";
 import type { Profile } from "../profile.ts";
 import type { CommitOutcome } from "../transaction.ts";
 import type { Route, RoutedMessage } from "../virtual-host.ts";
+import { Admission, type AdmissionSource, type Load, rejectsPublishes } from "./admission.ts";
 import { Backlog, type Wait } from "./backlog.ts";
 import { ExchangeGraph, type Routes } from "./graph.ts";
 import { InFlight } from "./in-flight.ts";
@@ -32,6 +34,8 @@ interface Message extends MessageContent {
 export interface Publish extends Message {
   readonly sink: PublishSink;
   readonly tag: number;
+  /** Called before the outcome `rejected`, with the queues that did take the message. */
+  readonly accepted?: (queues: readonly string[]) => void;
 }
 
 export interface RoutingOptions {
@@ -42,6 +46,12 @@ export interface RoutingOptions {
   readonly profile: Profile;
   readonly permissions: Permissions | undefined;
   holdsLease(): boolean;
+  gateways(): number;
+  hasCredit(queue: string): Promise<boolean>;
+  /** The ready messages of a queue, as far as its limits need them. */
+  count(queue: Queue): Promise<Load>;
+  /** Dead-letters a message that a full queue has rejected. */
+  overflowed(queue: Queue, route: Route, message: Message): Promise<unknown>;
   /** {@link Routing.hasCapacity} became true. */
   writable(): void;
 }
@@ -51,6 +61,10 @@ interface Plan {
   readonly subjects: readonly string[];
   /** A subject that the login may not publish to; then nothing is stored. */
   readonly denied?: string;
+  /** The queues that take it, where they had to be looked up. */
+  readonly queues?: readonly string[];
+  /** The queues that reject it. */
+  readonly full?: readonly Queue[];
 }
 
 /** Octets that every message leaves free for its origin: the longest exchange and routing key, escaped. */
@@ -65,6 +79,8 @@ export class Routing {
   readonly #rights: PublishRights | undefined;
   readonly #status: TaskStatus;
   readonly #inFlight: InFlight = new InFlight();
+  /** Of the queues that reject publishes at a limit. */
+  readonly #admissions: Map<string, Admission> = new Map();
   /** Numbers the messages in the order of their arrival. */
   #arrivals = 0;
   /** The last arrival before the start of the latest completed sync. */
@@ -79,6 +95,19 @@ export class Routing {
     const permissions = options.profile === "rabbitmq" ? options.permissions : undefined;
     this.#rights = permissions && new PublishRights(permissions);
     this.#status = new TaskStatus({ name: "routing", failure: "a message could not be routed", log: options.log });
+    for (const queue of options.topology.queues()) this.queueChanged(queue.name, queue);
+  }
+
+  queueChanged(name: string, queue: Queue | undefined): void {
+    this.#admissions.delete(name);
+    if (queue === undefined || !rejectsPublishes(queue)) return;
+    const source: AdmissionSource = {
+      count: () => this.flushed().then(() => this.#options.count(queue)),
+      hasCredit: () => this.#options.hasCredit(name),
+      arrivals: () => this.#arrivals,
+      gateways: this.#options.gateways,
+    };
+    this.#admissions.set(name, new Admission(queue, source));
   }
 
   /** False while too many messages wait to be routed or stored. */
@@ -177,10 +206,13 @@ export class Routing {
   }
 
   #attempt(routes: Routes, publish: Publish, arrival: number, isSynced: boolean): Wait | undefined {
-    const plan = (isSynced ? undefined : this.#syncFor(routes[0], arrival)) ?? this.#plan(routes, publish);
+    const plan = (isSynced ? undefined : this.#syncFor(routes[0], arrival)) ?? this.#plan(routes, publish, arrival);
     if (plan instanceof Promise) return plan;
-    const { properties, body, sink, tag, format, isDeadLetter = false } = publish;
-    const { subjects, denied } = plan;
+    const { properties, body, tag, format, isDeadLetter = false } = publish;
+    const { subjects, denied, queues, full } = plan;
+    const sink = full === undefined || full.length === 0 ? publish.sink : this.#reject(routes[0], publish, plan);
+    if (this.#admissions.size > 0)
+      for (const queue of queues ?? []) this.#admissions.get(queue)?.admit({ messages: 1, bytes: bodySize(publish) });
     if (subjects.length === 0) {
       queueMicrotask(() => sink.published(tag, denied === undefined ? "stored" : "denied", denied));
       return undefined;
@@ -194,16 +226,39 @@ export class Routing {
     return undefined;
   }
 
+  /** Returns the sink for the copies of a message that some queues reject. The publisher is answered after their dead letters. */
+  #reject(route: Route, publish: Publish, { full = [], queues = [] }: Plan): PublishSink {
+    const lettering = full.filter(({ policy }) => policy?.overflow === "reject-publish-dlx");
+    const letters = Promise.allSettled(lettering.map((queue) => this.#options.overflowed(queue, route, publish)));
+    return {
+      published: (tag, outcome, subject) => {
+        if (outcome === "stored") publish.accepted?.(queues);
+        void letters.then(() => publish.sink.published(tag, outcome === "stored" ? "rejected" : outcome, subject));
+      },
+    };
+  }
+
   #planAll(messages: readonly RoutedMessage[], arrival: number): readonly Publication[] | CommitOutcome | Wait {
     const publications: Publication[] = [];
+    const loads = new Map<Admission, Load>();
     for (const { route, ...message } of messages) {
-      const plan = this.#syncFor(route, arrival) ?? this.#plan([route], message);
+      const plan = this.#syncFor(route, arrival) ?? this.#plan([route], message, arrival);
       if (plan instanceof Promise) return plan;
       if (plan.denied !== undefined) return "denied";
+      if (plan.full !== undefined && plan.full.length > 0) return "rejected";
+      for (const admission of plan.queues?.flatMap((queue) => this.#admissions.get(queue) ?? []) ?? []) {
+        const before = loads.get(admission) ?? { messages: 0, bytes: 0 };
+        loads.set(admission, { messages: before.messages + 1, bytes: before.bytes + bodySize(message) });
+      }
       const routed = { origin: route.subject, isDeadLetter: false };
       for (const subject of plan.subjects)
         publications.push(subject === route.subject ? { ...message, subject } : { ...message, subject, routed });
     }
+    for (const [admission, load] of loads) {
+      const fits = admission.fits(load, arrival);
+      if (fits !== true) return fits === false ? "rejected" : fits;
+    }
+    for (const [admission, load] of loads) admission.admit(load);
     return publications;
   }
 
@@ -225,24 +280,50 @@ export class Routing {
   }
 
   /** Every message passes here under the RabbitMQ profile, however it was published. Stores nothing, so it can be repeated. */
-  #plan(routes: Routes, message: Message): Plan | Wait {
+  #plan(routes: Routes, message: Message, arrival: number): Plan | Wait {
     const origin = routes[0].subject;
     if (!this.#needsQueues(routes, message)) return { subjects: [origin] };
     const reach = this.#graph.reach(routes, message);
-    const { excluded } = message;
-    const queues = excluded === undefined ? reach.queues : reach.queues.filter((queue) => !excluded.has(queue));
+    const admitted = this.#admitting(reach.queues, message, arrival);
+    if (admitted instanceof Promise) return admitted;
+    const { queues, full } = admitted;
     const subjects = this.#place(queues, queues.length === reach.queues.length ? reach.subject : undefined, message);
     if (subjects instanceof Promise) return subjects;
-    if (this.#rights === undefined || message.isDeadLetter === true) return { subjects };
-    for (const { subject } of routes) {
+    const plan = { subjects, queues, full };
+    if (this.#rights === undefined || message.isDeadLetter === true) return plan;
+    // A rejected message can become a dead letter, which the gateway's login stores.
+    const unstored = full.map(({ name }) => reach.subject ?? this.#graph.queueSubject(name));
+    for (const subject of [...routes.map((route) => route.subject), ...unstored]) {
       const isPermitted = (subjects.length === 1 && subjects[0] === subject) || this.#rights.permits(subject);
       if (isPermitted !== true) return isPermitted === false ? { subjects: [], denied: subject } : isPermitted;
     }
-    return { subjects };
+    return plan;
+  }
+
+  /** Removes the excluded queues, and separates the full ones. */
+  #admitting(
+    reached: readonly string[],
+    message: Message,
+    arrival: number,
+  ): Required<Pick<Plan, "queues" | "full">> | Wait {
+    if (this.#admissions.size === 0 && message.excluded === undefined) return { queues: reached, full: [] };
+    const queues: string[] = [];
+    const full: Queue[] = [];
+    const waits: Wait[] = [];
+    for (const queue of reached) {
+      if (message.excluded?.has(queue) === true) continue;
+      const admission = this.#admissions.get(queue);
+      const fits = admission?.fits({ messages: 1, bytes: bodySize(message) }, arrival);
+      if (fits instanceof Promise) waits.push(fits);
+      else if (admission === undefined || fits === true) queues.push(queue);
+      else full.push(admission.queue);
+    }
+    return waits.length > 0 ? Promise.all(waits) : { queues, full };
   }
 
   /** False if the message is stored on its own subject, whichever queues that reaches. */
   #needsQueues(routes: Routes, message: Message): boolean {
+    if (this.#admissions.size > 0) return true;
     return routes.length > 1 || message.excluded !== undefined || !this.#graph.isPlain(routes[0]);
   }
 
