@@ -148,7 +148,7 @@ it("binds exchanges over AMQP 1.0, and commits all copies of a transaction or no
   const admin = await open();
   const request = await openManagement(await connectTo(gateway(1).port));
   for (const name of ["in", "out"]) await request("PUT", `/exchanges/${name}`, { type: "fanout" });
-  for (const number of [0, 1, 2, 3, 4]) await bound(admin, `out-${number}`, "out");
+  for (let number = 0; number < 25; number++) await bound(admin, `out-${number}`, "out");
   const binding = { source: "in", destination_exchange: "out", binding_key: "k" };
   expect((await request("POST", "/bindings", binding)).status).toBe(204);
   const client = await Transactor.connect(gateway(1).port);
@@ -159,7 +159,8 @@ it("binds exchanges over AMQP 1.0, and commits all copies of a transaction or no
     await Promise.all(Array.from({ length: count }, (_, n) => client.send(sender, `${n}`, transaction)));
     return await client.discharge(transaction);
   };
-  expect(await commit(201)).toMatchObject({
+  // A batch holds 20,000 copies.
+  expect(await commit(801)).toMatchObject({
     type: "rejected",
     error: { description: expect.stringContaining("copies") },
   });
