@@ -64,7 +64,14 @@ it("gives a queue each message once while another gateway changes its bindings",
 
 it("lets a NATS login reach only what it may publish to", async () => {
   const bus = await DocumentedBus.start();
-  const allow = ["amqp.front.ok", "amqp.front.secret", "amqp._.open", "$KV.amqp.e.>", "$SYS.REQ.USER.INFO"];
+  const allow = [
+    "amqp.front.ok",
+    "amqp.front.secret",
+    "amqp._.open",
+    "$KV.amqp.e.>",
+    "$KV.amqp.x.own",
+    "$SYS.REQ.USER.INFO",
+  ];
   bus.addUser(`{ user: narrow, password: narrow, permissions { publish { allow: ${JSON.stringify(allow)} } } }\n`);
   const gateway = await startGateway({ env: { ...bus.env, ...PROFILE } });
   const admin = await open(gateway, app);
@@ -98,6 +105,9 @@ it("lets a NATS login reach only what it may publish to", async () => {
     await expect(publish(channel, exchange, key, key)).rejects.toThrow();
     await expect.poll(() => channel.codes).toEqual([403]);
   }
+  await expect((await narrow()).assertExchange("own", "fanout", { alternateExchange: "back" })).rejects.toThrow(
+    /403.*amqp\.back/,
+  );
   await expect(permitted.bindExchange("back", "front", "more")).rejects.toThrow(/403.*amqp\.back/);
   expect([await drain(admin, "open"), await drain(admin, "secret")]).toEqual([["1", "2"], []]);
 });

@@ -220,9 +220,11 @@ export class LocalVirtualHost implements VirtualHost {
     const refusal = spec.name === "" ? undefined : this.#names.checkNew("exchange", spec.name);
     const name = toWord("exchange", spec.name);
     const alternate = spec.alternate === undefined ? {} : { alternate: toWord("exchange", spec.alternate) };
+    const forwardsTo = this.profile === "rabbitmq" ? alternate.alternate : undefined;
     const refused =
       refusal ??
       (await this.#mayConfigureExchange(name)) ??
+      (await this.#mayForward(forwardsTo === undefined ? undefined : { exchange: forwardsTo })) ??
       (await this.#replica.leaderClient.call("declareExchange", { ...spec, name, ...alternate }));
     if (refused !== undefined) return refused;
     this.#logIgnored("exchange", spec);
