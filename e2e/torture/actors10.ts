@@ -36,14 +36,15 @@ export async function publisher10(world: World, random: Random, name: string, pe
         const exchange = random.chance(0.25) ? "" : random.pick(Object.keys(EXCHANGES));
         const routingKey = exchange === "" ? random.pick(QUEUES) : world.routingKey(random, exchange);
         const which = { id: `${name}-${total++}`, channel: `${name}/${life}`, place: ++place, exchange, routingKey };
-        const publish: Publish = { ...which, mandatory: false, gateway, sent: now(), outcome: "unknown" };
+        const priority = world.priority(random);
+        const publish: Publish = { ...which, priority, mandatory: false, gateway, sent: now(), outcome: "unknown" };
         world.history.publishes.push(publish);
         unanswered.add(publish);
         const to = exchange === "" ? `/queues/${routingKey}` : `/exchanges/${exchange}/${routingKey}`;
         const body = bodyOf(publish.id, random.integer(0, 1_000));
         link.send(
           Buffer.from(`${place}`),
-          encodeMessage({ header: { durable: true }, properties: { to }, body }),
+          encodeMessage({ header: { durable: true, priority }, properties: { to }, body }),
           publish,
         );
       }

@@ -10,7 +10,7 @@ import type { Random } from "./random.ts";
 import { insistent } from "./reader.ts";
 import { RELAYED_QUEUES, relayOf } from "./relays.ts";
 import { deleteExchange, deleteQueue } from "./topologist.ts";
-import { EXCHANGES, QUEUES, type World } from "./world.ts";
+import { EXCHANGES, PRIORITY_QUEUES, QUEUES, type World } from "./world.ts";
 
 /** What was in nobody's hands comes again within this: HIP-1326 as this project reads it, a dead replica's 15 s. */
 const HEALED = 20_000;
@@ -66,7 +66,7 @@ async function drainQueue(world: World, random: Random, bus: Bus, queue: string)
     let progress = now();
     while (peer.isOpen) {
       await sleep(100);
-      const info = await insistent(() => bus.manager.consumers.info("AMQP", consumer));
+      const info = await insistent(() => backlogOf(bus, consumer, PRIORITY_QUEUES.includes(queue)));
       if (info.num_pending === 0 && info.num_ack_pending === 0) {
         history.drained.set(queue, now());
         break;
@@ -85,6 +85,23 @@ async function drainQueue(world: World, random: Random, bus: Bus, queue: string)
   const { isOpen } = peer;
   peer.destroy();
   return isOpen;
+}
+
+/** Of a queue's consumer and its priority levels, whose names end with the queue's id. */
+async function backlogOf(
+  bus: Bus,
+  consumer: string,
+  hasLevels: boolean,
+): Promise<{ num_pending: number; num_ack_pending: number }> {
+  const total = await bus.manager.consumers.info("AMQP", consumer);
+  const suffix = `=09${total.config.metadata?.["amqp-queue-id"]}`;
+  for (const name of hasLevels ? await bus.consumers() : []) {
+    if (!name.endsWith(suffix)) continue;
+    const level = await bus.manager.consumers.info("AMQP", name);
+    total.num_pending += level.num_pending;
+    total.num_ack_pending += level.num_ack_pending;
+  }
+  return total;
 }
 
 /** Deletes every queue and exchange, and waits a little until the bus keeps nothing. */

@@ -14,6 +14,7 @@ export interface Publish {
   readonly exchange: string;
   readonly routingKey: string;
   readonly mandatory: boolean;
+  readonly priority?: number | undefined;
   readonly gateway: number;
   readonly sent: number;
   /** When it was confirmed or refused. */

@@ -103,8 +103,8 @@ export class Peer {
     if (this.#open) this.#socket.send(channel, name, fields as FieldsInput<N>);
   }
 
-  publish(channel: number, to: Partial<FieldsInput<"basic.publish">>, body: Buffer): void {
-    if (this.#open) this.#socket.publish(channel, to, body, { deliveryMode: 2 });
+  publish(channel: number, to: Partial<FieldsInput<"basic.publish">>, body: Buffer, priority?: number): void {
+    if (this.#open) this.#socket.publish(channel, to, body, { deliveryMode: 2, priority });
   }
 
   /** Without a word, as a client that crashed. */

@@ -55,6 +55,7 @@ export async function publisher(world: World, random: Random, name: string, perS
         exchange,
         routingKey,
         mandatory,
+        priority: world.priority(draw),
         gateway: to.gateway,
         sent: now(),
         outcome: "unknown",
@@ -62,7 +63,7 @@ export async function publisher(world: World, random: Random, name: string, perS
       world.history.publishes.push(publish);
       unanswered.set(publish.place, publish);
       byId.set(publish.id, publish);
-      to.publish(1, { exchange, routingKey, mandatory }, bodyOf(publish.id, size));
+      to.publish(1, { exchange, routingKey, mandatory }, bodyOf(publish.id, size), publish.priority);
     }
   }
 }

@@ -36,7 +36,7 @@ export const DIMENSIONS = {
   settle: ["acknowledged", "mixed", "mixed"],
   /** A lagging native reader delays the trim, which can hide its faults. */
   nativeReader: [true, false],
-  /** `rabbitmq` adds routed bindings. */
+  /** `rabbitmq` adds routed bindings and message priorities. */
   profile: ["hip", "rabbitmq"],
   ...STORAGE_DIMENSIONS,
 } as const;

@@ -5,7 +5,15 @@ import type { Operation, OperationKind } from "./history.ts";
 import type { Answer, Peer } from "./peer.ts";
 import type { Random } from "./random.ts";
 import { changeRelayed, isRelayed } from "./relays.ts";
-import { CHURNED_EXCHANGE, CHURNED_QUEUES, EXCHANGES, QUEUES, type World } from "./world.ts";
+import {
+  CHURNED_EXCHANGE,
+  CHURNED_QUEUES,
+  EXCHANGES,
+  MAX_PRIORITY,
+  PRIORITY_QUEUES,
+  QUEUES,
+  type World,
+} from "./world.ts";
 
 export async function topologist(world: World, random: Random): Promise<void> {
   while (!world.isStopping) {
@@ -53,7 +61,11 @@ export function bindQueue(
 }
 
 export function declareQueue(world: World, peer: Peer, queue: string): Promise<Answer> {
-  return operated(world, peer, "declare", { queue }, () => peer.ask(1, "queue.declare", { queue, durable: true }));
+  const hasPriorities = world.setup.profile === "rabbitmq" && PRIORITY_QUEUES.includes(queue);
+  const args = hasPriorities ? ([["x-max-priority", { type: "int32", value: MAX_PRIORITY }]] as const) : [];
+  return operated(world, peer, "declare", { queue }, () =>
+    peer.ask(1, "queue.declare", { queue, durable: true, arguments: args }),
+  );
 }
 
 export function deleteQueue(world: World, peer: Peer, queue: string): Promise<Answer> {

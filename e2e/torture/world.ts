@@ -38,6 +38,9 @@ export const QUEUES: readonly string[] = [
   ...MOVED_QUEUES,
   FORGOTTEN_QUEUE,
 ];
+/** These have priorities under the RabbitMQ profile. */
+export const PRIORITY_QUEUES: readonly string[] = ["lasting-2", "churned-1", "purged-1", ...MOVED_QUEUES];
+export const MAX_PRIORITY = 2;
 /** Names for which the owners of exclusive queues contend. */
 export const OWNED_NAMES: readonly string[] = ["own-0", "own-1"];
 
@@ -106,6 +109,10 @@ export class World {
 
   get isStopping(): boolean {
     return this.stopping.signal.aborted;
+  }
+
+  priority(random: Random): number | undefined {
+    return this.setup.profile === "rabbitmq" && random.chance(0.5) ? random.integer(0, MAX_PRIORITY) : undefined;
   }
 
   bindingKey(random: Random, exchange: string): string {

@@ -1,6 +1,7 @@
 // The laws of what happens to a message after it was delivered: settled is settled, a second delivery says so, order is
 // kept, and in the end nothing is left. Used by check.ts. Separate from delivery.ts, which asks whether it came at all.
 import type { Delivery, Fault, History } from "../history.ts";
+import { PRIORITY_QUEUES } from "../world.ts";
 import { byId } from "./delivery.ts";
 import { forgottenUntil, isDisturbed } from "./lives.ts";
 import type { Violation } from "./violation.ts";
@@ -59,7 +60,7 @@ export function secondIsFlagged(history: History): Violation[] {
   return violations;
 }
 
-/** What one channel published comes to one consumer in that order, redeliveries aside. AMQP 4.7. */
+/** What one channel published comes to one consumer in that order, redeliveries and other priorities aside. AMQP 4.7. */
 export function orderIsKept(history: History): Violation[] {
   const published = byId(history.publishes);
   const latest = new Map<string, { readonly place: number; readonly delivery: Delivery }>();
@@ -67,7 +68,8 @@ export function orderIsKept(history: History): Violation[] {
   for (const delivery of history.deliveries) {
     const publish = published.get(delivery.id);
     if (publish === undefined || delivery.redelivered) continue;
-    const stream = `${delivery.consumer} ${publish.channel}`;
+    const priority = PRIORITY_QUEUES.includes(delivery.queue) ? (publish.priority ?? 0) : 0;
+    const stream = `${delivery.consumer} ${publish.channel} ${priority}`;
     const before = latest.get(stream);
     if (before !== undefined && before.place > publish.place) {
       violations.push({

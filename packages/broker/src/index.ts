@@ -35,6 +35,7 @@ export type {
   ChannelReport,
   ConnectionDescription,
   ConnectionReport,
+  ConsumerActivity,
   ConsumerReport,
   DescribedConnection,
   ExchangeReport,

@@ -67,6 +67,9 @@ export class TopologyCache {
   readonly #records = new Map<string, Held>();
   readonly #exchanges = new Map<string, Exchange>();
   readonly #queues = new Map<string, Queue>();
+  /** Queue name → its priority levels. */
+  readonly #levels = new Map<string, readonly Queue[]>();
+  #levelCount = 0;
   readonly #bindings = new Map<string, Binding>();
   /** Exchange → bucket key → binding. */
   readonly #from = new Map<string, Map<string, Binding>>();
@@ -106,7 +109,7 @@ export class TopologyCache {
   }
 
   get size(): { readonly queues: number; readonly bindings: number } {
-    return { queues: this.#queues.size, bindings: this.#bindings.size + this.routed.size };
+    return { queues: this.#queues.size - this.#levelCount, bindings: this.#bindings.size + this.routed.size };
   }
 
   /** The highest revision applied. */
@@ -128,6 +131,10 @@ export class TopologyCache {
 
   queues(): Iterable<Queue> {
     return this.#queues.values();
+  }
+
+  levelsOf({ name, id }: Queue): readonly Queue[] {
+    return this.#levels.get(name)?.filter(({ level }) => level?.queueId === id) ?? [];
   }
 
   bindingsOf(queue: string): readonly Binding[] {
@@ -292,12 +299,22 @@ export class TopologyCache {
     if (before === undefined && queue === undefined) return;
     if (queue === undefined) this.#queues.delete(name);
     else this.#queues.set(name, queue);
+    const parent = (queue ?? before)?.level?.queue;
+    if (parent !== undefined) this.#setLevel(parent, name, queue);
     const intervals = this.#intervalsOf(name);
     intervals.setQueue(queue);
     for (const { exchange } of intervals.bindings) this.#routes.forget(exchange);
     if (intervals.empty) this.#intervals.delete(name);
     this.#version++;
     this.listener?.queueChanged(name, queue, before);
+  }
+
+  #setLevel(parent: string, name: string, level: Queue | undefined): void {
+    const before = this.#levels.get(parent) ?? [];
+    const levels = before.filter((each) => each.name !== name).concat(level ?? []);
+    this.#levelCount += levels.length - before.length;
+    if (levels.length === 0) this.#levels.delete(parent);
+    else this.#levels.set(parent, levels);
   }
 
   #setBinding(key: string, queue: string, exchange: string, binding: Binding | undefined): void {

@@ -103,6 +103,10 @@ export interface QueueRecord {
   readonly server?: ServerRun;
   /** The replica whose consumer gets the messages, if only one does. */
   readonly active?: string;
+  /** A consumer of higher priority waits on another replica until the active one has settled its deliveries. */
+  readonly isYielding?: boolean;
+  /** Present on a hidden queue that holds another queue's messages of one priority. */
+  readonly level?: { readonly queue: string; readonly queueId: number; readonly priority: number };
 }
 
 /**

@@ -75,6 +75,8 @@ export function toQueue(raw: RawRecord): QueueRecord | undefined {
     ...server,
     ...policy,
     ...active,
+    ...(raw.isYielding === true ? { isYielding: true } : {}),
+    ...toLevel(raw.level),
     ...toApplied(raw.applied, (declared) => toPolicy(isObject(declared) ? declared : {})),
   };
   if (exclusive === null) return { ...rest, exclusive };
@@ -106,6 +108,12 @@ function toApplied<T>(raw: unknown, read: (declared: unknown) => T): { readonly 
   if (!isObject(raw) || !isObject(raw.definition)) return {};
   const declared = raw.declared === undefined ? {} : { declared: read(raw.declared) };
   return { applied: { ...raw, definition: raw.definition, ...declared } };
+}
+
+function toLevel(value: unknown): Pick<QueueRecord, "level"> {
+  const { queue, queueId, priority } = isObject(value) ? value : {};
+  const isValid = typeof queue === "string" && typeof queueId === "number" && typeof priority === "number";
+  return isValid ? { level: { queue, queueId, priority } } : {};
 }
 
 function toServerRun(value: unknown): Pick<QueueRecord, "server"> {

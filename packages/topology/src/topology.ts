@@ -122,6 +122,11 @@ export class Topology {
     return this.#cache.queues();
   }
 
+  /** The hidden queues for this queue's priorities. {@link queues} includes them, and {@link size} does not. */
+  levelsOf(queue: Queue): readonly Queue[] {
+    return this.#cache.levelsOf(queue);
+  }
+
   /** All binding records of that queue name, those of an earlier life of it included. */
   bindingsOf(queue: string): readonly Binding[] {
     return this.#cache.bindingsOf(queue);

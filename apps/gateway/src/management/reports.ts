@@ -320,6 +320,8 @@ function toConsumer(consumer: ConsumerReport, connection: ConnectionReport, conn
   return {
     consumer_tag: consumer.tag,
     queue: { name: consumer.queue, vhost: connected.vhost },
+    active: consumer.activity !== "waiting",
+    activity_status: consumer.activity ?? "up",
     ack_required: consumer.acknowledge,
     exclusive: consumer.exclusive,
     prefetch_count: consumer.prefetch,

@@ -5,7 +5,7 @@ import { ACCEPTED, type DeliveryState } from "@amqp/codec10";
 import { type DetachEvent, errorOf, type OutcomeEvent, type Sender } from "@amqp/engine10";
 import { Credit } from "../core/credit.ts";
 import type { Delivery, Outcome } from "../core/message.ts";
-import type { Subscriber, Subscription } from "../core/virtual-host.ts";
+import type { ConsumerActivity, Subscriber, Subscription } from "../core/virtual-host.ts";
 import { DeliveryEncoder, detachIfOversized, sizeLimitOf } from "./delivered.ts";
 import { toError } from "./errors.ts";
 import type { LinkConnection, OutgoingLink } from "./link-connection.ts";
@@ -45,6 +45,10 @@ export class Consumer implements OutgoingLink, Subscriber {
     if (this.#link.detached) this.detached({ by: "peer", unsettled: [] });
     else if (this.#isCancelled) this.cancelled();
     else this.credited();
+  }
+
+  get activity(): ConsumerActivity | undefined {
+    return this.#subscription?.activity?.();
   }
 
   get queue(): string {

@@ -6,6 +6,7 @@ import type { ConnectionDescription, DescribedConnection } from "../core/virtual
 import { toField } from "../message/convert.ts";
 import { tableToJson } from "../message/json.ts";
 import type { Traffic } from "../traffic.ts";
+import { Consumer } from "./consumer.ts";
 import type { OutgoingLink } from "./link-connection.ts";
 
 interface Consuming {
@@ -58,6 +59,7 @@ export function describing(
           acknowledge: !link.presettled,
           exclusive: false,
           prefetch: link.credit,
+          activity: link.context instanceof Consumer ? link.context.activity : undefined,
         })),
       ),
   };

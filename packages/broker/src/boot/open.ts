@@ -25,6 +25,7 @@ import { type Counters, toCounters, upgradeLimits, upgradeOptions } from "../dep
 import { childLogger, type Log } from "../logger.ts";
 import { toDeadLetter, withDeliveryCount } from "../message/dead-letter.ts";
 import { expirationOf } from "../message/expiration.ts";
+import { priorityOf } from "../message/priority.ts";
 import { routingFields } from "../message/routing-fields.ts";
 import { ttlOf } from "../message/stored-message.ts";
 import { BootError, retryUnanswered } from "../nats/api.ts";
@@ -519,6 +520,7 @@ async function openOnce(options: VirtualHostOptions, health: Health): Promise<Lo
       toDeadLetter,
       withDeliveryCount,
       routingFields,
+      priorityOf,
     },
     lost: (error) => {
       if (isOpen) options.lost(error);

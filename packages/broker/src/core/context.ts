@@ -10,7 +10,7 @@ import type { RetriedTask } from "../util/background.ts";
 import type { KeyedMutex } from "../util/keyed-mutex.ts";
 import type { JetStream } from "./jetstream.ts";
 import type { Profile } from "./profile.ts";
-import type { LocalQueues } from "./queue/queue.ts";
+import type { LocalQueues } from "./queue/local-queues.ts";
 import type { LeaderElection } from "./replicas/leader-election.ts";
 import type { Replicas } from "./replicas/replicas.ts";
 

@@ -87,6 +87,11 @@ export interface Pull {
    */
   request(count: number, wait: boolean): void;
   /**
+   * Waits for a message without taking it, while nothing else is requested. Ends as `expired` when one is ready, or after a few seconds.
+   * If that message was requeued, JetStream moves it behind the other requeued ones.
+   */
+  probe(): void;
+  /**
    * Ends the pull. Resolves when nothing more can arrive; messages already on their way are still given to the sink
    * before that.
    */
@@ -426,4 +431,14 @@ export interface StorageWitness {
 /** Whether there was no answer in time: the outcome is unknown. */
 export function isTimeout(error: unknown): boolean {
   return error instanceof Error && (error as { timeout?: unknown }).timeout === true;
+}
+
+/** Whether this is the name of a priority level, or one of its ack subjects: only they contain an escaped tab (`priorities.ts`). */
+export function namesLevel(text: string): boolean {
+  return text.includes("=09");
+}
+
+/** Whether a message on this subject is stored in a priority level. */
+export function isLevelSubject(subject: string): boolean {
+  return subject.includes("#09");
 }

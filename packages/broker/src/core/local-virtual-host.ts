@@ -346,7 +346,7 @@ export class LocalVirtualHost implements VirtualHost {
   describeQueue(name: string): QueueDescription | undefined {
     const { topology } = this.#replica.context;
     const queue = topology.queue(toWord("queue", name));
-    if (queue?.state !== "ready") return undefined;
+    if (queue?.state !== "ready" || queue.level !== undefined) return undefined;
     const { durable, autoDelete, type, exclusive } = queue;
     const bindings = this.inspector.bindings(name);
     const spec = { name, durable, autoDelete, type, exclusive: exclusive !== null, arguments: queue.arguments };
@@ -592,12 +592,14 @@ export class LocalVirtualHost implements VirtualHost {
     // Where one of several consumers is active, none can be the only one (RabbitMQ refuses it likewise).
     const isDenied = options.exclusive && (isSingleActive || localQueue.subscriptionCount > 0);
     if (localQueue.hasExclusive || isDenied) return refuse("exclusive-use", { queue: name });
-    // The leader is told of each replica's first and last subscription.
-    if (localQueue.subscriptionCount === 0) {
+    // The leader is told of each replica's first and last subscription, and of a change of its highest priority.
+    const priority = localQueue.rankOf(options);
+    if (localQueue.subscriptionCount === 0 || priority > localQueue.candidatePriority) {
       const refusal = await leaderClient.call("consume", {
         asker: this.#asker(client),
         queue: name,
         exclusive: options.exclusive,
+        priority,
       });
       if (refusal !== undefined) return refusal;
     }
@@ -618,6 +620,7 @@ export class LocalVirtualHost implements VirtualHost {
         return this.#cancel(queue, subscription, isSole);
       },
       fetch: (count) => subscription.fetch(count),
+      activity: () => subscription.activity(),
     };
   }
 
@@ -630,13 +633,21 @@ export class LocalVirtualHost implements VirtualHost {
     await Promise.all([this.#mutex.run(queueLock(queue.name), () => this.#cancelled(queue)), returned]);
   }
 
-  /** Tells the leader where it was this replica's last subscription to the queue. */
+  /** Tells the leader where it was this replica's last subscription to the queue, or may have had its highest priority. */
   async #cancelled(queue: Queue): Promise<void> {
     const { context, leaderClient, id } = this.#replica;
     const present = context.topology.queue(queue.name);
-    if (present?.state !== "ready" || present.id !== queue.id || context.localQueues.of(present).subscriptionCount > 0)
-      return;
-    await leaderClient.call("consumed", { replica: id, queue: queue.name, queueId: queue.id });
+    if (present?.state !== "ready" || present.id !== queue.id) return;
+    const { subscriptionCount, candidatePriority: priority } = context.localQueues.of(present);
+    if (subscriptionCount === 0)
+      await leaderClient.call("consumed", { replica: id, queue: queue.name, queueId: queue.id });
+    else if (this.profile === "rabbitmq" && present.type === "quorum" && present.policy?.isSingleActive === true)
+      await leaderClient.call("consume", {
+        asker: { replica: id, connection: "" },
+        queue: queue.name,
+        exclusive: false,
+        priority,
+      });
   }
 
   /** Ends the subscription of that name on every replica. Not under the queue's mutex: two replicas may do it at once. */

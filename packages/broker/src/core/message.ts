@@ -70,6 +70,7 @@ export interface RoutingFields {
 /** What core/ has front ends do, since it reads no properties itself. */
 export interface PropertyCodec {
   routingFields?(message: MessageContent): RoutingFields;
+  priorityOf?(message: MessageContent): number | undefined;
   /**
    * The time to live in these properties, milliseconds; undefined: none. With `storedAt` an absolute expiry time counts too, and the
    * result is negative if the message had expired by then.

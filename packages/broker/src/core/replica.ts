@@ -21,7 +21,7 @@ import type { Tracer } from "./monitoring/tracer.ts";
 import { findProfileRecord, HEADERS_EXCHANGES, type Profile, SettingsMismatch } from "./profile.ts";
 import { type Amendment, Amendments } from "./queue/amendments.ts";
 import { DeadLetters } from "./queue/dead-letters.ts";
-import { LocalQueues } from "./queue/queue.ts";
+import { LocalQueues } from "./queue/local-queues.ts";
 import { Trims } from "./queue/trims.ts";
 import { Claims } from "./replicas/claims.ts";
 import { LeaderClient } from "./replicas/leader-client.ts";
@@ -215,6 +215,7 @@ export class Replica {
       codec,
       log,
       profile,
+      declareLevel: (level) => this.leaderClient.call("declareLevel", level),
       permissions,
       holdsLease: () => this.holdsLease,
       writable: () => health.writable(),
@@ -237,6 +238,7 @@ export class Replica {
     const localQueues: LocalQueues = new LocalQueues(jetstream, topology, {
       log,
       trims,
+      profile,
       amendments: this.#amendments,
       codec: options.codec,
       tracer: options.tracer,
@@ -251,6 +253,7 @@ export class Replica {
       hasCreditElsewhere: (queue) => this.context.replicas.hasCreditElsewhere(queue),
       acknowledgedElsewhere: (queue, floor) => this.context.replicas.acknowledgedElsewhere(queue, floor),
       discountElsewhere: (queue, sequences) => this.context.replicas.discountElsewhere(queue, sequences),
+      yielded: (queue, revision) => this.leaderClient.call("yielded", { queue, revision }),
       recover: async (queue) => (await this.leaderClient.call("sweep", { queue })).written,
       flagRedelivered: async (queue, upTo) => void (await this.leaderClient.call("doubt", { queue, upTo })),
     });
@@ -290,6 +293,7 @@ export class Replica {
     this.leaderClient = new LeaderClient(topology, election, replicas, rpc, this.leader.operations, isAbandoned);
     topology.listen({
       queueChanged: (name, queue) => {
+        if (queue === undefined) this.routing.levels.forget(name);
         options.witness?.sawSequence(queue?.from ?? 0);
         localQueues.queueChanged(name, queue);
         this.routing.queueChanged(name, queue);
@@ -447,10 +451,10 @@ export class Replica {
     // The leader also forgot the subscriptions of the old id. If a queue was deleted, the topology's listener cancels
     // them.
     const { topology, localQueues } = this.context;
-    for (const { queue, exclusive } of localQueues.subscribed()) {
+    for (const { queue, ...subscribed } of localQueues.subscribed()) {
       const connection = topology.queue(queue)?.exclusive?.connection ?? "";
       const asker = { replica: this.#lease.id, connection };
-      await this.leaderClient.call("consume", { asker, queue, exclusive }, mayWait);
+      await this.leaderClient.call("consume", { asker, queue, ...subscribed }, mayWait);
     }
   }
 

@@ -11,7 +11,7 @@ import { type Refusal, refuse } from "../refusals.ts";
 import type { Credit } from "./credit.ts";
 import type { PublishSink } from "./jetstream.ts";
 import type { Delivery, MessageContent, MessageFormat, Properties } from "./message.ts";
-import type { DescribedConnection, Inspector } from "./monitoring/reports.ts";
+import type { ConsumerActivity, DescribedConnection, Inspector } from "./monitoring/reports.ts";
 import type { SettingsChange } from "./policies/changes.ts";
 import type { Profile } from "./profile.ts";
 import type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "./specs.ts";
@@ -124,6 +124,8 @@ export interface SubscribeOptions {
   readonly accepts?: (message: Published) => boolean;
 }
 
+export type { ConsumerActivity };
+
 /** An active subscription to a queue. */
 export interface Subscription {
   /**
@@ -137,6 +139,7 @@ export interface Subscription {
    * were: fewer than `count` if the queue was empty. Only for a subscription whose credits are used up.
    */
   fetch(count: number): Promise<number>;
+  activity?(): ConsumerActivity;
 }
 
 /** Reads what a queue holds, and takes none of it. */

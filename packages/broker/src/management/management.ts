@@ -291,6 +291,9 @@ export class Management {
       await this.#virtualHost.requeue(taken);
       throw error;
     }
+    // Looking at a message must not use up the profile's default delivery limit.
+    if (after === "requeue" && this.#virtualHost.profile === "rabbitmq")
+      for (const delivery of taken) delivery.settle("release");
     if (after === "requeue") await this.#virtualHost.requeue(taken);
     else for (const delivery of taken) delivery.settle(after === "reject" ? "discard" : "complete");
     return messages;

@@ -29,6 +29,7 @@ import type {
   StreamState,
   TrimmedStream,
 } from "../core/jetstream.ts";
+import { isLevelSubject, namesLevel } from "../core/jetstream.ts";
 import type { MessageFormat, Properties } from "../core/message.ts";
 import { PROFILE_PROPERTIES_MAX_BYTES } from "../core/message.ts";
 import type { Log } from "../logger.ts";
@@ -111,6 +112,8 @@ export interface JetStreamOptions extends NatsConnections {
   readonly inboxPrefix?: string;
 }
 
+/** A login's window for the messages that the gateway's login stores in priority levels. */
+const LEVEL_WINDOW_BYTES: number = 8 * 1024 * 1024;
 const NATS_TIMEOUT_MS = 30_000;
 /** Of a write and of a pull request, milliseconds. */
 const TIMEOUT_MS = 2_500;
@@ -147,6 +150,7 @@ export class NatsJetStream implements JetStream, TrimmedStream {
   readonly #space: StreamSpace;
   readonly #spaceWriter: SpaceWriter;
   #pendingBatchBytes = 0;
+  #pendingLevelBytes = 0;
   readonly #elections: Elections;
   readonly #infoCache: StreamInfoCache;
   #trimCalls: TrimCalls | undefined;
@@ -301,7 +305,7 @@ export class NatsJetStream implements JetStream, TrimmedStream {
   }
 
   get hasCapacity(): boolean {
-    return this.#publisher.hasCapacity;
+    return this.#publisher.hasCapacity && this.#pendingLevelBytes < LEVEL_WINDOW_BYTES;
   }
 
   /** A request on the publishing connection, for others that use it too. */
@@ -323,6 +327,11 @@ export class NatsJetStream implements JetStream, TrimmedStream {
     routed?: Routed,
   ): void {
     const { guardedBy } = this.#options;
+    if (guardedBy !== undefined && routed?.isDeadLetter === false && isLevelSubject(subject)) {
+      const bytes = body.reduce((sum, piece) => sum + piece.length, RECORD_BYTES + subject.length + properties.length);
+      guardedBy.publish(subject, properties, body, this.#inLevelWindow(sink, bytes), tag, format, routed);
+      return;
+    }
     if (guardedBy === undefined || routed?.isDeadLetter !== true) {
       this.#publisher.publish(subject, properties, body, sink, tag, format, routed);
       return;
@@ -335,7 +344,31 @@ export class NatsJetStream implements JetStream, TrimmedStream {
     guardedBy.publish(subject, properties, body, { published }, tag, format, routed);
   }
 
+  #inLevelWindow(sink: PublishSink, bytes: number): PublishSink {
+    this.#pendingLevelBytes += bytes;
+    return {
+      published: (tag, outcome, subject) => {
+        const hadCapacity = this.hasCapacity;
+        this.#pendingLevelBytes -= bytes;
+        sink.published(tag, outcome, subject);
+        if (!hadCapacity && this.hasCapacity) this.#options.listener.writable();
+      },
+    };
+  }
+
+  /** NATS permissions cannot name a queue's priority levels. The gateway's login uses them, after core has checked the client's. */
+  #loginFor(queueOrAckSubject: string): NatsJetStream {
+    const { guardedBy } = this.#options;
+    return guardedBy !== undefined && namesLevel(queueOrAckSubject) ? guardedBy : this;
+  }
+
   async publishAll(messages: readonly Publication[]): Promise<PublishOutcome | "late"> {
+    const { guardedBy } = this.#options;
+    if (
+      guardedBy !== undefined &&
+      messages.some(({ subject, first }) => (first === true ? namesLevel(subject) : isLevelSubject(subject)))
+    )
+      return await this.#publisher.inOrder(() => guardedBy.publishAll(messages));
     let bytes = 0;
     for (const { subject, properties, body } of messages) {
       bytes += RECORD_BYTES + BATCH_HEADER_BYTES + subject.length + base64Length(properties.length);
@@ -363,7 +396,7 @@ export class NatsJetStream implements JetStream, TrimmedStream {
   }
 
   openPull(queue: string, sink: PullSink): Pull {
-    return this.#pulls.open(queue, sink);
+    return this.#loginFor(queue).#pulls.open(queue, sink);
   }
 
   forgetQueue(queue: string): void {
@@ -387,19 +420,19 @@ export class NatsJetStream implements JetStream, TrimmedStream {
   }
 
   settle(token: string, how: Settlement): void {
-    this.#acks.settle(token, how);
+    this.#loginFor(token).#acks.settle(token, how);
   }
 
   nakOrphan(queue: string, sequence: number, deliverySequence: number): void {
-    this.#acks.settleOrphan(queue, sequence, deliverySequence, "nak");
+    this.#loginFor(queue).#acks.settleOrphan(queue, sequence, deliverySequence, "nak");
   }
 
   ackOrphan(queue: string, sequence: number, deliverySequence: number): void {
-    this.#acks.settleOrphan(queue, sequence, deliverySequence, "ack");
+    this.#loginFor(queue).#acks.settleOrphan(queue, sequence, deliverySequence, "ack");
   }
 
   async settled(queue: string): Promise<boolean> {
-    return await this.#acks.settled(queue);
+    return await this.#loginFor(queue).#acks.settled(queue);
   }
 
   /** Whether the stream is on a cluster. */

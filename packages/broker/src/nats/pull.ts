@@ -187,6 +187,10 @@ export class NatsPull implements Pull, RequestOwner, BudgetWaiter {
     this.#pump();
   }
 
+  probe(): void {
+    if (!this.#isDrained) this.#idleRequest().probe(this.#subject);
+  }
+
   async drain(): Promise<void> {
     if (!this.#isDrained) {
       this.#isDrained = true;
@@ -205,7 +209,10 @@ export class NatsPull implements Pull, RequestOwner, BudgetWaiter {
    * hundred messages in 3 of 100 rounds). After a moment without messages, none is about to be sent.
    */
   #flows(): boolean {
-    return performance.now() - this.#lastActivity < QUIET_MS && this.#requests.some((request) => request.active);
+    return (
+      performance.now() - this.#lastActivity < QUIET_MS &&
+      this.#requests.some(({ active, isProbe }) => active && !isProbe)
+    );
   }
 
   arrived(message: PulledMessage, octets: number): void {
@@ -222,6 +229,10 @@ export class NatsPull implements Pull, RequestOwner, BudgetWaiter {
     request.outstanding = 0;
     if (request.large) this.#needLargest = false;
     if (this.#isDrained) return;
+    if (request.isProbe && (end === "narrow" || end === "limited")) {
+      this.#sink.ended(missing, "expired");
+      return;
+    }
     if (request.large && request.wait && (end === "empty" || end === "busy")) {
       // Another consumer took the large message: wait as usual again.
       this.#idle = true;

@@ -9,7 +9,7 @@
 import { encodeShortstr } from "@amqp/codec";
 import type { Credit } from "../../core/credit.ts";
 import type { Delivery } from "../../core/message.ts";
-import type { Subscriber, Subscription } from "../../core/virtual-host.ts";
+import type { ConsumerActivity, Subscriber, Subscription } from "../../core/virtual-host.ts";
 import type { Traffic } from "../../traffic.ts";
 import type { Outbox } from "../outbox.ts";
 import { Prefetch } from "./prefetch.ts";
@@ -66,8 +66,8 @@ export class Consumer implements Subscriber {
   }
 
   /** For whoever wants to see it. */
-  describe(): ConsumerOptions & { readonly prefetch: number } {
-    return { ...this.#options, prefetch: this.prefetch.count };
+  describe(): ConsumerOptions & { readonly prefetch: number; readonly activity: ConsumerActivity | undefined } {
+    return { ...this.#options, prefetch: this.prefetch.count, activity: this.#subscription?.activity?.() };
   }
 
   /** Its queue no longer exists: nothing more comes. */

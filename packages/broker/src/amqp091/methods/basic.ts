@@ -94,7 +94,7 @@ export const BASIC: Handlers<"basic"> = {
   "basic.ack": (channel, { deliveryTag, multiple }) => settleTag(channel, deliveryTag, multiple, "complete"),
 
   "basic.nack": (channel, { deliveryTag, multiple, requeue }) =>
-    settleTag(channel, deliveryTag, multiple, requeue ? "requeue" : "discard"),
+    settleTag(channel, deliveryTag, multiple, requeue ? nackOutcome(channel) : "discard"),
 
   "basic.reject": (channel, { deliveryTag, requeue }) =>
     settleTag(channel, deliveryTag, false, requeue ? "requeue" : "discard"),
@@ -106,7 +106,7 @@ export const BASIC: Handlers<"basic"> = {
     settle(
       channel,
       tags.flatMap((tag) => unacked.take(tag) ?? []),
-      "requeue",
+      nackOutcome(channel),
     );
     channel.reply("basic.recover-ok", {});
     return undefined;
@@ -114,6 +114,11 @@ export const BASIC: Handlers<"basic"> = {
 
   "basic.recover-async": () => refuse("recover-async"),
 };
+
+/** RabbitMQ 4.3 counts basic.reject and a closed channel as failed deliveries, but not basic.nack and basic.recover. */
+function nackOutcome({ virtualHost }: Channel): SettleOutcome {
+  return virtualHost.profile === "rabbitmq" ? "release" : "requeue";
+}
 
 /** An invalid publish closes the channel now, before a commit could store the ones before it. */
 async function publishInTransaction(

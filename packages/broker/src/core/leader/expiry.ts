@@ -13,7 +13,8 @@ import { TaskStatus } from "../../util/background.ts";
 import type { ReplicaContext } from "../context.ts";
 import { type ConsumerState, isRejection, type ReadMessage } from "../jetstream.ts";
 import { ownLifetime, type PropertyCodec } from "../message.ts";
-import { dropHeadLimit } from "../queue/length-limit.ts";
+import { dropHeadLimit } from "../policies/effective.ts";
+import { visibleQueue } from "../priorities.ts";
 import type { SubscriptionRegistry } from "./subscriptions.ts";
 
 /** The longest time between two looks, milliseconds. */
@@ -162,7 +163,7 @@ export class Expiry {
     }
     if (dropHeadLimit(queue.policy) !== undefined) await this.#enforceLimit(watched);
     if (ttl === undefined && deadLetter === undefined) return;
-    const pause = this.#subscriptions.has(queue.name) ? Math.min(ttl ?? LONG_PAUSE, LONG_PAUSE) : 0;
+    const pause = this.#subscriptions.has(visibleQueue(queue)) ? Math.min(ttl ?? LONG_PAUSE, LONG_PAUSE) : 0;
     if (Date.now() < Math.min(watched.lookedAt + pause, watched.dueAt)) return;
     watched.lookedAt = Date.now();
     while ((await this.#expireSome(watched)) === BATCH);

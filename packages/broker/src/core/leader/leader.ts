@@ -99,9 +99,13 @@ export class Leader {
     );
   }
 
-  /** As {@link Trim.heldBy}. */
+  /** As {@link Trim.heldBy}. A priority level is reported as its queue. */
   get streamHeldBy(): string | undefined {
-    return this.#trim?.heldBy;
+    const consumer = this.#trim?.heldBy;
+    const { topology } = this.#context;
+    const [name = "", tenant] = consumer?.split("@").reverse() ?? [];
+    const level = (tenant === undefined ? topology : topology.tenants().get(tenant))?.queue(name)?.level;
+    return level === undefined ? consumer : consumer?.replace(name, level.queue);
   }
 
   /** A NATS server restarted, and may not have loaded every consumer. A new leader checks them when it reconciles. */
@@ -188,8 +192,13 @@ function toOperations(
       expiry.used(spec.name);
       const declared = await queues.declare(asker, spec);
       await policies.applyToQueue(spec.name);
-      if (spec.policy !== undefined) await routingChanged();
+      if (spec.policy !== undefined || spec.type === "quorum") await routingChanged();
       return declared;
+    },
+    declareLevel: async (level) => {
+      const failure = await queues.declareLevel(level);
+      await routingChanged();
+      return failure;
     },
     used: async ({ queue }) => {
       expiry.used(queue);
@@ -226,9 +235,15 @@ function toOperations(
       await routingChanged();
       return undefined;
     },
-    consume: async ({ asker, queue, exclusive }) => {
-      await recovery.finished(queue);
-      return await queues.subscribe(asker, queue, exclusive);
+    consume: async ({ asker, ...subscribed }) => {
+      const queue = topology.queue(subscribed.queue);
+      await recovery.finished(subscribed.queue);
+      if (queue !== undefined) for (const { name } of topology.levelsOf(queue)) await recovery.finished(name);
+      return await queues.subscribe(asker, subscribed);
+    },
+    yielded: async ({ queue, revision }) => {
+      await queues.yielded(queue, revision);
+      return undefined;
     },
     consumed: async ({ replica, queue, queueId }) => {
       await queues.unsubscribe(replica, queue, queueId);

@@ -8,10 +8,11 @@ import { type ExchangeRecord, type Queue, type QueueRecord, SETTINGS_KEY } from 
 import { toName } from "@amqp/translator";
 import { type Refusal, refuse } from "../../refusals.ts";
 import { exchangeLock, queueLock, type ReplicaContext, retryConflicts } from "../context.ts";
+import { namesLevel } from "../jetstream.ts";
 import { applyChange, checkSettingsChange, type SettingsChange } from "../policies/changes.ts";
-import { declaredPolicy, effectiveOfExchange, effectiveOfQueue } from "../policies/effective.ts";
+import { declaredPolicy, dropHeadLimit, effectiveOfExchange, effectiveOfQueue } from "../policies/effective.ts";
 import { compilePattern, firstMatch, PatternTooSlow } from "../policies/patterns.ts";
-import { dropHeadLimit } from "../queue/length-limit.ts";
+import { levelPolicy } from "../priorities.ts";
 
 /** Records that are updated at once. */
 const BATCH_SIZE = 64;
@@ -59,7 +60,15 @@ export class Policies {
     }
   }
 
-  applyToQueue(name: string): Promise<void> {
+  async applyToQueue(name: string): Promise<void> {
+    const { topology } = this.#context;
+    await this.#applyToRecord(name);
+    const queue = topology.queue(name);
+    if (queue !== undefined)
+      await Promise.all(topology.levelsOf(queue).map((level) => this.#applyToRecord(level.name)));
+  }
+
+  #applyToRecord(name: string): Promise<void> {
     const { topology } = this.#context;
     return this.#update(queueLock(name), () => {
       const queue = topology.queue(name);
@@ -89,6 +98,7 @@ export class Policies {
   /** Without the profile its defaults end too. */
   #effective(queue: Queue): { readonly policy?: Queue["policy"]; readonly applied?: Queue["applied"] } {
     const { topology, profile } = this.#context;
+    if (queue.level !== undefined) return { policy: levelPolicy(topology.queue(queue.level.queue) ?? queue) };
     return profile === "rabbitmq" ? effectiveOfQueue(queue, topology.settings()) : { policy: declaredPolicy(queue) };
   }
 
@@ -113,7 +123,7 @@ export class Policies {
     if (pattern === undefined) return undefined;
     try {
       for (const { name } of [...topology.queues(), ...topology.exchanges()]) {
-        firstMatch([pattern], toName(name));
+        if (!namesLevel(name)) firstMatch([pattern], toName(name));
         await nextTurn();
       }
       return undefined;

@@ -12,8 +12,9 @@ import { isRefusal, type Refusal, refuse, refuseFault } from "../../refusals.ts"
 import { ConsumerMissing } from "../consumer-state.ts";
 import { isForeign, queueLock, type ReplicaContext, readyQueue, retryConflicts, usableQueue } from "../context.ts";
 import { firstDifference } from "../difference.ts";
-import { type ConsumerSpec, type CreatedConsumer, ELECTION_TIMEOUT, isUnanswered } from "../jetstream.ts";
-import type { Done } from "../replicas/rpc.ts";
+import { type ConsumerSpec, type CreatedConsumer, ELECTION_TIMEOUT, isRejection, isUnanswered } from "../jetstream.ts";
+import { levelName, levelPolicy } from "../priorities.ts";
+import type { Done, Subscribed } from "../replicas/rpc.ts";
 import { checkQuorum, type QueueSpec } from "../specs.ts";
 import type { ConsumerFilters, QueueCleanup } from "./bindings.ts";
 import type { Exchanges } from "./exchanges.ts";
@@ -71,6 +72,30 @@ export class Queues {
     );
   }
 
+  /** A level is durable and replicated whatever its queue is, so that it ends only with its queue. Resolves to the reason of a failure. */
+  declareLevel(level: NonNullable<Queue["level"]>): Promise<string | undefined> {
+    const { topology, mutex } = this.#context;
+    return mutex.run(queueLock(level.queue), () =>
+      retryConflicts(this.#context, async () => {
+        const queue = topology.queue(level.queue);
+        if (queue?.state !== "ready" || queue.id !== level.queueId) return "the queue was deleted";
+        const name = levelName(queue, level.priority);
+        if (topology.queue(name) !== undefined) return undefined;
+        const flags = { durable: true, autoDelete: false, exclusive: false };
+        const spec = { name, ...flags, type: queue.type, arguments: "", policy: levelPolicy(queue) };
+        try {
+          const made = await mutex.run(queueLock(name), () => this.#lifecycle.make(name, spec, null, level));
+          if (made === "conflict") return made;
+          return isRefusal(made) ? made.text : undefined;
+        } catch (error) {
+          this.#cleanup.scheduleLater(name, ELECTION_TIMEOUT);
+          if (isRejection(error)) return String(error);
+          throw error;
+        }
+      }),
+    );
+  }
+
   async delete(
     asker: Owner,
     name: string,
@@ -78,7 +103,7 @@ export class Queues {
   ): Promise<Refusal | { readonly messages: number }> {
     const deleted = await this.#locked(name, async () => {
       const queue = await readyQueue(this.#context, name);
-      if (queue === undefined) return { messages: 0, removed: undefined };
+      if (queue === undefined || queue.level !== undefined) return { messages: 0, removed: undefined };
       if (isForeign(asker.connection, queue)) return refuse("queue-locked", { queue: name });
       if (options.ifUnused && this.#subscriptions.has(name)) return refuse("queue-in-use", { queue: name });
       const messages = await this.#context.localQueues
@@ -146,30 +171,39 @@ export class Queues {
   }
 
   /** A replica's first consumer of the queue, or an exclusive one: is it allowed? */
-  async subscribe(asker: Owner, name: string, exclusive: boolean): Promise<Done> {
+  async subscribe(asker: Owner, { queue: name, exclusive, priority }: Subscribed): Promise<Done> {
     return this.#context.mutex.run(queueLock(name), async () => {
       const queue = await usableQueue(this.#context, asker.connection, name);
       if (isRefusal(queue)) return queue;
       if (!(await this.#maySubscribe(name, asker.replica, exclusive))) return refuse("exclusive-use", { queue: name });
       if (queue.autoDelete && !queue.consumed) await this.#markConsumed(queue);
-      this.#subscriptions.add(name, asker.replica, exclusive);
+      this.#subscriptions.add(name, asker.replica, exclusive, priority);
       await this.#activate(name);
       return undefined;
     });
   }
 
+  /** See `LeaderOperations.yielded`. */
+  yielded(name: string, revision: number): Promise<void> {
+    return this.#context.mutex.run(queueLock(name), () => this.#activate(name, revision));
+  }
+
   /**
-   * Of a queue with a single active consumer: that of the replica which has been subscribed for the longest time. Runs
+   * Chooses the replica of a queue's single active consumer. An outranked replica stays active until it has yielded. Runs
    * under the queue's mutex, after every change of the subscriptions.
    */
-  async #activate(name: string): Promise<void> {
+  async #activate(name: string, yieldedAt?: number): Promise<void> {
     const { topology } = this.#context;
     if (topology.queue(name)?.policy?.isSingleActive !== true) return;
     await retryConflicts(this.#context, async () => {
       const queue = topology.queue(name);
-      const active = this.#subscriptions.first(name);
-      if (queue?.state !== "ready" || active === undefined || queue.active === active) return undefined;
-      return topology.updateQueue(queue, { active });
+      const best = this.#subscriptions.first(name, queue?.active);
+      if (queue?.state !== "ready" || best === undefined) return undefined;
+      const { active: before = best } = queue;
+      const isYielding = before !== best && this.#subscriptions.includes(name, before) && queue.revision !== yieldedAt;
+      const active = isYielding ? before : best;
+      if (isYielding !== (queue.isYielding ?? false)) return topology.updateQueue(queue, { active, isYielding });
+      return active === queue.active ? undefined : topology.updateQueue(queue, { active });
     });
   }
 
@@ -228,7 +262,7 @@ export class Queues {
   }
 
   /**
-   * Hides the queue from every client; {@link #finishRemoved} does the rest. Without bindings its record is removed at once: a new
+   * Hides the queue from every client; {@link #finishRemoved} does the rest. Without bindings and levels its record is removed at once: a new
    * leader after a crash finds a consumer that no record names.
    */
   async #remove(queue: Queue): Promise<Queue | undefined> {
@@ -237,7 +271,12 @@ export class Queues {
       const present = topology.queue(queue.name);
       if (present?.id !== queue.id) return undefined;
       if (present.state === "deleting") return present;
-      if (topology.bindingsOf(queue.name).length + topology.routed.to("queue", queue.name).length > 0)
+      if (
+        topology.bindingsOf(queue.name).length +
+          topology.routed.to("queue", queue.name).length +
+          topology.levelsOf(queue).length >
+        0
+      )
         return topology.updateQueue(present, { state: "deleting" });
       const removed = await topology.removeQueue(present);
       return removed === "conflict" ? removed : present;
@@ -366,7 +405,12 @@ export class QueueLifecycle {
    * one finds a consumer that no record names. The other replicas are not waited for: before they deny a queue they look into the
    * bucket. "conflict": another writer created it first.
    */
-  async make(name: string, spec: QueueSpec, exclusive: Owner | null): Promise<Queue | "conflict" | Refusal> {
+  async make(
+    name: string,
+    spec: QueueSpec,
+    exclusive: Owner | null,
+    level?: Queue["level"],
+  ): Promise<Queue | "conflict" | Refusal> {
     const { topology, election } = this.#context;
     const record: QueueRecord = {
       state: "ready",
@@ -376,6 +420,7 @@ export class QueueLifecycle {
       type: spec.type,
       arguments: spec.arguments,
       ...(spec.policy === undefined ? {} : { policy: spec.policy }),
+      ...(level === undefined ? {} : { level }),
       from: 0,
       consumed: false,
     };
@@ -470,9 +515,21 @@ export class QueueLifecycle {
     await this.#create(queue, { filters: topology.filters(queue.name), deliversAll: true });
   }
 
+  #deleteLevel(name: string): Promise<unknown> {
+    const { topology, mutex } = this.#context;
+    return mutex.run(queueLock(name), () =>
+      retryConflicts(this.#context, async () => {
+        const level = topology.queue(name);
+        const marked = level?.state === "ready" ? await topology.updateQueue(level, { state: "deleting" }) : level;
+        return typeof marked === "object" ? await this.finishDeletion(marked) : marked;
+      }),
+    );
+  }
+
   /** From `deleting` (or `making`, after a crash) to deleted; resolves to the auto-delete exchanges it was bound to. */
   async finishDeletion(queue: Queue): Promise<readonly string[]> {
     const { topology, replicas, jetstream, election } = this.#context;
+    await Promise.all(topology.levelsOf(queue).map(({ name }) => this.#deleteLevel(name)));
     await jetstream.deleteConsumer(queue.name, election.leaseCheck);
     this.#filters.forget(queue.name);
     const bindings = topology.bindingsOf(queue.name);

@@ -97,7 +97,7 @@ async function reconcileLater(parts: ReconcileParts, queue: Queue, starting: boo
 async function learnSubscriptions({ context, subscriptions, subscribed }: ReconcileParts): Promise<void> {
   subscriptions.clear();
   const tell = (replica: string, all: readonly Subscribed[]): void => {
-    for (const { queue, exclusive } of all) subscriptions.add(queue, replica, exclusive);
+    for (const { queue, exclusive, priority } of all) subscriptions.add(queue, replica, exclusive, priority);
   };
   tell(context.replicas.self, subscribed());
   const { answers } = await context.replicas.callAll<readonly Subscribed[]>("consuming", null);
@@ -114,12 +114,19 @@ async function reconcileQueue(
 ): Promise<void> {
   const { context, repair, closer, cleanup } = parts;
   const { topology } = context;
+  // A priority level may just have been deleted with its queue.
+  if (queue.level !== undefined && topology.queue(queue.name) === undefined) return;
   // A declaration that began before this replica lost the lead, and has it again, may have made the consumer since.
   const isCurrent = listed?.queueId === queue.id;
   const state = isCurrent ? listed : await context.jetstream.consumerState(queue.name, queue.server !== undefined);
   const ownerGone = queue.exclusive !== null && !context.replicas.isAlive(queue.exclusive);
   const isLost = state === undefined || state.queueId !== queue.id;
-  const ends = ownerGone || (starting && !queue.durable) || (isLost && queue.server !== undefined);
+  // An earlier leader's late write can leave an empty level behind. One with messages is kept: its queue's record may be lost.
+  const isStray =
+    queue.level !== undefined &&
+    topology.queue(queue.level.queue)?.id !== queue.level.queueId &&
+    (isLost || state.pending + state.ackPending === 0);
+  const ends = ownerGone || isStray || (starting && !queue.durable) || (isLost && queue.server !== undefined);
   if (queue.state !== "ready" || ends) {
     for (const exchange of await finish(parts, queue)) unbound.add(exchange);
     return;

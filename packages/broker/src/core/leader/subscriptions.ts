@@ -4,9 +4,14 @@
  * It decides about exclusive consumers, if-unused and auto-delete. It is kept in memory only: a new leader asks the
  * replicas.
  */
+interface Subscriber {
+  readonly isExclusive: boolean;
+  readonly priority: number;
+}
+
 export class SubscriptionRegistry {
-  /** Queue → replica → whether its consumer there is exclusive. */
-  readonly #queues: Map<string, Map<string, boolean>> = new Map<string, Map<string, boolean>>();
+  /** Queue → replica → its consumers there. */
+  readonly #queues: Map<string, Map<string, Subscriber>> = new Map<string, Map<string, Subscriber>>();
 
   /**
    * Whether a consumer of this replica is allowed beside those of other replicas that count. The replica has checked its own.
@@ -17,14 +22,14 @@ export class SubscriptionRegistry {
     exclusive: boolean,
     counts: (replica: string) => boolean = () => true,
   ): boolean {
-    for (const [other, isExclusive] of this.#queues.get(queue) ?? [])
+    for (const [other, { isExclusive }] of this.#queues.get(queue) ?? [])
       if (other !== replica && (exclusive || isExclusive) && counts(other)) return false;
     return true;
   }
 
-  add(queue: string, replica: string, exclusive: boolean): void {
-    const replicas = this.#queues.get(queue) ?? new Map<string, boolean>();
-    this.#queues.set(queue, replicas.set(replica, exclusive));
+  add(queue: string, replica: string, isExclusive: boolean, priority = 0): void {
+    const replicas = this.#queues.get(queue) ?? new Map<string, Subscriber>();
+    this.#queues.set(queue, replicas.set(replica, { isExclusive, priority }));
   }
 
   /** The replica's last consumer of the queue was cancelled. */
@@ -34,9 +39,16 @@ export class SubscriptionRegistry {
     if (replicas?.size === 0) this.#queues.delete(queue);
   }
 
-  /** The replica that has been subscribed for the longest time. */
-  first(queue: string): string | undefined {
-    return this.#queues.get(queue)?.keys().next().value;
+  /** The replica with the highest priority. Of equals it is `active`, or else the one that has been subscribed for the longest time. */
+  first(queue: string, active?: string): string | undefined {
+    const ranked = [...(this.#queues.get(queue) ?? [])].sort(
+      ([a, one], [b, other]) => other.priority - one.priority || Number(b === active) - Number(a === active),
+    );
+    return ranked[0]?.[0];
+  }
+
+  includes(queue: string, replica: string): boolean {
+    return this.#queues.get(queue)?.has(replica) === true;
   }
 
   has(queue: string): boolean {
@@ -57,10 +69,10 @@ export class SubscriptionRegistry {
   /** The replica has another id. */
   renameReplica(before: string, after: string): void {
     for (const replicas of this.#queues.values()) {
-      const isExclusive = replicas.get(before);
-      if (isExclusive === undefined) continue;
+      const subscriber = replicas.get(before);
+      if (subscriber === undefined) continue;
       replicas.delete(before);
-      replicas.set(after, isExclusive);
+      replicas.set(after, subscriber);
     }
   }
 

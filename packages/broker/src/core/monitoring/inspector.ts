@@ -12,6 +12,7 @@ import { isFault, toName, toWord } from "@amqp/translator";
 import { readConsumerState } from "../consumer-state.ts";
 import type { ReplicaContext } from "../context.ts";
 import type { ConsumerState } from "../jetstream.ts";
+import { namesLevel } from "../jetstream.ts";
 import { ownConsumers } from "../namespace.ts";
 import type { Routing } from "../routing/routing.ts";
 import type { ExchangeBindingSpec } from "../specs.ts";
@@ -59,6 +60,9 @@ interface Page {
   /** Undefined on the last page. */
   readonly next?: Place;
 }
+
+/** The consumers of a queue and its priority levels. */
+type LevelStates = readonly (ConsumerState | undefined)[];
 
 interface QueueNumbers {
   readonly consumers: ReadonlyMap<string, ConsumerState>;
@@ -149,11 +153,19 @@ export class ReplicaInspector implements Inspector {
     const { consumers, uncounted, uses, missing } = await this.#numbers.read;
     const items: QueueReport[] = [];
     for (const queue of [...this.#context.topology.queues()]) {
-      if (queue.state !== "ready") continue;
+      if (queue.state !== "ready" || queue.level !== undefined) continue;
       const use = uses.get(queue.name);
-      if (!uncounted.has(queue.name)) items.push(toReport(queue, consumers.get(queue.name), use));
-      else if (options?.allowUncounted === true) items.push({ ...toReport(queue, undefined, use), ready: Number.NaN });
-      else items.push(toReport(queue, await this.#readState(queue), use));
+      const levels = this.#withLevels(queue);
+      if (!levels.some(({ name }) => uncounted.has(name)))
+        items.push(
+          toReport(
+            queue,
+            levels.map(({ name }) => consumers.get(name)),
+            use,
+          ),
+        );
+      else if (options?.allowUncounted === true) items.push({ ...toReport(queue, [], use), ready: Number.NaN });
+      else items.push(toReport(queue, await Promise.all(levels.map((level) => this.#readState(level))), use));
     }
     return { items, missing };
   }
@@ -163,16 +175,18 @@ export class ReplicaInspector implements Inspector {
     const word = toWord("queue", name);
     if (topology.queue(word)?.state !== "ready") await topology.sync();
     // Do not query JetStream for an undeclared name: NATS closes the connection if a subject is too long.
-    if (topology.queue(word)?.state !== "ready") return undefined;
-    const [state, uses] = await Promise.all([
-      readConsumerState(this.#context, word),
+    const declared = topology.queue(word);
+    if (declared?.state !== "ready" || namesLevel(word)) return undefined;
+    const levels = this.#withLevels(declared);
+    const [states, uses] = await Promise.all([
+      Promise.all(levels.map((level) => readConsumerState(this.#context, level.name))),
       this.#gather<QueueUse>("queues", word),
     ]);
     const queue = topology.queue(word);
     if (queue?.state !== "ready") return undefined;
     const own = uses.items.filter((use) => use.queue === word);
-    const report = toReport(queue, state, sum(own).get(word));
-    return { ...report, oldest: await this.#oldestIn(queue, state) };
+    const report = toReport(queue, states, sum(own).get(word));
+    return { ...report, oldest: await this.#oldestAmong(levels, states) };
   }
 
   async oldest(queues: readonly string[]): Promise<ReadonlyMap<string, number>> {
@@ -182,7 +196,9 @@ export class ReplicaInspector implements Inspector {
       for (let name = queues[next++]; name !== undefined; name = queues[next++]) {
         const queue = this.#context.topology.queue(toWord("queue", name));
         if (queue?.state !== "ready") continue;
-        const time = await this.#oldestIn(queue, await this.#context.jetstream.consumerState(queue.name));
+        const levels = this.#withLevels(queue);
+        const states = await Promise.all(levels.map((level) => this.#context.jetstream.consumerState(level.name)));
+        const time = await this.#oldestAmong(levels, states);
         if (time !== undefined) found.set(name, time);
       }
     };
@@ -298,7 +314,9 @@ export class ReplicaInspector implements Inspector {
   }
 
   #uses(only: string | undefined): Iterable<readonly [Place, QueueUse]> {
-    const uses = this.#context.localQueues.uses().filter(({ queue }) => only === undefined || queue === only);
+    const uses = [...sum(this.#context.localQueues.uses()).values()].filter(
+      ({ queue }) => only === undefined || queue === only,
+    );
     uses.sort((a, b) => (a.queue < b.queue ? -1 : 1));
     return uses.map((use) => [[use.queue, 0], use] as const);
   }
@@ -344,6 +362,15 @@ export class ReplicaInspector implements Inspector {
       : this.#context.jetstream.consumerState(name, true);
   }
 
+  #withLevels(queue: Queue): readonly Queue[] {
+    return [queue, ...this.#context.topology.levelsOf(queue)];
+  }
+
+  async #oldestAmong(levels: readonly Queue[], states: LevelStates): Promise<number | undefined> {
+    const times = await Promise.all(levels.map((level, index) => this.#oldestIn(level, states[index])));
+    return times.filter((time) => time !== undefined).sort((a, b) => a - b)[0];
+  }
+
   /** The publish time of the queue's oldest ready or unacknowledged message. */
   async #oldestIn(queue: Queue, state: ConsumerState | undefined): Promise<number | undefined> {
     if (state === undefined || (state.pending === 0 && state.ackPending === 0)) return undefined;
@@ -364,9 +391,10 @@ export class ReplicaInspector implements Inspector {
   }
 }
 
-function toReport(queue: Queue, state: ConsumerState | undefined, use: QueueUse | undefined): QueueReport {
+function toReport(queue: Queue, states: LevelStates, use: QueueUse | undefined): QueueReport {
   const { name, durable, exclusive, autoDelete, type, arguments: args, policy } = queue;
-  const { pending = 0, ackPending = 0 } = state ?? {};
+  const pending = states.reduce((all, state) => all + (state?.pending ?? 0), 0);
+  const ackPending = states.reduce((all, state) => all + (state?.ackPending ?? 0), 0);
   const unacked = use?.unacked ?? 0;
   return {
     name: toName(name),

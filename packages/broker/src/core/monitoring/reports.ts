@@ -7,6 +7,9 @@ import type { AppliedPolicies, QueuePolicy } from "@amqp/topology";
 import type { TrafficCounts } from "../../traffic.ts";
 import type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "../specs.ts";
 
+/** `up` unless the queue has a single active consumer. */
+export type ConsumerActivity = "up" | "single_active" | "waiting";
+
 /** A consumer of a queue, on whichever gateway. */
 export interface ConsumerReport {
   /** The {@link ConnectionReport.id} of its connection, and the {@link ChannelReport.number} of its channel. */
@@ -19,6 +22,8 @@ export interface ConsumerReport {
   readonly exclusive: boolean;
   /** The limit on unacknowledged messages; 0 = unlimited. In AMQP 1.0, the remaining link credit. */
   readonly prefetch: number;
+  /** `up` if absent. */
+  readonly activity?: ConsumerActivity | undefined;
 }
 
 /** A channel of AMQP 0-9-1, or a session of AMQP 1.0. */

@@ -107,3 +107,11 @@ function exchangeWord(name: unknown): string | undefined {
 function defined<T extends object>(fields: T): { [K in keyof T]: Exclude<T[K], undefined> } {
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as never;
 }
+
+export function dropHeadLimit(
+  policy: QueuePolicy | undefined,
+): { readonly messages: number; readonly bytes: number } | undefined {
+  if (policy === undefined || (policy.maxLength ?? policy.maxBytes) === undefined) return undefined;
+  if ((policy.overflow ?? "drop-head") !== "drop-head") return undefined;
+  return { messages: policy.maxLength ?? Number.POSITIVE_INFINITY, bytes: policy.maxBytes ?? Number.POSITIVE_INFINITY };
+}

@@ -37,6 +37,12 @@ export class Backlog {
     return { count: kept - this.#first, edge: kept === this.#first ? 0 : (this.#sequences[kept - 1] as number) };
   }
 
+  /** The room that is left under the limit once the {@link excess} is gone. */
+  room(limit: Size): Size {
+    const { messages, bytes } = this.#sizeFrom(this.#first + this.excess(limit).count);
+    return { messages: limit.messages - messages, bytes: limit.bytes - bytes };
+  }
+
   #sizeFrom(index: number): Size {
     return { messages: this.#sequences.length - index, bytes: this.#total - (this.#offsets[index] ?? this.#total) };
   }

@@ -170,3 +170,29 @@ export class QueueBrowser implements Browser {
     return await lag.isBehindOrFail(this.#parts.name, (until) => anyAbove(this.#parts.jetstream, filters, last, until));
   }
 }
+
+/** Browses the priority levels of a queue, the highest first. `levels` may grow meanwhile. */
+export function browseLevels<T>(levels: () => readonly T[], open: (level: T) => Browser): Browser {
+  const browsers = new Map<T, Browser>();
+  let isClosed = false;
+  return {
+    read: async (count) => {
+      const found: Delivery[] = [];
+      for (const level of levels()) {
+        if (isClosed) return undefined;
+        if (!browsers.has(level)) browsers.set(level, open(level));
+        const read = await browsers.get(level)?.read(count - found.length);
+        if (read === undefined) return undefined;
+        if (found.push(...read) >= count) break;
+      }
+      return found;
+    },
+    more: async () => {
+      if (browsers.size > 0) await Promise.race([...browsers.values()].map((browser) => browser.more()));
+    },
+    close: () => {
+      isClosed = true;
+      for (const browser of browsers.values()) browser.close();
+    },
+  };
+}

@@ -50,7 +50,13 @@ export class DeadLetters {
     parked: () => void = () => undefined,
   ): Promise<boolean> {
     const time = Date.now();
-    const death = { queue: toName(queue), reason, time, exchange: message.exchange, routingKey: message.routingKey };
+    const death = {
+      queue: toName(this.#topology.queue(queue)?.level?.queue ?? queue),
+      reason,
+      time,
+      exchange: message.exchange,
+      routingKey: message.routingKey,
+    };
     const fits = (properties: number, body: number): boolean => this.#routing.fits(properties, body);
     const letter = this.#codec.toDeadLetter(message, death, policy.key !== undefined, fits);
     if (letter.isShortened) {

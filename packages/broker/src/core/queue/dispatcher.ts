@@ -15,6 +15,7 @@ import { Fetch } from "../fetch.ts";
 import type { JetStream, PulledMessage } from "../jetstream.ts";
 import { type DeathReason, type Outcome, ownLifetime, type PropertyCodec } from "../message.ts";
 import type { Tracer } from "../monitoring/tracer.ts";
+import type { Profile } from "../profile.ts";
 import type { Published, SubscribeOptions, Subscriber } from "../virtual-host.ts";
 import type { Amendments } from "./amendments.ts";
 import { BindingFilter, type BindingFilterSink } from "./binding-filter.ts";
@@ -37,6 +38,10 @@ const LETTERS_MAX = 1_000;
 
 export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
   readonly subscriptions: Turns<LocalSubscription> = new Turns<LocalSubscription>();
+  /** Whose subscriptions get the messages: for a priority level, those of its queue. */
+  owner: Dispatcher = this;
+  /** The queue's name as clients know it. */
+  readonly visibleName: string;
   readonly bindingFilter: BindingFilter;
   /** {@link SubscribeOptions.accepts} of the queue's subscriptions. */
   accepts: ((message: Published) => boolean) | undefined;
@@ -54,6 +59,7 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
   /** Called when there is capacity again, since dead letters were stored. */
   relieved: () => void = () => undefined;
   credited: () => void = () => undefined;
+  requeueing: () => void = () => undefined;
   /** Called for every message of the shared pull or of a get, in the order of arrival. */
   observe: (message: PulledMessage) => void = () => undefined;
   /** Expired messages among them. */
@@ -88,6 +94,7 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
     this.#options = options;
     const queue = topology.queue(name);
     this.policy = queue?.policy;
+    this.visibleName = toName(queue?.level?.queue ?? name);
     this.#isQuorum = queue?.type === "quorum";
     this.#unacked = unacked;
     this.#settlements = settlements;
@@ -104,7 +111,7 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
     if (this.isCongested) return 0;
     // What waits for a sync has already taken some of that credit.
     const { waiting } = this.bindingFilter;
-    return Math.max(0, this.subscriptions.wanted(MAX_OUTSTANDING + waiting) - waiting);
+    return Math.max(0, this.owner.subscriptions.wanted(MAX_OUTSTANDING + waiting) - waiting);
   }
 
   /** The queue is deleted: what still arrives is ignored. */
@@ -142,7 +149,7 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
   }
 
   async drained(pull: PullGeneration): Promise<void> {
-    const owes = pull.outstanding + pull.refused.length + this.#settlements.postponedNaks > 0;
+    const owes = pull.isProbing || pull.outstanding + pull.refused.length + this.#settlements.postponedNaks > 0;
     if (owes && !pull.isVoid && !this.#ended && this.#jetstream.isConnected)
       await this.#fetchStrays(pull).catch(() => undefined);
     const { refused } = pull;
@@ -174,7 +181,7 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
     }
     // While naks are postponed, it must not overtake the messages that they requeue.
     const isRefused = pull.refusesAll || pull.refused.length > 0 || this.#settlements.holdsNaksBack;
-    const subscription = isRefused ? undefined : this.subscriptions.next();
+    const subscription = isRefused ? undefined : this.owner.subscriptions.next();
     if (subscription === undefined) {
       pull.refuse(message);
       return;
@@ -187,7 +194,8 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
       return;
     }
     subscription.take();
-    this.#options.tracer?.delivered(toName(unacked.queue), unacked);
+    unacked.subscriber = subscriber;
+    this.#options.tracer?.delivered(this.visibleName, unacked);
     subscriber.deliver(unacked);
     if (!acknowledge && !this.#ended) this.#settlements.ackDelivered(message);
   }
@@ -207,6 +215,11 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
     }
     const limit = this.policy?.deliveryLimit;
     if (limit === undefined || this.#redelivered.countOf(message.sequence, message.attempts) <= limit) return false;
+    if (this.#options.profile === "rabbitmq") {
+      // A client's last failure drops the message at once. So this count may include nacks from before this replica started.
+      this.#redelivered.restartCount(message.sequence, message.attempts);
+      return false;
+    }
     this.#drop(message, "delivery_limit");
     return true;
   }
@@ -318,10 +331,11 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
 
   /** Whether the queue's subscriptions want the message. */
   isAccepted(message: PulledMessage): boolean {
-    if (this.accepts === undefined) return true;
+    const { accepts } = this.owner;
+    if (accepts === undefined) return true;
     const address = this.#addressOf(message);
     const { properties, format, body } = message;
-    return address !== undefined && this.accepts({ ...address, properties, format, body });
+    return address !== undefined && accepts({ ...address, properties, format, body });
   }
 
   /** As its publisher addressed it. */
@@ -381,8 +395,10 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
     this.#unacked.remove(unacked);
     if (isAmended && outcome !== "discard") this.#options.amendments.amend(this.#name, unacked, unacked.properties);
     if (outcome === "release") this.#redelivered.discount(unacked.sequence);
-    if (outcome === "requeue" || outcome === "release") this.#settlements.requeue(unacked);
-    else this.#settlements.ack(unacked, outcome === "discard" ? "term" : "ack");
+    if (outcome === "requeue" || outcome === "release") {
+      this.requeueing();
+      this.#settlements.requeue(unacked);
+    } else this.#settlements.ack(unacked, outcome === "discard" ? "term" : "ack");
   }
 }
 
@@ -440,6 +456,7 @@ export interface QueueOptions {
   readonly tracer?: Tracer | undefined;
   readonly deadLetters: Pick<DeadLetters, "send">;
   readonly trims: Trims;
+  readonly profile?: Profile;
   readonly amendments: Amendments;
   /** Messages up to this sequence may have been delivered before a crash: they are flagged redelivered. */
   readonly flaggedUpTo: number;
@@ -464,6 +481,8 @@ export interface QueueOptions {
   acknowledgedElsewhere(queue: string, floor: number): Promise<readonly number[]>;
   /** Tells the other replicas of deliveries that do not count as failed; resolves when they know. */
   discountElsewhere(queue: string, sequences: readonly number[]): Promise<void>;
+  /** Tells the leader that the active consumer here holds nothing, as that revision of the queue's record requested. */
+  yielded?(queue: string, revision: number): Promise<unknown>;
   /** Has the leader recover that queue; resolves to the highest sequence that a client of any replica received. */
   recover(queue: string): Promise<number>;
   /** Records that messages up to that sequence may have been delivered before JetStream restarted. */

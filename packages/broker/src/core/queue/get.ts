@@ -5,7 +5,6 @@
  * waiting requests of one queue in order, with one fetch.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { toName } from "@amqp/translator";
 import { readConsumerState } from "../consumer-state.ts";
 import { Fetch } from "../fetch.ts";
 import { isTimeout, JetStreamUnavailable, type PulledMessage } from "../jetstream.ts";
@@ -191,7 +190,7 @@ export class GetRequests {
       settlements.ack(message);
       return;
     }
-    options.tracer?.delivered(toName(delivery.queue), delivery);
+    options.tracer?.delivered(dispatcher.visibleName, delivery);
     callers.shift();
     caller.resolve(delivery);
   }

@@ -5,10 +5,11 @@
  * A message is dropped only for newer ones that were read from the stream, so every lag errs towards keeping it. The consumer's pending
  * count only saves that read: it counts twice under overlapping filters.
  */
-import type { QueuePolicy } from "@amqp/topology";
+
 import { atMost } from "../../util/at-most.ts";
 import { Fetch } from "../fetch.ts";
 import type { ConsumerState, PulledMessage } from "../jetstream.ts";
+import { dropHeadLimit } from "../policies/effective.ts";
 import { anyAbove } from "../stream-search.ts";
 import { Backlog, fits, type Size } from "./backlog.ts";
 import { removeFromHead } from "./expire.ts";
@@ -24,13 +25,9 @@ const CREDIT_CHECK_INTERVAL_MS = 10;
 /** A dead letter that cannot be stored must not block the queue's readers. */
 const DEAD_LETTER_WAIT_MS = 1_000;
 
-export function dropHeadLimit(policy: QueuePolicy | undefined): Size | undefined {
-  if (policy === undefined || (policy.maxLength ?? policy.maxBytes) === undefined) return undefined;
-  if ((policy.overflow ?? "drop-head") !== "drop-head") return undefined;
-  return { messages: policy.maxLength ?? Number.POSITIVE_INFINITY, bytes: policy.maxBytes ?? Number.POSITIVE_INFINITY };
-}
-
 export class LengthLimit {
+  /** The lowest priority first: as in RabbitMQ, the head of the queue is dropped, which has the highest. */
+  levels: readonly LengthLimit[] = [this];
   readonly #parts: QueueParts;
   readonly #queueMutex: Mutex;
   readonly #isGone: () => boolean;
@@ -41,9 +38,7 @@ export class LengthLimit {
   /** The largest body seen here, which stands in for the unknown sizes of requeued messages. */
   #largestBytes = 0;
   /** So many requeued messages fitted before the backlog that ends at `readTo`. */
-  #fitted:
-    | { readonly requeued: number; readonly readTo: number; readonly policy?: QueuePolicy | undefined }
-    | undefined;
+  #fitted: { readonly requeued: number; readonly readTo: number; readonly room: Size } | undefined;
   #checkedAt = 0;
 
   constructor(parts: QueueParts, queueMutex: Mutex, isGone: () => boolean) {
@@ -64,75 +59,100 @@ export class LengthLimit {
 
   /** The subscriptions had no credit until now: they must not get what was over the limit meanwhile. */
   credited(): void {
-    const { dispatcher, sharedPull, options, name } = this.#parts;
+    const { dispatcher, options, name } = this.#parts;
     if (
       dropHeadLimit(dispatcher.policy) === undefined ||
       performance.now() - this.#checkedAt < CREDIT_CHECK_INTERVAL_MS
     )
       return;
-    sharedPull.hold();
+    const pulls = this.levels.map((level) => level.#parts.sharedPull);
+    for (const pull of pulls) pull.hold();
     void this.#mutex
       .run(() => this.#enforce(() => false))
       .catch((err: unknown) => options.log.debug({ err, queue: name }, "the length limit was not checked"))
-      .finally(() => sharedPull.resume());
+      .finally(() => {
+        for (const pull of pulls) pull.resume();
+      });
   }
 
   /** The body bytes of the undelivered messages. Requeued ones are not included. */
   readyBytes(): Promise<number> {
     return this.#mutex.run(async () => {
-      const { jetstream, name } = this.#parts;
+      const { jetstream } = this.#parts;
       const until = await jetstream.lastSequence();
-      const state = await jetstream.consumerState(name);
-      if (state === undefined) return 0;
-      await this.#read(state, until);
-      return this.#backlog.size.bytes;
+      let bytes = 0;
+      for (const level of this.levels) {
+        const state = await jetstream.consumerState(level.#parts.name);
+        if (state === undefined) continue;
+        await level.#read(state, until);
+        bytes += level.#backlog.size.bytes;
+      }
+      return bytes;
     });
   }
 
   async #enforce(hasCredit: () => boolean): Promise<void> {
-    const { jetstream, name, dispatcher, settlements } = this.#parts;
-    const limit = dropHeadLimit(dispatcher.policy);
-    if (limit === undefined || hasCredit()) return;
+    const { name, dispatcher, options } = this.#parts;
+    let room = dropHeadLimit(dispatcher.policy);
+    if (room === undefined || hasCredit()) return;
     try {
-      const rough =
-        Number.isFinite(limit.bytes) || limit.messages < PENDING_LAG ? undefined : await jetstream.consumerState(name);
-      if (rough !== undefined && rough.pending + rough.ackPending + PENDING_LAG <= limit.messages) return;
-      const [until, elsewhere] = await Promise.all([
-        jetstream.lastSequence(),
-        this.#parts.options.unackedElsewhere(name),
-        settlements.settled(),
-      ]);
-      const state = await jetstream.consumerState(name);
-      if (state === undefined) return;
-      const requeued = Math.max(
-        0,
-        state.ackPending - this.#parts.unacked.knownAt(state.deliveredSequence) - elsewhere.size,
-      );
-      await this.#read(state, until);
-      const drop = this.#plan(limit, requeued, state.delivered);
-      if (drop !== undefined && !(await this.#parts.options.hasCreditElsewhere(name)) && !hasCredit()) await drop();
+      if (await this.#isFarBelow(room)) return;
+      const mayDrop = async (): Promise<boolean> => !(await options.hasCreditElsewhere(name)) && !hasCredit();
+      for (const level of this.levels) room = await level.#fit(room, mayDrop);
     } finally {
       this.#checkedAt = performance.now();
     }
+  }
+
+  async #isFarBelow(limit: Size): Promise<boolean> {
+    if (Number.isFinite(limit.bytes) || limit.messages < PENDING_LAG) return false;
+    const states = await Promise.all(
+      this.levels.map((level) => this.#parts.jetstream.consumerState(level.#parts.name)),
+    );
+    return (
+      states.reduce((sum, state) => sum + (state?.pending ?? 0) + (state?.ackPending ?? 0), PENDING_LAG) <=
+      limit.messages
+    );
+  }
+
+  /** Drops this level's excess. Resolves to the room that is left for higher levels. */
+  async #fit(limit: Size, mayDrop: () => Promise<boolean>): Promise<Size> {
+    const { jetstream, name, settlements, unacked, options } = this.#parts;
+    const [until, elsewhere] = await Promise.all([
+      jetstream.lastSequence(),
+      options.unackedElsewhere(name),
+      settlements.settled(),
+    ]);
+    const state = await jetstream.consumerState(name);
+    if (state === undefined) return limit;
+    const notHere = state.ackPending - unacked.knownAt(state.deliveredSequence);
+    // Other replicas may have taken more since they answered.
+    const since = notHere > elsewhere.size ? await options.unackedElsewhere(name) : [];
+    const requeued = Math.max(0, notHere - new Set([...elsewhere, ...since]).size);
+    await this.#read(state, until);
+    const drop = this.#plan(limit, requeued, state.delivered);
+    if (drop !== undefined && (await mayDrop())) await drop();
+    const { messages, bytes } = this.#backlog.room(limit);
+    // Under a byte limit the drop may have removed any number of the requeued messages.
+    const kept = drop !== undefined && Number.isFinite(bytes) ? 0 : requeued;
+    return { messages: Math.max(0, messages - kept), bytes };
   }
 
   #plan(limit: Size, requeued: number, delivered: number): (() => Promise<void>) | undefined {
     const { count, edge } = this.#backlog.excess(limit);
     // Requeued messages are older than all others.
     if (count > 0) return () => this.#dropUpTo(edge, requeued + count);
-    const { messages, bytes } = this.#backlog.size;
-    const room = { messages: limit.messages - messages, bytes: limit.bytes - bytes };
-    const { policy } = this.#parts.dispatcher;
+    const room = this.#backlog.room(limit);
     const fitted = this.#fitted;
     if (fits({ messages: requeued, bytes: requeued * this.#largestBytes }, room)) return undefined;
-    if (fitted?.readTo === this.#readTo && fitted.policy === policy && requeued <= fitted.requeued) return undefined;
+    if (fitted?.readTo === this.#readTo && fits(fitted.room, room) && requeued <= fitted.requeued) return undefined;
     return async () => {
       const dropped = await this.#drop(Math.min(requeued, MAX_REQUEUED), (fetched) => {
         const returned = new Backlog();
         for (const { sequence, body } of fetched) if (sequence <= delivered) returned.add(sequence, body.length);
         return returned.excess(room).edge;
       });
-      this.#fitted = { requeued: requeued - dropped, readTo: this.#readTo, policy };
+      this.#fitted = { requeued: requeued - dropped, readTo: this.#readTo, room };
     };
   }
 

@@ -62,6 +62,8 @@ export class PullGeneration implements PullSink {
    * too, to keep that order.
    */
   refused: PulledMessage[] = [];
+  /** See `Pull.probe`. */
+  isProbing: boolean = false;
   /** Refuse everything, whoever has credit. */
   refusesAll: boolean = false;
   /** JetStream forgot the requests. */
@@ -82,6 +84,18 @@ export class PullGeneration implements PullSink {
     this.pull.request(count, true);
   }
 
+  /** Requests only messages that are ready now. */
+  take(count: number, waitingSince: number): void {
+    this.waitingSince = waitingSince;
+    this.outstanding += count;
+    this.pull.request(count, false);
+  }
+
+  probe(): void {
+    this.isProbing = true;
+    this.pull.probe();
+  }
+
   /** No subscription can take it: nothing is requested until it is back in the queue. */
   refuse(message: PulledMessage): void {
     this.refused.push(message);
@@ -99,9 +113,17 @@ export class PullGeneration implements PullSink {
   }
 
   ended(missing: number, reason: "empty" | "expired" | "gone" | "lost"): void {
-    this.outstanding -= missing;
-    this.#sharedPull.ended(this, reason);
+    const wasProbing = this.isProbing;
+    this.isProbing = false;
+    if (!wasProbing) this.outstanding -= missing;
+    this.#sharedPull.ended(this, reason, wasProbing);
   }
+}
+
+/** Decides when the pulls of a queue's priority levels request messages. */
+export interface PullScheduler {
+  wanted(): void;
+  arrived(): void;
 }
 
 export class SharedPull {
@@ -115,6 +137,7 @@ export class SharedPull {
   /** The one that is being ended: it may still fetch what was on its way. */
   #ending: PullGeneration | undefined;
   #draining: Promise<void> | undefined;
+  #scheduler: PullScheduler | undefined;
   #pauses = 0;
   #isUnavailable: boolean = false;
   #isDeleted: boolean = false;
@@ -146,9 +169,39 @@ export class SharedPull {
    * one piece.
    */
   wanted(): void {
-    if (this.#pumping) return;
+    this.#scheduler?.wanted();
+    if (this.#pumping || this.#scheduler !== undefined) return;
     this.#pumping = true;
     process.nextTick(this.#pump);
+  }
+
+  /** From now on messages are requested only by {@link take}. */
+  scheduleBy(scheduler: PullScheduler): void {
+    this.#scheduler = scheduler;
+    if (this.#pull !== undefined) this.#begin(this.#pull);
+    this.wanted();
+  }
+
+  get isAwaitingMessages(): boolean {
+    return this.#pull !== undefined && this.#pull.outstanding > 0;
+  }
+
+  /** The latest {@link take} emptied the queue, and JetStream has reported no message since. */
+  get isEmpty(): boolean {
+    return this.#isDeleted || (this.#pull?.isProbing === true && this.#draining === undefined);
+  }
+
+  /** Requests up to `count` ready messages. False if that is not possible now; the scheduler is called when it may be. */
+  take(count: number, waitingSince: number): boolean {
+    if (this.#isBlocked || this.#handler.capacity === 0) return false;
+    const pull = this.#openInOrder();
+    pull?.take(count, waitingSince);
+    return pull !== undefined;
+  }
+
+  /** To be called before messages are requeued, because a probe would change their order. */
+  endProbe(): void {
+    if (this.#pull?.isProbing === true) this.#begin(this.#pull);
   }
 
   subscriptionAdded(): void {
@@ -161,6 +214,7 @@ export class SharedPull {
     this.#batchSize.reset();
     const pull = this.#pull;
     if (pull !== undefined && pull.outstanding > this.#handler.capacity) this.#begin(pull);
+    if (this.#handler.capacity === 0) this.endProbe();
     this.wanted();
   }
 
@@ -219,6 +273,7 @@ export class SharedPull {
 
   /** Of {@link PullGeneration} only. */
   arrived(message: PulledMessage, pull: PullGeneration): void {
+    this.#scheduler?.arrived();
     this.#handler.arrived(message, pull);
     this.wanted();
   }
@@ -229,8 +284,10 @@ export class SharedPull {
   }
 
   /** Of {@link PullGeneration} only. */
-  ended(pull: PullGeneration, reason: "empty" | "expired" | "gone" | "lost"): void {
+  ended(pull: PullGeneration, reason: "empty" | "expired" | "gone" | "lost", wasProbing: boolean): void {
     if (reason === "expired" || reason === "empty") {
+      const isEmptied = this.#scheduler !== undefined && !wasProbing && pull.outstanding <= 0;
+      if (isEmptied && !this.#isBlocked && this.#handler.requeued() === undefined) pull.probe();
       this.wanted();
       return;
     }
@@ -248,23 +305,36 @@ export class SharedPull {
     this.#retry.unref();
   }
 
+  get #isBlocked(): boolean {
+    return (
+      this.#draining !== undefined ||
+      this.#pauses > 0 ||
+      this.#isUnavailable ||
+      this.#isDeleted ||
+      this.#pull?.lost === true
+    );
+  }
+
   #request(): void {
-    if (this.#draining !== undefined || this.#pauses > 0 || this.#isUnavailable || this.#isDeleted || this.#pull?.lost)
-      return;
+    if (this.#isBlocked || this.#scheduler !== undefined) return;
     const { capacity } = this.#handler;
     if (capacity > 0 && !this.#hadCapacity) this.#handler.credited?.();
     this.#hadCapacity = capacity > 0;
     if (this.#pauses > 0) return;
     const more = this.#batchSize.more(capacity, this.#pull?.outstanding ?? 0);
-    if (more === 0) return;
+    if (more > 0) this.#openInOrder()?.request(more);
+  }
+
+  /** Undefined until requeued messages are back in their places. */
+  #openInOrder(): PullGeneration | undefined {
     const requeued = (this.#pull?.outstanding ?? 0) === 0 ? this.#handler.requeued() : undefined;
     const ready = requeued ?? this.#sorted();
     if (ready !== undefined) {
       void ready.then(() => this.wanted());
-      return;
+      return undefined;
     }
     this.#pull ??= new PullGeneration(this, (sink) => this.#jetstream.openPull(this.#queue, sink));
-    this.#pull.request(more);
+    return this.#pull;
   }
 
   #begin(pull: PullGeneration): void {

@@ -3,6 +3,8 @@
  *
  * `LocalQueues` has one for each queue that a client of this replica has used. It lives as long as the queue, not as long as
  * its consumers: it remembers what was delivered before, for the redelivered flag.
+ *
+ * Each priority level is a LocalQueue too. Operations of clients span the levels; recovery and expiry concern one.
  */
 
 import type { Queue, Topology } from "@amqp/topology";
@@ -10,14 +12,16 @@ import { atMost } from "../../util/at-most.ts";
 import { untilDone } from "../../util/background.ts";
 import { Fetch } from "../fetch.ts";
 import type { JetStream } from "../jetstream.ts";
-import type { Subscribed } from "../replicas/rpc.ts";
+import type { ConsumerActivity } from "../monitoring/reports.ts";
+import { ownPriority } from "../priorities.ts";
 import type { Browser, SubscribeOptions, Subscriber } from "../virtual-host.ts";
-import { QueueBrowser } from "./browse.ts";
+import { browseLevels, QueueBrowser } from "./browse.ts";
 import { countReady } from "./count.ts";
 import { Dispatcher, LocalSubscription, type QueueOptions } from "./dispatcher.ts";
 import { type Expired, expire } from "./expire.ts";
 import { GetRequests } from "./get.ts";
 import { LengthLimit } from "./length-limit.ts";
+import { LevelScheduler } from "./level-scheduler.ts";
 import { Mutex, type QueueParts, tellDiscounts } from "./operation.ts";
 import { PendingCount } from "./pending-count.ts";
 import { type PullState, SharedPull } from "./pull.ts";
@@ -39,10 +43,13 @@ const RECOVERY_PAUSE = 500;
 /** How long a graceful stop waits for dead letters to be stored, milliseconds. */
 const LETTERS_PATIENCE = 2_000;
 
+const PERMISSION_CHECK_INTERVAL_MS = 1_000;
+
 /** As `Subscription` of virtual-host.ts; the queue itself stays. */
 export interface QueueSubscription {
   cancel(): void;
   fetch(count: number): Promise<number>;
+  activity(): ConsumerActivity;
 }
 
 export class LocalQueue {
@@ -60,6 +67,11 @@ export class LocalQueue {
   readonly #woken: (subscription: LocalSubscription) => void;
   readonly #singleActive: SingleActive | undefined;
   readonly #browsers: Set<QueueBrowser> = new Set<QueueBrowser>();
+  readonly #priority: number;
+  /** This queue and its priority levels, the highest first. */
+  #levels: readonly LocalQueue[] = [this];
+  #scheduler: LevelScheduler | undefined;
+  #permissionCheckedAt = 0;
   #isDeleted: boolean = false;
   /** Rises with every loss and return of the connection: only the latest recovery ends the interruption. */
   #recovery = 0;
@@ -126,9 +138,38 @@ export class LocalQueue {
     this.#lengthLimit = new LengthLimit(this.#parts, this.#mutex, () => this.#isDeleted);
     this.#dispatcher.credited = () => this.#lengthLimit.credited();
     const record = topology.queue(name);
-    if (record?.policy?.isSingleActive === true)
-      this.#singleActive = new SingleActive(record.active === options.self());
+    this.#priority = record === undefined ? 0 : ownPriority(record);
+    this.#dispatcher.requeueing = () => this.#sharedPull.endProbe();
+    if (record?.policy?.isSingleActive === true) {
+      this.#singleActive = new SingleActive({
+        stopped: () => this.#subscriptionsReduced(),
+        yield: (revision) => this.returned().then(() => options.yielded?.(name, revision)),
+      });
+      this.#singleActive.activate(record.active === options.self());
+    }
     this.#getRequests = new GetRequests(this.#parts, this.#mutex, () => !this.#restarted);
+  }
+
+  addLevel(level: LocalQueue): void {
+    if (this.#levels.includes(level)) return;
+    level.#dispatcher.owner = this.#dispatcher;
+    this.#levels = [...this.#levels.filter(({ name }) => name !== level.name), level].sort(
+      (a, b) => b.#priority - a.#priority,
+    );
+    this.#lengthLimit.levels = this.#levels.map((each) => each.#lengthLimit).reverse();
+    this.#scheduler ??= new LevelScheduler(this.#dispatcher, () => this.#checkPermission());
+    this.#scheduler.setLevels(this.#levels.map((each) => each.#sharedPull));
+  }
+
+  /** The highest priority among the candidates here for the single active consumer. */
+  get candidatePriority(): number {
+    return this.#singleActive?.highestPriority ?? 0;
+  }
+
+  /** As in RabbitMQ, only a quorum queue chooses its single active consumer by priority. */
+  rankOf({ priority = 0 }: SubscribeOptions): number {
+    const isRanked = this.#options.profile === "rabbitmq" && this.#parts.topology.queue(this.name)?.type === "quorum";
+    return isRanked && this.#singleActive !== undefined ? priority : 0;
   }
 
   /** Subscriptions in this process. */
@@ -208,15 +249,17 @@ export class LocalQueue {
   }
 
   /** The replica whose subscription gets the messages, if only one does. */
-  activeChanged(replica: string | undefined): void {
-    const isActive = replica === this.#options.self();
+  activeChanged({ active, isYielding, revision }: Queue): void {
+    const isActive = active === this.#options.self();
     if (isActive && this.#singleActive?.isActive === false) this.#succeed();
-    this.#singleActive?.activate(isActive);
+    this.#singleActive?.activate(isActive, isYielding === true ? revision : undefined);
   }
 
   subscribe(subscriber: Subscriber, options: SubscribeOptions): QueueSubscription {
-    const turn = this.#singleActive?.join();
-    const credits = turn === undefined ? options.credits : [...options.credits, turn];
+    const turn = this.#singleActive?.join(this.rankOf(options), () =>
+      this.#levels.flatMap((level) => level.#unacked.ascending().filter((held) => held.subscriber === subscriber)),
+    );
+    const credits = turn === undefined ? options.credits : [...options.credits, turn.credit];
     const subscription = new LocalSubscription(subscriber, { ...options, credits }, this.#woken);
     if (options.accepts !== undefined) this.#dispatcher.accepts = options.accepts;
     if (options.exclusive) this.#succeed();
@@ -227,11 +270,22 @@ export class LocalQueue {
         this.#cancel(subscription);
         if (turn !== undefined) this.#singleActive?.leave(turn);
       },
-      fetch: (count) => this.#fetch(subscription, count),
+      fetch: async (count) => (turn?.credit.left === 0 ? 0 : await this.#fetch(subscription, count)),
+      activity: () => {
+        if (turn === undefined) return "up";
+        return this.#singleActive?.current === turn ? "single_active" : "waiting";
+      },
     };
   }
 
   browse(): Browser {
+    return browseLevels(
+      () => this.#levels,
+      (level) => level.#browseLevel(),
+    );
+  }
+
+  #browseLevel(): Browser {
     const browser = new QueueBrowser(
       this.#parts,
       () => this.#isDeleted,
@@ -243,12 +297,34 @@ export class LocalQueue {
 
   /** Takes one ready message, after what this process acknowledged is processed. Undefined: there was none. */
   get(): Promise<UnackedDelivery | undefined> {
-    return this.#isDeleted ? Promise.resolve(undefined) : this.#getRequests.get();
+    if (this.#isDeleted) return Promise.resolve(undefined);
+    return this.#levels.length === 1 ? this.#getRequests.get() : this.#getHighest();
+  }
+
+  async #getHighest(): Promise<UnackedDelivery | undefined> {
+    this.#checkPermission();
+    for (const level of this.#levels) {
+      const delivery = level.#isDeleted ? undefined : await level.#getRequests.get();
+      if (delivery !== undefined) return delivery;
+    }
+    return undefined;
+  }
+
+  /** The gateway's NATS login reads the levels. Addressing the queue itself ends a login that has lost its permission. */
+  #checkPermission(): void {
+    if (performance.now() - this.#permissionCheckedAt < PERMISSION_CHECK_INTERVAL_MS) return;
+    this.#permissionCheckedAt = performance.now();
+    void this.#parts.jetstream.settled(this.name).catch(() => undefined);
+  }
+
+  async #sum(count: (level: LocalQueue) => Promise<number>): Promise<number> {
+    return (await Promise.all(this.#levels.map(count))).reduce((sum, each) => sum + each);
   }
 
   /** The client that a delivery of {@link get} is written to, in this turn of the event loop, does not acknowledge it. */
   complete(delivery: UnackedDelivery): void {
-    this.#dispatcher.complete(delivery);
+    const level = this.#levels.find(({ name }) => name === delivery.queue) ?? this;
+    level.#dispatcher.complete(delivery);
   }
 
   /**
@@ -256,7 +332,7 @@ export class LocalQueue {
    * messages; expired ones do not count.
    */
   purge(): Promise<number> {
-    return this.withinLimit(() => purge(this.#parts, this.#mutex, () => this.#isDeleted));
+    return this.withinLimit(() => this.#sum((level) => purge(level.#parts, level.#mutex, () => level.#isDeleted)));
   }
 
   /** Removes those of the first `count` ready messages that have expired. */
@@ -269,7 +345,8 @@ export class LocalQueue {
    * last milliseconds.
    */
   ready(quick: boolean = false): Promise<number> {
-    return quick ? countReady(this.#parts, true) : this.withinLimit(() => countReady(this.#parts, false));
+    const count = (): Promise<number> => this.#sum((level) => countReady(level.#parts, quick));
+    return quick ? count() : this.withinLimit(count);
   }
 
   /**
@@ -315,6 +392,10 @@ export class LocalQueue {
    * ready for every replica.
    */
   async returned(): Promise<void> {
+    await Promise.all(this.#levels.map((level) => level.#returned()));
+  }
+
+  async #returned(): Promise<void> {
     const before = this.#recovery;
     await this.#sharedPull.drained();
     await this.#settlements.returned();
@@ -424,8 +505,10 @@ export class LocalQueue {
    */
   #succeed(): void {
     if (!this.#options.lostOneLately()) return;
-    this.#sharedPull.leaseLost();
-    this.#recovered = this.#recover(++this.#recovery);
+    for (const level of this.#levels) {
+      level.#sharedPull.leaseLost();
+      level.#recovered = level.#recover(++level.#recovery);
+    }
   }
 
   async #recover(recovery: number): Promise<void> {
@@ -453,6 +536,7 @@ export class LocalQueue {
 
   /** Ends every subscription; returns them. */
   #detach(): LocalSubscription[] {
+    this.#singleActive?.activate(false);
     const all = [...this.#dispatcher.subscriptions];
     for (const subscription of all) {
       subscription.leave();
@@ -464,17 +548,22 @@ export class LocalQueue {
   #cancel(subscription: LocalSubscription): void {
     subscription.leave();
     this.#dispatcher.subscriptions.remove(subscription);
-    this.#sharedPull.subscriptionsReduced();
+    this.#subscriptionsReduced();
+  }
+
+  #subscriptionsReduced(): void {
+    for (const level of this.#levels) level.#sharedPull.subscriptionsReduced();
   }
 
   async #fetch({ subscriber, acknowledge }: LocalSubscription, count: number): Promise<number> {
     // What was requested for its credits before they were used up is given back first: it keeps its place in the queue.
-    this.#sharedPull.subscriptionsReduced();
+    this.#subscriptionsReduced();
     let fetched = 0;
     const take = async (): Promise<void> => {
       const delivery = await this.get();
       if (delivery === undefined) return;
       fetched++;
+      delivery.subscriber = subscriber;
       const staysPending = acknowledge || subscriber.mayDelay?.(delivery) === true;
       subscriber.deliver(delivery);
       // It is given back where its client takes no more meanwhile.
@@ -482,109 +571,6 @@ export class LocalQueue {
     };
     await this.withinLimit(() => Promise.all(Array.from({ length: count }, take)));
     return fetched;
-  }
-}
-
-/** How long after a restart of JetStream a queue's record may lack what its replicas had delivered, milliseconds. */
-const UNCERTAIN = 30_000;
-
-interface Entry {
-  readonly queueId: number;
-  readonly localQueue: LocalQueue;
-}
-
-export class LocalQueues {
-  readonly #jetstream: JetStream;
-  readonly #topology: Topology;
-  readonly #options: QueueOptions;
-  readonly #queues: Map<string, Entry> = new Map<string, Entry>();
-  #restartedAt = Number.NEGATIVE_INFINITY;
-
-  constructor(jetstream: JetStream, topology: Topology, options: QueueOptions) {
-    this.#jetstream = jetstream;
-    this.#topology = topology;
-    this.#options = options;
-  }
-
-  /** The LocalQueue of this queue; a new one if the queue was deleted and declared again. */
-  of(queue: Queue): LocalQueue {
-    const present = this.#queues.get(queue.name);
-    if (present?.queueId === queue.id) return present.localQueue;
-    present?.localQueue.deleted();
-    const localQueue = new LocalQueue(queue.name, this.#jetstream, this.#topology, this.#options);
-    // What other replicas had delivered before the restart is not known here either; until it is, nothing is requested.
-    if (Date.now() - this.#restartedAt < UNCERTAIN) {
-      localQueue.disconnected();
-      localQueue.reconnected(true);
-    }
-    this.#queues.set(queue.name, { queueId: queue.id, localQueue });
-    return localQueue;
-  }
-
-  /** The LocalQueue of that name, if a client of this replica has used it. */
-  find(queue: string): LocalQueue | undefined {
-    return this.#queues.get(queue)?.localQueue;
-  }
-
-  /** The queues that clients of this replica are subscribed to. */
-  subscribed(): Subscribed[] {
-    const all: Subscribed[] = [];
-    for (const [queue, { localQueue }] of this.#queues)
-      if (localQueue.subscriptionCount > 0) all.push({ queue, exclusive: localQueue.hasExclusive });
-    return all;
-  }
-
-  /** The queues that clients of this replica use now, and how. */
-  uses(): { queue: string; consumers: number; unacked: number }[] {
-    const all: { queue: string; consumers: number; unacked: number }[] = [];
-    for (const [queue, { localQueue }] of this.#queues) {
-      const { subscriptionCount: consumers, unackedCount: unacked } = localQueue;
-      if (consumers > 0 || unacked > 0) all.push({ queue, consumers, unacked });
-    }
-    return all;
-  }
-
-  /** A queue's record changed: if it was deleted, or declared again, its LocalQueue ends. */
-  queueChanged(name: string, queue: Queue | undefined): void {
-    const present = this.#queues.get(name);
-    if (present === undefined) return;
-    if (queue?.state === "ready" && queue.id === present.queueId) {
-      present.localQueue.flagUpTo(queue.suspect ?? 0);
-      present.localQueue.policyChanged(queue.policy);
-      present.localQueue.activeChanged(queue.active);
-      return;
-    }
-    this.#queues.delete(name);
-    present.localQueue.deleted();
-  }
-
-  /** A binding of that queue changed. */
-  bindingChanged(queue: string): void {
-    this.find(queue)?.bindingChanged();
-  }
-
-  disconnected(): void {
-    for (const { localQueue } of this.#queues.values()) localQueue.disconnected();
-  }
-
-  reconnected(restarted: boolean): void {
-    if (restarted) this.#restartedAt = Date.now();
-    for (const { localQueue } of this.#queues.values()) localQueue.reconnected(restarted);
-  }
-
-  /** See `LocalQueue.leaseLost`. */
-  leaseLost(): void {
-    for (const { localQueue } of this.#queues.values()) localQueue.leaseLost();
-  }
-
-  /** See `LocalQueue.leaseRegained`. */
-  leaseRegained(swept: boolean): void {
-    for (const { localQueue } of this.#queues.values()) localQueue.leaseRegained(swept);
-  }
-
-  async close(): Promise<void> {
-    await Promise.all([...this.#queues.values()].map(({ localQueue }) => localQueue.close()));
-    this.#queues.clear();
   }
 }
 

@@ -59,6 +59,12 @@ export class RedeliveredFlag {
     dropOldest(this.#discounts);
   }
 
+  /** No delivery before this one counts as failed. */
+  restartCount(sequence: number, attempts: number): void {
+    this.#discounts.set(sequence, attempts);
+    dropOldest(this.#discounts);
+  }
+
   /** What was discounted here since the last call: other replicas count these deliveries too until they are told. */
   takeUntold(): readonly number[] {
     const untold = this.#untold;

@@ -28,6 +28,8 @@ export class UnackedDelivery implements Delivery {
   deliverySequence: number;
   /** A copy that JetStream delivers after a restart brings a newer one. */
   ackSubject: string;
+  /** Undefined for the delivery of a get. */
+  subscriber: object | undefined;
   /** Absent once it ended, and for a delivery without acknowledgement. */
   #settler: Settler | undefined;
 

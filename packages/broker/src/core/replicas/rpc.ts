@@ -4,7 +4,7 @@
  * The operations of the leader, their names and fields are a format between versions: parameters and results are JSON.
  * Implemented by nats/rpc.ts and nats/replies.ts.
  */
-import type { Owner } from "@amqp/topology";
+import type { Owner, Queue } from "@amqp/topology";
 import type { Refusal } from "../../refusals.ts";
 import type { MessageFormat, Properties } from "../message.ts";
 import type { SettingsChange } from "../policies/changes.ts";
@@ -103,8 +103,12 @@ export interface LeaderOperations {
   unbind(question: { readonly asker: Owner; readonly binding: BindingSpec }): Promise<Done>;
   bindExchange(binding: ExchangeBindingSpec): Promise<Done>;
   unbindExchange(binding: ExchangeBindingSpec): Promise<Done>;
-  /** A replica subscribes to a queue for the first time, or exclusively. */
-  consume(question: { readonly asker: Owner; readonly queue: string; readonly exclusive: boolean }): Promise<Done>;
+  /** A replica subscribes to a queue for the first time, exclusively, or with another priority. */
+  consume(question: Subscribed & { readonly asker: Owner }): Promise<Done>;
+  /** The single active consumer has settled its deliveries, as that revision of the queue's record requested. */
+  yielded(question: { readonly queue: string; readonly revision: number }): Promise<Done>;
+  /** Resolves when every replica knows the priority level, or to the reason why there is none. */
+  declareLevel(level: NonNullable<Queue["level"]>): Promise<string | undefined>;
   /** The replica's last subscription to that queue was cancelled. */
   consumed(question: { readonly replica: string; readonly queue: string; readonly queueId: number }): Promise<Done>;
   /** After a restart of JetStream: messages up to there may have been delivered, whatever its delivery counts say. */
@@ -130,4 +134,6 @@ export interface Holding {
 export interface Subscribed {
   readonly queue: string;
   readonly exclusive: boolean;
+  /** The highest among its candidates for the single active consumer. */
+  readonly priority?: number;
 }

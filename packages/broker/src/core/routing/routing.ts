@@ -13,14 +13,17 @@ import { type Fault, isFault, toName, toSubject } from "@amqp/translator";
 import type { Log } from "../../logger.ts";
 import { TaskStatus } from "../../util/background.ts";
 import type { JetStream, Permissions, Publication, PublishSink } from "../jetstream.ts";
+import { isLevelSubject } from "../jetstream.ts";
 import type { MessageContent, PropertyCodec } from "../message.ts";
 import type { Profile } from "../profile.ts";
+import type { LeaderOperations } from "../replicas/rpc.ts";
 import type { CommitOutcome } from "../transaction.ts";
 import type { Route, RoutedMessage } from "../virtual-host.ts";
 import { Admission, type AdmissionSource, type Load, rejectsPublishes } from "./admission.ts";
 import { Backlog, type Wait } from "./backlog.ts";
 import { ExchangeGraph, type Routes } from "./graph.ts";
 import { InFlight } from "./in-flight.ts";
+import { Levels } from "./levels.ts";
 import { PublishRights } from "./publish-rights.ts";
 
 interface Message extends MessageContent {
@@ -43,6 +46,7 @@ export interface RoutingOptions {
   readonly jetstream: JetStream;
   readonly codec: PropertyCodec;
   readonly log: Log;
+  readonly declareLevel: LeaderOperations["declareLevel"];
   readonly profile: Profile;
   readonly permissions: Permissions | undefined;
   holdsLease(): boolean;
@@ -71,6 +75,7 @@ interface Plan {
 export const ORIGIN_RESERVE_BYTES = 1_100;
 
 export class Routing {
+  readonly levels: Levels;
   readonly #options: RoutingOptions;
   readonly #topology: Topology;
   readonly #jetstream: JetStream;
@@ -88,6 +93,7 @@ export class Routing {
 
   constructor(options: RoutingOptions) {
     this.#options = options;
+    this.levels = new Levels(options.topology, options.declareLevel, options.log);
     this.#topology = options.topology;
     this.#jetstream = options.jetstream;
     this.#graph = new ExchangeGraph(options.topology, options.codec);
@@ -245,6 +251,9 @@ export class Routing {
       const plan = this.#syncFor(route, arrival) ?? this.#plan([route], message, arrival);
       if (plan instanceof Promise) return plan;
       if (plan.denied !== undefined) return "denied";
+      // The gateway's login stores a transaction that involves a priority level, so NATS may not check it.
+      const isPermitted = this.#permitsAll(plan.subjects.filter((subject) => !isLevelSubject(subject)));
+      if (isPermitted !== true) return isPermitted === false ? "denied" : isPermitted;
       if (plan.full !== undefined && plan.full.length > 0) return "rejected";
       for (const admission of plan.queues?.flatMap((queue) => this.#admissions.get(queue) ?? []) ?? []) {
         const before = loads.get(admission) ?? { messages: 0, bytes: 0 };
@@ -324,12 +333,36 @@ export class Routing {
   /** False if the message is stored on its own subject, whichever queues that reaches. */
   #needsQueues(routes: Routes, message: Message): boolean {
     if (this.#admissions.size > 0) return true;
-    return routes.length > 1 || message.excluded !== undefined || !this.#graph.isPlain(routes[0]);
+    return (
+      routes.length > 1 ||
+      message.excluded !== undefined ||
+      !this.#graph.isPlain(routes[0]) ||
+      this.#priorityOf(message) !== undefined
+    );
   }
 
   /** Maps the target queues of a message to the subjects of its stored copies. `shared` reaches exactly these queues. */
-  #place(queues: readonly string[], shared: string | undefined, _message: Message): readonly string[] | Wait {
-    return shared === undefined ? queues.map((queue) => this.#graph.queueSubject(queue)) : [shared];
+  #place(queues: readonly string[], shared: string | undefined, message: Message): readonly string[] | Wait {
+    const plain = shared === undefined ? queues.map((queue) => this.#graph.queueSubject(queue)) : [shared];
+    const priority = this.#priorityOf(message);
+    if (priority === undefined) return plain;
+    // The gateway's login stores into levels. A login that may not publish the message without a priority is left for NATS to deny.
+    const isPermitted = message.isDeadLetter === true || this.#permitsAll(plain);
+    if (isPermitted !== true) return isPermitted === false ? plain : isPermitted;
+    const targets = this.levels.targets(queues, priority);
+    return targets instanceof Promise ? targets : (targets?.map((queue) => this.#graph.queueSubject(queue)) ?? plain);
+  }
+
+  #priorityOf(message: Message): number | undefined {
+    return this.#options.profile === "rabbitmq" ? this.#options.codec.priorityOf?.(message) : undefined;
+  }
+
+  #permitsAll(subjects: readonly string[]): boolean | Wait {
+    for (const subject of subjects) {
+      const isPermitted = this.#rights?.permits(subject) ?? true;
+      if (isPermitted !== true) return isPermitted;
+    }
+    return true;
   }
 }
 

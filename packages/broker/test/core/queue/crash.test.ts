@@ -146,6 +146,7 @@ describe("a bus that loses what it was asked", () => {
               setTimeout(() => sink.ended(asked, "lost"), 50);
             },
             drain: () => line.drain(),
+            probe: () => line.probe(),
           };
         };
       },
