@@ -12,7 +12,10 @@ const PROBE = new URL("../harness/probe.mjs", import.meta.url).href;
 afterEach(releaseAll);
 
 function startProbed() {
-  return startGateway({ program: [process.execPath, "--expose-gc", "--import", PROBE, BIN], env: { LOG_LEVEL: "info" } });
+  return startGateway({
+    program: [process.execPath, "--expose-gc", "--import", PROBE, BIN],
+    env: { LOG_LEVEL: "info" },
+  });
 }
 
 async function signal(gateway: Gateway, name: NodeJS.Signals, answer: string) {
@@ -32,11 +35,18 @@ it.for([
   await channel.assertQueue("q");
   let texts: readonly string[] = [];
   if (protocol === "1.0") {
-    ({ texts } = await openReceiver(await connectTo(gateway.port), { source: "/queues/q", snd_settle_mode: noAck ? 1 : 0 }));
+    ({ texts } = await openReceiver(await connectTo(gateway.port), {
+      source: "/queues/q",
+      snd_settle_mode: noAck ? 1 : 0,
+    }));
   } else {
-    await channel.consume("q", (message) => {
-      texts = [...texts, `${message?.content}`];
-    }, { noAck });
+    await channel.consume(
+      "q",
+      (message) => {
+        texts = [...texts, `${message?.content}`];
+      },
+      { noAck },
+    );
   }
   await signal(gateway, "SIGURG", "armed");
   await publish(channel, "", "q", "stall");
@@ -51,7 +61,9 @@ it("RPC clients that come and go leave nothing on the heap", { timeout: 3 * PATI
   const gateway = await startProbed();
   const server = await channelOf(await login(gateway.port, GUEST));
   await server.assertQueue("rpc");
-  await server.consume("rpc", (request) => request && server.sendToQueue(request.properties.replyTo, request.content), { noAck: true });
+  await server.consume("rpc", (request) => request && server.sendToQueue(request.properties.replyTo, request.content), {
+    noAck: true,
+  });
   const call = async () => {
     const connection = await login(gateway.port, GUEST);
     const channel = await connection.createChannel();

@@ -73,6 +73,6 @@ describe.skipIf(missingRabbitMq() !== undefined)("the RabbitMQ profile", () => {
     const mine = await collectDeadLetters(ours[0], deadLetters);
     // Deliveries that were waiting arrive before this answer.
     await (await reference.createChannel()).checkQueue(deadLetters);
-    await expect.poll(() => mine, { timeout: 4000 }).toEqual(theirs);
+    await expect.poll(() => mine).toEqual(theirs);
   });
 });
