@@ -95,3 +95,16 @@ it("gives a slow consumer the newest message, and does not bring dropped ones ba
   await limit(10);
   expect(await drain(channel, "latest")).toEqual(["g"]);
 });
+
+it("gets the oldest message while another gateway drops from the same queue", async () => {
+  const [counter, reader] = [await open(0), await open(1)];
+  await reader.assertQueue("shared", { maxLength: 3 });
+  for (let round = 0; round < 60; round++) {
+    for (const text of "abcd") await publish(reader, "", "shared", text);
+    const [texts] = await Promise.all([
+      drain(reader, "shared"),
+      sleep(round % 6).then(() => counter.checkQueue("shared")),
+    ]);
+    expect(texts, `round ${round}`).toEqual(["b", "c", "d"]);
+  }
+});

@@ -251,6 +251,7 @@ export class Replica {
       lostOneLately: () => this.context.replicas.lostOneLately,
       unackedElsewhere: (queue) => this.context.replicas.unackedElsewhere(queue),
       hasCreditElsewhere: (queue) => this.context.replicas.hasCreditElsewhere(queue),
+      limitCheckedElsewhere: (queue) => this.context.replicas.limitCheckedElsewhere(queue),
       acknowledgedElsewhere: (queue, floor) => this.context.replicas.acknowledgedElsewhere(queue, floor),
       discountElsewhere: (queue, sequences) => this.context.replicas.discountElsewhere(queue, sequences),
       yielded: (queue, revision) => this.leaderClient.call("yielded", { queue, revision }),
@@ -473,6 +474,13 @@ export class Replica {
         return this.context.localQueues.find(queue)?.acknowledgedAbove(floor) ?? [];
       case "credit":
         return this.context.localQueues.find(queue)?.hasCredit === true;
+      case "limitChecked":
+        return (
+          this.context.localQueues
+            .find(queue)
+            ?.limitChecked()
+            .then(() => true) ?? true
+        );
       case "discount":
         return this.#discount(queue, sequences);
       case "amend":

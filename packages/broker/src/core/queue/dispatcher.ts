@@ -477,6 +477,8 @@ export interface QueueOptions {
   unackedElsewhere(queue: string): Promise<ReadonlySet<number>>;
   /** Whether a subscription of another replica can take a message now. */
   hasCreditElsewhere(queue: string): Promise<boolean>;
+  /** Resolves when the length limit checks that run on other replicas have ended. */
+  limitCheckedElsewhere?(queue: string): Promise<void>;
   /** What clients of the other replicas have acknowledged lately, above `floor`. */
   acknowledgedElsewhere(queue: string, floor: number): Promise<readonly number[]>;
   /** Tells the other replicas of deliveries that do not count as failed; resolves when they know. */

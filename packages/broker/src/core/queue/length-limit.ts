@@ -53,8 +53,17 @@ export class LengthLimit {
 
   /** Drops what exceeds the limit, unless a consumer has credit for it. Undefined if the queue has no such limit. */
   enforce(): Promise<void> | undefined {
-    const { dispatcher } = this.#parts;
-    return dropHeadLimit(dispatcher.policy) && this.#mutex.run(() => this.#enforce(() => dispatcher.capacity > 0));
+    const { dispatcher, options, name } = this.#parts;
+    if (dropHeadLimit(dispatcher.policy) === undefined) return undefined;
+    const own = this.#mutex.run(() => this.#enforce(() => dispatcher.capacity > 0));
+    // A replica that planned the same drop fetches the new head instead, and a reader must not overtake it. Waiting inside the
+    // mutex would deadlock with that replica.
+    return own.then(() => options.limitCheckedElsewhere?.(name));
+  }
+
+  /** Resolves when the checks that were started here have ended. */
+  checked(): Promise<void> {
+    return this.#mutex.run(async () => undefined);
   }
 
   /** The subscriptions had no credit until now: they must not get what was over the limit meanwhile. */

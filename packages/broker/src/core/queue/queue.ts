@@ -186,6 +186,11 @@ export class LocalQueue {
     return this.#isDeleted ? undefined : this.#lengthLimit.enforce();
   }
 
+  /** See {@link LengthLimit.checked}. */
+  limitChecked(): Promise<void> {
+    return this.#lengthLimit.checked();
+  }
+
   /** See {@link LengthLimit.readyBytes}. */
   readyBytes(): Promise<number> {
     return this.#lengthLimit.readyBytes();

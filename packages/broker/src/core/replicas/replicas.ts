@@ -246,6 +246,10 @@ export class Replicas {
     return unresponsive.length > 0 || [...answers.values()].includes(true);
   }
 
+  async limitCheckedElsewhere(queue: string): Promise<void> {
+    if (this.others.length > 0) await this.callAll("limitChecked", { queue }, COUNT_PATIENCE);
+  }
+
   /** Tells the others of deliveries that do not count as failed. One that does not answer soon may count them. */
   async discountElsewhere(queue: string, sequences: readonly number[]): Promise<void> {
     await this.callAll("discount", { queue, sequences }, DISCOUNT_PATIENCE);
