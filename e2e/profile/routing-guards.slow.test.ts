@@ -111,3 +111,16 @@ it("lets a NATS login reach only what it may publish to", async () => {
   await expect(permitted.bindExchange("back", "front", "more")).rejects.toThrow(/403.*amqp\.back/);
   expect([await drain(admin, "open"), await drain(admin, "secret")]).toEqual([["1", "2"], []]);
 });
+
+it("refuses a forbidden alternate exchange without the profile too", async () => {
+  const bus = await DocumentedBus.start();
+  const allow = JSON.stringify(["$KV.amqp.x.own", "$KV.amqp.x.spare", "$SYS.REQ.USER.INFO"]);
+  bus.addUser(`{ user: narrow, password: narrow, permissions { publish { allow: ${allow} } } }\n`);
+  const gateway = await startGateway({ env: bus.env });
+  const declare = async (alternateExchange: string) => {
+    const channel = await open(gateway, { user: "narrow", password: "narrow" });
+    return await channel.assertExchange("own", "fanout", { alternateExchange });
+  };
+  await expect(declare("back")).rejects.toThrow(/403.*amqp\.back/);
+  expect(await declare("spare")).toEqual({ exchange: "own" });
+});

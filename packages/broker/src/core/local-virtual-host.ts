@@ -220,7 +220,7 @@ export class LocalVirtualHost implements VirtualHost {
     const refusal = spec.name === "" ? undefined : this.#names.checkNew("exchange", spec.name);
     const name = toWord("exchange", spec.name);
     const alternate = spec.alternate === undefined ? {} : { alternate: toWord("exchange", spec.alternate) };
-    const forwardsTo = this.profile === "rabbitmq" ? alternate.alternate : undefined;
+    const forwardsTo = alternate.alternate;
     const refused =
       refusal ??
       (await this.#mayConfigureExchange(name)) ??
