@@ -129,7 +129,7 @@ export class NatsAuthenticator implements Authenticator {
     });
     try {
       await Promise.all([pair.publishing, pair.delivering].map(avoidCutOffServer));
-      const account = await this.#accountOf(pair.publishing);
+      const account = await this.#accountOf(pair);
       const opened = await account.open(pair, () => this.#logins.drop(key));
       return {
         account: account.name,
@@ -157,7 +157,8 @@ export class NatsAuthenticator implements Authenticator {
    * same account: so all answers must be the same, and the account is proved, by a secret that only a connection inside it can
    * have sent.
    */
-  async #accountOf(connection: NatsConnection): Promise<Account & { readonly name: string }> {
+  async #accountOf(pair: NatsPair): Promise<Account & { readonly name: string }> {
+    const connection = pair.publishing;
     const answers = await connection.requestMany("$SYS.REQ.USER.INFO", "", {
       strategy: "stall",
       maxWait: TIMEOUT,
@@ -178,6 +179,7 @@ export class NatsAuthenticator implements Authenticator {
       const { account } = known;
       if (account === undefined) throw new Error(`the account ${name} is not served now`);
       if (await isIn(account.connection, connection)) return { ...account, name };
+      if (await isInAfterMove(account.connection, pair)) return { ...account, name };
       throw new Denied("NATS names an account that this login is not in");
     }
     throw new Denied("the login's account is not in AMQP_NATS_ACCOUNTS");
@@ -190,6 +192,14 @@ async function avoidCutOffServer(connection: NatsConnection): Promise<void> {
   await connection.reconnect();
   await atMostUntil(TIMEOUT, () => !PeerWatch.isCutOff(connection));
   await connection.flush();
+}
+
+/** A proof between two servers may have failed in a partition that is not detected yet. Waits for the detection and repeats it. */
+async function isInAfterMove(inside: NatsConnection, { publishing, delivering }: NatsPair): Promise<boolean> {
+  if (inside.info?.server_id === publishing.info?.server_id) return false;
+  await atMostUntil(2 * TIMEOUT, () => PeerWatch.isCutOff(publishing));
+  await Promise.all([publishing, delivering].map(avoidCutOffServer));
+  return await isIn(inside, publishing);
 }
 
 /**
