@@ -374,7 +374,7 @@ export class Administration implements ServiceBusAdministration {
     const most = toKilobytes(this.#shared.store.maxMessageSize);
     const { maxMessageSize } = readOptions(record);
     if (maxMessageSize === Number.POSITIVE_INFINITY || toKilobytes(maxMessageSize) <= most) return;
-    const remedy = "raise max_payload of NATS, or AMQP_MAX_MESSAGE_SIZE";
+    const remedy = "raise max_payload of NATS, or AMQP_MAX_MESSAGE_SIZE; AMQP_SERVICEBUS_TIER=standard allows 256";
     throw new AdministrationError("invalid", `MaxMessageSizeInKilobytes is at most ${most} here: ${remedy}`);
   }
 
