@@ -10,6 +10,7 @@ import { ensureCertificate } from "./certificate/development-ca.ts";
 import { readAccounts } from "./config/accounts.ts";
 import type { Config, ConfigOnNats } from "./config/config.ts";
 import { readServiceBus } from "./config/service-bus.ts";
+import { loadDefinitions } from "./definitions/load.ts";
 import { type LegacyConfig, upgradeConfig } from "./deprecated.ts";
 import { EmbeddedServer } from "./embedded/embedded.ts";
 import type { Logger } from "./log.ts";
@@ -119,6 +120,9 @@ async function openAndListen(config: ConfigOnNats, told: Told, steps: Steps): Pr
     reports: async (detail) => ({ reports: [await report(broker, detail)], problems: [] }),
     isSeparate: false,
   };
+  const { definitions } = config;
+  if (definitions !== undefined && !told.afterRollback)
+    await steps.take(() => loadDefinitions(definitions, broker, log));
   const ports = await openPorts(config, broker, log, steps);
   const { management } = config;
   if (management !== undefined) {

@@ -57,8 +57,8 @@ export async function bootWorkers(config: ConfigOnNats, log: Logger, steps: Step
   cluster.setupPrimary({ exec, args: [], serialization: "advanced" });
   const workers = Array.from({ length: config.workers }, (_, number) => {
     // The first one manages for all: it is told by the others what they have.
-    const own = { management: number === 0 ? management : undefined, ops: undefined };
-    return new Place(`${number + 1}`, { ...config, port, tls, ...own }, log);
+    const own = number === 0 ? { management } : { management: undefined, definitions: undefined };
+    return new Place(`${number + 1}`, { ...config, port, tls, ops: undefined, ...own }, log);
   });
   const [first, ...others] = workers;
   const started = await steps.take(
@@ -97,7 +97,7 @@ async function gather(workers: readonly Place[], detail: Detail): ReturnType<Rep
 /** One of the workers: the process that has this place now, or its successor. */
 class Place {
   readonly name: string;
-  readonly #config: ConfigOnNats;
+  #config: ConfigOnNats;
   readonly #log: Logger;
   readonly #stopping = new AbortController();
   #worker: Worker | undefined;
@@ -116,6 +116,8 @@ class Place {
   async start(): Promise<Error | undefined> {
     const { exited, serving } = this.#fork();
     const refused = await serving;
+    // A replacement must not undo the changes made since the start.
+    this.#config = { ...this.#config, definitions: undefined };
     if (refused === undefined) this.#kept = this.#keep(exited);
     return refused;
   }

@@ -140,6 +140,8 @@ export interface Config {
   readonly webSocket: WebSocketConfig | undefined;
   readonly stream: string;
   readonly bucket: string;
+  /** RabbitMQ definitions to import before the ports open. */
+  readonly definitions?: NamedFile | undefined;
   /** Which names and routing keys clients may use. */
   readonly names: NameRule;
   /** `hip` if absent. */
@@ -203,6 +205,7 @@ export function readConfig(given: Gathered, machine: Machine): Config {
     webSocket: readWebSocket(given),
     stream: word(required(given, "stream")),
     bucket: word(required(given, "bucket")),
+    ...(given.definitions && { definitions: toFile(given.definitions) }),
     ...readProfile(required(given, "profile"), required(given, "names")),
     product: word(required(given, "product")),
     streamReplicas,

@@ -71,6 +71,7 @@ export type SettingName =
   | "sync"
   | "stream"
   | "bucket"
+  | "definitions"
   | "profile"
   | "names"
   | "product"
@@ -372,6 +373,12 @@ export const SETTINGS: Readonly<Record<SettingName, Setting>> = {
     value: "NAME",
     fallback: "amqp",
     about: "name of the key-value bucket that stores exchanges, queues and bindings",
+  },
+  definitions: {
+    env: "AMQP_DEFINITIONS",
+    flag: "--definitions",
+    value: "FILE",
+    about: "RabbitMQ definitions file to import at each start, before the ports open",
   },
   profile: {
     env: "AMQP_PROFILE",
