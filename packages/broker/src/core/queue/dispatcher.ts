@@ -72,6 +72,8 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
   #ended: boolean = false;
   /** The highest sequence that arrived with a delivery count of 1: JetStream had delivered nothing above it. */
   #highestNew = 0;
+  /** The highest sequence that the shared pull gave to a subscription. */
+  #highestDispatched = 0;
   /** The latest message's address, since a queue's messages often share one. */
   #subject = "";
   #address: { readonly exchange: string; readonly routingKey: string } | undefined;
@@ -188,7 +190,10 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
     }
     const { subscriber } = subscription;
     const acknowledge = subscription.acknowledge || subscriber.mayDelay?.(this.#amended(message)) === true;
-    const unacked = this.toDelivery(message, acknowledge);
+    // The delivery count is 1 again after a delivery found no receiver, or when a deleted consumer answers after a partition.
+    const isOutOfOrder = message.sequence <= this.#highestDispatched;
+    if (!isOutOfOrder) this.#highestDispatched = message.sequence;
+    const unacked = this.toDelivery(message, acknowledge, isOutOfOrder);
     if (unacked === undefined) {
       this.#settlements.ack(message);
       return;
@@ -353,13 +358,15 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
   }
 
   /** The delivery of a message to a client; undefined if its subject is not an AMQP address. */
-  toDelivery(pulled: PulledMessage, acknowledge: boolean): UnackedDelivery | undefined {
+  toDelivery(pulled: PulledMessage, acknowledge: boolean, isOutOfOrder: boolean = false): UnackedDelivery | undefined {
     const message = this.#amended(pulled);
     const address = this.#addressOf(message);
     if (address === undefined) return undefined;
     const { sequence, attempts } = message;
     const redelivered =
-      this.#redelivered.isRedelivered(sequence, attempts) || this.#redelivered.isLate(sequence, attempts);
+      isOutOfOrder ||
+      this.#redelivered.isRedelivered(sequence, attempts) ||
+      this.#redelivered.isLate(sequence, attempts);
     const deliveryCount = this.#redelivered.countOf(sequence, attempts);
     const isCounted = this.#isQuorum && deliveryCount > 0;
     const unacked = new UnackedDelivery(

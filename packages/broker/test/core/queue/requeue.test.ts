@@ -25,6 +25,24 @@ describe("handing back", () => {
     expect(next.got.every(({ redelivered }) => redelivered)).toBe(true);
   });
 
+  it("flags a message that a second consumer of the queue's name delivers as new", async () => {
+    const client = new Client(10);
+    stage.subscribe(client);
+    await stage.publish(1);
+    await until(() => client.got.length === 1);
+    client.got[0]?.settle("accept");
+    const [resumed, resume] = pausing();
+    await stage.cursor.pause(resumed);
+    const { bus, topology } = stage.site;
+    const queueId = topology.queue(stage.name)?.id ?? 0;
+    await bus.deleteConsumer(stage.name);
+    await bus.createConsumer({ queue: stage.name, filters: [stage.subject], revision: 1, queueId, deliversAll: true });
+    resume();
+    await stage.publish(1, { first: 1 });
+    await until(() => client.got.length === 3);
+    expect(client.got.map(({ redelivered }) => redelivered)).toEqual([false, true, false]);
+  });
+
   it("keeps what is published later behind it, also while the queue is being recovered", async () => {
     const client = new Client(10);
     stage.subscribe(client);
