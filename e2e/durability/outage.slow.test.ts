@@ -1,6 +1,7 @@
 // The bus goes away under load and comes back: publishers that asked for it are told (connection.blocked), every confirm
 // is true, consumers go on without reconnecting, and nothing that was confirmed is missing.
 import { setTimeout as sleep } from "node:timers/promises";
+import { inspect } from "node:util";
 import { afterAll, describe, expect, it } from "vitest";
 import { startGateway } from "../harness/gateway.ts";
 import { type NatsServer, startNats } from "../harness/nats-server.ts";
@@ -56,7 +57,7 @@ async function consumeUntil(socket: AmqpSocket, queue: string, got: Set<number>,
     if (received.kind !== "method") throw new Error(`the consumer got ${received.kind}`);
     const { name, fields } = received.method;
     if (name === "connection.blocked" || name === "connection.unblocked") continue;
-    if (name !== "basic.deliver") throw new Error(`the consumer got ${name}`);
+    if (name !== "basic.deliver") throw new Error(`the consumer got ${name} ${inspect(fields)}`);
     got.add(Number((await socket.expectContent()).body.toString()));
     socket.send(1, "basic.ack", { deliveryTag: fields.deliveryTag });
   }

@@ -5,6 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Bus } from "../crosswire/bus.ts";
 import { until } from "../harness/patience.ts";
 import { type Leftovers, now } from "./history.ts";
+import type { Processes } from "./processes.ts";
 import { idOf } from "./publisher.ts";
 import type { Random } from "./random.ts";
 import { insistent } from "./reader.ts";
@@ -30,8 +31,7 @@ export async function drain(world: World, random: Random, bus: Bus): Promise<voi
 /** Resolves to false if the connection was lost, as it can be after the last fault. */
 async function drainQueue(world: World, random: Random, bus: Bus, queue: string): Promise<boolean> {
   const { history } = world;
-  const { tenant } = world.namespace;
-  const consumer = tenant === undefined ? queue : `${tenant}@${queue}`;
+  const consumer = consumerOf(world, queue);
   let began = 0;
   const peer = await world.connect(random, {
     delivered: (_channel, { deliveryTag, redelivered, exchange, routingKey }, body) => {
@@ -105,7 +105,8 @@ async function backlogOf(
 }
 
 /** Deletes every queue and exchange, and waits a little until the bus keeps nothing. */
-export async function deleteAll(world: World, random: Random, bus: Bus, live: number): Promise<void> {
+export async function deleteAll(world: World, random: Random, bus: Bus, processes: Processes): Promise<void> {
+  const { live } = processes;
   const peer = await world.connect(random, {});
   if (peer === undefined) return;
   await peer.ask(1, "channel.open", {});
@@ -114,11 +115,24 @@ export async function deleteAll(world: World, random: Random, bus: Bus, live: nu
     await deleteExchange(world, peer, exchange);
   peer.destroy();
   for (let looks = 0; looks < 60; looks++) {
+    if (world.history.storageFailure?.mayLoseTopology === true) await deleteReported(world, bus, processes);
     world.history.leftovers = await look(bus, live, world.namespace.tenant);
     const { messages, consumers, keys, leases } = world.history.leftovers;
     if (messages === 0 && consumers.length === 0 && keys.length === 0 && leases === live) break;
     await sleep(500);
   }
+}
+
+/** A consumer whose record the bucket has lost keeps its messages. As an operator would, deletes those that the log names. */
+async function deleteReported(world: World, bus: Bus, processes: Processes): Promise<void> {
+  const warnings = processes.logs().filter(({ text }) => text.includes("its queue has no record"));
+  const reported = warnings.map(({ text }) => consumerOf(world, JSON.parse(text).queue));
+  for (const name of await bus.consumers())
+    if (reported.includes(name)) await bus.manager.consumers.delete("AMQP", name);
+}
+
+function consumerOf({ namespace: { tenant } }: World, queue: string): string {
+  return tenant === undefined ? queue : `${tenant}@${queue}`;
 }
 
 async function look(bus: Bus, live: number, tenant: string | undefined): Promise<Leftovers> {

@@ -1,11 +1,13 @@
 // One torture run from beginning to end: processes, actors, faults, drain, verdict. Used by main.ts and torture.slow.test.ts,
 // which differ in how long they let it run and how they report. Separate so that both are the same run.
 
+import { setTimeout as sleep } from "node:timers/promises";
 import { openBus } from "../crosswire/bus.ts";
 import { consumer10, publisher10 } from "./actors10.ts";
 import { bulkClient } from "./bulk-client.ts";
 import { startBus } from "./bus.ts";
 import { consumer } from "./consumer.ts";
+import { missingWork } from "./coverage.ts";
 import { deleteAll, drain } from "./drain.ts";
 import { forgetful } from "./forgetful.ts";
 import { type History, now } from "./history.ts";
@@ -88,10 +90,16 @@ export async function torture(options: TortureOptions): Promise<TortureResult> {
         await startReader();
       },
     });
-    await Promise.all([...startActors(world, random, rate), schedule.then(() => world.stopping.abort())]);
+    const stop = async (): Promise<void> => {
+      // A slow machine gets more time for the same work.
+      const deadline = now() + patience;
+      while (missingWork(history, setup, options.seconds).length > 0 && now() < deadline) await sleep(500);
+      world.stopping.abort();
+    };
+    await Promise.all([...startActors(world, random, rate), schedule.then(stop)]);
     if (reader !== undefined) history.reading = await reader.stop();
     await drain(world, random("drain"), observer);
-    await deleteAll(world, random("delete"), observer, processes.live);
+    await deleteAll(world, random("delete"), observer, processes);
   } catch (error) {
     world.complain(`the run ended early: ${error instanceof Error ? error.stack : error}`);
   } finally {

@@ -2,6 +2,7 @@
 import { afterEach, expect, it } from "vitest";
 import { releaseAll } from "../harness/owned.ts";
 import { PATIENCE } from "../harness/patience.ts";
+import { missingWork } from "./coverage.ts";
 import { report, type TortureOptions, torture } from "./run.ts";
 import { DIMENSIONS, drawSetup } from "./setup.ts";
 import { whyUnsupported } from "./storage.ts";
@@ -22,18 +23,10 @@ export function testSeeds(seeds: readonly number[], defaultSeconds: number, more
 
     // A run in which nothing happened says nothing.
     const { history } = result;
-    const confirmed = history.publishes.filter(({ outcome }) => outcome === "acked");
-    expect(confirmed.length).toBeGreaterThan(seconds * 20);
-    expect(confirmed.at(-1)?.sent).toBeGreaterThan(history.storageFailure?.until ?? 0);
+    expect(missingWork(history, setup, seconds)).toEqual([]);
     expect(history.storageFailure !== undefined).toBe(setup.storage !== "none");
     expect(history.drained.size).toBeGreaterThan(setup.parkedQueues);
     expect(history.faults.length).toBeGreaterThan(0);
-    expect(history.operations.some(({ messages = 0 }) => messages > 0)).toBe(true);
-    expect(history.ownerships.length).toBeGreaterThan(0);
-    if (setup.replyClients > 0) expect(history.replyQueues).toBeGreaterThan(0);
     if (setup.nativeReader) expect(history.reading?.trims).toBeGreaterThan(0);
-    if (setup.settle === "mixed") expect(history.deliveries.some(({ settlement }) => settlement === "sent")).toBe(true);
-    if (setup.protocol !== "0-9-1")
-      expect(history.transactions.some(({ outcome }) => outcome === "committed")).toBe(true);
   });
 }

@@ -55,7 +55,7 @@ function checkAll(recorded: History): Violation[] {
     ...handedBackComesAgain(history, purges, losses),
     ...allOrNothing(history),
     ...secondIsFlagged(history),
-    ...orderIsKept(history),
+    ...orderIsKept(history, spans),
     ...purgedIsGone(history, purges, published),
     ...purgeCountsWhatItTook(
       purges,

@@ -1,7 +1,7 @@
 // The torture's judge on histories made by hand, as in delivery.test.ts: the laws of what happens after a delivery.
 import { describe, expect, it } from "vitest";
 import type { Delivery, History } from "../history.ts";
-import { delivery, fault, publish, wrong } from "./made.ts";
+import { delivery, fault, operation, publish, wrong } from "./made.ts";
 
 describe("settled is not delivered again", () => {
   const law = "settled is not delivered again";
@@ -84,6 +84,33 @@ describe("order of one publisher and one consumer", () => {
 
   it("is broken by a later one that comes first", () => {
     expect(wrong(two({}))).toEqual([law]);
+  });
+
+  it.each([
+    ["nacked", 500, []],
+    ["acked", 500, [law]],
+    ["nacked", 2_000, [law]],
+  ] as const)("judges a message that is %s, with a partition from %i", (outcome, from, broken) => {
+    const partitioned = (history: History) => {
+      two({})(history);
+      history.publishes[0] = publish({ outcome });
+      history.faults.push(fault("server-kill", -1, from, 5_000));
+    };
+    expect(wrong(partitioned)).toEqual(broken);
+  });
+
+  it.each([
+    [310, [law]],
+    [1_005, []],
+  ])("judges a priority whose bind is answered at %i", (answered, broken) => {
+    const queue = "lasting-2";
+    const prioritised = (history: History) => {
+      history.operations.push(operation("declare", 200, 210, { queue }), operation("bind", 300, answered, { queue }));
+      const later = publish({ id: "m2", place: 2, priority: 1, sent: 1_006 });
+      history.publishes.splice(0, 1, publish({ priority: 1 }), later);
+      history.deliveries.push(delivery({ id: "m2" }), delivery({ id: "m2", queue }), delivery({ queue }));
+    };
+    expect(wrong(prioritised)).toEqual(broken);
   });
 
   it("says nothing of other consumers and other channels, nor of redeliveries", () => {

@@ -1,9 +1,10 @@
 // The laws of what happens to a message after it was delivered: settled is settled, a second delivery says so, order is
 // kept, and in the end nothing is left. Used by check.ts. Separate from delivery.ts, which asks whether it came at all.
-import type { Delivery, Fault, History } from "../history.ts";
+import type { Delivery, Fault, History, Publish } from "../history.ts";
 import { PRIORITY_QUEUES } from "../world.ts";
 import { byId } from "./delivery.ts";
 import { forgottenUntil, isDisturbed } from "./lives.ts";
+import type { Spans } from "./spans.ts";
 import type { Violation } from "./violation.ts";
 
 /** Two sockets are read in an order that says nothing about deliveries closer than this. */
@@ -61,7 +62,7 @@ export function secondIsFlagged(history: History): Violation[] {
 }
 
 /** What one channel published comes to one consumer in that order, redeliveries and other priorities aside. AMQP 4.7. */
-export function orderIsKept(history: History): Violation[] {
+export function orderIsKept(history: History, spans: Spans): Violation[] {
   const published = byId(history.publishes);
   const latest = new Map<string, { readonly place: number; readonly delivery: Delivery }>();
   const violations: Violation[] = [];
@@ -69,6 +70,10 @@ export function orderIsKept(history: History): Violation[] {
     const publish = published.get(delivery.id);
     if (publish === undefined || delivery.redelivered) continue;
     const priority = PRIORITY_QUEUES.includes(delivery.queue) ? (publish.priority ?? 0) : 0;
+    if (mayBeStoredLate(publish, history.faults)) continue;
+    // A message that races with a change of the binding can get the default priority.
+    const { exchange, routingKey, sent, answered = delivery.at } = publish;
+    if (priority > 0 && !spans.certainly(delivery.queue, exchange, routingKey, sent, answered)) continue;
     const stream = `${delivery.consumer} ${publish.channel} ${priority}`;
     const before = latest.get(stream);
     if (before !== undefined && before.place > publish.place) {
@@ -81,6 +86,14 @@ export function orderIsKept(history: History): Violation[] {
     } else latest.set(stream, { place: publish.place, delivery });
   }
   return violations;
+}
+
+/** A server that was cut off passes on its buffered publishes afterwards, although the gateway has given up on them. */
+function mayBeStoredLate({ outcome, sent, answered = sent }: Publish, faults: readonly Fault[]): boolean {
+  return (
+    outcome !== "acked" &&
+    faults.some(({ kind, from, until }) => kind === "server-kill" && from <= answered && sent <= until)
+  );
 }
 
 /** Everything drained and deleted: the bus keeps nothing. */
