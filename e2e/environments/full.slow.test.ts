@@ -1,6 +1,7 @@
 // Full storage stops publishers only: consumers drain, also into dead-letter queues, and publishing resumes by itself.
 
 import { spawnSync } from "node:child_process";
+import { once } from "node:events";
 import { rmSync, statfsSync } from "node:fs";
 import { join } from "node:path";
 import {
@@ -147,6 +148,44 @@ it("refuses AMQP 1.0 sends to a full stream, and commits a transaction that ackn
   client.accept(await client.take(source), txn);
   expect(await client.discharge(txn)).toEqual({ type: "accepted" });
   client.destroy();
+});
+
+it.each(["hip", "rabbitmq"])(
+  "blocks a publisher without confirms, and loses none of its messages: %s",
+  async (profile) => {
+    const booted = await gateway({ AMQP_STREAM_MAX_BYTES: `${4 * MIB}`, AMQP_PROFILE: profile });
+    const connection = await login(booted.port, GUEST);
+    const publisher = await connection.createChannel();
+    await publisher.assertQueue("work");
+    const sent = Array.from({ length: 3_000 }, (_, n) => `${n}`);
+    for (const messageId of sent) publisher.sendToQueue("work", Buffer.alloc(4_000), { messageId });
+    await once(connection, "blocked");
+    const received: string[] = [];
+    const consumer = await channelOn(booted);
+    await consume(consumer, "work", sent.length, (message) => {
+      received.push(message.properties.messageId);
+      consumer.ack(message);
+    });
+    expect(received).toEqual(sent);
+  },
+);
+
+it("keeps a job whose worker disconnects while its result is blocked", async () => {
+  const booted = await gateway({ AMQP_STREAM_MAX_BYTES: "100000" });
+  const channel = await channelOn(booted);
+  await channel.assertQueue("work");
+  const stored = await burst(channel, "work", 200, 1_000);
+  const connection = await login(booted.port, GUEST);
+  const worker = await connection.createChannel();
+  await worker.get("work");
+  worker.sendToQueue("work", Buffer.alloc(2_000));
+  worker.ackAll();
+  // Other channels go on, and this round trip follows the acknowledgement.
+  await (await connection.createChannel()).checkQueue("work");
+  await connection.close();
+  await expect.poll(async () => (await channel.checkQueue("work")).messageCount).toBe(stored);
+  expect(await channel.get("work")).toMatchObject({ fields: { redelivered: true } });
+  await expect.poll(() => logOf(booted)).toContain("a publish without confirm was not stored");
 });
 
 it("serves again after another file has filled the disk", async (context) => {

@@ -9,8 +9,7 @@ import { channelOf, login } from "../security/logins.ts";
 import { entityFile } from "../servicebus/entity-file.ts";
 import { Pulse } from "./pulse.ts";
 import { PROTOCOLS } from "./scenario.ts";
-
-const GUEST = { user: "guest", password: "guest" };
+import { burst, channelOn, consume, GUEST, logOf, MIB } from "./site.ts";
 
 afterEach(releaseAll);
 
@@ -75,4 +74,23 @@ it("survives a client that holds 170,000 messages while another gateway counts t
   expect(await channel.checkQueue("q")).toMatchObject({ messageCount: 0, consumerCount: 1 });
   holder.ackAll();
   await holder.checkQueue("q");
+});
+
+it("pauses a queue whose unacknowledged messages would exhaust the memory, and no other", async () => {
+  const gateway = await startGateway({
+    env: { NODE_OPTIONS: "--max-old-space-size=128 --max-semi-space-size=8", LOG_LEVEL: "info" },
+  });
+  const [channel, holder] = [await channelOn(gateway), await channelOn(gateway)];
+  for (const queue of ["q", "other"]) await channel.assertQueue(queue);
+  const count = await burst(channel, "q", 130, MIB);
+  let held = 0;
+  await holder.consume("q", () => held++);
+  await until(() => held === count || logOf(gateway).includes("set a prefetch count"));
+  await consume(channel, "other", await burst(channel, "other", 3, MIB));
+  expect(held).toBeLessThan(count);
+  await expect(channel.get("q")).rejects.toThrow(/506.*too much memory/);
+  await until(() => {
+    holder.ackAll();
+    return held === count;
+  });
 });

@@ -33,6 +33,10 @@ export class Freeing implements PublishSink {
     return this.#sink.publisher ?? this.#sink;
   }
 
+  get blocksWhenFull(): boolean | undefined {
+    return this.#sink.blocksWhenFull;
+  }
+
   published(tag: number, outcome: PublishOutcome, subject?: string): void {
     // Otherwise it may still be on its way to NATS.
     if (outcome === "stored") this.#published.forEach(free);

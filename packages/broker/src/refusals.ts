@@ -207,6 +207,11 @@ export const REFUSALS = {
     scope: "connection",
     text: "more than {present} octets of bodies are announced and not complete, or not committed; send them one after another",
   },
+  "too-much-unacked": {
+    code: 506,
+    scope: "channel",
+    text: "the unacknowledged messages of queue '{queue}' take too much memory; acknowledge some first",
+  },
   "too-many-connections": {
     code: 530,
     scope: "connection",

@@ -17,6 +17,8 @@ export type PublishOutcome = "stored" | "full" | "denied" | "refused" | "unknown
 export interface PublishSink {
   /** Identifies the channel or link, whose messages keep their order. The sink itself by default. */
   readonly publisher?: unknown;
+  /** The client cannot be told of a refusal, and is blocked while the stream is full. Its last messages may use the reserve. */
+  readonly blocksWhenFull?: boolean | undefined;
   /** `subject` is given if it was `denied`. */
   published(tag: number, outcome: PublishOutcome, subject?: string): void;
 }
@@ -226,6 +228,7 @@ export interface StreamPublisher {
    * JetStreamListener.writable}.
    */
   readonly hasCapacity: boolean;
+  readonly isFull?: boolean | undefined;
   /**
    * Publishes without waiting, in the order of the calls; also accepted without capacity. The octets must not change
    * before the sink is called: a message that no leader stored is sent again.

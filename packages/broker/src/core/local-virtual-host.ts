@@ -462,6 +462,10 @@ export class LocalVirtualHost implements VirtualHost {
     return this.#replica.context.jetstream.encodedSize(propertiesLength);
   }
 
+  get isFull(): boolean {
+    return this.#replica.context.jetstream.isFull === true;
+  }
+
   get hasCapacity(): boolean {
     return this.#replica.routing.hasCapacity;
   }
@@ -522,6 +526,7 @@ export class LocalVirtualHost implements VirtualHost {
     const queue = await this.#usableQueue(client, name);
     if (isRefusal(queue)) return queue;
     const localQueue = this.#replica.context.localQueues.of(queue);
+    if (options.acknowledge && localQueue.isOutOfMemory) return refuse("too-much-unacked", { queue: queue.name });
     const delivery = await localQueue.withinLimit(() => localQueue.get());
     if (delivery === undefined) return { delivery, messages: 0 };
     try {

@@ -70,6 +70,10 @@ export class NamespacedJetStream implements JetStream {
     return this.#jetstream.maxPayload;
   }
 
+  get isFull(): boolean {
+    return this.#jetstream.isFull === true;
+  }
+
   get hasCapacity(): boolean {
     return this.#jetstream.hasCapacity;
   }

@@ -267,6 +267,8 @@ export interface VirtualHost {
   encodedSize(propertiesLength: number): number;
   /** False: stop reading from publishers until {@link FrontEnd.writable}. */
   readonly hasCapacity: boolean;
+  /** The storage for clients' messages is used up. */
+  readonly isFull?: boolean | undefined;
 
   /**
    * The first delivery may come as soon as the credits allow: a front end that must answer first grants them

@@ -304,6 +304,10 @@ export class NatsJetStream implements JetStream, TrimmedStream {
     return (this.#streamGuard ?? this.#options.guardedBy)?.refusesPublishes === true;
   }
 
+  get isFull(): boolean {
+    return this.#space.isFull;
+  }
+
   get hasCapacity(): boolean {
     return this.#publisher.hasCapacity && this.#pendingLevelBytes < LEVEL_WINDOW_BYTES;
   }
@@ -347,6 +351,7 @@ export class NatsJetStream implements JetStream, TrimmedStream {
   #inLevelWindow(sink: PublishSink, bytes: number): PublishSink {
     this.#pendingLevelBytes += bytes;
     return {
+      blocksWhenFull: sink.blocksWhenFull,
       published: (tag, outcome, subject) => {
         const hadCapacity = this.hasCapacity;
         this.#pendingLevelBytes -= bytes;

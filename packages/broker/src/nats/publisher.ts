@@ -55,7 +55,7 @@ export interface PublisherOptions {
   /** Asked before each publish is sent; true: it is answered `refused` instead. */
   readonly refuses?: () => boolean;
   /** Admits each publish. Its readings must be followed by {@link Publisher.retry}. */
-  readonly space?: Pick<StreamSpace, "admit">;
+  readonly space?: Pick<StreamSpace, "admit" | "admitOverflow">;
   readonly log: Log;
   readonly latency?: Latency | undefined;
 }
@@ -213,7 +213,9 @@ export class Publisher {
   /** Sends or refuses the publish; false if it has to wait. */
   #admit(publish: Publish): boolean {
     const bytes = publish.size + publish.subject.length + RECORD_BYTES;
-    const admission = this.#options.space?.admit(bytes, publish.usesReserve === true);
+    const { space } = this.#options;
+    let admission = space?.admit(bytes, publish.usesReserve === true);
+    if (admission === "full" && publish.sink.blocksWhenFull === true) admission = space?.admitOverflow(bytes);
     if (admission !== "wait") this.#send(publish, admission === "full");
     return admission !== "wait";
   }

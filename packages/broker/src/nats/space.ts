@@ -113,7 +113,15 @@ export class StreamSpace {
 
   /** @param usesReserve the broker writes this to drain stored messages */
   admit(bytes: number, usesReserve: boolean): Admission {
-    const room = usesReserve ? this.#room.brokerBytes : this.#room.clientBytes;
+    return this.#admitWithin(usesReserve ? this.#room.brokerBytes : this.#room.clientBytes, bytes);
+  }
+
+  /** For a message that was read before its publisher was blocked. Leaves half of their reserve to dead letters. */
+  admitOverflow(bytes: number): Admission {
+    return this.#admitWithin((this.#room.brokerBytes + this.#room.clientBytes) / 2, bytes);
+  }
+
+  #admitWithin(room: number, bytes: number): Admission {
     const allowance = room === UNLIMITED ? UNLIMITED : Math.max(1, this.#room.reserveBytes * ALLOWANCE_RATIO);
     const isFresh = performance.now() - this.#readAt < READING_MAX_AGE_MS;
     if (this.#isClosed) return bytes > room ? "full" : "admitted";

@@ -17,7 +17,6 @@ import {
   type MethodOf,
   methodName,
 } from "@amqp/codec";
-import type { PublishOutcome } from "../../core/jetstream.ts";
 import type { Delivery } from "../../core/message.ts";
 import type { Client, VirtualHost } from "../../core/virtual-host.ts";
 import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
@@ -52,8 +51,6 @@ export interface ChannelConnection extends PublisherConnection {
   channelRefused(channel: Channel, refusal: Refusal): void;
   /** The channel's number may be opened again. */
   channelClosed(channel: Channel): void;
-  /** A publish without confirm was not stored. */
-  notStored(outcome: PublishOutcome): void;
 }
 
 /** Runs a method on its channel. */
@@ -293,7 +290,8 @@ export class Channel implements ConsumerChannel, PublisherChannel {
 
   /** A method that comes after {@link stop}. Nobody can be told of an error in it. */
   settle(method: Method): void {
-    if (SETTLING.has(method.name)) void this.#dispatch(this, method, NO_CONTENT);
+    // A worker's acknowledgement must not overtake the result that it published before.
+    if (SETTLING.has(method.name) && !this.publisher.isBlocked) void this.#dispatch(this, method, NO_CONTENT);
   }
 
   /** What is unsettled, for the caller to requeue. */

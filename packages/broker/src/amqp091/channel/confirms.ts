@@ -24,6 +24,8 @@ export interface ConfirmListener {
 }
 
 export class Confirms implements PublishSink {
+  /** False in confirm and transaction mode, where the client is told of a refusal. */
+  blocksWhenFull: boolean = true;
   readonly #listener: ConfirmListener;
   /** States of the publishes #base … #next − 1, by number & mask. */
   #states: Uint8Array = NO_STATES;
@@ -39,6 +41,7 @@ export class Confirms implements PublishSink {
 
   /** The channel confirms what is published from now on. Once is enough; again changes nothing. */
   select(): void {
+    this.blocksWhenFull = false;
     if (this.#from === Number.POSITIVE_INFINITY) this.#from = this.#next;
   }
 

@@ -8,6 +8,7 @@
  * Negative answers are provisional: the local cache of the topology is brought up to date first, and asked again.
  * Publishes that arrived before that began share it.
  */
+import { setTimeout as sleep } from "node:timers/promises";
 import {
   decodeProperties,
   encodeProperties,
@@ -16,6 +17,7 @@ import {
   peekProperty,
   replaceProperty,
 } from "@amqp/codec";
+import type { PublishOutcome } from "../../core/jetstream.ts";
 import { checkSize } from "../../core/message.ts";
 import { REPLY_TO, type Route, type VirtualHost } from "../../core/virtual-host.ts";
 import { Freeing, LEAST_FREED } from "../../free.ts";
@@ -37,6 +39,8 @@ export interface PublisherConnection {
   readonly traffic: Traffic;
   /** A publish was sent. */
   published(): void;
+  /** A publish without confirm was not stored. */
+  notStored(outcome: PublishOutcome): void;
 }
 
 /** The channel that is published on. */
@@ -69,11 +73,16 @@ const CHECKED = HEADERS | WITH_REPLY_TO | EXPIRATION | USER_ID;
 
 /** Routes cached per channel. */
 const ROUTES_MAX = 4096;
+const BLOCKED_POLL_INTERVAL_MS = 100;
 
 /** A header's name with its length octet, as it stands in a table. */
 const SENDER_SELECTED = ["CC", "BCC"].map((name) => Buffer.from([name.length, ...Buffer.from(name)]));
 
 export class ChannelPublisher {
+  /** A publish waits for storage, and the channel's later commands with it. Stays true if the channel ends meanwhile. */
+  isBlocked: boolean = false;
+  /** The commands that have piled up are published no faster than they are admitted. */
+  #wasBlocked: boolean = false;
   readonly #channel: PublisherChannel;
   readonly #connection: PublisherConnection;
   readonly #virtualHost: VirtualHost;
@@ -115,6 +124,7 @@ export class ChannelPublisher {
     if (fields.immediate) return refuse("immediate");
     const route = this.#route(fields.exchange, fields.routingKey);
     if (isRefusal(route)) return this.#upToDate >= content.arrival ? route : this.#publishAgain(fields, content);
+    if (this.#mustWait && route.isReply !== true) return this.#publishWhenUnblocked(fields, content);
     const asked = this.#read(content.properties);
     if (isRefusal(asked)) return asked;
     const properties = asked?.properties ?? content.properties;
@@ -132,6 +142,24 @@ export class ChannelPublisher {
     if (fields.mandatory && !isRouted) this.#return(fields, properties, content.body);
     else this.#publish(route, properties, content.body, isRouted);
     return undefined;
+  }
+
+  get #mustWait(): boolean {
+    if (!this.#channel.confirms.blocksWhenFull) return false;
+    return this.#virtualHost.isFull === true || (this.#wasBlocked && !this.#virtualHost.hasCapacity);
+  }
+
+  async #publishWhenUnblocked(fields: Publish, content: Content): Promise<Refusal | undefined> {
+    this.isBlocked = true;
+    this.#wasBlocked = true;
+    while (this.#channel.isOpen && this.#mustWait)
+      await (this.#channel.confirms.settled() ?? sleep(BLOCKED_POLL_INTERVAL_MS));
+    if (!this.#channel.isOpen) {
+      this.#connection.notStored("full");
+      return undefined;
+    }
+    this.isBlocked = false;
+    return this.publish(fields, content);
   }
 
   #publish(route: Route, properties: Uint8Array, body: Content["body"], isRouted: boolean): void {

@@ -10,6 +10,7 @@ export const TX: Handlers<"tx"> = {
     if (channel.virtualHost.profile !== "rabbitmq") return refuse("transactions");
     if (channel.confirms.selected) return refuse("transaction", { text: "cannot switch from confirm to tx mode" });
     await channel.published();
+    channel.confirms.blocksWhenFull = false;
     channel.transaction ??= new Transaction(channel.connection.inbound);
     channel.reply("tx.select-ok", {});
     return undefined;

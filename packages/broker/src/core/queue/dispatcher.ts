@@ -110,7 +110,7 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
   }
 
   get capacity(): number {
-    if (this.isCongested) return 0;
+    if (this.isCongested || this.#unacked.memory.isExhausted) return 0;
     // What waits for a sync has already taken some of that credit.
     const { waiting } = this.bindingFilter;
     return Math.max(0, this.owner.subscriptions.wanted(MAX_OUTSTANDING + waiting) - waiting);
@@ -183,7 +183,7 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
     }
     // While naks are postponed, it must not overtake the messages that they requeue.
     const isRefused = pull.refusesAll || pull.refused.length > 0 || this.#settlements.holdsNaksBack;
-    const subscription = isRefused ? undefined : this.owner.subscriptions.next();
+    const subscription = isRefused || this.#unacked.memory.isExhausted ? undefined : this.owner.subscriptions.next();
     if (subscription === undefined) {
       pull.refuse(message);
       return;

@@ -118,6 +118,14 @@ export class LocalQueue {
       this.#lengthLimit.observe(message);
     };
     this.#dispatcher.relieved = () => this.#sharedPull.wanted();
+    this.#unacked.memory.changed = () => {
+      if (!this.#unacked.memory.isExhausted) this.#sharedPull.wanted();
+      else
+        options.log.warn(
+          { queue: this.#dispatcher.visibleName },
+          "deliveries pause: unacknowledged messages take too much memory; set a prefetch count",
+        );
+    };
     this.#woken = (subscription) => {
       this.#dispatcher.subscriptions.wake(subscription);
       this.#sharedPull.wanted();
@@ -175,6 +183,11 @@ export class LocalQueue {
   /** Subscriptions in this process. */
   get subscriptionCount(): number {
     return this.#dispatcher.subscriptions.size;
+  }
+
+  /** See `memory-budget.ts`. */
+  get isOutOfMemory(): boolean {
+    return this.#levels.some((level) => level.#unacked.memory.isExhausted);
   }
 
   get hasCredit(): boolean {

@@ -5,6 +5,7 @@
  */
 import type { JetStream, PulledMessage } from "../jetstream.ts";
 import type { Delivery, MessageFormat, Outcome, Properties } from "../message.ts";
+import { DELIVERY_OVERHEAD_BYTES, MemoryShare } from "./memory-budget.ts";
 
 /** Told once how a delivery ended. */
 export interface Settler {
@@ -24,6 +25,7 @@ export class UnackedDelivery implements Delivery {
   readonly redelivered: boolean;
   readonly deliveryCount: number;
   readonly isDeadLetter: boolean;
+  readonly memoryBytes: number;
   /** The delivery's sequence in the consumer: tells whether a consumer state includes it. */
   deliverySequence: number;
   /** A copy that JetStream delivers after a restart brings a newer one. */
@@ -49,6 +51,7 @@ export class UnackedDelivery implements Delivery {
     this.properties = message.properties;
     this.format = message.format;
     this.body = message.body;
+    this.memoryBytes = message.body.length + message.properties.length + DELIVERY_OVERHEAD_BYTES;
     this.time = message.time;
     this.redelivered = redelivered;
     this.deliveryCount = deliveryCount;
@@ -83,6 +86,7 @@ const TICKS = 12;
 
 /** The unacknowledged deliveries of one queue, by sequence. */
 export class UnackedDeliveries {
+  readonly memory: MemoryShare = new MemoryShare();
   readonly #jetstream: JetStream;
   readonly #mayTouch: () => boolean;
   readonly #bySequence: Map<number, UnackedDelivery> = new Map<number, UnackedDelivery>();
@@ -116,12 +120,13 @@ export class UnackedDeliveries {
   }
 
   add(held: UnackedDelivery): void {
-    this.#bySequence.set(held.sequence, held);
+    const { size } = this.#bySequence;
+    if (this.#bySequence.set(held.sequence, held).size > size) this.memory.take(held.memoryBytes);
     if (this.#timer === undefined) this.#start();
   }
 
   remove(held: UnackedDelivery): void {
-    this.#bySequence.delete(held.sequence);
+    if (this.#bySequence.delete(held.sequence)) this.memory.release(held.memoryBytes);
   }
 
   /**
@@ -145,6 +150,7 @@ export class UnackedDeliveries {
   forget(): void {
     for (const held of this.#bySequence.values()) held.forget();
     this.#bySequence.clear();
+    this.memory.release();
     this.stop();
   }
 

@@ -43,6 +43,10 @@ class AllStored implements PublishSink {
     this.#generation = generation;
   }
 
+  get blocksWhenFull(): boolean | undefined {
+    return this.#sink.blocksWhenFull;
+  }
+
   published(tag: number, outcome: PublishOutcome, subject?: string): void {
     if (outcome !== "stored" && this.#worst !== "denied") this.#worst = outcome;
     if (outcome === "denied") this.#denied = subject;

@@ -30,7 +30,7 @@ describe("handing back", () => {
     stage.subscribe(client);
     await stage.publish(1);
     await until(() => client.got.length === 1);
-    client.got[0]?.settle("accept");
+    client.got[0]?.settle("complete");
     const [resumed, resume] = pausing();
     await stage.cursor.pause(resumed);
     const { bus, topology } = stage.site;

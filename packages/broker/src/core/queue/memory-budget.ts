@@ -1,0 +1,51 @@
+/**
+ * Bounds the memory of unacknowledged deliveries in this process.
+ *
+ * A queue may hold as much as is still free. So one queue gets at most half of the budget, and room remains for the others.
+ */
+import { totalmem } from "node:os";
+import { getHeapStatistics } from "node:v8";
+
+/** The objects and the ack subject of one delivery. */
+export const DELIVERY_OVERHEAD_BYTES = 1_024;
+
+/** Deliveries resume below this part of the free budget, so that they do not pause again at once. */
+const RESUME_RATIO = 0.75;
+
+/** Half of the machine's or container's memory, and no more than V8's heap limit. */
+const BUDGET_BYTES: number = Math.min(
+  Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY) / 2,
+  getHeapStatistics().heap_size_limit,
+);
+
+let freeBytes: number = BUDGET_BYTES;
+const exhausted: Set<MemoryShare> = new Set();
+
+/** One queue's part of the budget. */
+export class MemoryShare {
+  /** Called when {@link isExhausted} changes. */
+  changed: () => void = () => undefined;
+  isExhausted: boolean = false;
+  #bytes = 0;
+
+  take(bytes: number): void {
+    this.#bytes += bytes;
+    freeBytes -= bytes;
+    if (this.#bytes > freeBytes && !this.isExhausted) this.#set(true);
+  }
+
+  /** Releases everything by default. */
+  release(bytes: number = this.#bytes): void {
+    this.#bytes -= bytes;
+    freeBytes += bytes;
+    if (exhausted.size === 0) return;
+    for (const share of exhausted) if (share.#bytes <= Math.max(0, freeBytes * RESUME_RATIO)) share.#set(false);
+  }
+
+  #set(isExhausted: boolean): void {
+    this.isExhausted = isExhausted;
+    if (isExhausted) exhausted.add(this);
+    else exhausted.delete(this);
+    this.changed();
+  }
+}
