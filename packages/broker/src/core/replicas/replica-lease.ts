@@ -79,6 +79,8 @@ export class ReplicaLease {
   #listener: ReplicaLeaseListener | undefined;
   #id: string = uniqueId();
   #lease: Lease | undefined;
+  /** The lease was in the bucket up to this revision, so recoveries until then asked this replica what it holds. */
+  #heldAtRevision = 0;
   #state: "taking" | "held" | "lapsed" | "released" = "taking";
   /** Every former id of this process: other replicas see in its lease that what was theirs is this one's. */
   readonly #former: Set<string> = new Set<string>();
@@ -100,7 +102,9 @@ export class ReplicaLease {
 
   /** By this process's own clock, in this tick. */
   held(): boolean {
-    return this.#lease?.held() ?? false;
+    if (this.#lease?.held() !== true) return false;
+    this.#heldAtRevision = this.#topology.revision;
+    return true;
   }
 
   /**
@@ -178,7 +182,7 @@ export class ReplicaLease {
     this.#state = "lapsed";
     // If a new lease lapses too, what was taken over under it is taken over again.
     const former = [this.#id];
-    const from = this.#lease?.revision ?? 0;
+    const from = Math.max(this.#lease?.revision ?? 0, this.#heldAtRevision);
     let until = from;
     let taken = this.#id;
     this.#log.warn({ replica: this.#id }, "the replica lease lapsed; taking a new one");

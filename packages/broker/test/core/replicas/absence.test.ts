@@ -1,0 +1,25 @@
+import { openBucket, Topology } from "@amqp/topology";
+import { expect, it, onTestFinished } from "vitest";
+import { NatsServer } from "../../../../topology/test/nats-server.ts";
+import { type Absence, ReplicaLease, wasRequeued } from "../../../src/core/replicas/replica-lease.ts";
+
+const QUIET = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
+
+it("a recovery between the last renewal and the lapse does not void a replica's deliveries", async () => {
+  const server = await NatsServer.start();
+  onTestFinished(() => server.stop());
+  const bucket = await openBucket(await server.connect());
+  const topology = await Topology.open(bucket, { root: "amqp", lost: () => {} });
+  const refresh = bucket.refresh.bind(bucket);
+  bucket.refresh = (key, value, revision, ttl) =>
+    revision === 0 ? refresh(key, value, revision, ttl) : Promise.reject(new Error("no renewal"));
+  const lease = new ReplicaLease(bucket, topology, "strict", QUIET, false);
+  const absence = Promise.withResolvers<Absence>();
+  await lease.take({ lost: () => {}, taking: () => {}, renamed: async (_, absent) => absence.resolve(absent) });
+  await topology.writeFleet({ clean: false });
+  await topology.writeFleet({ requeued: [topology.revision] });
+  expect(lease.held()).toBe(true);
+  expect(wasRequeued(topology.fleet(), await absence.promise)).toBe(false);
+  await lease.release();
+  await topology.close();
+});
