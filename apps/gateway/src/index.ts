@@ -37,3 +37,4 @@ export {
 export type { Reporting } from "./ops/listener.ts";
 export type { Detail as ReportDetail, QueueCounts, Report, VirtualHostCounts } from "./ops/report.ts";
 export type { Ports } from "./ports.ts";
+export { startTestBroker, type TestBroker, type TestBrokerOptions } from "./test-broker.ts";
