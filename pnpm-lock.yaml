@@ -261,6 +261,9 @@ importers:
       jose:
         specifier: 6.2.18
         version: 6.2.18
+      jsonc-parser:
+        specifier: 3.3.1
+        version: 3.3.1
     devDependencies:
       '@nats-io/transport-node':
         specifier: 3.4.0

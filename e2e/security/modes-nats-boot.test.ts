@@ -30,7 +30,7 @@ describe("boot fails closed", () => {
 
   it.each([
     ["no file", "/nowhere/accounts.json", /cannot be read/],
-    ["no JSON", "{ secret-in-it", /no JSON/],
+    ["no JSON", "{ secret-in-it", /invalid JSON at line 1, column 3/],
     ["no account", "{}", /no account/],
     ["no login", '{"ACME":{"user":"x"}}', /no login for ACME/],
     ["a wrong login", '{"ACME":{"user":"gateway","password":"secret-in-it"}}', /refuses this login/],

@@ -41,7 +41,7 @@ describe("a configuration file", () => {
 
   it.each([
     ["prot = 1", "unknown setting prot in gateway.toml: did you mean port?"],
-    ["[nats]\nurls = 1", "unknown setting nats-urls in gateway.toml: did you mean nats-url?"],
+    ["[nats]\nurls = 1", "unknown setting nats-urls in gateway.toml:2: did you mean nats-url?"],
     ["max_queues = 1", "unknown setting max_queues in gateway.toml: did you mean max-queues?"],
     ["colour-of-the-log = 1", "unknown setting colour-of-the-log in gateway.toml: amqp-gateway --help lists all"],
     ['config = "other.toml"', "unknown setting config in gateway.toml"],
@@ -56,7 +56,7 @@ describe("a configuration file", () => {
 
   it("is named by the errors of its values, and where it cannot be read", () => {
     const path = file("port = 70000");
-    expect(error(["--config", path])).toBe(`port in ${path} is not "70000": use a whole number, 0 to 65535`);
+    expect(error(["--config", path])).toBe(`port in ${path} cannot be "70000": use a whole number, 0 to 65535`);
     const none = join(folder, "none");
     const why = "cannot be read (ENOENT): correct the path, or let this user read it";
     expect(error(["--config", none])).toBe(`the file ${none} of --config ${why}`);

@@ -90,7 +90,7 @@ describe("a bad value is an error that names it", () => {
     [["--prot", "1"], {}, "--prot"],
     [["serve"], {}, "serve"],
     [["--port"], {}, "--port needs a value"],
-    [["--port", "65536"], {}, '--port is not "65536": use a whole number, 0 to 65535'],
+    [["--port", "65536"], {}, '--port cannot be "65536": use a whole number, 0 to 65535'],
     [["--port=-1"], {}, "--port"],
     [["--port="], {}, "--port"],
     [[], { CLOUD_AMQP_PORT: "amqp" }, "CLOUD_AMQP_PORT"],
@@ -173,14 +173,16 @@ describe("a variable that is no setting", () => {
 describe("what the stream keeps", () => {
   it.each([
     ["90s", { milliseconds: 90_000 }],
+    ["1.5h", { milliseconds: 5_400_000 }],
+    ["5MB", { octets: 5_000_000 }],
     ["7d", { milliseconds: 604_800_000 }],
     ["20GiB", { octets: 21_474_836_480 }],
   ] as const)("%s", (text, keep) => {
     expect(config([], { AMQP_STREAM_KEEP: text }).streamKeep).toEqual(keep);
   });
 
-  it.each(["7", "0s", "1.5h", "5MB", "1w"])("is not %s", (text) => {
-    expect(error([], { AMQP_STREAM_KEEP: text })).toMatch(/^AMQP_STREAM_KEEP is not .*: use a whole number with s, m/);
+  it.each(["7", "0s", "1,5h", "5M", "1w"])("is not %s", (text) => {
+    expect(error([], { AMQP_STREAM_KEEP: text })).toMatch(/^AMQP_STREAM_KEEP cannot be .*: use a number with s, m/);
   });
 });
 

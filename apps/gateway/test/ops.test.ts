@@ -19,7 +19,7 @@ describe("the ops port", () => {
       isNamed: true,
     });
     expect(config(["--ops-port", "none"]).ops).toBeUndefined();
-    expect(error(["--ops-port", "some"])).toBe('--ops-port is not "some": use a whole number, 0 to 65535');
+    expect(error(["--ops-port", "some"])).toBe('--ops-port cannot be "some": use a whole number, 0 to 65535');
   });
 
   it("is done without where the default is taken, with a warning", async () => {

@@ -158,3 +158,4 @@ export type { Profile } from "./core/profile.ts";
 export type { ExchangeBindingSpec } from "./core/specs.ts";
 export type { ExchangeBindingDeclaration } from "./management/declarations.ts";
 export { limitIn } from "./nats-limits.ts";
+export { type JsonFile, parseJsonFile } from "./util/json-file.ts";

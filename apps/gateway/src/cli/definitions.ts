@@ -2,6 +2,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import type { Management, RunningBroker } from "@amqp/broker";
 import { BootError } from "../boot-error.ts";
+import { decodeText, jsonContent } from "../config/encoding.ts";
 import { exportDefinitions } from "../definitions/export.ts";
 import { BadDefinitions, type Definitions, parseDefinitions } from "../definitions/format.ts";
 import { type Plan, planImport, runImport } from "../definitions/import.ts";
@@ -20,17 +21,19 @@ export async function writeDefinitions(vhost: string, management: Management, fi
 
 /** Reads the file that the user names; `-` is standard input. @throws BootError */
 export function readDefinitions(file: string, vhost: string): Definitions {
+  const name = file === "-" ? "standard input" : file;
   let text: string;
   try {
-    text = readFileSync(file === "-" ? 0 : file, "utf8");
+    text = decodeText(readFileSync(file === "-" ? 0 : file), jsonContent);
   } catch (error) {
+    if (error instanceof SyntaxError) throw new BootError(`${name}: ${error.message}`);
     const why = error instanceof Error ? error.message : String(error);
     throw new BootError(`the definitions cannot be read (${why})`, "name a file, or - for standard input");
   }
   try {
     return parseDefinitions(text, vhost);
   } catch (error) {
-    if (error instanceof BadDefinitions) throw refused(error.problems);
+    if (error instanceof BadDefinitions) throw refused(error.problems.map((problem) => `${name}: ${problem}`));
     throw error;
   }
 }

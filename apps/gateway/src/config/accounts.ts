@@ -13,10 +13,10 @@ const REMEDY = 'write { "<account>": { "user": …, "password": … } }, or cred
 /** The login of each account, by the account's name or public key. @throws BootError */
 export async function readAccounts(file: NamedFile): Promise<ReadonlyMap<string, Login>> {
   const entries = await readEntries(file, "names no account", REMEDY);
-  return new Map(entries.map(([account, entry]) => [account, toLogin(file, account, entry)]));
+  return new Map(entries.map(([account, entry, location]) => [account, toLogin(location, account, entry)]));
 }
 
-function toLogin({ path }: NamedFile, account: string, entry: unknown): Login {
+function toLogin(location: string, account: string, entry: unknown): Login {
   if (isObject(entry)) {
     const { user, password, creds, nkey, token } = entry;
     const keys = Object.keys(entry).sort().join();
@@ -26,7 +26,7 @@ function toLogin({ path }: NamedFile, account: string, entry: unknown): Login {
     if (keys === "nkey" && isText(nkey)) return { kind: "nkey", seed: nkey, from };
     if (keys === "token" && isText(token)) return { kind: "token", token };
   }
-  throw new BootError(`the file ${path} has no login for ${account}`, REMEDY);
+  throw new BootError(`${location}no login for ${account}`, REMEDY);
 }
 
 function isText(value: unknown): value is string {

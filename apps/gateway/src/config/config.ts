@@ -18,7 +18,7 @@ import { dataFolder, type Machine } from "./folders.ts";
 import { BadSetting, type Gathered, type Given, unknownVariables } from "./gather.ts";
 import { type NamedFile, toFile } from "./named-file.ts";
 import { SETTINGS, type SettingName } from "./settings.ts";
-import { amount, bad, integer, isLoopback, quoted, required, toggle, word } from "./values.ts";
+import { amount, bad, bytes, integer, isLoopback, quoted, required, seconds, toggle, word } from "./values.ts";
 
 /** The gateway's NATS credentials. `seed` is a seed or the path of its file, and `from` names the setting. */
 export type Login =
@@ -212,10 +212,10 @@ export function readConfig(given: Gathered, machine: Machine): Config {
     streamMaxBytes,
     streamKeep: given.streamKeep && amount(given.streamKeep),
     sync,
-    natsTimeout: integer(required(given, "natsTimeout"), 1, 86_400) * 1000,
+    natsTimeout: seconds(required(given, "natsTimeout"), 1, 86_400) * 1000,
     workers: integer(required(given, "workers"), 1, 64),
     limits: readLimits(given),
-    unconfirmed: integer(required(given, "maxUnconfirmed"), 1, Number.MAX_SAFE_INTEGER),
+    unconfirmed: bytes(required(given, "maxUnconfirmed"), 1, Number.MAX_SAFE_INTEGER),
     logLevel: readLogLevel(given),
     warnings: [...unknownVariables(machine.env), ...warnings, ...syncWarnings],
   };
@@ -226,7 +226,7 @@ export function readStreamSize(given: Gathered): Pick<Config, "streamReplicas" |
   const { streamReplicas: replicas, streamMaxBytes: maxBytes } = given;
   return {
     streamReplicas: replicas && integer(replicas, 1, 5),
-    streamMaxBytes: maxBytes && integer(maxBytes, 1, Number.MAX_SAFE_INTEGER),
+    streamMaxBytes: maxBytes && bytes(maxBytes, 1, Number.MAX_SAFE_INTEGER),
   };
 }
 
@@ -277,7 +277,7 @@ function exposed(given: Gathered, address: Given, auth: AuthConfig): readonly st
 export function readLogLevel(given: Gathered): LogLevel {
   const level = required(given, "logLevel");
   const known = LOG_LEVELS.find((name) => name === level.text);
-  if (known === undefined) throw bad(level, `is not ${quoted(level)}`, { instead: `use ${LOG_LEVELS.join(", ")}` });
+  if (known === undefined) throw bad(level, `cannot be ${quoted(level)}`, { instead: `use ${LOG_LEVELS.join(", ")}` });
   return known;
 }
 
@@ -288,7 +288,7 @@ const EXTERNAL_SYNC_WARNING: string =
 
 function readSync(given: Given): "interval" | "always" {
   if (given.text === "interval" || given.text === "always") return given.text;
-  throw bad(given, `is not ${quoted(given)}`, { instead: "use interval or always" });
+  throw bad(given, `cannot be ${quoted(given)}`, { instead: "use interval or always" });
 }
 
 function readProfile(profile: Given, names: Given): Pick<Config, "profile" | "names"> {
@@ -302,7 +302,7 @@ function readProfile(profile: Given, names: Given): Pick<Config, "profile" | "na
 
 function readNames(given: Given): NameRule {
   if (given.text === "strict" || given.text === "escaped") return given.text;
-  throw bad(given, `is not ${quoted(given)}`, { instead: "use strict or escaped" });
+  throw bad(given, `cannot be ${quoted(given)}`, { instead: "use strict or escaped" });
 }
 
 export function readNatsConfig(given: Gathered, machine: Machine): NatsConfig {
@@ -386,7 +386,7 @@ function readTls(given: Gathered, machine: Machine): TlsConfig | undefined {
   const { tlsCert: cert = development?.given, tlsKey: key = development?.given, tlsCa: ca, tlsPort: port } = given;
   const verify = required(given, "tlsVerify");
   if (verify.text !== "none" && verify.text !== "require") {
-    throw bad(verify, `is not ${quoted(verify)}`, { instead: "use none or require" });
+    throw bad(verify, `cannot be ${quoted(verify)}`, { instead: "use none or require" });
   }
   const requires = verify.text === "require";
   if (cert === undefined || key === undefined) {
@@ -424,7 +424,7 @@ function readDevelopmentTls(
   }
   const names = setting.text === "1" ? [] : list(setting);
   if (!names.every((name) => /^[A-Za-z0-9*:][A-Za-z0-9.:-]*$/.test(name))) {
-    throw bad(setting, `is not ${quoted(setting)}`, {
+    throw bad(setting, `cannot be ${quoted(setting)}`, {
       instead: "use names of this machine, separated by commas, or 1",
     });
   }
@@ -506,7 +506,7 @@ function readAuth(given: Gathered): AuthConfig {
       ? { kind: "none" }
       : readVirtualHosts(given.vhosts, given.profile?.text === "rabbitmq");
   if (mode.text === "nats") return readNats(given);
-  if (mode.text !== "jwt") throw bad(mode, `is not ${quoted(mode)}`, { instead: "use none, jwt or nats" });
+  if (mode.text !== "jwt") throw bad(mode, `cannot be ${quoted(mode)}`, { instead: "use none, jwt or nats" });
   return { kind: "jwt", orgClaim: needed(given, "jwtOrgClaim").text, ...readTokens(given, "AMQP_AUTH=jwt") };
 }
 
@@ -525,7 +525,7 @@ function readVirtualHosts(given: Given, allowsAnyName: boolean): AuthConfig {
   if (vhosts.length === 1 && vhosts[0] === "*") return { kind: "none", vhosts: "*" };
   if (allowsAnyName && !vhosts.includes("*")) return { kind: "none", vhosts: vhosts.filter((name) => name !== "/") };
   if (vhosts.every((name) => /^[A-Za-z0-9_-]{1,63}$/.test(name))) return { kind: "none", vhosts };
-  throw bad(given, `is not ${quoted(given)}`, {
+  throw bad(given, `cannot be ${quoted(given)}`, {
     instead: "use names of 1 to 63 of A-Z a-z 0-9 _ -, separated by commas, or * alone",
   });
 }
@@ -588,7 +588,7 @@ function readServiceBusFiles(given: Gathered, auth: AuthConfig): ServiceBusConfi
     );
   }
   if (tier !== undefined && tier.text.toLowerCase() !== "standard") {
-    throw bad(tier, `is not ${quoted(tier)}`, { instead: "use standard, or unset it for the limit of NATS" });
+    throw bad(tier, `cannot be ${quoted(tier)}`, { instead: "use standard, or unset it for the limit of NATS" });
   }
   const hasTokens = [given.jwtJwks, given.jwtIssuer, given.jwtAudience].some((setting) => setting !== undefined);
   return {
@@ -610,7 +610,7 @@ function readWebSocket(given: Gathered): WebSocketConfig | undefined {
   // As browsers send it: without a path, and without the port that belongs to the scheme.
   const isOrigin = (text: string): boolean => ["*", "null"].includes(text) || URL.parse(text)?.origin === text;
   if (origins.length > 0 && origins.every(isOrigin)) return { origins };
-  throw bad(webSocketOrigins, `is not ${quoted(webSocketOrigins)}`, {
+  throw bad(webSocketOrigins, `cannot be ${quoted(webSocketOrigins)}`, {
     instead: "use origins such as https://shop.example, separated by commas, or *",
   });
 }
@@ -638,15 +638,17 @@ function algorithms(given: Given): string[] {
   const known: readonly string[] = TOKEN_ALGORITHMS;
   const chosen = list(given);
   if (chosen.length > 0 && chosen.every((name) => known.includes(name))) return chosen;
-  throw bad(given, `is not ${quoted(given)}`, { instead: `use ${known.join(", ")} (a shared secret lets anybody in)` });
+  throw bad(given, `cannot be ${quoted(given)}`, {
+    instead: `use ${known.join(", ")} (a shared secret lets anybody in)`,
+  });
 }
 
 /** @throws BadSetting */
 function readLimits(given: Gathered): Partial<Limits> {
   const count = (name: SettingName): number => integer(required(given, name), 1, 10_000_000);
-  const octets = (name: SettingName): number => integer(required(given, name), 1, Number.MAX_SAFE_INTEGER);
+  const octets = (name: SettingName): number => bytes(required(given, name), 1, Number.MAX_SAFE_INTEGER);
   // RabbitMQ's clients send a start-ok of several hundred octets.
-  const handshakeOctets = integer(required(given, "handshakeOctets"), 4096, 16 * 1024 * 1024);
+  const handshakeOctets = bytes(required(given, "handshakeOctets"), 4096, 16 * 1024 * 1024);
   return {
     connections: count("maxConnections"),
     connectionsPerAddress: count("maxConnectionsPerAddress"),
@@ -659,16 +661,16 @@ function readLimits(given: Gathered): Partial<Limits> {
     namespaceQueues: count("maxNamespaceQueues"),
     namespaceBindings: count("maxNamespaceBindings"),
     messageSize: octets("maxMessageSize"),
-    ackTimeout: integer(required(given, "consumerTimeout"), 0, 1_000_000) * 1000,
-    transactionTimeout: integer(required(given, "transactionTimeout"), 0, 1_000_000) * 1000,
+    ackTimeout: seconds(required(given, "consumerTimeout"), 0, 1_000_000) * 1000,
+    transactionTimeout: seconds(required(given, "transactionTimeout"), 0, 1_000_000) * 1000,
     unsent: octets("maxUnsent"),
     waitingOctets: octets("maxWaiting"),
     // AMQP 4.2.3: no peer may be offered less than frame-min-size.
-    frameMax: integer(required(given, "frameMax"), 4096, 16 * 1024 * 1024),
-    heartbeat: integer(required(given, "heartbeat"), 0, 65_535),
+    frameMax: bytes(required(given, "frameMax"), 4096, 16 * 1024 * 1024),
+    heartbeat: seconds(required(given, "heartbeat"), 0, 65_535),
     handshakeOctets,
     handshakeFrameMax: handshakeOctets,
-    loginDelay: integer(required(given, "loginDelay"), 0, 3600) * 1000,
-    handshake: integer(required(given, "handshakeTimeout"), 1, 3600) * 1000,
+    loginDelay: seconds(required(given, "loginDelay"), 0, 3600) * 1000,
+    handshake: seconds(required(given, "handshakeTimeout"), 1, 3600) * 1000,
   };
 }

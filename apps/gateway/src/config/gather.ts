@@ -5,6 +5,7 @@
  */
 import { readFileSync } from "node:fs";
 import { parse, TomlError } from "smol-toml";
+import { decodeText } from "./encoding.ts";
 import { toFile, unreadable } from "./named-file.ts";
 import { nearest } from "./nearest.ts";
 import { SETTINGS, type Setting, type SettingName } from "./settings.ts";
@@ -91,7 +92,7 @@ const KEYS: ReadonlyMap<string, SettingName> = new Map(
 function readConfigFile(given: Given): Gathered {
   let text: string;
   try {
-    text = readFileSync(given.text, "utf8");
+    text = decodeText(readFileSync(given.text), parse);
   } catch (error) {
     throw new BadSetting(unreadable(toFile(given), error));
   }
@@ -116,12 +117,27 @@ export function parseConfigFile(text: string, path: string): Gathered {
   for (const [key, value] of flatten(table)) {
     const name = KEYS.get(key);
     if (name === undefined)
-      throw new BadSetting(`unknown setting ${key} in ${path}: ${suggest(nearestKey(key, KEYS.keys()))}`);
+      throw new BadSetting(
+        `unknown setting ${key} in ${path}${lineOf(key, text)}: ${suggest(nearestKey(key, KEYS.keys()))}`,
+      );
     const from = `${key} in ${path}`;
     if (gathered[name] !== undefined) throw new BadSetting(`${from} is there twice: remove one`);
     gathered[name] = { text: toText(value, SETTINGS[name], from), from };
   }
   return gathered;
+}
+
+/** `:3`, or nothing in a one-line file. The parser keeps no positions, so this finds the shortest prefix that defines the key. */
+function lineOf(key: string, text: string): string {
+  const lines = text.trimEnd().split(/\r?\n/);
+  const index = lines.findIndex((_, last) => {
+    try {
+      return new Map(flatten(parse(lines.slice(0, last + 1).join("\n")))).has(key);
+    } catch {
+      return false;
+    }
+  });
+  return lines.length === 1 ? "" : `:${index + 1}`;
 }
 
 function nearestKey(text: string, keys: Iterable<string>): string | undefined {

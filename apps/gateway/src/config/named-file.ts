@@ -4,8 +4,10 @@
  */
 import { readFile } from "node:fs/promises";
 import { resolve } from "node:path";
+import { type JsonFile, parseJsonFile } from "@amqp/broker";
 import { BootError } from "../boot-error.ts";
 import { codeOf } from "../listen-error.ts";
+import { type Content, decodeText, jsonContent } from "./encoding.ts";
 
 /** A file, and what names it: `--tls-cert`, `AMQP_TLS_CERT` or `tls-cert in gateway.toml`. */
 export interface NamedFile {
@@ -19,10 +21,13 @@ export function toFile({ text, from }: { readonly text: string; readonly from: s
   return { path: resolve(text), from };
 }
 
-/** @throws BootError */
-export async function readNamedFile(file: NamedFile): Promise<string> {
+/**
+ * @param content see {@link decodeText}. The default suits PEM and credentials, whose parsers accept only ASCII.
+ * @throws BootError
+ */
+export async function readNamedFile(file: NamedFile, content: Content = () => ""): Promise<string> {
   try {
-    return await readFile(file.path, "utf8");
+    return decodeText(await readFile(file.path), content);
   } catch (error) {
     throw new BootError(unreadable(file, error), undefined, { cause: error });
   }
@@ -30,6 +35,7 @@ export async function readNamedFile(file: NamedFile): Promise<string> {
 
 /** Why it cannot be read, with a remedy. */
 export function unreadable({ path, from }: NamedFile, error: unknown): string {
+  if (error instanceof SyntaxError) return `${path}: ${error.message}`;
   return `the file ${path} of ${from} cannot be read (${codeOf(error)}): correct the path, or let this user read it`;
 }
 
@@ -38,18 +44,18 @@ export async function readEntries(
   file: NamedFile,
   none: string,
   remedy: string,
-): Promise<readonly (readonly [string, unknown])[]> {
-  const text = await readNamedFile(file);
-  let entries: unknown;
+): Promise<readonly (readonly [name: string, value: unknown, location: string])[]> {
+  const text = await readNamedFile(file, jsonContent);
+  let json: JsonFile;
   try {
-    entries = JSON.parse(text);
-  } catch {
-    // The parser's message shows a piece of the text.
-    throw new BootError(`the file ${file.path} is no JSON`, remedy);
+    json = parseJsonFile(text);
+  } catch (error) {
+    throw new BootError(unreadable(file, error), remedy);
   }
-  if (!isObject(entries) || Object.keys(entries).length === 0)
-    throw new BootError(`the file ${file.path} ${none}`, remedy);
-  return Object.entries(entries);
+  const { value, duplicates, at } = json;
+  if (duplicates.length > 0) throw new BootError(`${file.path}: ${duplicates.join("; ")}`, "remove one");
+  if (!isObject(value) || Object.keys(value).length === 0) throw new BootError(`the file ${file.path} ${none}`, remedy);
+  return Object.entries(value).map(([name, entry]) => [name, entry, `${file.path}: ${at(value, name)}`]);
 }
 
 export function isObject(value: unknown): value is Readonly<Record<string, unknown>> {

@@ -18,6 +18,7 @@ import {
 } from "@amqp/broker";
 import { BootError } from "../boot-error.ts";
 import type { ServiceBusConfig } from "./config.ts";
+import { jsonContent } from "./encoding.ts";
 import { isObject, type NamedFile, readEntries, readNamedFile } from "./named-file.ts";
 
 const REMEDY = 'write { "<name>": { "key": "…", "rights": ["Listen", "Send"] } }';
@@ -53,7 +54,7 @@ export async function readServiceBus({ entitiesFile, keysFile, tokens }: Service
 
 async function readEntities(file: NamedFile): Promise<EntityFile> {
   try {
-    return parseEntityFile(await readNamedFile(file));
+    return parseEntityFile(await readNamedFile(file, jsonContent));
   } catch (error) {
     if (error instanceof EntityFileError) throw new BootError(`${file.path}: ${error.message}`, "correct the file");
     throw error;
@@ -62,11 +63,11 @@ async function readEntities(file: NamedFile): Promise<EntityFile> {
 
 async function readKeys(file: NamedFile): Promise<readonly Entry[]> {
   const entries = await readEntries(file, "has no key", REMEDY);
-  return entries.map(([name, entry]) => toEntry(file, name, entry));
+  return entries.map(([name, entry, location]) => toEntry(location, name, entry));
 }
 
 /** One without a key is an identity. */
-function toEntry({ path }: NamedFile, name: string, entry: unknown): Entry {
+function toEntry(location: string, name: string, entry: unknown): Entry {
   if (isObject(entry) && ["key,rights", "rights"].includes(Object.keys(entry).sort().join())) {
     const { key, rights } = entry;
     const known = Array.isArray(rights) ? SERVICE_BUS_RIGHTS.filter((right) => rights.includes(right)) : [];
@@ -74,5 +75,5 @@ function toEntry({ path }: NamedFile, name: string, entry: unknown): Entry {
     if (isComplete && key === undefined) return { id: name, rights: known };
     if (isComplete && typeof key === "string" && key !== "") return { name, key, rights: known };
   }
-  throw new BootError(`the file ${path} has no key and rights for ${name}`, REMEDY);
+  throw new BootError(`${location}no key and rights for ${name}`, REMEDY);
 }

@@ -3,7 +3,8 @@
  * queues and bindings. A file of one virtual host names none. What is wrong with its form is told all at once.
  */
 import { isDeepStrictEqual } from "node:util";
-import type { JsonObject } from "@amqp/broker";
+import { type JsonFile, type JsonObject, parseJsonFile } from "@amqp/broker";
+import { nearest } from "../config/nearest.ts";
 
 export interface ExchangeDefinition {
   readonly vhost: string;
@@ -85,12 +86,9 @@ const ABOUT: ReadonlySet<string> = new Set([
  * @throws BadDefinitions
  */
 export function parseDefinitions(text: string, vhost: string): Definitions {
-  let file: unknown;
-  try {
-    file = JSON.parse(text);
-  } catch (error) {
-    throw new BadDefinitions([`this is no JSON (${error instanceof Error ? error.message : String(error)})`]);
-  }
+  const json = parseSections(text);
+  const file = json.value;
+  const ignored = json.duplicates.map((duplicate) => `a repeated key (${duplicate})`);
   if (
     !isObject(file) ||
     !["queues", "exchanges", "bindings", "policies", "vhosts", "users"].some((part) => part in file)
@@ -100,10 +98,10 @@ export function parseDefinitions(text: string, vhost: string): Definitions {
   const problems: string[] = [];
   const items = <T>(part: string, read: (item: Reader) => T, list: unknown = file[part] ?? []): T[] => {
     if (!Array.isArray(list)) {
-      problems.push(`${part} is no list`);
+      problems.push(`${json.at(file, part)}${part} is no list`);
       return [];
     }
-    return list.map((item: unknown, at) => read(new Reader(item, `${part}[${at}]`, problems)));
+    return list.map((item: unknown, at) => read(new Reader(item, `${part}[${at}]`, { json, problems, ignored })));
   };
   const readPolicy = (item: Reader): PolicyDefinition => ({
     vhost: item.text("vhost", vhost),
@@ -156,6 +154,7 @@ export function parseDefinitions(text: string, vhost: string): Definitions {
   problems.push(...contradictions("exchanges", definitions.exchanges), ...contradictions("queues", definitions.queues));
   if (problems.length > 0) throw new BadDefinitions(problems);
   const others = countOthers(file, definitions);
+  for (const key of ignored) others.set(key, (others.get(key) ?? 0) + 1);
   const limited = definitions.vhosts.filter(({ limits }: JsonObject) => Object.keys(limits ?? {}).length > 0);
   if (limited.length > 0) others.set("limits of vhosts", limited.length);
   // RabbitMQ exports what it made or named itself too, such as amq.rabbitmq.log and amq.gen-…, and leaves such queues out again.
@@ -169,6 +168,27 @@ export function parseDefinitions(text: string, vhost: string): Definitions {
   const named = definitions.queues.length - queues.length;
   if (named > 0) others.set("queues that the server named, which clients declare anew", named);
   return { ...definitions, exchanges, queues, bindings, others };
+}
+
+const SECTIONS = ["queues", "exchanges", "bindings", "policies", "parameters", "vhosts", "users", "permissions"];
+
+/** @throws BadDefinitions for invalid JSON or a misspelled section */
+function parseSections(text: string): JsonFile {
+  let json: JsonFile;
+  try {
+    json = parseJsonFile(text);
+  } catch (error) {
+    throw error instanceof SyntaxError ? new BadDefinitions([error.message]) : error;
+  }
+  const file = isObject(json.value) ? json.value : {};
+  const misspelled = Object.entries(file).flatMap(([key, value]) => {
+    const meant = nearest(key.toLowerCase(), SECTIONS);
+    const hasItems = typeof value === "object" && Object.keys(value ?? {}).length > 0;
+    if (meant === undefined || meant in file || !hasItems) return [];
+    return `${json.at(file, key)}unknown section ${key}: did you mean ${meant}?`;
+  });
+  if (misspelled.length > 0) throw new BadDefinitions(misspelled);
+  return json;
 }
 
 function isNamedByClient({ name }: { readonly name: string }): boolean {
@@ -209,17 +229,24 @@ function countOthers(file: JsonObject, known: object): Map<string, number> {
   return others;
 }
 
+interface Source {
+  readonly json: JsonFile;
+  readonly problems: string[];
+  /** Keys without effect. */
+  readonly ignored: string[];
+}
+
 /** One definition; notes what is wrong with it. */
 class Reader {
   readonly #item: JsonObject;
   readonly #place: string;
-  readonly #problems: string[];
+  readonly #source: Source;
 
-  constructor(item: unknown, place: string, problems: string[]) {
-    if (!isObject(item)) problems.push(`${place} is no object`);
+  constructor(item: unknown, place: string, source: Source) {
+    if (!isObject(item)) source.problems.push(`${place} is no object`);
     this.#item = isObject(item) ? item : {};
     this.#place = place;
-    this.#problems = problems;
+    this.#source = source;
   }
 
   get fields(): JsonObject {
@@ -247,11 +274,20 @@ class Reader {
   }
 
   #read<T>(name: string, fallback: T | undefined, empty: T, fits: (value: unknown) => boolean, what: string): T {
+    const { json, problems, ignored } = this.#source;
+    const alike = name in this.#item ? undefined : Object.keys(this.#item).find((key) => isMisspelling(key, name));
+    if (alike !== undefined) ignored.push(`the key ${alike}, which should be ${name}`);
     const value = this.#item[name] ?? fallback;
     if (value !== undefined && fits(value)) return value as T;
-    this.#problems.push(`${this.#place}.${name} is ${value === undefined ? "missing" : `not ${what}`}`);
+    problems.push(
+      `${json.at(this.#item, name)}${this.#place}.${name} is ${value === undefined ? "missing" : `not ${what}`}`,
+    );
     return empty;
   }
+}
+
+function isMisspelling(key: string, name: string): boolean {
+  return nearest(key.toLowerCase(), [name]) !== undefined;
 }
 
 function isOperatorPolicy(item: unknown): item is JsonObject {

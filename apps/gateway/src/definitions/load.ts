@@ -1,6 +1,7 @@
 /** Imports the definitions of AMQP_DEFINITIONS at start, before any client can connect. */
 import type { Management, RunningBroker } from "@amqp/broker";
 import { BootError } from "../boot-error.ts";
+import { jsonContent } from "../config/encoding.ts";
 import { type NamedFile, readNamedFile } from "../config/named-file.ts";
 import type { Logger } from "../log.ts";
 import { BadDefinitions, type Definitions, parseDefinitions } from "./format.ts";
@@ -9,7 +10,7 @@ import { planImport, runImport, vhostsIn } from "./import.ts";
 /** @throws BootError */
 export async function readDefinitionsFile(file: NamedFile): Promise<Definitions> {
   try {
-    return parseDefinitions(await readNamedFile(file), "/");
+    return parseDefinitions(await readNamedFile(file, jsonContent), "/");
   } catch (error) {
     throw error instanceof BadDefinitions ? refused(file, error.problems) : error;
   }

@@ -1,15 +1,17 @@
 /** Fields of a request's JSON body. Tools send numbers and booleans as strings too, as `rabbitmqadmin` does. */
 import type { JsonObject } from "@amqp/broker";
+import { decodeText, jsonContent } from "../config/encoding.ts";
 import { badRequest } from "./answer.ts";
 
 export type Body = Readonly<Record<string, unknown>>;
 
-/** An empty body is an empty object. */
-export function parseBody(text: string): Body {
+/** An empty body is an empty object. `isFile`: the body is a user's file, which may have comments or be UTF-16. */
+export function parseBody(bytes: Buffer, isFile: boolean): Body {
+  const text = bytes.toString("utf8");
   if (text.trim() === "") return {};
   let body: unknown;
   try {
-    body = JSON.parse(text);
+    body = isFile ? jsonContent(decodeText(bytes, jsonContent)) : JSON.parse(text);
   } catch (error) {
     throw badRequest(`the body is no JSON: ${error instanceof Error ? error.message : error}`);
   }

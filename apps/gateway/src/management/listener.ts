@@ -10,7 +10,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { limitIn, NotStored, type RunningBroker } from "@amqp/broker";
 import type { AuthConfig, ManagementConfig } from "../config/config.ts";
 import { isLoopback } from "../config/values.ts";
-import { readBody } from "../http/body.ts";
+import { readBytes } from "../http/body.ts";
 import { HttpPort } from "../http/port.ts";
 import { targetOf } from "../http/target.ts";
 import { refuseListen } from "../listen-error.ts";
@@ -132,7 +132,8 @@ export class ManagementListener {
     const peer = `${socket.remoteAddress}:${socket.remotePort}`;
     const answering = this.#sessions.run(headers.authorization, peer, async (session) => {
       const { handler, names } = findRoute(method, path);
-      const body = method === "GET" || method === "HEAD" ? {} : parseBody(await bodyOf(request));
+      const body =
+        method === "GET" || method === "HEAD" ? {} : parseBody(await bodyOf(request), path.startsWith("definitions"));
       return await handler({ session, names, query, body }, this.#api);
     });
     return await this.#unlessAway(answering);
@@ -165,8 +166,8 @@ export class ManagementListener {
   }
 }
 
-async function bodyOf(request: IncomingMessage): Promise<string> {
-  const body = await readBody(request, BODY_MAX, LIMITS.requestTimeout);
+async function bodyOf(request: IncomingMessage): Promise<Buffer> {
+  const body = await readBytes(request, BODY_MAX, LIMITS.requestTimeout);
   if (body === undefined) throw new Failure(413, "payload_too_large", `a body has at most ${BODY_MAX} octets`);
   return body;
 }

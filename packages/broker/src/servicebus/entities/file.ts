@@ -1,6 +1,7 @@
 // The file that says which entities there are: the Config.json of Microsoft's emulator, read as it is.
-// Like the emulator, it allows comments, trailing commas and unknown keys. Each unknown key yields a warning; an invalid value is an error.
+// Keys may have any case, and null means absent. Each unknown key yields a warning; an invalid value is an error.
 import { SelectorError } from "@amqp/selector";
+import { type JsonFile, parseJsonFile } from "../../util/json-file.ts";
 import { pathOf, splitSubscription, subscriptionPath } from "./addresses.ts";
 import {
   checkLimits,
@@ -30,33 +31,36 @@ export class EntityFileError extends Error {
 
 type Fields = Readonly<Record<string, unknown>>;
 
+interface Source {
+  readonly json: JsonFile;
+  readonly warnings: string[];
+}
+
 /** Reads the file. @throws EntityFileError */
 export function parseEntityFile(text: string): EntityFile {
   try {
     return read(text);
   } catch (error) {
-    if (error instanceof DescriptionError) throw new EntityFileError(error.message);
+    if (error instanceof DescriptionError || error instanceof SyntaxError) throw new EntityFileError(error.message);
     throw error;
   }
 }
 
 function read(text: string): EntityFile {
-  const warnings: string[] = [];
-  const { UserConfig: user } = fieldsOf(parseJson(text), "the file", ["UserConfig"], warnings);
-  const { Namespaces: namespaces } = fieldsOf(user, "UserConfig", ["Namespaces", "Logging"], warnings);
+  const json = parseJsonFile(text);
+  const warnings = [...json.duplicates];
+  const source = { json, warnings };
+  const { UserConfig: user } = fieldsOf(json.value, "the file", ["UserConfig"], source);
+  const { Namespaces: namespaces } = fieldsOf(user, "UserConfig", ["Namespaces", "Logging"], source);
   const [namespace, ...others] = listOf(namespaces, "Namespaces");
   if (namespace === undefined || others.length > 0) {
     throw new EntityFileError("Namespaces has to hold one namespace: start a gateway for each");
   }
   const known = ["Name", "Queues", "Topics"];
-  const {
-    Name: name,
-    Queues: queues = [],
-    Topics: topics = [],
-  } = fieldsOf(namespace, "the namespace", known, warnings);
+  const { Name: name, Queues: queues = [], Topics: topics = [] } = fieldsOf(namespace, "the namespace", known, source);
   const entities = [
-    ...listOf(queues, "Queues").map((each) => toQueue(each, warnings)),
-    ...listOf(topics, "Topics").flatMap((each) => toTopic(each, warnings)),
+    ...listOf(queues, "Queues").map((each) => locating(each, source, () => toQueue(each, source))),
+    ...listOf(topics, "Topics").flatMap((each) => locating(each, source, () => toTopic(each, source))),
   ];
   const byPath = new Map<string, EntityDescription>();
   const byTopic = new Map<string, EntityDescription[]>();
@@ -75,28 +79,30 @@ function read(text: string): EntityFile {
   return { entities, warnings, ...(typeof name === "string" && { name }) };
 }
 
-function toQueue(value: unknown, warnings: string[]): EntityDescription {
-  const { Name: name, Properties: given = {} } = fieldsOf(value, "a queue", ["Name", "Properties"], warnings);
+function toQueue(value: unknown, source: Source): EntityDescription {
+  const { Name: name, Properties: given = {} } = fieldsOf(value, "a queue", ["Name", "Properties"], source);
   const path = checkName(name);
-  return checked({ kind: "queue", path, properties: toProperties(given, path, QUEUE_PROPERTIES, warnings), rules: [] });
+  return checked({ kind: "queue", path, properties: toProperties(given, path, QUEUE_PROPERTIES, source), rules: [] });
 }
 
-function toTopic(value: unknown, warnings: string[]): readonly EntityDescription[] {
+function toTopic(value: unknown, source: Source): readonly EntityDescription[] {
   const known = ["Name", "Properties", "Subscriptions"];
-  const { Name, Properties: given = {}, Subscriptions = [] } = fieldsOf(value, "a topic", known, warnings);
+  const { Name, Properties: given = {}, Subscriptions = [] } = fieldsOf(value, "a topic", known, source);
   const path = checkName(Name);
-  const properties = toProperties(given, path, TOPIC_PROPERTIES, warnings);
+  const properties = toProperties(given, path, TOPIC_PROPERTIES, source);
   const subscriptions = listOf(Subscriptions, `Subscriptions of ${path}`).map((each) =>
-    toSubscription(each, path, warnings),
+    locating(each, source, () => toSubscription(each, path, source)),
   );
   return [checked({ kind: "topic", path, properties, rules: [] }), ...subscriptions];
 }
 
-function toSubscription(value: unknown, topic: string, warnings: string[]): EntityDescription {
+function toSubscription(value: unknown, topic: string, source: Source): EntityDescription {
   const known = ["Name", "Properties", "Rules"];
-  const { Name, Properties: given = {}, Rules = [] } = fieldsOf(value, `a subscription of ${topic}`, known, warnings);
+  const { Name, Properties: given = {}, Rules = [] } = fieldsOf(value, `a subscription of ${topic}`, known, source);
   const path = subscriptionPath(topic, checkSubscriptionName(Name));
-  const rules = listOf(Rules, `Rules of ${path}`).map((each) => toRule(each, path, warnings));
+  const rules = listOf(Rules, `Rules of ${path}`).map((each) =>
+    locating(each, source, () => toRule(each, path, source)),
+  );
   const names = new Set<string>();
   for (const { name } of rules) {
     if (names.has(name.toLowerCase())) throw new EntityFileError(`${path} has two rules ${name}`);
@@ -105,7 +111,7 @@ function toSubscription(value: unknown, topic: string, warnings: string[]): Enti
   return checked({
     kind: "subscription",
     path,
-    properties: toProperties(given, path, SUBSCRIPTION_PROPERTIES, warnings),
+    properties: toProperties(given, path, SUBSCRIPTION_PROPERTIES, source),
     rules: rules.length > 0 ? rules : [{ ...DEFAULT_RULE, createdAt: Date.now() }],
   });
 }
@@ -117,8 +123,8 @@ function checked(description: EntityDescription): EntityDescription {
 }
 
 /** An empty text stands for none, as in the emulator's sample. */
-function toProperties(value: unknown, entity: string, known: readonly string[], warnings: string[]): Properties {
-  const given = Object.entries(fieldsOf(value, entity, known, warnings)).filter(([, each]) => each !== "");
+function toProperties(value: unknown, entity: string, known: readonly string[], source: Source): Properties {
+  const given = Object.entries(fieldsOf(value, entity, known, source)).filter(([, each]) => each !== "");
   for (const [name, each] of given) {
     if (["string", "number", "boolean"].includes(typeof each)) continue;
     throw new EntityFileError(`${entity}: ${name} is a text, a number or a truth value`);
@@ -126,12 +132,12 @@ function toProperties(value: unknown, entity: string, known: readonly string[], 
   return Object.fromEntries(given.map(([name, each]) => [name, String(each)]));
 }
 
-function toRule(value: unknown, subscription: string, warnings: string[]): RuleDescription {
+function toRule(value: unknown, subscription: string, source: Source): RuleDescription {
   const { Name: name, Properties: properties } = fieldsOf(
     value,
     `a rule of ${subscription}`,
     ["Name", "Properties"],
-    warnings,
+    source,
   );
   if (typeof name !== "string" || name === "") throw new EntityFileError(`a rule of ${subscription} has no name`);
   const place = `the rule ${name} of ${subscription}`;
@@ -141,13 +147,11 @@ function toRule(value: unknown, subscription: string, warnings: string[]): RuleD
     SqlFilter,
     CorrelationFilter: correlation,
     Action,
-  } = fieldsOf(properties, place, known, warnings);
+  } = fieldsOf(properties, place, known, source);
   if (type !== "Sql" && type !== "Correlation") throw new EntityFileError(`${place}: FilterType is Sql or Correlation`);
   const filter =
-    type === "Sql"
-      ? expression(SqlFilter, `${place}: SqlFilter`, warnings)
-      : toCorrelation(correlation, place, warnings);
-  const action = Action === undefined ? undefined : expression(Action, `${place}: Action`, warnings);
+    type === "Sql" ? expression(SqlFilter, `${place}: SqlFilter`, source) : toCorrelation(correlation, place, source);
+  const action = Action === undefined ? undefined : expression(Action, `${place}: Action`, source);
   const rule = { name, filter, ...(action !== undefined && { action }), createdAt: Date.now() };
   try {
     checkRule(rule);
@@ -158,8 +162,8 @@ function toRule(value: unknown, subscription: string, warnings: string[]): RuleD
   return rule;
 }
 
-function expression(value: unknown, place: string, warnings: string[]): string {
-  const { SqlExpression: text } = fieldsOf(value, place, ["SqlExpression"], warnings);
+function expression(value: unknown, place: string, source: Source): string {
+  const { SqlExpression: text } = fieldsOf(value, place, ["SqlExpression"], source);
   if (typeof text === "string") return text;
   throw new EntityFileError(`${place} has no SqlExpression`);
 }
@@ -176,9 +180,9 @@ const CORRELATION = {
   To: "to",
 } as const satisfies Record<string, keyof CorrelationFilter>;
 
-function toCorrelation(value: unknown, rule: string, warnings: string[]): CorrelationFilter {
+function toCorrelation(value: unknown, rule: string, source: Source): CorrelationFilter {
   const place = `${rule}: CorrelationFilter`;
-  const given = fieldsOf(value, place, [...Object.keys(CORRELATION), "Properties"], warnings);
+  const given = fieldsOf(value, place, [...Object.keys(CORRELATION), "Properties"], source);
   const { Properties: properties = {} } = given;
   const parts = Object.entries(CORRELATION).flatMap(([name, part]) => {
     const text = given[name];
@@ -221,15 +225,21 @@ const TOPIC_PROPERTIES = [
 ];
 const SUBSCRIPTION_PROPERTIES = QUEUE_PROPERTIES.filter((name) => !/Duplicate|MaxSize/.test(name));
 
-function fieldsOf(value: unknown, place: string, known: readonly string[], warnings: string[]): Fields {
+function fieldsOf(value: unknown, place: string, known: readonly string[], source: Source): Fields {
   if (typeof value !== "object" || value === null || Array.isArray(value)) {
     throw new EntityFileError(`${place} is missing, or no object`);
   }
   const named = "Name" in value && typeof value.Name === "string" ? `${place} (${value.Name})` : place;
-  for (const key of Object.keys(value)) {
-    if (!known.includes(key)) warnings.push(`${named}: ${key} is ignored; the known keys here are ${known.join(", ")}`);
+  const fields: Record<string, unknown> = {};
+  for (const [key, each] of Object.entries(value)) {
+    if (each === null || key === "$schema") continue;
+    const name = known.find((candidate) => candidate.toLowerCase() === key.toLowerCase());
+    const ignored = `${source.json.at(value, key)}${named}: ${key} is ignored`;
+    if (name === undefined) source.warnings.push(`${ignored}; the known keys here are ${known.join(", ")}`);
+    else if (name !== key && (name in value || name in fields)) source.warnings.push(`${ignored}; ${name} is set too`);
+    else fields[name] = each;
   }
-  return Object.fromEntries(Object.entries(value).filter(([key]) => known.includes(key)));
+  return fields;
 }
 
 function listOf(value: unknown, name: string): readonly unknown[] {
@@ -237,21 +247,16 @@ function listOf(value: unknown, name: string): readonly unknown[] {
   throw new EntityFileError(`${name} is missing, or no list`);
 }
 
-/** Strings, which may hold what looks like a comment, and comments. */
-const STRINGS_AND_COMMENTS = /"(?:\\.|[^"\\])*"|\/\/[^\r\n]*|\/\*[\s\S]*?\*\//g;
-
-const STRINGS_AND_TRAILING_COMMAS = /"(?:\\.|[^"\\])*"|,(?=\s*[\]}])/g;
-
-function parseJson(text: string): unknown {
-  const keepStrings = (match: string): string => (match[0] === '"' ? match : " ");
+/** Adds the line to an error in `item`: that of the property which the error names, or else the item's own. */
+function locating<T>(item: unknown, { json }: Source, read: () => T): T {
   try {
-    return JSON.parse(
-      text
-        .replace(/^\uFEFF/, "")
-        .replace(STRINGS_AND_COMMENTS, keepStrings)
-        .replace(STRINGS_AND_TRAILING_COMMAS, keepStrings),
-    );
+    return read();
   } catch (error) {
-    throw new EntityFileError(`it is no JSON: ${error instanceof Error ? error.message : String(error)}`);
+    const isInvalid = error instanceof DescriptionError || error instanceof EntityFileError;
+    if (!isInvalid || /^line \d+: /.test(error.message)) throw error;
+    const [, properties] = Object.entries(item ?? {}).find(([key]) => key.toLowerCase() === "properties") ?? [];
+    const message = error.message.toLowerCase();
+    const key = Object.keys(properties ?? {}).find((name) => message.includes(`: ${name.toLowerCase()} `));
+    throw new EntityFileError(json.at(key === undefined ? item : properties, key) + error.message);
   }
 }

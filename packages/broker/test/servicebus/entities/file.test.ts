@@ -78,7 +78,7 @@ describe("the file of entities", () => {
   });
 
   it.each([
-    ["{", "no JSON"],
+    ["{", "invalid JSON at line 1, column 2: close brace expected"],
     ["{}", "UserConfig is missing"],
     [fileOf({ Name: "q", Properties: { LockDuration: "1 minute" } }), 'q: LockDuration is "1 minute"'],
     [fileOf({ Name: "q", Properties: { LockDuration: "PT6M" } }), "at most PT5M"],
