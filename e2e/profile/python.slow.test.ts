@@ -2,6 +2,7 @@
 import { fileURLToPath } from "node:url";
 import { expect, it } from "vitest";
 import { missing, runScript } from "../clients/script.ts";
+import { temporaryFolder } from "../harness/owned.ts";
 import { ownTarget } from "../harness/target.ts";
 
 ownTarget({ AMQP_PROFILE: "rabbitmq" });
@@ -15,7 +16,8 @@ it.for([
   const reason = missing(name, [python, "-c", `import ${name}`]);
   skip(reason !== undefined, reason);
   const script = new URL(`python/${name}_checks.py`, import.meta.url).href;
-  const { checks, code, stderr } = await runScript(python, script, { PYTHONPATH: beside("../clients/python") });
-  expect(checks, stderr).toMatchObject([{ ok: true }]);
+  const env = { PYTHONPATH: beside("../clients/python"), RESULTS_FOLDER: temporaryFolder("results") };
+  const { checks, code, stderr } = await runScript(python, script, env);
+  expect(checks, stderr).toEqual([{ check: expect.any(String), ok: true }]);
   expect(code, stderr).toBe(0);
 });

@@ -7,7 +7,9 @@ import time
 from celery import Celery
 from checks import URL, check, run
 
-app = Celery("shop", broker=URL, backend="rpc://")
+# Not rpc://: in Celery 5.6 it takes each idle second for a lost connection and reconnects, which deletes its auto-delete reply queue.
+# A result that arrives at that moment is lost, on RabbitMQ too.
+app = Celery("shop", broker=URL, backend=f"file://{os.environ['RESULTS_FOLDER']}")
 app.conf.task_default_queue_type = "quorum"
 app.conf.task_default_exchange_type = "topic"
 app.conf.broker_transport_options = {"confirm_publish": True}
