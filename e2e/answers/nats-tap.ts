@@ -5,6 +5,7 @@ import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 export class NatsTap {
   url: string = "";
   #holding: RegExp | undefined;
+  #holdingText: string = "";
   #redirect: readonly [RegExp, string] | undefined;
   #isCut: boolean = false;
   readonly #held: (() => void)[] = [];
@@ -22,8 +23,9 @@ export class NatsTap {
     return this.#held.length;
   }
 
-  /** Delays publishes on matching subjects until {@link release}; others pass them. */
-  hold(subjects: RegExp): void {
+  /** Delays publishes on matching subjects that contain `text` until {@link release}; others pass them. */
+  hold(subjects: RegExp, text: string = ""): void {
+    this.#holdingText = text;
     this.#holding = subjects;
   }
 
@@ -86,7 +88,8 @@ export class NatsTap {
 
   #publish(far: Socket, subject: string, command: string): void {
     const sent = this.#redirect?.[0].test(subject) ? command.replace(subject, this.#redirect[1]) : command;
-    if (this.#holding?.test(subject)) this.#held.push(() => far.write(sent, "latin1"));
+    if (this.#holding?.test(subject) && command.includes(this.#holdingText))
+      this.#held.push(() => far.write(sent, "latin1"));
     else far.write(sent, "latin1");
   }
 }

@@ -24,6 +24,18 @@ function withoutOverwritten(writes: readonly Write[]): readonly Write[] {
   return writes.filter((write) => write.session === undefined || last.get(write.subject) === write);
 }
 
+/** Omits the messages that are already settled. Fails only after all writes have ended, so that a rollback sees their records. */
+async function prepareAll(
+  settlements: Parameters<Commit<Write, HeldMessage>>[1],
+): Promise<readonly (readonly [HeldMessage, Step])[]> {
+  const preparing = settlements.map(async ({ delivery, state }) => {
+    const step = await delivery.queue.settlement.prepare(delivery, state);
+    return step === undefined ? [] : [[delivery, step] as const];
+  });
+  await Promise.allSettled(preparing);
+  return (await Promise.all(preparing)).flat();
+}
+
 export function committer(store: Store, log: Log): Commit<Write, HeldMessage> {
   return async (writes, settlements) => {
     const messages = withoutOverwritten(writes);
@@ -40,12 +52,9 @@ export function committer(store: Store, log: Log): Commit<Write, HeldMessage> {
       }
       suspended.push(delivery);
     }
-    const steps: (readonly [HeldMessage, Step])[] = [];
+    let steps: readonly (readonly [HeldMessage, Step])[];
     try {
-      for (const { delivery, state } of settlements) {
-        const step = await delivery.queue.settlement.prepare(delivery, state);
-        if (step !== undefined) steps.push([delivery, step]);
-      }
+      steps = await prepareAll(settlements);
       const isWhole = steps.length === suspended.length && suspended.every(({ run, queue }) => run === queue.run);
       const all = [...messages, ...steps.flatMap(([, step]) => step.messages)];
       const before = Math.min(

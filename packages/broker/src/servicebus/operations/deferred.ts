@@ -59,10 +59,12 @@ async function receive({ queue, store, holderOf }: Entity, sequence: number): Pr
   const missing = notFound(
     `no message with the sequence number ${sequence} is deferred here, or another client has it`,
   );
-  const record = await queue.records.read(sequence);
+  const isDeferred = (await queue.records.read(sequence))?.state === "deferred";
   const since = performance.now();
-  if (record?.state !== "deferred" || !(await queue.leases.take(sequence))) return missing;
-  const stored = await store.get({ seq: sequence });
+  if (!isDeferred || !(await queue.leases.take(sequence))) return missing;
+  // The previous holder may have settled the message before its lease ended.
+  const record = await queue.records.readAndFence(sequence);
+  const stored = record?.state === "deferred" ? await store.get({ seq: sequence }) : undefined;
   const holder = stored === undefined ? undefined : holderOf(stored);
   if (stored === undefined || holder === undefined) {
     await queue.leases.end(sequence);
@@ -81,7 +83,7 @@ async function receive({ queue, store, holderOf }: Entity, sequence: number): Pr
     lockedUntil: held.until,
     lockToken: held.token,
     timeToLive: queue.options.timeToLive,
-    changed: record.changed,
+    changed: record?.changed,
   });
   return { held, token, octets: Buffer.concat(octets) };
 }

@@ -250,6 +250,7 @@ export class Queue implements Target {
   close(): void {
     for (const { ackSubject } of this.#locks.close())
       if (ackSubject !== undefined) this.#store.consumers.nak(ackSubject);
+    this.#holders.clear();
   }
 
   /** Drops all locks after a server restart, because JetStream redelivers the held messages. */
@@ -273,25 +274,20 @@ export class Queue implements Target {
     this.#removals.delivered(message);
     const now = performance.now();
     const since = this.isSession ? now : Math.min(now, this.#store.sentAfter + MAX_TRANSIT_MS);
-    // The process was paused, so another gateway may hold the message by now, or soon will.
-    if (now - since > this.options.lockDuration / 2) return undefined;
-    if (this.#isHeld(message)) return undefined;
+    if (this.#isStale(since) || this.settlement.isHeld(message)) return undefined;
     if (message.attempts === 1 && !this.records.has(message.sequence)) return this.#lock(message, undefined, since);
     return this.#takeRecorded(message, since);
   }
 
-  /** Detects the redelivery of a message that is still locked here, as happens after a server crash. */
-  #isHeld({ sequence, ackSubject }: PulledMessage): boolean {
-    const holder = this.#holders.get(sequence);
-    if (holder === undefined || this.#locks.find(holder.token) !== holder) return false;
-    // The consumer tracks only the latest delivery.
-    holder.ackSubject = ackSubject;
-    return true;
+  /** After a pause of the process or of NATS, another gateway may hold the message by now, or soon will. */
+  #isStale(since: number): boolean {
+    return !this.isSession && performance.now() - since > this.options.lockDuration / 2;
   }
 
   async #takeRecorded(message: PulledMessage, since: number): Promise<Taken | undefined> {
     const { sequence, ackSubject } = message;
-    const record = await this.records.read(sequence);
+    const { run } = this;
+    const record = await this.records.readAndFence(sequence);
     if (record?.state === "moved") {
       await this.settlement.remove(sequence);
       return undefined;
@@ -300,7 +296,9 @@ export class Queue implements Target {
       this.#store.consumers.terminate(ackSubject);
       return undefined;
     }
-    if (this.#isHeld(message)) return undefined; // delivered again during the read
+    // The previous holder may have deleted the message, and then its record, since JetStream sent this delivery.
+    if ((await this.#store.get({ seq: sequence })) === undefined) return undefined;
+    if (run !== this.run || this.#isStale(since) || this.settlement.isHeld(message)) return undefined;
     return this.#lock(message, record, since);
   }
 

@@ -1,8 +1,13 @@
 // The mutable state of a message, whose stored bytes cannot change: whether it is deferred or moved, and which application
 // properties a client has changed. A record is written before the consumer is notified and deleted after the message, so the
 // next delivery finds it after any failure in between.
+//
+// A batch that settles a message can reach JetStream after its lock has ended, as when a partition heals. So the holder first
+// stores an intent, and the batch expects exactly that record. The next holder overwrites an intent before it delivers the message.
+import { setTimeout as sleep } from "node:timers/promises";
 import { decodeValue, type Entries, encodeValue, typed } from "@amqp/codec10";
-import type { NewMessage } from "../nats/batches.ts";
+import { isUnanswered } from "../../core/jetstream.ts";
+import type { NewMessage, Terms } from "../nats/batches.ts";
 import type { Store } from "../nats/store.ts";
 
 export interface MessageRecord {
@@ -11,11 +16,14 @@ export interface MessageRecord {
   readonly changed: Entries;
   /** The number of deliveries that a client did not process. */
   readonly deliveries?: number;
+  /** A batch that expects this record may be in transit. */
+  readonly isIntent?: boolean;
   /** The record's own stream sequence, for conditional updates. */
   readonly version?: number;
 }
 
 const STATES = ["active", "deferred", "moved"] as const;
+const FENCE_RETRY_DELAY_MS = 20;
 
 export class Records {
   readonly #store: Store;
@@ -66,14 +74,54 @@ export class Records {
     return this.has(sequence) ? await this.read(sequence) : undefined;
   }
 
+  /** Reads the record for a new holder. Afterwards no batch of an earlier holder can be stored. */
+  async readAndFence(sequence: number): Promise<MessageRecord | undefined> {
+    for (;;) {
+      const record = await this.read(sequence);
+      if (record?.isIntent !== true) return record;
+      try {
+        const fenced = await this.#write(sequence, { ...record, isIntent: false }, record, { mayWait: true });
+        if (fenced !== undefined) return fenced;
+      } catch (error) {
+        if (!isUnanswered(error)) throw error;
+      }
+      await sleep(FENCE_RETRY_DELAY_MS);
+    }
+  }
+
+  /** Resolves to the record that the holder's batch must expect; undefined if `before` is no longer current. */
+  writeIntent(
+    sequence: number,
+    deliveries: number,
+    before: MessageRecord | undefined,
+    terms: Terms,
+  ): Promise<MessageRecord | undefined> {
+    return this.#write(
+      sequence,
+      { state: "active", changed: [], deliveries, ...before, isIntent: true },
+      before,
+      terms,
+    );
+  }
+
+  async #write(
+    sequence: number,
+    record: MessageRecord,
+    before: MessageRecord | undefined,
+    terms: Terms,
+  ): Promise<MessageRecord | undefined> {
+    const version = await this.#store.append([this.toMessage(sequence, record, before)], terms);
+    return version === undefined ? undefined : { ...record, version };
+  }
+
   /** Encodes a record for a batch, which is stored only if `before` is still the current record. */
   toMessage(
     sequence: number,
-    { state, changed, deliveries = 0 }: MessageRecord,
+    { state, changed, deliveries = 0, isIntent = false }: MessageRecord,
     before: MessageRecord | undefined,
   ): NewMessage {
     this.#known.add(sequence);
-    const payload = encodeValue([STATES.indexOf(state), typed("map", changed), deliveries]);
+    const payload = encodeValue([STATES.indexOf(state), typed("map", changed), deliveries, isIntent]);
     const headers = { "Nats-Expected-Last-Subject-Sequence": String(before?.version ?? 0) };
     return { subject: `${this.#subject}.${sequence}`, headers, payload };
   }
@@ -92,11 +140,12 @@ export class Records {
 
 function decode(payload: Uint8Array): MessageRecord {
   const value = decodeValue(payload);
-  const [state, changed, deliveries] = Array.isArray(value) ? value : [];
+  const [state, changed, deliveries, isIntent] = Array.isArray(value) ? value : [];
   const isMap = typeof changed === "object" && changed !== null && "type" in changed && changed.type === "map";
   return {
     state: STATES[Number(state)] ?? "active",
     changed: isMap ? (changed.value as Entries) : [],
     deliveries: Number(deliveries ?? 0),
+    isIntent: isIntent === true,
   };
 }

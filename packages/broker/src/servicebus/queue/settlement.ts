@@ -86,8 +86,21 @@ export class Settlement implements Settler {
     if (this.#locks.take(held)) this.#queue.runInBackground(this.fail(held));
   }
 
-  /** Returns a pulled message to JetStream without changing its delivery count. */
-  requeue({ sequence, ackSubject }: Pick<PulledMessage, "sequence" | "ackSubject">): void {
+  /** Detects the redelivery of a message that is still locked or being settled here, as happens after a server crash. */
+  isHeld({ sequence, ackSubject }: PulledMessage): boolean {
+    const holder = this.#holders.get(sequence);
+    if (holder === undefined || (this.#locks.find(holder.token) !== holder && !this.#isExclusive(holder))) return false;
+    // The consumer tracks only the latest delivery.
+    holder.ackSubject = ackSubject;
+    return true;
+  }
+
+  /** Returns a pulled message to JetStream without changing its delivery count, unless a client holds it. */
+  requeue(message: PulledMessage): void {
+    if (!this.isHeld(message)) this.#requeue(message.sequence, message.ackSubject);
+  }
+
+  #requeue(sequence: number, ackSubject: string): void {
     this.#holders.delete(sequence);
     this.#removals.requeue(() => this.#store.consumers.nak(ackSubject));
   }
@@ -98,14 +111,18 @@ export class Settlement implements Settler {
     return until + (ackSubject === undefined ? LEASE_MARGIN_MS : ACK_WAIT_MARGIN_MS) / 2;
   }
 
+  #isExclusive(held: HeldMessage): boolean {
+    return held.run === this.#queue.run && Date.now() < this.exclusiveUntil(held);
+  }
+
   /** Takes the lock out of the table, so that nothing else ends it during a settlement or commit. False if it was lost. */
   suspend(held: HeldMessage): boolean {
     return Date.now() < this.#queue.lockedUntil && this.#locks.take(held);
   }
 
-  /** Restores a suspended lock after a failed commit. */
+  /** Restores a suspended lock after a failed commit, unless another client may have the message by now. */
   resume(held: HeldMessage): void {
-    if (held.run !== this.#queue.run) return;
+    if (!this.#isExclusive(held)) return;
     this.#locks.add(held);
     this.#queue.runInBackground(this.renew(held));
   }
@@ -117,13 +134,31 @@ export class Settlement implements Settler {
 
   /**
    * Plans the settlement of a message whose lock is suspended: `accepted` deletes it, `rejected` dead-letters it, and
-   * `modified` abandons it or, with undeliverable-here, defers it. Undefined if the message was already settled by a commit
-   * whose confirmation was lost.
+   * `modified` abandons it or, with undeliverable-here, defers it. Undefined if the message was already settled, by another
+   * client or by a commit whose confirmation was lost.
    */
   async prepare(held: HeldMessage, outcome: Outcome): Promise<Step | undefined> {
+    const before = await this.#queue.records.readIfKnown(held.sequence);
+    return before?.state === "moved" ? undefined : await this.#planWithIntent(held, outcome, before);
+  }
+
+  async #planWithIntent(
+    held: HeldMessage,
+    outcome: Outcome,
+    before: MessageRecord | undefined,
+  ): Promise<Step | undefined> {
+    const intent = await this.#writeIntent(held, before);
+    return intent && (await this.#plan(held, outcome, intent));
+  }
+
+  async #writeIntent(held: HeldMessage, before: MessageRecord | undefined): Promise<MessageRecord | undefined> {
+    if (held.run !== this.#queue.run) return undefined;
+    const terms = { before: this.exclusiveUntil(held) };
+    return await this.#queue.records.writeIntent(held.sequence, held.deliveryCount, before, terms);
+  }
+
+  async #plan(held: HeldMessage, outcome: Outcome, before: MessageRecord | undefined): Promise<Step> {
     const { sequence, deliveryCount } = held;
-    const before = await this.#queue.records.readIfKnown(sequence);
-    if (before?.state === "moved") return undefined;
     const finish = (): Promise<void> => this.remove(sequence, held);
     switch (outcome.type) {
       case "accepted":
@@ -167,11 +202,19 @@ export class Settlement implements Settler {
   }
 
   async #applyOutcome(held: HeldMessage, outcome: Outcome): Promise<boolean> {
-    const step = await this.prepare(held, outcome);
-    if (held.run !== this.#queue.run) return false;
-    if (step !== undefined) return await this.#apply(held, step);
-    await this.remove(held.sequence, held);
-    return false;
+    const before = await this.#queue.records.readIfKnown(held.sequence);
+    if (before?.state === "moved") {
+      await this.remove(held.sequence, held);
+      return false;
+    }
+    // A record without a copy duplicates nothing if it is stored late.
+    const isCopied = outcome.type === "rejected" || (outcome.type === "modified" && this.#isLastDelivery(held));
+    const step = await (isCopied ? this.#planWithIntent(held, outcome, before) : this.#plan(held, outcome, before));
+    return step !== undefined && held.run === this.#queue.run && (await this.#apply(held, step));
+  }
+
+  #isLastDelivery({ deliveryCount }: HeldMessage): boolean {
+    return this.#queue.deadLetters !== undefined && deliveryCount + 1 >= this.#queue.options.maxDeliveryCount;
   }
 
   /** Counts a failed delivery for which the client sent no outcome. */
@@ -189,7 +232,7 @@ export class Settlement implements Settler {
     const { ackSubject, sequence } = held;
     // As in Azure, abandoning a dead letter does not count.
     const deliveries = held.deliveryCount + (isDeferred || this.#queue.deadLetters !== undefined ? 1 : 0);
-    if (!isDeferred && this.#queue.deadLetters !== undefined && deliveries >= this.#queue.options.maxDeliveryCount) {
+    if (!isDeferred && this.#isLastDelivery(held)) {
       const messages = await this.#toDeadLetters(
         sequence,
         deliveries,
@@ -202,21 +245,20 @@ export class Settlement implements Settler {
     const staysDeferred = isDeferred || ackSubject === undefined;
     const state = staysDeferred ? "deferred" : "active";
     const record = { state, changed: mergeProperties(before?.changed ?? [], changed), deliveries } as const;
-    // Once JetStream may have redelivered the message, a NAK would take it from its new holder.
-    const isMine = (): boolean => held.run === this.#queue.run && Date.now() < this.exclusiveUntil(held);
     return {
       messages: [this.#queue.records.toMessage(sequence, record, before)],
       finish: async () => {
         if (staysDeferred) await this.#defer(held);
-        else if (isMine()) this.requeue({ sequence, ackSubject });
+        else this.#release(held);
       },
     };
   }
 
   #release(held: HeldMessage): void {
     const { ackSubject, sequence } = held;
-    if (ackSubject !== undefined) this.requeue({ ackSubject, sequence });
-    else this.#queue.runInBackground(this.#queue.leases.end(sequence));
+    if (ackSubject === undefined) this.#queue.runInBackground(this.#queue.leases.end(sequence));
+    // Once JetStream may have redelivered the message, a NAK would take it from its new holder.
+    else if (this.#isExclusive(held)) this.#requeue(sequence, ackSubject);
   }
 
   async #defer({ sequence, ackSubject }: HeldMessage): Promise<void> {
@@ -244,7 +286,9 @@ export class Settlement implements Settler {
 
   async #deadLetter(held: HeldMessage, why: DeadLetterReason, record: MessageRecord | undefined): Promise<void> {
     const { sequence, deliveryCount } = held;
-    const messages = await this.#toDeadLetters(sequence, deliveryCount, why, record);
+    const intent = await this.#writeIntent(held, record);
+    if (intent === undefined) return;
+    const messages = await this.#toDeadLetters(sequence, deliveryCount, why, intent);
     await this.#apply(held, { messages, finish: () => this.remove(sequence, held) });
   }
 
