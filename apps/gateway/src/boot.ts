@@ -14,6 +14,7 @@ import { loadDefinitions } from "./definitions/load.ts";
 import { type LegacyConfig, upgradeConfig } from "./deprecated.ts";
 import { EmbeddedServer } from "./embedded/embedded.ts";
 import type { Logger } from "./log.ts";
+import { createIssuerSeed, embeddedLogin } from "./nats/embedded-logins.ts";
 import { checkLogins, connectNats, dialer, explain, type NatsAddress, type NatsConnections } from "./nats/nats.ts";
 import { findNatsServer } from "./nats-server/nats-server.ts";
 import type { Reporting } from "./ops/listener.ts";
@@ -144,7 +145,9 @@ type Told = Pick<BrokerOptions, "tracer" | "afterRollback"> & { readonly log: Lo
 async function overOne({ auth, nats, ...config }: ConfigOnNats, told: Told, connect: Connect): Promise<Open> {
   if (auth.kind === "nats") throw new Error("in mode nats the gateway has no login of its own");
   const { publishing, delivering } = await connect(nats);
-  const options = { ...brokerOptions({ ...config, auth, nats }), publishing, delivering, auth, ...told };
+  const { issuerSeed } = nats;
+  const callout = issuerSeed === undefined ? undefined : { issuerSeed, dial: dialer(nats, told.log) };
+  const options = { ...brokerOptions({ ...config, auth, nats }), publishing, delivering, auth, callout, ...told };
   if (config.serviceBus === undefined) return () => openBroker(options);
   const files = await readServiceBus(config.serviceBus);
   const own = await connect(nats);
@@ -185,6 +188,7 @@ async function startNats(config: Config, log: Logger, steps: Steps): Promise<Con
   await steps.take(() => probePorts(config));
   const found = await steps.take(() => findNatsServer({ tell: (line) => log.info(line) }));
   log.debug({ ...found }, `nats-server ${found.version} from ${found.from}`);
+  const issuerSeed = config.auth.kind === "users" ? createIssuerSeed() : undefined;
   const { url } = await steps.take(
     () =>
       EmbeddedServer.start({
@@ -192,6 +196,7 @@ async function startNats(config: Config, log: Logger, steps: Steps): Promise<Con
         port: nats.port,
         dataDir: nats.dataDir,
         sync: config.sync,
+        issuerSeed,
         profile: config.profile,
         log,
       }),
@@ -201,7 +206,8 @@ async function startNats(config: Config, log: Logger, steps: Steps): Promise<Con
     kind: "servers",
     servers: [url],
     tls: undefined,
-    login: { kind: "none" },
+    login: issuerSeed === undefined ? { kind: "none" } : embeddedLogin(nats.dataDir),
+    issuerSeed,
     domain: undefined,
     storeDir: nats.dataDir,
   };

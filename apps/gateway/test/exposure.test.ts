@@ -33,7 +33,7 @@ describe("who may connect", () => {
     expect(error([], { ...jwt, AMQP_JWT_ISSUER: " " })).toMatch(/^AMQP_JWT_ISSUER is missing/);
     expect(error([], { ...jwt, AMQP_JWT_AUDIENCE: "" })).toMatch(/^AMQP_JWT_AUDIENCE is missing/);
     expect(error([], { AMQP_JWT_ISSUER: "x" })).toMatch(/AMQP_AUTH=jwt/);
-    expect(error(["--auth", "open"])).toMatch(/none, jwt or nats/);
+    expect(error(["--auth", "open"])).toMatch(/none, users, keys, jwt or nats/);
   });
 
   it("whoever the bus lets in, by a file of its accounts; no login of ours beside it, and no bus without logins", () => {
@@ -51,8 +51,8 @@ describe("who may connect", () => {
     const login = error([], { ...jwt, AMQP_JWT_JWKS: "https://user:hidden@issuer.test/keys" });
     expect(login).toMatch(/login/);
     expect(login).not.toContain("hidden");
-    expect(error([], { ...jwt, AMQP_JWT_ALGORITHMS: "RS256,HS256" })).toMatch(/^AMQP_JWT_ALGORITHMS is not/);
-    expect(error([], { ...jwt, AMQP_JWT_ALGORITHMS: "none" })).toMatch(/^AMQP_JWT_ALGORITHMS is not/);
+    expect(error([], { ...jwt, AMQP_JWT_ALGORITHMS: "RS256,HS256" })).toMatch(/^AMQP_JWT_ALGORITHMS cannot be/);
+    expect(error([], { ...jwt, AMQP_JWT_ALGORITHMS: "none" })).toMatch(/^AMQP_JWT_ALGORITHMS cannot be/);
   });
 });
 

@@ -16,6 +16,17 @@ export {
   type LoginRefused,
 } from "./auth/authenticator.ts";
 export { ALGORITHMS as TOKEN_ALGORITHMS, type TokenRules } from "./auth/jwt.ts";
+export { matchesPassword } from "./auth/users/passwords.ts";
+export type { Users } from "./auth/users/store.ts";
+export {
+  describeUser,
+  InvalidUser,
+  permissionIn,
+  readUser,
+  type User,
+  type UserPermission,
+  withPermission,
+} from "./auth/users/user.ts";
 export type { BrokerStatistics, StreamStatus, VirtualHostStatus } from "./boot/monitor.ts";
 export {
   type AuthOptions,
@@ -28,6 +39,7 @@ export {
 } from "./boot/open.ts";
 export { type AccountsOptions, type NatsLogin, type NatsPair, openAccounts } from "./boot/open-accounts.ts";
 export type { BrokerManagement, ManagementUser } from "./boot/open-management.ts";
+export type { CalloutOptions } from "./boot/open-users.ts";
 export type { Credit, CreditWaiter } from "./core/credit.ts";
 export type { PublishOutcome, PublishSink } from "./core/jetstream.ts";
 export type { Delivery, MessageFormat, Outcome, Properties as EncodedProperties } from "./core/message.ts";

@@ -258,7 +258,11 @@ export const REFUSALS = {
     scope: "connection",
     text: "negotiated {argument} = {wanted} is lower than the minimum allowed value ({present})",
   },
-  "no-vhost": { code: 530, scope: "connection", text: "vhost {wanted} not found; use / or one that AMQP_VHOSTS names" },
+  "no-vhost": {
+    code: 530,
+    scope: "connection",
+    text: "vhost {wanted} not found; use / or one that AMQP_VHOSTS names, and that this user may access",
+  },
   "handshake-late": {
     code: 320,
     scope: "connection",

@@ -1,20 +1,26 @@
 /** `amqp-gateway definitions`: exports and imports the definitions file of RabbitMQ. */
 import { readFileSync, writeFileSync } from "node:fs";
-import type { Management, RunningBroker } from "@amqp/broker";
+import type { Management, RunningBroker, Users } from "@amqp/broker";
 import { BootError } from "../boot-error.ts";
 import { decodeText, jsonContent } from "../config/encoding.ts";
 import { exportDefinitions } from "../definitions/export.ts";
 import { BadDefinitions, type Definitions, parseDefinitions } from "../definitions/format.ts";
 import { type Plan, planImport, runImport } from "../definitions/import.ts";
 import type { Step } from "../definitions/step.ts";
+import { exportUsers } from "../users/definitions.ts";
 import { readVersion } from "../version.ts";
 import { print, styled, withProgress } from "./output.ts";
 
 /** To a file, or standard output. */
-export async function writeDefinitions(vhost: string, management: Management, file: string | undefined): Promise<void> {
+export async function writeDefinitions(
+  vhost: string,
+  management: Management,
+  file: string | undefined,
+  users?: Users,
+): Promise<void> {
   const exported = await exportDefinitions(vhost, management);
   const about = { product_name: "amqp-gateway", product_version: readVersion() };
-  const text = JSON.stringify({ ...about, users: [], permissions: [], ...exported }, undefined, 2);
+  const text = JSON.stringify({ ...about, ...(await exportUsers(users, [vhost])), ...exported }, undefined, 2);
   if (file === undefined) print(text);
   else writeFileSync(file, `${text}\n`);
 }
@@ -55,9 +61,10 @@ export async function importDefinitions(
           return management;
         },
         true,
+        broker.users,
       ),
     );
-    const all = [...plan.settings, ...plan.exchanges, ...plan.queues, ...plan.bindings];
+    const all = [...plan.settings, ...plan.exchanges, ...plan.queues, ...plan.bindings, ...plan.users];
     for (const step of all) if (step.state !== "present") print(toLine(step));
     for (const note of plan.notes) print(styled("dim", `note: ${note}`));
     if (plan.problems.length > 0) throw refused(plan.problems);

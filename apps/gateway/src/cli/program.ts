@@ -19,6 +19,7 @@ import { addPolicies } from "./policies.ts";
 import { serve } from "./serve.ts";
 import { writeEntities } from "./servicebus.ts";
 import { showTopology } from "./topology.ts";
+import { addUsers } from "./users.ts";
 import { addPlace, granted, manage, readPlace, visit } from "./visit.ts";
 
 const machine: Machine = { env: process.env, platform: process.platform, home: homedir() };
@@ -44,6 +45,7 @@ export function program(): Command {
   addTopology(line);
   addDefinitions(line);
   addPolicies(line, machine, examples);
+  addUsers(line, machine, examples);
   addQueue(line);
   addMessages(line);
   addServiceBus(line);
@@ -107,7 +109,7 @@ function addDefinitions(line: Command): void {
     .description("write exchanges, queues and bindings of a virtual host, to standard output without a file")
     .addHelpText("after", examples("amqp-gateway definitions export definitions.json"))
     .action((file: string | undefined, { vhost }: Vhost, command: Command) =>
-      on(command, (management) => writeDefinitions(vhost, management, file)),
+      manage(command, machine, (management, { users }) => writeDefinitions(vhost, management, file, users)),
     );
   addPlace(group.command("import <file>").option("--dry-run", "show what would change, and change nothing"))
     .description("make what is in the file and not here; nothing is changed if anything in it is refused")

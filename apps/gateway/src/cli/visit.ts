@@ -19,6 +19,7 @@ import type { SettingName } from "../config/settings.ts";
 import { required, word } from "../config/values.ts";
 import { portServedFrom } from "../embedded/process.ts";
 import { createErrorLog } from "../log.ts";
+import { embeddedLogin } from "../nats/embedded-logins.ts";
 import { connectNats, explain, type NatsConnections } from "../nats/nats.ts";
 import { warn } from "./output.ts";
 
@@ -85,7 +86,13 @@ export function readPlace(command: Command, machine: Machine): Place {
   if (nats.kind === "servers") return { nats, stream, bucket, logLevel };
   const { dataDir, port } = nats;
   const servers = [`nats://127.0.0.1:${portServedFrom(dataDir) ?? port}`];
-  const embedded = { kind: "servers", servers, tls: undefined, login: { kind: "none" }, domain: undefined } as const;
+  const embedded = {
+    kind: "servers",
+    servers,
+    tls: undefined,
+    login: embeddedLogin(dataDir),
+    domain: undefined,
+  } as const;
   return { nats: embedded, stream, bucket, logLevel, dataDir };
 }
 
@@ -128,7 +135,8 @@ export async function visit<T>(place: Place, use: (broker: RunningBroker) => Pro
   const { nats, stream, bucket, logLevel } = place;
   return await withNats(place, async ({ publishing, delivering }) => {
     const options = { stream, bucket, natsTimeout: PATIENCE, ...(nats.domain && { domain: nats.domain }) };
-    const auth = { kind: "none", vhosts: "*" } as const;
+    const hasUsers = place.dataDir !== undefined && publishing.info?.auth_required === true;
+    const auth = { kind: hasUsers ? "users" : "none", vhosts: "*" } as const;
     const told = (error: unknown): never => {
       throw explain(error, nats.servers, `the stream ${stream} and the bucket ${bucket}`);
     };
@@ -189,7 +197,7 @@ async function untilInterrupted<T>(work: Promise<T>): Promise<T> {
 export async function manage<T>(
   command: Command,
   machine: Machine,
-  use: (management: Management) => Promise<T>,
+  use: (management: Management, broker: RunningBroker) => Promise<T>,
 ): Promise<T> {
   const { vhost } = command.opts<{ readonly vhost: string }>();
   const place = readPlace(command, machine);
@@ -199,7 +207,7 @@ export async function manage<T>(
       throw new BootError(`there can be no vhost ${vhost}`, "use / or 1 to 63 characters A-Z a-z 0-9 _ -");
     }
     try {
-      return await use(management);
+      return await use(management, broker);
     } catch (error) {
       if (error instanceof Refused)
         throw new BootError(error.refusal.text, await suggestion(error.refusal, management));

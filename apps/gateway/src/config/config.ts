@@ -13,6 +13,7 @@ import {
   type ServiceBusTokens,
   TOKEN_ALGORITHMS,
 } from "@amqp/broker";
+import { readAuthMode, readUsers, userWarnings } from "../users/settings.ts";
 import type { BusConfig } from "./bus-config.ts";
 import { dataFolder, type Machine } from "./folders.ts";
 import { BadSetting, type Gathered, type Given, unknownVariables } from "./gather.ts";
@@ -173,8 +174,12 @@ export interface Config {
 
 /** A configuration whose NATS servers run, embedded or not. */
 export interface ConfigOnNats extends Config {
-  /** `storeDir`: the data folder, if the server is the embedded one. */
-  readonly nats: NatsConfig & { readonly kind: "servers"; readonly storeDir?: string };
+  /** `storeDir`: the data folder, if the server is the embedded one. `issuerSeed` signs the permissions of its users. */
+  readonly nats: NatsConfig & {
+    readonly kind: "servers";
+    readonly storeDir?: string;
+    readonly issuerSeed?: string | undefined;
+  };
 }
 
 /** @throws BadSetting */
@@ -238,8 +243,8 @@ function readHost(
   management: ManagementConfig | undefined,
 ): Pick<Config, "host" | "warnings"> {
   const address = required(given, "host");
-  const warnings = [...exposed(given, address, auth)];
-  const what = auth.kind === "jwt" ? "tokens" : "passwords and tokens";
+  const warnings = [...userWarnings(given), ...exposed(given, address, auth)];
+  const what = auth.kind === "jwt" || auth.kind === "keys" ? "tokens" : "passwords and tokens";
   if (!isLoopback(address.text) && auth.kind !== "none" && plainPort !== undefined) {
     warnings.push(
       `${address.text} is served without TLS (AMQP_AUTH=${auth.kind}): the ${what} of clients can be read on their way; ` +
@@ -265,7 +270,7 @@ function exposed(given: Gathered, address: Given, auth: AuthConfig): readonly st
   if (!isAllowed) {
     throw bad(address, `would serve ${host} to anybody, for no client is authenticated`, {
       instead:
-        "keep a loopback address, set AMQP_AUTH, or set AMQP_ALLOW_ANONYMOUS=1 where the network lets only trusted clients in",
+        "keep a loopback address, set AMQP_USER or AMQP_AUTH, or set AMQP_ALLOW_ANONYMOUS=1 where the network lets only trusted clients in",
     });
   }
   return [
@@ -494,19 +499,21 @@ const NATS_LOGIN_SETTINGS = ["natsCreds", "natsUser", "natsPassword", "natsToken
 
 /** @throws BadSetting */
 function readAuth(given: Gathered): AuthConfig {
-  const mode = required(given, "auth");
+  const mode = readAuthMode(given);
+  // These modes have the virtual hosts and Service Bus settings of `none`.
+  const family = mode.text === "users" || mode.text === "keys" ? "none" : mode.text;
   for (const [name, kind] of AUTH_MODE_OF_SETTING) {
     const alone = given[name];
-    const isForServiceBus = kind === "jwt" && mode.text === "none" && hasServiceBus(given);
-    if (alone === undefined || mode.text === kind || isForServiceBus) continue;
+    const isForServiceBus = kind === "jwt" && family === "none" && hasServiceBus(given);
+    if (alone === undefined || family === kind || isForServiceBus) continue;
     throw bad(alone, `is for AMQP_AUTH=${kind}`, { instead: "set that too, or unset this" });
   }
-  if (mode.text === "none")
-    return given.vhosts === undefined
-      ? { kind: "none" }
-      : readVirtualHosts(given.vhosts, given.profile?.text === "rabbitmq");
+  const hosts = given.vhosts && readVirtualHosts(given.vhosts, given.profile?.text === "rabbitmq");
+  if (mode.text === "none" || mode.text === "keys") return { ...hosts, kind: mode.text };
+  if (mode.text === "users") return { ...hosts, kind: "users", users: readUsers(given) };
   if (mode.text === "nats") return readNats(given);
-  if (mode.text !== "jwt") throw bad(mode, `cannot be ${quoted(mode)}`, { instead: "use none, jwt or nats" });
+  if (mode.text !== "jwt")
+    throw bad(mode, `cannot be ${quoted(mode)}`, { instead: "use none, users, keys, jwt or nats" });
   return { kind: "jwt", orgClaim: needed(given, "jwtOrgClaim").text, ...readTokens(given, "AMQP_AUTH=jwt") };
 }
 
@@ -520,7 +527,7 @@ function readTokens(given: Gathered, by: string): Omit<ServiceBusTokens, "identi
   };
 }
 
-function readVirtualHosts(given: Given, allowsAnyName: boolean): AuthConfig {
+function readVirtualHosts(given: Given, allowsAnyName: boolean): AuthConfig & { readonly kind: "none" } {
   const vhosts = list(given);
   if (vhosts.length === 1 && vhosts[0] === "*") return { kind: "none", vhosts: "*" };
   if (allowsAnyName && !vhosts.includes("*")) return { kind: "none", vhosts: vhosts.filter((name) => name !== "/") };
@@ -533,7 +540,7 @@ function readVirtualHosts(given: Given, allowsAnyName: boolean): AuthConfig {
 /** The settings of `AMQP_AUTH=nats`. @throws BadSetting */
 export function readNats(given: Gathered): AuthConfig & { readonly kind: "nats" } {
   if (given.natsUrl === undefined) {
-    const about = "the embedded nats-server knows no logins";
+    const about = "the embedded nats-server takes its users from AMQP_USER";
     throw bad({ text: "", from: "NATS_URL" }, "is missing", { instead: `AMQP_AUTH=nats needs it, for ${about}` });
   }
   for (const name of NATS_LOGIN_SETTINGS) {
@@ -578,7 +585,7 @@ function readServiceBusFiles(given: Gathered, auth: AuthConfig): ServiceBusConfi
           : "set AMQP_SERVICEBUS=1",
     });
   }
-  if (auth.kind !== "none") {
+  if (auth.kind === "jwt" || auth.kind === "nats") {
     throw bad(
       entities ?? required(given, "serviceBus"),
       `does not go with AMQP_AUTH=${auth.kind}, since these clients have keys of their own`,

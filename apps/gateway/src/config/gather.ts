@@ -160,6 +160,7 @@ function* flatten(table: object, prefix = ""): Generator<readonly [string, unkno
 function toText(value: unknown, { value: form }: Setting, from: string): string {
   if (typeof value === "string" || (typeof value === "number" && form !== undefined)) return `${value}`;
   if (typeof value === "boolean" && form === undefined) return value ? "1" : "0";
+  if (form === "JSON") return JSON.stringify(value);
   const isList = form?.endsWith(",...") === true;
   if (isList && Array.isArray(value) && value.every((item) => typeof item === "string")) return value.join(",");
   const allowed =

@@ -40,6 +40,8 @@ export type SettingName =
   | "managementHost"
   | "managementPort"
   | "auth"
+  | "user"
+  | "users"
   | "allowAnonymous"
   | "vhosts"
   | "jwtJwks"
@@ -124,7 +126,7 @@ export const SETTINGS: Readonly<Record<SettingName, Setting>> = {
     value: "ADDRESS",
     fallback: "localhost",
     about:
-      "address to listen on, localhost being 127.0.0.1 and ::1; any but a loopback address requires AMQP_AUTH or AMQP_ALLOW_ANONYMOUS=1",
+      "address to listen on, localhost being 127.0.0.1 and ::1; any but a loopback address requires AMQP_USER, AMQP_SERVICEBUS_KEYS, AMQP_AUTH or AMQP_ALLOW_ANONYMOUS=1",
   },
   // AMQP over TLS.
   tlsCert: {
@@ -188,7 +190,7 @@ export const SETTINGS: Readonly<Record<SettingName, Setting>> = {
     value: "ADDRESS",
     fallback: "127.0.0.1",
     about:
-      "address for the management API and its page; any but a loopback address requires AMQP_AUTH or AMQP_ALLOW_ANONYMOUS=1",
+      "address for the management API and its page; any but a loopback address requires AMQP_USER, AMQP_AUTH or AMQP_ALLOW_ANONYMOUS=1",
   },
   managementPort: {
     env: "AMQP_MANAGEMENT_PORT",
@@ -204,7 +206,21 @@ export const SETTINGS: Readonly<Record<SettingName, Setting>> = {
     value: "MODE",
     fallback: "none",
     about:
-      "authentication: none (everybody can connect), jwt (the password is a token) or nats (users of the NATS server)",
+      "authentication: none (everybody can connect), users (implied by AMQP_USER), keys (Service Bus keys only), jwt (the password is a token) or nats (users of the NATS server)",
+  },
+  user: {
+    env: "AMQP_USER",
+    flag: "--user",
+    value: "NAME:PASSWORD",
+    secret: true,
+    about: "requires logins on the embedded server, and defines an administrator of all virtual hosts",
+  },
+  users: {
+    env: "AMQP_USERS",
+    flag: "--users",
+    value: "JSON",
+    secret: true,
+    about: "users of the embedded server with their permissions; [[users]] tables in the settings file",
   },
   allowAnonymous: {
     env: "AMQP_ALLOW_ANONYMOUS",
@@ -216,7 +232,8 @@ export const SETTINGS: Readonly<Record<SettingName, Setting>> = {
     env: "AMQP_VHOSTS",
     flag: "--vhosts",
     value: "NAME,...",
-    about: "virtual hosts beside /, for AMQP_AUTH=none: 1 to 63 characters A-Z a-z 0-9 _ -; * allows every such name",
+    about:
+      "virtual hosts beside /, for AMQP_AUTH=none or users: 1 to 63 characters A-Z a-z 0-9 _ -; * allows every such name",
   },
   jwtJwks: {
     env: "AMQP_JWT_JWKS",

@@ -51,7 +51,10 @@ export interface Definitions {
   readonly policies: readonly PolicyDefinition[];
   readonly operatorPolicies: readonly PolicyDefinition[];
   readonly vhosts: readonly (JsonObject & { readonly name: string })[];
-  /** How many there are of what is no part of this broker: users, permissions, shovels, … */
+  readonly users: readonly (JsonObject & { readonly name: string })[];
+  readonly permissions: readonly (JsonObject & { readonly user: string; readonly vhost: string })[];
+  readonly topic_permissions: readonly (JsonObject & { readonly user: string })[];
+  /** How many there are of what is no part of this broker: shovels, … */
   readonly others: ReadonlyMap<string, number>;
 }
 
@@ -91,7 +94,7 @@ export function parseDefinitions(text: string, vhost: string): Definitions {
   const ignored = json.duplicates.map((duplicate) => `a repeated key (${duplicate})`);
   if (
     !isObject(file) ||
-    !["queues", "exchanges", "bindings", "policies", "vhosts", "users"].some((part) => part in file)
+    !["queues", "exchanges", "bindings", "policies", "vhosts", "users", "permissions"].some((part) => part in file)
   ) {
     throw new BadDefinitions(["this is no definitions file: it has neither exchanges nor queues nor bindings"]);
   }
@@ -138,6 +141,13 @@ export function parseDefinitions(text: string, vhost: string): Definitions {
       routing_key: item.text("routing_key", ""),
       arguments: item.object("arguments"),
     })),
+    users: items("users", (item) => ({ ...item.fields, name: item.text("name", "") })),
+    permissions: items("permissions", (item) => ({
+      ...item.fields,
+      user: item.text("user", ""),
+      vhost: item.text("vhost", vhost),
+    })),
+    topic_permissions: items("topic_permissions", (item) => ({ ...item.fields, user: item.text("user", "") })),
     policies: items("policies", readPolicy),
     operatorPolicies: items(
       "operator policies",

@@ -2,7 +2,8 @@
  * Imports definitions: first a plan of everything that would be made, there already or refused, then, if nothing is refused, the
  * declarations. Used by the command `definitions import`. It only needs `Management`, so that any front end can use it.
  */
-import { isPlacementKey, isRefusal, type JsonObject, type Management, type Preview } from "@amqp/broker";
+import { isPlacementKey, isRefusal, type JsonObject, type Management, type Preview, type Users } from "@amqp/broker";
+import { planUsers } from "../users/definitions.ts";
 import type { BindingDefinition, Definitions, ExchangeDefinition, QueueDefinition } from "./format.ts";
 import { type Applied, Policies } from "./policies.ts";
 import { metadataIn, planSettings, toStep } from "./settings.ts";
@@ -14,6 +15,7 @@ export interface Plan {
   readonly exchanges: readonly Step[];
   readonly queues: readonly Step[];
   readonly bindings: readonly Step[];
+  readonly users: readonly Step[];
   /** Why it cannot be done, one line each; empty if it can. */
   readonly problems: readonly string[];
   /** What is different here, and what is left out. */
@@ -31,6 +33,7 @@ export async function planImport(
   definitions: Definitions,
   manage: (vhost: string) => Promise<Management | undefined>,
   createsVhosts = false,
+  store?: Users,
 ): Promise<Plan> {
   const problems: string[] = [];
   const steps: Record<"settings" | "exchanges" | "queues" | "bindings", Step[]> = {
@@ -71,9 +74,10 @@ export async function planImport(
     steps.queues.push(...planned.queues);
     steps.bindings.push(...planned.bindings);
   }
-  for (const { name, state } of Object.values(steps).flat())
+  const { steps: users, notes } = await planUsers(definitions, store);
+  for (const { name, state } of [...Object.values(steps).flat(), ...users])
     if (typeof state === "object") problems.push(`${name}: ${state.refused}`);
-  return { ...steps, problems, notes: notesOn(definitions, vhosts, isLive) };
+  return { ...steps, users, problems, notes: [...notes, ...notesOn(definitions, vhosts, isLive)] };
 }
 
 /** `isLive`: under the RabbitMQ profile, which also stores policies and virtual hosts. */
@@ -95,7 +99,7 @@ function withDefaultType(queue: QueueDefinition, definitions: Definitions): Queu
 export async function runImport(plan: Plan, done: (steps: number) => void): Promise<readonly string[]> {
   const refused: string[] = [];
   let finished = 0;
-  for (const steps of [plan.settings, plan.exchanges, plan.queues, plan.bindings]) {
+  for (const steps of [plan.settings, plan.exchanges, plan.queues, plan.bindings, plan.users]) {
     const left = steps.filter(({ state }) => state === "new").values();
     const worker = async (): Promise<void> => {
       for (const step of left) {

@@ -32,7 +32,7 @@ export async function loadDefinitions(file: NamedFile, broker: RunningBroker, lo
     const missing = vhostsIn(definitions, true).filter((name) => !present.includes(name));
     const created = root?.settings === undefined ? [] : missing;
     for (const add of created) await root?.changeSettings({ part: "vhosts", add });
-    const plan = await planImport(definitions, manage);
+    const plan = await planImport(definitions, manage, false, broker.users);
     if (plan.problems.length > 0) {
       for (const remove of created) await root?.changeSettings({ part: "vhosts", remove });
       throw refused(file, plan.problems);

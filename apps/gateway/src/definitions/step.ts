@@ -8,5 +8,5 @@ export interface Step {
   readonly details: string;
   /** `new`: it would be made. `present`: it is there, as declared. */
   readonly state: "new" | "present" | { readonly refused: string };
-  run(): Promise<Refusal | undefined>;
+  run(): Promise<Pick<Refusal, "text"> | undefined>;
 }

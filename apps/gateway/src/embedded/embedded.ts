@@ -15,6 +15,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Profile } from "@amqp/broker";
 import { BootError } from "../boot-error.ts";
 import type { Logger } from "../log.ts";
+import { authorization } from "../nats/embedded-logins.ts";
 import { type Claim, claimFolder } from "./claim.ts";
 import { NeverReady, type Serving, serveNats } from "./process.ts";
 
@@ -29,6 +30,8 @@ export interface EmbeddedOptions {
   readonly sync?: "interval" | "always" | undefined;
   /** `rabbitmq` raises the size limit of messages. */
   readonly profile?: Profile | undefined;
+  /** Set if the gateway has users: the server then requires a login. */
+  readonly issuerSeed?: string | undefined;
   readonly log: Logger;
   /** The first delay before a restart in milliseconds; it doubles up to 50 times that. Default 100. */
   readonly delay?: number;
@@ -198,6 +201,7 @@ function configure(options: EmbeddedOptions, port: number): string {
     `max_payload: ${options.profile === "rabbitmq" ? PROFILE_MAX_PAYLOAD_BYTES : MAX_PAYLOAD_BYTES}`,
     // Replies and acks have unique subjects that always miss the cache; disabling it gains 5 % throughput.
     "disable_sublist_cache: true",
+    ...(options.issuerSeed === undefined ? [] : authorization(dataDir, options.issuerSeed)),
     "jetstream {",
     `  store_dir: ${JSON.stringify(dataDir)}`,
     // The gateway watches the disk. The default is a part of the free space at the start, which a stored backlog can exceed.

@@ -1,8 +1,12 @@
 /** `definitions` of the management API: RabbitMQ's definitions file, written and read as `amqp-gateway definitions` does. */
+
+import type { Management } from "@amqp/broker";
 import { exportDefinitions } from "../definitions/export.ts";
 import { BadDefinitions, type Definitions, parseDefinitions } from "../definitions/format.ts";
 import { planImport, runImport, vhostsIn } from "../definitions/import.ts";
 import type { Logger } from "../log.ts";
+import { exportUsers } from "../users/definitions.ts";
+import type { UsersApi } from "../users/routes.ts";
 import { type Answer, badRequest, Failure, NO_CONTENT, ok } from "./answer.ts";
 import type { Body } from "./body.ts";
 import type { About } from "./reports.ts";
@@ -12,7 +16,11 @@ import type { Session } from "./sessions.ts";
 const MAX_NOTES_CHARS = 2_000;
 
 /** Of all virtual hosts that the user may use, or of one: then they do not name it, so that another one can import them. */
-export async function writeDefinitions(session: Session, { version }: About, vhost?: string): Promise<Answer> {
+export async function writeDefinitions(
+  session: Session,
+  { about: { version }, broker }: UsersApi & { readonly about: About },
+  vhost?: string,
+): Promise<Answer> {
   const names = vhost === undefined ? await session.virtualHosts() : [vhost];
   const all = await Promise.all(names.map(async (name) => exportDefinitions(name, await session.manage(name))));
   const items = <T extends { readonly vhost: string }>(lists: readonly (readonly T[])[]): readonly object[] =>
@@ -20,7 +28,9 @@ export async function writeDefinitions(session: Session, { version }: About, vho
   return ok({
     product_name: "amqp-gateway",
     product_version: version,
-    ...(vhost === undefined ? { users: [], permissions: [], vhosts: all.flatMap(({ vhosts }) => vhosts) } : {}),
+    ...(vhost === undefined
+      ? { ...(await exportUsers(broker.users, names)), vhosts: all.flatMap(({ vhosts }) => vhosts) }
+      : {}),
     parameters: items(all.map(({ parameters }) => parameters)),
     policies: items(all.map(({ policies }) => policies)),
     queues: items(all.map(({ queues }) => queues)),
@@ -32,25 +42,26 @@ export async function writeDefinitions(session: Session, { version }: About, vho
 /** Changes nothing unless all of it can be done. `vhost`: that of items that name none. */
 export async function readDefinitions(
   session: Session,
-  { auth, log }: { readonly auth: string; readonly log: Logger },
+  { auth, log, broker }: UsersApi & { readonly auth: string; readonly log: Logger },
   body: Body,
   vhost = "/",
 ): Promise<Answer> {
   const definitions = parse(body, vhost);
   const root = await session.manage("/");
   const present = await session.virtualHosts();
-  const mayCreate = root.settings !== undefined && auth === "none";
+  const mayCreate = root.settings !== undefined && (auth === "none" || auth === "users");
   // A virtual host must exist before the plan can look into it. An invalid name becomes a problem of the plan.
   const created = mayCreate ? vhostsIn(definitions, true).filter((name) => !present.includes(name)) : [];
   for (const add of created) await root.changeSettings({ part: "vhosts", add });
-  const plan = await planImport(definitions, async (name) => {
+  const manage = async (name: string): Promise<Management | undefined> => {
     try {
       return await session.manage(name);
     } catch (error) {
       if (error instanceof Failure) return undefined;
       throw error;
     }
-  });
+  };
+  const plan = await planImport(definitions, manage, false, broker.users);
   if (plan.problems.length > 0) {
     for (const remove of created) await root.changeSettings({ part: "vhosts", remove });
     throw badRequest(`nothing was imported: ${plan.problems.join("; ")}`);

@@ -7,7 +7,7 @@
  */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { limitIn, NotStored, type RunningBroker } from "@amqp/broker";
+import { InvalidUser, limitIn, NotStored, type RunningBroker } from "@amqp/broker";
 import type { AuthConfig, ManagementConfig } from "../config/config.ts";
 import { isLoopback } from "../config/values.ts";
 import { readBytes } from "../http/body.ts";
@@ -16,6 +16,7 @@ import { targetOf } from "../http/target.ts";
 import { refuseListen } from "../listen-error.ts";
 import type { Logger } from "../log.ts";
 import type { Ports } from "../ports.ts";
+import { authorize } from "../users/access.ts";
 import { readVersion } from "../version.ts";
 import { type Answer, badRequest, Failure, ok } from "./answer.ts";
 import { parseBody } from "./body.ts";
@@ -130,8 +131,9 @@ export class ManagementListener {
     // Without a login: the page tells its users by it what to log in with.
     if (method === "GET" && path === "auth") return ok({ mode: this.#api.auth });
     const peer = `${socket.remoteAddress}:${socket.remotePort}`;
-    const answering = this.#sessions.run(headers.authorization, peer, async (session) => {
-      const { handler, names } = findRoute(method, path);
+    const answering = this.#sessions.run(headers.authorization, peer, async (login) => {
+      const { handler, names, route } = findRoute(method, path);
+      const session = authorize(login, route, names);
       const body =
         method === "GET" || method === "HEAD" ? {} : parseBody(await bodyOf(request), path.startsWith("definitions"));
       return await handler({ session, names, query, body }, this.#api);
@@ -151,6 +153,7 @@ export class ManagementListener {
   }
 
   #failed(error: unknown, method: string, url: string | undefined): Answer {
+    if (error instanceof InvalidUser) return badRequest(error.message).answer;
     // What the codec says of values that AMQP cannot carry.
     if (error instanceof RangeError || (error instanceof Error && error.name === "CodecError"))
       return { status: 400, body: { error: "bad_request", reason: error.message } };

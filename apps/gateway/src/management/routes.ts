@@ -6,6 +6,7 @@
 import type { RunningBroker } from "@amqp/broker";
 import type { AuthConfig } from "../config/config.ts";
 import type { Logger } from "../log.ts";
+import { USER_ROUTES } from "../users/routes.ts";
 import { type Answer, badRequest, Failure, NO_CONTENT, notFound, ok } from "./answer.ts";
 import type { Body } from "./body.ts";
 import { readDefinitions, writeDefinitions } from "./definitions.ts";
@@ -27,7 +28,7 @@ export interface ApiRequest {
 
 export interface Api {
   readonly auth: AuthConfig["kind"];
-  readonly broker: Pick<RunningBroker, "problems" | "isAway">;
+  readonly broker: Pick<RunningBroker, "problems" | "isAway" | "users">;
   readonly about: reports.About;
   readonly rates: Rates;
   readonly log: Logger;
@@ -55,17 +56,6 @@ const one =
   };
 
 const nothing: Handler = () => ok([]);
-const noSuch: Handler = () => {
-  throw notFound();
-};
-
-const instead =
-  (remedy: string): Handler =>
-  () => {
-    throw badRequest(remedy);
-  };
-
-const NO_USERS = instead("users are those of the token issuer or of NATS (AMQP_AUTH): change them there");
 
 const healthy: Handler = async (_, { broker }) => {
   const problems = await broker.problems();
@@ -109,7 +99,7 @@ const ROUTES: Readonly<Record<string, Handler>> = {
   "GET overview": async ({ session, query }, { rates, about }) =>
     ok(toItem(await reports.overview(session, rates, about), query)),
   "GET cluster-name": (_, { about }) => ok({ name: about.clusterName }),
-  "GET whoami": ({ session }) => ok({ name: session.user, tags: ["administrator"] }),
+  "GET whoami": ({ session }) => ok({ name: session.user, tags: session.record?.tags ?? ["administrator"] }),
   "GET nodes": list((session) => reports.listNodes(session)),
   "GET nodes/*": one((session) => reports.listNodes(session)),
 
@@ -118,6 +108,8 @@ const ROUTES: Readonly<Record<string, Handler>> = {
   "GET connections/*": one(reports.listConnections),
   "DELETE connections/*": async ({ session, names: [name = ""] }, { auth }) => {
     const [{ inspector }, { id, user }] = await reports.findConnection(session, name);
+    if (session.record?.tags.includes("administrator") === false && user !== session.user)
+      throw new Failure(403, "not_authorised", "closing another user's connection needs the tag administrator");
     // NATS has no permission for this, and RabbitMQ lets only administrators close those of others.
     if (auth === "nats" && user !== session.user)
       throw new Failure(
@@ -206,24 +198,16 @@ const ROUTES: Readonly<Record<string, Handler>> = {
   "DELETE bindings/*/e/*/e/*/*": async ({ session, names: [vhost = "", source = "", destination = "", key = ""] }) =>
     operations.unbindExchange(await session.manage(vhost), source, destination, key),
 
-  "GET definitions": ({ session }, { about }) => writeDefinitions(session, about),
-  "GET definitions/*": ({ session, names: [vhost] }, { about }) => writeDefinitions(session, about, vhost),
+  "GET definitions": ({ session }, api) => writeDefinitions(session, api),
+  "GET definitions/*": ({ session, names: [vhost] }, api) => writeDefinitions(session, api, vhost),
   "POST definitions": ({ session, body }, api) => readDefinitions(session, api, body),
   "POST definitions/*": ({ session, names: [vhost], body }, api) => readDefinitions(session, api, body, vhost),
 
   "GET vhosts": list((session) => reports.listVhosts(session)),
   "GET vhosts/*": one((session) => reports.listVhosts(session)),
   ...SETTINGS_ROUTES,
+  ...USER_ROUTES,
 
-  // As with RabbitMQ where users come from elsewhere: it has none of its own.
-  "GET users": nothing,
-  "GET users/*": noSuch,
-  "PUT users/*": NO_USERS,
-  "DELETE users/*": NO_USERS,
-  "GET permissions": nothing,
-  "GET permissions/*/*": noSuch,
-  "PUT permissions/*/*": NO_USERS,
-  "DELETE permissions/*/*": NO_USERS,
   "GET parameters": nothing,
   "GET global-parameters": nothing,
   "GET vhost-limits": nothing,
@@ -253,7 +237,10 @@ const TABLE: readonly Route[] = Object.entries(ROUTES).map(([route, handler]) =>
 });
 
 /** What a request is answered by, and the names in its path. `path` is what follows `/api/`. @throws Failure */
-export function findRoute(method: string, path: string): { readonly handler: Handler; readonly names: string[] } {
+export function findRoute(
+  method: string,
+  path: string,
+): { readonly handler: Handler; readonly names: string[]; readonly route: string } {
   const parts = path.split("/");
   if (parts.at(-1) === "" && parts.length > 1) parts.pop();
   const fitting = TABLE.filter(
@@ -269,7 +256,7 @@ export function findRoute(method: string, path: string): { readonly handler: Han
   if (found === undefined) throw notFound("Not Found: docs/management.md lists what is served");
   try {
     const names = parts.filter((_, at) => found.parts[at] === "*").map(decodeURIComponent);
-    return { handler: found.handler, names };
+    return { handler: found.handler, names, route: `${found.method} ${found.parts.join("/")}` };
   } catch {
     throw badRequest("the path is not percent-encoded");
   }

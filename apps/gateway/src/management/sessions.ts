@@ -5,6 +5,7 @@
  * last request. Used by listener.ts.
  */
 import { createHash } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
 import { type BrokerManagement, isLoginRefused, type Management, type ManagementUser } from "@amqp/broker";
 import { Failure, notFound } from "./answer.ts";
 
@@ -15,14 +16,40 @@ const MOST = 1_000;
 /** A user with the virtual hosts that it has used. */
 export class Session {
   readonly user: string;
+  readonly record: ManagementUser["record"];
   readonly #login: ManagementUser;
+  readonly #broker: BrokerManagement;
+  #unrestricted: Session | undefined;
   readonly #open: Map<string, Promise<Management | undefined>> = new Map<string, Promise<Management | undefined>>();
   /** The open virtual hosts that were created at run time. */
   readonly #created: Set<string> = new Set();
 
-  constructor(login: ManagementUser) {
+  constructor(login: ManagementUser, broker: BrokerManagement) {
+    this.record = login.record;
+    this.#broker = broker;
     this.user = login.user;
     this.#login = login;
+  }
+
+  /** The same user with the gateway's own rights in every virtual host, for the routes that its tags allow. */
+  get unrestricted(): Session {
+    const broker = this.#broker;
+    this.#unrestricted ??= new Session(
+      {
+        ...this.#login,
+        virtualHosts: () => broker.virtualHosts(),
+        manage: (name) => broker.manage(name),
+        leave: () => undefined,
+      },
+      broker,
+    );
+    this.#unrestricted.#unrestricted = this.#unrestricted;
+    return this.#unrestricted;
+  }
+
+  /** Whether the stored user has changed since the login. */
+  async isOutdated(): Promise<boolean> {
+    return !isDeepStrictEqual(await this.#broker.users?.find(this.user), this.record);
   }
 
   get isExpired(): boolean {
@@ -36,7 +63,9 @@ export class Session {
 
   /** @throws Failure where the user may use none of that name */
   async manage(virtualHost: string): Promise<Management> {
-    const root = virtualHost === "/" ? undefined : await this.manage("/");
+    // A stored user may have no access to `/`, which lists the created virtual hosts.
+    const root =
+      virtualHost === "/" ? undefined : await (this.record === undefined ? this : this.unrestricted).manage("/");
     // It may have been deleted since this session opened it.
     if (root?.settings?.vhosts.includes(virtualHost) === true) this.#created.add(virtualHost);
     else if (this.#created.delete(virtualHost)) {
@@ -61,6 +90,7 @@ export class Session {
   async close(): Promise<void> {
     const opened = await Promise.allSettled(this.#open.values());
     await Promise.allSettled(opened.map((each) => (each.status === "fulfilled" ? each.value?.close() : undefined)));
+    if (this.#unrestricted !== this) await this.#unrestricted?.close();
     this.#login.leave();
   }
 }
@@ -97,7 +127,9 @@ export class Sessions {
         this.#entries.delete(key);
         throw new Failure(401, "not_authorized", "the login has expired: get a new token");
       }
-      return await work(session);
+      if (!(await session.isOutdated())) return await work(session);
+      if (this.#entries.get(key) === entry) this.#entries.delete(key);
+      return await this.run(authorization, peer, work);
     } finally {
       if (--entry.uses === 0) entry.timer = setTimeout(() => this.#end(key, entry), LINGER).unref();
     }
@@ -110,7 +142,7 @@ export class Sessions {
   #open(key: string, { user, password }: { user: string; password: string }, peer: string): Entry {
     const session = this.#broker.logIn({ mechanism: "HTTP", user, password, peer }).then((answer) => {
       if (isLoginRefused(answer)) throw new Failure(401, "not_authorized", "Login failed");
-      return new Session(answer);
+      return new Session(answer, this.#broker);
     });
     const entry: Entry = { session, uses: 0, timer: undefined };
     this.#entries.set(key, entry);

@@ -1,6 +1,7 @@
 /** The routes of the management API for policies, virtual hosts and feature flags. */
 import type { Management, PolicyKind, SettingsChange } from "@amqp/broker";
 import { toMetadata } from "../definitions/settings.ts";
+import { grantCreator, revokeAll, type UsersApi } from "../users/routes.ts";
 import { type Answer, badRequest, NO_CONTENT, notFound, ok, unlessRefused } from "./answer.ts";
 import { type Body, object, text } from "./body.ts";
 import { ofEach } from "./reports.ts";
@@ -12,11 +13,11 @@ interface SettingsRequest {
   readonly body: Body;
 }
 
-type Handler = (request: SettingsRequest, api: { readonly auth: string }) => Promise<Answer>;
+type Handler = (request: SettingsRequest, api: UsersApi & { readonly auth: string }) => Promise<Answer>;
 
 const CREATED: Answer = { status: 201 };
 const FIXED_VHOSTS =
-  "virtual hosts are named by AMQP_VHOSTS, the token issuer or NATS: change them there. With AMQP_PROFILE=rabbitmq and AMQP_AUTH=none they can be created";
+  "virtual hosts are named by AMQP_VHOSTS, the token issuer or NATS: change them there. With AMQP_PROFILE=rabbitmq and AMQP_AUTH=none or users they can be created";
 /** NServiceBus requires `stream_queue` as a proof of RabbitMQ 3.10's quorum queues, and declares no stream. */
 const FEATURE_FLAGS = ["quorum_queue", "stream_queue", "implicit_default_bindings", "virtual_host_metadata"];
 
@@ -70,22 +71,25 @@ export const SETTINGS_ROUTES: Readonly<Record<string, Handler>> = {
     return ok(names.map((name) => ({ name, state: "enabled", stability: "required", provided_by: "rabbit" })));
   },
 
-  "PUT vhosts/*": async ({ session, names: [name = ""], body }, { auth }) => {
+  "PUT vhosts/*": async ({ session, names: [name = ""], body }, api) => {
     const root = await session.manage("/");
     const isNew = !["/", ...(await session.virtualHosts())].includes(name);
-    if (root.settings === undefined || (isNew && auth !== "none")) throw badRequest(FIXED_VHOSTS);
+    if (root.settings === undefined || (isNew && api.auth !== "none" && api.auth !== "users"))
+      throw badRequest(FIXED_VHOSTS);
     const merge = toMetadata(body);
     if (typeof merge === "string") throw badRequest(merge);
     if (isNew) await change(root, { part: "vhosts", add: name });
     await change(await session.manage(name), { part: "metadata", merge });
+    if (isNew) await grantCreator(api, session, name);
     return isNew ? CREATED : NO_CONTENT;
   },
 
-  "DELETE vhosts/*": async ({ session, names: [name = ""] }) => {
+  "DELETE vhosts/*": async ({ session, names: [name = ""] }, api) => {
     const root = await session.manage("/");
     if (root.settings === undefined) throw badRequest(FIXED_VHOSTS);
     const management = await session.manage(name);
     if (!root.settings.vhosts.includes(name)) throw badRequest(FIXED_VHOSTS);
+    await revokeAll(api, name);
     // While it is listed, an interrupted deletion can be repeated. The second pass removes what reconnecting clients declared.
     await empty(management);
     await change(root, { part: "vhosts", remove: name });

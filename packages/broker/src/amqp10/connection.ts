@@ -50,6 +50,10 @@ const ANONYMOUS = { mechanism: "ANONYMOUS", user: "guest", password: "" } as con
  * less than 4.0, and use direct reply-to from 4.2. The version of this software stands beside it.
  */
 const RABBITMQ_VERSION = "4.2.0";
+const LOGIN_REQUIRED: ErrorInput = {
+  condition: "amqp:unauthorized-access",
+  description: "queues and exchanges need a username and password; without them only Service Bus entities are served",
+};
 const CAPABILITIES = ["ANONYMOUS-RELAY", "LINK_PAIR_V1_0", "SHARED-SUBS", SOLE_CONNECTION];
 
 export class Connection implements ProtocolConnection, LoginOwner, LinkConnection, OutputOwner {
@@ -78,6 +82,8 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
   readonly #cleanUps: Map<Link, () => Promise<void>> = new Map<Link, () => Promise<void>>();
   #releaseContainer: (() => void) | undefined;
   #isLoggedIn: boolean = false;
+  /** The client has no login, so it may use no queue or exchange. */
+  #isServiceBusOnly: boolean = false;
   #isClosed: boolean = false;
   /** Nothing leaves before the close. */
   #isSettling: boolean = false;
@@ -104,7 +110,8 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
       () => services.log.warn(this.#fields(), "a transaction was idle for too long, and rolled back"),
       BATCH_MAX,
     );
-    const isAnonymous = authenticator.acceptsAnonymous === true;
+    const isAnonymous =
+      authenticator.acceptsAnonymous === true || (nodes !== undefined && authenticator.serviceBusHost !== undefined);
     this.#nodes = nodes?.open({
       remote: transport.remote,
       traffic: this.traffic,
@@ -346,7 +353,9 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
         return;
       case "attach":
         this.traffic.links++;
-        if (this.#nodes?.attach(event.link) !== true) void attach(event.link, this);
+        if (this.#nodes?.attach(event.link) === true) return;
+        if (this.#isServiceBusOnly) event.link.refuse(LOGIN_REQUIRED);
+        else void attach(event.link, this);
         return;
       case "delivery":
         (event.link.context as IncomingLink | undefined)?.delivery(event);
@@ -399,6 +408,11 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
 
   /** Why not, where it is refused. */
   async #logIn(credentials: Omit<Credentials, "peer">): Promise<string | undefined> {
+    if (credentials === ANONYMOUS && this.#nodes !== undefined && this.#login.admitToServiceBus()) {
+      this.#isServiceBusOnly = true;
+      this.#isLoggedIn = true;
+      return undefined;
+    }
     try {
       const answer = await this.#login.authenticate({ ...credentials, peer: this.#transport.remote });
       this.#isLoggedIn = answer === undefined;
@@ -426,7 +440,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
       this.fail(refusal);
       return;
     }
-    const isSole = desiredCapabilities?.includes(SOLE_CONNECTION) === true;
+    const isSole = !this.#isServiceBusOnly && desiredCapabilities?.includes(SOLE_CONNECTION) === true;
     if (isSole) await this.#claimContainer(open);
     if (this.#engine.closed) return;
     this.#handshake.cancel();

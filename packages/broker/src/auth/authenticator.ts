@@ -6,6 +6,7 @@
  * virtual host that it is given.
  */
 import type { FrontEnd, VirtualHost } from "../core/virtual-host.ts";
+import type { User } from "./users/user.ts";
 
 /** What a client logs in with. `password` is a secret: it is never logged and never sent back. */
 export interface Credentials {
@@ -30,6 +31,10 @@ export interface AuthenticatedUser {
   readonly user: string;
   /** Names of its virtual host, beside `/` and the empty one. */
   readonly vhosts: readonly string[];
+  /** A stored user. It must {@link enter} every virtual host, including `/`; until then `virtualHost` only reports health. */
+  readonly record?: User;
+  /** Resolves to the reason when the user's rights are withdrawn. */
+  readonly revoked?: Promise<string>;
   /** The same user in another virtual host, which is left separately; undefined: it may use none of that name. */
   enter?(vhost: string): AuthenticatedUser | undefined | Promise<AuthenticatedUser | undefined>;
   /** When the login expires, milliseconds since the epoch; absent: never. {@link renew} may put it off. */
@@ -44,6 +49,8 @@ export interface AuthenticatedUser {
 export interface Authenticator {
   /** Lets in who does not say who it is: by SASL's ANONYMOUS, or without SASL. */
   readonly acceptsAnonymous?: boolean;
+  /** Admits AMQP 1.0 clients without a login, to Service Bus entities only. Their connections are listed in this virtual host. */
+  readonly serviceBusHost?: VirtualHost;
   /**
    * Accepts or refuses a login. It answers without a promise where it need not ask another system. A promise that rejects is a
    * bug, or NATS that is unreachable, and refuses the login.

@@ -1,31 +1,20 @@
 /**
  * Opens a broker whose users are those of NATS: one virtual host an account, led with the gateway's own login, and beside it
  * one for each client's login, which publishes, pulls and acknowledges over connections of that login.
- *
- * A login's virtual host is an ordinary replica: its consumers and unsettled deliveries are counted and recovered like
- * any other's. It never leads, and has only the permissions of its login.
  */
 
 import { type Account, NatsAuthenticator, type NatsLogin, type NatsPair } from "../auth/nats.ts";
-import { Health, JetStreamListeners } from "../core/health.ts";
+import { Health } from "../core/health.ts";
 import { upgradeAccount, upgradeOptions } from "../deprecated.ts";
 import { childLogger } from "../logger.ts";
-import { NatsJetStream } from "../nats/jetstream.ts";
 import { NatsPermissions } from "../nats/permissions.ts";
 import { StorageRolledBack } from "../nats/rollback.ts";
 import { atMost } from "../util/at-most.ts";
 import { Monitored } from "./monitor.ts";
-import {
-  type BrokerOptions,
-  closeOnFailure,
-  losing,
-  openStorage,
-  openVirtualHost,
-  type RunningBroker,
-  toRunningBroker,
-  withBootError,
-} from "./open.ts";
+import { type BrokerOptions, losing, openStorage, type RunningBroker, toRunningBroker, withBootError } from "./open.ts";
+import { openLogin } from "./open-login.ts";
 import type { VirtualHosts } from "./open-management.ts";
+import { closeOnFailure, openVirtualHost } from "./open-virtual-host.ts";
 import { type OpenAccount, ServedAccount } from "./served-account.ts";
 
 export type { NatsLogin, NatsPair } from "../auth/nats.ts";
@@ -121,7 +110,8 @@ async function openAccount(
   const log = childLogger(options.log, { vhost: name });
   const connections = await connect();
   const opening = openStorage(options, connections, log, lose, { vhost: name, monitored });
-  const { virtualHost, streamOptions, bucketName, rpc } = await closeOnFailure(opening, connections);
+  const storage = await closeOnFailure(opening, connections);
+  const { virtualHost, streamOptions, bucketName } = storage;
   const { stream, domain } = streamOptions;
   const { publishing } = connections;
   const close = async (): Promise<void> => {
@@ -133,46 +123,14 @@ async function openAccount(
   const logins = new Set<(reason: string) => void>();
 
   const open: Account["open"] = async (pair, invalid) => {
-    const listener = new JetStreamListeners();
-    let end: (reason: string) => void = () => undefined;
-    const endNow = (reason: string): void => end(reason);
-    const jetstream = new NatsJetStream({
-      publishing: pair.publishing,
-      delivering: pair.delivering,
-      api: publishing,
-      ...streamOptions,
-      guardedBy: virtualHost.jetstream,
-      listener,
-      denied: (subject) => end(`NATS does not permit this login to publish to '${subject}' any more`),
-    });
     const permissions = new NatsPermissions({ connection: pair.publishing, stream, bucket: bucketName, domain });
-    const opening = openVirtualHost({
-      ...virtualHost,
-      jetstream,
-      trim: undefined,
-      rpc: rpc(),
-      listener,
-      follows: true,
-      permissions,
-    });
-    const own = await closeOnFailure(opening, jetstream);
-    end = (reason) => {
-      end = () => undefined;
-      invalid();
-      own.health.closing(reason);
-    };
-    logins.add(endNow);
-    for (const connection of [pair.publishing, pair.delivering]) {
-      void connection.closed().then(() => end("NATS has closed the connection of this login"));
-    }
+    const login = await openLogin(storage, { pair, api: publishing, permissions, invalid });
+    logins.add(login.end);
     return {
-      virtualHost: own.virtualHost,
-      holdsTransient: false,
-      close: async () => {
-        end = () => undefined;
-        logins.delete(endNow);
-        await own.close();
-        await jetstream.close();
+      ...login,
+      close: () => {
+        logins.delete(login.end);
+        return login.close();
       },
     };
   };

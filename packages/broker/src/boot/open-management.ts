@@ -3,6 +3,8 @@
  */
 import type { FindVirtualHost } from "../auth/anonymous.ts";
 import { type AuthenticatedUser, type Credentials, isLoginRefused, type LoginRefused } from "../auth/authenticator.ts";
+import type { Users } from "../auth/users/store.ts";
+import { permissionIn, type User } from "../auth/users/user.ts";
 import { Management } from "../management/management.ts";
 import type { Server } from "../server/server.ts";
 
@@ -21,6 +23,8 @@ export interface OtherVirtualHosts extends VirtualHosts {
 /** A user that is logged in to manage what it may use. */
 export interface ManagementUser {
   readonly user: string;
+  /** The stored user at the time of the login, with the auth kind `users`. */
+  readonly record?: User | undefined;
   /** Milliseconds since the epoch; absent: the login does not expire. */
   readonly expiresAt?: number;
   virtualHosts(): Promise<readonly string[]>;
@@ -32,6 +36,8 @@ export interface ManagementUser {
 
 /** How programs manage an open broker. */
 export interface BrokerManagement {
+  /** Undefined unless the auth kind is `users`. */
+  readonly users?: Users | undefined;
   /** The names of its virtual hosts. */
   virtualHosts(): Promise<readonly string[]>;
   /** A virtual host, for the operator's own programs: nobody logs in. Undefined: there is none of that name. */
@@ -40,8 +46,9 @@ export interface BrokerManagement {
   logIn(credentials: Credentials): Promise<ManagementUser | LoginRefused>;
 }
 
-export function managing(hosts: VirtualHosts, server: Server): BrokerManagement {
+export function managing(hosts: VirtualHosts, server: Server, users?: Users): BrokerManagement {
   return {
+    users,
     virtualHosts: () => hosts.names(),
     manage: async (name) => {
       const found = await hosts.find(name);
@@ -55,14 +62,18 @@ export function managing(hosts: VirtualHosts, server: Server): BrokerManagement 
 }
 
 function toManagementUser(user: AuthenticatedUser, hosts: VirtualHosts): ManagementUser {
-  const { expiresAt } = user;
+  const { expiresAt, record } = user;
   return {
     user: user.user,
+    record,
     ...(expiresAt === undefined ? {} : { expiresAt }),
     // A user with access to every virtual host has an empty list.
-    virtualHosts: async () => (user.vhosts.length > 0 ? user.vhosts : await hosts.names()),
+    virtualHosts: async () =>
+      user.vhosts.length > 0
+        ? user.vhosts
+        : (await hosts.names()).filter((name) => record === undefined || permissionIn(record, name) !== undefined),
     manage: async (name) => {
-      if (name === "/" || user.vhosts.includes(name)) return new Management(user.virtualHost);
+      if ((name === "/" && record === undefined) || user.vhosts.includes(name)) return new Management(user.virtualHost);
       const entered = await user.enter?.(name);
       return entered === undefined ? undefined : new Management(entered.virtualHost, () => entered.leave());
     },

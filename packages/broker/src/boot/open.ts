@@ -13,24 +13,22 @@ import { AnonymousAuthenticator } from "../auth/anonymous.ts";
 import type { Authenticator } from "../auth/authenticator.ts";
 import { openKeys } from "../auth/jwks.ts";
 import { JwtAuthenticator, LINGER, type Tenant, type TokenRules, Tokens, verify } from "../auth/jwt.ts";
+import { keysOnly } from "../auth/keys.ts";
 import { RefCounted } from "../auth/ref-counted.ts";
+import type { Users } from "../auth/users/store.ts";
+import type { User } from "../auth/users/user.ts";
 import { Health, JetStreamListeners } from "../core/health.ts";
 import { isUnanswered, type JetStreamFailure } from "../core/jetstream.ts";
-import { LocalVirtualHost, type LocalVirtualHostOptions } from "../core/local-virtual-host.ts";
+import type { LocalVirtualHost } from "../core/local-virtual-host.ts";
 import type { Tracer } from "../core/monitoring/tracer.ts";
-import { type Namespace, NamespacedJetStream, toNamespace } from "../core/namespace.ts";
+import { type Namespace, toNamespace } from "../core/namespace.ts";
 import { type Profile, SettingsMismatch } from "../core/profile.ts";
 import type { Keep } from "../core/retention/trim-pace.ts";
 import { type Counters, toCounters, upgradeLimits, upgradeOptions } from "../deprecated.ts";
-import { childLogger, type Log } from "../logger.ts";
-import { toDeadLetter, withDeliveryCount } from "../message/dead-letter.ts";
-import { expirationOf } from "../message/expiration.ts";
-import { priorityOf } from "../message/priority.ts";
-import { routingFields } from "../message/routing-fields.ts";
-import { ttlOf } from "../message/stored-message.ts";
+import type { Log } from "../logger.ts";
 import { BootError, retryUnanswered } from "../nats/api.ts";
 import { type NatsConnections, unguarded } from "../nats/connection/connection.ts";
-import { type JetStreamOptions, type NatsJetStream, openJetStream } from "../nats/jetstream.ts";
+import { type NatsJetStream, openJetStream } from "../nats/jetstream.ts";
 import { serviceBusStream } from "../nats/provision/specs.ts";
 import { NatsReplies } from "../nats/replies.ts";
 import { RollbackGuard } from "../nats/rollback.ts";
@@ -40,13 +38,21 @@ import { byProtocolHeader } from "../server/protocol-header.ts";
 import { type Listening, type ListenOptions, Server } from "../server/server.ts";
 import type { ServiceBusAdministration } from "../servicebus/administration.ts";
 import { type Authorize, type Identity, identify } from "../servicebus/auth/identities.ts";
-import type { SharedAccessKey } from "../servicebus/auth/sas.ts";
+import { isEmulatorKey, type SharedAccessKey } from "../servicebus/auth/sas.ts";
 import type { EntityStatus } from "../servicebus/entities/counts.ts";
 import type { EntityFile } from "../servicebus/entities/file.ts";
 import { ServiceBus } from "../servicebus/service-bus.ts";
 import { withCreated } from "./created-virtual-hosts.ts";
 import { type BrokerStatistics, Monitor, Monitored, type StreamStatus, type VirtualHostStatus } from "./monitor.ts";
 import { type BrokerManagement, managing, type OtherVirtualHosts, type VirtualHosts } from "./open-management.ts";
+import { type CalloutOptions, openUsers } from "./open-users.ts";
+import {
+  closeOnFailure,
+  inNamespace,
+  openVirtualHost,
+  type Storage,
+  type VirtualHostOptions,
+} from "./open-virtual-host.ts";
 
 /** How stream and bucket are kept, and how long NATS may be unreachable. */
 export interface BrokerOptions {
@@ -101,7 +107,9 @@ export interface OpenOptions extends BrokerOptions {
   readonly delivering: NatsConnections["delivering"];
   /** Who may connect; by default any client. */
   readonly auth?: AuthOptions;
-  /** Serves clients of Azure Service Bus too; only where any client may connect, since these log in in a way of their own. */
+  /** Required by the auth kind `users`, unless the broker only visits. */
+  readonly callout?: CalloutOptions | undefined;
+  /** Serves clients of Azure Service Bus too; not with the auth kind `jwt`. */
   readonly serviceBus?: ServiceBusSettings;
 }
 
@@ -130,10 +138,12 @@ export interface ServiceBusTokens extends Omit<TokenRules, "orgClaim"> {
 /**
  * Who may connect. `none`: any client, to one flat namespace, and to `vhosts`, each a namespace of its own; `*` is every
  * name that is allowed. `jwt`: clients with a token of an issuer, to the namespace of the token's organisation; `keys` is the issuer's key set, a URL or a file's path. For logins of NATS itself see
- * `openAccounts`.
+ * `openAccounts`. `users`: the stored users, of which `users` replaces those of the previous start. `keys`: only Service Bus clients.
  */
 export type AuthOptions =
   | { readonly kind: "none"; readonly vhosts?: readonly string[] | "*" }
+  | { readonly kind: "users"; readonly vhosts?: readonly string[] | "*"; readonly users?: readonly User[] }
+  | { readonly kind: "keys"; readonly vhosts?: readonly string[] | "*" }
   | ({ readonly kind: "jwt"; readonly keys: string } & TokenRules);
 
 /** An open broker. */
@@ -184,6 +194,7 @@ export interface RunningBroker extends BrokerManagement {
 export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
   const options = upgradeOptions(given);
   const { log, auth = { kind: "none" } } = options;
+  checkKeys(auth, options.serviceBus?.keys, log);
   const tokens = auth.kind === "jwt" ? new Tokens(await openKeys(auth.keys, { log }), auth) : undefined;
   const { lost, lose } = losing();
   const monitored = new Monitored();
@@ -201,7 +212,7 @@ export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
       await serviceBus?.close();
       await close();
     };
-    const vhosts = auth.kind === "none" ? (auth.vhosts ?? []) : [];
+    const vhosts = auth.kind === "jwt" ? [] : (auth.vhosts ?? []);
     // A visiting broker takes these settings from the gateways.
     const { names, profile, isServedElsewhere: opensOnDemand } = opened.virtualHost;
     const named = { ...storage, virtualHost: { ...virtualHost, names, profile, opensOnDemand } };
@@ -220,13 +231,24 @@ export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
       names: async () => ["/", ...(await others.names())],
       find: (name) => (name === "/" ? whole : others.find(name)),
     };
-    const authenticator = new AnonymousAuthenticator(opened.virtualHost, others.find);
+    const root = opened.virtualHost;
+    const parts = { storage: named, root, virtualHosts, api: options.publishing, callout: options.callout };
+    const logins =
+      auth.kind === "users"
+        ? await closeOnFailure(withBootError(openUsers({ ...parts, configured: auth.users ?? [] })), { close: end })
+        : undefined;
+    const authenticator =
+      auth.kind === "none" ? new AnonymousAuthenticator(root, others.find) : (logins?.authenticator ?? keysOnly(root));
     return toRunningBroker({
       authenticator,
       log,
       lost,
       virtualHosts,
-      close: end,
+      users: logins?.users,
+      close: async () => {
+        await logins?.close();
+        await end();
+      },
       serviceBus,
       monitored,
       profile: options.profile,
@@ -251,6 +273,20 @@ export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
     await jetstream.close();
   };
   return toRunningBroker({ authenticator, log, lost, virtualHosts, close, monitored, profile: options.profile });
+}
+
+/** Service Bus keys protect nothing if they are well known, and no topic if other clients need no login. */
+function checkKeys({ kind }: AuthOptions, keys: readonly SharedAccessKey[] | undefined, log: Log): void {
+  const areSecret = keys !== undefined && !keys.some(isEmulatorKey);
+  if (kind === "keys" && !areSecret)
+    throw new BootError(
+      "the emulator's well-known key would admit anybody: replace it in AMQP_SERVICEBUS_KEYS, or set AMQP_ALLOW_ANONYMOUS=1",
+    );
+  if (kind === "none" && areSecret)
+    log.warn(
+      {},
+      "a client without a key can send to a Service Bus topic through the exchange of the same name: set AMQP_USER, or AMQP_AUTH=keys",
+    );
 }
 
 /** The virtual hosts that have queues, whether they are open or not. */
@@ -341,21 +377,10 @@ async function openIdentities({ keys, identities, ...rules }: ServiceBusTokens, 
 }
 
 /** A tenant's virtual host, on its part of the stream and the bucket. */
-async function openTenant({ virtualHost: whole, rpc, replies }: Storage, namespace: Namespace): Promise<Tenant> {
-  const { org, root, keyPrefix, consumerPrefix } = namespace;
-  const log = childLogger(whole.log, { vhost: toName(org) });
-  const { virtualHost, close } = await openVirtualHost({
-    ...whole,
-    vhost: toName(org),
-    root,
-    consumerPrefix,
-    jetstream: new NamespacedJetStream(whole.jetstream, namespace),
-    trim: undefined,
-    bucket: whole.bucket.within(keyPrefix),
-    rpc: rpc(`@${org}.`),
-    replies: replies(`@${org}.`),
-    log,
-  });
+async function openTenant(storage: Storage, namespace: Namespace): Promise<Tenant> {
+  const options = inNamespace(storage, namespace);
+  const { log } = options;
+  const { virtualHost, close } = await openVirtualHost(options);
   log.info({}, "virtual host opened");
   return {
     virtualHost,
@@ -367,19 +392,6 @@ async function openTenant({ virtualHost: whole, rpc, replies }: Storage, namespa
       log.info({}, "virtual host closed: it has no connections");
     },
   };
-}
-
-/** A stream and its bucket, opened with one login to NATS. */
-export interface Storage {
-  /** The virtual host that covers the whole stream and bucket. */
-  readonly virtualHost: VirtualHostOptions & { readonly jetstream: NatsJetStream };
-  /** How the stream was opened: for another login on the same one. */
-  readonly streamOptions: Omit<JetStreamOptions, keyof NatsConnections | "listener" | "denied">;
-  readonly bucketName: string;
-  /** RPC with the other replicas; with those of a namespace where `within` names one. */
-  rpc(within?: string): NatsRpc;
-  /** As {@link rpc}, for direct replies. */
-  replies(within?: string): NatsReplies;
 }
 
 /**
@@ -465,78 +477,11 @@ export async function openStorage(
   return { virtualHost, streamOptions, bucketName, rpc, replies };
 }
 
-/** What a virtual host is opened on: all of a stream and a bucket, a namespace's part of them, or one login's view of them. */
-export interface VirtualHostOptions extends Omit<LocalVirtualHostOptions, "health" | "codec"> {
-  readonly listener: JetStreamListeners;
-  readonly natsTimeout: number;
-  /** The name that clients use. */
-  readonly vhost: string;
-  readonly stream: string;
-  readonly monitored: Monitored;
-}
-
-export interface OpenVirtualHost {
-  readonly virtualHost: LocalVirtualHost;
-  readonly health: Health;
-  /** Never rejects. */
-  close(): Promise<void>;
-}
-
-/** Opens a virtual host, which follows the health of NATS until it is closed. */
-export async function openVirtualHost(options: VirtualHostOptions): Promise<OpenVirtualHost> {
-  const { listener, log, natsTimeout, consumerPrefix, vhost, stream } = options;
-  const health = new Health(log, natsTimeout);
-  listener.join(health, consumerPrefix);
-  const end = (): void => listener.leave(health);
-  const virtualHost = await retryUnanswered(() => openOnce(options, health), natsTimeout, log).catch(
-    (error: unknown) => {
-      end();
-      throw error;
-    },
-  );
-  const isWhole = consumerPrefix === undefined && options.follows !== true;
-  const forget = options.monitored.add({ vhost, stream, isWhole, virtualHost });
-  return {
-    virtualHost,
-    health,
-    close: async () => {
-      forget();
-      await virtualHost.close();
-      end();
-    },
-  };
-}
-
-/** One attempt: it fails where the topology is lost before it is open. */
-async function openOnce(options: VirtualHostOptions, health: Health): Promise<LocalVirtualHost> {
-  let isOpen = false;
-  let lost: Error | undefined;
-  const virtualHost = await LocalVirtualHost.open({
-    ...options,
-    health,
-    codec: {
-      expirationOf: (properties, format, storedAt) =>
-        format === "amqp-1.0" ? ttlOf(properties, storedAt) : expirationOf(properties),
-      toDeadLetter,
-      withDeliveryCount,
-      routingFields,
-      priorityOf,
-    },
-    lost: (error) => {
-      if (isOpen) options.lost(error);
-      lost = error;
-    },
-  });
-  isOpen = true;
-  if (lost === undefined) return virtualHost;
-  await virtualHost.close();
-  throw lost;
-}
-
 /** The components behind a broker's listeners. */
 export interface Opened {
   readonly profile?: Profile | undefined;
   readonly authenticator: Authenticator;
+  readonly users?: Users | undefined;
   readonly log: Log;
   readonly lost: Promise<Error>;
   close(): Promise<void>;
@@ -551,7 +496,7 @@ export function toRunningBroker(opened: Opened): RunningBroker {
   const server = new Server({ protocols, authenticator, log, profile: opened.profile });
   const monitor = new Monitor(server, monitored, serviceBus);
   return {
-    ...managing(virtualHosts, server),
+    ...managing(virtualHosts, server, opened.users),
     amqp: byProtocolHeader(protocols),
     listen: (options) => server.listen({ ...options, limits: upgradeLimits(options.limits) }),
     counters: () => toCounters(monitor.statistics()),
@@ -587,16 +532,6 @@ function toBootError(error: JetStreamFailure): BootError {
   const what = error instanceof Error ? error.message : "JetStream does not answer";
   const remedy = "see the log of the replica that leads, and whether NATS answers within a second; then start again";
   return new BootError(`${what}: ${remedy}`, { cause: error });
-}
-
-/** Closes `used` if `opening` rejects. */
-export async function closeOnFailure<T>(opening: Promise<T>, used: { close(): Promise<void> }): Promise<T> {
-  try {
-    return await opening;
-  } catch (error) {
-    await used.close();
-    throw error;
-  }
 }
 
 /** A promise of why the broker cannot go on, and the function that resolves it. */

@@ -11,7 +11,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Account, KnownAccount } from "../auth/nats.ts";
 import type { JetStreamListeners } from "../core/health.ts";
 import type { Log } from "../logger.ts";
-import { losing, type OpenVirtualHost } from "./open.ts";
+import { losing } from "./open.ts";
+import type { OpenVirtualHost } from "./open-virtual-host.ts";
 
 /** An account as long as it can be served. */
 export interface OpenAccount {

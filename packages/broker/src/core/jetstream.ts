@@ -410,6 +410,10 @@ export interface Permissions {
   read(queue: string): Promise<string | undefined>;
   /** To publish to every subject of the filter. Nothing is published. */
   publish(filter: string): Promise<string | undefined>;
+  /** To direct a queue's or exchange's messages to an exchange. If absent, publishing to that exchange or declaring it suffices. */
+  forward?(source: string, exchange: string): Promise<string | undefined>;
+  /** False: a direct reply is an ordinary publish to the default exchange, which NATS denies. */
+  readonly mayReply?: boolean;
 }
 
 /**

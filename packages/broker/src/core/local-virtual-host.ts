@@ -224,7 +224,7 @@ export class LocalVirtualHost implements VirtualHost {
     const refused =
       refusal ??
       (await this.#mayConfigureExchange(name)) ??
-      (await this.#mayForward(forwardsTo === undefined ? undefined : { exchange: forwardsTo })) ??
+      (await this.#mayForward(name, forwardsTo === undefined ? undefined : { exchange: forwardsTo })) ??
       (await this.#replica.leaderClient.call("declareExchange", { ...spec, name, ...alternate }));
     if (refused !== undefined) return refused;
     this.#logIgnored("exchange", spec);
@@ -254,7 +254,7 @@ export class LocalVirtualHost implements VirtualHost {
     if (spec.exclusive) this.#own(client, word);
     const refusal = isGenerated ? undefined : this.#names.checkNew("queue", name);
     const denied =
-      refusal ?? (await this.#mayConfigureQueue(word)) ?? (await this.#mayForward(spec.policy?.deadLetter));
+      refusal ?? (await this.#mayConfigureQueue(word)) ?? (await this.#mayForward(word, spec.policy?.deadLetter));
     if (denied !== undefined) return denied;
     const question = { asker: this.#asker(client), spec: { ...spec, name: word } };
     try {
@@ -339,7 +339,7 @@ export class LocalVirtualHost implements VirtualHost {
       this.#names.check("exchange", spec.destination) ??
       checkKeyLength(spec.key) ??
       (await this.#mayConfigure(routedKey(toRoutedPlace(binding)))) ??
-      (change === "bind" ? await this.#mayForward({ exchange: binding.destination }) : undefined);
+      (change === "bind" ? await this.#mayForward(binding.source, { exchange: binding.destination }) : undefined);
     return refusal ?? this.#replica.leaderClient.call(`${change}Exchange`, binding);
   }
 
@@ -371,7 +371,9 @@ export class LocalVirtualHost implements VirtualHost {
     const fault = names === "strict" ? checkRoutingKey(routingKey) : undefined;
     const route = fault ?? this.#replica.routing.toRoute(word, routingKey);
     if (isFault(route)) return refuseFault(route);
-    return exchange === "" && isReplyAddress(routingKey) ? { ...route, isReply: true } : route;
+    return exchange === "" && isReplyAddress(routingKey) && this.#permissions?.mayReply !== false
+      ? { ...route, isReply: true }
+      : route;
   }
 
   get isCurrent(): boolean {
@@ -725,9 +727,10 @@ export class LocalVirtualHost implements VirtualHost {
   }
 
   /** The gateway's login publishes dead letters, so whoever directs messages to an exchange must be permitted to use it. */
-  async #mayForward(destination: DeadLetterPolicy | undefined): Promise<Refusal | undefined> {
+  async #mayForward(source: string, destination: DeadLetterPolicy | undefined): Promise<Refusal | undefined> {
     if (this.#permissions === undefined || destination === undefined) return undefined;
     const { exchange, key } = destination;
+    if (this.#permissions.forward !== undefined) return toRefusal(await this.#permissions.forward(source, exchange));
     const route = this.#replica.routing.toRoute(exchange, key ?? "");
     if (isFault(route)) return undefined;
     const denied = await this.#permissions.publish(key === undefined ? `${route.subject}.>` : route.subject);

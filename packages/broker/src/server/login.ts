@@ -57,7 +57,8 @@ export class Login implements FrontEnd {
 
   /** What the client can do. To ask before it is logged in is a bug. */
   get virtualHost(): VirtualHost {
-    if (this.#user === undefined) throw new Error("a connection that is not logged in has no virtual host");
+    if (this.#user === undefined || this.#user.record !== undefined)
+      throw new Error("a connection that is not logged in has no virtual host");
     return this.#user.virtualHost;
   }
 
@@ -72,8 +73,9 @@ export class Login implements FrontEnd {
    */
   enter(vhost: string): boolean | Promise<boolean> {
     const user = this.#user;
-    if (vhost === "/" || vhost === "" || user?.vhosts.includes(vhost) === true) return true;
-    const entered = user?.enter?.(vhost);
+    const name = vhost || "/";
+    if ((name === "/" && user?.record === undefined) || user?.vhosts.includes(name) === true) return true;
+    const entered = user?.enter?.(name);
     return entered instanceof Promise ? entered.then((late) => this.#move(late)) : this.#move(entered);
   }
 
@@ -85,9 +87,10 @@ export class Login implements FrontEnd {
     }
     const before = this.#user;
     this.#user = entered;
-    entered.virtualHost.join(this);
     before?.virtualHost.leave(this);
+    entered.virtualHost.join(this);
     before?.leave();
+    void entered.revoked?.then((reason) => this.closing(reason));
     return true;
   }
 
@@ -104,6 +107,13 @@ export class Login implements FrontEnd {
         ? authenticator.authenticate(credentials)
         : sleep(delay).then(() => (this.#left ? LEFT : authenticator.authenticate(credentials)));
     return answer instanceof Promise ? answer.then((late) => this.#accept(late)) : this.#accept(answer);
+  }
+
+  /** Admits a client without a login, if the authenticator allows it. The caller must restrict it to Service Bus entities. */
+  admitToServiceBus(): boolean {
+    const virtualHost = this.#services.authenticator.serviceBusHost;
+    if (virtualHost !== undefined) this.#accept({ virtualHost, user: "", vhosts: [], leave: () => undefined });
+    return virtualHost !== undefined;
   }
 
   /** A login failed, or was malformed: counts for the address. */

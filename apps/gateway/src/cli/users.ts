@@ -1,0 +1,81 @@
+/** `amqp-gateway user`: the users of the embedded server. Access to the data folder makes the caller an administrator. */
+import process from "node:process";
+import { text } from "node:stream/consumers";
+import { InvalidUser, permissionIn, readUser, type User, type Users, withPermission } from "@amqp/broker";
+import type { Command } from "commander";
+import { BootError } from "../boot-error.ts";
+import type { Machine } from "../config/folders.ts";
+import { printJson } from "./output.ts";
+import { addPlace, readPlace, visit } from "./visit.ts";
+
+export function addUsers(line: Command, machine: Machine, examples: (line: string) => string): void {
+  const group = line.command("user").description("manage the users of the embedded server and their permissions");
+  const add = (usage: string, description: string, example: string): Command =>
+    group
+      .command(usage)
+      .description(description)
+      .addHelpText("after", examples(`amqp-gateway user ${example}`));
+  const withUsers = (command: Command, use: (users: Users) => Promise<unknown>): Promise<void> =>
+    visit(readPlace(command, machine), async ({ users }) => {
+      if (users === undefined)
+        throw new BootError(
+          "this broker has no users",
+          "start it with AMQP_USER=NAME:PASSWORD on the embedded nats-server",
+        );
+      await use(users).catch((error: unknown) => {
+        throw error instanceof InvalidUser ? new BootError(error.message) : error;
+      });
+    });
+  const change = (command: Command, name: string, update: (user: User) => User | undefined): Promise<void> =>
+    withUsers(command, (users) =>
+      users.change(name, (user) => {
+        if (user === undefined) throw new BootError(`there is no user ${name}`, "see user list");
+        return update(user);
+      }),
+    );
+
+  addPlace(add("list", "print the users and their permissions as JSON", "list")).action((_, command: Command) =>
+    withUsers(command, async (users) =>
+      printJson((await users.list()).map(({ name, tags, permissions }) => ({ name, tags, permissions }))),
+    ),
+  );
+
+  const set = add(
+    "set <name>",
+    "create a user, or change its password or tags",
+    "set reader --password - < password.txt",
+  )
+    .option("--password <text>", "the password; - reads it from standard input")
+    .option("--tags <tag,...>", "for the management API: management, policymaker, monitoring or administrator");
+  addPlace(set).action(async (name: string, options: { password?: string; tags?: string }) => {
+    const password = options.password === "-" ? (await text(process.stdin)).replace(/\r?\n$/, "") : options.password;
+    if (password === "") throw new BootError("the password is empty");
+    await withUsers(set, (users) =>
+      users.change(name, (user) => {
+        if (user === undefined && password === undefined) throw new BootError("a new user needs --password");
+        return readUser(name, { password, tags: options.tags }, user);
+      }),
+    );
+  });
+
+  addPlace(add("delete <name>", "delete a user and close its connections", "delete reader")).action(
+    (name: string, _, command: Command) => change(command, name, () => undefined),
+  );
+
+  const grant = add("grant <name>", "replace a user's permissions in a virtual host", "grant reader --read '.*'")
+    .option("--configure <pattern>", "queues and exchanges to declare and delete", "")
+    .option("--write <pattern>", "exchanges to publish to, and destinations of bindings", "")
+    .option("--read <pattern>", "queues to consume and purge, and sources of bindings", "");
+  addPlace(grant).action((name: string, options: { vhost: string }) =>
+    change(grant, name, (user) => withPermission(user, options.vhost, options)),
+  );
+
+  const revoke = add("revoke <name>", "remove a user's access to a virtual host", "revoke reader --vhost shop");
+  addPlace(revoke).action((name: string, { vhost }: { vhost: string }) =>
+    change(revoke, name, (user) => {
+      if (permissionIn(user, vhost) === undefined)
+        throw new BootError(`${name} has no permissions in vhost ${vhost}`, "see user list");
+      return withPermission(user, vhost, undefined);
+    }),
+  );
+}

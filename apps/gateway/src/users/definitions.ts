@@ -1,0 +1,106 @@
+/** The users and permissions of a definitions file: import and export. */
+import { isDeepStrictEqual } from "node:util";
+import {
+  describeUser,
+  InvalidUser,
+  matchesPassword,
+  permissionIn,
+  readUser,
+  type User,
+  type UserPermission,
+  type Users,
+  withPermission,
+} from "@amqp/broker";
+import type { Definitions } from "../definitions/format.ts";
+import type { Step } from "../definitions/step.ts";
+
+export interface UsersPlan {
+  readonly steps: readonly Step[];
+  readonly notes: readonly string[];
+}
+
+/** One step for each user, with its permissions. `store` is undefined if the broker has no users. */
+export async function planUsers(definitions: Definitions, store: Users | undefined): Promise<UsersPlan> {
+  const { users, permissions, topic_permissions: topics } = definitions;
+  if (store === undefined) {
+    const parts = Object.entries({ users, permissions, "topic permissions": topics }).filter(
+      ([, list]) => list.length > 0,
+    );
+    const notes = parts.map(([part, list]) => `left out: ${part} (${list.length})`);
+    if (notes.length > 0)
+      notes.push("the file's passwords and permissions are not enforced: they need AMQP_USER or AMQP_AUTH=users");
+    return { steps: [], notes };
+  }
+  const stored = new Map((await store.list()).map((user) => [user.name, user]));
+  const steps: Step[] = [];
+  const notes: string[] = [];
+  for (const name of new Set([
+    ...users.map(({ name }) => name),
+    ...[...permissions, ...topics].map(({ user }) => user),
+  ])) {
+    const existing = stored.get(name);
+    if (existing?.isConfigured) {
+      notes.push(`left out: user ${name} and its permissions, because the gateway's settings define it`);
+      continue;
+    }
+    const update = (current: User | undefined): User => imported(definitions, name, current);
+    const run: Step["run"] = () =>
+      store.change(name, update).then(
+        () => undefined,
+        (error: unknown) => ({ text: reasonOf(error) }),
+      );
+    const step = { name: `user ${name}`, details: existing === undefined ? "" : ", changed", run };
+    try {
+      const user = update(existing);
+      steps.push({ ...step, state: isDeepStrictEqual(user, existing) ? "present" : "new" });
+      if (user.passwordHash === "") notes.push(`user ${name} has no password and cannot log in`);
+      if (name === "guest" && matchesPassword(user.passwordHash, "guest"))
+        notes.push("user guest has the default password, and can log in from any address that reaches the port");
+    } catch (error) {
+      steps.push({ ...step, state: { refused: reasonOf(error) } });
+    }
+  }
+  for (const { name, limits } of users)
+    if (Object.keys(limits ?? {}).length > 0) notes.push(`left out: the limits of user ${name}`);
+  return { steps, notes };
+}
+
+/** @throws InvalidUser */
+function imported(definitions: Definitions, name: string, existing: User | undefined): User {
+  const fields = definitions.users.findLast((user) => user.name === name);
+  let user = fields === undefined ? existing : readUser(name, fields, existing);
+  if (user === undefined) throw new InvalidUser("the file has permissions for this user, which does not exist");
+  for (const permission of definitions.permissions)
+    if (permission.user === name) user = withPermission(user, permission.vhost, permission);
+  // Leaving one out would widen the user's rights.
+  const topic = definitions.topic_permissions.find(
+    ({ user, write, read }) => user === name && (write !== ".*" || read !== ".*"),
+  );
+  if (topic !== undefined)
+    throw new InvalidUser(
+      `the topic permission on exchange '${String(topic.exchange)}' is not supported: remove it, and grant whole exchanges`,
+    );
+  return user;
+}
+
+function reasonOf(error: unknown): string {
+  if (error instanceof InvalidUser) return error.message;
+  throw error;
+}
+
+/** The permissions in these virtual hosts, as RabbitMQ lists them. */
+export function listPermissions(
+  users: readonly User[],
+  vhosts: readonly string[],
+): readonly (UserPermission & { readonly user: string })[] {
+  return users.flatMap((user) =>
+    vhosts
+      .flatMap((vhost) => permissionIn(user, vhost) ?? [])
+      .map((permission) => ({ user: user.name, ...permission })),
+  );
+}
+
+export async function exportUsers(store: Users | undefined, vhosts: readonly string[]): Promise<object> {
+  const users = (await store?.list()) ?? [];
+  return { users: users.map(describeUser), permissions: listPermissions(users, vhosts) };
+}

@@ -1,0 +1,44 @@
+// The settings that select users or Service Bus keys.
+import { expect, it } from "vitest";
+import { config, error } from "./parsed.ts";
+
+const LAN = ["--host", "0.0.0.0"];
+const KEYS = ["--servicebus", "--servicebus-keys", "keys.json"];
+const users = (fields: object): string[] => [
+  "--users",
+  JSON.stringify([{ name: "a", password: "hunter2", ...fields }]),
+];
+
+it.each([
+  [[...LAN, "--user", "a:hunter2"], "users"],
+  [[...LAN, ...users({})], "users"],
+  [[...LAN, ...KEYS], "keys"],
+  [[...LAN, ...KEYS, "--user", "a:hunter2"], "users"],
+  [[...LAN, ...KEYS, "--allow-anonymous"], "none"],
+  [KEYS, "none"],
+])("%j selects %s, and keeps no password", (args, kind) => {
+  expect(config(args).auth.kind).toBe(kind);
+  expect(JSON.stringify(config(args))).not.toContain("hunter2");
+});
+
+it.each([
+  [["--user", "hunter2"], "NAME:PASSWORD"],
+  [["--user", "a:"], "NAME:PASSWORD"],
+  [["--user", "a:hunter2", "--auth", "none"], "AMQP_AUTH=none"],
+  [["--user", "a:hunter2", "--nats-url", "localhost"], "embedded"],
+  [["--user", "a:b", ...users({})], "twice"],
+  [["--users", "hunter2"], "not a list"],
+  [users({ tag: "x" }), "unknown key tag"],
+  [users({ permissions: { "/": { read: "^a-.*" } } }), "read pattern '^a-.*'"],
+  [["--auth", "keys"], "AMQP_SERVICEBUS_KEYS"],
+  [[...LAN, "--servicebus"], "AMQP_ALLOW_ANONYMOUS"],
+  [[...LAN, ...KEYS, "--management-port", "0"], "AMQP_USER"],
+])("%j is refused", (args, reason) => {
+  expect(error(args)).toContain(reason);
+  expect(error(args)).not.toContain("hunter2");
+});
+
+it("an application's AMQP_USER without a password gets a warning, and opens no address", () => {
+  expect(config([], { AMQP_USER: "guest" }).warnings).toEqual([expect.stringContaining("AMQP_USER is ignored")]);
+  expect(error(LAN, { AMQP_USER: "guest" })).toContain("AMQP_ALLOW_ANONYMOUS");
+});

@@ -1,0 +1,230 @@
+// The permissions and tags of the embedded server's users.
+import type { ConfirmChannel } from "amqplib";
+import { beforeAll, describe, expect, it } from "vitest";
+import { connectTo } from "../amqp10/rhea.ts";
+import { bootGateway } from "../harness/booted.ts";
+import { Http, managementUrl } from "../management/http.ts";
+import { channelOf, closing, drain, type Login, login, publish } from "./logins.ts";
+
+const NONE = { configure: "", write: "", read: "" };
+const ALL = { configure: ".*", write: ".*", read: ".*" };
+let port = 0;
+let api: Http;
+let created = 0;
+
+async function boot(profile: string): Promise<() => Promise<void>> {
+  const gateway = await bootGateway({
+    args: [
+      "--user",
+      "admin:a:b",
+      "--profile",
+      profile,
+      "--vhosts",
+      "shop",
+      "--management-port",
+      "0",
+      "--login-delay",
+      "0",
+    ],
+  });
+  port = gateway.port;
+  api = new Http(managementUrl(gateway), "admin:a:b");
+  return gateway.stop;
+}
+
+async function addUser(vhost: string, rights: object, tags = ""): Promise<Required<Login> & { http: Http }> {
+  const user = `user${++created}`;
+  expect((await api.ask("PUT", `users/${user}`, { password: "secret", tags })).status).toBe(201);
+  expect(
+    (await api.ask("PUT", `permissions/${encodeURIComponent(vhost)}/${user}`, { ...NONE, ...rights })).status,
+  ).toBe(201);
+  return { user, password: "secret", vhost, http: new Http(api.url, `${user}:secret`) };
+}
+
+const OPERATIONS: Readonly<Record<string, (channel: ConfirmChannel) => Promise<unknown>>> = {
+  declareQueue: (channel) => channel.assertQueue("q"),
+  declareExchange: (channel) => channel.assertExchange("x", "fanout"),
+  deadLetter: (channel) => channel.assertQueue("d", { deadLetterExchange: "x" }),
+  alternate: (channel) => channel.assertExchange("d", "fanout", { alternateExchange: "x" }),
+  bind: (channel) => channel.bindQueue("q", "x", ""),
+  publish: (channel) => publish(channel, "x", "a.b", "text"),
+  send: (channel) => publish(channel, "", "q", "text"),
+  get: (channel) => channel.get("q", { noAck: true }),
+  purge: (channel) => channel.purgeQueue("q"),
+};
+
+describe.each([
+  ["hip", "/"],
+  ["hip", "shop"],
+  ["rabbitmq", "/"],
+  ["rabbitmq", "eu.shop"],
+])("profile %s, vhost %s", (profile, vhost) => {
+  const asAdmin = async (): Promise<ConfirmChannel> =>
+    channelOf(await login(port, { user: "admin", password: "a:b", vhost }));
+  beforeAll(async () => {
+    const stop = await boot(profile);
+    if (vhost === "eu.shop") await api.ask("PUT", `vhosts/${vhost}`);
+    const channel = await asAdmin();
+    for (const operation of Object.values(OPERATIONS)) await operation(channel);
+    return stop;
+  });
+
+  it.each([
+    [{ configure: "^other$", write: "^other$", read: "^other$" }, ""],
+    [{ configure: ".*" }, "declareQueue declareExchange"],
+    [{ write: ".*" }, "publish send"],
+    [{ read: ".*" }, "get purge"],
+    [{ configure: "^(q|d)$", write: "^x$", read: "^q$" }, "declareQueue publish get purge"],
+    [{ write: "^(q|amq\\.default)$", read: "^x$" }, "bind send"],
+    [{ configure: "^d$", write: "^x$", read: "^d$" }, "deadLetter alternate publish"],
+  ])("%j permits only: %s", async (rights, expected) => {
+    const connection = await login(port, await addUser(vhost, rights));
+    const permitted: string[] = [];
+    for (const [name, operation] of Object.entries(OPERATIONS)) {
+      const channel = await channelOf(connection);
+      await operation(channel).then(
+        () => permitted.push(name),
+        async () => await expect.poll(() => channel.codes).toEqual([403]),
+      );
+    }
+    expect(permitted.join(" ")).toBe(expected);
+  });
+
+  it("a reader's rejected message is dead-lettered", async () => {
+    const admin = await asAdmin();
+    await admin.assertQueue("dead");
+    await admin.assertQueue("work", {
+      deadLetterExchange: "",
+      deadLetterRoutingKey: "dead",
+      ...(profile === "rabbitmq" && { maxPriority: 5 }),
+    });
+    admin.sendToQueue("work", Buffer.from("letter"), { priority: 3 });
+    const channel = await channelOf(await login(port, await addUser(vhost, { read: "^work$" })));
+    await channel.consume("work", (message) => message && channel.reject(message, false));
+    await expect.poll(() => drain(admin, "dead")).toEqual(["letter"]);
+  });
+
+  it("a direct reply needs write on amq.default", async () => {
+    const admin = await asAdmin();
+    const replies: string[] = [];
+    await admin.consume("amq.rabbitmq.reply-to", (message) => replies.push(String(message?.content)), { noAck: true });
+    await admin.assertQueue("rpc");
+    admin.sendToQueue("rpc", Buffer.from(""), { replyTo: "amq.rabbitmq.reply-to" });
+    await admin.waitForConfirms();
+    const request = await admin.get("rpc");
+    const reply = async (write: string): Promise<void> =>
+      publish(
+        await channelOf(await login(port, await addUser(vhost, { write }))),
+        "",
+        request === false ? "" : request.properties.replyTo,
+        write,
+      );
+    await expect(reply("^x$")).rejects.toThrow();
+    await reply("^amq\\.default$");
+    await expect.poll(() => replies).toEqual(["^amq\\.default$"]);
+  });
+});
+
+describe("management", () => {
+  beforeAll(() => boot("rabbitmq"));
+
+  it("a user reaches no virtual host without a permission there, not even /", async () => {
+    const user = await addUser("shop", ALL, "management");
+    for (const vhost of ["/", ""]) await expect(login(port, { ...user, vhost })).rejects.toThrow("ConnectionClose");
+    await expect(
+      connectTo(port, { username: user.user, password: user.password }).then(
+        (connection) =>
+          new Promise((_, reject) =>
+            connection.error
+              ? reject(connection.error)
+              : connection.once("connection_error", () => reject(connection.error)),
+          ),
+      ),
+    ).rejects.toMatchObject({ description: expect.stringContaining("vhost") });
+    expect((await user.http.ask("PUT", "queues/%2F/q", {})).status).toBe(404);
+    expect(await user.http.get("vhosts")).toMatchObject([{ name: "shop" }]);
+    expect((await user.http.ask("PUT", "queues/shop/q", {})).status).toBe(201);
+  });
+
+  it.each([
+    ["", []],
+    ["management", ["GET overview"]],
+    ["monitoring", ["GET overview", "GET queues/%2F"]],
+    ["policymaker", ["GET overview", "PUT policies/shop/p"]],
+    ["administrator", undefined],
+  ])("the tag '%s' opens only its routes", async (tag, expected) => {
+    const { http } = await addUser("shop", NONE, tag);
+    await api.ask("PUT", "queues/shop/private", {});
+    const routes = [
+      "GET overview",
+      "GET queues/%2F",
+      "PUT policies/shop/p",
+      "PUT policies/%2F/p",
+      "PUT operator-policies/shop/p",
+      "GET users",
+      "HEAD users/admin",
+      "GET permissions",
+      "GET vhosts/shop/permissions",
+      "GET definitions",
+      "POST definitions",
+      "PUT users/new",
+      "PUT permissions/shop/new",
+      "DELETE users/new",
+      "PUT vhosts/new",
+      "DELETE vhosts/new",
+    ];
+    const body = { ...ALL, password: "x", pattern: "^p$", definition: { "max-length": 1 }, queues: [] };
+    const served: string[] = [];
+    for (const route of [...routes, "GET queues/shop/private/peek", "DELETE queues/shop/private"]) {
+      const [method = "", path = ""] = route.split(" ");
+      const { status } = await http.ask(
+        method,
+        path,
+        method === "PUT" ? body : method === "POST" ? { queues: [] } : undefined,
+      );
+      if (status < 300) served.push(route);
+      else expect([401, 403, 404], route).toContain(status);
+    }
+    expect(served).toEqual(expected ?? routes);
+  });
+
+  it("changes apply to open connections and HTTP sessions", async () => {
+    const user = await addUser("/", ALL, "management");
+    const first = closing(await login(port, user));
+    expect((await user.http.ask("PUT", "queues/%2F/mine", {})).status).toBe(201);
+    expect((await api.ask("PUT", `permissions/%2F/${user.user}`, NONE)).status).toBe(204);
+    expect((await first).message).toContain("permissions have changed");
+    expect((await user.http.ask("DELETE", "queues/%2F/mine")).status).toBe(403);
+    const second = closing(await login(port, user));
+    await api.ask("PUT", `users/${user.user}`, { password: "other" });
+    expect((await user.http.ask("GET", "whoami")).status).toBe(401);
+    await api.ask("DELETE", `users/${user.user}`);
+    expect((await second).message).toContain("deleted");
+    expect((await api.ask("DELETE", "users/admin")).body.reason).toContain("settings define");
+  });
+
+  it("definitions carry RabbitMQ's hashes, and are refused whole where a right would be widened", async () => {
+    const users = [{ name: "moved", password_hash: "kI3GCqW5JLMJa4iX1lo7X4D6XbYqlLgxIs30+P6tENUV2POR", tags: "" }];
+    const permission = { user: "moved", vhost: "moved", ...ALL };
+    const file = { users, vhosts: [{ name: "moved" }], permissions: [permission] };
+    for (const [change, reason] of [
+      [
+        { permissions: [{ ...permission, write: "^app-.*" }] },
+        "user moved: NATS permissions cannot express the write pattern '^app-.*'",
+      ],
+      [
+        { topic_permissions: [{ ...permission, exchange: "events", write: "^eu" }] },
+        "topic permission on exchange 'events'",
+      ],
+    ] as const)
+      expect((await api.ask("POST", "definitions", { ...file, ...change })).body.reason).toContain(reason);
+    expect((await api.ask("GET", "users/moved")).status).toBe(404);
+    expect((await api.ask("POST", "definitions", file)).status).toBe(204);
+    await login(port, { user: "moved", password: "test12", vhost: "moved" });
+    const exported = await api.get("definitions");
+    expect(exported.permissions).toContainEqual(permission);
+    expect((await api.ask("POST", "definitions", exported)).status).toBe(204);
+    await api.ask("DELETE", "vhosts/moved");
+    expect(await api.get("users/moved/permissions")).toEqual([]);
+  });
+});

@@ -1,0 +1,125 @@
+import { toName } from "@amqp/translator";
+import { Health, type JetStreamListeners } from "../core/health.ts";
+import { LocalVirtualHost, type LocalVirtualHostOptions } from "../core/local-virtual-host.ts";
+import { type Namespace, NamespacedJetStream } from "../core/namespace.ts";
+import { childLogger } from "../logger.ts";
+import { toDeadLetter, withDeliveryCount } from "../message/dead-letter.ts";
+import { expirationOf } from "../message/expiration.ts";
+import { priorityOf } from "../message/priority.ts";
+import { routingFields } from "../message/routing-fields.ts";
+import { ttlOf } from "../message/stored-message.ts";
+import { retryUnanswered } from "../nats/api.ts";
+import type { NatsConnections } from "../nats/connection/connection.ts";
+import type { JetStreamOptions, NatsJetStream } from "../nats/jetstream.ts";
+import type { NatsReplies } from "../nats/replies.ts";
+import type { NatsRpc } from "../nats/rpc.ts";
+import type { Monitored } from "./monitor.ts";
+
+/** A stream and its bucket, opened with one login to NATS. */
+export interface Storage {
+  /** The virtual host that covers the whole stream and bucket. */
+  readonly virtualHost: VirtualHostOptions & { readonly jetstream: NatsJetStream };
+  /** How the stream was opened: for another login on the same one. */
+  readonly streamOptions: Omit<JetStreamOptions, keyof NatsConnections | "listener" | "denied">;
+  readonly bucketName: string;
+  /** RPC with the other replicas; with those of a namespace where `within` names one. */
+  rpc(within?: string): NatsRpc;
+  /** As {@link rpc}, for direct replies. */
+  replies(within?: string): NatsReplies;
+}
+
+/** What a virtual host is opened on: all of a stream and a bucket, a namespace's part of them, or one login's view of them. */
+export interface VirtualHostOptions extends Omit<LocalVirtualHostOptions, "health" | "codec"> {
+  readonly listener: JetStreamListeners;
+  readonly natsTimeout: number;
+  /** The name that clients use. */
+  readonly vhost: string;
+  readonly stream: string;
+  readonly monitored: Monitored;
+}
+
+export interface OpenVirtualHost {
+  readonly virtualHost: LocalVirtualHost;
+  readonly health: Health;
+  /** Never rejects. */
+  close(): Promise<void>;
+}
+
+/** Opens a virtual host, which follows the health of NATS until it is closed. */
+export async function openVirtualHost(options: VirtualHostOptions): Promise<OpenVirtualHost> {
+  const { listener, log, natsTimeout, consumerPrefix, vhost, stream } = options;
+  const health = new Health(log, natsTimeout);
+  listener.join(health, consumerPrefix);
+  const end = (): void => listener.leave(health);
+  const virtualHost = await retryUnanswered(() => openOnce(options, health), natsTimeout, log).catch(
+    (error: unknown) => {
+      end();
+      throw error;
+    },
+  );
+  const isWhole = consumerPrefix === undefined && options.follows !== true;
+  const forget = options.monitored.add({ vhost, stream, isWhole, virtualHost });
+  return {
+    virtualHost,
+    health,
+    close: async () => {
+      forget();
+      await virtualHost.close();
+      end();
+    },
+  };
+}
+
+/** One attempt: it fails where the topology is lost before it is open. */
+async function openOnce(options: VirtualHostOptions, health: Health): Promise<LocalVirtualHost> {
+  let isOpen = false;
+  let lost: Error | undefined;
+  const virtualHost = await LocalVirtualHost.open({
+    ...options,
+    health,
+    codec: {
+      expirationOf: (properties, format, storedAt) =>
+        format === "amqp-1.0" ? ttlOf(properties, storedAt) : expirationOf(properties),
+      toDeadLetter,
+      withDeliveryCount,
+      routingFields,
+      priorityOf,
+    },
+    lost: (error) => {
+      if (isOpen) options.lost(error);
+      lost = error;
+    },
+  });
+  isOpen = true;
+  if (lost === undefined) return virtualHost;
+  await virtualHost.close();
+  throw lost;
+}
+
+/** The options for a namespace's part of the stream and the bucket. */
+export function inNamespace({ virtualHost: whole, rpc, replies }: Storage, namespace: Namespace): VirtualHostOptions {
+  const { org, root, keyPrefix, consumerPrefix } = namespace;
+  const log = childLogger(whole.log, { vhost: toName(org) });
+  return {
+    ...whole,
+    vhost: toName(org),
+    root,
+    consumerPrefix,
+    jetstream: new NamespacedJetStream(whole.jetstream, namespace),
+    trim: undefined,
+    bucket: whole.bucket.within(keyPrefix),
+    rpc: rpc(`@${org}.`),
+    replies: replies(`@${org}.`),
+    log,
+  };
+}
+
+/** Closes `used` if `opening` rejects. */
+export async function closeOnFailure<T>(opening: Promise<T>, used: { close(): Promise<void> }): Promise<T> {
+  try {
+    return await opening;
+  } catch (error) {
+    await used.close();
+    throw error;
+  }
+}
