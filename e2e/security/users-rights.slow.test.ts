@@ -2,6 +2,7 @@
 import type { ConfirmChannel } from "amqplib";
 import { beforeAll, describe, expect, it } from "vitest";
 import { connectTo } from "../amqp10/rhea.ts";
+import { Transactor } from "../amqp10/transactor.ts";
 import { bootGateway } from "../harness/booted.ts";
 import { Http, managementUrl } from "../management/http.ts";
 import { channelOf, closing, drain, type Login, login, publish } from "./logins.ts";
@@ -102,6 +103,32 @@ describe.each([
     const channel = await channelOf(await login(port, await addUser(vhost, { read: "^work$" })));
     await channel.consume("work", (message) => message && channel.reject(message, false));
     await expect.poll(() => drain(admin, "dead")).toEqual(["letter"]);
+  });
+
+  it("a transaction commits only with the rights for all of its parts", async () => {
+    const admin = await asAdmin();
+    await admin.assertQueue("input");
+    await admin.purgeQueue("q");
+    await publish(admin, "", "input", "text");
+    const user = await addUser(vhost, { read: "^input$", write: "^x$" });
+    const client = await Transactor.connect(port, undefined, { ...user, virtualHost: vhost });
+    const permitted = await client.declare();
+    client.accept(await client.take(await client.receiver("/queues/input", 1)), permitted);
+    await client.send(await client.sender("/exchanges/x"), "permitted", permitted);
+    expect((await client.discharge(permitted)).type).toBe("accepted");
+    const denied = await client.declare();
+    await client.send(await client.sender("/exchanges/x"), "rolled back", denied);
+    await client.send(await client.sender("/queues/q"), "denied", denied);
+    expect((await client.discharge(denied)).type).toBe("rejected");
+    client.destroy();
+    expect(await drain(admin, "q")).toEqual(["permitted"]);
+  });
+
+  it("a CC key gives a reader no way to publish", async () => {
+    const channel = await channelOf(await login(port, await addUser(vhost, { read: ".*" })));
+    channel.sendToQueue("q", Buffer.from("copy"), { CC: ["d"], priority: 1 });
+    await expect(channel.waitForConfirms()).rejects.toThrow();
+    expect(await drain(await asAdmin(), "d")).toEqual([]);
   });
 
   it("a direct reply needs write on amq.default", async () => {

@@ -4,7 +4,7 @@ import { matchesPassword } from "../../src/auth/users/passwords.ts";
 import { namesMatching } from "../../src/auth/users/patterns.ts";
 import { readUser } from "../../src/auth/users/user.ts";
 
-it.each([
+it.each<[string, unknown]>([
   [".*", "all"],
   ["^(.*)$", "all"],
   ["", []],
@@ -25,9 +25,9 @@ it.each([
     "^(.)*$x",
     "(".repeat(4_096),
     `^${"(a|b)".repeat(40)}$`,
-  ].map((pattern) => [pattern, undefined]),
+  ].map((pattern): [string, unknown] => [pattern, undefined]),
 ])("reads pattern %#", (pattern, names) => {
-  expect(namesMatching(pattern as string)).toEqual(names);
+  expect(namesMatching(pattern)).toEqual(names);
 });
 
 it("an accepted pattern grants exactly the names that the regular expression matches", () => {
