@@ -45,6 +45,10 @@ export class Processes {
     return this.#gateways.filter((each) => each !== undefined).length;
   }
 
+  get running(): readonly Gateway[] {
+    return this.#gateways.filter((each) => each !== undefined);
+  }
+
   get pids(): readonly number[] {
     return this.#gateways.flatMap((each) => (each === undefined ? [] : [each.pid]));
   }

@@ -5,6 +5,7 @@ import { ServiceBusClient } from "@azure/service-bus";
 import { PATIENCE, until } from "../../harness/patience.ts";
 import { connectionString, entityFile } from "../../servicebus/entity-file.ts";
 import { startBus } from "../bus.ts";
+import type { Verdict } from "../command.ts";
 import type { Fault } from "../history.ts";
 import { createNamespace } from "../namespaces.ts";
 import { Processes } from "../processes.ts";
@@ -30,13 +31,7 @@ import { Ledger, LOCK } from "./ledger.ts";
 
 const GATEWAYS = 2;
 
-/** Returns what broke a law, and what was done, in one line. */
-export async function tortureServiceBus(options: RunOptions): Promise<{
-  readonly violations: readonly string[];
-  readonly summary: string;
-  /** The gateways' logs. */
-  readonly log: string;
-}> {
+export async function tortureServiceBus(options: RunOptions): Promise<Verdict> {
   const { seed, servers = 1, program } = options;
   const setup = drawSetup(SERVICE_BUS_DIMENSIONS, options);
   const namespace = await createNamespace(setup.namespace, true);

@@ -1,0 +1,136 @@
+// The record of one round of the profile torture, and its laws. A round has its own queues, fills them, and then empties them.
+// docs/reliability.md lists the laws.
+
+export const MAIN = "main";
+/** Receives the dead letters of the main queue. */
+export const DEAD = "dead";
+
+export interface Message {
+  /** Its position in the order of publishing. */
+  readonly id: number;
+  /** The queues that must get it. With a `hashKey`, exactly one of them must. */
+  readonly queues: readonly string[];
+  readonly hashKey?: string;
+  /** The priority in effect. */
+  readonly priority?: number;
+  /** A nack under a fault can also mean that the outcome is unknown. */
+  outcome: "confirmed" | "nacked" | "rolled back" | "unknown";
+}
+
+export interface Delivery {
+  readonly id: number;
+  readonly queue: string;
+  readonly redelivered: boolean;
+  /** The publishes of the transaction that acknowledged it. */
+  readonly outputs?: readonly Message[];
+}
+
+export interface Limit {
+  readonly messages: number;
+  readonly overflow: "drop-head" | "reject-publish" | "reject-publish-dlx";
+}
+
+/** The worst fault during a round. A lone NATS server that dies together with a gateway can forget a delivery. */
+export type Disturbance = "none" | "fault" | "deliveries forgotten";
+
+export class Ledger {
+  readonly messages: Message[] = [];
+  readonly deliveries: Delivery[] = [];
+  /** Of the main queue. */
+  limit: Limit | undefined;
+
+  publishing(expected: Omit<Message, "id" | "outcome">): Message {
+    const message: Message = { ...expected, id: this.messages.length, outcome: "unknown" };
+    this.messages.push(message);
+    return message;
+  }
+
+  /** The confirmed messages that a queue has yet to deliver. */
+  get owed(): readonly Message[] {
+    return this.#confirmed.filter(({ id, queues, hashKey }) => {
+      const isDropped = this.limit?.overflow === "drop-head" && this.#isConsumed(id, DEAD);
+      const isDone = (queue: string): boolean => this.#isConsumed(id, queue) || (queue === MAIN && isDropped);
+      return !(hashKey === undefined ? queues.every(isDone) : queues.some(isDone));
+    });
+  }
+
+  /** To be called when the queues are empty. */
+  violations(disturbance: Disturbance): readonly string[] {
+    return [
+      ...this.owed.map(({ id }) => `${id} is lost`),
+      ...this.#routing(),
+      ...this.#duplicates(disturbance),
+      ...this.#overflow(),
+      ...(disturbance === "none" ? [...this.#order(), ...this.#exactOverflow()] : []),
+    ];
+  }
+
+  get #confirmed(): readonly Message[] {
+    return this.messages.filter(({ outcome }) => outcome === "confirmed");
+  }
+
+  #isConsumed(id: number, queue: string): boolean {
+    return this.deliveries.some((each) => each.id === id && each.queue === queue && this.#isFinal(each));
+  }
+
+  /** A transaction may acknowledge a message only if all its publishes are stored. */
+  #isFinal({ outputs = [] }: Delivery): boolean {
+    return outputs.every(({ id }) => this.deliveries.some((each) => each.id === id));
+  }
+
+  *#routing(): Iterable<string> {
+    const hashed = new Map<string, string>();
+    for (const { id, queue } of this.deliveries) {
+      const { queues = [], hashKey, outcome } = this.messages[id] ?? {};
+      if (!queues.includes(queue === DEAD ? MAIN : queue)) yield `${id} was misrouted to ${queue}`;
+      if (outcome === "rolled back") yield `${id} was delivered after its rollback`;
+      if (hashKey === undefined) continue;
+      if ((hashed.get(hashKey) ?? queue) !== queue) yield `key ${hashKey} reached two queues`;
+      hashed.set(hashKey, queue);
+    }
+  }
+
+  *#duplicates(disturbance: Disturbance): Iterable<string> {
+    for (const [index, { id, queue, redelivered }] of this.deliveries.entries()) {
+      const previous = this.deliveries.slice(0, index).findLast((each) => each.id === id && each.queue === queue);
+      if (previous === undefined) continue;
+      if (disturbance === "none" && this.#isFinal(previous)) yield `${id} returned to ${queue} after its ack`;
+      else if (!redelivered && queue !== DEAD && disturbance !== "deliveries forgotten")
+        yield `${id} came twice from ${queue} without the redelivered flag`;
+    }
+  }
+
+  *#overflow(): Iterable<string> {
+    if (this.limit === undefined) return;
+    const { messages: limit, overflow } = this.limit;
+    if (overflow !== "drop-head" && this.#confirmed.length > limit) yield "more was confirmed than the limit allows";
+    for (const { id, outcome } of this.messages.filter((each) => this.#isConsumed(each.id, DEAD))) {
+      // An unconfirmed message can be stored behind later ones.
+      const newer = this.messages.filter((each) => each.id > id || (each.id < id && each.outcome !== "confirmed"));
+      const isDue =
+        overflow === "drop-head" ? newer.length >= limit : overflow === "reject-publish-dlx" && outcome !== "confirmed";
+      if (!isDue) yield `${id} was dead-lettered without cause`;
+    }
+  }
+
+  *#exactOverflow(): Iterable<string> {
+    if (this.limit === undefined) return;
+    const { messages: limit, overflow } = this.limit;
+    for (const { id, queues, outcome } of this.messages) {
+      const fits = overflow === "drop-head" ? id >= this.messages.length - limit : id < limit;
+      if (outcome !== (fits || overflow === "drop-head" ? "confirmed" : "nacked")) yield `${id} was wrongly ${outcome}`;
+      if (fits) continue;
+      if (this.#isConsumed(id, MAIN)) yield `${id} was delivered although it was over the limit`;
+      const others = [...queues.filter((queue) => queue !== MAIN), ...(overflow === "reject-publish" ? [] : [DEAD])];
+      for (const queue of others) if (!this.#isConsumed(id, queue)) yield `${id} overflowed and missed ${queue}`;
+    }
+  }
+
+  *#order(): Iterable<string> {
+    const ids = [...new Set(this.deliveries.filter(({ queue }) => queue === MAIN).map(({ id }) => id))];
+    const priorityOf = (id: number): number => this.messages[id]?.priority ?? 0;
+    const expected = ids.toSorted((a, b) => priorityOf(b) - priorityOf(a) || a - b);
+    const index = ids.findIndex((id, at) => id !== expected[at]);
+    if (index >= 0) yield `${ids[index]} overtook ${expected[index]}`;
+  }
+}

@@ -1,0 +1,78 @@
+// One run of the profile torture: all scenarios play rounds at the same time on two gateways, while processes are killed.
+import { startBus } from "../bus.ts";
+import type { Verdict } from "../command.ts";
+import { type Fault, now } from "../history.ts";
+import { createNamespace } from "../namespaces.ts";
+import { Processes } from "../processes.ts";
+import { randomOf } from "../random.ts";
+import { playSchedule, type RunOptions } from "../schedule.ts";
+import { DIMENSIONS, drawSetup } from "../setup.ts";
+import { Client } from "./client.ts";
+import type { Disturbance, Ledger } from "./ledger.ts";
+import { SCENARIOS, type Scenario } from "./scenarios.ts";
+
+const GATEWAYS = 2;
+const ENV = { AMQP_PROFILE: "rabbitmq", AMQP_MANAGEMENT_PORT: "0" };
+/** After the faults, each scenario must complete an undisturbed round within so many attempts. */
+const MAX_FINAL_ROUNDS = 20;
+
+interface Round {
+  readonly name: string;
+  readonly ledger: Ledger;
+  readonly errors: readonly string[];
+  readonly from: number;
+  readonly until: number;
+}
+
+export async function tortureProfile(options: RunOptions): Promise<Verdict> {
+  const { seed, servers = 1, set, program } = options;
+  if (set !== undefined && !/^serverFault=\w+$/.test(set)) throw new Error("only serverFault can be set");
+  const bus = await startBus(servers, drawSetup(DIMENSIONS, options), await createNamespace("root"), undefined);
+  const faults: Fault[] = [];
+  const processes = await Processes.start(GATEWAYS, bus, faults, ENV, program);
+  const rounds: Round[] = [];
+  const violations: string[] = [];
+  let isOver = false;
+  const repeat = async ([feature, scenario]: [string, Scenario]): Promise<void> => {
+    let number = 0;
+    const next = () => play(processes, seed, `${feature}-${number++}`, scenario);
+    while (!isOver) rounds.push(await next());
+    for (let left = MAX_FINAL_ROUNDS; left > 0; left--) {
+      const round = await next();
+      rounds.push(round);
+      processes.logs(); // records the lapsed leases
+      if (disturbanceOf(round, faults) === "none") return;
+    }
+    violations.push(`${feature} had no undisturbed round after the faults: ${rounds.at(-1)?.errors}`);
+  };
+  const noStorageFault = { failed: () => undefined, restarted: async () => undefined };
+  const schedule = playSchedule(options, processes, undefined, noStorageFault).finally(() => {
+    isOver = true;
+  });
+  await Promise.all([schedule, ...Object.entries(SCENARIOS).map(repeat)]).finally(() => processes.stop());
+  const log = processes.logs().map(({ gateway, text }) => `${gateway} ${text}`);
+  for (const round of rounds) {
+    const found = round.ledger.violations(disturbanceOf(round, faults));
+    if (found.length === 0) continue;
+    violations.push(`${round.name}: ${found.join("; ")}`);
+    log.push(JSON.stringify({ ...round, faults }));
+  }
+  const filled = rounds.filter(({ ledger }) => ledger.messages.length > 0);
+  const disturbed = filled.filter((round) => disturbanceOf(round, faults) !== "none");
+  const summary = `${filled.length} rounds, ${disturbed.length} disturbed by ${faults.length} faults`;
+  return { violations, summary, log: log.join("\n") };
+}
+
+async function play(processes: Processes, seed: number, name: string, scenario: Scenario): Promise<Round> {
+  const from = now();
+  const client = new Client(name, randomOf(seed, `${name} client`), () => processes.running);
+  if (await client.attempt(() => scenario(client, randomOf(seed, name)))) await client.drain();
+  await client.close();
+  return { name, ledger: client.ledger, errors: client.errors, from, until: now() };
+}
+
+function disturbanceOf({ from, until, errors }: Round, faults: readonly Fault[]): Disturbance {
+  const kinds = new Set(faults.filter((fault) => fault.from <= until && fault.until >= from).map(({ kind }) => kind));
+  if (kinds.has("bus-kill") && kinds.size > 1) return "deliveries forgotten";
+  return kinds.size > 0 || errors.length > 0 ? "fault" : "none";
+}

@@ -1,0 +1,14 @@
+// The RabbitMQ profile under kills: ledger.ts has the laws.
+import { afterEach, expect, it } from "vitest";
+import { releaseAll } from "../../harness/owned.ts";
+import { PATIENCE } from "../../harness/patience.ts";
+import { argumentsOf, type RunOptions } from "../schedule.ts";
+import { tortureProfile } from "./run.ts";
+
+afterEach(releaseAll);
+
+it("keeps every law of the RabbitMQ profile", { timeout: 4 * PATIENCE }, async () => {
+  const options: RunOptions = { seed: 1, seconds: 35, faults: ["kill", "restart", "bus"] };
+  const { violations, summary } = await tortureProfile(options);
+  expect(violations.slice(0, 20), `${summary}\nnode e2e/torture/profile/main.ts ${argumentsOf(options)}`).toEqual([]);
+});
