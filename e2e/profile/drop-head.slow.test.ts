@@ -3,6 +3,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Message } from "amqplib";
 import { expect, it } from "vitest";
 import { connectTo, openReceiver } from "../amqp10/rhea.ts";
+import { NatsTap } from "../answers/nats-tap.ts";
+import { openChannel } from "../answers/stage.ts";
+import { startGateway } from "../harness/gateway.ts";
+import { startNats } from "../harness/nats-server.ts";
 import { until } from "../harness/patience.ts";
 import { drain, publish } from "../security/logins.ts";
 import { randomOf } from "../torture/random.ts";
@@ -107,4 +111,19 @@ it("gets the oldest message while another gateway drops from the same queue", as
     ]);
     expect(texts, `round ${round}`).toEqual(["b", "c", "d"]);
   }
+});
+
+it("does not flag the new head as redelivered when two gateways planned the same drop", async () => {
+  const nats = await startNats();
+  const tap = await NatsTap.start(nats.port);
+  const start = (NATS_URL: string) => startGateway({ env: { AMQP_PROFILE: "rabbitmq", NATS_URL } });
+  await start(tap.url); // the leader, which checks the limit periodically
+  const channel = await openChannel((await start(nats.url)).url);
+  await channel.assertQueue("dropped");
+  await channel.assertQueue("raced", { maxLength: 1, deadLetterExchange: "", deadLetterRoutingKey: "dropped" });
+  tap.hold(/MSG\.NEXT\.AMQP\.raced$/);
+  await channel.consume("dropped", () => tap.release());
+  for (const text of "ab") await publish(channel, "", "raced", text);
+  await until(() => tap.heldCount > 0);
+  expect(await channel.get("raced")).toMatchObject({ content: Buffer.from("b"), fields: { redelivered: false } });
 });

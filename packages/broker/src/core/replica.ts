@@ -22,6 +22,7 @@ import { findProfileRecord, HEADERS_EXCHANGES, type Profile, SettingsMismatch } 
 import { type Amendment, Amendments } from "./queue/amendments.ts";
 import { DeadLetters } from "./queue/dead-letters.ts";
 import { LocalQueues } from "./queue/local-queues.ts";
+import type { Unseen } from "./queue/redelivered.ts";
 import { Trims } from "./queue/trims.ts";
 import { Claims } from "./replicas/claims.ts";
 import { LeaderClient } from "./replicas/leader-client.ts";
@@ -92,6 +93,7 @@ interface Details {
   readonly name: string;
   readonly floor: number;
   readonly sequences: readonly number[];
+  readonly unseen: readonly Unseen[];
   readonly kind: string;
   readonly after: readonly [string | number, number];
   readonly id: string;
@@ -253,7 +255,7 @@ export class Replica {
       hasCreditElsewhere: (queue) => this.context.replicas.hasCreditElsewhere(queue),
       limitCheckedElsewhere: (queue) => this.context.replicas.limitCheckedElsewhere(queue),
       acknowledgedElsewhere: (queue, floor) => this.context.replicas.acknowledgedElsewhere(queue, floor),
-      discountElsewhere: (queue, sequences) => this.context.replicas.discountElsewhere(queue, sequences),
+      discountElsewhere: (...details) => this.context.replicas.discountElsewhere(...details),
       yielded: (queue, revision) => this.leaderClient.call("yielded", { queue, revision }),
       recover: async (queue) => (await this.leaderClient.call("sweep", { queue })).written,
       flagRedelivered: async (queue, upTo) => void (await this.leaderClient.call("doubt", { queue, upTo })),
@@ -482,7 +484,7 @@ export class Replica {
             .then(() => true) ?? true
         );
       case "discount":
-        return this.#discount(queue, sequences);
+        return this.#discount(queue, sequences, (details as Partial<Details>).unseen);
       case "amend":
         return this.#amendments.add(details as Amendment);
       case "amendments":
@@ -514,11 +516,11 @@ export class Replica {
     return { consumers: localQueue?.subscriptionCount ?? 0, held, isCurrent: this.holdsLease };
   }
 
-  #discount(name: string, sequences: readonly number[]): void {
+  #discount(name: string, sequences: readonly number[], unseen: readonly Unseen[] = []): void {
     const { topology, localQueues } = this.context;
     const queue = topology.queue(name);
     // Also where none of its clients has used the queue yet: one may do so next.
-    if (queue?.state === "ready") localQueues.of(queue).discountedElsewhere(sequences);
+    if (queue?.state === "ready") localQueues.of(queue).discountedElsewhere(sequences, unseen);
   }
 
   /** Called again during a pause, it starts anew. */

@@ -21,7 +21,7 @@ import type { Amendments } from "./amendments.ts";
 import { BindingFilter, type BindingFilterSink } from "./binding-filter.ts";
 import type { DeadLetters } from "./dead-letters.ts";
 import { MAX_OUTSTANDING, type PullGeneration, type PullHandler } from "./pull.ts";
-import type { RedeliveredFlag } from "./redelivered.ts";
+import type { RedeliveredFlag, Unseen } from "./redelivered.ts";
 import type { Settlements } from "./settlements.ts";
 import { Strays } from "./strays.ts";
 import type { Trims } from "./trims.ts";
@@ -488,8 +488,8 @@ export interface QueueOptions {
   limitCheckedElsewhere?(queue: string): Promise<void>;
   /** What clients of the other replicas have acknowledged lately, above `floor`. */
   acknowledgedElsewhere(queue: string, floor: number): Promise<readonly number[]>;
-  /** Tells the other replicas of deliveries that do not count as failed; resolves when they know. */
-  discountElsewhere(queue: string, sequences: readonly number[]): Promise<void>;
+  /** Tells the other replicas of deliveries that do not count as failed, or as seen; resolves when they know. */
+  discountElsewhere(queue: string, sequences: readonly number[], unseen?: readonly Unseen[]): Promise<void>;
   /** Tells the leader that the active consumer here holds nothing, as that revision of the queue's record requested. */
   yielded?(queue: string, revision: number): Promise<unknown>;
   /** Has the leader recover that queue; resolves to the highest sequence that a client of any replica received. */

@@ -70,11 +70,22 @@ async function takeExpired(parts: QueueParts, count: number, findEdge: FindEdge 
     }
     return { expired, returned: back };
   } finally {
-    await fetch.close().catch(() => undefined);
+    await Promise.allSettled([fetch.close(), shareUnseen(parts, back)]);
     for (const message of back) {
       redelivered.returned(message.sequence, message.attempts);
       settlements.requeue(message);
     }
     await settlements.settled();
   }
+}
+
+/** Otherwise another replica would flag these messages as redelivered. */
+async function shareUnseen(
+  { name, options, redelivered }: QueueParts,
+  messages: readonly PulledMessage[],
+): Promise<void> {
+  const unseen = messages
+    .map(({ sequence, attempts }) => [sequence, attempts] as const)
+    .filter((each) => !redelivered.isRedelivered(...each));
+  if (unseen.length > 0 && !options.isAlone()) await options.discountElsewhere(name, [], unseen);
 }

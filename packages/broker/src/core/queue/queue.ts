@@ -27,7 +27,7 @@ import { PendingCount } from "./pending-count.ts";
 import { type PullState, SharedPull } from "./pull.ts";
 import { purge } from "./purge.ts";
 import { recover } from "./recover.ts";
-import { RedeliveredFlag } from "./redelivered.ts";
+import { RedeliveredFlag, type Unseen } from "./redelivered.ts";
 import { RequeueOrder } from "./requeue-order.ts";
 import { Settlements } from "./settlements.ts";
 import { SingleActive } from "./single-active.ts";
@@ -236,8 +236,9 @@ export class LocalQueue {
     return this.#redelivered.highestDelivered;
   }
 
-  /** Deliveries by another replica that do not count as failed. */
-  discountedElsewhere(sequences: readonly number[]): void {
+  /** Deliveries by another replica that do not count as failed, or as seen. */
+  discountedElsewhere(sequences: readonly number[], unseen: readonly Unseen[]): void {
+    for (const each of unseen) this.#redelivered.markUnseen(each);
     for (const sequence of sequences) this.#redelivered.discountedElsewhere(sequence);
   }
 

@@ -8,6 +8,9 @@
 const REMEMBERED = 10_000;
 const REMEMBERED_STRAYS = 16;
 
+/** A sequence, and the delivery count up to which no client has seen its message. */
+export type Unseen = readonly [sequence: number, attempts: number];
+
 export class RedeliveredFlag {
   /** Requeued before any client saw them: sequence → delivery count at that time, in order. */
   readonly #undelivered: Map<number, number> = new Map<number, number>();
@@ -94,7 +97,10 @@ export class RedeliveredFlag {
    */
   returned(sequence: number, attempts: number): void {
     this.discount(sequence);
-    if (this.isRedelivered(sequence, attempts)) return;
+    if (!this.isRedelivered(sequence, attempts)) this.markUnseen([sequence, attempts]);
+  }
+
+  markUnseen([sequence, attempts]: Unseen): void {
     this.#undelivered.delete(sequence);
     this.#undelivered.set(sequence, attempts);
     dropOldest(this.#undelivered);

@@ -251,8 +251,12 @@ export class Replicas {
   }
 
   /** Tells the others of deliveries that do not count as failed. One that does not answer soon may count them. */
-  async discountElsewhere(queue: string, sequences: readonly number[]): Promise<void> {
-    await this.callAll("discount", { queue, sequences }, DISCOUNT_PATIENCE);
+  async discountElsewhere(
+    queue: string,
+    sequences: readonly number[],
+    unseen?: readonly (readonly number[])[],
+  ): Promise<void> {
+    await this.callAll("discount", { queue, sequences, unseen }, DISCOUNT_PATIENCE);
   }
 
   async #holdings(queue: string): Promise<ReadonlyMap<string, Holding>> {
