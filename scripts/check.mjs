@@ -6,12 +6,10 @@
  */
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { step } from "./child.mjs";
 import { packageFolders } from "./workspace.mjs";
-
-const SHIPPED = "--filter './packages/*' --filter './apps/*'";
 
 /**
  * @param {...(pass: Function) => Promise<void>} groups the checks to run: `lint`, `types`, `published`
@@ -46,10 +44,10 @@ export async function types(pass) {
 
 export async function published(pass) {
   await pass("exports", "node", "scripts/api-reports.mjs", "--check");
-  await pass("licences", "sh", "-c", `pnpm ${SHIPPED} licenses list --prod --json | node scripts/licenses.mjs`);
+  await pass("licences", "node", "scripts/licenses.mjs");
   for (const folder of packageFolders()) {
     const path = fileURLToPath(folder);
-    const name = path.split("/").at(-2);
+    const name = basename(path);
     const packed = mkdtempSync(join(tmpdir(), "amqp-pack-"));
     try {
       await pass(`pack ${name}`, "pnpm", "--dir", path, "pack", "--pack-destination", packed);

@@ -4,8 +4,11 @@
  * get it twice; SIGTERM and SIGHUP are sent to one process and are passed on. Used by every other module here.
  */
 import { spawn } from "node:child_process";
+import { existsSync } from "node:fs";
 import { constants } from "node:os";
+import { dirname, join } from "node:path";
 import process from "node:process";
+import { fileURLToPath } from "node:url";
 
 /** The repository's root, where commands run. */
 export const root = new URL("../", import.meta.url);
@@ -27,10 +30,12 @@ export class StepError extends Error {
 export function run(command, args, options = {}) {
   const { cwd = root, env = process.env, forwardInterrupt = false, stdio = "inherit", started = () => {} } = options;
   return new Promise((resolve, reject) => {
-    const child = spawn(command, args, { cwd, env, stdio });
+    const child = spawn(...withoutShell(command, args), { cwd, env, stdio, detached: options.detached });
     started(child);
     const listeners = ["SIGINT", "SIGTERM", "SIGHUP"].map((signal) => {
       const listener = () => {
+        // A Windows console signals all its processes, and kill() would end the child without a drain.
+        if (process.platform === "win32") return;
         if (signal !== "SIGINT" || forwardInterrupt) child.kill(signal);
       };
       process.on(signal, listener);
@@ -48,6 +53,39 @@ export function run(command, args, options = {}) {
       resolve(code ?? 128 + (constants.signals[signal] ?? 0));
     });
   });
+}
+
+/** On Windows npm and pnpm are batch files, which only a shell can start: run their scripts with Node instead. */
+function withoutShell(command, args) {
+  if (process.platform !== "win32" || !["npm", "pnpm"].includes(command)) return [command, args];
+  const pnpm = fileURLToPath(new URL("tools/toolchain/node_modules/pnpm/bin/pnpm.cjs", root));
+  const bundled = join(dirname(process.execPath), "node_modules/npm/bin/npm-cli.js");
+  const npm = existsSync(bundled) ? bundled : process.env.npm_execpath;
+  return [process.execPath, [command === "npm" ? npm : pnpm, ...args]];
+}
+
+/** Runs a command that must succeed, and returns its standard output. */
+export async function output(command, args, options = {}) {
+  const [stdout, stderr] = [[], []];
+  const started = (child) => {
+    child.stdout.on("data", (data) => stdout.push(data));
+    child.stderr.on("data", (data) => stderr.push(data));
+  };
+  const code = await run(command, args, { ...options, stdio: ["ignore", "pipe", "pipe"], started });
+  if (code === 0) return Buffer.concat(stdout).toString();
+  throw new StepError(`${command} ${args[0]} ended with code ${code}: ${Buffer.concat([...stdout, ...stderr])}`, code);
+}
+
+const PARENT_POLL_MS = 200;
+
+/** npm forwards SIGTERM to the script's shell only, and dash dies without passing it on. Treats the shell's end as SIGTERM. */
+export function stopWithParent() {
+  const parent = process.ppid;
+  const timer = setInterval(() => {
+    if (process.ppid === parent) return;
+    clearInterval(timer);
+    process.kill(process.pid, "SIGTERM");
+  }, PARENT_POLL_MS).unref();
 }
 
 /** A quiet step that takes longer says what it does, milliseconds. */

@@ -1,8 +1,9 @@
 /**
  * The licences of what the packages bring with them: `npm run check` refuses a dependency whose licence is not in the list.
- * Used by check.mjs, with the output of `pnpm licenses list --prod --json` on standard input.
+ * Used by check.mjs.
  */
-import { text } from "node:stream/consumers";
+import { output } from "./child.mjs";
+import { SHIPPED } from "./workspace.mjs";
 
 /** Permissive ones, which ask for no more than their notice. */
 const ALLOWED = new Set([
@@ -22,7 +23,7 @@ function isAllowed(license) {
   return choices.some((choice) => choice.split(" AND ").every((each) => ALLOWED.has(each)));
 }
 
-const licenses = Object.entries(JSON.parse(await text(process.stdin)));
+const licenses = Object.entries(JSON.parse(await output("pnpm", [...SHIPPED, "licenses", "list", "--prod", "--json"])));
 if (licenses.length === 0) throw new Error("pnpm lists no dependency");
 for (const [license, packages] of licenses) {
   if (isAllowed(license)) continue;

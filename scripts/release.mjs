@@ -1,6 +1,6 @@
 /**
  * `npm run release`: a release from its changesets to its tarballs, in a copy of the last commit. Nothing is published and the
- * repository stays as it is; release/ then has what would be published, with a bill of materials.
+ * repository stays as it is; release/ then has the standalone tarball, the packages that would be published, and a bill of materials.
  *
  * `npm run release -- --publish` does the same here: it also commits the new versions and change logs, tags the commit and
  * publishes the packages. Used by run.mjs.
@@ -9,18 +9,19 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { root, step } from "./child.mjs";
+import { output, root, step } from "./child.mjs";
+import { assemble } from "./standalone.mjs";
+import { SHIPPED } from "./workspace.mjs";
 
-const output = fileURLToPath(new URL("release/", root));
-const PUBLISHED = ["--filter", "./packages/*", "--filter", "./apps/*"];
+const destination = fileURLToPath(new URL("release/", root));
+const packages = join(destination, "packages");
 
 /** @returns {Promise<number>} the exit code */
 export async function release({ env, args }) {
   const isPublishing = args.includes("--publish");
   const here = fileURLToPath(root);
   if (isPublishing) {
-    const isClean = ["-c", 'test -z "$(git status --porcelain)"'];
-    await step("looking for changes that are not committed", "sh", isClean, env);
+    if ((await output("git", ["status", "--porcelain"], { env })) !== "") throw new Error("commit your changes first");
     await make(here, env);
     const version = versionIn(here);
     await step("adding the change logs", "git", ["add", "--all"], env); // the first ones are new files
@@ -46,12 +47,14 @@ export async function release({ env, args }) {
 /** New versions, the change logs, a build, and the tarballs with what they bring along. */
 async function make(folder, env) {
   const pnpm = (what, ...args) => step(what, "pnpm", args, env, { cwd: folder, quiet: true });
-  await pnpm("installing", "--filter", "amqp", ...PUBLISHED, "install", "--frozen-lockfile", "--prefer-offline");
+  await pnpm("installing", "--filter", "amqp", ...SHIPPED, "install", "--frozen-lockfile", "--prefer-offline");
   await pnpm("writing versions and change logs", "exec", "changeset", "version");
+  await output("npm", ["pkg", "set", `version=${versionIn(folder)}`], { cwd: folder, env });
   await pnpm("building", "exec", "turbo", "run", "build", "--no-update-notifier");
-  rmSync(output, { recursive: true, force: true });
-  mkdirSync(output);
-  await pnpm("packing", ...PUBLISHED, "exec", "pnpm", "pack", "--pack-destination", output);
+  rmSync(destination, { recursive: true, force: true });
+  mkdirSync(packages, { recursive: true });
+  await pnpm("packing", ...SHIPPED, "exec", "pnpm", "pack", "--pack-destination", packages);
+  await output("npm", ["pack", "--pack-destination", destination], { cwd: assemble(folder), env });
   await writeBill(versionIn(folder), env);
 }
 
@@ -60,11 +63,11 @@ async function writeBill(version, env) {
   const installed = mkdtempSync(join(tmpdir(), "amqp-bill-"));
   try {
     writeFileSync(join(installed, "package.json"), JSON.stringify({ name: "amqp", version, private: true }));
-    const tarballs = readdirSync(output).map((name) => join(output, name));
+    const tarballs = readdirSync(packages).map((name) => join(packages, name));
     const install = ["install", "--ignore-scripts", "--no-audit", "--no-fund", ...tarballs];
     await step("installing the tarballs", "npm", install, env, { cwd: installed, quiet: true });
-    const list = ["-c", 'npm sbom --sbom-format cyclonedx > "$0"', join(output, "sbom.cdx.json")];
-    await step("listing what they bring", "sh", list, env, { cwd: installed, quiet: true });
+    const bill = await output("npm", ["sbom", "--sbom-format", "cyclonedx"], { cwd: installed, env });
+    writeFileSync(join(destination, "sbom.cdx.json"), bill);
   } finally {
     rmSync(installed, { recursive: true, force: true });
   }
@@ -75,7 +78,7 @@ async function publish(folder, env, ...options) {
   const state = join(folder, ".changeset/pre.json");
   const { mode, tag } = existsSync(state) ? JSON.parse(readFileSync(state, "utf8")) : {};
   const args = ["--tag", mode === "pre" ? tag : "latest", "--no-git-checks", ...options];
-  await step("publishing", "pnpm", [...PUBLISHED, "publish", ...args], env, { cwd: folder });
+  await step("publishing", "pnpm", [...SHIPPED, "publish", ...args], env, { cwd: folder });
 }
 
 /** All packages have the same. */

@@ -2,12 +2,11 @@
  * The one entry of `npm start`, `npm test` and every `npm run …` of package.json: it brings what they need (the pinned
  * pnpm and, where the machine's Node is too old, the pinned Node; the packages; the build; a nats-server) and then runs
  * the one thing asked for. Plain JavaScript for Node >= 18 with no dependency, for it runs before anything is installed.
- * package.json starts it by `exec`: a shell between npm and this process would swallow SIGTERM.
  */
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { check, lint, published, types } from "./check.mjs";
-import { root, run } from "./child.mjs";
+import { root, run, stopWithParent } from "./child.mjs";
 import { natsServer } from "./nats-server.mjs";
 import { release } from "./release.mjs";
 import { toolchain } from "./toolchain.mjs";
@@ -86,9 +85,11 @@ if (act === undefined) {
   console.error(`run.mjs: ${JSON.stringify(verb)} is none of ${Object.keys(verbs).join(", ")}`);
   process.exit(2);
 }
+if (process.env.npm_lifecycle_event !== undefined) stopWithParent();
 try {
   const { env, node } = await toolchain();
-  await installPackages(env);
+  // A release installs its own dependencies.
+  if (verb !== "release") await installPackages(env);
   process.exitCode = await act({ env, node, args });
 } catch (error) {
   console.error(`npm ${verb === "start" || verb === "test" ? verb : `run ${verb}`}: ${error.message}`);

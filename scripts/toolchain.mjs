@@ -37,7 +37,7 @@ export async function toolchain() {
   const value = fingerprint(files, own ? "own" : "pinned", process.platform, process.arch);
   if (!stamped(stampFile, value)) {
     unstamp(stampFile);
-    const fromConda = !own && spawnSync("micromamba", ["--version"]).status === 0;
+    const fromConda = !own && process.platform !== "win32" && spawnSync("micromamba", ["--version"]).status === 0;
     await installFromNpm({ withNode: !own && !fromConda });
     if (fromConda && !(await installNodeFromConda())) await installFromNpm({ withNode: true });
     stamp(stampFile, value);

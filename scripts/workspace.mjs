@@ -9,6 +9,9 @@ import { fingerprint, stamp, stamped, unstamp } from "./stamp.mjs";
 const stampFile = new URL("node_modules/.stamp", root);
 const buildStamp = new URL("node_modules/.build-stamp", root);
 
+/** pnpm's filter for the published packages. */
+export const SHIPPED = ["--filter", "./packages/*", "--filter", "./apps/*"];
+
 /** The folders of the packages that are published, as URLs. */
 export function packageFolders() {
   return ["packages/", "apps/"].flatMap((parent) =>
@@ -22,16 +25,16 @@ export function packageFolders() {
  * `pnpm install` from the lockfile. Skipped while the lockfile, the manifests and the Node are those of the last
  * successful install and every node_modules folder still stands: a second of each warm start.
  */
-export async function installPackages(env) {
+export async function installPackages(env, filter = []) {
   const members = [root, new URL("e2e/", root), new URL("examples/", root), ...packageFolders()];
   const manifests = members.map((folder) => new URL("package.json", folder));
   const settings = ["pnpm-lock.yaml", "pnpm-workspace.yaml"].map((name) => new URL(name, root));
-  const value = fingerprint([...settings, ...manifests], ...members);
+  const value = fingerprint([...settings, ...manifests], ...members, ...filter);
   const linked = members.every((folder) => existsSync(new URL("node_modules", folder)) || !wantsModules(folder));
   if (linked && stamped(stampFile, value)) return;
   unstamp(stampFile);
   const how = ["--frozen-lockfile", "--prefer-offline", "--config.confirmModulesPurge=false", "--reporter=append-only"];
-  await step("installing the packages", "pnpm", ["install", ...how, "--loglevel=warn"], env);
+  await step("installing the packages", "pnpm", [...filter, "install", ...how, "--loglevel=warn"], env);
   stamp(stampFile, value);
 }
 

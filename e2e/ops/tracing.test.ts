@@ -112,3 +112,29 @@ it("sends protobuf by default, of every worker, and nothing of traces that are n
   expect(text).not.toContain("unseen");
   collector.stop();
 });
+
+it("follows OpenTelemetry's variables for sampling and resources", async () => {
+  const collector = await startCollector();
+  const gateway = await startGateway({
+    env: {
+      OTEL_EXPORTER_OTLP_ENDPOINT: collector.url,
+      OTEL_TRACES_SAMPLER: "parentbased_traceidratio",
+      OTEL_TRACES_SAMPLER_ARG: "0",
+      OTEL_RESOURCE_ATTRIBUTES: "team=billing",
+      OTEL_SERVICE_NAME: "front-door",
+    },
+  });
+  const connection = await connect(gateway.url);
+  const channel = await connection.createConfirmChannel();
+  for (const [queue, headers] of Object.entries({ orders: { traceparent }, unseen: {} })) {
+    await channel.assertQueue(queue);
+    channel.sendToQueue(queue, Buffer.from("m"), { headers });
+  }
+  await channel.waitForConfirms();
+  await connection.close();
+  await gateway.stop();
+  const text = collector.received.map(({ body }) => body.toString("latin1")).join();
+  for (const part of ["publish orders", "billing", "front-door"]) expect(text).toContain(part);
+  expect(text).not.toContain("unseen");
+  collector.stop();
+});

@@ -78,8 +78,9 @@ describe("signals", () => {
     expect(await once(process, "close")).toEqual([7, null]);
   });
 
-  it("npm's shell stands in the way of none: every script of the root is an exec", () => {
+  it("no script of the root needs a POSIX shell", () => {
     const { scripts } = JSON.parse(readFileSync(new URL("package.json", root), "utf8")) as { scripts: object };
-    for (const [name, script] of Object.entries(scripts)) expect(script).toBe(`exec node scripts/run.mjs ${name}`);
+    for (const [name, script] of Object.entries(scripts))
+      expect(script).toBe(name === "prepare" ? "node scripts/prepare.mjs" : `node scripts/run.mjs ${name}`);
   });
 });

@@ -1,8 +1,9 @@
 /** `npm start` as users run it. */
-import { type SpawnSyncReturns, spawnSync } from "node:child_process";
+import { type SpawnSyncReturns, spawn, spawnSync } from "node:child_process";
 import { chmodSync, mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { afterAll, expect, it } from "vitest";
 
@@ -36,4 +37,12 @@ it("looks for something to build only where a file was written since the last ti
   chmodSync(source, statSync(source).mode);
   expect(start(["--version"], broken).status).not.toBe(0);
   expect(start(["--version"]).status).toBe(0);
+});
+
+it("stops the gateway cleanly when only npm gets SIGTERM", async () => {
+  const flags = ["--port=0", "--nats-port=0", "--ops-port=none", "--data-dir=data"];
+  const npm = spawn("npm", ["--silent", "--prefix", root, "start", "--", ...flags], { cwd: folder });
+  let last = "";
+  for await (last of createInterface({ input: npm.stdout })) if (last.includes("serving AMQP on")) npm.kill("SIGTERM");
+  expect(last).toContain('"msg":"stopped"');
 });

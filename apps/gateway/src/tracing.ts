@@ -16,15 +16,16 @@ export interface Tracing {
 /** Undefined where nobody asks for traces: then nothing is loaded. */
 export async function startTracing(env: NodeJS.ProcessEnv, log: Logger): Promise<Tracing | undefined> {
   if (!(env.OTEL_EXPORTER_OTLP_ENDPOINT || env.OTEL_EXPORTER_OTLP_TRACES_ENDPOINT)) return undefined;
+  if (env.OTEL_SDK_DISABLED?.trim().toLowerCase() === "true") return undefined;
   const { diag, DiagLogLevel, ROOT_CONTEXT, SpanKind, SpanStatusCode, trace } = await import("@opentelemetry/api");
-  const { NodeSDK } = await import("@opentelemetry/sdk-node");
+  const { diagLogLevelFromString } = await import("@opentelemetry/core");
+  const { createProvider } = await import("./trace-provider.ts");
   const say = (text: string, ...more: readonly unknown[]): void => log.warn({ more }, `OpenTelemetry: ${text}`);
-  const silent = (): void => undefined;
-  diag.setLogger({ error: say, warn: say, info: silent, debug: silent, verbose: silent }, DiagLogLevel.WARN);
+  const level = diagLogLevelFromString(env.OTEL_LOG_LEVEL || undefined) ?? DiagLogLevel.WARN;
+  diag.setLogger({ error: say, warn: say, info: say, debug: say, verbose: say }, level);
   const serviceName = env.OTEL_SERVICE_NAME || "amqp-gateway";
-  const sdk = new NodeSDK({ serviceName, instrumentations: [], metricReaders: [], logRecordProcessors: [] });
-  sdk.start();
-  const spans = trace.getTracer("amqp-gateway", readVersion());
+  const provider = await createProvider(serviceName);
+  const spans = provider.getTracer("amqp-gateway", readVersion());
   const within = (properties: Uint8Array): typeof ROOT_CONTEXT => {
     const parent = readContext(properties);
     return parent === undefined ? ROOT_CONTEXT : trace.setSpanContext(ROOT_CONTEXT, { ...parent, isRemote: true });
@@ -59,7 +60,7 @@ export async function startTracing(env: NodeJS.ProcessEnv, log: Logger): Promise
       spans.startSpan(`deliver ${queue}`, options, within(properties)).end();
     },
   };
-  return { tracer, stop: () => sdk.shutdown() };
+  return { tracer, stop: () => provider.shutdown() };
 }
 
 /**

@@ -16,6 +16,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { zipSync } from "fflate";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { aptSources } from "../src/nats-server/debian.ts";
 import { type Fetcher, type FindOptions, findNatsServer } from "../src/nats-server/nats-server.ts";
@@ -213,9 +214,39 @@ describe("the release archive", () => {
     expect(existsSync(join(folder, `nats-server-v9.9.9-${name}`))).toBe(false);
   });
 
+  it.each([
+    ["darwin-arm64", "darwin-arm64", "tar.gz"],
+    ["win32-x64", "windows-amd64", "zip"],
+  ])("for %s must match the published checksum", async (machine, platform, extension) => {
+    const stem = `nats-server-v${RELEASE.version}-${platform}`;
+    server(`packed/${stem}/nats-server`, "9.9.9");
+    const program = readFileSync(join(folder, "packed", stem, "nats-server"));
+    const body =
+      extension === "zip"
+        ? zipSync({ [`${stem}/nats-server.exe`]: program })
+        : execFileSync("tar", ["-cz", "-C", "packed", stem], { cwd: folder });
+    const file = `${stem}.${extension}`;
+    const files: Record<string, string | Uint8Array> = { [file]: body };
+    await using http = createServer(({ url = "" }, response) =>
+      response.end(files[url.replace(`/v${RELEASE.version}/`, "")]),
+    );
+    await new Promise<void>((resolve) => http.listen(0, "127.0.0.1", resolve));
+    const base = `http://127.0.0.1:${(http.address() as AddressInfo).port}`;
+    const fetchWith = (line: string): Promise<string> => {
+      files.SHA256SUMS = `${"1".repeat(64)}  ${file}.sbom\n${line}\n`;
+      return fetchRelease({ ...RELEASE, base }, machine, folder, () => {});
+    };
+    await expect(fetchWith("")).rejects.toThrow(`has no checksum for ${file}`);
+    await expect(fetchWith(`${"0".repeat(64)}  ${file}`)).rejects.toThrow("published in SHA256SUMS is 000");
+    expect(readFileSync(await fetchWith(`${createHash("sha256").update(body).digest("hex")}  ${file}`))).toEqual(
+      program,
+    );
+  });
+
   it("is pinned for what Node runs on, new enough, with checksums that are checksums", async () => {
     expect(newEnough(RELEASE.version)).toBe(true);
-    for (const { sha256 } of Object.values(RELEASE.archives)) expect(sha256).toMatch(/^[0-9a-f]{64}$/);
+    for (const { name, sha256 } of Object.values(RELEASE.archives))
+      if (name.startsWith("linux")) expect(sha256).toMatch(/^[0-9a-f]{64}$/);
     await expect(fetchRelease(RELEASE, "plan9-mips", folder, () => {})).rejects.toThrow(
       "no archive is pinned for plan9",
     );

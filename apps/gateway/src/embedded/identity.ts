@@ -17,6 +17,7 @@ export interface ProcessIdentity {
 export function identityOf(pid: number): ProcessIdentity | undefined {
   if (!exists(pid)) return undefined;
   try {
+    if (process.platform === "win32") return { pid, started: startedOnWindows(pid) };
     return { pid, started: process.platform === "linux" ? startedOnLinux(pid) : startedByPs(pid) };
   } catch {
     return exists(pid) ? { pid, started: "" } : undefined;
@@ -44,6 +45,16 @@ function startedOnLinux(pid: number): string {
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
   if (fields[0] === "Z") throw new Error("a zombie has ended");
   return `${readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim()}/${fields[19]}`;
+}
+
+function startedOnWindows(pid: number): string {
+  const args = ["-NoProfile", "-NonInteractive", "-Command", `(Get-Process -Id ${pid}).StartTime.ToFileTimeUtc()`];
+  return execFileSync("powershell.exe", args, {
+    encoding: "utf8",
+    stdio: "pipe",
+    timeout: 15_000,
+    windowsHide: true,
+  }).trim();
 }
 
 function startedByPs(pid: number): string {

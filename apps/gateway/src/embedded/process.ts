@@ -74,6 +74,7 @@ export async function serveNats(
   removePorts(portsFolder);
   const child = spawn(binary, ["-c", configFile, "--ports_file_dir", portsFolder], {
     detached: true,
+    windowsHide: true,
     env: environmentOf(process.env, availableParallelism()),
     stdio: ["ignore", "ignore", "pipe"],
   });

@@ -53,6 +53,8 @@ const FETCHERS: readonly Fetcher[] = [
   },
 ];
 
+const EXECUTABLE: string = process.platform === "win32" ? "nats-server.exe" : "nats-server";
+
 const REMEDY =
   "put one on PATH, or set NATS_SERVER_BIN to its path, or set NATS_URL to a server that runs already and needs none here";
 
@@ -89,10 +91,9 @@ async function fromPath(
   tell: (line: string) => void,
   tried: string[],
 ): Promise<FoundNatsServer | undefined> {
-  const name = process.platform === "win32" ? "nats-server.exe" : "nats-server";
   const before = tried.length;
   for (const folder of path.split(delimiter).filter((text) => text !== "")) {
-    const candidate = join(folder, name);
+    const candidate = join(folder, EXECUTABLE);
     const asked = await askVersion(candidate);
     if ("version" in asked) return { path: candidate, version: asked.version, from: "PATH" };
     if (asked.unusable.includes("ENOENT") || asked.unusable.includes("ENOTDIR")) continue;
@@ -107,7 +108,7 @@ async function fromCache(cache: string, tried: string[]): Promise<FoundNatsServe
   const versions = await readdir(cache).catch(() => []);
   const newest = versions.filter((name) => /^\d/.test(name)).sort((a, b) => compareVersions(b, a));
   for (const name of newest) {
-    const path = join(cache, name, "nats-server");
+    const path = join(cache, name, EXECUTABLE);
     const asked = await askVersion(path);
     if ("version" in asked) return { path, version: asked.version, from: "an earlier fetch" };
   }
@@ -143,11 +144,11 @@ async function keep(binary: string, folder: string, cache: string, version: stri
   const place = join(cache, version);
   const whole = join(folder, "whole");
   await mkdir(whole);
-  await copyFile(binary, join(whole, "nats-server"));
+  await copyFile(binary, join(whole, EXECUTABLE));
   await rename(whole, place).catch(async (error: unknown) => {
-    if (!("version" in (await askVersion(join(place, "nats-server"))))) throw error;
+    if (!("version" in (await askVersion(join(place, EXECUTABLE))))) throw error;
   });
-  return join(place, "nats-server");
+  return join(place, EXECUTABLE);
 }
 
 /** Homebrew keeps its own copies, so nothing is fetched: what it has installed is used where it stands. */

@@ -1,8 +1,9 @@
 /**
- * Downloads nats-server's release archive, pinned by version and SHA-256. An archive with another checksum is not unpacked.
+ * Downloads nats-server's release archive and verifies its SHA-256. An archive with another checksum is not unpacked.
  *
  * The Linux checksums are those of the official image's build (`docker history --no-trunc nats:2.15.1-alpine`, also recorded in
- * docker-library/repo-info).
+ * docker-library/repo-info). The other archives are verified against the release's SHA256SUMS, which detects a damaged download
+ * but not a replaced release.
  */
 import { createHash } from "node:crypto";
 import { existsSync, writeFileSync } from "node:fs";
@@ -15,13 +16,17 @@ export interface Release {
   readonly version: string;
   /** Where the archives are; the version's folder and the archive's name follow. */
   readonly base: string;
-  readonly archives: Readonly<Record<string, { readonly name: string; readonly sha256: string }>>;
+  readonly archives: Readonly<Record<string, { readonly name: string; readonly sha256?: string }>>;
 }
 
 export const RELEASE: Release = {
   version: TESTED_VERSION,
   base: "https://github.com/nats-io/nats-server/releases/download",
   archives: {
+    "darwin-x64": { name: "darwin-amd64" },
+    "darwin-arm64": { name: "darwin-arm64" },
+    "win32-x64": { name: "windows-amd64" },
+    "win32-arm64": { name: "windows-arm64" },
     "linux-x64": { name: "linux-amd64", sha256: "bf5edc7b1ce98e885c368cb43a886eb148dc5d0551d99f3cf6141fb5e1954c70" },
     "linux-arm64": { name: "linux-arm64", sha256: "e2fbab4cad7d3c76e3052eb959570393c9d73ba756b70bf8e9eea61e9ae6d49c" },
     "linux-arm": { name: "linux-arm7", sha256: "ddac3887f9b0e17d657d1124bfd648d2f3d98b8b12a0918a0443eff079d2c238" },
@@ -46,19 +51,40 @@ export async function fetchRelease(
   const archive = release.archives[machine];
   if (archive === undefined) throw new Error(`no archive is pinned for ${machine}`);
   const stem = `nats-server-v${release.version}-${archive.name}`;
-  const address = `${release.base}/v${release.version}/${stem}.tar.gz`;
-  tell(`fetching nats-server ${release.version} from ${address}, checksum pinned`);
+  const isZip = archive.name.startsWith("windows-");
+  const file = `${stem}.${isZip ? "zip" : "tar.gz"}`;
+  const base = `${release.base}/v${release.version}`;
+  const address = `${base}/${file}`;
+  const origin = archive.sha256 === undefined ? "published in SHA256SUMS" : "pinned";
+  tell(`fetching nats-server ${release.version} from ${address}, checksum ${origin}`);
+  const expected = archive.sha256 ?? (await publishedChecksum(`${base}/SHA256SUMS`, file));
+  const bytes = await download(address);
+  const sha256 = createHash("sha256").update(bytes).digest("hex");
+  if (sha256 !== expected) throw new Error(`${address} has the sha256 ${sha256}, ${origin} is ${expected}`);
+  const binary = isZip ? join(folder, "nats-server.exe") : join(folder, stem, "nats-server");
+  if (isZip) {
+    const content = (await import("fflate")).unzipSync(bytes)[`${stem}/nats-server.exe`];
+    if (content !== undefined) writeFileSync(binary, content);
+  } else {
+    writeFileSync(join(folder, file), bytes);
+    await command("tar", ["-xzf", file], { cwd: folder });
+  }
+  if (!existsSync(binary)) throw new Error(`${address} holds no nats-server`);
+  return binary;
+}
+
+async function publishedChecksum(address: string, file: string): Promise<string> {
+  const lines = (await download(address)).toString().matchAll(/^([0-9a-f]{64}) [ *](\S+)/gm);
+  const [, sha256] = [...lines].find(([, , name]) => name === file) ?? [];
+  if (sha256 === undefined) throw new Error(`${address} has no checksum for ${file}`);
+  return sha256;
+}
+
+async function download(address: string): Promise<Buffer> {
   const response = await fetch(address, { signal: AbortSignal.timeout(120_000) }).catch((error: unknown) => {
     const cause = error instanceof Error && error.cause instanceof Error ? error.cause.message : String(error);
     throw new Error(`${address} cannot be fetched (${cause})`);
   });
   if (!response.ok) throw new Error(`${address} answers ${response.status}`);
-  const octets = Buffer.from(await response.arrayBuffer());
-  const sha256 = createHash("sha256").update(octets).digest("hex");
-  if (sha256 !== archive.sha256) throw new Error(`${address} has the sha256 ${sha256}, pinned is ${archive.sha256}`);
-  writeFileSync(join(folder, "release.tar.gz"), octets);
-  await command("tar", ["-xzf", "release.tar.gz"], { cwd: folder });
-  const binary = join(folder, stem, "nats-server");
-  if (!existsSync(binary)) throw new Error(`${address} holds no nats-server`);
-  return binary;
+  return Buffer.from(await response.arrayBuffer());
 }

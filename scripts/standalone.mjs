@@ -1,0 +1,46 @@
+/**
+ * Assembles the built gateway and the workspace packages into one package, which needs no `@amqp/*` package from a registry.
+ * It is the content of the release tarball and of an installation from git.
+ */
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+
+const manifestIn = (folder) => JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
+
+/** Writes `standalone/` in a built checkout, and returns its path. */
+export function assemble(checkout) {
+  const target = join(checkout, "standalone");
+  const gateway = join(checkout, "apps/gateway");
+  const packages = readdirSync(join(checkout, "packages")).filter((name) => !name.startsWith("."));
+  rmSync(target, { recursive: true, force: true });
+  copyBuild(gateway, target);
+  for (const name of packages) copyBuild(join(checkout, "packages", name), join(target, "packages", name));
+  for (const name of ["bin", "README.md"]) cpSync(join(gateway, name), join(target, name), { recursive: true });
+  cpSync(join(checkout, "LICENSE"), join(target, "LICENSE"));
+  const { name, version, description, license, type, engines, bin, publishConfig } = manifestIn(gateway);
+  const manifest = {
+    ...{ name, version, description, license, type, engines, bin },
+    exports: publishConfig.exports,
+    imports: Object.fromEntries(packages.map((each) => [`#amqp/${each}`, `./packages/${each}/dist/index.js`])),
+    // The root lists the dependencies of all packages, because npm reads its manifest before it builds a git dependency.
+    dependencies: manifestIn(checkout).dependencies,
+  };
+  writeFileSync(join(target, "package.json"), `${JSON.stringify(manifest, undefined, 2)}\n`);
+  return target;
+}
+
+function copyBuild(source, target) {
+  const options = { recursive: true, filter: (path) => !path.endsWith(".tsbuildinfo") };
+  for (const name of ["dist", "src"]) cpSync(join(source, name), join(target, name), options);
+  redirectImports(join(target, "dist"));
+}
+
+/** `#amqp/` is as long as `@amqp/`, so source maps stay valid. */
+function redirectImports(folder) {
+  for (const entry of readdirSync(folder, { withFileTypes: true })) {
+    const path = join(folder, entry.name);
+    if (entry.isDirectory()) redirectImports(path);
+    else if (/\.(js|d\.ts)$/.test(path))
+      writeFileSync(path, readFileSync(path, "utf8").replace(/(from |import[ (])"@amqp\//g, '$1"#amqp/'));
+  }
+}

@@ -1,0 +1,17 @@
+/** An installation from git gets its version and dependencies from the root's package.json. */
+import { readFileSync } from "node:fs";
+import { expect, it } from "vitest";
+import { root } from "../child.mjs";
+import { packageFolders } from "../workspace.mjs";
+
+const manifest = (folder: URL): { version: string; dependencies?: Record<string, string> } =>
+  JSON.parse(readFileSync(new URL("package.json", folder), "utf8"));
+
+it("the root has the version and the third-party dependencies of the packages", () => {
+  const packages = packageFolders().map(manifest);
+  const needed = packages.flatMap(({ dependencies = {} }) => Object.entries(dependencies));
+  expect(manifest(root).dependencies).toEqual(
+    Object.fromEntries(needed.filter(([name]) => !name.startsWith("@amqp/"))),
+  );
+  for (const { version } of packages) expect(version).toBe(manifest(root).version);
+});
