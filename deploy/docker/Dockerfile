@@ -16,10 +16,11 @@ COPY --from=build /opt/amqp /opt/amqp
 RUN install --directory --owner=node --group=node /data
 # The ports are open to other containers. Set AMQP_AUTH, or AMQP_ALLOW_ANONYMOUS=1 where only trusted ones reach them.
 ENV NODE_ENV=production AMQP_HOST=0.0.0.0 AMQP_OPS_HOST=0.0.0.0 AMQP_OPS_PORT=15692 AMQP_DATA_DIR=/data
+ENV PATH=/opt/amqp/deploy/docker/bin:$PATH
 # The user node, by number: Kubernetes can tell that it is not root.
 USER 1000:1000
 VOLUME /data
-EXPOSE 5672 5671 5300 15692
+EXPOSE 5672 5671 5300 15672 15692
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=10s --timeout=5s --start-period=60s CMD ["node", "/opt/amqp/deploy/docker/healthcheck.mjs"]
 ENTRYPOINT ["sh", "/opt/amqp/deploy/docker/entrypoint.sh"]

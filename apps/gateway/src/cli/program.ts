@@ -8,6 +8,7 @@ import { readConfig } from "../config/config.ts";
 import type { Machine } from "../config/folders.ts";
 import { gatherSettings } from "../config/gather.ts";
 import { acceptSettingsFirst, addSettings, settingFlags } from "../config/options.ts";
+import { withRabbitMqSettings } from "../config/rabbitmq.ts";
 import { SETTING_NAMES } from "../config/settings.ts";
 import { readVersion } from "../version.ts";
 import { check } from "./check.ts";
@@ -73,7 +74,7 @@ function addServe(line: Command): Command {
     .action((_, command: Command) => {
       const gathered = gatherSettings(settingFlags(command), machine.env);
       for (const warning of readConfig(gathered, machine).warnings) warn(warning);
-      process.stdout.write(showConfig(gathered));
+      process.stdout.write(showConfig(withRabbitMqSettings(gathered, machine.env).given));
     });
   return addSettings(line.command("serve", { isDefault: true }), SETTING_NAMES)
     .description("serve clients until a signal comes (the default command)")

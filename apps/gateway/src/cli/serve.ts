@@ -50,6 +50,8 @@ export async function serve(config: Config): Promise<number> {
     else log.fatal({ err: error }, "a bug: the gateway does not start");
     return 1;
   }
+  // Testcontainers waits for these words.
+  if (config.profile === "rabbitmq") log.info("Server startup complete; the RabbitMQ profile is on");
   announce(gateway, log);
   const lost = gateway.lost.then((error) => {
     log.fatal(`the gateway can serve no more: ${error.message}: start it again`);

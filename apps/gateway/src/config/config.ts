@@ -1,6 +1,6 @@
 /**
  * Validates the gathered settings into one `Config`, or throws a one-line error that names the bad setting. Performs no
- * lookups and opens no file except the configuration file.
+ * lookups and opens no file except RabbitMQ's configuration.
  */
 import { join, resolve } from "node:path";
 import type { Profile } from "@amqp/broker";
@@ -18,6 +18,7 @@ import type { BusConfig } from "./bus-config.ts";
 import { dataFolder, type Machine } from "./folders.ts";
 import { BadSetting, type Gathered, type Given, unknownVariables } from "./gather.ts";
 import { type NamedFile, toFile } from "./named-file.ts";
+import { withRabbitMqSettings } from "./rabbitmq.ts";
 import { SETTINGS, type SettingName } from "./settings.ts";
 import { amount, bad, bytes, integer, isLoopback, quoted, required, seconds, toggle, word } from "./values.ts";
 
@@ -183,7 +184,8 @@ export interface ConfigOnNats extends Config {
 }
 
 /** @throws BadSetting */
-export function readConfig(given: Gathered, machine: Machine): Config {
+export function readConfig(gathered: Gathered, machine: Machine): Config {
+  const { given, warnings: rabbitMqWarnings } = withRabbitMqSettings(gathered, machine.env);
   const nats = readNatsConfig(given, machine);
   const auth = readAuth(given);
   const { streamReplicas: replicas } = given;
@@ -222,7 +224,7 @@ export function readConfig(given: Gathered, machine: Machine): Config {
     limits: readLimits(given),
     unconfirmed: bytes(required(given, "maxUnconfirmed"), 1, Number.MAX_SAFE_INTEGER),
     logLevel: readLogLevel(given),
-    warnings: [...unknownVariables(machine.env), ...warnings, ...syncWarnings],
+    warnings: [...unknownVariables(machine.env), ...rabbitMqWarnings, ...warnings, ...syncWarnings],
   };
 }
 

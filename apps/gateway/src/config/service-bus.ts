@@ -72,8 +72,10 @@ function toEntry(location: string, name: string, entry: unknown): Entry {
     const { key, rights } = entry;
     const known = Array.isArray(rights) ? SERVICE_BUS_RIGHTS.filter((right) => rights.includes(right)) : [];
     const isComplete = Array.isArray(rights) && rights.length > 0 && known.length === rights.length;
-    if (isComplete && key === undefined) return { id: name, rights: known };
-    if (isComplete && typeof key === "string" && key !== "") return { name, key, rights: known };
+    if (!isComplete)
+      throw new BootError(`${location}invalid rights for ${name}`, `list any of ${SERVICE_BUS_RIGHTS.join(", ")}`);
+    if (key === undefined) return { id: name, rights: known };
+    if (typeof key === "string" && key !== "") return { name, key, rights: known };
   }
   throw new BootError(`${location}no key and rights for ${name}`, REMEDY);
 }
