@@ -40,3 +40,23 @@ test("a refused definition stops the start and is named", async () => {
   expect(code).toBe(1);
   expect(lines.at(-1)?.msg).toMatch(/definitions\.json \(AMQP_DEFINITIONS\).*there is no exchange ordres/);
 });
+
+test("an uploaded file may be UTF-16 with comments, and its values are validated", async () => {
+  const gateway = await startGateway({ args: ["--management-port", "0"] });
+  const api = `http://127.0.0.1:${gateway.lines.find((line) => line.managementPort)?.managementPort}/api`;
+  const headers = { authorization: `Basic ${btoa("guest:guest")}`, "content-type": "application/json" };
+  const upload = async (text: string): Promise<number> => {
+    const body = Buffer.from(`\uFEFF// comment\n${text}`, "utf16le");
+    return (await fetch(`${api}/definitions`, { method: "POST", headers, body })).status;
+  };
+  for (const invalid of [
+    { queues: [{ name: "a", arguments: { "x-message-ttl": "n/a" } }] },
+    { queues: [{ name: "b", arguments: { "x-message-ttl": "5000" } }] },
+    { queues: [{ name: "" }] },
+    { exchanges: [{ name: "e", type: "Topic" }] },
+  ])
+    expect.soft(await upload(JSON.stringify(invalid)), JSON.stringify(invalid)).toBe(400);
+  expect(await upload('{"queues":[{"name":"q"},]}')).toBe(204);
+  expect((await fetch(`${api}/queues/%2F/q`, { headers })).status).toBe(200);
+  await gateway.stop();
+});
