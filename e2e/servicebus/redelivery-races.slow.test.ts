@@ -1,4 +1,5 @@
 // A redelivery that races with the settlement of the previous holder. A NAK from outside stands in for the end of the ack wait.
+import { encodeMessage } from "@amqp/codec10";
 import type { ServiceBusReceivedMessage, ServiceBusReceiver } from "@azure/service-bus";
 import { connect as connectNats } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
@@ -131,4 +132,32 @@ it("drops a redelivery whose record is read across a restart of NATS", async () 
   tap.release();
   expect(await next(client, link)).toBe("second");
   client.destroy();
+});
+
+it("refuses the late copy of a scheduled message that another gateway has forwarded", async () => {
+  const nats = await startNats();
+  const tap = await NatsTap.start(nats.port);
+  const observer = await connectNats({ servers: nats.url });
+  onTestFinished(() => observer.close().then(() => nats.stop()));
+  const queues = [{ Name: "in", Properties: { ForwardTo: "out" } }, { Name: "out" }];
+  const last = async (subject: string) =>
+    (await observer.request("$JS.API.STREAM.MSG.GET.AMQP_SB", `{"last_by_subj":"amqp-sb.${subject}"}`)).json<{
+      message?: { seq: number };
+    }>().message?.seq;
+  const tapped = await startNamespace(queues, { env: { NATS_URL: tap.url } });
+  tap.hold(/^amqp-sb\./, "Nats-Batch-Id");
+  // As JetStream does when a schedule is due.
+  await observer.request("amqp-sb.in.m.due", encodeMessage({ body: Buffer.from("due") }));
+  await until(() => tap.heldCount === 2);
+  const direct = await startNamespace(queues, { env: { NATS_URL: nats.url } });
+  const sequence = await last("in.m.due");
+  await until(async () => {
+    await observer.request(`$JS.ACK.AMQP_SB.$due.1.${sequence}.1.0.0`, "-NAK");
+    return (await last("out.m.active")) !== undefined;
+  });
+  await direct.stop();
+  const copy = await last("out.m.active");
+  tap.release();
+  await tapped.stop();
+  expect(await last("out.m.active")).toBe(copy);
 });

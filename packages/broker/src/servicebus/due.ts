@@ -7,10 +7,12 @@ import { TaskStatus, untilDone } from "../util/background.ts";
 import { type Backoff, backoffMs } from "../util/retry.ts";
 import type { Target } from "./entities/target.ts";
 import { readMessage, withId } from "./message.ts";
+import type { NewMessage } from "./nats/batches.ts";
 import { ROOT, type Store } from "./nats/store.ts";
-import { Records } from "./queue/records.ts";
+import { type MessageRecord, Records } from "./queue/records.ts";
 
 const CONSUMER = "$due";
+const CONTESTED = "another gateway has received the same message";
 /** How long a replica may take for a message before another replica receives it. */
 const ACK_WAIT_MS = 30_000;
 const MAX_PULL_MESSAGES = 50;
@@ -91,19 +93,25 @@ export class DueMessages implements PullSink {
   }
 
   async #send({ sequence, attempts, subject, body }: PulledMessage): Promise<void> {
-    const isSent = attempts > 1 && (await this.#records.read(sequence))?.state === "moved";
+    const record = attempts > 1 ? await this.#records.read(sequence) : undefined;
     const target = this.#find(subject);
     if (target === undefined) return; // its entity is not in the file any more: it comes again
-    const copies = isSent ? [] : target.copies(withId(readMessage(body)));
-    if (copies.length > 0) {
-      const all = [...copies, this.#records.toMessage(sequence, { state: "moved", changed: [] }, undefined)];
-      // Nearly always one batch.
-      for (let from = 0, size = this.#store.maxBatchMessages; from < all.length; from += size) {
-        await this.#store.append(all.slice(from, from + size));
-      }
-    }
+    const copies = record?.state === "moved" ? [] : target.copies(withId(readMessage(body)));
+    if (copies.length > 0) await this.#storeOnce(sequence, copies, record);
     await this.#store.remove(sequence);
     await this.#records.remove(sequence);
     this.#status.succeeded();
+  }
+
+  /** The intent fences the batch of a replica that received the message earlier: see records.ts. */
+  async #storeOnce(sequence: number, copies: readonly NewMessage[], record: MessageRecord | undefined): Promise<void> {
+    const intent = await this.#records.writeIntent(sequence, 0, record, {});
+    if (intent === undefined) throw new Error(CONTESTED);
+    if ((await this.#store.get({ seq: sequence })) === undefined) return;
+    const all = [...copies, this.#records.toMoved(sequence, intent)];
+    // Nearly always one batch.
+    for (let from = 0, size = this.#store.maxBatchMessages; from < all.length; from += size) {
+      if ((await this.#store.append(all.slice(from, from + size))) === undefined) throw new Error(CONTESTED);
+    }
   }
 }
