@@ -9,6 +9,7 @@ import { arch, cpus, loadavg, platform } from "node:os";
 import { parseArgs } from "node:util";
 import { Amqpload } from "./amqpload.ts";
 import { compare, type Part } from "./compare.ts";
+import { everydayRows } from "./everyday/rows.ts";
 import { measureCodec } from "./micro/codec.ts";
 import { measureCodec10 } from "./micro/codec10.ts";
 import { measureEngine10 } from "./micro/engine10.ts";
@@ -112,7 +113,7 @@ async function main(how: Effort): Promise<void> {
     for (const part of values.reference ? PARTS : []) {
       await compare({ ...part, rows: chosen(part.rows) }, load, how);
     }
-    for (const row of chosen([...OWN, syncRow(values.reference)])) {
+    for (const row of chosen([...OWN, ...everydayRows(values.reference), syncRow(values.reference)])) {
       console.log(`\n${row.name} (${row.must})`);
       try {
         const { lines, met } = await row.measure(load, how);
