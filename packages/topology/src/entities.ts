@@ -99,6 +99,8 @@ export interface QueueRecord {
   readonly from: number;
   /** What is stored at or below it may have been delivered before JetStream lost its count: whoever comes later flags it. */
   readonly suspect?: number;
+  /** The latest purge that moved `from`, which then limits all bindings too. `at` is in milliseconds since the epoch. */
+  readonly purged?: { readonly at: number; readonly messages: number };
   /** The only server that keeps its consumer, in memory: the queue ends with that run. Absent: the stream's servers all do. */
   readonly server?: ServerRun;
   /** The replica whose consumer gets the messages, if only one does. */

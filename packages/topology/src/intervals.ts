@@ -146,7 +146,9 @@ export class Intervals {
     if (this.#life !== undefined && subject === this.#implicit) {
       found.add({ from: this.#life.from, until: Number.POSITIVE_INFINITY, closing: false });
     }
-    const known: Known = { spans: merged([...found]), undecidedAbove };
+    const start = this.#life?.purged === undefined ? 0 : this.#life.from;
+    const spans = merged([...found].map(({ from, until }) => ({ from: Math.max(from, start), until })));
+    const known: Known = { spans, undecidedAbove: Math.max(undecidedAbove, start) };
     this.#cache.set(subject, known);
     return known;
   }

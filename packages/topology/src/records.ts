@@ -72,6 +72,7 @@ export function toQueue(raw: RawRecord): QueueRecord | undefined {
   const rest = {
     ...common,
     ...suspect,
+    ...(isObject(raw.purged) ? { purged: { at: Number(raw.purged.at), messages: Number(raw.purged.messages) } } : {}),
     ...server,
     ...policy,
     ...active,

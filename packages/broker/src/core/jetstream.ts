@@ -51,6 +51,8 @@ export interface PulledMessage {
   readonly sequence: number;
   /** Its sequence in the consumer. */
   readonly deliverySequence: number;
+  /** The consumer's undelivered messages behind this one. */
+  readonly pending?: number;
   /** Delivery count: 1 on the first delivery that JetStream remembers. */
   readonly attempts: number;
   /** When it was stored, milliseconds since the epoch. */
@@ -300,6 +302,8 @@ export interface QueueConsumers {
   createConsumer(spec: ConsumerSpec, leaseCheck?: LeaseCheck): Promise<CreatedConsumer>;
   /** Changes an existing consumer only; `false` if there is none: it never brings a deleted one back. */
   updateConsumer(spec: ConsumerSpec, leaseCheck?: LeaseCheck): Promise<boolean>;
+  /** Makes a consumer with `deliversAll` forget its deliveries, and continue above that sequence. */
+  resetConsumer?(queue: string, above: number, leaseCheck?: LeaseCheck): Promise<void>;
   /** `false` if there was none. */
   deleteConsumer(queue: string, leaseCheck?: LeaseCheck): Promise<boolean>;
   /** `isSingleCopy`: it is not waited for as long as for an election, since its only server may be gone. */

@@ -281,9 +281,11 @@ export class LocalVirtualHost implements VirtualHost {
     const queue = await this.#usableQueue(client, name);
     if (isRefusal(queue)) return queue;
     const localQueue = context.localQueues.of(queue);
-    const messages = await localQueue.ready();
-    const consumers = localQueue.subscriptionCount + (await context.replicas.subscriptionsElsewhere(queue.name));
-    return { name, messages, consumers };
+    const [messages, elsewhere] = await Promise.all([
+      localQueue.ready(),
+      context.replicas.subscriptionsElsewhere(queue.name),
+    ]);
+    return { name, messages, consumers: localQueue.subscriptionCount + elsewhere };
   }
 
   async deleteQueue(
@@ -532,7 +534,7 @@ export class LocalVirtualHost implements VirtualHost {
     const delivery = await localQueue.withinLimit(() => localQueue.get());
     if (delivery === undefined) return { delivery, messages: 0 };
     try {
-      const messages = await localQueue.ready(true);
+      const messages = localQueue.readyBehind(delivery) ?? (await localQueue.ready(true));
       if (!delivery.isPending || !this.#replica.holdsLease) {
         // The lease lapsed meanwhile, so it may be another client's by now. If not, it goes back.
         delivery.settle("release");
@@ -775,6 +777,7 @@ function traced(
   const ended = tracer.published({ exchange: toName(exchange), routingKey, properties });
   return {
     publisher: sink.publisher ?? sink,
+    blocksWhenFull: sink.blocksWhenFull,
     published: (tag, outcome, subject) => {
       ended(outcome);
       sink.published(tag, outcome, subject);

@@ -22,6 +22,7 @@ import { findProfileRecord, HEADERS_EXCHANGES, type Profile, SettingsMismatch } 
 import { type Amendment, Amendments } from "./queue/amendments.ts";
 import { DeadLetters } from "./queue/dead-letters.ts";
 import { LocalQueues } from "./queue/local-queues.ts";
+import type { LocalQueue } from "./queue/queue.ts";
 import type { Unseen } from "./queue/redelivered.ts";
 import { Trims } from "./queue/trims.ts";
 import { Claims } from "./replicas/claims.ts";
@@ -35,7 +36,7 @@ import {
   wasRequeued,
 } from "./replicas/replica-lease.ts";
 import { Replicas } from "./replicas/replicas.ts";
-import { type Holding, type ReplicaRpc, UNKNOWN_QUESTION } from "./replicas/rpc.ts";
+import { type Holding, RemoteError, type ReplicaRpc, UNKNOWN_QUESTION } from "./replicas/rpc.ts";
 import type { TrimOptions } from "./retention/trim.ts";
 import { Routing } from "./routing/routing.ts";
 import { highestSequence } from "./stream-search.ts";
@@ -257,6 +258,12 @@ export class Replica {
       acknowledgedElsewhere: (queue, floor) => this.context.replicas.acknowledgedElsewhere(queue, floor),
       discountElsewhere: (...details) => this.context.replicas.discountElsewhere(...details),
       yielded: (queue, revision) => this.leaderClient.call("yielded", { queue, revision }),
+      skip: (queue, upTo) =>
+        this.leaderClient.call("skip", { queue, upTo, at: Date.now() }).catch((error: unknown) => {
+          // The leader is of a release without this operation.
+          if (error instanceof RemoteError && error.code === "TypeError") return 0;
+          throw error;
+        }),
       recover: async (queue) => (await this.leaderClient.call("sweep", { queue })).written,
       flagRedelivered: async (queue, upTo) => void (await this.leaderClient.call("doubt", { queue, upTo })),
     });
@@ -484,7 +491,7 @@ export class Replica {
             .then(() => true) ?? true
         );
       case "discount":
-        return this.#discount(queue, sequences, (details as Partial<Details>).unseen);
+        return this.#use(queue)?.discountedElsewhere(sequences, (details as Partial<Details>).unseen ?? []);
       case "amend":
         return this.#amendments.add(details as Amendment);
       case "amendments":
@@ -501,6 +508,11 @@ export class Replica {
       }
       case "displace":
         return this.displace(queue, name);
+      case "freeze":
+        // Unlike a pause, this also stops a client that has not used the queue here yet.
+        await this.context.topology.sync();
+        this.#use(queue);
+        return this.#pause(queue, (details as Partial<Details>).id);
       case "pause":
         return this.#pause(queue, (details as Partial<Details>).id);
       case "resume":
@@ -516,11 +528,10 @@ export class Replica {
     return { consumers: localQueue?.subscriptionCount ?? 0, held, isCurrent: this.holdsLease };
   }
 
-  #discount(name: string, sequences: readonly number[], unseen: readonly Unseen[] = []): void {
-    const { topology, localQueues } = this.context;
-    const queue = topology.queue(name);
-    // Also where none of its clients has used the queue yet: one may do so next.
-    if (queue?.state === "ready") localQueues.of(queue).discountedElsewhere(sequences, unseen);
+  /** Also where none of its clients has used the queue yet: one may do so next. */
+  #use(name: string): LocalQueue | undefined {
+    const queue = this.context.topology.queue(name);
+    return queue?.state === "ready" ? this.context.localQueues.of(queue) : undefined;
   }
 
   /** Called again during a pause, it starts anew. */

@@ -32,12 +32,14 @@ export function intervalsOf(topology: QueueBindings, queue: Queue): FilterInterv
   const intervals: FilterInterval[] = [
     { filters: [implicitFilter(toName(queue.name), topology.root)], from: queue.from },
   ];
+  const start = queue.purged === undefined ? 0 : queue.from;
   for (const { exchange, key, intervals: own } of topology.bindingsOf(queue.name)) {
     for (const { kind, from, until, closing, queueId } of own) {
       if (queueId !== queue.id) continue;
       const filters = toFilters(kind, toName(exchange), key, topology.root);
       // Undecided messages are counted as ready.
-      if (!isFault(filters)) intervals.push({ filters, from, until: closing === true ? undefined : until });
+      if (!isFault(filters))
+        intervals.push({ filters, from: Math.max(from, start), until: closing === true ? undefined : until });
     }
   }
   return intervals;

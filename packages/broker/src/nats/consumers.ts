@@ -123,6 +123,10 @@ export class Consumers {
     }
   }
 
+  async reset(queue: string, above: number, leaseCheck?: LeaseCheck): Promise<void> {
+    await this.#requests.write(this.#verb("RESET", queue), { seq: above + 1 }, leaseCheck);
+  }
+
   async delete(queue: string, leaseCheck?: LeaseCheck): Promise<boolean> {
     try {
       await this.#requests.write(this.#verb("DELETE", queue), undefined, leaseCheck, SOON_MS);

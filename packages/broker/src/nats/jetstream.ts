@@ -463,6 +463,10 @@ export class NatsJetStream implements JetStream, TrimmedStream {
     return await this.#consumers.update(spec, leaseCheck);
   }
 
+  async resetConsumer(queue: string, above: number, leaseCheck?: LeaseCheck): Promise<void> {
+    await this.#consumers.reset(queue, above, leaseCheck);
+  }
+
   async deleteConsumer(queue: string, leaseCheck?: LeaseCheck): Promise<boolean> {
     const wasThere = await this.#consumers.delete(queue, leaseCheck);
     this.#pulls.forget(queue);

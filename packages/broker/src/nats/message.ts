@@ -48,6 +48,10 @@ class Delivered implements PulledMessage {
     this.ackSubject = token;
     this.routed = routed;
   }
+
+  get pending(): number {
+    return Number(this.ackSubject.slice(this.ackSubject.lastIndexOf(".") + 1));
+  }
 }
 
 const REMEMBERED_BLOCK = 256;

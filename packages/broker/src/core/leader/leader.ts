@@ -18,6 +18,7 @@ import { reconcile } from "./reconcile.ts";
 import { Recovery } from "./recovery.ts";
 import { Repair } from "./repair.ts";
 import { SingleCopyQueues } from "./single-copy.ts";
+import { BacklogSkip } from "./skip.ts";
 import { SubscriptionRegistry } from "./subscriptions.ts";
 
 export class Leader {
@@ -69,6 +70,7 @@ export class Leader {
       this.#expiry,
       this.#repair,
       this.#policies,
+      new BacklogSkip(context, this.#lifecycle, this.#recovery),
     );
   }
 
@@ -169,6 +171,7 @@ function toOperations(
   expiry: Expiry,
   repair: Repair,
   policies: Policies,
+  backlogSkip: BacklogSkip,
 ): LeaderOperations {
   // Under the profile gateways route from their caches. A repeated call needs the barrier too: the first may have ended before it.
   const routingChanged = async (): Promise<void> => {
@@ -253,6 +256,7 @@ function toOperations(
       await queues.flagRedelivered(queue, upTo);
       return undefined;
     },
+    skip: (request) => backlogSkip.skip(request),
     sweep: async ({ queue }) => ({ written: await recovery.recover(queue) }),
   };
 }

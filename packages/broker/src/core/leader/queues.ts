@@ -433,7 +433,7 @@ export class QueueLifecycle {
     const queue = topology.queue(name);
     if (made !== "conflict" || queue?.id === id) return queue ?? made;
     // An earlier leader's write arrived late: the consumer is to be that queue's.
-    if (queue?.state === "ready") await this.#replaceConsumer(queue);
+    if (queue?.state === "ready") await this.replaceConsumer(queue);
     return made;
   }
 
@@ -502,14 +502,15 @@ export class QueueLifecycle {
   async restoreConsumer(queue: Queue, damage: string = "was missing"): Promise<void> {
     const { jetstream, log } = this.#context;
     await flagRedelivered(this.#context, queue.name, await jetstream.lastSequence());
-    await this.#replaceConsumer(queue);
+    await this.replaceConsumer(queue);
     log.error(
       { queue: queue.name },
       `a queue's consumer ${damage} and was rebuilt; acknowledged messages may be delivered again`,
     );
   }
 
-  async #replaceConsumer(queue: Queue): Promise<void> {
+  /** The new consumer starts at the beginning of the stream. */
+  async replaceConsumer(queue: Queue): Promise<void> {
     const { jetstream, election, topology } = this.#context;
     await jetstream.deleteConsumer(queue.name, election.leaseCheck);
     await this.#create(queue, { filters: topology.filters(queue.name), deliversAll: true });

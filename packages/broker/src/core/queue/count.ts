@@ -27,8 +27,11 @@ async function countOnce(
   parts: QueueParts,
   quick: boolean,
 ): Promise<{ readonly messages: number; readonly segments: readonly Segment[] }> {
-  const { sharedPull, dispatcher, settlements, jetstream, name, unacked, options, topology } = parts;
-  if (!quick && (await isUntouched(parts))) return { messages: 0, segments: [] };
+  const { sharedPull, dispatcher, settlements, jetstream, name, unacked, options, topology, pendingCount, emptyMark } =
+    parts;
+  const hadMessages = pendingCount.hadMessages;
+  if (!quick && ((await emptyMark.holds()) || (!hadMessages && (await isUntouched(parts)))))
+    return { messages: 0, segments: [] };
   // Unbinds that were confirmed before this count must be in the cache.
   if (topology.bindingsOf(name).some(isClosing)) await topology.sync();
   await sharedPull.drained();
@@ -36,7 +39,10 @@ async function countOnce(
   await dispatcher.dispatched();
   // First, since the other replicas wait until JetStream has processed what their clients acknowledged.
   const [unackedElsewhere] = await Promise.all([options.unackedElsewhere(name), settlements.settled()]);
-  const state = await readConsumerState(parts, name);
+  const [state, end] = await Promise.all([
+    readConsumerState(parts, name),
+    hadMessages && !quick ? jetstream.lastSequence() : undefined,
+  ]);
   if (state === undefined) return { messages: 0, segments: [] };
   const requeued = Math.max(0, state.ackPending - unacked.knownAt(state.deliveredSequence) - unackedElsewhere.size);
   const queue = topology.queue(name);
@@ -44,9 +50,11 @@ async function countOnce(
   const segments = quick ? [] : segmentsAbove(state.delivered, intervalsOf(topology, queue));
   if (!quick && state.pending === 0 && !(await anyWithin(jetstream, segments))) {
     // The stream's leader says that nothing is pending: no counting consumer is needed, as for most counts.
+    pendingCount.forget();
+    emptyMark.set(state);
     return { messages: requeued, segments: [] };
   }
-  return { messages: (await parts.pendingCount.read(state, queue, quick)) + requeued, segments };
+  return { messages: (await pendingCount.read(state, queue, quick, end)) + requeued, segments };
 }
 
 /**

@@ -492,6 +492,8 @@ export interface QueueOptions {
   discountElsewhere(queue: string, sequences: readonly number[], unseen?: readonly Unseen[]): Promise<void>;
   /** Tells the leader that the active consumer here holds nothing, as that revision of the queue's record requested. */
   yielded?(queue: string, revision: number): Promise<unknown>;
+  /** See `LeaderOperations.skip`. */
+  skip?(queue: string, upTo: number): Promise<number>;
   /** Has the leader recover that queue; resolves to the highest sequence that a client of any replica received. */
   recover(queue: string): Promise<number>;
   /** Records that messages up to that sequence may have been delivered before JetStream restarted. */

@@ -93,7 +93,7 @@ export class GetRequests {
     this.#callers = [];
     try {
       await this.#parts.sharedPull.drained();
-      await this.#parts.settlements.settled();
+      await this.#parts.settlements.requeued();
       const lag = new ConsumerLag(this.#parts.jetstream);
       let unsure = 0;
       while (callers.length > 0 && unsure < LOOKS) {
@@ -126,6 +126,7 @@ export class GetRequests {
     if (this.#seenTrims === options.trims.begun) return false;
     await options.trims.over();
     this.#seenTrims = options.trims.begun;
+    await this.#parts.settlements.settled();
     const state = await jetstream.consumerState(name);
     if (state === undefined || state.ackPending <= unacked.size) return false;
     return state.ackPending > unacked.size + (await options.unackedElsewhere(name)).size;
@@ -136,13 +137,23 @@ export class GetRequests {
     const { name, jetstream, unacked, options, settlements, redelivered } = this.#parts;
     if (!this.#isCertain())
       throw new JetStreamUnavailable(`queue '${name}' cannot be read: JetStream was restarted meanwhile`);
+    const invalidations = this.#invalidations;
+    if (await this.#parts.emptyMark.holds()) return "empty";
     this.#fetch ??= new Fetch(
       (sink) => jetstream.openPull(name, sink),
       (stray) => settlements.requeue(stray),
     );
     const asked = Date.now();
-    const invalidations = this.#invalidations;
-    const { messages, reason } = await this.#fetch.request(callers.length);
+    // The pull and the proof of earlier acknowledgements share a round trip.
+    const [{ messages, reason }, [proof]] = await Promise.all([
+      this.#fetch.request(callers.length),
+      Promise.allSettled([settlements.settled()]),
+    ]);
+    if (proof.status === "rejected") {
+      if (invalidations === this.#invalidations)
+        for (const message of messages) if (!unacked.renew(message)) settlements.requeue(message);
+      throw proof.reason;
+    }
     for (const message of messages) this.#parts.dispatcher.observe(message);
     if (this.#seenTrims !== options.trims.begun && reason !== "lost") {
       // Something older may have been forgotten just before: the recovery requeues these too, in order.
@@ -160,6 +171,7 @@ export class GetRequests {
     if (state === undefined) return "empty";
     // The consumer may be behind the stream.
     if (await lag.isBehindOrFail(name, (until) => hasUndelivered(this.#parts, state, until))) return "more";
+    this.#parts.emptyMark.set(state);
     if (reason === "empty") return "empty";
     // Other pulls wait too, so an empty answer says little: is there a message that no client has?
     const unackedElsewhere = (await options.unackedElsewhere(name)).size;
@@ -191,6 +203,7 @@ export class GetRequests {
       return;
     }
     options.tracer?.delivered(dispatcher.visibleName, delivery);
+    this.#parts.pendingCount.taken(message);
     callers.shift();
     caller.resolve(delivery);
   }

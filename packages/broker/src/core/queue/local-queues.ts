@@ -76,6 +76,7 @@ export class LocalQueues {
     if (present === undefined) return;
     if (queue?.state === "ready" && queue.id === present.queueId) {
       present.localQueue.flagUpTo(queue.suspect ?? 0);
+      if (queue.purged !== undefined) present.localQueue.bindingChanged();
       present.localQueue.policyChanged(queue.policy);
       present.localQueue.activeChanged(queue);
       return;

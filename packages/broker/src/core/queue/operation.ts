@@ -13,6 +13,7 @@ import {
 } from "../jetstream.ts";
 import { anyAbove, anyWithin, intervalsOf, segmentsAbove } from "../stream-search.ts";
 import type { Dispatcher, QueueOptions } from "./dispatcher.ts";
+import type { EmptyMark } from "./empty-mark.ts";
 import type { PendingCount } from "./pending-count.ts";
 import type { SharedPull } from "./pull.ts";
 import type { RedeliveredFlag } from "./redelivered.ts";
@@ -32,6 +33,7 @@ export interface QueueParts {
   readonly dispatcher: Dispatcher;
   readonly requeueOrder: RequeueOrder;
   readonly pendingCount: PendingCount;
+  readonly emptyMark: EmptyMark;
 }
 
 export class Mutex {

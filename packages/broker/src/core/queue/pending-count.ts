@@ -19,6 +19,8 @@ const FALLBACK_MAX_MESSAGES = 1_000;
 /** A quick count of a longer queue may be an estimate, until this share of the queue has changed. */
 const ESTIMATE_MIN_MESSAGES = 10_000;
 const ESTIMATE_MAX_CHANGE_RATIO = 0.05;
+/** Clients compare the count of a short queue exactly, so it is read after the delivery, when the consumer has caught up. */
+const UNREAD_COUNT_MIN_MESSAGES = 16;
 /** Limits how long messages that an operator deleted from the stream can be counted. */
 const TALLY_MAX_AGE_MS = 300_000;
 
@@ -40,6 +42,9 @@ export class PendingCount {
   #tally: Tally | undefined;
   /** The latest count, and the consumer's state at that time. */
   #latest: { readonly messages: number; readonly state: ConsumerState } | undefined;
+  /** The latest count found the consumer's own number right. */
+  #isPlain: boolean = false;
+  #taken: { readonly sequence: number; readonly pending: number } | undefined;
   /** JetStream refused the latest temporary consumer. */
   #wasRefused: boolean = false;
 
@@ -53,6 +58,22 @@ export class PendingCount {
   forget(): void {
     this.#tally = undefined;
     this.#latest = undefined;
+    this.#isPlain = false;
+  }
+
+  /** Whether the latest count found any. */
+  get hadMessages(): boolean {
+    return (this.#latest?.messages ?? 0) > 0;
+  }
+
+  /** A get took this message. JetStream delivers a new message only when no requeued one is waiting. */
+  taken({ sequence, attempts, pending = 0 }: PulledMessage): void {
+    this.#taken = attempts === 1 && pending >= UNREAD_COUNT_MIN_MESSAGES ? { sequence, pending } : undefined;
+  }
+
+  /** The ready messages behind the one that was just taken; undefined if they have to be counted. */
+  behind(sequence: number): number | undefined {
+    return this.#isPlain && this.#taken?.sequence === sequence ? this.#taken.pending : undefined;
   }
 
   arrived({ sequence, deliverySequence, subject }: PulledMessage): void {
@@ -66,13 +87,17 @@ export class PendingCount {
     }
   }
 
-  /** `quick`: the count may miss the last milliseconds. */
-  async read(state: ConsumerState, queue: Queue, quick: boolean): Promise<number> {
-    if (quick && (state.pending === 0 || isPlain(this.#segments(queue, state.delivered), state.filters)))
-      return state.pending;
-    const end = await this.#jetstream.lastSequence();
+  /** `quick`: the count may miss the last milliseconds. `streamEnd`: if it was read together with the state. */
+  async read(state: ConsumerState, queue: Queue, quick: boolean, streamEnd?: number): Promise<number> {
+    if (quick && state.pending === 0) return 0;
+    this.#isPlain = isPlain(this.#segments(queue, state.delivered), state.filters);
+    if (quick && this.#isPlain) return state.pending;
+    const end = streamEnd ?? (await this.#jetstream.lastSequence());
     const tally = this.#tallyAt(state);
     const { messages: known, end: start } = tally;
+    // The consumer cannot be behind if it has counted every sequence since the tally.
+    if (this.#isPlain && known > 0 && tally.delivered === state.delivered && state.pending === known + end - start)
+      return state.pending;
     const segments = this.#segments(queue, start);
     const isFew =
       (known > 0 || state.pending < SEARCH_MAX_MESSAGES) &&
@@ -157,7 +182,7 @@ function isPlain([first, ...others]: readonly Segment[], filters: readonly strin
 }
 
 /** Counts the messages in the segments with temporary consumers. */
-async function countByConsumers(
+export async function countByConsumers(
   jetstream: JetStream,
   consumerFilters: readonly string[],
   segments: readonly Segment[],

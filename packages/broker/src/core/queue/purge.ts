@@ -1,8 +1,8 @@
 /**
  * queue.purge: removing all ready messages, but not the unacknowledged ones.
  *
- * It fetches and acknowledges up to the stream's last sequence at its start: JetStream cannot reset such a consumer, and a
- * new one would not know what is unacknowledged.
+ * It ends at the stream's last sequence at its start. The leader skips a long backlog (leader/skip.ts); the rest is fetched and
+ * acknowledged.
  */
 
 import { Fetch } from "../fetch.ts";
@@ -11,6 +11,8 @@ import { isExpired } from "./dispatcher.ts";
 import { ATTEMPTS, ConsumerLag, hasUndelivered, type Mutex, type QueueParts, untilAvailable } from "./operation.ts";
 
 const BATCH = 1_000;
+/** Fewer messages are fetched faster than a cluster replaces a consumer. */
+const SKIP_MIN_MESSAGES = 10_000;
 /** How often it is tried again while other pulls may have messages. */
 const LOOKS = 10;
 
@@ -27,15 +29,16 @@ interface Purged {
  * Resolves to the number of messages that were ready at the start and are removed. Throws {@link JetStreamUnavailable}.
  */
 export async function purge(parts: QueueParts, mutex: Mutex, isGone: () => boolean): Promise<number> {
-  let messages = 0;
-  let last: number | undefined;
+  await untilAvailable(parts);
+  const last = await mutex.run(async () => (isGone() ? undefined : await purgeEnd(parts)));
+  if (last === undefined) return 0;
+  let messages = await skipBacklog(parts, last);
   let hasReminded = false;
   for (let tries = 0; ; tries++) {
     await untilAvailable(parts);
     if (tries > 0) await parts.options.recover(parts.name);
     const purged = await mutex.run(async () => {
       if (isGone()) return { messages: 0, lost: false };
-      last ??= await purgeEnd(parts);
       return purgeOnce(parts, last);
     });
     messages += purged.messages;
@@ -47,6 +50,22 @@ export async function purge(parts: QueueParts, mutex: Mutex, isGone: () => boole
     if (tries === ATTEMPTS)
       throw new JetStreamUnavailable(`queue '${parts.name}' could not be purged: JetStream lost the requests`);
   }
+}
+
+/** Resolves to the number of skipped messages. */
+async function skipBacklog({ name, jetstream, topology, options }: QueueParts, last: number): Promise<number> {
+  const queue = topology.queue(name);
+  // A single copy is tied to its server.
+  if (queue === undefined || queue.server !== undefined || last - queue.from < SKIP_MIN_MESSAGES) return 0;
+  // The probe makes NATS check that this login may acknowledge.
+  const [state, stream] = await Promise.all([
+    jetstream.consumerState(name),
+    jetstream.streamState(),
+    jetstream.settled(name),
+  ]);
+  // Servers that purge exactly can also reset a consumer.
+  if (!stream.canPurge || (state?.pending ?? 0) < SKIP_MIN_MESSAGES) return 0;
+  return (await options.skip?.(name, last)) ?? 0;
 }
 
 /** The last sequence that is purged. */

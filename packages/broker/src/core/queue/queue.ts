@@ -18,6 +18,7 @@ import type { Browser, SubscribeOptions, Subscriber } from "../virtual-host.ts";
 import { browseLevels, QueueBrowser } from "./browse.ts";
 import { countReady } from "./count.ts";
 import { Dispatcher, LocalSubscription, type QueueOptions } from "./dispatcher.ts";
+import { EmptyMark } from "./empty-mark.ts";
 import { type Expired, expire } from "./expire.ts";
 import { GetRequests } from "./get.ts";
 import { LengthLimit } from "./length-limit.ts";
@@ -115,6 +116,7 @@ export class LocalQueue {
     this.#dispatcher.observe = (message) => {
       requeueOrder.arrived(message);
       pendingCount.arrived(message);
+      this.#parts.emptyMark.clear();
       this.#lengthLimit.observe(message);
     };
     this.#dispatcher.relieved = () => this.#sharedPull.wanted();
@@ -142,6 +144,7 @@ export class LocalQueue {
       dispatcher: this.#dispatcher,
       requeueOrder,
       pendingCount,
+      emptyMark: new EmptyMark(name, jetstream, topology, () => options.isAlone() && options.holdsLease()),
     };
     this.#lengthLimit = new LengthLimit(this.#parts, this.#mutex, () => this.#isDeleted);
     this.#dispatcher.credited = () => this.#lengthLimit.credited();
@@ -259,6 +262,7 @@ export class LocalQueue {
   /** A binding of the queue changed. */
   bindingChanged(): void {
     this.#parts.pendingCount.forget();
+    this.#parts.emptyMark.clear();
     this.#dispatcher.bindingFilter.changed();
     for (const browser of this.#browsers) browser.changed();
   }
@@ -314,7 +318,7 @@ export class LocalQueue {
     return browser;
   }
 
-  /** Takes one ready message, after what this process acknowledged is processed. Undefined: there was none. */
+  /** Takes one ready message, and resolves after what this process acknowledged is processed. Undefined: there was none. */
   get(): Promise<UnackedDelivery | undefined> {
     if (this.#isDeleted) return Promise.resolve(undefined);
     return this.#levels.length === 1 ? this.#getRequests.get() : this.#getHighest();
@@ -366,6 +370,11 @@ export class LocalQueue {
   ready(quick: boolean = false): Promise<number> {
     const count = (): Promise<number> => this.#sum((level) => countReady(level.#parts, quick));
     return quick ? count() : this.withinLimit(count);
+  }
+
+  /** The quick count after a get, if the delivery itself tells it. */
+  readyBehind({ sequence }: UnackedDelivery): number | undefined {
+    return this.#levels.length === 1 ? this.#parts.pendingCount.behind(sequence) : undefined;
   }
 
   /**
@@ -532,6 +541,7 @@ export class LocalQueue {
 
   async #recover(recovery: number): Promise<void> {
     this.#parts.pendingCount.forget();
+    this.#parts.emptyMark.clear();
     const task = {
       name: "recovery",
       failure: "recovering a queue failed",

@@ -113,6 +113,8 @@ export interface LeaderOperations {
   consumed(question: { readonly replica: string; readonly queue: string; readonly queueId: number }): Promise<Done>;
   /** After a restart of JetStream: messages up to there may have been delivered, whatever its delivery counts say. */
   doubt(question: { readonly queue: string; readonly upTo: number }): Promise<Done>;
+  /** Skips the ready messages up to that sequence, if it can; resolves to their number. `at` identifies a repeated call. */
+  skip(question: { readonly queue: string; readonly upTo: number; readonly at: number }): Promise<number>;
   /** Recovers the queue; `written`: the highest sequence that any client received. */
   sweep(question: { readonly queue: string }): Promise<{ readonly written: number }>;
 }

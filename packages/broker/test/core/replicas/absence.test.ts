@@ -14,12 +14,13 @@ it("a recovery between the last renewal and the lapse does not void a replica's 
   bucket.refresh = (key, value, revision, ttl) =>
     revision === 0 ? refresh(key, value, revision, ttl) : Promise.reject(new Error("no renewal"));
   const lease = new ReplicaLease(bucket, topology, "strict", QUIET, false);
-  const absence = Promise.withResolvers<Absence>();
-  await lease.take({ lost: () => {}, taking: () => {}, renamed: async (_, absent) => absence.resolve(absent) });
+  const absences: Absence[] = [];
+  await lease.take({ lost: () => {}, taking: () => {}, renamed: async (_, absent) => void absences.push(absent) });
   await topology.writeFleet({ clean: false });
   await topology.writeFleet({ requeued: [topology.revision] });
   expect(lease.held()).toBe(true);
-  expect(wasRequeued(topology.fleet(), await absence.promise)).toBe(false);
+  await expect.poll(() => absences.length).toBeGreaterThan(0);
+  expect(wasRequeued(topology.fleet(), absences[0] as Absence)).toBe(false);
   await lease.release();
   await topology.close();
 });
