@@ -21,6 +21,8 @@ import type { UnackedDelivery } from "./unacked.ts";
 
 /** How often it is tried again while other pulls may have the message. */
 const LOOKS = 10;
+/** Under overload a trim can fall into every recovery. After so many, a get takes the next message, even out of order. */
+const MAX_ORDERING_RECOVERIES = 3;
 
 interface Caller {
   readonly resolve: (delivery: UnackedDelivery | undefined) => void;
@@ -68,19 +70,19 @@ export class GetRequests {
   }
 
   /**
-   * Serves all waiting callers. `tries`: how often their fetch was lost; `isForgotten`: JetStream has forgotten what was
-   * requeued.
+   * Serves all waiting callers. `tries`: how often their fetch was lost; `recoveries`: how often JetStream has forgotten
+   * what was requeued.
    */
-  async #begin(tries: number, isForgotten: boolean = false): Promise<void> {
+  async #begin(tries: number, recoveries = 0): Promise<void> {
     const { name, options, sharedPull, settlements, requeueOrder } = this.#parts;
     try {
       await untilAvailable(this.#parts, this.#isCertain);
       // What was lost in transit is requeued first, and fetched again.
-      if (tries > 0 || isForgotten) await options.recover(name);
+      if (tries > 0 || recoveries > 0) await options.recover(name);
       await sharedPull.drained();
       await settlements.requeued();
       await requeueOrder.sorted();
-      await this.#mutex.run(() => this.#serve(tries));
+      await this.#mutex.run(() => this.#serve(tries, recoveries));
     } catch (error) {
       const waiting = this.#callers;
       this.#callers = [];
@@ -88,20 +90,22 @@ export class GetRequests {
     }
   }
 
-  async #serve(tries: number): Promise<void> {
+  async #serve(tries: number, recoveries: number): Promise<void> {
     const callers = this.#callers;
     this.#callers = [];
     try {
       await this.#parts.sharedPull.drained();
       await this.#parts.settlements.requeued();
       const lag = new ConsumerLag(this.#parts.jetstream);
+      const keepsOrder = recoveries < MAX_ORDERING_RECOVERIES;
       let unsure = 0;
       while (callers.length > 0 && unsure < LOOKS) {
-        const answer = (await this.#hasForgotten()) ? "forgotten" : await this.#round(callers, lag);
+        const answer =
+          keepsOrder && (await this.#hasForgotten()) ? "forgotten" : await this.#round(callers, lag, keepsOrder);
         if (answer === "forgotten") {
           // After the mutex is released, since recovery needs it.
           this.#callers.unshift(...callers);
-          void this.#begin(tries, true);
+          void this.#begin(tries, recoveries + 1);
           return;
         }
         if (answer === "empty") break;
@@ -133,7 +137,11 @@ export class GetRequests {
   }
 
   /** One fetch for all waiting callers. */
-  async #round(callers: Caller[], lag: ConsumerLag): Promise<"more" | "empty" | "unsure" | "lost" | "forgotten"> {
+  async #round(
+    callers: Caller[],
+    lag: ConsumerLag,
+    keepsOrder: boolean,
+  ): Promise<"more" | "empty" | "unsure" | "lost" | "forgotten"> {
     const { name, jetstream, unacked, options, settlements, redelivered } = this.#parts;
     if (!this.#isCertain())
       throw new JetStreamUnavailable(`queue '${name}' cannot be read: JetStream was restarted meanwhile`);
@@ -155,7 +163,7 @@ export class GetRequests {
       throw proof.reason;
     }
     for (const message of messages) this.#parts.dispatcher.observe(message);
-    if (this.#seenTrims !== options.trims.begun && reason !== "lost") {
+    if (this.#seenTrims !== options.trims.begun && reason !== "lost" && (keepsOrder || messages.length === 0)) {
       // Something older may have been forgotten just before: the recovery requeues these too, in order.
       for (const message of messages)
         if (!unacked.renew(message)) redelivered.returned(message.sequence, message.attempts);

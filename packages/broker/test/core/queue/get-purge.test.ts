@@ -205,3 +205,21 @@ describe("what a get and a purge wait for", () => {
     expect(await hasUndelivered(parts, state, undefined)).toBe(true);
   });
 });
+
+it("a get ends although a trim falls into each of its recoveries", async () => {
+  const trim = () => [true, false].map((isRunning) => stage.site.trims.trimming(isRunning));
+  let recoveries = 0;
+  const queue = stage.site.cursor(stage.name, {
+    recover: async () => {
+      if (++recoveries > 20) throw new Error("the get recovers for ever");
+      await queue.recover();
+      trim();
+      return 0;
+    },
+  });
+  await stage.publish(1);
+  (await queue.get())?.settle("requeue");
+  trim();
+  expect(await queue.get()).toMatchObject({ redelivered: true });
+  await queue.close();
+});
