@@ -6,6 +6,7 @@ import { connect } from "@nats-io/transport-node";
 import { type Gateway, startGateway } from "../../harness/gateway.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { cpuSeconds, familyOf } from "../processes.ts";
+import { requeueOnNats } from "./nats-alone.ts";
 import { consume, declareBound, EXCHANGE, openChannel, orderKey, peekIntoQuietQueue, publish } from "./traffic.ts";
 
 const MAX_GROWTH = 1.5;
@@ -32,7 +33,7 @@ async function restart(gateway: Gateway, size: number): Promise<Costs> {
   await consume(next.url, "errors", 2, "ack");
   const seconds = cpuSeconds(familyOf(next.pid));
   await next.stop();
-  return { "restart after a peek": seconds * 1e6 };
+  return { "restart after a peek, per unrelated message": (seconds * 1e6) / size };
 }
 
 async function requeue(gateway: Gateway, size: number): Promise<Costs> {
@@ -52,6 +53,8 @@ async function requeue(gateway: Gateway, size: number): Promise<Costs> {
     "drain, per fresh message": fresh,
     "take and requeue, per message": await take("requeue"),
     "drain, per requeued message": await take("ack"),
+    "the same on nats-server alone":
+      (await cpuMicroseconds(gateway, await requeueOnNats(gateway.natsUrl, size))) / size,
   };
 }
 
@@ -69,6 +72,7 @@ async function count(gateway: Gateway, size: number): Promise<Costs> {
     "first declare, per stored message": (await cpuMicroseconds(gateway, () => channel.assertQueue("orders"))) / size,
     "each further declare": await repeat(() => channel.assertQueue("orders")),
     "each get": await repeat(() => channel.get("orders", { noAck: true })),
+    "purge, per message": (await cpuMicroseconds(gateway, () => channel.purgeQueue("orders"))) / size,
   };
 }
 

@@ -57,7 +57,11 @@ const priorities: Scenario = async (client, random) => {
   await client.bind(MAIN);
   await client.fill(() => {
     const priority = random.pick([undefined, 1, 5, 40]);
-    return { queues: [MAIN], priority: Math.min(priority ?? standard, highest), options: { priority } };
+    return {
+      queues: [MAIN],
+      priority: Math.min(priority ?? standard, highest),
+      options: priority === undefined ? {} : { priority },
+    };
   });
 };
 
