@@ -9,7 +9,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { pathToFileURL } from "node:url";
 
 /** The documents with tables, relative to the repository. */
-export const DOCUMENTS = ["docs/clients.md", "docs/settings.md"];
+export const DOCUMENTS = ["docs/users/clients.md", "docs/operators/settings.md"];
 
 /** Markdown table rows may hold no bare bar. */
 const cell = (text) => text.replaceAll("|", "\\|");

@@ -38,7 +38,7 @@ spec:
             - { name: NATS_URL, value: "nats://nats:4222" }
             - { name: AMQP_STREAM_REPLICAS, value: "3" }
             - { name: AMQP_NAMES, value: escaped }
-            # The network policy below admits only pods that are labelled for it. See docs/security.md for AMQP_AUTH.
+            # The network policy below admits only pods that are labelled for it. See docs/operators/security.md for AMQP_AUTH.
             - { name: AMQP_ALLOW_ANONYMOUS, value: "1" }
           ports:
             - { name: amqp, containerPort: 5672 }

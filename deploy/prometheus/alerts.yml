@@ -1,4 +1,4 @@
-# Alert rules for the gateway. docs/monitoring.md says what to do about each. Change thresholds to what is normal for you.
+# Alert rules for the gateway. docs/operators/monitoring.md says what to do about each. Change thresholds to what is normal for you.
 groups:
   - name: amqp-gateway
     rules:

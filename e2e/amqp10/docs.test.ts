@@ -1,4 +1,4 @@
-// The examples of docs/amqp10*.md work as pasted: they are run as they stand there, against a gateway.
+// The examples of docs/users/amqp10*.md work as pasted: they are run as they stand there, against a gateway.
 import { execFile } from "node:child_process";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
@@ -28,7 +28,7 @@ it.each([
   const channel = await openChannel();
   await channel.assertQueue("orders");
   await channel.assertExchange("news", "topic");
-  const docs = await readFile(new URL(`../../docs/${document}.md`, import.meta.url), "utf8");
+  const docs = await readFile(new URL(`../../docs/users/${document}.md`, import.meta.url), "utf8");
   const example = new RegExp(`\`\`\`${language}\n([\\s\\S]*?)\`\`\``).exec(docs)?.[1] ?? "";
   const { port } = target();
   await writeFile(`${folder}/${file}`, example.replace("5672", `${port}`));

@@ -153,7 +153,7 @@ describe("where the users are those of NATS", () => {
     expect(reading.is_open()).toBe(true);
   });
 
-  it("subscriptions and transactions need the permissions that docs/security.md tells", async () => {
+  it("subscriptions and transactions need the permissions that docs/operators/security.md tells", async () => {
     const channel = await (await login(port, app)).createChannel();
     await channel.assertExchange("news", "topic");
     const { texts } = await openReceiver(await as(app), "news");

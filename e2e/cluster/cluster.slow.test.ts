@@ -1,6 +1,6 @@
 // A gateway, and two, on three real nats-servers with three replicas of everything, under load, while each server in
 // turn is killed and started again. Servers are picked by what they lead: the log, the bucket, a queue's cursor, or
-// by whom a gateway is connected to. What is asserted of the load is in load.ts; docs/cluster.md tells what was measured.
+// by whom a gateway is connected to. What is asserted of the load is in load.ts; docs/operators/cluster.md tells what was measured.
 import { setTimeout as sleep } from "node:timers/promises";
 import amqplib from "amqplib";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";

@@ -1,4 +1,4 @@
-// AMQP_AUTH=nats with the nats.conf of docs/security.md, and Service Bus with the gateway user of docs/deployment.md.
+// AMQP_AUTH=nats with the nats.conf of docs/operators/security.md, and Service Bus with the gateway user of docs/operators/deployment.md.
 import { afterEach, expect, it } from "vitest";
 import { startGateway } from "../harness/gateway.ts";
 import { startNats } from "../harness/nats-server.ts";

@@ -14,7 +14,7 @@ import { burst, channelOn, consume, gateway, server } from "./site.ts";
 
 const LARGE_BYTES = 1_040_000;
 
-/** The gateway's login has the permissions that docs/deployment.md lists for a leaf node. */
+/** The gateway's login has the permissions that docs/operators/deployment.md lists for a leaf node. */
 async function openLeaf(hubServers: number = 1) {
   const routePorts = await Promise.all(Array.from({ length: hubServers }, freePort));
   const routes = routePorts.map((each) => `"nats://127.0.0.1:${each}"`);
@@ -27,7 +27,7 @@ async function openLeaf(hubServers: number = 1) {
         ${hubServers > 1 ? `cluster { name: hub, listen: "127.0.0.1:${own}", routes: [${routes}] }` : ""}`),
     ),
   );
-  const manual = readFileSync(new URL("../../docs/deployment.md", import.meta.url), "utf8");
+  const manual = readFileSync(new URL("../../docs/operators/deployment.md", import.meta.url), "utf8");
   const permissions = /^permissions \{.*?^\}/ms
     .exec(manual)?.[0]
     .replace('"$JS.API.>"', '"$JS.hub.API.>", "amqp-sb.>", "amqp-sb-changed"')

@@ -1,4 +1,4 @@
-// HAProxy before gateways, as docs/deployment.md configures it. e2e/ops/install.sh brings it.
+// HAProxy before gateways, as docs/operators/deployment.md configures it. e2e/ops/install.sh brings it.
 import { spawn } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { connect } from "node:net";

@@ -1,4 +1,4 @@
-// The commands of docs/runbook.md, run as they stand there: each answers for a gateway with a message that waits.
+// The commands of docs/operators/runbook.md, run as they stand there: each answers for a gateway with a message that waits.
 import { spawnSync } from "node:child_process";
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
@@ -11,10 +11,10 @@ import { opsPort } from "./ops.ts";
 
 afterAll(releaseAll);
 
-const text = readFileSync(new URL("../../docs/runbook.md", import.meta.url), "utf8");
+const text = readFileSync(new URL("../../docs/operators/runbook.md", import.meta.url), "utf8");
 const commands = [...text.matchAll(/```sh\n(.*?)\n```/gs)].map(([, command = ""]) => command);
 
-describe("docs/runbook.md", () => {
+describe("docs/operators/runbook.md", () => {
   let gateway: Gateway;
   const folder = temporaryFolder("bin");
 

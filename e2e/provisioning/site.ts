@@ -1,4 +1,4 @@
-// A nats-server for one test, with gateways that have exactly the permissions of docs/deployment.md, and its operator.
+// A nats-server for one test, with gateways that have exactly the permissions of docs/operators/deployment.md, and its operator.
 import { readFileSync } from "node:fs";
 import type { StreamConfig } from "@nats-io/jetstream";
 import type { ConfirmChannel } from "amqplib";
@@ -23,7 +23,7 @@ export interface Site {
 
 /** @param limits of the account's JetStream */
 export async function openSite(limits: string = "enabled"): Promise<Site> {
-  const manual = readFileSync(new URL("../../docs/deployment.md", import.meta.url), "utf8");
+  const manual = readFileSync(new URL("../../docs/operators/deployment.md", import.meta.url), "utf8");
   const [documented = ""] = /^permissions \{.*?^\}/ms.exec(manual) ?? [];
   expect(documented).toContain('"$KV.amqp.>"');
   const permissions = documented.replace('"$KV.amqp.>"', '"$KV.amqp.>", "$KV.staging.>", "amqp-sb.>"');

@@ -12,7 +12,7 @@ import { type Block, blocks, root } from "./documents.ts";
 
 /** Run by tests of their own (e2e/ops/runbook.slow.test.ts, e2e/management, e2e/security/users.slow.test.ts), or in need of Docker or Azure. */
 const isElsewhere = ({ document, code }: Block): boolean =>
-  document === "docs/runbook.md" ||
+  document === "docs/operators/runbook.md" ||
   /^(curl|docker|npm start -- --user|amqp-gateway user|export SERVICEBUS_CONNECTION)/.test(code);
 
 /** Programs by the names that the documents call them. `$NODE`, `$BIN` and `$ROOT` are set. */
@@ -66,7 +66,10 @@ describe("the commands of the documents", () => {
     // Variables alone are settings, and those of Service Bus go with this one.
     const isSettings = !/^[a-z]/m.test(code);
     const script = `${code.replaceAll("<tenant>", "tenant")}\n${isSettings ? "amqp-gateway config" : ""}`;
-    const { status, stderr } = run(script, document === "docs/servicebus.md" ? { AMQP_SERVICEBUS_CONFIG: "-" } : {});
+    const { status, stderr } = run(
+      script,
+      document === "docs/users/servicebus.md" ? { AMQP_SERVICEBUS_CONFIG: "-" } : {},
+    );
     expect({ status, stderr }).toEqual({ status: 0, stderr: "" });
   });
 

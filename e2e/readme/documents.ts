@@ -5,13 +5,16 @@ import { fileURLToPath } from "node:url";
 
 export const root: string = fileURLToPath(new URL("../..", import.meta.url));
 
-const documentsIn = (folder: string): string[] =>
-  readdirSync(join(root, folder))
+const documentsIn = (folder: string, recursive = false): string[] =>
+  readdirSync(join(root, folder), { recursive, encoding: "utf8" })
     .filter((name) => name.endsWith(".md"))
     .map((name) => join(folder, name));
 
 /** Paths relative to the repository. */
-export const documents: readonly string[] = [...documentsIn("."), ...documentsIn("docs")];
+export const documents: readonly string[] = [
+  ...documentsIn("."),
+  ...documentsIn("docs", true).filter((path) => !path.startsWith("docs/spec/")),
+];
 
 export interface Block {
   readonly document: string;

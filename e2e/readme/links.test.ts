@@ -1,15 +1,8 @@
 /** Links between the repository's documents lead somewhere: the file exists, and so does the heading. */
-import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
+import { existsSync, readFileSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
-
-const root = fileURLToPath(new URL("../..", import.meta.url));
-
-const documentsIn = (folder: string): string[] =>
-  readdirSync(join(root, folder))
-    .filter((name) => name.endsWith(".md"))
-    .map((name) => join(folder, name));
+import { documents, root } from "./documents.ts";
 
 /** Without code blocks, in which brackets and hashes mean something else. */
 const readProse = (path: string): string => readFileSync(join(root, path), "utf8").replace(/^```[\s\S]*?^```/gmu, "");
@@ -31,7 +24,7 @@ function isBroken(from: string, link: string): boolean {
   return anchor !== undefined && (statSync(join(root, target)).isDirectory() || !anchorsOf(target).includes(anchor));
 }
 
-test.each([...documentsIn("."), ...documentsIn("docs"), "apps/gateway/README.md", "packages/broker/README.md"])(
+test.each([...documents, "apps/gateway/README.md", "packages/broker/README.md"])(
   "the links of %s lead to a file and a heading",
   (path) => {
     const links = [...readProse(path).matchAll(/\]\(([^)\s]+)\)/gu)].map(([, link = ""]) => link);

@@ -1,4 +1,4 @@
-// The example of docs/servicebus.md works as pasted, with the file that stands above it; and over TLS, as with Azure itself.
+// The example of docs/users/servicebus.md works as pasted, with the file that stands above it; and over TLS, as with Azure itself.
 import { execFile } from "node:child_process";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -16,7 +16,7 @@ let example: string;
 let env: Readonly<Record<string, string>>;
 
 beforeEach(async () => {
-  const docs = await readFile(new URL("../../docs/servicebus.md", import.meta.url), "utf8");
+  const docs = await readFile(new URL("../../docs/users/servicebus.md", import.meta.url), "utf8");
   const codeIn = (language: string): string =>
     new RegExp(`\`\`\`${language}\n([\\s\\S]*?)\`\`\``).exec(docs)?.[1] ?? "";
   // Beneath e2e, where the SDK is installed.

@@ -38,7 +38,7 @@ export function oneServer(nats: NatsServer): BusProcesses {
   };
 }
 
-/** Killed or cut off one at a time: the next one after all copies are up to date, as docs/cluster.md asks of whoever rolls servers. */
+/** Killed or cut off one at a time: the next one after all copies are up to date, as docs/operators/cluster.md asks of whoever rolls servers. */
 async function threeServers(
   { nats }: Namespace,
   streams: readonly string[],

@@ -52,13 +52,13 @@ export async function createNamespace(kind: Setup["namespace"], hasServiceBus = 
 }
 
 function deploymentPermissions(hasServiceBus: boolean): string {
-  const document = readFileSync(new URL("../../docs/deployment.md", import.meta.url), "utf8");
+  const document = readFileSync(new URL("../../docs/operators/deployment.md", import.meta.url), "utf8");
   const [block] = /^permissions \{.*?^\}/ms.exec(document) ?? [];
-  if (block === undefined) throw new Error("docs/deployment.md has no permissions block");
+  if (block === undefined) throw new Error("docs/operators/deployment.md has no permissions block");
   if (!hasServiceBus) return block;
   const [, publish, subscribe] = /Service Bus.{0,60}to publish to(.*?)to subscribe to(.*?`)\.\s/s.exec(document) ?? [];
   if (publish === undefined || subscribe === undefined)
-    throw new Error("docs/deployment.md has no permissions for Service Bus");
+    throw new Error("docs/operators/deployment.md has no permissions for Service Bus");
   const subjects = (text: string): string => (text.match(/`.+?`/g) ?? []).join(", ").replaceAll("`", '"');
   return block
     .replace("publish: [", (start) => `${start}${subjects(publish)},`)

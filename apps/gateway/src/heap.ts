@@ -22,7 +22,7 @@ export function tuneHeap(): void {
 
 /**
  * The bodies of messages are buffers outside of V8's heap. By default it collects the whole heap whenever some 32 MiB of them have
- * come: with bodies of 16 to 64 KiB, that was a third of the gateway's CPU time (docs/performance.md). With the first flag their
+ * come: with bodies of 16 to 64 KiB, that was a third of the gateway's CPU time (docs/operators/performance.md). With the first flag their
  * limit grows with what is in use, as that of the heap. With the second one both may grow to four times of it, which V8 permits
  * larger heaps only: young buffers are then found unused before.
  */

@@ -33,8 +33,8 @@ describe("a configuration file", () => {
     expect(nats).toMatchObject({ servers: ["nats://a:4222", "nats://b:4222"], tls: { first: true } });
   });
 
-  it("is accepted as docs/settings.md shows one, without a warning", () => {
-    const text = readFileSync(new URL("../../../docs/settings.md", import.meta.url), "utf8");
+  it("is accepted as docs/operators/settings.md shows one, without a warning", () => {
+    const text = readFileSync(new URL("../../../docs/operators/settings.md", import.meta.url), "utf8");
     const [, example = ""] = /```toml\n(.*?)```/s.exec(text) ?? [];
     expect(config(["--config", file(example)])).toMatchObject({ host: "0.0.0.0", names: "escaped", warnings: [] });
   });

@@ -128,7 +128,7 @@ export class Ledger {
 
   /**
    * nats-server publishes a scheduled message, and then deletes its schedule. Killed in between it publishes it once more
-   * (docs/servicebus.md): that is a message of its own.
+   * (docs/users/servicebus.md): that is a message of its own.
    */
   #again(sent: Entry, sequence: string, gateway: number): Entry {
     if (sent.due === 0 || !this.#isForgotten(sent.due, gateway, false)) return sent;

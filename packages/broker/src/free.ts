@@ -2,7 +2,7 @@
  * Frees the memory of large buffers at once.
  *
  * V8 counts the octets of all buffers, and collects the whole heap whenever some 32 MiB have been added. With bodies of 1 MiB
- * that was half of the gateway's CPU time (docs/performance.md). So what large messages leave behind is not left to it.
+ * that was half of the gateway's CPU time (docs/operators/performance.md). So what large messages leave behind is not left to it.
  */
 import type { PublishOutcome, PublishSink } from "./core/jetstream.ts";
 

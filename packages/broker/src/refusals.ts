@@ -3,7 +3,7 @@
  *
  * Responsibilities: name → reply code, scope and a sentence that names the remedy; filling in its details. A refusal is
  * returned, never thrown; what is thrown is a bug. Nobody writes a reply code by hand: core names a refusal and its details,
- * and each front end maps it to its wire. The table of docs/clients.md, a unit test (each text fits 255 octets)
+ * and each front end maps it to its wire. The table of docs/users/clients.md, a unit test (each text fits 255 octets)
  * and a case in e2e/crosswire come from the same rows.
  */
 import { checkKind, type Fault, isFault, toFilters, toName, truncate } from "@amqp/translator";
@@ -18,7 +18,7 @@ export interface RefusalRow {
   readonly scope: Scope;
   /** The sentence without the code's name; `{queue}` stands for a detail, `{wanted:40}` for its first 40 octets. */
   readonly text: string;
-  /** HIP §4: how docs/clients.md calls it, and the AMQP class it is asked through. */
+  /** HIP §4: how docs/users/clients.md calls it, and the AMQP class it is asked through. */
   readonly notImplemented?: { readonly what: string; readonly class: string };
 }
 
@@ -391,7 +391,7 @@ export function isRefusal(value: unknown): value is Refusal {
   return typeof value === "object" && value !== null && (value as { kind?: unknown }).kind === "refusal";
 }
 
-/** A line of the table in docs/clients.md. */
+/** A line of the table in docs/users/clients.md. */
 export interface NotImplemented {
   readonly what: string;
   readonly class: string;
@@ -400,7 +400,7 @@ export interface NotImplemented {
 }
 
 /**
- * What is not implemented, and what the answer says (HIP §4): the table in docs/clients.md, from these rows and two of the
+ * What is not implemented, and what the answer says (HIP §4): the table in docs/users/clients.md, from these rows and two of the
  * translator.
  */
 export function notImplemented(): readonly NotImplemented[] {
@@ -416,6 +416,6 @@ export function notImplemented(): readonly NotImplemented[] {
 }
 
 function faultText(result: unknown): string {
-  if (!isFault(result)) throw new Error("the translator implements what docs/clients.md calls not implemented");
+  if (!isFault(result)) throw new Error("the translator implements what docs/users/clients.md calls not implemented");
   return result.text;
 }

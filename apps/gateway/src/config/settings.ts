@@ -1,6 +1,6 @@
 /**
  * The schema of the settings: each one's environment variable, flag, default and meaning. `--help`, the table in
- * docs/settings.md, the keys of the configuration file and `amqp-gateway config` all come from it. gather.ts finds the
+ * docs/operators/settings.md, the keys of the configuration file and `amqp-gateway config` all come from it. gather.ts finds the
  * values, and config.ts checks them. Separate from both because this half knows nothing of what a value means.
  */
 import { DEFAULT_LIMITS, TOKEN_ALGORITHMS, UNCONFIRMED_OCTETS } from "@amqp/broker";
@@ -111,7 +111,8 @@ export const SETTINGS: Readonly<Record<SettingName, Setting>> = {
     env: "AMQP_CONFIG",
     flag: "--config",
     value: "FILE",
-    about: "TOML file with settings, each under its flag's name without dashes: port = 5672 (docs/settings.md)",
+    about:
+      "TOML file with settings, each under its flag's name without dashes: port = 5672 (docs/operators/settings.md)",
   },
   port: {
     env: "CLOUD_AMQP_PORT",
@@ -266,7 +267,7 @@ export const SETTINGS: Readonly<Record<SettingName, Setting>> = {
     env: "AMQP_NATS_ACCOUNTS",
     flag: "--nats-accounts",
     value: "FILE",
-    about: "JSON file with the gateway's own login in each NATS account (docs/security.md)",
+    about: "JSON file with the gateway's own login in each NATS account (docs/operators/security.md)",
   },
   // Azure Service Bus.
   serviceBus: {
@@ -278,7 +279,8 @@ export const SETTINGS: Readonly<Record<SettingName, Setting>> = {
     env: "AMQP_SERVICEBUS_CONFIG",
     flag: "--servicebus-config",
     value: "FILE",
-    about: "JSON file with the entities for clients of Azure Service Bus, as its emulator has it (docs/servicebus.md)",
+    about:
+      "JSON file with the entities for clients of Azure Service Bus, as its emulator has it (docs/users/servicebus.md)",
   },
   serviceBusKeys: {
     env: "AMQP_SERVICEBUS_KEYS",

@@ -52,7 +52,7 @@ const FEW_CORES = 2;
 
 /**
  * The server's environment. On few cores its runtime takes one of them: a fifth less processor time a message, which it
- * spent on waking threads (docs/performance.md). What the user has set stands.
+ * spent on waking threads (docs/operators/performance.md). What the user has set stands.
  */
 export function environmentOf(own: NodeJS.ProcessEnv, cores: number): NodeJS.ProcessEnv {
   return cores > FEW_CORES ? own : { GOMAXPROCS: "1", ...own };

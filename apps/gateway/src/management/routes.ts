@@ -1,5 +1,5 @@
 /**
- * The paths of the management API, each with what answers it. docs/management.md lists them for users.
+ * The paths of the management API, each with what answers it. docs/operators/management.md lists them for users.
  *
  * `*` stands for a name, percent-encoded as one part of the path: the virtual host `/` is `%2F`.
  */
@@ -253,7 +253,7 @@ export function findRoute(
     const allowed = fitting.map((route) => route.method).join(", ");
     throw new Failure(405, "method_not_allowed", `use ${allowed}`);
   }
-  if (found === undefined) throw notFound("Not Found: docs/management.md lists what is served");
+  if (found === undefined) throw notFound("Not Found: docs/operators/management.md lists what is served");
   try {
     const names = parts.filter((_, at) => found.parts[at] === "*").map(decodeURIComponent);
     return { handler: found.handler, names, route: `${found.method} ${found.parts.join("/")}` };

@@ -43,7 +43,8 @@ function checkServer({ info }: NatsConnection, { nats }: Checked, note: Note): v
     isOld ? `${about}: upgrade it to ${RECOMMENDED} or newer for production` : about,
   );
   const isLocal = nats.servers.every((server) => /\/\/(127\.|localhost|\[::1\])/.test(server));
-  if (!isSecure && !isLocal) note("warning", "TLS", "the connection to NATS is not encrypted: see docs/tls.md");
+  if (!isSecure && !isLocal)
+    note("warning", "TLS", "the connection to NATS is not encrypted: see docs/operators/tls.md");
   note("ok", "message size", `at most ${size(octets)} with its properties (max_payload of NATS)`);
 }
 
@@ -87,7 +88,8 @@ async function checkPermissions(
     subscription.unsubscribe();
   }
   if (denied.length === 0) note("ok", "permissions", "this login may do what a gateway needs");
-  else note("failed", "permissions", `this login may not ${denied.join(", ")}: grant it (docs/deployment.md)`);
+  else
+    note("failed", "permissions", `this login may not ${denied.join(", ")}: grant it (docs/operators/deployment.md)`);
 }
 
 function isDenied(error: unknown): boolean {

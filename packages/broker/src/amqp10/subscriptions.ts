@@ -1,5 +1,5 @@
 // Which queue a receiving link on an exchange has, and what becomes of one that is there already: the rules of Qpid
-// Broker-J, which docs/amqp10-subscriptions.md tells to users. Pure: attach-subscription.ts does what is decided here.
+// Broker-J, which docs/users/amqp10-subscriptions.md tells to users. Pure: attach-subscription.ts does what is decided here.
 //
 //   scope       the container-id, or none for a subscription that is global
 //   name        the link's name; up to its first `|` where the subscription is shared, so that links `s` and `s|2` share it

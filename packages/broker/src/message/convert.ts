@@ -1,7 +1,7 @@
 // One message in both protocols: AMQP 0-9-1's properties and body as an AMQP 1.0 message, and back.
 // A message stays as it was published until a client of the other protocol reads it; then it is converted here, as RabbitMQ 4
 // does. PROPERTY_ROWS and VALUE_TYPES apply in both directions, so a field with an equivalent survives a round trip.
-// Other fields are dropped: docs/amqp10.md lists them.
+// Other fields are dropped: docs/users/amqp10.md lists them.
 import {
   decodeProperties,
   encodeProperties,

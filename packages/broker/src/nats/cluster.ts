@@ -2,7 +2,7 @@
  * What a cluster of NATS servers needs beside a single one: hearing of elections, and waiting for servers that are behind.
  *
  * A consumer's creation is answered by its leader alone. If that server died before another one had the consumer, the next
- * leader would start it at the stream's end of that time, behind messages that were confirmed meanwhile (docs/cluster.md).
+ * leader would start it at the stream's end of that time, behind messages that were confirmed meanwhile (docs/operators/cluster.md).
  * Without permission for the advisories, elections are noticed later, by the pulls.
  */
 import { setTimeout as sleep } from "node:timers/promises";

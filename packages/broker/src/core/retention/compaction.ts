@@ -3,7 +3,7 @@
  *
  * `trim.ts` removes up to the first message that is still needed, in one purge; this needs one purge for each part of the
  * subjects, which `removable.ts` finds. The queue that keeps most is named in the log. Why nothing needed is removed:
- * docs/design-notes.md.
+ * docs/contributors/design-notes.md.
  */
 import { FilterIndex, intersects } from "@amqp/translator";
 import type { ReplicaContext } from "../context.ts";

@@ -2,7 +2,7 @@
  * Finds exactly which delivered messages a queue still needs, which proves that all others are settled.
  *
  * JetStream tells how many deliveries are unacknowledged, not which. If as many are held by clients, or were requeued and
- * wait, there are no others. The queue is paused for that, for milliseconds. The argument is in docs/design-notes.md, "Above a
+ * wait, there are no others. The queue is paused for that, for milliseconds. The argument is in docs/contributors/design-notes.md, "Above a
  * message that a client holds".
  */
 import type { Topology } from "@amqp/topology";

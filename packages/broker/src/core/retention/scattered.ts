@@ -2,7 +2,7 @@
  * Removing messages that no queue needs one by one, from subjects with few messages each, such as replies to many clients.
  *
  * A purge of such a subject costs as much as ten or more of these removals, and more with every message that it has to read.
- * Consumers forget nothing by them. What is needed is determined as for the trim (docs/design-notes.md).
+ * Consumers forget nothing by them. What is needed is determined as for the trim (docs/contributors/design-notes.md).
  */
 import type { ReplicaContext } from "../context.ts";
 import type { TrimmedStream } from "../jetstream.ts";

@@ -3,7 +3,7 @@
  *
  * It gathers the messages of a tick into one write, and takes those of its own subscriptions before the client parses them.
  * All else, and the subscriptions themselves, stay the client's. Measured, this costs a fraction of the client's own calls
- * (docs/performance.md). What it assumes of the client's internals is checked by `clientInternals`; with a version that
+ * (docs/operators/performance.md). What it assumes of the client's internals is checked by `clientInternals`; with a version that
  * lacks any of it, `ClientWire` is used:
  *
  *   in:  for await (chunk of transport) this.parser.parse(chunk);     parser is created anew for each connection

@@ -26,7 +26,7 @@ interface ConsumerInfo {
 export async function adoptionRefusal(api: StreamApi, { stream, bucket }: Deployment): Promise<string | undefined> {
   const refusal = (other: string, evidence: string): string =>
     foreignOwner(`stream ${stream}, judging by ${evidence},`, { stream, bucket: other }) +
-    " (docs/deployment.md tells how to record another owner)";
+    " (docs/operators/deployment.md tells how to record another owner)";
   let latest = { bucket, time: await lastUse(api, bucket) };
   for (const other of await bucketNames(api)) {
     if (other === bucket) continue;
