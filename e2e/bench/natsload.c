@@ -1,5 +1,5 @@
 /*
- * natsload - the floor under the benchmarks: what amqpload's messages cost nats-server alone, by hand-written octets.
+ * natsload - the floor under the benchmarks: what amqpload's messages cost nats-server alone, with raw protocol bytes.
  *
  * It takes the calls of amqpload whose messages the bus can carry by itself, and the octets that the gateway makes of
  * them: a stream on disk, the header with the properties, a PubAck for each message, a durable consumer for each queue of

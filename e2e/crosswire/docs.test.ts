@@ -1,4 +1,4 @@
-// The program of docs/users/clients.md that reads messages with a client of NATS works as pasted.
+// The program of docs/users/nats.md that reads messages with a client of NATS works as pasted.
 import { spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { connect } from "amqplib";
@@ -13,7 +13,7 @@ afterAll(releaseAll);
 it("prints messages with their properties and headers, also those that it has missed", async () => {
   const { url, natsUrl } = await bootGateway();
   const program = blocks.find(
-    ({ document, code }) => document === "docs/users/clients.md" && code.includes("Amqp-Props"),
+    ({ document, code }) => document === "docs/users/nats.md" && code.includes("Amqp-Props"),
   );
   const code = program?.code.replace("127.0.0.1:4222", new URL(natsUrl).host) ?? "";
   const start = () => {

@@ -13,7 +13,7 @@ const documentsIn = (folder: string, recursive = false): string[] =>
 /** Paths relative to the repository. */
 export const documents: readonly string[] = [
   ...documentsIn("."),
-  ...documentsIn("docs", true).filter((path) => !path.startsWith("docs/spec/")),
+  ...documentsIn("docs", true),
 ];
 
 export interface Block {

@@ -1,4 +1,4 @@
-// Small histories made by hand for the laws' tests: a right one, and its parts with one thing changed. Separate because
+// Small constructed histories for the laws' tests: a right one, and its parts with one thing changed. Separate because
 // both test files differ from the same right history.
 import {
   type Delivery,

@@ -1,4 +1,4 @@
-// The torture's judge on histories made by hand, as in delivery.test.ts: what may be lost with a consumer without
+// The torture's judge on constructed histories, as in delivery.test.ts: what may be lost with a consumer without
 // acknowledgement, and what may not.
 import { describe, expect, it } from "vitest";
 import type { Delivery, History, Life } from "../history.ts";

@@ -1,4 +1,4 @@
-// The torture's judge on histories made by hand, as in delivery.test.ts: exclusive queues, who may use them, and when they
+// The torture's judge on constructed histories, as in delivery.test.ts: exclusive queues, who may use them, and when they
 // must be gone.
 import { describe, expect, it } from "vitest";
 import type { Fault, History, Operation } from "../history.ts";

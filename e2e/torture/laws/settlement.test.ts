@@ -1,4 +1,4 @@
-// The torture's judge on histories made by hand, as in delivery.test.ts: the laws of what happens after a delivery.
+// The torture's judge on constructed histories, as in delivery.test.ts: the laws of what happens after a delivery.
 import { describe, expect, it } from "vitest";
 import type { Delivery, History } from "../history.ts";
 import { delivery, fault, operation, publish, wrong } from "./made.ts";

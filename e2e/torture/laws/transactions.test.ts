@@ -1,4 +1,4 @@
-// The law of transactions on histories made by hand, as in delivery.test.ts: one transaction takes m1 from q and publishes t1
+// The law of transactions on constructed histories, as in delivery.test.ts: one transaction takes m1 from q and publishes t1
 // and t2 to it.
 import { describe, expect, it } from "vitest";
 import type { Delivery, History, Transaction } from "../history.ts";

@@ -51,7 +51,7 @@ const PARTS: readonly MessagePart[] = [
   "footer",
 ];
 
-// Typed by hand from AMQP 3.2: header, message annotations, properties, application properties, data.
+// Encoded as in AMQP 3.2: header, message annotations, properties, application properties, data.
 const GOLDEN = hex(`
   005370 c0 02 01 41
   005372 c1 0a 02 a305${ascii("x-opt")} 5502

@@ -1,4 +1,4 @@
-// Performatives: octets laid out by hand from the specification, the law of every composite, and the straight-line
+// Performatives: octets laid out from the specification, the law of every composite, and the straight-line
 // readers and writers against the table.
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";

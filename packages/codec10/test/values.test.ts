@@ -23,7 +23,7 @@ import { anyValue, CODES, scalars } from "./arbitraries.ts";
 const hex = (text: string) => Buffer.from(text.replaceAll(/\s+/g, ""), "hex");
 const ascii = (text: string) => Buffer.from(text, "latin1").toString("hex");
 
-// Laid out by hand from AMQP 1.6. One row for each of the 39 format codes.
+// Laid out from AMQP 1.6. One row for each of the 39 format codes.
 const GOLDEN: readonly (readonly [octets: string, value: Value, shortest?: false])[] = [
   ["40", null],
   ["41", true],
