@@ -12,9 +12,7 @@ afterAll(releaseAll);
 
 it("prints messages with their properties and headers, also those that it has missed", async () => {
   const { url, natsUrl } = await bootGateway();
-  const program = blocks.find(
-    ({ document, code }) => document === "docs/users/nats.md" && code.includes("Amqp-Props"),
-  );
+  const program = blocks.find(({ document, code }) => document === "docs/users/nats.md" && code.includes("Amqp-Props"));
   const code = program?.code.replace("127.0.0.1:4222", new URL(natsUrl).host) ?? "";
   const start = () => {
     // In e2e, where its packages are installed.

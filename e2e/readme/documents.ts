@@ -11,10 +11,7 @@ const documentsIn = (folder: string, recursive = false): string[] =>
     .map((name) => join(folder, name));
 
 /** Paths relative to the repository. */
-export const documents: readonly string[] = [
-  ...documentsIn("."),
-  ...documentsIn("docs", true),
-];
+export const documents: readonly string[] = [...documentsIn("."), ...documentsIn("docs", true)];
 
 export interface Block {
   readonly document: string;

@@ -1,5 +1,5 @@
 /** Links between the repository's documents lead somewhere: the file exists, and so does the heading. */
-import { existsSync, readFileSync, statSync } from "node:fs";
+import { existsSync, globSync, readFileSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
 import { documents, root } from "./documents.ts";
@@ -24,10 +24,17 @@ function isBroken(from: string, link: string): boolean {
   return anchor !== undefined && (statSync(join(root, target)).isDirectory() || !anchorsOf(target).includes(anchor));
 }
 
-test.each([...documents, "apps/gateway/README.md", "packages/broker/README.md"])(
+test.each([...documents, ...globSync("{apps,packages}/*/README.md", { cwd: root })])(
   "the links of %s lead to a file and a heading",
   (path) => {
     const links = [...readProse(path).matchAll(/\]\(([^)\s]+)\)/gu)].map(([, link = ""]) => link);
     expect(links.filter((link) => !/^https?:/u.test(link) && isBroken(path, link))).toEqual([]);
   },
 );
+
+test("the pages that messages, comments and release notes name exist", () => {
+  const files = globSync(["{apps,packages}/*/src/**/*.ts", "deploy/*/*.*", ".changeset/*.md"], { cwd: root });
+  const pages = files.flatMap((file) => readFileSync(join(root, file), "utf8").match(/\bdocs\/[\w/-]+\.md/gu) ?? []);
+  expect(pages).not.toEqual([]);
+  expect(pages.filter((page) => !existsSync(join(root, page)))).toEqual([]);
+});

@@ -112,7 +112,7 @@ export const SETTINGS: Readonly<Record<SettingName, Setting>> = {
     flag: "--config",
     value: "FILE",
     about:
-      "TOML file with settings, each under its flag's name without dashes: port = 5672 (docs/operators/settings.md)",
+      "TOML file with settings, keyed by flag name without the leading --: port = 5672 (docs/operators/settings.md)",
   },
   port: {
     env: "CLOUD_AMQP_PORT",
