@@ -12,6 +12,7 @@ import {
 import { expect, it, type TestContext } from "vitest";
 import { connectTo, openSender, send } from "../amqp10/rhea.ts";
 import { Transactor } from "../amqp10/transactor.ts";
+import { NatsTap } from "../answers/nats-tap.ts";
 import type { BootedGateway } from "../harness/booted.ts";
 import { freePort } from "../harness/free-ports.ts";
 import { until } from "../harness/patience.ts";
@@ -169,6 +170,21 @@ it.each(["hip", "rabbitmq"])(
     expect(received).toEqual(sent);
   },
 );
+
+it("blocks the messages without confirms that piled up while their priority was declared", async () => {
+  const tap = await NatsTap.start((await server("")).port);
+  const booted = await gateway({ NATS_URL: tap.url, AMQP_STREAM_MAX_BYTES: `${2 * MIB}`, AMQP_PROFILE: "rabbitmq" });
+  const connection = await login(booted.port, GUEST);
+  const publisher = await connection.createChannel();
+  await publisher.assertQueue("work", { maxPriority: 3 });
+  tap.hold(/CONSUMER\.CREATE/);
+  for (let sent = 0; sent < 400; sent++) publisher.sendToQueue("work", Buffer.alloc(10_000), { priority: 1 });
+  await publisher.prefetch(1);
+  tap.release();
+  await once(connection, "blocked");
+  expect(logOf(booted)).not.toContain("was not stored");
+  await consume(await channelOn(booted), "work", 400);
+});
 
 it("keeps a job whose worker disconnects while its result is blocked", async () => {
   const booted = await gateway({ AMQP_STREAM_MAX_BYTES: "100000" });

@@ -14,6 +14,7 @@ export interface Waiting {
   readonly bytes: number;
   /** By `performance.now()`. */
   readonly since: number;
+  readonly blocksWhenFull?: boolean | undefined;
   attempt(): Wait | undefined;
   /** Called instead of another attempt, if waits still fail after the time of an election. */
   fail(error: unknown): void;
@@ -45,11 +46,13 @@ export class Backlog {
     else line.push(entry);
   }
 
-  /** Resolves when the messages that wait now have been routed. */
+  /** Resolves when the messages that wait now have been routed, except those that may wait for storage. */
   async routed(): Promise<void> {
     const end = (publisher: unknown): Promise<unknown> =>
       new Promise((done) => this.add(publisher, { bytes: 0, since: 0, attempt: () => void done(true), fail: done }));
-    await Promise.all([...this.#lines.keys()].map(end));
+    await Promise.all(
+      [...this.#lines].flatMap(([publisher, [first]]) => (first?.blocksWhenFull === true ? [] : end(publisher))),
+    );
   }
 
   async #drain(publisher: unknown, line: Waiting[], first: Wait | undefined): Promise<void> {

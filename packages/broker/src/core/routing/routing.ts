@@ -8,6 +8,7 @@
  * Under the RabbitMQ profile every change of routing ends with a barrier, so a gateway that holds its lease routes from its cache.
  */
 
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Queue, Topology } from "@amqp/topology";
 import { type Fault, isFault, toName, toSubject } from "@amqp/translator";
 import type { Log } from "../../logger.ts";
@@ -73,6 +74,8 @@ interface Plan {
 
 /** Octets that every message leaves free for its origin: the longest exchange and routing key, escaped. */
 export const ORIGIN_RESERVE_BYTES = 1_100;
+
+const ROOM_POLL_INTERVAL_MS = 10;
 
 export class Routing {
   readonly levels: Levels;
@@ -202,13 +205,20 @@ export class Routing {
     const entry = {
       bytes: publish.properties.length + bodySize(publish),
       since: performance.now(),
-      attempt: () => this.#attempt(routes, publish, arrival, isSynced),
+      blocksWhenFull: publish.sink.blocksWhenFull,
+      attempt: () => this.#roomFor(publish) ?? this.#attempt(routes, publish, arrival, isSynced),
       fail: (error: unknown) => {
         this.#status.failed(error);
         publish.sink.published(publish.tag, "unknown");
       },
     };
     this.#backlog.add(publisher, entry, wait);
+  }
+
+  /** A backlog of messages that cannot be refused is stored no faster than it is admitted. */
+  #roomFor({ sink }: Publish): Wait | undefined {
+    const mustWait = sink.blocksWhenFull === true && (this.#jetstream.isFull === true || !this.#jetstream.hasCapacity);
+    return mustWait ? sleep(ROOM_POLL_INTERVAL_MS, undefined, { ref: false }) : undefined;
   }
 
   #attempt(routes: Routes, publish: Publish, arrival: number, isSynced: boolean): Wait | undefined {
