@@ -28,7 +28,11 @@ const withQueue = (Properties: object): string =>
 const QUEUES = json({ queues: [{ name: "Zürich" }] });
 
 describe.each<[string, string, (content: string | Buffer) => Promise<unknown>]>([
-  ["settings", 'port = 1\ndata-dir = "Zürich"', async (content) => gatherSettings({ config: file(content).path }, {})],
+  [
+    "settings",
+    'port = 1\ndata-dir = "Zürich"',
+    async (content) => Object.values(gatherSettings({ config: file(content).path }, {})).map(({ text }) => text),
+  ],
   ["definitions at start", QUEUES, (content) => readDefinitionsFile(file(content))],
   ["imported definitions", QUEUES, async (content) => readDefinitions(file(content).path, "/")],
   ["Config.json", withQueue({ UserMetadata: "Zürich" }), entities],

@@ -8,6 +8,8 @@ import type { Machine } from "../config/folders.ts";
 import { printJson } from "./output.ts";
 import { addPlace, readPlace, visit } from "./visit.ts";
 
+const TAGS: readonly string[] = ["management", "policymaker", "monitoring", "administrator"];
+
 export function addUsers(line: Command, machine: Machine, examples: (line: string) => string): void {
   const group = line.command("user").description("manage the users of the embedded server and their permissions");
   const add = (usage: string, description: string, example: string): Command =>
@@ -46,10 +48,12 @@ export function addUsers(line: Command, machine: Machine, examples: (line: strin
     "set reader --password - < password.txt",
   )
     .option("--password <text>", "the password; - reads it from standard input")
-    .option("--tags <tag,...>", "for the management API: management, policymaker, monitoring or administrator");
+    .option("--tags <tag,...>", `for the management API: ${TAGS.join(", ")}`);
   addPlace(set).action(async (name: string, options: { password?: string; tags?: string }) => {
     const password = options.password === "-" ? (await text(process.stdin)).replace(/\r?\n$/, "") : options.password;
     if (password === "") throw new BootError("the password is empty");
+    const unknown = options.tags?.split(/[\s,]+/).find((tag) => tag !== "" && !TAGS.includes(tag));
+    if (unknown !== undefined) throw new BootError(`unknown tag ${unknown}`, `use ${TAGS.join(", ")}`);
     await withUsers(set, (users) =>
       users.change(name, (user) => {
         if (user === undefined && password === undefined) throw new BootError("a new user needs --password");
