@@ -211,3 +211,30 @@ it("runs check and topology with the gateway's AMQP_AUTH=nats settings", async (
     .poll(() => run("check"))
     .toMatchObject({ code: 1, out: expect.stringMatching(/failed +ACME: permissions.*\$JS\.FC/) });
 });
+
+const limitedAccount = (limits: string) => account("").replace("users:", `limits { ${limits} }, users:`);
+
+it("refuses a reader at max_subscriptions, and keeps serving the others", async () => {
+  const env = { NATS_URL: (await server(limitedAccount("max_subscriptions: 40"))).url };
+  const booted = await gateway(env);
+  const channel = await channelOn(booted);
+  let [accepted, received] = [0, 0];
+  const subscribeAll = async () => {
+    for (; accepted < 40; accepted++) {
+      await channel.assertQueue(`q${accepted}`);
+      await (await channelOn(booted)).consume(`q${accepted}`, () => received++, { noAck: true });
+    }
+  };
+  await expect(subscribeAll()).rejects.toThrow(/506.*max_subscriptions/);
+  await expect((await channelOn(booted)).get(`q${accepted}`)).rejects.toThrow(/506.*max_subscriptions/);
+  expect(accepted).toBeGreaterThan(5);
+  for (let queue = 0; queue < accepted; queue++) await burst(channel, `q${queue}`, 1, 1);
+  await until(() => received === accepted);
+  expect(await start(["check"], env).end).toMatchObject({ code: 0, out: expect.stringContaining("max_subscriptions") });
+});
+
+it.for(["max_subscriptions: 5", "max_connections: 1"])("check fails with %s, and names it", async (limit) => {
+  const ended = await start(["check"], { NATS_URL: (await server(limitedAccount(limit))).url }).end;
+  expect(ended.code).toBe(1);
+  expect(JSON.stringify(ended)).toContain(limit.split(":")[0]);
+});

@@ -37,7 +37,7 @@ export const REFUSALS = {
   "not-permitted": {
     code: 403,
     scope: "channel",
-    text: "NATS does not permit this login to publish to '{text:120}'; grant it there, or use another login",
+    text: "NATS does not permit this login to publish to '{text:120}'; extend its permissions, or use another login",
   },
   "reserved-name": {
     code: 403,
@@ -206,6 +206,11 @@ export const REFUSALS = {
     code: 506,
     scope: "connection",
     text: "more than {present} octets of bodies are announced and not complete, or not committed; send them one after another",
+  },
+  "subscription-limit": {
+    code: 506,
+    scope: "channel",
+    text: "queue '{queue}' cannot be read: max_subscriptions of NATS is reached; raise it, or use fewer queues",
   },
   "too-much-unacked": {
     code: 506,

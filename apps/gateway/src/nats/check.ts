@@ -2,7 +2,7 @@
  * Whether NATS can carry a broker: its version and limits, the permissions of the login, the stream and the bucket. It reads, and
  * tries permissions with requests that change nothing. Used by the command `check`.
  */
-import { type InspectOptions, inspectStorage } from "@amqp/broker";
+import { hasSpareSubscriptions, type InspectOptions, inspectStorage } from "@amqp/broker";
 import { jetstreamManager, type StreamInfo } from "@nats-io/jetstream";
 import { headers, type NatsConnection, PermissionViolationError } from "@nats-io/nats-core";
 import { compareVersions } from "../nats-server/version.ts";
@@ -25,11 +25,14 @@ const RECOMMENDED = "2.15.1";
 
 /** A gateway cannot start without room for its leases. */
 const LEASE_BYTES = 1_024;
+const MIN_SUBSCRIPTIONS = 20;
+const AMPLE_SUBSCRIPTIONS = 500;
 
 /** Notes what it finds; resolves to whether there is a broker already. */
 export async function checkNats(connection: NatsConnection, checked: Checked, note: Note): Promise<boolean> {
   checkServer(connection, checked, note);
   await checkPermissions(connection, checked, note);
+  await checkSubscriptions(connection, note);
   return await checkStreams(connection, checked, note);
 }
 
@@ -90,6 +93,15 @@ async function checkPermissions(
   if (denied.length === 0) note("ok", "permissions", "this login may do what a gateway needs");
   else
     note("failed", "permissions", `this login may not ${denied.join(", ")}: grant it (docs/operators/deployment.md)`);
+}
+
+async function checkSubscriptions(connection: NatsConnection, note: Note): Promise<void> {
+  if (await hasSpareSubscriptions(connection, AMPLE_SUBSCRIPTIONS)) return;
+  note(
+    (await hasSpareSubscriptions(connection, MIN_SUBSCRIPTIONS)) ? "warning" : "failed",
+    "subscriptions",
+    `max_subscriptions is low: a gateway needs about ${MIN_SUBSCRIPTIONS}, and up to three more for each queue or entity that clients read`,
+  );
 }
 
 function isDenied(error: unknown): boolean {

@@ -260,7 +260,9 @@ export function explain(error: unknown, servers: readonly string[], step?: strin
   // With TLS 1.3, a server disconnects a client that has no certificate without giving a reason.
   const secure = servers.some((server) => server.startsWith("tls:"));
   const certificate = secure ? "set NATS_CERT and NATS_KEY where it asks for a client certificate, " : "";
-  const remedy = `start it, correct NATS_URL, ${certificate}or unset NATS_URL to run the embedded one`;
+  // The client reports a connection above an account's limit as a timeout.
+  const limit = is(TimeoutError) ? "allow two connections for each gateway process (max_connections), " : "";
+  const remedy = `start it, correct NATS_URL, ${certificate}${limit}or unset NATS_URL to run the embedded one`;
   return new BootError(`the NATS server at ${where} cannot be reached (${last})`, remedy, because);
 }
 

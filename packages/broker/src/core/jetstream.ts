@@ -302,6 +302,8 @@ export interface QueueConsumers {
   createConsumer(spec: ConsumerSpec, leaseCheck?: LeaseCheck): Promise<CreatedConsumer>;
   /** Changes an existing consumer only; `false` if there is none: it never brings a deleted one back. */
   updateConsumer(spec: ConsumerSpec, leaseCheck?: LeaseCheck): Promise<boolean>;
+  /** Whether `max_subscriptions` of NATS leaves room to read another queue. */
+  mayOpenPull?(): Promise<boolean>;
   /** Makes a consumer with `deliversAll` forget its deliveries, and continue above that sequence. */
   resetConsumer?(queue: string, above: number, leaseCheck?: LeaseCheck): Promise<void>;
   /** `false` if there was none. */

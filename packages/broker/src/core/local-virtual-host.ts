@@ -530,6 +530,7 @@ export class LocalVirtualHost implements VirtualHost {
     const queue = await this.#usableQueue(client, name);
     if (isRefusal(queue)) return queue;
     const localQueue = this.#replica.context.localQueues.of(queue);
+    if (!(await localQueue.mayPull())) return refuse("subscription-limit", { queue: queue.name });
     if (options.acknowledge && localQueue.isOutOfMemory) return refuse("too-much-unacked", { queue: queue.name });
     const delivery = await localQueue.withinLimit(() => localQueue.get());
     if (delivery === undefined) return { delivery, messages: 0 };
@@ -597,6 +598,7 @@ export class LocalVirtualHost implements VirtualHost {
     if (isRefusal(queue)) return queue;
     const { name } = queue;
     const localQueue = context.localQueues.of(queue);
+    if (!(await localQueue.mayPull())) return refuse("subscription-limit", { queue: name });
     const isSingleActive = queue.policy?.isSingleActive === true;
     // Where one of several consumers is active, none can be the only one (RabbitMQ refuses it likewise).
     const isDenied = options.exclusive && (isSingleActive || localQueue.subscriptionCount > 0);

@@ -154,6 +154,10 @@ export class NamespacedJetStream implements JetStream {
     return this.#jetstream.updateConsumer(this.#outer(spec), leaseCheck);
   }
 
+  async mayOpenPull(): Promise<boolean> {
+    return (await this.#jetstream.mayOpenPull?.()) ?? true;
+  }
+
   async resetConsumer(queue: string, above: number, leaseCheck?: LeaseCheck): Promise<void> {
     await this.#jetstream.resetConsumer?.(this.#prefix + queue, above, leaseCheck);
   }

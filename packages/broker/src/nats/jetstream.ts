@@ -39,6 +39,7 @@ import { Batches } from "./batches.ts";
 import { Elections } from "./cluster.ts";
 import { Connections, type ConnectionUse, type NatsConnections } from "./connection/connection.ts";
 import type { RequestOptions } from "./connection/reply-inbox.ts";
+import { hasSpareSubscriptions } from "./connection/subscription-limit.ts";
 import { Consumers } from "./consumers.ts";
 import { BATCH_HEADER_BYTES } from "./group-commit.ts";
 import type { Latencies } from "./latency.ts";
@@ -114,6 +115,8 @@ export interface JetStreamOptions extends NatsConnections {
 
 /** A login's window for the messages that the gateway's login stores in priority levels. */
 const LEVEL_WINDOW_BYTES: number = 8 * 1024 * 1024;
+/** Two inboxes for a queue's pull, and two for purges and recoveries. */
+const SPARE_SUBSCRIPTIONS = 4;
 const NATS_TIMEOUT_MS = 30_000;
 /** Of a write and of a pull request, milliseconds. */
 const TIMEOUT_MS = 2_500;
@@ -305,7 +308,7 @@ export class NatsJetStream implements JetStream, TrimmedStream {
   }
 
   get isFull(): boolean {
-    return this.#space.isFull;
+    return this.#space.isFull && !this.#space.isClosed;
   }
 
   get hasCapacity(): boolean {
@@ -398,6 +401,11 @@ export class NatsJetStream implements JetStream, TrimmedStream {
     } finally {
       this.#pendingBatchBytes -= bytes;
     }
+  }
+
+  async mayOpenPull(): Promise<boolean> {
+    const { isUp, client } = this.#connections.delivering;
+    return !isUp || (await hasSpareSubscriptions(client, SPARE_SUBSCRIPTIONS));
   }
 
   openPull(queue: string, sink: PullSink): Pull {

@@ -73,6 +73,7 @@ export class LocalQueue {
   #levels: readonly LocalQueue[] = [this];
   #scheduler: LevelScheduler | undefined;
   #permissionCheckedAt = 0;
+  #mayPull: boolean = false;
   #isDeleted: boolean = false;
   /** Rises with every loss and return of the connection: only the latest recovery ends the interruption. */
   #recovery = 0;
@@ -186,6 +187,12 @@ export class LocalQueue {
   /** Subscriptions in this process. */
   get subscriptionCount(): number {
     return this.#dispatcher.subscriptions.size;
+  }
+
+  /** See `JetStream.mayOpenPull`. Asked until the first success. */
+  async mayPull(): Promise<boolean> {
+    this.#mayPull ||= (await this.#parts.jetstream.mayOpenPull?.()) ?? true;
+    return this.#mayPull;
   }
 
   /** See `memory-budget.ts`. */
