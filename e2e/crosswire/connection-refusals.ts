@@ -276,6 +276,8 @@ export const CONNECTION: Partial<Record<RefusalName, readonly Case[]>> = {
 
 /** What no client can provoke here, and where it is tried instead. */
 export const ELSEWHERE: Partial<Record<RefusalName, string>> = {
+  "subscription-limit": "e2e/environments/limited.slow.test.ts",
+  "too-much-unacked": "e2e/environments/overload.slow.test.ts",
   "native-consumer": "a NATS client beside it: packages/broker/test/core/leader/native-consumers.test.ts",
   "not-permitted": "a login whose rights the bus decides: e2e/security/modes-nats.test.ts",
   "invalid-setting": "the management API: e2e/profile/policies.slow.test.ts",
