@@ -5,6 +5,7 @@
 import process from "node:process";
 import { CommanderError } from "commander";
 import { BootError } from "./boot-error.ts";
+import { printError } from "./cli/output.ts";
 import { program } from "./cli/program.ts";
 import { Interrupted } from "./cli/visit.ts";
 import { BadSetting } from "./config/gather.ts";
@@ -26,6 +27,6 @@ try {
 }
 
 function fail(text: string): void {
-  process.stderr.write(`amqp-gateway: ${text}\n`);
+  printError(`amqp-gateway: ${text}`);
   process.exitCode = 1;
 }

@@ -5,7 +5,7 @@ import { hasServiceBus, readStreamSize } from "../config/config.ts";
 import type { Gathered } from "../config/gather.ts";
 import { checkNats, type Finding, type Note } from "../nats/check.ts";
 import { checkLogins } from "../nats/nats.ts";
-import { print, printJson, styled } from "./output.ts";
+import { printJson, render } from "./output.ts";
 import { type Place, placesOf, visit, withNats } from "./visit.ts";
 
 /** Prints what was found; resolves to whether a gateway could serve. */
@@ -34,7 +34,7 @@ export async function check(place: Place, given: Gathered, isJson: boolean): Pro
   if (isJson) printJson(findings);
   else {
     const width = Math.max(...findings.map(({ what }) => what.length));
-    for (const finding of findings) print(toLine(finding, width));
+    for (const finding of findings) process.stdout.write(toLine(finding, width));
   }
   return !findings.some(({ state }) => state === "failed");
 }
@@ -42,7 +42,7 @@ export async function check(place: Place, given: Gathered, isJson: boolean): Pro
 const STYLES = { ok: "green", warning: "yellow", failed: "red" } as const;
 
 function toLine({ state, what, text }: Finding, width: number): string {
-  return `${styled(STYLES[state], state.padEnd(7))}  ${what.padEnd(width)}  ${text}`;
+  return `${render(state.padEnd(7), STYLES[state])}  ${render(what.padEnd(width))}  ${render(text)}\n`;
 }
 
 function gateways(broker: RunningBroker): Promise<Told<GatewayReport>> {

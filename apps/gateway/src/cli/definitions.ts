@@ -9,7 +9,7 @@ import { type Plan, planImport, runImport } from "../definitions/import.ts";
 import type { Step } from "../definitions/step.ts";
 import { exportUsers } from "../users/definitions.ts";
 import { readVersion } from "../version.ts";
-import { print, styled, withProgress } from "./output.ts";
+import { print, withProgress } from "./output.ts";
 
 /** To a file, or standard output. */
 export async function writeDefinitions(
@@ -65,8 +65,8 @@ export async function importDefinitions(
       ),
     );
     const all = [...plan.settings, ...plan.exchanges, ...plan.queues, ...plan.bindings, ...plan.users];
-    for (const step of all) if (step.state !== "present") print(toLine(step));
-    for (const note of plan.notes) print(styled("dim", `note: ${note}`));
+    for (const step of all) if (step.state !== "present") printStep(step);
+    for (const note of plan.notes) print(`note: ${note}`, "dim");
     if (plan.problems.length > 0) throw refused(plan.problems);
     const fresh = all.filter(({ state }) => state === "new").length;
     const present = `${all.length - fresh} are there already`;
@@ -88,9 +88,9 @@ async function declare(plan: Plan, total: number): Promise<void> {
   }
 }
 
-function toLine({ name, details, state }: Step): string {
-  const text = name + details;
-  return state === "new" ? styled("green", `+ ${text}`) : styled("red", `! ${text}`);
+function printStep({ name, details, state }: Step): void {
+  if (state === "new") print(`+ ${name}${details}`, "green");
+  else print(`! ${name}${details}`, "red");
 }
 
 function refused(problems: readonly string[]): BootError {

@@ -3,35 +3,42 @@
  * body, or one line of JSON.
  */
 
+import { isUtf8 } from "node:buffer";
 import process from "node:process";
 import { buffer } from "node:stream/consumers";
-import type { ManagedMessage, Management } from "@amqp/broker";
+import type { ManagedMessage, Management, MessageToPublish } from "@amqp/broker";
 import { BootError } from "../boot-error.ts";
-import { PROGRAM, print, styled } from "./output.ts";
-import { granted } from "./visit.ts";
+import { fromJsonLine, splitLines, toJsonLine } from "./message-lines.ts";
+import { escapeLine, PROGRAM, print, printError, render } from "./output.ts";
+import { granted, outputFailure } from "./visit.ts";
 
 /** Shows the next ready messages, which stay where they are. */
 export async function peek(management: Management, queue: string, count: number, isJson: boolean): Promise<void> {
   const messages = granted(await management.peek(queue, count));
-  for (const message of messages) show(message, isJson);
-  if (messages.length === 0) process.stderr.write(`${queue} has no ready messages\n`);
+  for (const message of messages) process.stdout.write(format(message, isJson));
+  if (messages.length === 0) printError(`${queue} has no ready messages`);
 }
 
-/** Takes messages until there were `count` or the queue is deleted. Each is acknowledged when it was shown. */
+/** Takes `count` messages, or all until the queue is deleted. Each is acknowledged after it was written, or else requeued. */
 export async function consume(management: Management, queue: string, count: number, isJson: boolean): Promise<void> {
   let left = count;
+  let failure: Error | undefined;
   const receive = async (message: ManagedMessage): Promise<void> => {
-    show(message, isJson);
+    const error = await new Promise<Error | null | undefined>((resolve) =>
+      process.stdout.write(format(message, isJson), resolve),
+    );
+    if (error) failure = outputFailure(error);
     left -= 1;
-    // Before this one is acknowledged, so that no other is sent.
-    if (left === 0) await granted(await opening).cancel();
+    // Before this message is settled, so that no other is delivered.
+    if (left === 0 || error) await granted(await opening).cancel();
+    if (error) throw error;
   };
-  const opening = management.consume(queue, receive, count === Number.POSITIVE_INFINITY ? PREFETCH : 1);
+  // One at a time: a batch would be in the pipe's buffer before its reader could close it.
+  const opening = management.consume(queue, receive, 1);
   await granted(await opening).ended;
+  if (failure !== undefined) throw failure;
   if (left > 0) throw new BootError(`the queue ${queue} was deleted`);
 }
-
-const PREFETCH = 100;
 
 export interface PublishOptions {
   readonly body?: string;
@@ -55,12 +62,36 @@ export async function publish(
   };
   if (body === undefined && process.stdin.isTTY) process.stderr.write("type the message; Ctrl-D ends it\n");
   const octets = body === undefined ? await buffer(process.stdin) : Buffer.from(body);
-  const { routed } = granted(await management.publish({ exchange, routingKey, properties, body: octets }));
-  if (!routed) {
-    const remedy = `bind a queue, or see ${PROGRAM} topology`;
-    throw new BootError(`no queue takes a message with the key ${JSON.stringify(routingKey)} of this exchange`, remedy);
-  }
+  await store(management, { exchange, routingKey, properties, body: octets });
   print("stored");
+}
+
+/** Publishes a message for each JSON line of standard input, in order, and stops at the first that fails. */
+export async function publishLines(management: Management, exchange?: string, routingKey?: string): Promise<void> {
+  if (process.stdin.isTTY) printError("type a line of JSON for each message; Ctrl-D ends the input");
+  let lineNumber = 0;
+  let stored = 0;
+  for await (const line of splitLines(process.stdin)) {
+    lineNumber += 1;
+    try {
+      const message = fromJsonLine(line, exchange, routingKey);
+      if (message === undefined) continue;
+      await store(management, message);
+      stored += 1;
+    } catch (error) {
+      throw new BootError(`stored ${stored}, then stopped at line ${lineNumber}`, (error as Error).message);
+    }
+  }
+  print(`stored ${stored}`);
+}
+
+async function store(management: Management, message: MessageToPublish): Promise<void> {
+  if (granted(await management.publish(message)).routed) return;
+  const key = JSON.stringify(message.routingKey);
+  throw new BootError(
+    `no queue takes a message with the key ${key} of this exchange`,
+    `bind a queue, or see ${PROGRAM} topology`,
+  );
 }
 
 function toHeader(text: string): readonly [string, string] {
@@ -83,7 +114,7 @@ export async function trace(
     await new Promise<void>((resolve, reject) => {
       const received = (message: ManagedMessage): void => {
         if (left === 0) return;
-        show(message, isJson);
+        process.stdout.write(format(message, isJson));
         left -= 1;
         if (left === 0) resolve();
       };
@@ -103,44 +134,19 @@ export async function trace(
   }
 }
 
-function show({ exchange, routingKey, redelivered, time, properties, body }: ManagedMessage, isJson: boolean): void {
-  const text = toText(body);
-  const at = new Date(time).toISOString();
-  if (isJson) {
-    const payload = text === undefined ? Buffer.from(body).toString("base64") : text;
-    const encoding = text === undefined ? "base64" : "string";
-    print(
-      JSON.stringify({
-        exchange,
-        routing_key: routingKey,
-        redelivered,
-        time: at,
-        properties,
-        payload,
-        payload_encoding: encoding,
-      }),
-    );
-    return;
-  }
+function format(message: ManagedMessage, isJson: boolean): string {
+  if (isJson) return `${toJsonLine(message)}\n`;
+  const { exchange, routingKey, redelivered, time, properties, body } = message;
   const named = Object.entries(properties).map(
     ([name, value]) => `${name}=${typeof value === "object" ? JSON.stringify(value) : String(value)}`,
   );
   const facts = [
-    at,
+    new Date(time).toISOString(),
     exchange === "" ? "(default)" : exchange,
     JSON.stringify(routingKey),
     ...(redelivered ? ["redelivered"] : []),
     ...named,
   ];
-  print(styled("dim", facts.join("  ")));
-  print(text ?? `${body.length} bytes that are no text: --json shows them`);
-}
-
-/** Undefined if it is no text. */
-function toText(body: Uint8Array): string | undefined {
-  try {
-    return new TextDecoder("utf8", { fatal: true }).decode(body);
-  } catch {
-    return undefined;
-  }
+  const text = isUtf8(body) ? Buffer.from(body).toString() : `${body.length} bytes that are no text: --json shows them`;
+  return `${render(escapeLine(facts.join("  ")), "dim")}\n${render(text)}\n`;
 }

@@ -8,12 +8,35 @@ import { styleText } from "node:util";
 /** What users type; without `-s` npm would write into what a command prints. */
 export const PROGRAM: string = process.env.npm_lifecycle_event === "start" ? "npm -s start --" : "amqp-gateway";
 
-export function print(text: string): void {
-  process.stdout.write(`${text}\n`);
+/** Control characters, line separators, and the characters that reorder text. */
+const CONTROLS = /[\p{Cc}\u2028-\u202e\u2066-\u2069]/gu;
+
+/** Escapes all control characters. The notation is JSON's, so a line of JSON keeps its value. */
+export function escapeLine(text: string): string {
+  return text.replace(CONTROLS, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`);
+}
+
+/** Like {@link escapeLine}, but keeps tabs and line breaks. */
+function escapeText(text: string): string {
+  return text.replaceAll("\r\n", "\n").replace(/[^\t\n]+/g, escapeLine);
+}
+
+/** Text for standard output. On a terminal it is escaped, and styled if the terminal has colours. */
+export function render(text: string, style?: Style): string {
+  const safe = process.stdout.isTTY ? escapeText(text) : text;
+  return style === undefined ? safe : styleText(style, safe, { stream: process.stdout, validateStream: true });
+}
+
+export function print(text: string, style?: Style): void {
+  process.stdout.write(`${render(text, style)}\n`);
+}
+
+export function printError(text: string): void {
+  process.stderr.write(`${escapeText(text)}\n`);
 }
 
 export function warn(text: string): void {
-  process.stderr.write(`warning: ${text}\n`);
+  printError(`warning: ${text}`);
 }
 
 export function printJson(value: unknown): void {
@@ -22,13 +45,9 @@ export function printJson(value: unknown): void {
 
 type Style = "bold" | "green" | "red" | "yellow" | "dim";
 
-/** Styled where standard output is a terminal with colours. */
-export function styled(style: Style, text: string): string {
-  return styleText(style, text, { stream: process.stdout, validateStream: true });
-}
-
 /** Columns below their heads; numbers are aligned to the right. */
-export function printTable(heads: readonly string[], rows: readonly (readonly (string | number)[])[]): void {
+export function printTable(heads: readonly string[], cells: readonly (readonly (string | number)[])[]): void {
+  const rows = cells.map((row) => row.map((cell) => (typeof cell === "string" ? escapeLine(cell) : cell)));
   const widths = heads.map((head, column) =>
     Math.max(head.length, ...rows.map((row) => `${row[column] ?? ""}`.length)),
   );
@@ -41,7 +60,7 @@ export function printTable(heads: readonly string[], rows: readonly (readonly (s
       })
       .join("  ")
       .trimEnd();
-  print(styled("bold", toLine(heads)));
+  print(toLine(heads), "bold");
   for (const row of rows) print(toLine(row));
 }
 

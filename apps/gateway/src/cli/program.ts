@@ -4,6 +4,7 @@ import process from "node:process";
 import type { Management } from "@amqp/broker";
 import completion from "@bomb.sh/tab/commander";
 import { Command, InvalidArgumentError, Option } from "commander";
+import { BootError } from "../boot-error.ts";
 import { readConfig } from "../config/config.ts";
 import type { Machine } from "../config/folders.ts";
 import { gatherSettings } from "../config/gather.ts";
@@ -11,10 +12,11 @@ import { acceptSettingsFirst, addSettings, settingFlags } from "../config/option
 import { withRabbitMqSettings } from "../config/rabbitmq.ts";
 import { SETTING_NAMES } from "../config/settings.ts";
 import { readVersion } from "../version.ts";
+import { addBackup } from "./backup.ts";
 import { check } from "./check.ts";
 import { showConfig } from "./config.ts";
 import { importDefinitions, readDefinitions, writeDefinitions } from "./definitions.ts";
-import { consume, type PublishOptions, peek, publish, trace } from "./messages.ts";
+import { consume, type PublishOptions, peek, publish, publishLines, trace } from "./messages.ts";
 import { PROGRAM, print, warn } from "./output.ts";
 import { addPolicies } from "./policies.ts";
 import { serve } from "./serve.ts";
@@ -28,6 +30,10 @@ const machine: Machine = { env: process.env, platform: process.platform, home: h
 const ABOUT_SETTINGS = `Each setting is a flag, an environment variable, which stands in brackets, and a key of the file that --config names.
 A flag wins over the environment, the environment over the file. The commands that work on a broker need only those of
 NATS: without any they find the gateway that runs on this machine with an embedded nats-server.`;
+
+const ABOUT_CONSUME = `
+A message is removed from the queue once it is written, even to a pipe that nobody reads to the end.
+Use -n instead of "| head", or "queue peek" to read messages without removing them.`;
 
 /** The whole command line. Its errors are thrown. */
 export function program(): Command {
@@ -50,6 +56,7 @@ export function program(): Command {
   addQueue(line);
   addMessages(line);
   addServiceBus(line);
+  addBackup(line, machine, examples);
   completion(line, { completionCommandName: "completion" });
   line.commands
     .find((command) => command.name() === "completion")
@@ -169,22 +176,40 @@ function addQueue(line: Command): void {
 function addMessages(line: Command): void {
   addPlace(
     line
-      .command("publish <exchange> <key>")
+      .command("publish [exchange] [key]")
       .option("--body <text>", "the message; without it standard input is read")
       .option("--header <name=value>", "a header; may be repeated", (header: string, all: readonly string[] = []) => [
         ...all,
         header,
       ])
       .option("--content-type <type>", "what the body is")
-      .option("--transient", "delivery mode 1 instead of 2"),
+      .option("--transient", "delivery mode 1 instead of 2")
+      .addOption(
+        new Option(
+          "--json",
+          "publish each line that consume --json wrote; exchange and key default to the line's",
+        ).conflicts(["body", "header", "contentType", "transient"]),
+      ),
   )
     .description('publish a message and wait until it is stored; "" is the default exchange, whose key is a queue')
     .addHelpText(
       "after",
-      examples("amqp-gateway publish orders eu.paid --body 'order 1'", "amqp-gateway publish '' invoices < order.json"),
+      examples(
+        "amqp-gateway publish orders eu.paid --body 'order 1'",
+        "amqp-gateway publish '' invoices < order.json",
+        "amqp-gateway publish '' invoices --json < messages.jsonl",
+      ),
     )
-    .action((exchange: string, key: string, options: PublishOptions, command: Command) =>
-      on(command, (management) => publish(management, exchange, key, options)),
+    .action(
+      (exchange: string | undefined, key: string | undefined, options: PublishOptions & Json, command: Command) => {
+        if (options.json) return on(command, (management) => publishLines(management, exchange, key));
+        if (exchange === undefined || key === undefined)
+          throw new BootError(
+            `missing required argument '${exchange === undefined ? "exchange" : "key"}'`,
+            "see publish --help",
+          );
+        return on(command, (management) => publish(management, exchange, key, options));
+      },
     );
   const lines = "print a line of JSON for each";
   addPlace(
@@ -194,6 +219,7 @@ function addMessages(line: Command): void {
       .option("--json", lines),
   )
     .description("take messages from a queue as a consumer, and show them")
+    .addHelpText("after", ABOUT_CONSUME)
     .addHelpText("after", examples("amqp-gateway consume invoices --count 1"))
     .action((queue: string, { count = Number.POSITIVE_INFINITY, json }: Partial<Count>, command: Command) =>
       on(command, (management) => consume(management, queue, count, json === true)),

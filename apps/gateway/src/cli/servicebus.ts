@@ -1,13 +1,12 @@
 /** `amqp-gateway servicebus`: takes over what a namespace of Azure Service Bus has. */
 import { writeFileSync } from "node:fs";
-import process from "node:process";
-import { print, withProgress } from "./output.ts";
+import { print, printError, withProgress } from "./output.ts";
 
 /** To a file, or standard output. @throws BootError */
 export async function writeEntities(connection: string, file: string | undefined): Promise<void> {
   const { exportNamespace } = await import("../servicebus/export.ts");
   const { config, notes } = await withProgress("reading the namespace", () => exportNamespace(connection));
-  for (const note of notes) process.stderr.write(`note: ${note}\n`);
+  for (const note of notes) printError(`note: ${note}`);
   const text = JSON.stringify(config, undefined, 2);
   if (file === undefined) print(text);
   else writeFileSync(file, `${text}\n`);

@@ -2,7 +2,7 @@
 
 import { type JsonObject, type Management, queuePolicy } from "@amqp/broker";
 import { listedBindings } from "../definitions/bindings.ts";
-import { print, printJson, printTable, styled } from "./output.ts";
+import { print, printJson, printTable } from "./output.ts";
 import { warnOfMissing } from "./visit.ts";
 
 export async function showTopology(management: Management, isJson: boolean): Promise<void> {
@@ -62,7 +62,7 @@ function byName(one: { readonly name: string }, other: { readonly name: string }
 }
 
 function title(text: string): void {
-  print(styled("green", text));
+  print(text, "green");
 }
 
 interface Flags {

@@ -174,15 +174,21 @@ export class Interrupted extends Error {
 
 const SIGNALS = { SIGINT: 2, SIGPIPE: 13, SIGTERM: 15 } as const;
 
+/** Node.js ignores SIGPIPE, so a closed pipe appears as a failed write. */
+export function outputFailure({ code, message }: NodeJS.ErrnoException): Error {
+  if (code === "EPIPE" || code === "ECONNRESET") return new Interrupted("SIGPIPE");
+  return new BootError("cannot write to standard output", message);
+}
+
 async function untilInterrupted<T>(work: Promise<T>): Promise<T> {
   // It may fail when the broker is closed beneath it.
   work.catch(() => undefined);
-  let interrupt: (signal: keyof typeof SIGNALS) => void = () => undefined;
+  let fail: (error: Error) => void = () => undefined;
   const interrupted = new Promise<never>((_, reject) => {
-    interrupt = (signal) => reject(new Interrupted(signal));
+    fail = reject;
   });
-  // Node ignores SIGPIPE: what is written fails.
-  const unread = (): void => interrupt("SIGPIPE");
+  const interrupt = (signal: keyof typeof SIGNALS): void => fail(new Interrupted(signal));
+  const unread = (error: Error): void => fail(outputFailure(error));
   process.once("SIGINT", interrupt).once("SIGTERM", interrupt);
   process.stdout.once("error", unread);
   try {

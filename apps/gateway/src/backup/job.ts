@@ -1,0 +1,32 @@
+/** The parts that backup and restore share. */
+import type { SnapshotApi } from "./nats.ts";
+
+export interface Job {
+  readonly api: SnapshotApi;
+  readonly folder: string;
+  readonly stream: string;
+  readonly bucket: string;
+  readonly signal: AbortSignal;
+  progress(text: string): void;
+}
+
+/** The metadata keys in which a stream records its deployment. */
+export const OWNER_STREAM = "amqp-stream";
+export const OWNER_BUCKET = "amqp-bucket";
+export const POLL_INTERVAL_MS = 250;
+
+/** The message stream, the bucket and the Service Bus stream. */
+export function streamNames({ stream, bucket }: Job): readonly string[] {
+  return [stream, `KV_${bucket}`, `${stream}_SB`];
+}
+
+/** Reports the progress of a transfer, and ends it when the job is aborted. */
+export async function* tracked(job: Job, stream: string, chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
+  let bytes = 0;
+  for await (const chunk of chunks) {
+    job.signal.throwIfAborted();
+    bytes += chunk.length;
+    job.progress(`${stream}: ${Math.round(bytes / 2 ** 20)} MiB`);
+    yield chunk;
+  }
+}

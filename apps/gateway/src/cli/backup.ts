@@ -1,0 +1,138 @@
+/** `amqp-gateway backup` and `restore`. Without `NATS_URL` they run the embedded server themselves, since no gateway may run. */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import process from "node:process";
+import type { Command } from "commander";
+import { type Manifest, verifyArchive } from "../backup/archive.ts";
+import { backUp } from "../backup/backup.ts";
+import type { Job } from "../backup/job.ts";
+import { SnapshotApi } from "../backup/nats.ts";
+import { checkTarget, restore } from "../backup/restore.ts";
+import { BootError } from "../boot-error.ts";
+import { readStreamSize } from "../config/config.ts";
+import type { Machine } from "../config/folders.ts";
+import { gatherSettings } from "../config/gather.ts";
+import { addSettings, settingFlags } from "../config/options.ts";
+import { EmbeddedServer } from "../embedded/embedded.ts";
+import { createErrorLog } from "../log.ts";
+import { createIssuerSeed, embeddedLogin } from "../nats/embedded-logins.ts";
+import { findNatsServer } from "../nats-server/nats-server.ts";
+import { print, printError, printTable, warn, withProgress } from "./output.ts";
+import { addPlace, type Place, readPlace, withNats } from "./visit.ts";
+
+export function addBackup(line: Command, machine: Machine, examples: (...lines: string[]) => string): void {
+  addPlace(line.command("backup <folder>"))
+    .description("write all messages, queues, Service Bus entities and users to a new folder; stop the gateways first")
+    .addHelpText("after", examples("amqp-gateway backup monday"))
+    .action((folder: string, _, command: Command) => runBackup(readDeployment(command, machine), folder));
+  addPlace(addSettings(line.command("restore <folder>"), ["streamReplicas"]))
+    .description("restore a backup into an empty NATS account or data folder, before any gateway starts there")
+    .addHelpText(
+      "after",
+      examples(
+        "amqp-gateway restore monday --data-dir new-data",
+        "NATS_URL=nats://nats-1:4222 amqp-gateway restore monday --stream-replicas 3",
+      ),
+    )
+    .action((folder: string, _, command: Command) => {
+      const { streamReplicas } = readStreamSize(gatherSettings(settingFlags(command), machine.env));
+      return runRestore(readDeployment(command, machine), folder, streamReplicas);
+    });
+}
+
+function readDeployment(command: Command, machine: Machine): Place {
+  const place = readPlace(command, machine);
+  if (place.accounts === undefined && command.getOptionValueSource("vhost") === "cli")
+    throw new BootError("a backup contains all virtual hosts", "use --vhost only for an account of AMQP_AUTH=nats");
+  return place;
+}
+
+async function runBackup(place: Place, folder: string): Promise<void> {
+  if (existsSync(folder)) throw new BootError(`${folder} already exists`, "name a new folder");
+  if (place.dataDir !== undefined && !existsSync(join(place.dataDir, "jetstream")))
+    throw new BootError(
+      `${place.dataDir} has no data`,
+      "set --data-dir (AMQP_DATA_DIR) or NATS_URL as for the gateway",
+    );
+  printStreams(await runJob("backup", place, folder, backUp));
+  print(`backed up to ${folder}`);
+}
+
+async function runRestore(place: Place, folder: string, wantedReplicas: number | undefined): Promise<void> {
+  const manifest = await withProgress("verifying the backup", () => verifyArchive(folder));
+  if (manifest.stream !== place.stream || manifest.bucket !== place.bucket) {
+    const remedy = `set AMQP_STREAM=${manifest.stream} and AMQP_BUCKET=${manifest.bucket}, also for the gateways`;
+    throw new BootError("a restore cannot rename the stream or the bucket", remedy);
+  }
+  const archivedReplicas = manifest.streams[0]?.config.num_replicas ?? 1;
+  const replicas = await runJob("restore", place, folder, async (job) => {
+    const mayBeCluster = job.api.server.cluster !== undefined || place.nats.domain !== undefined;
+    const count = wantedReplicas ?? (mayBeCluster ? archivedReplicas : 1);
+    if (count > 1 && !mayBeCluster)
+      throw new BootError(`a single NATS server cannot store ${count} replicas`, "set NATS_URL to a cluster");
+    await checkTarget(job, manifest);
+    await restore(job, manifest, count);
+    return count;
+  });
+  printStreams(manifest);
+  print(`restored the backup of ${manifest.created} with ${replicas} ${replicas === 1 ? "replica" : "replicas"}`);
+  if (manifest.hasUsers && place.dataDir === undefined)
+    warn(
+      "the restored users apply only on the embedded server: set AMQP_AUTH for these gateways (docs/operators/security.md)",
+    );
+}
+
+function printStreams({ streams }: Manifest): void {
+  printTable(
+    ["stream", "entries", "bytes", "consumers"],
+    streams.map(({ config, state, consumers }) => [config.name, state.messages, state.bytes, consumers.length]),
+  );
+}
+
+/** A signal aborts the job, which then cleans up. */
+async function runJob<T>(
+  name: "backup" | "restore",
+  place: Place,
+  folder: string,
+  run: (job: Job) => Promise<T>,
+): Promise<T> {
+  const { stream, bucket, nats } = place;
+  const controller = new AbortController();
+  const abort = (signal: string): void => controller.abort(new Error(`interrupted by ${signal}`));
+  process.once("SIGINT", abort).once("SIGTERM", abort);
+  try {
+    return await withServer(place, name === "restore", (served) =>
+      withNats(served, ({ publishing }) => {
+        const api = new SnapshotApi(publishing, nats.domain);
+        return withProgress(name, (progress) =>
+          run({ api, folder, stream, bucket, progress, signal: controller.signal }),
+        );
+      }),
+    );
+  } catch (error) {
+    if (error instanceof BootError || !(error instanceof Error)) throw error;
+    throw new BootError(`the ${name} failed`, error.message, { cause: error });
+  } finally {
+    process.off("SIGINT", abort).off("SIGTERM", abort);
+  }
+}
+
+async function withServer<T>(place: Place, isRestore: boolean, use: (place: Place) => Promise<T>): Promise<T> {
+  const { dataDir, logLevel } = place;
+  if (dataDir === undefined) return await use(place);
+  const server = await EmbeddedServer.start({
+    binary: (await findNatsServer({ tell: printError })).path,
+    port: 0,
+    dataDir,
+    // Closes the port, since the data may belong to a gateway with users.
+    issuerSeed: createIssuerSeed(),
+    // A backup may contain the profile's larger messages. The server warns about that limit at each start.
+    profile: isRestore ? "rabbitmq" : undefined,
+    log: createErrorLog(isRestore && logLevel === "warn" ? "error" : logLevel),
+  });
+  try {
+    return await use({ ...place, nats: { ...place.nats, servers: [server.url], login: embeddedLogin(dataDir) } });
+  } finally {
+    await server.stop();
+  }
+}
