@@ -14,7 +14,7 @@ import { burst, channelOn, consume, gateway, server } from "./site.ts";
 
 const LARGE_BYTES = 1_040_000;
 
-/** The gateway's login has the permissions that docs/operators/deployment.md lists for a leaf node. */
+/** The gateway's login has the permissions that docs/operators/deployment.md lists, with the hub's domain. */
 async function openLeaf(hubServers: number = 1) {
   const routePorts = await Promise.all(Array.from({ length: hubServers }, freePort));
   const routes = routePorts.map((each) => `"nats://127.0.0.1:${each}"`);
