@@ -21,8 +21,8 @@ import type { UnackedDelivery } from "./unacked.ts";
 
 /** How often it is tried again while other pulls may have the message. */
 const LOOKS = 10;
-/** Under overload a trim can fall into every recovery. After so many, a get takes the next message, even out of order. */
-const MAX_ORDERING_RECOVERIES = 3;
+/** Under overload a trim can fall into every recovery. After this time, a get takes the next message, even out of order. */
+const ORDERING_TIMEOUT_MS = 15_000;
 
 interface Caller {
   readonly resolve: (delivery: UnackedDelivery | undefined) => void;
@@ -70,19 +70,19 @@ export class GetRequests {
   }
 
   /**
-   * Serves all waiting callers. `tries`: how often their fetch was lost; `recoveries`: how often JetStream has forgotten
+   * Serves all waiting callers. `tries`: how often their fetch was lost; `forgottenAt`: since when JetStream has forgotten
    * what was requeued.
    */
-  async #begin(tries: number, recoveries = 0): Promise<void> {
+  async #begin(tries: number, forgottenAt?: number): Promise<void> {
     const { name, options, sharedPull, settlements, requeueOrder } = this.#parts;
     try {
       await untilAvailable(this.#parts, this.#isCertain);
       // What was lost in transit is requeued first, and fetched again.
-      if (tries > 0 || recoveries > 0) await options.recover(name);
+      if (tries > 0 || forgottenAt !== undefined) await options.recover(name);
       await sharedPull.drained();
       await settlements.requeued();
       await requeueOrder.sorted();
-      await this.#mutex.run(() => this.#serve(tries, recoveries));
+      await this.#mutex.run(() => this.#serve(tries, forgottenAt));
     } catch (error) {
       const waiting = this.#callers;
       this.#callers = [];
@@ -90,14 +90,14 @@ export class GetRequests {
     }
   }
 
-  async #serve(tries: number, recoveries: number): Promise<void> {
+  async #serve(tries: number, forgottenAt: number = performance.now()): Promise<void> {
     const callers = this.#callers;
     this.#callers = [];
     try {
       await this.#parts.sharedPull.drained();
       await this.#parts.settlements.requeued();
       const lag = new ConsumerLag(this.#parts.jetstream);
-      const keepsOrder = recoveries < MAX_ORDERING_RECOVERIES;
+      const keepsOrder = performance.now() - forgottenAt < ORDERING_TIMEOUT_MS;
       let unsure = 0;
       while (callers.length > 0 && unsure < LOOKS) {
         const answer =
@@ -105,7 +105,7 @@ export class GetRequests {
         if (answer === "forgotten") {
           // After the mutex is released, since recovery needs it.
           this.#callers.unshift(...callers);
-          void this.#begin(tries, recoveries + 1);
+          void this.#begin(tries, forgottenAt);
           return;
         }
         if (answer === "empty") break;
@@ -125,15 +125,15 @@ export class GetRequests {
   }
 
   /** Whether messages may be missing that were requeued before the latest trim. Asks nothing if there was none. */
-  async #hasForgotten(): Promise<boolean> {
+  async #hasForgotten(fetched = 0): Promise<boolean> {
     const { name, jetstream, unacked, options } = this.#parts;
     if (this.#seenTrims === options.trims.begun) return false;
     await options.trims.over();
     this.#seenTrims = options.trims.begun;
     await this.#parts.settlements.settled();
     const state = await jetstream.consumerState(name);
-    if (state === undefined || state.ackPending <= unacked.size) return false;
-    return state.ackPending > unacked.size + (await options.unackedElsewhere(name)).size;
+    if (state === undefined || state.ackPending <= unacked.size + fetched) return false;
+    return state.ackPending > unacked.size + fetched + (await options.unackedElsewhere(name)).size;
   }
 
   /** One fetch for all waiting callers. */
@@ -163,7 +163,8 @@ export class GetRequests {
       throw proof.reason;
     }
     for (const message of messages) this.#parts.dispatcher.observe(message);
-    if (this.#seenTrims !== options.trims.begun && reason !== "lost" && (keepsOrder || messages.length === 0)) {
+    const isChecked = reason !== "lost" && (keepsOrder || messages.length === 0);
+    if (isChecked && (await this.#hasForgotten(messages.length).catch(() => true))) {
       // Something older may have been forgotten just before: the recovery requeues these too, in order.
       for (const message of messages)
         if (!unacked.renew(message)) redelivered.returned(message.sequence, message.attempts);

@@ -8,6 +8,7 @@
 import { isClosing, type Queue, type Topology } from "@amqp/topology";
 import { isDisjoint } from "@amqp/translator";
 import { type ConsumerState, isRejection, type JetStream, type PulledMessage } from "../jetstream.ts";
+import { countByConsumers } from "../stream-count.ts";
 import { anyAbove, countWithin, intervalsOf, type Segment, segmentsAbove } from "../stream-search.ts";
 
 /** Below these limits, finding the messages one by one is cheaper than a temporary consumer. */
@@ -179,48 +180,6 @@ export class PendingCount {
 /** Whether the consumer's filters are exactly the bindings' and do not overlap, so that its own number is right. */
 function isPlain([first, ...others]: readonly Segment[], filters: readonly string[]): boolean {
   return first !== undefined && others.length === 0 && isSame(first.filters, filters) && isDisjoint(filters);
-}
-
-/** Counts the messages in the segments with temporary consumers. */
-export async function countByConsumers(
-  jetstream: JetStream,
-  consumerFilters: readonly string[],
-  segments: readonly Segment[],
-): Promise<number> {
-  const [first] = segments;
-  if (first !== undefined && segments.length === 1) return await jetstream.count(first.filters, first.above);
-  const matching = new Map<number, Promise<number>>();
-  /** What the consumer's filters match above the start of that segment; 0 behind the last one. */
-  const above = (place: number): Promise<number> => {
-    const segment = segments[place];
-    if (segment === undefined) return Promise.resolve(0);
-    const known = matching.get(place) ?? jetstream.count(consumerFilters, segment.above);
-    matching.set(place, known);
-    return known;
-  };
-  /** A thousand bindings make a thousand segments: ranges without messages are skipped as a whole. */
-  const inside = async (from: number, to: number): Promise<number> => {
-    if ((await above(from)) === (await above(to))) return 0;
-    if (to - from > 1) {
-      const middle = Math.floor((from + to) / 2);
-      return (await inside(from, middle)) + (await inside(middle, to));
-    }
-    const { filters, above: start, until } = segments[from] as Segment;
-    return filters.length === 0 ? 0 : within(jetstream, filters, start, until);
-  };
-  return await inside(0, segments.length);
-}
-
-async function within(
-  jetstream: JetStream,
-  filters: readonly string[],
-  above: number,
-  until: number | undefined,
-): Promise<number> {
-  const all = await jetstream.count(filters, above);
-  if (all === 0 || until === undefined) return all;
-  // On a cluster, the server that made the first count may have been behind the second one's.
-  return Math.max(0, all - (await jetstream.count(filters, until)));
 }
 
 function isSame(a: readonly string[], b: readonly string[]): boolean {

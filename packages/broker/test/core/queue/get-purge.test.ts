@@ -1,6 +1,6 @@
 /** The verbs of a queue on a real bus: get and purge. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { ownTime } from "../../../../../e2e/harness/own-time.ts";
 import type { JetStream } from "../../../src/core/jetstream.ts";
 import { hasUndelivered } from "../../../src/core/queue/operation.ts";
@@ -209,6 +209,10 @@ describe("what a get and a purge wait for", () => {
 it("a get ends although a trim falls into each of its recoveries", async () => {
   const trim = () => [true, false].map((isRunning) => stage.site.trims.trimming(isRunning));
   let recoveries = 0;
+  // Each recovery takes five seconds.
+  const now = performance.now.bind(performance);
+  const clock = vi.spyOn(performance, "now").mockImplementation(() => now() + recoveries * 5_000);
+  onTestFinished(() => clock.mockRestore());
   const queue = stage.site.cursor(stage.name, {
     recover: async () => {
       if (++recoveries > 20) throw new Error("the get recovers for ever");
@@ -221,5 +225,25 @@ it("a get ends although a trim falls into each of its recoveries", async () => {
   (await queue.get())?.settle("requeue");
   trim();
   expect(await queue.get()).toMatchObject({ redelivered: true });
+  await queue.close();
+});
+
+it("gets keep their order without a recovery although a trim falls into each fetch", async () => {
+  const recover = vi.fn(async () => 0);
+  const queue = stage.site.cursor(stage.name, { recover });
+  await stage.publish(20);
+  const { bus, trims } = stage.site;
+  const open = bus.openPull.bind(bus);
+  vi.spyOn(bus, "openPull").mockImplementationOnce((name, sink) =>
+    open(name, {
+      ended: (...end) => sink.ended(...end),
+      message: (message) => {
+        for (const isRunning of [true, false]) trims.trimming(isRunning);
+        sink.message(message);
+      },
+    }),
+  );
+  for (const number of numbers(20)) expect(numberOf((await queue.get()) as UnackedDelivery)).toBe(number);
+  expect(recover).not.toHaveBeenCalled();
   await queue.close();
 });
