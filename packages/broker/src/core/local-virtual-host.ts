@@ -8,17 +8,7 @@
  */
 
 import { setImmediate as nextTurn } from "node:timers/promises";
-import {
-  bindingKey,
-  type DeadLetterPolicy,
-  exchangeKey,
-  type Owner,
-  type Queue,
-  queueKey,
-  routedKey,
-  SETTINGS_KEY,
-  type Settings,
-} from "@amqp/topology";
+import { type Owner, type Queue, routedKey, SETTINGS_KEY, type Settings } from "@amqp/topology";
 import {
   checkRoutingKey,
   type ExchangeKind,
@@ -32,9 +22,10 @@ import {
 import { isRefusal, type Refusal, refuse, refuseFault } from "../refusals.ts";
 import { atMost } from "../util/at-most.ts";
 import { KeyedMutex } from "../util/keyed-mutex.ts";
+import { Access } from "./access.ts";
 import { queueLock, usableQueue } from "./context.ts";
 import { ignoredArguments } from "./difference.ts";
-import type { Permissions, PublishSink, StreamState } from "./jetstream.ts";
+import type { PublishSink, StreamState } from "./jetstream.ts";
 import { bindingFilters, checkKeyLength, planBinding } from "./leader/bindings.ts";
 import type { Delivery, MessageContent, MessageFormat, Properties } from "./message.ts";
 import type { DescribedConnection, Inspector } from "./monitoring/reports.ts";
@@ -92,7 +83,7 @@ interface NamedSubscription {
 
 export class LocalVirtualHost implements VirtualHost {
   readonly #replica: Replica;
-  readonly #permissions: Permissions | undefined;
+  readonly #access: Access;
   readonly #names: Names;
   readonly #replies: Replies;
   readonly #tracer: Tracer | undefined;
@@ -116,7 +107,7 @@ export class LocalVirtualHost implements VirtualHost {
   private constructor(replica: Replica, { permissions, consumerPrefix, replies, tracer }: LocalVirtualHostOptions) {
     this.#tracer = tracer;
     this.#replica = replica;
-    this.#permissions = permissions;
+    this.#access = new Access(permissions, replica.routing);
     this.#names = new Names(replica.context.names, consumerPrefix, replica.context.profile);
     this.#replies = new Replies(replies);
     replica.displace = (queue, name) => this.#displace(queue, name);
@@ -163,7 +154,7 @@ export class LocalVirtualHost implements VirtualHost {
   }
 
   async changeSettings(change: SettingsChange): Promise<Refusal | undefined> {
-    return (await this.#mayConfigure(SETTINGS_KEY)) ?? this.#replica.leaderClient.call("changeSettings", change);
+    return (await this.#access.mayConfigure(SETTINGS_KEY)) ?? this.#replica.leaderClient.call("changeSettings", change);
   }
 
   /** Whether another replica serves clients. */
@@ -223,8 +214,8 @@ export class LocalVirtualHost implements VirtualHost {
     const forwardsTo = alternate.alternate;
     const refused =
       refusal ??
-      (await this.#mayConfigureExchange(name)) ??
-      (await this.#mayForward(name, forwardsTo === undefined ? undefined : { exchange: forwardsTo })) ??
+      (await this.#access.mayConfigureExchange(name)) ??
+      (await this.#access.mayForward(name, forwardsTo === undefined ? undefined : { exchange: forwardsTo })) ??
       (await this.#replica.leaderClient.call("declareExchange", { ...spec, name, ...alternate }));
     if (refused !== undefined) return refused;
     this.#logIgnored("exchange", spec);
@@ -241,7 +232,7 @@ export class LocalVirtualHost implements VirtualHost {
     const word = toWord("exchange", name);
     return (
       this.#names.checkDeletion(name) ??
-      (await this.#mayConfigureExchange(word)) ??
+      (await this.#access.mayConfigureExchange(word)) ??
       this.#replica.leaderClient.call("deleteExchange", { name: word, ifUnused })
     );
   }
@@ -254,7 +245,9 @@ export class LocalVirtualHost implements VirtualHost {
     if (spec.exclusive) this.#own(client, word);
     const refusal = isGenerated ? undefined : this.#names.checkNew("queue", name);
     const denied =
-      refusal ?? (await this.#mayConfigureQueue(word)) ?? (await this.#mayForward(word, spec.policy?.deadLetter));
+      refusal ??
+      (await this.#access.mayConfigureQueue(word)) ??
+      (await this.#access.mayForward(word, spec.policy?.deadLetter));
     if (denied !== undefined) return denied;
     const question = { asker: this.#asker(client), spec: { ...spec, name: word } };
     try {
@@ -294,13 +287,13 @@ export class LocalVirtualHost implements VirtualHost {
     options: { readonly ifUnused: boolean; readonly ifEmpty: boolean },
   ): Promise<Refusal | { readonly messages: number }> {
     const word = toWord("queue", name);
-    const refusal = await this.#mayConfigureQueue(word);
+    const refusal = await this.#access.mayConfigureQueue(word);
     const question = { asker: this.#asker(client), name: word, ...options };
     return refusal ?? this.#replica.leaderClient.call("deleteQueue", question);
   }
 
   async purgeQueue(client: Client, name: string): Promise<Refusal | { readonly messages: number }> {
-    const refusal = await this.#mayRead(name);
+    const refusal = await this.#access.mayRead(name);
     if (refusal !== undefined) return refusal;
     const queue = await this.#usableQueue(client, name);
     return isRefusal(queue) ? queue : { messages: await this.#replica.context.localQueues.of(queue).purge() };
@@ -324,7 +317,7 @@ export class LocalVirtualHost implements VirtualHost {
 
   async unbind(client: Client, binding: BindingSpec): Promise<Refusal | undefined> {
     const inWords = toWords(binding);
-    const refusal = await this.#mayConfigureBinding(inWords);
+    const refusal = await this.#access.mayConfigureBinding(inWords);
     return refusal ?? this.#replica.leaderClient.call("unbind", { asker: this.#asker(client), binding: inWords });
   }
 
@@ -340,8 +333,10 @@ export class LocalVirtualHost implements VirtualHost {
       this.#names.check("exchange", spec.source) ??
       this.#names.check("exchange", spec.destination) ??
       checkKeyLength(spec.key) ??
-      (await this.#mayConfigure(routedKey(toRoutedPlace(binding)))) ??
-      (change === "bind" ? await this.#mayForward(binding.source, { exchange: binding.destination }) : undefined);
+      (await this.#access.mayConfigure(routedKey(toRoutedPlace(binding)))) ??
+      (change === "bind"
+        ? await this.#access.mayForward(binding.source, { exchange: binding.destination })
+        : undefined);
     return refusal ?? this.#replica.leaderClient.call(`${change}Exchange`, binding);
   }
 
@@ -373,9 +368,7 @@ export class LocalVirtualHost implements VirtualHost {
     const fault = names === "strict" ? checkRoutingKey(routingKey) : undefined;
     const route = fault ?? this.#replica.routing.toRoute(word, routingKey);
     if (isFault(route)) return refuseFault(route);
-    return exchange === "" && isReplyAddress(routingKey) && this.#permissions?.mayReply !== false
-      ? { ...route, isReply: true }
-      : route;
+    return exchange === "" && isReplyAddress(routingKey) && this.#access.mayReply ? { ...route, isReply: true } : route;
   }
 
   get isCurrent(): boolean {
@@ -480,7 +473,7 @@ export class LocalVirtualHost implements VirtualHost {
     subscriber: Subscriber,
     options: SubscribeOptions,
   ): Promise<Refusal | Subscription> {
-    const refusal = await this.#mayRead(queue);
+    const refusal = await this.#access.mayRead(queue);
     if (refusal !== undefined) return refusal;
     const { name } = options;
     if (name === undefined) return await this.#subscribeInTurn(client, queue, subscriber, options);
@@ -494,7 +487,7 @@ export class LocalVirtualHost implements VirtualHost {
   }
 
   async browse(client: Client, name: string): Promise<Refusal | Browser> {
-    const refusal = await this.#mayRead(name);
+    const refusal = await this.#access.mayRead(name);
     if (refusal !== undefined) return refusal;
     const { context } = this.#replica;
     const queue = await this.#usableQueue(client, name);
@@ -525,7 +518,7 @@ export class LocalVirtualHost implements VirtualHost {
     name: string,
     options: { readonly acknowledge: boolean; readonly isWanted?: () => boolean },
   ): Promise<Refusal | { readonly delivery: Delivery | undefined; readonly messages: number }> {
-    const refusal = await this.#mayRead(name);
+    const refusal = await this.#access.mayRead(name);
     if (refusal !== undefined) return refusal;
     const queue = await this.#usableQueue(client, name);
     if (isRefusal(queue)) return queue;
@@ -717,52 +710,12 @@ export class LocalVirtualHost implements VirtualHost {
   async #mayBind(binding: BindingSpec): Promise<Refusal | undefined> {
     const { queue, exchange } = binding;
     const refusal = exchange === "" ? undefined : this.#names.check("exchange", exchange);
-    return refusal ?? this.#names.check("queue", queue) ?? (await this.#mayConfigureBinding(toWords(binding)));
-  }
-
-  // The following take words. An empty name has no key to ask for: the operation itself refuses it.
-
-  async #mayConfigureExchange(exchange: string): Promise<Refusal | undefined> {
-    return exchange === "" ? undefined : await this.#mayConfigure(exchangeKey(exchange));
-  }
-
-  async #mayConfigureQueue(queue: string): Promise<Refusal | undefined> {
-    return queue === "" ? undefined : await this.#mayConfigure(queueKey(queue));
-  }
-
-  /** The gateway's login publishes dead letters, so whoever directs messages to an exchange must be permitted to use it. */
-  async #mayForward(source: string, destination: DeadLetterPolicy | undefined): Promise<Refusal | undefined> {
-    if (this.#permissions === undefined || destination === undefined) return undefined;
-    const { exchange, key } = destination;
-    if (this.#permissions.forward !== undefined) return toRefusal(await this.#permissions.forward(source, exchange));
-    const route = this.#replica.routing.toRoute(exchange, key ?? "");
-    if (isFault(route)) return undefined;
-    const denied = await this.#permissions.publish(key === undefined ? `${route.subject}.>` : route.subject);
-    if (denied === undefined) return undefined;
-    const target = exchange === "" ? key && queueKey(toWord("queue", key)) : exchangeKey(exchange);
-    return target && (await this.#mayConfigure(target)) === undefined ? undefined : toRefusal(denied);
-  }
-
-  async #mayConfigureBinding(binding: BindingSpec): Promise<Refusal | undefined> {
-    const isEmpty = binding.queue === "" || binding.exchange === "";
-    return isEmpty ? undefined : await this.#mayConfigure(bindingKey(binding));
-  }
-
-  async #mayConfigure(key: string): Promise<Refusal | undefined> {
-    return toRefusal(await this.#permissions?.configure(key));
-  }
-
-  async #mayRead(name: string): Promise<Refusal | undefined> {
-    return name === "" ? undefined : toRefusal(await this.#permissions?.read(toWord("queue", name)));
+    return refusal ?? this.#names.check("queue", queue) ?? (await this.#access.mayConfigureBinding(toWords(binding)));
   }
 }
 
 function nameKey(queue: string, name: string): string {
   return `${queue} ${name}`;
-}
-
-function toRefusal(denied: string | undefined): Refusal | undefined {
-  return denied === undefined ? undefined : refuse("not-permitted", { text: denied });
 }
 
 function toWords(binding: BindingSpec): BindingSpec {
