@@ -5,6 +5,7 @@ import { expect, it } from "vitest";
 import { connectTo, openReceiver } from "../amqp10/rhea.ts";
 import { NatsTap } from "../answers/nats-tap.ts";
 import { openChannel } from "../answers/stage.ts";
+import * as site from "../environments/site.ts";
 import { startGateway } from "../harness/gateway.ts";
 import { startNats } from "../harness/nats-server.ts";
 import { until } from "../harness/patience.ts";
@@ -126,4 +127,43 @@ it("does not flag the new head as redelivered when two gateways planned the same
   for (const text of "ab") await publish(channel, "", "raced", text);
   await until(() => tap.heldCount > 0);
   expect(await channel.get("raced")).toMatchObject({ content: Buffer.from("b"), fields: { redelivered: false } });
+});
+
+/** A gateway behind a tap, with the queue `q` of ten messages. */
+async function tapped() {
+  const tap = await NatsTap.start((await site.server("")).port);
+  const channel = await site.channelOn(await site.gateway({ NATS_URL: tap.url, AMQP_PROFILE: "rabbitmq" }));
+  await channel.assertQueue("q", { maxLength: 10 });
+  return { tap, channel };
+}
+
+it("drops nothing that is published while the check for new credit is under way", async () => {
+  const { tap, channel } = await tapped();
+  let received = 0;
+  await channel.prefetch(1, true);
+  await channel.consume("q", () => received++);
+  await site.burst(channel, "q", 1, 1);
+  await until(() => received === 1);
+  // Past the interval in which a check is not repeated.
+  await sleep(20);
+  tap.hold(/STREAM\.INFO\.AMQP$/);
+  await channel.prefetch(1_000, true);
+  await sleep(2);
+  await site.burst(channel, "q", 100, 1);
+  tap.release();
+  await expect.poll(() => received).toBe(101);
+});
+
+it("drops nothing when one read from NATS uses up the window of a consumer's socket", async () => {
+  const { tap, channel } = await tapped();
+  let received = 0;
+  await channel.consume("q", () => received++, { noAck: true });
+  for (let round = 1; round <= 3; round++) {
+    tap.deafen();
+    const confirmed = site.burst(channel, "q", 3_000, 1);
+    await sleep(300);
+    tap.release();
+    await confirmed;
+    await expect.poll(() => received).toBe(round * 3_000);
+  }
 });

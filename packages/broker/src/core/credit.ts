@@ -18,7 +18,11 @@ export class Credit {
   #paused: boolean = false;
   readonly #waiters: Set<CreditWaiter> = new Set<CreditWaiter>();
 
-  constructor(initial: number) {
+  readonly #isWindow: boolean;
+
+  /** @param isWindow it only paces deliveries, and is granted again without the client unless it is paused */
+  constructor(initial: number, isWindow: boolean = false) {
+    this.#isWindow = isWindow;
     this.#left = initial;
   }
 
@@ -30,6 +34,11 @@ export class Credit {
   /** Deliveries to request now: {@link left}, or none while it is paused. */
   get wanted(): number {
     return this.#paused ? 0 : this.#left;
+  }
+
+  /** Whether the client is ready for a delivery. */
+  get isOpen(): boolean {
+    return !this.#paused && this.#left >= (this.#isWindow ? 0 : 1);
   }
 
   /** Nothing more is to be requested; what was requested before may still be delivered, as far as there is credit. */

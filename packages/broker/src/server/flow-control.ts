@@ -60,7 +60,7 @@ const OVERFULL = 16;
  * under way, which would be redelivered otherwise.
  */
 export class SocketCredit {
-  readonly credit: Credit = new Credit(WINDOW);
+  readonly credit: Credit = new Credit(WINDOW, true);
   readonly #mark: number;
   /** Delivered and not granted again. */
   #owed = 0;

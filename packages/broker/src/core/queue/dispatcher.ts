@@ -116,6 +116,19 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
     return Math.max(0, this.owner.subscriptions.wanted(MAX_OUTSTANDING + waiting) - waiting);
   }
 
+  /** For length limits: whether a client is ready for a delivery, also if {@link capacity} is 0 for a moment. */
+  get hasCredit(): boolean {
+    if (this.capacity > 0) return true;
+    if (
+      (this.policy?.maxLength ?? this.policy?.maxBytes) === undefined ||
+      this.isCongested ||
+      this.#unacked.memory.isExhausted
+    )
+      return false;
+    for (const subscription of this.owner.subscriptions) if (subscription.hasCredit) return true;
+    return false;
+  }
+
   /** The queue is deleted: what still arrives is ignored. */
   end(): void {
     this.#ended = true;
@@ -440,6 +453,10 @@ export class LocalSubscription implements CreditWaiter, Member {
     let wanted = Number.MAX_SAFE_INTEGER;
     for (const credit of this.#credits) if (credit.wanted < wanted) wanted = credit.wanted;
     return wanted;
+  }
+
+  get hasCredit(): boolean {
+    return this.#credits.every((credit) => credit.isOpen);
   }
 
   /** One delivery is sent to it. */

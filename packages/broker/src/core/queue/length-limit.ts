@@ -55,7 +55,7 @@ export class LengthLimit {
   enforce(): Promise<void> | undefined {
     const { dispatcher, options, name } = this.#parts;
     if (dropHeadLimit(dispatcher.policy) === undefined) return undefined;
-    const own = this.#mutex.run(() => this.#enforce(() => dispatcher.capacity > 0));
+    const own = this.#mutex.run(() => this.#enforce(() => dispatcher.hasCredit));
     // A replica that planned the same drop fetches the new head instead, and a reader must not overtake it. Waiting inside the
     // mutex would deadlock with that replica.
     return own.then(() => options.limitCheckedElsewhere?.(name));
@@ -74,10 +74,11 @@ export class LengthLimit {
       performance.now() - this.#checkedAt < CREDIT_CHECK_INTERVAL_MS
     )
       return;
+    const creditedAt = Date.now();
     const pulls = this.levels.map((level) => level.#parts.sharedPull);
     for (const pull of pulls) pull.hold();
     void this.#mutex
-      .run(() => this.#enforce(() => false))
+      .run(() => this.#enforce(() => false, creditedAt))
       .catch((err: unknown) => options.log.debug({ err, queue: name }, "the length limit was not checked"))
       .finally(() => {
         for (const pull of pulls) pull.resume();
@@ -100,14 +101,15 @@ export class LengthLimit {
     });
   }
 
-  async #enforce(hasCredit: () => boolean): Promise<void> {
+  /** Messages stored after `storedBy`, in milliseconds since the epoch, displace none. */
+  async #enforce(hasCredit: () => boolean, storedBy?: number): Promise<void> {
     const { name, dispatcher, options } = this.#parts;
     let room = dropHeadLimit(dispatcher.policy);
     if (room === undefined || hasCredit()) return;
     try {
       if (await this.#isFarBelow(room)) return;
       const mayDrop = async (): Promise<boolean> => !(await options.hasCreditElsewhere(name)) && !hasCredit();
-      for (const level of this.levels) room = await level.#fit(room, mayDrop);
+      for (const level of this.levels) room = await level.#fit(room, mayDrop, storedBy);
     } finally {
       this.#checkedAt = performance.now();
     }
@@ -125,7 +127,7 @@ export class LengthLimit {
   }
 
   /** Drops this level's excess. Resolves to the room that is left for higher levels. */
-  async #fit(limit: Size, mayDrop: () => Promise<boolean>): Promise<Size> {
+  async #fit(limit: Size, mayDrop: () => Promise<boolean>, storedBy?: number): Promise<Size> {
     const { jetstream, name, settlements, unacked, options } = this.#parts;
     const [until, elsewhere] = await Promise.all([
       jetstream.lastSequence(),
@@ -138,7 +140,7 @@ export class LengthLimit {
     // Other replicas may have taken more since they answered.
     const since = notHere > elsewhere.size ? await options.unackedElsewhere(name) : [];
     const requeued = Math.max(0, notHere - new Set([...elsewhere, ...since]).size);
-    await this.#read(state, until);
+    await this.#read(state, until, storedBy);
     const drop = this.#plan(limit, requeued, state.delivered);
     if (drop !== undefined && (await mayDrop())) await drop();
     const { messages, bytes } = this.#backlog.room(limit);
@@ -183,7 +185,11 @@ export class LengthLimit {
     return expired;
   }
 
-  async #read({ filters, delivered }: ConsumerState, until: number): Promise<void> {
+  async #read(
+    { filters, delivered }: ConsumerState,
+    until: number,
+    storedBy: number = Number.POSITIVE_INFINITY,
+  ): Promise<void> {
     const { jetstream, dispatcher } = this.#parts;
     this.#backlog.removeUpTo(delivered);
     this.#readTo = Math.max(this.#readTo, delivered);
@@ -199,7 +205,7 @@ export class LengthLimit {
       while (this.#readTo < until) {
         const { messages, reason } = await fetch.request(BATCH_SIZE);
         for (const message of messages) {
-          if (message.sequence > until) return;
+          if (message.sequence > until || message.time > storedBy) return;
           if (message.sequence <= this.#readTo) continue;
           if (await dispatcher.bindingFilter.decide(message)) this.#backlog.add(message.sequence, message.body.length);
           this.observe(message);

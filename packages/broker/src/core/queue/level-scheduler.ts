@@ -9,7 +9,7 @@ import type { PullHandler, PullScheduler, SharedPull } from "./pull.ts";
 import { MAX_OUTSTANDING } from "./pull.ts";
 
 export class LevelScheduler implements PullScheduler {
-  readonly #queue: Pick<PullHandler, "capacity" | "credited">;
+  readonly #queue: Pick<PullHandler, "capacity" | "credited" | "hasCredit">;
   readonly #requested: () => void;
   #pulls: readonly SharedPull[] = [];
   /** The sweep's next level, and its unspent credit. */
@@ -19,7 +19,7 @@ export class LevelScheduler implements PullScheduler {
   #creditSince: number | undefined;
   #isScheduled: boolean = false;
 
-  constructor(queue: Pick<PullHandler, "capacity" | "credited">, requested: () => void) {
+  constructor(queue: Pick<PullHandler, "capacity" | "credited" | "hasCredit">, requested: () => void) {
     this.#queue = queue;
     this.#requested = requested;
   }
@@ -48,7 +48,7 @@ export class LevelScheduler implements PullScheduler {
     const capacity = Math.min(this.#queue.capacity, MAX_OUTSTANDING);
     this.#credit = Math.min(this.#credit, capacity);
     if (capacity === 0) {
-      this.#creditSince = undefined;
+      if (this.#queue.hasCredit !== true) this.#creditSince = undefined;
       return;
     }
     if (this.#creditSince === undefined) this.#queue.credited?.();

@@ -19,6 +19,7 @@ export type PullState = "idle" | "pulling" | "taking back" | "paused" | "gone";
 export interface PullHandler {
   /** Deliveries that the subscriptions can take now. */
   readonly capacity: number;
+  readonly hasCredit?: boolean;
   /** There is capacity after there was none. Called before anything is requested. */
   credited?(): void;
   /** A message arrived: it is delivered, acknowledged or refused ({@link PullGeneration.refuse}). */
@@ -319,7 +320,7 @@ export class SharedPull {
     if (this.#isBlocked || this.#scheduler !== undefined) return;
     const { capacity } = this.#handler;
     if (capacity > 0 && !this.#hadCapacity) this.#handler.credited?.();
-    this.#hadCapacity = capacity > 0;
+    this.#hadCapacity = capacity > 0 || (this.#hadCapacity && this.#handler.hasCredit === true);
     if (this.#pauses > 0) return;
     const more = this.#batchSize.more(capacity, this.#pull?.outstanding ?? 0);
     if (more > 0) this.#openInOrder()?.request(more);

@@ -201,7 +201,7 @@ export class LocalQueue {
   }
 
   get hasCredit(): boolean {
-    return this.#dispatcher.capacity > 0;
+    return this.#dispatcher.hasCredit;
   }
 
   /** See {@link LengthLimit.enforce}. */
