@@ -1,9 +1,11 @@
 // What a stalled event loop costs clients, and what short-lived clients leave in the gateway's memory.
+import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, expect, it } from "vitest";
 import { connectTo, openReceiver } from "../amqp10/rhea.ts";
 import { BIN, type Gateway, startGateway } from "../harness/gateway.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { PATIENCE, until } from "../harness/patience.ts";
+import { AmqpSocket } from "../harness/socket.ts";
 import { channelOf, login, publish } from "../security/logins.ts";
 
 const GUEST = { user: "guest", password: "guest" };
@@ -55,6 +57,22 @@ it.for([
   await until(() => texts.includes("after"));
   expect(texts).toEqual(["stall", "after"]);
   expect(gateway.lines.map(({ msg }) => msg)).toContain("the replica lease lapsed; taking a new one");
+});
+
+it("a no-ack consumer that closes during the stall gets its delivery before close-ok", async () => {
+  const gateway = await startProbed();
+  const channel = await channelOf(await login(gateway.port, GUEST));
+  await channel.assertQueue("q");
+  const socket = await AmqpSocket.open({ host: "127.0.0.1", port: gateway.port });
+  socket.send(await socket.channel(), "basic.consume", { queue: "q", noAck: true });
+  await socket.expect("basic.consume-ok");
+  await signal(gateway, "SIGURG", "armed");
+  channel.sendToQueue("q", Buffer.from("stall"));
+  await sleep(2_000);
+  socket.send(0, "connection.close", { replyCode: 200 });
+  await socket.expect("basic.deliver");
+  expect(`${(await socket.expectContent()).body}`).toBe("stall");
+  socket.destroy();
 });
 
 it("RPC clients that come and go leave nothing on the heap", { timeout: 3 * PATIENCE }, async () => {

@@ -474,6 +474,8 @@ export class Connection
   async #closeByClient(reason: string): Promise<undefined> {
     this.#reason = reason;
     this.#state = "closing";
+    // Held deliveries without acknowledgement would be lost.
+    if (this.outbox.isHolding) await atMostUntil(this.limits.closing, () => !this.outbox.isHolding);
     await atMost(this.limits.closing, this.#end(true));
     this.outbox.method(0, "connection.close-ok", {});
     this.#closeTransport("end");

@@ -135,6 +135,11 @@ export class Outbox {
     this.#socket.moved(this.unsent);
   }
 
+  /** Output waits for the lease. */
+  get isHolding(): boolean {
+    return this.#gate.isHolding;
+  }
+
   /** Discards output that waits for the lease, so that the close can be written. */
   dropHeld(): void {
     if (this.#gate.stopHolding()) this.#writer.flush(NULL_SINK);

@@ -25,6 +25,10 @@ export class DeliveryGate {
     this.#flush = flush;
   }
 
+  get isHolding(): boolean {
+    return this.#isHolding;
+  }
+
   /** The pending output contains a delivery. */
   requireLease(): void {
     this.#hasDeliveries = true;
