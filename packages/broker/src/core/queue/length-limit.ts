@@ -24,6 +24,7 @@ const PENDING_LAG = 100;
 const CREDIT_CHECK_INTERVAL_MS = 10;
 /** A dead letter that cannot be stored must not block the queue's readers. */
 const DEAD_LETTER_WAIT_MS = 1_000;
+const SORT_WAIT_MS = 2_000;
 
 export class LengthLimit {
   /** The lowest priority first: as in RabbitMQ, the head of the queue is dropped, which has the highest. */
@@ -180,7 +181,10 @@ export class LengthLimit {
 
   async #drop(count: number, findEdge: (fetched: readonly PulledMessage[]) => number): Promise<number> {
     await untilAvailable(this.#parts);
-    const { expired } = await removeFromHead(this.#parts, this.#queueMutex, this.#isGone, count, findEdge);
+    const { expired, returned } = await removeFromHead(this.#parts, this.#queueMutex, this.#isGone, count, findEdge);
+    // Another replica may have planned the same drop, and returned the neighbours of these messages in another order.
+    const { options, name } = this.#parts;
+    if (returned.length > 0 && !options.isAlone()) await atMost(SORT_WAIT_MS, options.recover(name));
     await atMost(DEAD_LETTER_WAIT_MS, this.#parts.dispatcher.lettersSent());
     return expired;
   }
