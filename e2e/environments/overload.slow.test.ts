@@ -13,11 +13,24 @@ import { burst, channelOn, consume, GUEST, logOf, MIB } from "./site.ts";
 
 afterEach(releaseAll);
 
-/** Lets the process run for 10 ms of every 100, as a container's CPU quota does. Returns the function that ends this. */
+/**
+ * Gives the process a tenth of a core, as a container's quota does. Time that it waits for a CPU does not count. Returns the
+ * function that ends this.
+ */
 function throttle(pid: number) {
   const script = `
     const pause = (ms) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
-    for (;;) { process.kill(${pid}, "SIGSTOP"); pause(90); process.kill(${pid}, "SIGCONT"); pause(10); }`;
+    const usedMs = () => fs.readFileSync("/proc/${pid}/stat", "utf8").split(") ")[1].split(" ").slice(11, 13).reduce((sum, ticks) => sum + ticks * 10, 0);
+    for (let used = usedMs(), due = performance.now(); ; pause(5)) {
+      const spent = usedMs() - used;
+      used += spent;
+      // Unused quota expires after one period of 100 ms.
+      due = Math.max(due, performance.now() - 100) + spent * 10;
+      if (due <= performance.now()) continue;
+      process.kill(${pid}, "SIGSTOP");
+      pause(due - performance.now());
+      process.kill(${pid}, "SIGCONT");
+    }`;
   const child = spawn(process.execPath, ["-e", script], { stdio: "ignore" });
   own(child);
   return async () => {
