@@ -26,6 +26,7 @@ export class Client10 {
   readonly #engine: Engine;
   readonly #world: World;
   readonly #handle: (event: Event) => void;
+  #isDrained: boolean = false;
   #end: (inOrder: boolean) => void = () => undefined;
 
   private constructor(world: World, gateway: number, port: number, handle: (event: Event) => void) {
@@ -74,7 +75,8 @@ export class Client10 {
   async drain(): Promise<void> {
     const link = this.link as Receiver;
     if (this.isOpen) link.drain();
-    await until(() => link.credit === 0 || !this.isOpen);
+    // The credit is 0 from the first frame of the last message on.
+    await until(() => this.#isDrained || !this.isOpen);
   }
 
   /** Detaches, and waits for the answer. */
@@ -93,6 +95,7 @@ export class Client10 {
   #turn(): void {
     for (let event = this.#engine.next(); event !== undefined; event = this.#engine.next()) {
       if (event.type === "attached" && (event.link.peer?.source ?? event.link.peer?.target)) this.link = event.link;
+      if (event.type === "drained") this.#isDrained = true;
       if (event.type === "detached") this.#over(true);
       if ((event.type === "detach" || event.type === "close") && event.by !== "host" && event.by !== "transport") {
         const { condition = "no error", description = "" } = event.error ?? {};

@@ -107,6 +107,11 @@ export function explain(history: History, { message, queue, at }: Violation): st
       text: `${span(sent, answered)} ${kind} ${what} ${by(each)}at gateway ${gateway}: ${outcome} ${code ?? ""}`,
     });
   }
+  for (const { consumer, queue: read, noAck, gateway, from, leaving, ended, inOrder } of history.lives) {
+    if (!noAck || read !== queue || from > last || (ended ?? first) < first) continue;
+    const end = `left ${span(leaving ?? from, ended)}${inOrder ? " in order" : ""}`;
+    lines.push({ at: from, text: `${seconds(from - begin)} no-ack ${consumer} at gateway ${gateway}, ${end}` });
+  }
   for (const { kind, target, from, until } of history.faults) {
     if (times.length > 0 && (from > last || until < first)) continue;
     lines.push({ at: from, text: `${span(from, until)} ${kind} ${target < 0 ? "" : target}` });
