@@ -10,7 +10,8 @@ import { requeueOnNats } from "./nats-alone.ts";
 import { consume, declareBound, EXCHANGE, openChannel, orderKey, peekIntoQuietQueue, publish } from "./traffic.ts";
 
 const MAX_GROWTH = 1.5;
-const OPERATIONS = 2_000;
+/** Enough to spread the cost of a trim, which grows with the stream and then pauses in proportion. */
+const OPERATIONS = 20_000;
 const MESSAGES_PER_SECOND = 5_000;
 /** Storage counts as bounded if no more than this much traffic awaits removal in the second half of the run. */
 const MAX_BACKLOG_SECONDS = 10;
@@ -63,7 +64,7 @@ async function count(gateway: Gateway, size: number): Promise<Costs> {
   await declareBound(channel, "orders", "order.#");
   await publish(channel, size, orderKey);
   await channel.bindQueue("orders", EXCHANGE, "refund.#");
-  const times = Math.min(OPERATIONS, size);
+  const times = Math.min(OPERATIONS, size / 2);
   const repeat = async (operation: () => Promise<unknown>): Promise<number> =>
     (await cpuMicroseconds(gateway, async () => {
       for (let done = 0; done < times; done++) await operation();
