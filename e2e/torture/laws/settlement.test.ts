@@ -113,6 +113,16 @@ describe("order of one publisher and one consumer", () => {
     expect(wrong(prioritised)).toEqual(broken);
   });
 
+  it("says nothing of a publish that was still unanswered when a partition began", () => {
+    const { answered: _, ...unanswered } = publish({ outcome: "unknown" });
+    const partitioned = (history: History) => {
+      two({})(history);
+      history.publishes[0] = unanswered;
+      history.faults.push(fault("server-kill", -1, 1_005, 5_000));
+    };
+    expect(wrong(partitioned)).toEqual([]);
+  });
+
   it("says nothing of other consumers and other channels, nor of redeliveries", () => {
     expect(wrong(two({ consumer: "c/1" }))).toEqual([]);
     expect(wrong(two({}, "p/1"))).toEqual([]);

@@ -70,7 +70,7 @@ export function orderIsKept(history: History, spans: Spans): Violation[] {
     const publish = published.get(delivery.id);
     if (publish === undefined || delivery.redelivered) continue;
     const priority = PRIORITY_QUEUES.includes(delivery.queue) ? (publish.priority ?? 0) : 0;
-    if (mayBeStoredLate(publish, history.faults)) continue;
+    if (mayBeStoredLate(delivery, publish, history.faults)) continue;
     // A message that races with a change of the binding can get the default priority.
     const { exchange, routingKey, sent, answered = delivery.at } = publish;
     if (priority > 0 && !spans.certainly(delivery.queue, exchange, routingKey, sent, answered)) continue;
@@ -89,7 +89,11 @@ export function orderIsKept(history: History, spans: Spans): Violation[] {
 }
 
 /** A server that was cut off passes on its buffered publishes afterwards, although the gateway has given up on them. */
-function mayBeStoredLate({ outcome, sent, answered = sent }: Publish, faults: readonly Fault[]): boolean {
+function mayBeStoredLate(
+  { at }: Delivery,
+  { outcome, sent, answered = at }: Publish,
+  faults: readonly Fault[],
+): boolean {
   return (
     outcome !== "acked" &&
     faults.some(({ kind, from, until }) => kind === "server-kill" && from <= answered && sent <= until)
