@@ -87,6 +87,8 @@ export interface OpsConfig {
 export interface ManagementConfig {
   readonly host: string;
   readonly port: number;
+  /** The API refuses every change, and the page offers none. */
+  readonly isReadOnly?: boolean;
 }
 
 /** Who may connect. Of `nats` the file is not read yet. */
@@ -485,7 +487,8 @@ function readManagement(given: Gathered): ManagementConfig | undefined {
       instead: "set AMQP_MANAGEMENT_PORT too, 15672 for example",
     });
   if (port.text === "none") return undefined;
-  return { host: host.text, port: integer(port, 0, 65_535) };
+  const isReadOnly = toggle(required(given, "managementReadOnly"));
+  return { host: host.text, port: integer(port, 0, 65_535), ...(isReadOnly && { isReadOnly }) };
 }
 
 /** Settings without a default, and the auth mode that each one implies. */

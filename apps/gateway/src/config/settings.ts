@@ -39,6 +39,7 @@ export type SettingName =
   | "opsPort"
   | "managementHost"
   | "managementPort"
+  | "managementReadOnly"
   | "auth"
   | "user"
   | "users"
@@ -199,6 +200,12 @@ export const SETTINGS: Readonly<Record<SettingName, Setting>> = {
     value: "PORT",
     fallback: "none",
     about: "port for the management API and its page, 15672 with RabbitMQ; 0 selects a free port, none disables them",
+  },
+  managementReadOnly: {
+    env: "AMQP_MANAGEMENT_READ_ONLY",
+    flag: "--management-read-only",
+    fallback: "0",
+    about: "1 makes the management API refuse every change, and hides the page's actions",
   },
   // Who may connect.
   auth: {

@@ -32,6 +32,7 @@ const BODY_MAX = 32 * 1024 * 1024;
 /** How often it is looked whether NATS is away while an answer takes its time, milliseconds. */
 const LOOK = 100;
 const AWAY = "NATS is disconnected: try again when it is back; a change may still be made then";
+const READ_ONLY = "the management API is read-only: unset AMQP_MANAGEMENT_READ_ONLY, or use the command line";
 
 export class ManagementListener {
   readonly #port: HttpPort;
@@ -41,7 +42,7 @@ export class ManagementListener {
   readonly #api: Api;
 
   private constructor(
-    { host }: ManagementConfig,
+    { host, isReadOnly = false }: ManagementConfig,
     auth: AuthConfig["kind"],
     broker: RunningBroker,
     log: Logger,
@@ -51,7 +52,7 @@ export class ManagementListener {
     this.#log = log;
     this.#sessions = new Sessions(broker);
     const about = { version: readVersion(), clusterName: "amqp", listeners };
-    this.#api = { broker, auth, about, rates: new Rates(), log };
+    this.#api = { broker, auth, isReadOnly, about, rates: new Rates(), log };
     this.#port = new HttpPort(LIMITS, (request, response) => void this.#serve(request, response));
   }
 
@@ -134,6 +135,7 @@ export class ManagementListener {
     const answering = this.#sessions.run(headers.authorization, peer, async (login) => {
       const { handler, names, route } = findRoute(method, path);
       const session = authorize(login, route, names);
+      if (this.#api.isReadOnly && !route.startsWith("GET ")) throw new Failure(403, "read_only", READ_ONLY);
       const body =
         method === "GET" || method === "HEAD" ? {} : parseBody(await bodyOf(request), path.startsWith("definitions"));
       return await handler({ session, names, query, body }, this.#api);

@@ -28,6 +28,7 @@ export interface ApiRequest {
 
 export interface Api {
   readonly auth: AuthConfig["kind"];
+  readonly isReadOnly: boolean;
   readonly broker: Pick<RunningBroker, "problems" | "isAway" | "users">;
   readonly about: reports.About;
   readonly rates: Rates;
