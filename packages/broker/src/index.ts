@@ -27,7 +27,7 @@ export {
   type UserPermission,
   withPermission,
 } from "./auth/users/user.ts";
-export type { BrokerStatistics, StreamStatus, VirtualHostStatus } from "./boot/monitor.ts";
+export type { BrokerStatistics, StreamStatus, StreamStorage, VirtualHostStatus } from "./boot/monitor.ts";
 export {
   type AuthOptions,
   type BrokerOptions,
@@ -54,6 +54,7 @@ export type {
   GatewayReport,
   Gathered,
   Inspector,
+  QueueCounters,
   QueueDetails,
   QueueReport,
   RefusalReport,
@@ -111,6 +112,7 @@ export { WINDOW_OCTETS as UNCONFIRMED_OCTETS } from "./nats/in-flight.ts";
 export type { LatencyCounts } from "./nats/latency.ts";
 export { type InspectOptions, inspectStorage, type StorageReport } from "./nats/provision/deployment.ts";
 export { StorageRolledBack } from "./nats/rollback.ts";
+export type { StoredStream, StreamReplica } from "./nats/storage-report.ts";
 export {
   isRefusal,
   type NotImplemented,

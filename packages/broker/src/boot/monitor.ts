@@ -5,6 +5,7 @@ import type { StreamState } from "../core/jetstream.ts";
 import type { LocalVirtualHost } from "../core/local-virtual-host.ts";
 import type { QueueReport } from "../core/monitoring/reports.ts";
 import { LATENCY_BOUNDS, Latencies, type LatencyCounts } from "../nats/latency.ts";
+import type { StoredStream } from "../nats/storage-report.ts";
 import type { ConnectionStatistics, ProtocolName } from "../server/connection-registry.ts";
 import type { Server } from "../server/server.ts";
 import type { EntityStatus } from "../servicebus/entities/counts.ts";
@@ -55,6 +56,14 @@ export interface VirtualHostStatus {
   readonly queues: readonly QueueReport[];
 }
 
+/** A stream of the deployment, as the management API shows it. */
+export interface StreamStorage extends StoredStream {
+  /** `/`, or the NATS account that has the stream. */
+  readonly account: string;
+  /** The consumer that needs the first message, as a rule a queue: `orders`, or `acme@orders` in a virtual host. */
+  readonly heldBy: string | undefined;
+}
+
 /** An open virtual host. */
 interface Opened {
   readonly vhost: string;
@@ -67,6 +76,8 @@ interface Opened {
 /** The registry of a broker's open parts. */
 export class Monitored {
   readonly latencies: Latencies = new Latencies();
+  /** Reads the deployment's streams, by the root virtual host of each NATS account. */
+  readonly storage: Map<string, () => Promise<readonly StoredStream[]>> = new Map();
   readonly #virtualHosts: Set<Opened> = new Set<Opened>();
 
   /** Returns a function that removes the entry. */
@@ -136,6 +147,20 @@ export class Monitor {
       ...streams,
       ...(this.#serviceBus === undefined ? [] : [this.#ofEntities(this.#serviceBus)]),
     ]);
+  }
+
+  /** See `RunningBroker.storage`. */
+  async storage(account: string): Promise<readonly StreamStorage[]> {
+    const stored = (await this.#monitored.storage.get(account)?.()) ?? [];
+    return await Promise.all(
+      stored.map(async (stream) => {
+        const trimmed = this.#monitored.streams.filter((each) => each.stream === stream.name);
+        // Every account has a stream of the same name.
+        const own = account === "/" ? trimmed[0] : trimmed.find(({ vhost }) => vhost === account);
+        const gateways = await own?.virtualHost.inspector.gateways();
+        return { ...stream, account, heldBy: gateways?.items.find(({ leads }) => leads)?.streamHeldBy };
+      }),
+    );
   }
 
   /** See `RunningBroker.entities`. */

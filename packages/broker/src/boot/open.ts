@@ -33,6 +33,7 @@ import { serviceBusStream } from "../nats/provision/specs.ts";
 import { NatsReplies } from "../nats/replies.ts";
 import { RollbackGuard } from "../nats/rollback.ts";
 import { NatsRpc } from "../nats/rpc.ts";
+import { readStorage } from "../nats/storage-report.ts";
 import type { Protocol } from "../server/protocol.ts";
 import { byProtocolHeader } from "../server/protocol-header.ts";
 import { type Listening, type ListenOptions, Server } from "../server/server.ts";
@@ -43,7 +44,14 @@ import type { EntityStatus } from "../servicebus/entities/counts.ts";
 import type { EntityFile } from "../servicebus/entities/file.ts";
 import { ServiceBus } from "../servicebus/service-bus.ts";
 import { withCreated } from "./created-virtual-hosts.ts";
-import { type BrokerStatistics, Monitor, Monitored, type StreamStatus, type VirtualHostStatus } from "./monitor.ts";
+import {
+  type BrokerStatistics,
+  Monitor,
+  Monitored,
+  type StreamStatus,
+  type StreamStorage,
+  type VirtualHostStatus,
+} from "./monitor.ts";
 import { type BrokerManagement, managing, type OtherVirtualHosts, type VirtualHosts } from "./open-management.ts";
 import { type CalloutOptions, openUsers } from "./open-users.ts";
 import {
@@ -168,6 +176,8 @@ export interface RunningBroker extends BrokerManagement {
    * seconds.
    */
   streams(): Promise<readonly StreamStatus[]>;
+  /** Every stream of the deployment with its replicas. `account` is `/`, or one of the NATS accounts that it serves. */
+  storage(account: string): Promise<readonly StreamStorage[]>;
   /**
    * The entities of Azure Service Bus with what they hold, if this gateway leads the virtual host `/`: all gateways together
    * report each once. Rejects as {@link streams}.
@@ -447,6 +457,7 @@ export async function openStorage(
     log,
   );
   const bucket = await closeOnFailure(opening, jetstream);
+  monitored.storage.set(vhost, () => readStorage(publishing, { stream, bucket: bucketName }, domain));
   const rpc = (within?: string): NatsRpc => new NatsRpc(publishing, bucketName, within);
   const replies = (within?: string): NatsReplies => new NatsReplies(publishing, bucketName, within);
   const virtualHost = {
@@ -506,6 +517,7 @@ export function toRunningBroker(opened: Opened): RunningBroker {
       return monitor.isAway;
     },
     streams: () => monitor.streams(),
+    storage: (account) => monitor.storage(account),
     entities: () => monitor.entities(),
     led: () => monitor.led(),
     lost,

@@ -120,6 +120,8 @@ export interface Delivery {
   readonly redelivered: boolean;
   /** How many deliveries before this one count as failed. */
   readonly deliveryCount: number;
+  /** A queue has dead-lettered it. */
+  readonly isDeadLetter?: boolean;
   /** Whether it can still be ended: false once it was, and where the queue or this replica's lease is lost. */
   readonly isPending: boolean;
   /**

@@ -299,6 +299,7 @@ export class Replica {
     this.claims = new Claims(this.context);
     this.inspector = new ReplicaInspector(this.context, this.routing, this.clients, !this.#visits);
     this.leader = new Leader(this.context, options.trim, options.codec);
+    this.inspector.streamHeldBy = () => this.leader.streamHeldBy;
     const isAbandoned = (): boolean => options.witness?.isRolledBack === true;
     this.leaderClient = new LeaderClient(topology, election, replicas, rpc, this.leader.operations, isAbandoned);
     topology.listen({

@@ -76,6 +76,8 @@ export interface RoutedMessage {
   readonly properties: Properties;
   readonly body: readonly Uint8Array[];
   readonly format: MessageFormat;
+  /** For a message that is moved between queues: the subject whose exchange and key its consumers are told. */
+  readonly routed?: { readonly origin: string; readonly isDeadLetter: boolean };
 }
 
 /** Receives the deliveries of one subscription. */

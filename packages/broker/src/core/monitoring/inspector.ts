@@ -27,6 +27,7 @@ import type {
   GatewayReport,
   Gathered,
   Inspector,
+  QueueCounters,
   QueueDetails,
   QueueReport,
 } from "./reports.ts";
@@ -50,7 +51,11 @@ interface QueueUse {
   readonly queue: string;
   readonly consumers: number;
   readonly unacked: number;
+  /** Absent from a gateway of an earlier version. */
+  readonly counters?: QueueCounters;
 }
+
+const NO_TRAFFIC: QueueCounters = { delivered: 0, redelivered: 0, acknowledged: 0, removed: 0 };
 
 /** Where an item stands in its gateway's list; items that come or go do not move the others. */
 type Place = readonly [string | number, number];
@@ -70,9 +75,12 @@ interface QueueNumbers {
   readonly uncounted: ReadonlySet<string>;
   readonly uses: ReadonlyMap<string, QueueUse>;
   readonly missing: readonly string[];
+  /** Undefined if the counters are incomplete. */
+  readonly at: number | undefined;
 }
 
 export class ReplicaInspector implements Inspector {
+  streamHeldBy: () => string | undefined = () => undefined;
   readonly #context: ReplicaContext;
   readonly #routing: Routing;
   readonly #clients: Clients;
@@ -150,7 +158,7 @@ export class ReplicaInspector implements Inspector {
         this.#numbers = undefined;
       });
     }
-    const { consumers, uncounted, uses, missing } = await this.#numbers.read;
+    const { consumers, uncounted, uses, missing, at } = await this.#numbers.read;
     const items: QueueReport[] = [];
     for (const queue of [...this.#context.topology.queues()]) {
       if (queue.state !== "ready" || queue.level !== undefined) continue;
@@ -162,6 +170,7 @@ export class ReplicaInspector implements Inspector {
             queue,
             levels.map(({ name }) => consumers.get(name)),
             use,
+            at,
           ),
         );
       else if (options?.allowUncounted === true) items.push({ ...toReport(queue, [], use), ready: Number.NaN });
@@ -185,7 +194,7 @@ export class ReplicaInspector implements Inspector {
     const queue = topology.queue(word);
     if (queue?.state !== "ready") return undefined;
     const own = uses.items.filter((use) => use.queue === word);
-    const report = toReport(queue, states, sum(own).get(word));
+    const report = toReport(queue, states, sum(own).get(word), uses.missing.length === 0 ? Date.now() : undefined);
     return { ...report, oldest: await this.#oldestAmong(levels, states) };
   }
 
@@ -331,6 +340,7 @@ export class ReplicaInspector implements Inspector {
       pid: process.pid,
       startedAt: this.#startedAt,
       leads: this.#context.election.isLeader,
+      streamHeldBy: this.streamHeldBy(),
       memory: process.memoryUsage.rss(),
       connections: connections.length,
       channels: count(({ connection }) => connection.channels()),
@@ -341,6 +351,7 @@ export class ReplicaInspector implements Inspector {
   }
 
   async #readNumbers(): Promise<QueueNumbers> {
+    const startedAt = Date.now();
     const [states, uses] = await Promise.all([ownConsumers(this.#context.jetstream), this.#gather<QueueUse>("queues")]);
     const consumers = new Map(states.map((state) => [state.queue, state]));
     const uncounted = new Set<string>();
@@ -352,7 +363,8 @@ export class ReplicaInspector implements Inspector {
       const read = await this.#readState(queue).catch(() => void uncounted.add(queue.name));
       if (read !== undefined) consumers.set(queue.name, read);
     }
-    return { consumers, uncounted, uses: sum(uses.items), missing: uses.missing };
+    const at = uses.missing.length === 0 ? startedAt : undefined;
+    return { consumers, uncounted, uses: sum(uses.items), missing: uses.missing, at };
   }
 
   /** Waits for an election, or rejects. */
@@ -391,7 +403,7 @@ export class ReplicaInspector implements Inspector {
   }
 }
 
-function toReport(queue: Queue, states: LevelStates, use: QueueUse | undefined): QueueReport {
+function toReport(queue: Queue, states: LevelStates, use: QueueUse | undefined, at?: number): QueueReport {
   const { name, durable, exclusive, autoDelete, type, arguments: args, policy } = queue;
   const pending = states.reduce((all, state) => all + (state?.pending ?? 0), 0);
   const ackPending = states.reduce((all, state) => all + (state?.ackPending ?? 0), 0);
@@ -410,14 +422,21 @@ function toReport(queue: Queue, states: LevelStates, use: QueueUse | undefined):
     unacked,
     consumers: use?.consumers ?? 0,
     owner: exclusive?.connection,
+    counters: at === undefined ? undefined : { ...(use?.counters ?? NO_TRAFFIC), at },
   };
 }
 
 function sum(uses: readonly QueueUse[]): ReadonlyMap<string, QueueUse> {
   const all = new Map<string, QueueUse>();
-  for (const { queue, consumers, unacked } of uses) {
-    const { consumers: others = 0, unacked: more = 0 } = all.get(queue) ?? {};
-    all.set(queue, { queue, consumers: consumers + others, unacked: unacked + more });
+  for (const { queue, consumers, unacked, counters: own = NO_TRAFFIC } of uses) {
+    const { consumers: others = 0, unacked: more = 0, counters: before = NO_TRAFFIC } = all.get(queue) ?? {};
+    const counters = {
+      delivered: before.delivered + own.delivered,
+      redelivered: before.redelivered + own.redelivered,
+      acknowledged: before.acknowledged + own.acknowledged,
+      removed: before.removed + own.removed,
+    };
+    all.set(queue, { queue, consumers: consumers + others, unacked: unacked + more, counters });
   }
   return all;
 }

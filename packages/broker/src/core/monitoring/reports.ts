@@ -110,6 +110,8 @@ export interface GatewayReport {
   readonly startedAt: number;
   /** Whether this gateway is the topology leader. */
   readonly leads: boolean;
+  /** On the gateway that trims a stream: the consumer that needs the stream's first message. */
+  readonly streamHeldBy?: string | undefined;
   /** The process's memory use, in bytes. */
   readonly memory: number;
   readonly connections: number;
@@ -127,6 +129,15 @@ export interface ExchangeReport extends Omit<ExchangeSpec, "alternate"> {
   readonly applied?: AppliedPolicies<string> | undefined;
 }
 
+/** What the running gateways have done with a queue's messages. The counts fall when a gateway stops. */
+export interface QueueCounters {
+  readonly delivered: number;
+  readonly redelivered: number;
+  readonly acknowledged: number;
+  /** Messages that left the queue for any reason. */
+  readonly removed: number;
+}
+
 /** A queue as it was declared, with its messages and consumers. */
 export interface QueueReport extends Omit<QueueSpec, "policy"> {
   readonly policy: QueuePolicy | undefined;
@@ -136,6 +147,8 @@ export interface QueueReport extends Omit<QueueSpec, "policy"> {
   readonly consumers: number;
   /** The connection that owns an exclusive queue. */
   readonly owner: string | undefined;
+  /** Absent if a gateway did not answer. `at` is when the report's numbers were read, in milliseconds since the epoch. */
+  readonly counters?: (QueueCounters & { readonly at: number }) | undefined;
 }
 
 /** A queue that was asked for by name. */

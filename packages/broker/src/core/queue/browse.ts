@@ -11,6 +11,7 @@ import { Fetch } from "../fetch.ts";
 import type { ConsumerState, PulledMessage, StreamCursor } from "../jetstream.ts";
 import type { Delivery } from "../message.ts";
 import { anyAbove } from "../stream-search.ts";
+import { readCommitted } from "../transaction.ts";
 import type { Browser } from "../virtual-host.ts";
 import { isExpired } from "./dispatcher.ts";
 import { ConsumerLag, type QueueParts } from "./operation.ts";
@@ -29,6 +30,8 @@ export class QueueBrowser implements Browser {
   #reading: Reading | undefined;
   /** Where the next cursor begins; undefined before the first. */
   #last: number | undefined;
+  /** Acknowledged in transactions, as by a move. Their records outlive the replica that committed them. */
+  #committed: ReadonlySet<number> | undefined;
   #isWaiting: boolean = false;
   /** What came while it waited. */
   #ahead: readonly PulledMessage[] = [];
@@ -134,6 +137,8 @@ export class QueueBrowser implements Browser {
       this.#last = sequence;
       const wasDelivered = sequence <= state.delivered;
       if (wasDelivered && (taken === undefined || sequence <= state.ackFloor || taken.has(sequence))) continue;
+      if (wasDelivered) this.#committed ??= await readCommitted(this.#parts.jetstream, topology.root, name);
+      if (wasDelivered && this.#committed?.has(sequence) === true) continue;
       if (!(await dispatcher.bindingFilter.decide(message))) continue;
       if (isExpired(message, options, redelivered, Number.POSITIVE_INFINITY, ttl)) continue;
       const address = fromSubject(message.routed?.origin ?? message.subject, topology.root);

@@ -24,6 +24,7 @@ import { MAX_OUTSTANDING, type PullGeneration, type PullHandler } from "./pull.t
 import type { RedeliveredFlag, Unseen } from "./redelivered.ts";
 import type { Settlements } from "./settlements.ts";
 import { Strays } from "./strays.ts";
+import { QueueTraffic } from "./traffic.ts";
 import type { Trims } from "./trims.ts";
 import { type Member, Turns } from "./turns.ts";
 import { type Settler, type UnackedDeliveries, UnackedDelivery } from "./unacked.ts";
@@ -43,6 +44,7 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
   /** The queue's name as clients know it. */
   readonly visibleName: string;
   readonly bindingFilter: BindingFilter;
+  readonly traffic: QueueTraffic = new QueueTraffic();
   /** {@link SubscribeOptions.accepts} of the queue's subscriptions. */
   accepts: ((message: Published) => boolean) | undefined;
   readonly #name: string;
@@ -212,6 +214,7 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
       return;
     }
     subscription.take();
+    this.traffic.countDelivery(unacked.redelivered);
     unacked.subscriber = subscriber;
     this.#options.tracer?.delivered(this.visibleName, unacked);
     subscriber.deliver(unacked);
@@ -405,6 +408,7 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
   }
 
   settled(unacked: UnackedDelivery, outcome: Outcome, isAmended: boolean): void {
+    if (outcome === "complete") this.traffic.acknowledged++;
     if (this.policy !== undefined && (outcome === "discard" || outcome === "requeue")) {
       const isSpent = unacked.deliveryCount >= (this.policy.deliveryLimit ?? Number.POSITIVE_INFINITY);
       if (outcome === "discard" || isSpent) {

@@ -211,6 +211,7 @@ export class GetRequests {
       settlements.ack(message);
       return;
     }
+    dispatcher.traffic.countDelivery(delivery.redelivered);
     options.tracer?.delivered(dispatcher.visibleName, delivery);
     this.#parts.pendingCount.taken(message);
     callers.shift();

@@ -1,6 +1,7 @@
 /** The LocalQueue of each queue that this replica has used. Follows the queues' records, the connection and the lease. */
 import type { Queue, Topology } from "@amqp/topology";
 import type { JetStream } from "../jetstream.ts";
+import type { QueueCounters } from "../monitoring/reports.ts";
 import type { Subscribed } from "../replicas/rpc.ts";
 import { LocalQueue, type QueueOptions } from "./queue.ts";
 
@@ -56,12 +57,12 @@ export class LocalQueues {
   }
 
   /** The queues that clients of this replica use now, and how. */
-  uses(): { queue: string; consumers: number; unacked: number }[] {
-    const all: { queue: string; consumers: number; unacked: number }[] = [];
+  uses(): { queue: string; consumers: number; unacked: number; counters: QueueCounters }[] {
+    const all: { queue: string; consumers: number; unacked: number; counters: QueueCounters }[] = [];
     for (const [queue, { localQueue }] of this.#queues) {
-      const { subscriptionCount: consumers, unackedCount: unacked } = localQueue;
-      if (consumers > 0 || unacked > 0)
-        all.push({ queue: this.#topology.queue(queue)?.level?.queue ?? queue, consumers, unacked });
+      const { subscriptionCount: consumers, unackedCount: unacked, counters } = localQueue;
+      if (consumers > 0 || unacked > 0 || counters.delivered > 0 || counters.removed > 0)
+        all.push({ queue: this.#topology.queue(queue)?.level?.queue ?? queue, consumers, unacked, counters });
     }
     return all;
   }

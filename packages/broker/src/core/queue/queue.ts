@@ -12,7 +12,7 @@ import { atMost } from "../../util/at-most.ts";
 import { untilDone } from "../../util/background.ts";
 import { Fetch } from "../fetch.ts";
 import type { JetStream } from "../jetstream.ts";
-import type { ConsumerActivity } from "../monitoring/reports.ts";
+import type { ConsumerActivity, QueueCounters } from "../monitoring/reports.ts";
 import { ownPriority } from "../priorities.ts";
 import type { Browser, SubscribeOptions, Subscriber } from "../virtual-host.ts";
 import { browseLevels, QueueBrowser } from "./browse.ts";
@@ -228,6 +228,10 @@ export class LocalQueue {
   get hasExclusive(): boolean {
     const [first] = this.#dispatcher.subscriptions;
     return first?.exclusive === true;
+  }
+
+  get counters(): QueueCounters {
+    return { ...this.#dispatcher.traffic, removed: this.#settlements.removed };
   }
 
   /** Unacknowledged deliveries of this process's clients. */

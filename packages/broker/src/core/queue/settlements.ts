@@ -20,6 +20,8 @@ export interface Ackable {
 const PROOFS = 5;
 
 export class Settlements {
+  /** Messages that this replica has removed from the queue, for any reason. */
+  removed: number = 0;
   readonly #queue: string;
   readonly #jetstream: JetStream;
   readonly #holdsLease: () => boolean;
@@ -79,6 +81,7 @@ export class Settlements {
       return;
     }
     this.#sent++;
+    this.removed++;
     this.#jetstream.settle(what.ackSubject, how);
     this.#recentAcks.add(what.sequence);
   }

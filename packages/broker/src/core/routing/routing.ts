@@ -269,7 +269,7 @@ export class Routing {
         const before = loads.get(admission) ?? { messages: 0, bytes: 0 };
         loads.set(admission, { messages: before.messages + 1, bytes: before.bytes + bodySize(message) });
       }
-      const routed = { origin: route.subject, isDeadLetter: false };
+      const routed = message.routed ?? { origin: route.subject, isDeadLetter: false };
       for (const subject of plan.subjects)
         publications.push(subject === route.subject ? { ...message, subject } : { ...message, subject, routed });
     }

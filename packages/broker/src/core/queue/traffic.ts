@@ -1,0 +1,11 @@
+/** What this replica has done with a queue's messages. It is on the hot path, so it only increments integers. */
+export class QueueTraffic {
+  delivered: number = 0;
+  redelivered: number = 0;
+  acknowledged: number = 0;
+
+  countDelivery(isRedelivered: boolean): void {
+    this.delivered++;
+    if (isRedelivered) this.redelivered++;
+  }
+}

@@ -1,0 +1,116 @@
+/** Reports every stream of a deployment: its size, its limit, and the health of its replicas. */
+import { type Deployment, ownerOf, type StreamSettings } from "@amqp/topology";
+import type { NatsConnection } from "@nats-io/nats-core";
+import { readAllPages } from "./paging.ts";
+
+/** One copy of a stream on a NATS server. */
+export interface StreamReplica {
+  readonly server: string;
+  /** `behind`: it is catching up with the leader. */
+  readonly state: "leader" | "current" | "behind" | "offline";
+  /** Operations that it has not applied. */
+  readonly lag: number;
+}
+
+/** A JetStream stream that belongs to this deployment. */
+export interface StoredStream {
+  readonly name: string;
+  readonly description: string;
+  readonly messages: number;
+  readonly bytes: number;
+  /** The stream's own limit or else its account's; undefined if there is neither. */
+  readonly maxBytes: number | undefined;
+  readonly consumers: number;
+  /** When its first message was stored, in milliseconds since the epoch; undefined while it is empty. */
+  readonly oldest: number | undefined;
+  readonly configuredReplicas: number;
+  /** Empty while the stream has no leader. */
+  readonly replicas: readonly StreamReplica[];
+}
+
+interface StreamInfo {
+  readonly config: StreamSettings & { readonly name: string };
+  readonly state: {
+    readonly messages: number;
+    readonly bytes: number;
+    readonly first_ts: string;
+    readonly consumer_count: number;
+  };
+  readonly cluster?: {
+    readonly leader?: string;
+    readonly replicas?: readonly {
+      readonly name: string;
+      readonly current: boolean;
+      readonly offline?: boolean;
+      readonly lag?: number;
+    }[];
+  };
+}
+
+interface StreamList {
+  readonly total: number;
+  readonly streams: readonly StreamInfo[] | null;
+  /** Streams whose servers did not answer. */
+  readonly missing?: readonly string[];
+}
+
+interface Limits {
+  readonly limits?: { readonly max_storage?: number };
+}
+
+/** A cluster waits four seconds for a stream without a leader before it answers a list. */
+const REQUEST_TIMEOUT_MS = 6_000;
+
+export async function readStorage(
+  connection: NatsConnection,
+  deployment: Deployment,
+  domain: string | undefined,
+): Promise<readonly StoredStream[]> {
+  const request = async <T>(verb: string, body?: object): Promise<T> => {
+    const subject = `${domain === undefined ? "$JS" : `$JS.${domain}`}.API.${verb}`;
+    const reply = await connection.request(subject, JSON.stringify(body) ?? "", { timeout: REQUEST_TIMEOUT_MS });
+    const answer = reply.json<T & { readonly error?: { readonly description: string } }>();
+    if (answer.error !== undefined) throw new Error(answer.error.description);
+    return answer;
+  };
+  const listed = await readAllPages<StreamInfo | undefined>(async (offset) => {
+    const { streams, missing = [], total } = await request<StreamList>("STREAM.LIST", { offset });
+    const known = (streams ?? []).map((info) => [info.config.name, info] as const);
+    return { entries: [...known, ...missing.map((name) => [name, undefined] as const)], total };
+  });
+  const account = await request<Limits & { readonly tiers?: Readonly<Record<string, Limits>> }>("INFO");
+  const { stream, bucket } = deployment;
+  return [...listed].flatMap(([name, info]) => {
+    const owner = info && ownerOf(info.config);
+    // The owner of a stream that does not answer cannot be read, so its name decides.
+    const isOwn =
+      owner === undefined
+        ? [stream, `KV_${bucket}`].includes(name) || (info === undefined && name.startsWith(`${stream}_`))
+        : owner.stream === stream && owner.bucket === bucket;
+    if (!isOwn) return [];
+    const replicas = Number(info?.config.num_replicas ?? Number.NaN);
+    const tier = account.tiers?.[`R${replicas}`];
+    // Without tiers, every replica counts against the account's limit.
+    const accountBytes = tier?.limits?.max_storage ?? Math.floor((account.limits?.max_storage ?? 0) / replicas);
+    return {
+      name,
+      description: String(info?.config.description ?? ""),
+      messages: info?.state.messages ?? Number.NaN,
+      bytes: info?.state.bytes ?? Number.NaN,
+      maxBytes: [Number(info?.config.max_bytes), accountBytes].find((limit) => limit > 0),
+      consumers: info?.state.consumer_count ?? Number.NaN,
+      oldest: info?.state.messages ? Date.parse(info.state.first_ts) : undefined,
+      configuredReplicas: replicas,
+      replicas: info === undefined ? [] : replicasOf(info, connection.info?.server_name ?? ""),
+    };
+  });
+}
+
+function replicasOf({ cluster }: StreamInfo, ownServer: string): readonly StreamReplica[] {
+  const leader = cluster === undefined ? ownServer : cluster.leader;
+  if (!leader) return [];
+  const followers = (cluster?.replicas ?? []).map(({ name, current, offline, lag = 0 }): StreamReplica => {
+    return { server: name, state: offline === true ? "offline" : current ? "current" : "behind", lag };
+  });
+  return [{ server: leader, state: "leader", lag: 0 }, ...followers];
+}
