@@ -1,4 +1,4 @@
-# Alert rules for the gateway. docs/operators/monitoring.md says what to do about each. Change thresholds to what is normal for you.
+# Alert rules for the gateway. docs/operators/monitoring.md says what to do about each. Adjust the thresholds to your traffic.
 groups:
   - name: amqp-gateway
     rules:
@@ -24,7 +24,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The stream {{ $labels.stream }} is {{ $value | humanizePercentage }} full"
-          description: "When it is full, messages are refused. Those of Azure Service Bus are lost: remove the limit of their stream."
+          description: "Publishers are refused before it is full. Consume or purge the largest queues, or raise the limit."
 
       - alert: AmqpStreamHeld
         expr: |
