@@ -17,21 +17,27 @@ const cell = (text) => text.replaceAll("|", "\\|");
 const table = (head, rows) =>
   [head, head.map(() => "---"), ...rows].map((cells) => `| ${cells.join(" | ")} |`).join("\n");
 
+/** Differences from RabbitMQ that the table of refusals or docs/users/compatibility.md already states. */
+const STATED_ELSEWHERE = new Set([
+  ...["recover-async", "prefetch-size", "immediate", "flow-false", "transactions", "refusal-remedies"],
+  ...["headers-exchange", "predeclared-exchanges", "exchange-to-exchange", "hash-before-the-end", "queue-arguments"],
+  ...["names", "server-names", "publish-keys", "control-characters", "partial-wildcard", "direct-wildcard"],
+  ...["global-prefetch", "confirms-in-order", "empty-vhost"],
+]);
+
 const TABLES = {
   refusals: ({ refusals }) =>
     table(
-      ["not implemented", "class", "reply text"],
-      refusals.map((row) => [cell(row.what), row.class, cell(row.answer)]),
+      ["not implemented", "reply text"],
+      refusals.map((row) => [cell(row.what), cell(row.answer)]),
     ),
 
   differences: ({ differences }) =>
     table(
       ["case", "RabbitMQ 4", "this broker"],
-      Object.entries(differences).map(([id, { rabbitmq, here }]) => [
-        id.replaceAll("-", " "),
-        cell(rabbitmq),
-        cell(here),
-      ]),
+      Object.entries(differences)
+        .filter(([id]) => !STATED_ELSEWHERE.has(id))
+        .map(([id, { rabbitmq, here }]) => [id.replaceAll("-", " "), cell(rabbitmq), cell(here)]),
     ),
 
   settings: ({ settings }) =>
