@@ -86,7 +86,7 @@ describe("half-open sockets", () => {
     await expect.poll(() => sockets.filter((socket) => socket.closed).length).toBeGreaterThan(199);
     for (const socket of sockets) socket.destroy();
     const displaced = (): number =>
-      gateway.lines.filter(({ reason }) => reason === "its handshake had to make room for others").length;
+      gateway.lines.filter(({ reason }) => reason === "too many handshakes: the oldest was dropped").length;
     await expect.poll(displaced).toBeGreaterThan(199);
   });
 });

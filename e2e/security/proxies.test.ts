@@ -58,7 +58,7 @@ describe("the PROXY protocol", () => {
   it("is required of trusted proxies, and refused from others", async () => {
     const trusting = await bootGateway({ args: ["--trusted-proxies", "127.0.0.1"] });
     await expect(connect(trusting.url)).rejects.toThrow();
-    const why = "it does not begin with a header of the PROXY protocol";
+    const why = "the connection does not begin with a PROXY protocol header";
     const dropped = () => trusting.lines.find(({ msg }) => msg === "a connection of a trusted proxy is dropped");
     await expect.poll(dropped).toMatchObject({ level: "warn", proxy: "127.0.0.1", err: { message: why } });
     await trusting.stop();

@@ -276,7 +276,7 @@ describe.skipIf(reason !== undefined)("a certificate that is renewed", () => {
       // What cannot be served is said, and the last good one stays.
       writeFileSync(served.key, readFileSync(first.key));
       const complains = (): boolean =>
-        gateway.lines.some(({ msg }) => /stays as it was: the key in .* does not fit/.test(msg));
+        gateway.lines.some(({ msg }) => /keeping the previous certificate: the key in .* does not match/.test(msg));
       await expect.poll(complains).toBe(true);
       expect(await shownByAll(port)).toEqual([fingerprint(third.cert)]);
 
@@ -305,7 +305,7 @@ describe.skipIf(reason !== undefined)("a boot without a sound certificate is ref
       /nothing\.pem of AMQP_TLS_CERT cannot be read \(ENOENT\)/,
     ],
     ["a key that is not there", { AMQP_TLS_KEY: nothing }, /AMQP_TLS_KEY cannot be read \(ENOENT\): correct the path/],
-    ["a key of another certificate", { AMQP_TLS_KEY: other.key }, /does not fit .*: name the pair/],
+    ["a key of another certificate", { AMQP_TLS_KEY: other.key }, /does not match .*: use the matching key/],
     ["no certificate in its file", { AMQP_TLS_CERT: junk }, /of AMQP_TLS_CERT holds no certificate: name a PEM file/],
     ["no key in its file", { AMQP_TLS_KEY: good.cert }, /of AMQP_TLS_KEY holds no private key/],
     [

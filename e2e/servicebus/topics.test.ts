@@ -226,7 +226,7 @@ describe("an action that fails", () => {
   it("has its own subscription alone dead-letter the message, also one that was scheduled", async () => {
     await send("failing", failing);
     await client.createSender("failing").scheduleMessages(failing, new Date(Date.now() + 500));
-    const deadLetterErrorDescription = "The action of rule 'r' failed: -1 is no uint.";
+    const deadLetterErrorDescription = "The action of rule 'r' failed: -1 is not a valid uint.";
     const letter = { body: "x", deadLetterReason: "RuleActionException", deadLetterErrorDescription };
     expect(await letters(2)).toMatchObject([letter, letter]);
     expect(await drain("failing", "all")).toHaveLength(2);

@@ -20,7 +20,7 @@ export function refuseListen(error: unknown, { host, port, hostSetting, another,
   if (code === "EADDRINUSE") throw new BootError(`port ${port} on ${host} is taken`, taken, because);
   if (code === "EACCES") throw new BootError(`port ${port} may not be used by this user`, another, because);
   if (code === "EADDRNOTAVAIL" || code === "ENOTFOUND")
-    throw new BootError(`${host} is no address of this machine`, `correct ${hostSetting}`, because);
+    throw new BootError(`${host} is not an address of this machine`, `correct ${hostSetting}`, because);
   throw error;
 }
 

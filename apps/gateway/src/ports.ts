@@ -152,10 +152,10 @@ function refusedPort(host: string, port: number, setting: string): (error: unkno
     const because = { cause: error };
     if (error instanceof Error && error.name === "CertificateError") {
       const remedy = "issue another one, or correct AMQP_TLS_CERT, AMQP_TLS_KEY and AMQP_TLS_CA";
-      throw new BootError(`TLS does not take the certificate (${error.message})`, remedy, because);
+      throw new BootError(`the certificate cannot be used for TLS (${error.message})`, remedy, because);
     }
     const another = `set ${setting} to another port (0 takes any free one)`;
-    const taken = `stop what listens there, or ${another}`;
+    const taken = `stop the program that listens there, or ${another}`;
     return refuseListen(error, { host, port, hostSetting: "AMQP_HOST", another, taken });
   };
 }

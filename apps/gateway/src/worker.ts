@@ -43,14 +43,14 @@ async function run(log: Logger): Promise<number> {
     gateway = await boot({ ...config, workers: 1 }, log, stopping.signal);
   } catch (error) {
     if (stopping.signal.aborted) return 0;
-    if (!(error instanceof BootError)) log.fatal({ err: error }, "a bug: the gateway does not start");
+    if (!(error instanceof BootError)) log.fatal({ err: error }, "internal error: the gateway cannot start");
     await say({ kind: "refused", text: error instanceof Error ? error.message : String(error) });
     return 1;
   }
   log.info({ pid: process.pid }, `worker ${name} serves`);
   await say({ kind: "serving" });
   const lost = gateway.lost.then((error) => {
-    log.fatal(`this worker can serve no more: ${error.message}`);
+    log.fatal(`this worker stopped serving: ${error.message}`);
     return 1;
   });
   const code = await Promise.race([asked, lost]);

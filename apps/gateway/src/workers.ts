@@ -151,7 +151,7 @@ class Place {
       const exited = once(worker, "exit");
       if (worker.isConnected()) worker.send({ kind: "stop" } satisfies ToWorker);
       const late = setTimeout(() => {
-        this.#log.error({ worker: this.name }, "a worker does not stop: killing it");
+        this.#log.error({ worker: this.name }, "a worker did not stop in time: killing it");
         worker.process.kill("SIGKILL");
       }, PATIENCE);
       await exited;
@@ -178,7 +178,7 @@ class Place {
       void next.serving.then((refused) => {
         if (signal.aborted) return;
         if (refused === undefined) this.#log.info({ worker: this.name }, `worker ${this.name} serves again`);
-        else this.#log.error({ worker: this.name }, `worker ${this.name} does not start again: ${refused.message}`);
+        else this.#log.error({ worker: this.name }, `worker ${this.name} failed to restart: ${refused.message}`);
       });
     }
   }

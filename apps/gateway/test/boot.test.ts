@@ -78,7 +78,7 @@ describe("boot fails closed", () => {
     const port = await site.takenPort();
     const line = await failure(["--port", String(port), "--nats-port", "0"]);
     expect(line).toBe(
-      `port ${port} on 127.0.0.1 is taken: stop what listens there, or set --port (CLOUD_AMQP_PORT) to another port (0 takes any free one)`,
+      `port ${port} on 127.0.0.1 is taken: stop the program that listens there, or set --port (CLOUD_AMQP_PORT) to another port (0 takes any free one)`,
     );
     expect(existsSync(site.dataDir)).toBe(false);
     const elsewhere = await failure(["--port", String(port), "--nats-url", await site.serve()]);

@@ -48,7 +48,7 @@ describe("a configuration file", () => {
     ["port = [5672]", "port in gateway.toml has a value of the wrong type: use a string or a number"],
     ["port = 2026-01-01", "port in gateway.toml has a value of the wrong type"],
     ["allow-anonymous = 3", "allow-anonymous in gateway.toml has a value of the wrong type: use true or false"],
-    ['tls-cert = "a"\n[tls]\ncert = "b"', "tls-cert in gateway.toml:1 is there twice: remove one"],
+    ['tls-cert = "a"\n[tls]\ncert = "b"', "tls-cert in gateway.toml:1 is set twice: remove one"],
     ["port = ", "gateway.toml:1:"],
   ])("%j is an error", (text, named) => {
     expect(() => parseConfigFile(text, "gateway.toml")).toThrow(named);

@@ -97,7 +97,7 @@ describe("a start", () => {
   it("is refused where another gateway uses the data folder, and granted once it stopped", async () => {
     const first = await start();
     await expect(start()).rejects.toThrow(
-      /data folder .* is in use by the gateway with process number \d+: .*AMQP_DATA_DIR/,
+      /data folder .* is in use by the gateway with process id \d+: .*AMQP_DATA_DIR/,
     );
     await first.stop();
     await start();
@@ -172,7 +172,7 @@ describe("a death", () => {
     process.kill(pid, "SIGKILL");
     const thief = createServer();
     await until(() => listens(thief, port));
-    await until(() => lines.filter((line) => line.includes("does not start again")).length >= 2);
+    await until(() => lines.filter((line) => line.includes("failed to restart")).length >= 2);
     thief.close();
     await until(() => server.pid !== pid);
     expect(server.port).toBe(port);

@@ -131,7 +131,7 @@ describe("the order", () => {
     const error = await search.then(String, (reason: Error) => reason.message);
     for (const part of [
       `PATH: ${old} is 2.9.10`,
-      "no earlier fetch",
+      "no earlier download",
       "apt: no way",
       "archive: its nats-server is 2.1.0",
     ])

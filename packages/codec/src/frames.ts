@@ -130,7 +130,7 @@ export class FrameDecoder {
     if (max > 0 && size > max - FRAME_OVERHEAD) {
       throw new CodecError(
         ReplyCode.FRAME_ERROR,
-        `a frame of ${size + FRAME_OVERHEAD} octets, where at most ${max} are taken`,
+        `a frame of ${size + FRAME_OVERHEAD} octets exceeds the maximum of ${max}`,
       );
     }
     return size;

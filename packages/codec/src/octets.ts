@@ -8,14 +8,14 @@ import { SHORTSTR_MAX } from "./shortstr.ts";
 const HIGH = 2 ** 32;
 
 function requireRange(value: number, max: number, type: string): void {
-  if (!Number.isInteger(value) || value < 0 || value > max) throw syntaxError(`${value} is no ${type}`);
+  if (!Number.isInteger(value) || value < 0 || value > max) throw syntaxError(`${value} is not a valid ${type}`);
 }
 
 /** A bigint for a 64-bit field, whose range is `min` to `max`. */
 export function toInt64(value: bigint | number, min: bigint, max: bigint, type: string): bigint {
-  if (typeof value === "number" && !Number.isSafeInteger(value)) throw syntaxError(`${value} is no exact ${type}`);
+  if (typeof value === "number" && !Number.isSafeInteger(value)) throw syntaxError(`${value} is not an exact ${type}`);
   const exact = BigInt(value);
-  if (exact < min || exact > max) throw syntaxError(`${exact} is no ${type}`);
+  if (exact < min || exact > max) throw syntaxError(`${exact} is not a valid ${type}`);
   return exact;
 }
 

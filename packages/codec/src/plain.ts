@@ -83,7 +83,7 @@ function fromPlainValue(value: PlainValue, depth: number): FieldValue {
     case "object":
       return fromObject(value, depth);
     default:
-      throw syntaxError(`a field table holds no ${typeof value}`);
+      throw syntaxError(`a field table cannot hold a value of type ${typeof value}`);
   }
 }
 
@@ -98,7 +98,7 @@ function fromObject(value: Exclude<PlainValue, boolean | number | bigint | strin
   if (value instanceof Uint8Array) return { type: "bytes", value };
   if (value instanceof Date) {
     const seconds = Math.floor(value.getTime() / 1000);
-    if (!(seconds >= 0)) throw syntaxError("a timestamp is no earlier than 1970");
+    if (!(seconds >= 0)) throw syntaxError("a timestamp cannot be earlier than 1970");
     return { type: "timestamp", value: BigInt(seconds) };
   }
   if (isArray(value)) {

@@ -284,7 +284,8 @@ function writeValue(octets: Octets, field: FieldValue, depth: number): void {
 
 function toUnsigned(value: number, bits: 8 | 16 | 32): number {
   const half = 2 ** (bits - 1);
-  if (!Number.isInteger(value) || value < -half || value >= half) throw syntaxError(`${value} is no int${bits}`);
+  if (!Number.isInteger(value) || value < -half || value >= half)
+    throw syntaxError(`${value} is not a valid int${bits}`);
   return value < 0 ? value + 2 * half : value;
 }
 

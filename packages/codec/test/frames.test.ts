@@ -91,7 +91,7 @@ describe("FrameDecoder", () => {
     const largest = frame(FrameType.BODY, 1, Buffer.alloc(FRAME_MIN_SIZE - 8));
     expect(decode([largest], FRAME_MIN_SIZE)).toHaveLength(1);
     const header = frame(FrameType.BODY, 1, Buffer.alloc(FRAME_MIN_SIZE - 7)).subarray(0, 7);
-    const text = "FRAME_ERROR - a frame of 4097 octets, where at most 4096 are taken";
+    const text = "FRAME_ERROR - a frame of 4097 octets exceeds the maximum of 4096";
     for (const at of [0, 1, 3, 6]) expect(() => decode(cut(header, [at]), FRAME_MIN_SIZE)).toThrow(text);
   });
 
@@ -99,7 +99,7 @@ describe("FrameDecoder", () => {
     for (const size of ["80000000", "ffffffff"]) {
       const header = Buffer.from(`030001${size}`, "hex");
       expect(() => decode([header], 131_072)).toThrow(
-        /^FRAME_ERROR - a frame of \d+ octets, where at most 131072 are taken$/,
+        /^FRAME_ERROR - a frame of \d+ octets exceeds the maximum of 131072$/,
       );
       const decoder = new FrameDecoder({ maxFrameSize: 0 });
       const before = process.memoryUsage().arrayBuffers;

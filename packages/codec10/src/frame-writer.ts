@@ -281,7 +281,7 @@ function putUint(buffer: Buffer, at: number, value: number | undefined): number 
     buffer[at + 1] = value;
     return at + 2;
   }
-  if (value >>> 0 !== value) throw invalidField(`${value} is no uint`);
+  if (value >>> 0 !== value) throw invalidField(`${value} is not a valid uint`);
   buffer[at] = 0x70;
   buffer[at + 1] = value >>> 24;
   buffer[at + 2] = value >>> 16;

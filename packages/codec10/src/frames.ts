@@ -130,7 +130,8 @@ export class FrameReader {
   #requireSize(octets: Buffer, at: number): number {
     const size = octets.readUInt32BE(at);
     if (size < FRAME_HEADER_SIZE) throw framingError(`a frame of ${size} octets`);
-    if (size > this.maxFrameSize) throw framingError(`a frame of ${size} octets where ${this.maxFrameSize} are agreed`);
+    if (size > this.maxFrameSize)
+      throw framingError(`a frame of ${size} octets exceeds the max-frame-size of ${this.maxFrameSize}`);
     return size;
   }
 
@@ -171,7 +172,7 @@ export class FrameReader {
 export function decodeFrame(octets: Uint8Array, limits?: DecodeLimits): Frame {
   const frame = asBuffer(octets);
   if (frame.length < FRAME_HEADER_SIZE || frame.readUInt32BE(0) !== frame.length) {
-    throw framingError(`${frame.length} octets are no whole frame`);
+    throw framingError(`${frame.length} octets are not a whole frame`);
   }
   return decodeFrameAt(new Reader(frame, 0, limits), frame, 0, frame.length);
 }

@@ -77,7 +77,7 @@ export class Message {
       const name = readDescriptor(reader);
       const code = name === undefined ? -1 : DESCRIBED[name].code;
       if (code < lowest || code > FOOTER_CODE)
-        throw decodeError(`${name ?? "an unknown type"} where a section may not stand`);
+        throw decodeError(`${name ?? "an unknown type"} is not allowed at this position in a message`);
       const isBody = code >= FIRST_BODY_CODE && code < FOOTER_CODE;
       const run = isBody ? BODY : code === FOOTER_CODE ? BODY + 1 : code - DESCRIBED.header.code;
       while (starts.length <= run) starts.push(start);

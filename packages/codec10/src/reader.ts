@@ -516,7 +516,7 @@ export class Reader {
 }
 
 function requireSize(size: number): number {
-  if (size < 0) throw decodeError("a size that does not hold its own count");
+  if (size < 0) throw decodeError("the size is too small for the count field");
   return size;
 }
 

@@ -127,7 +127,7 @@ export function putComposite(out: Octets, composite: Input<CompositeName>, padde
  */
 export function putFields<N extends CompositeName>(out: Octets, name: N, input: FieldsOf<N>, padded = false): void {
   const row = Object.hasOwn(DESCRIBED, name) ? (DESCRIBED[name] as DescribedRow) : undefined;
-  if (row?.fields === undefined) throw invalidField(`${String(name)} is no composite type`);
+  if (row?.fields === undefined) throw invalidField(`${String(name)} is not a composite type`);
   const { fields } = row;
   const values = input as Readonly<Record<string, unknown>>;
   let count = fields.length;

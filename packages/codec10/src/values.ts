@@ -128,9 +128,9 @@ export function typeOf(value: Value): PrimitiveName | "described" {
       if (value instanceof Uint8Array) return "binary";
       if (isList(value)) return "list";
       if (value.type === "described" || Object.hasOwn(PRIMITIVES, value.type)) return value.type;
-      throw invalidField(`${String(value.type)} is no AMQP type`);
+      throw invalidField(`${String(value.type)} is not an AMQP type`);
     default:
-      throw invalidField(`${typeof value} is no AMQP type`);
+      throw invalidField(`${typeof value} is not an AMQP type`);
   }
 }
 

@@ -41,7 +41,7 @@ export function putValue(out: Octets, value: Value, depth = 0): void {
   } else if (isTyped(value)) {
     const { code, octets } = value;
     if (code !== undefined && !(PRIMITIVES[type] as readonly number[]).includes(code)) {
-      throw invalidField(`0x${code.toString(16)} is no format code of ${type}`);
+      throw invalidField(`0x${code.toString(16)} is not a format code of ${type}`);
     }
     if (octets !== undefined) putBytes(out, PRIMITIVES[type][0], octets);
     else put(out, type, value.value, code, depth);
@@ -145,7 +145,7 @@ function putMap(out: Octets, entries: Entries, code: number | undefined, depth: 
 }
 
 function putArray(out: Octets, { length, octets }: ArrayContent, code?: number): void {
-  if (!(octets instanceof Uint8Array)) throw invalidField("an array is made by arrayOf");
+  if (!(octets instanceof Uint8Array)) throw invalidField("create arrays with arrayOf");
   const from = openCompound(out);
   out.copy(octets);
   closeCompound(out, from, length, 0xf0, code);
@@ -192,7 +192,7 @@ export function putOctet(out: Octets, octet: number): void {
 }
 
 function putBoolean(out: Octets, value: boolean, code?: number): void {
-  if (typeof value !== "boolean") throw invalidField(`${String(value)} is no boolean`);
+  if (typeof value !== "boolean") throw invalidField(`${String(value)} is not a boolean`);
   if (code === 0x56) putFixed(out, code, 1, value ? 1 : 0);
   else putOctet(out, value ? 0x41 : 0x42);
 }
@@ -235,7 +235,7 @@ function putBig(out: Octets, code: number, value: bigint): void {
 }
 
 function putFloat(out: Octets, code: 0x72 | 0x82, value: number): void {
-  if (typeof value !== "number") throw invalidField(`${String(value)} is no number`);
+  if (typeof value !== "number") throw invalidField(`${String(value)} is not a number`);
   out.reserve(9);
   out.buffer[out.end] = code;
   out.end = code === 0x72 ? out.buffer.writeFloatBE(value, out.end + 1) : out.buffer.writeDoubleBE(value, out.end + 1);
@@ -247,13 +247,13 @@ function putBytes(out: Octets, code: number, octets: Uint8Array): void {
 }
 
 function putBinary(out: Octets, octets: Uint8Array, code?: number): void {
-  if (!(octets instanceof Uint8Array)) throw invalidField(`${String(octets)} is no binary`);
+  if (!(octets instanceof Uint8Array)) throw invalidField(`${String(octets)} is not binary`);
   putSize(out, 0xb0, octets.length, code);
   out.copy(octets);
 }
 
 function putString(out: Octets, text: string, code?: number): void {
-  if (typeof text !== "string") throw invalidField(`${String(text)} is no string`);
+  if (typeof text !== "string") throw invalidField(`${String(text)} is not a string`);
   const size = Buffer.byteLength(text);
   putSize(out, 0xb1, size, code);
   out.reserve(size);
@@ -262,7 +262,7 @@ function putString(out: Octets, text: string, code?: number): void {
 }
 
 function putSymbol(out: Octets, text: string, code?: number): void {
-  if (typeof text !== "string") throw invalidField(`${String(text)} is no symbol`);
+  if (typeof text !== "string") throw invalidField(`${String(text)} is not a symbol`);
   putSize(out, 0xb3, text.length, code);
   out.reserve(text.length);
   for (let i = 0; i < text.length; i++) {
@@ -285,18 +285,19 @@ function requireGeneral(general: number, code: number | undefined, value: number
 }
 
 function requireArray(value: unknown, type: string): void {
-  if (!Array.isArray(value)) throw invalidField(`${String(value)} is no ${type}`);
+  if (!Array.isArray(value)) throw invalidField(`${String(value)} is not a valid ${type}`);
 }
 
 function integer(value: unknown, min: number, max: number, type: string): number {
   if (typeof value !== "number" || !Number.isInteger(value) || value < min || value > max) {
-    throw invalidField(`${String(value)} is no ${type}`);
+    throw invalidField(`${String(value)} is not a valid ${type}`);
   }
   return value;
 }
 
 function bigInteger(value: unknown, min: bigint, max: bigint, type: string): bigint {
-  if (typeof value !== "bigint" || value < min || value > max) throw invalidField(`${String(value)} is no ${type}`);
+  if (typeof value !== "bigint" || value < min || value > max)
+    throw invalidField(`${String(value)} is not a valid ${type}`);
   return value;
 }
 

@@ -328,7 +328,7 @@ export class Engine {
       default:
         break;
     }
-    this.#fail(errorOf(ErrorCondition.ILLEGAL_STATE, `${frame.type} on channel ${channel}, where it may not come`));
+    this.#fail(errorOf(ErrorCondition.ILLEGAL_STATE, `${frame.type} on channel ${channel} is not allowed`));
   }
 
   #peerEnded(session: SessionEndpoint, channel: number, { error }: End): void {
@@ -343,7 +343,7 @@ export class Engine {
     const { maxFrameSize, idleTimeOut } = open;
     this.#connection.peer = open;
     if (maxFrameSize < MIN_MAX_FRAME_SIZE) {
-      const least = `a max-frame-size of ${maxFrameSize}, where ${MIN_MAX_FRAME_SIZE} is the least`;
+      const least = `a max-frame-size of ${maxFrameSize} is below the minimum of ${MIN_MAX_FRAME_SIZE}`;
       this.#fail(errorOf(ErrorCondition.INVALID_FIELD, least));
       return;
     }
@@ -395,7 +395,7 @@ export class Engine {
       const session = thrown.channel === undefined ? undefined : this.#peerSessions[thrown.channel];
       if (session === undefined) this.#fail(error);
       else session.finish("engine", error);
-    } else this.#fail(errorOf(ErrorCondition.INTERNAL_ERROR, "an error of this side, which is logged"), thrown);
+    } else this.#fail(errorOf(ErrorCondition.INTERNAL_ERROR, "an internal error, which is logged"), thrown);
   }
 
   #fail(error: ErrorInput, cause?: unknown): void {

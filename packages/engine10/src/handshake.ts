@@ -80,7 +80,7 @@ export class Handshake {
       // AMQP 2.2: answered by a header that would have been taken.
       if (this.#server !== undefined) this.#header(this.#step === "start" ? ProtocolId.SASL : ProtocolId.AMQP);
       const got = `protocol ${protocolId}, version ${major}.${minor}.${revision}`;
-      this.#fail(ErrorCondition.FRAMING_ERROR, `${got}, is not served here: SASL, then AMQP 1.0.0 is`);
+      this.#fail(ErrorCondition.FRAMING_ERROR, `${got}, is not supported: use SASL, then AMQP 1.0.0`);
       return;
     }
     if (this.#server !== undefined) this.#header(protocolId);
@@ -104,7 +104,7 @@ export class Handshake {
     switch (frame.type) {
       case "sasl-init":
         if (!this.#server?.mechanisms.includes(frame.mechanism)) {
-          this.authenticated(SaslCode.AUTH, `the mechanism ${frame.mechanism} is not on offer`);
+          this.authenticated(SaslCode.AUTH, `the mechanism ${frame.mechanism} is not offered`);
           return;
         }
         this.#step = "host";

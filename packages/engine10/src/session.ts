@@ -445,7 +445,7 @@ export class SessionEndpoint implements LinkSession {
     if (delivery === undefined) return;
     if (!delivery.settled) {
       if (this.#incoming.get(delivery.id) !== undefined) {
-        link.fail(ErrorCondition.NOT_ALLOWED, `delivery-id ${delivery.id} is that of an unsettled delivery`);
+        link.fail(ErrorCondition.NOT_ALLOWED, `delivery-id ${delivery.id} is in use by an unsettled delivery`);
         return;
       }
       this.#incoming.add(delivery.id, delivery);

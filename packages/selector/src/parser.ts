@@ -143,7 +143,7 @@ class Parser {
     const escaping = this.#accept("ESCAPE") ? this.#operand() : undefined;
     const constant = pattern.kind === "literal" && (escaping === undefined || escaping.kind === "literal");
     if (constant && toPattern(pattern.value, escaping && (escaping.value ?? null)) === undefined) {
-      const remedy = `put at most ${PATTERN_MAX} characters in single quotes; ESCAPE takes one, which is not the last of them`;
+      const remedy = `put at most ${PATTERN_MAX} characters in single quotes; ESCAPE takes one character, which must not end the pattern`;
       throw this.#unexpected("a pattern", remedy, start);
     }
     return { kind: "like", operand, pattern, escaping };
@@ -262,7 +262,11 @@ class Parser {
     const property = systemProperties.get(member.value.toLowerCase());
     if (property !== undefined) return { kind: "property", scope, name: property.name };
     const known = [...new Set([...systemProperties.values()].map(({ name }) => name))].join(", ");
-    throw this.#unexpected("a system property", `those are ${known}; all others are in user.`, this.#next - 1);
+    throw this.#unexpected(
+      "a system property",
+      `system properties are ${known}; write user. before other names`,
+      this.#next - 1,
+    );
   }
 
   #writable(): Property {
@@ -270,7 +274,7 @@ class Parser {
     const readOnly =
       property.scope === "sys" && this.#dialect.systemProperties?.get(property.name.toLowerCase())?.readOnly;
     if (readOnly !== true) return property;
-    throw this.#unexpected("a property that can be set", `${property.name} is the broker's own`, this.#next - 1);
+    throw this.#unexpected("a property that can be set", `${property.name} is read-only`, this.#next - 1);
   }
 
   #name(): TextToken {
@@ -302,7 +306,12 @@ class Parser {
   #parameter(token: TextToken): unknown {
     const name = token.value.toLowerCase();
     if (this.#parameters.has(name)) return this.#parameters.get(name) ?? undefined;
-    throw new SelectorError(token.position, "a parameter that has a value", token.text, "give it one beside the text");
+    throw new SelectorError(
+      token.position,
+      "a parameter that has a value",
+      token.text,
+      "pass its value with the expression",
+    );
   }
 
   #expectCondition(read: () => Expression): Expression {
@@ -320,15 +329,12 @@ class Parser {
 
   #asValue(expression: Expression, start: number): Expression {
     if (VALUES.has(expression.kind)) return expression;
-    throw this.#unexpected("a value", "a condition has none to compute with", start);
+    throw this.#unexpected("a value", "a condition cannot be used as a value", start);
   }
 
   #nested(read: () => Expression): Expression {
     if (++this.#depth > DEPTH_MAX) {
-      throw this.#unexpected(
-        `at most ${DEPTH_MAX} levels of parentheses, signs and NOT`,
-        "take off those that change nothing",
-      );
+      throw this.#unexpected(`at most ${DEPTH_MAX} levels of parentheses, signs and NOT`, "remove the redundant ones");
     }
     const expression = read();
     this.#depth--;

@@ -30,8 +30,8 @@ export async function readCertificate(files: TlsConfig): Promise<TlsOptions> {
   });
   if (!fits) {
     const { key, cert } = files;
-    const what = `the key in ${key.path} (${key.from}) does not fit the certificate in ${cert.path} (${cert.from})`;
-    throw new BootError(what, "name the pair that was issued together, the server's own certificate first in its file");
+    const what = `the key in ${key.path} (${key.from}) does not match the certificate in ${cert.path} (${cert.from})`;
+    throw new BootError(what, "use the matching key, and put the server certificate first in its file");
   }
   if (ca !== undefined && files.ca !== undefined) {
     parse(files.ca, "certificate", "-----BEGIN CERTIFICATE-----", () => new X509Certificate(ca));
@@ -107,11 +107,11 @@ export class CertificateWatch {
     try {
       const certificate = await readCertificate(this.#files);
       this.#serve(certificate);
-      tell(this.#log, certificate, "the certificate is read again: connections from now on are shown it");
+      tell(this.#log, certificate, "reloaded the certificate for new connections");
     } catch (error) {
       // Only one file of the pair may have been written so far; writing the other triggers another reload.
       const why = error instanceof Error ? error.message : String(error);
-      this.#log.error(`the certificate stays as it was: ${why}`);
+      this.#log.error(`keeping the previous certificate: ${why}`);
     }
   }
 }
@@ -128,6 +128,6 @@ function tell(log: Logger, { cert }: TlsOptions, what: string): void {
   const left = Date.parse(validTo) - Date.now();
   const fields = { subject: subject?.replaceAll("\n", ", "), validTo, fingerprint: fingerprint256 };
   log.info(fields, what);
-  if (left < 0) log.warn(fields, `the certificate ended on ${validTo}: clients will refuse it`);
-  else if (left < EXPIRY_WARNING_MS) log.warn(fields, `the certificate ends on ${validTo}: renew it`);
+  if (left < 0) log.warn(fields, `the certificate expired on ${validTo}: clients will refuse it`);
+  else if (left < EXPIRY_WARNING_MS) log.warn(fields, `the certificate expires on ${validTo}: renew it`);
 }

@@ -37,7 +37,7 @@ export async function ensureCertificate({ ca, server, names }: DevelopmentTls, l
     if (authority === undefined) {
       await writeOnce(authorityFile, makeAuthority(forge));
       authority = await readFile(authorityFile, "utf8");
-      log.info({ ca }, "made a certificate authority for development");
+      log.info({ ca }, "created a certificate authority for development");
     }
     const certificate = new X509Certificate(authority);
     if ((await read(ca)) !== certificate.toString()) await replace(ca, certificate.toString(), 0o644);
@@ -51,8 +51,8 @@ export async function ensureCertificate({ ca, server, names }: DevelopmentTls, l
     );
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
-    const remedy = `let this user write to ${dirname(ca)}, or delete it: clients have to trust a new authority then`;
-    throw new BootError(`no certificate can be made (${why})`, remedy, { cause: error });
+    const remedy = `let this user write to ${dirname(ca)}, or delete it and have clients trust the new authority`;
+    throw new BootError(`cannot create a certificate (${why})`, remedy, { cause: error });
   }
 }
 

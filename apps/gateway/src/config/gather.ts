@@ -121,7 +121,7 @@ export function parseConfigFile(text: string, path: string): Gathered {
         `unknown setting ${key} in ${path}${lineOf(key, text)}: ${suggest(nearestKey(key, KEYS.keys()))}`,
       );
     const from = `${key} in ${path}${lineOf(key, text)}`;
-    if (gathered[name] !== undefined) throw new BadSetting(`${from} is there twice: remove one`);
+    if (gathered[name] !== undefined) throw new BadSetting(`${from} is set twice: remove one`);
     gathered[name] = { text: toText(value, SETTINGS[name], from), from };
   }
   return gathered;

@@ -27,7 +27,7 @@ const PATIENCE = 10_000;
 export async function claimFolder(folder: string, log: Logger): Promise<Claim> {
   const holderFile = join(folder, "gateway.pid");
   const serverFile = join(folder, "nats-server.pid");
-  const remedy = "set --data-dir (AMQP_DATA_DIR) to a folder that can be written";
+  const remedy = "set --data-dir (AMQP_DATA_DIR) to a writable folder";
   try {
     makeFolder(folder, 0o700);
     take(holderFile, folder);
@@ -60,8 +60,8 @@ function take(file: string, folder: string): void {
       const holder = read(file);
       if (holder !== undefined && stillRuns(holder)) {
         throw new BootError(
-          `the data folder ${folder} is in use by the gateway with process number ${holder.pid}`,
-          "stop that one, or set --data-dir (AMQP_DATA_DIR) to another folder, or NATS_URL to the server it runs",
+          `the data folder ${folder} is in use by the gateway with process id ${holder.pid}`,
+          "stop that gateway, or set --data-dir (AMQP_DATA_DIR) to another folder, or NATS_URL to the server it runs",
         );
       }
       void setAside(file, holder);

@@ -84,8 +84,8 @@ export class EmbeddedServer {
       const serving = await serveNats(binary, configFile, dataDir, log, claim.remember);
       const durability =
         options.sync === "always"
-          ? "before each confirm (AMQP_SYNC=always): what is confirmed survives a power cut"
-          : `every ${SYNC_INTERVAL} (sync_interval): what is confirmed survives a crash of either process, not a power cut in that time`;
+          ? "before each confirm (AMQP_SYNC=always): confirmed messages survive a power cut"
+          : `every ${SYNC_INTERVAL} (sync_interval): confirmed messages survive a process crash, but not a power cut before the next sync`;
       log.info(
         { port: serving.port, pid: serving.pid, dataDir, syncInterval: syncInterval(options) },
         `embedded nats-server runs on ${HOST}:${serving.port}, store ${dataDir}, synced to disk ${durability}`,
@@ -178,7 +178,7 @@ export class EmbeddedServer {
       log.info({ port: this.port, pid: this.pid }, `embedded nats-server runs again on ${HOST}:${this.port}`);
       return true;
     } catch (error) {
-      log.error(`embedded nats-server does not start again: ${error instanceof Error ? error.message : String(error)}`);
+      log.error(`embedded nats-server failed to restart: ${error instanceof Error ? error.message : String(error)}`);
       return false;
     }
   }
@@ -194,7 +194,7 @@ function configure(options: EmbeddedOptions, port: number): string {
   const file = join(dataDir, "nats-server.conf");
   const { blocks, bsize } = statfsSync(dataDir);
   const lines = [
-    "# Written by amqp-gateway at every start; what is changed here is lost.",
+    "# Written by amqp-gateway at every start; edits are overwritten.",
     `host: "${HOST}"`,
     `port: ${port === 0 ? -1 : port}`,
     'server_name: "amqp-gateway"',
@@ -224,6 +224,6 @@ function refusal(error: NeverReady, port: number, dataDir: string): BootError {
       { cause: error },
     );
   }
-  const remedy = `see what it says, or set --data-dir (AMQP_DATA_DIR) to another folder than ${dataDir}, or NATS_URL to another server`;
+  const remedy = `fix that error, or set --data-dir (AMQP_DATA_DIR) to a folder other than ${dataDir}, or NATS_URL to another server`;
   return new BootError(`the embedded nats-server does not start: ${error.message}`, remedy, { cause: error });
 }

@@ -18,7 +18,7 @@ export function command(name: string, args: readonly string[], options: CommandO
     const settings = { cwd, timeout, env: { ...env, LC_ALL: "C" }, maxBuffer: 64 * 1024 * 1024 };
     execFile(name, [...args], settings, (error, stdout, stderr) => {
       if (error === null) return resolve(stdout);
-      if (error.code === "ENOENT") return reject(new Error(`${name} is not here`));
+      if (error.code === "ENOENT") return reject(new Error(`${name} is not installed`));
       const complaint = stderr.trim().split("\n").at(-1) || (error.killed ? "took too long" : error.message);
       return reject(new Error(`${name}: ${complaint}`));
     });

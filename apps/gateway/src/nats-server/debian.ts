@@ -76,7 +76,7 @@ export function aptSources(
  */
 export async function fetchFromApt(folder: string, tell: (line: string) => void): Promise<string> {
   const sources = await findSources();
-  if (sources.length === 0) throw new Error("apt knows no mirror of Debian or Ubuntu whose keyring is here");
+  if (sources.length === 0) throw new Error("apt has no Debian or Ubuntu mirror with an installed keyring");
   let last: unknown;
   for (const [index, source] of sources.entries()) {
     tell(`fetching nats-server from ${source.archive}'s ${source.suite} by apt, signature checked`);

@@ -55,8 +55,7 @@ const FETCHERS: readonly Fetcher[] = [
 
 const EXECUTABLE: string = process.platform === "win32" ? "nats-server.exe" : "nats-server";
 
-const REMEDY =
-  "put one on PATH, or set NATS_SERVER_BIN to its path, or set NATS_URL to a server that runs already and needs none here";
+const REMEDY = "put one on PATH, or set NATS_SERVER_BIN to its path, or set NATS_URL to a running server";
 
 /**
  * Finds one or fetches it.
@@ -83,7 +82,10 @@ export async function findNatsServer(options: FindOptions = {}): Promise<FoundNa
 async function fromVariable(path: string): Promise<FoundNatsServer> {
   const asked = await askVersion(path);
   if ("version" in asked) return { path, version: asked.version, from: "NATS_SERVER_BIN" };
-  throw new BootError(`NATS_SERVER_BIN=${path} ${asked.unusable}`, "correct it, or unset it to have one found");
+  throw new BootError(
+    `NATS_SERVER_BIN=${path} ${asked.unusable}`,
+    "correct it, or unset it to search for a nats-server",
+  );
 }
 
 async function fromPath(
@@ -112,7 +114,7 @@ async function fromCache(cache: string, tried: string[]): Promise<FoundNatsServe
     const asked = await askVersion(path);
     if ("version" in asked) return { path, version: asked.version, from: "an earlier fetch" };
   }
-  tried.push(`no earlier fetch is kept in ${cache}`);
+  tried.push(`no earlier download in ${cache}`);
   return undefined;
 }
 

@@ -36,7 +36,7 @@ async function remoteKeys(source: string, { log, cooldown = COOLDOWN }: KeysOpti
   const url = new URL(source);
   // An error of fetch would show it.
   if (url.username !== "" || url.password !== "") {
-    throw new Error("the key set's URL holds a login, which is not sent: correct AMQP_JWT_JWKS");
+    throw new Error("the key set's URL must not contain a login: correct AMQP_JWT_JWKS");
   }
   const { createRemoteJWKSet, errors } = await import("jose");
   // Reloads are scheduled below: jose would discard old keys during an outage, and repeat a failed fetch for every token.
@@ -112,7 +112,7 @@ async function fileKeys(path: string, { log, cooldown = LOOK }: KeysOptions): Pr
 }
 
 function warnOfStaleKeys(log: Log, error: unknown): void {
-  log.warn({}, `the key set cannot be read again, the known keys stay: ${messageOf(error)}`);
+  log.warn({}, `cannot reload the key set, keeping the known keys: ${messageOf(error)}`);
 }
 
 function unreadable(source: string, error: unknown, remedy: string): Error {

@@ -107,7 +107,7 @@ export class Tokens {
     const org = Object.hasOwn(claims, orgClaim) ? claims[orgClaim] : undefined;
     const namespace = toNamespace(org);
     if (namespace === undefined) {
-      return { refused: `the claim ${orgClaim} is ${org === undefined ? "missing" : "no name of an organisation"}` };
+      return { refused: `the claim ${orgClaim} is ${org === undefined ? "missing" : "not a valid organization name"}` };
     }
     return { user: sub, namespace, expiresAt };
   }
@@ -163,8 +163,9 @@ export class JwtAuthenticator implements Authenticator {
   async #renew(bearer: Bearer, secret: string): Promise<{ readonly expiresAt: number } | LoginRefused> {
     const fresh = await this.#tokens.read(secret);
     if ("refused" in fresh) return fresh;
-    if (fresh.namespace.org !== bearer.namespace.org) return { refused: "the fresh token is another organisation's" };
-    if (fresh.user !== bearer.user) return { refused: "the fresh token is another user's" };
+    if (fresh.namespace.org !== bearer.namespace.org)
+      return { refused: "the new token belongs to another organization" };
+    if (fresh.user !== bearer.user) return { refused: "the new token belongs to another user" };
     return { expiresAt: fresh.expiresAt };
   }
 

@@ -170,8 +170,8 @@ export class NatsAuthenticator implements Authenticator {
       accounts.add(JSON.stringify([data?.account, data?.account_name]));
     }
     const [only, another] = accounts;
-    if (only === undefined) throw new Error("NATS does not say what account this login is in");
-    if (another !== undefined) throw new Denied("there are different answers to what account this login is in");
+    if (only === undefined) throw new Error("NATS did not report this login's account");
+    if (another !== undefined) throw new Denied("NATS reported conflicting accounts for this login");
     for (const name of JSON.parse(only) as readonly unknown[]) {
       if (typeof name !== "string") continue;
       const known = this.#accounts.get(name);
@@ -243,7 +243,7 @@ async function isIn(inside: NatsConnection, connection: NatsConnection): Promise
 function toLogin(user: string, password: string): NatsLogin | LoginRefused {
   if (user === "") return { kind: "token", token: password };
   if (!/^eyJ[\w-]*\.[\w-]+\.[\w-]+$/.test(user)) return { kind: "user", user, password };
-  if (!/^SU[A-Z2-7]{56}$/.test(password)) return { refused: "the password beside a user's JWT is not its seed" };
+  if (!/^SU[A-Z2-7]{56}$/.test(password)) return { refused: "the password is not the seed of the user JWT" };
   return { kind: "jwt", jwt: user, seed: password };
 }
 

@@ -61,7 +61,7 @@ export class ConnectionRegistry {
       const [oldest] = this.#handshakes;
       this.#droppedHandshakes++;
       if (oldest !== undefined) this.#handshakes.delete(oldest);
-      oldest?.drop("its handshake had to make room for others");
+      oldest?.drop("too many handshakes: the oldest was dropped");
     }
     // Those that are being closed count too: a peer that answers nothing keeps its socket for a while.
     if (this.#sockets.size >= limits.connections + limits.handshakes) return false;

@@ -29,7 +29,9 @@ export interface LoginOwner {
 /** The longest delay of a timer, milliseconds. */
 const LONGEST = 2 ** 31 - 1;
 
-export const TOO_MANY_FAILED: LoginRefused = { refused: "too many logins from its address failed: it has to wait" };
+export const TOO_MANY_FAILED: LoginRefused = {
+  refused: "too many logins from its address failed: the client has to wait",
+};
 
 const LEFT: LoginRefused = { refused: "the client has disconnected" };
 

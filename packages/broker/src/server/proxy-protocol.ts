@@ -34,7 +34,7 @@ export class TrustedProxies {
   constructor(names: readonly string[]) {
     for (const name of names) {
       const network = parseNetwork(name);
-      if (network === undefined) throw new RangeError(`${JSON.stringify(name)} is no address and no network`);
+      if (network === undefined) throw new RangeError(`${JSON.stringify(name)} is not an address or network`);
       this.#list.addSubnet(network.address, network.bits, network.family);
     }
   }
@@ -128,14 +128,14 @@ export async function readProxyHeader(socket: Socket, timeout: number): Promise<
       const header = parseProxyHeader(octets);
       if (header === "incomplete") return;
       if (header === "malformed") {
-        fail("it does not begin with a header of the PROXY protocol");
+        fail("the connection does not begin with a PROXY protocol header");
         return;
       }
       end();
       if (octets.length > header.length) socket.unshift(octets.subarray(header.length));
       resolve(header);
     };
-    const timer = setTimeout(fail, timeout, "it has sent no header of the PROXY protocol in time");
+    const timer = setTimeout(fail, timeout, "no PROXY protocol header arrived in time");
     socket.on("readable", read).on("close", closed);
   });
 }

@@ -48,7 +48,7 @@ export class Tls {
   constructor(options: TlsOptions) {
     const { requireClientCertificate = false } = options;
     if (requireClientCertificate && options.ca === undefined) {
-      throw new CertificateError("client certificates are required, and no CA is named that signs them");
+      throw new CertificateError("client certificates are required, but no CA is set to verify them");
     }
     this.#server = attempt(() =>
       createServer({
@@ -103,13 +103,14 @@ function context({ cert, key, ca }: TlsOptions): SecureContextOptions {
   return { cert, key, ...(ca === undefined ? {} : { ca }), minVersion: "TLSv1.2" };
 }
 
-const NO_TLS = "the client does not speak TLS: let it connect to amqps:// or wss://, or to the port without TLS";
+const NO_TLS = "the client does not speak TLS: connect it to amqps:// or wss://, or to the port without TLS";
 /** What is wrong most often, in words that name the remedy. */
 const EXPLAINED: Readonly<Record<string, string>> = {
   ERR_SSL_WRONG_VERSION_NUMBER: NO_TLS,
   ERR_SSL_HTTP_REQUEST: NO_TLS,
   ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE: "the client has no certificate, which AMQP_TLS_VERIFY=require asks for",
-  ERR_SSL_TLSV1_ALERT_UNKNOWN_CA: "the client does not know the CA of the gateway's certificate: let it trust that",
+  ERR_SSL_TLSV1_ALERT_UNKNOWN_CA:
+    "the client does not know the CA of the gateway's certificate: add it to the client's trusted CAs",
 };
 
 function explain(error: Error & { readonly code?: string; readonly reason?: string }): Error {
