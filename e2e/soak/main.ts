@@ -1,4 +1,4 @@
-// The soak by hand, half an hour unless told otherwise:
+// Runs the soak test, for half an hour by default:
 //   node e2e/soak/main.ts [--seconds 1800] [--seed 1] [--gateways 2] [--growth 0.5]
 // `--growth`: MiB a minute by which a process may grow after warming up. Needs the product built and NATS_SERVER_BIN.
 // Exit code 1 where something leaked.

@@ -1,6 +1,6 @@
 /**
  * The file of accounts: the gateway's own login to NATS in each account that it serves, as JSON. Used by boot.ts.
- * Separate because the file is written by hand, and what is wrong with it is one line with a remedy that shows no secret.
+ * Separate because operators write the file, and what is wrong with it is one line with a remedy that shows no secret.
  *
  *     { "ACME": { "user": "gateway", "password": "…" }, "OTHER": { "creds": "/etc/amqp/other.creds" } }
  */
