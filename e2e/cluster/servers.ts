@@ -54,6 +54,8 @@ export interface Group {
 }
 
 export interface ClusterOptions {
+  /** Three by default. Each server has its name as a tag. */
+  readonly size?: number;
   /** Routes and `urls` go through proxies, for {@link NatsCluster.isolate}. */
   readonly partitionable?: boolean;
   /** Of JetStream, beside its store: `sync_interval`. */
@@ -86,8 +88,9 @@ export class NatsCluster {
   /** Starts all of them and waits until JetStream answers. */
   static async start(options: ClusterOptions = {}): Promise<NatsCluster> {
     const folder = temporaryFolder("nats-cluster");
-    const free = await freePorts(SERVERS * 4);
-    const ports = Array.from({ length: SERVERS }, (_, at): Ports => {
+    const { size = SERVERS } = options;
+    const free = await freePorts(size * 4);
+    const ports = Array.from({ length: size }, (_, at): Ports => {
       const [route = 0, client = 0, monitor = 0, unused = 0] = free.slice(at * 4);
       return { route, client, monitor, unused };
     });
@@ -243,6 +246,7 @@ class Server implements ClusterServer {
     writeFileSync(
       this.#configuration,
       `server_name: ${name}
+server_tags: [${name}]
 host: 127.0.0.1
 port: ${ports.client}
 http: 127.0.0.1:${ports.monitor}

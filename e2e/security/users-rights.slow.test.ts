@@ -13,7 +13,7 @@ let port = 0;
 let api: Http;
 let created = 0;
 
-async function boot(profile: string): Promise<() => Promise<void>> {
+async function boot(profile: string, perVhost = "0"): Promise<() => Promise<void>> {
   const gateway = await bootGateway({
     args: [
       "--user",
@@ -27,6 +27,7 @@ async function boot(profile: string): Promise<() => Promise<void>> {
       "--login-delay",
       "0",
     ],
+    env: { AMQP_STREAM_PER_VHOST: perVhost },
   });
   port = gateway.port;
   api = new Http(managementUrl(gateway), "admin:a:b");
@@ -55,15 +56,16 @@ const OPERATIONS: Readonly<Record<string, (channel: ConfirmChannel) => Promise<u
 };
 
 describe.each([
-  ["hip", "/"],
-  ["hip", "shop"],
-  ["rabbitmq", "/"],
-  ["rabbitmq", "eu.shop"],
-])("profile %s, vhost %s", (profile, vhost) => {
+  ["hip", "/", "0"],
+  ["hip", "shop", "0"],
+  ["rabbitmq", "/", "0"],
+  ["rabbitmq", "eu.shop", "0"],
+  ["rabbitmq", "eu.shop", "1"],
+])("profile %s, vhost %s, a stream per vhost: %s", (profile, vhost, perVhost) => {
   const asAdmin = async (): Promise<ConfirmChannel> =>
     channelOf(await login(port, { user: "admin", password: "a:b", vhost }));
   beforeAll(async () => {
-    const stop = await boot(profile);
+    const stop = await boot(profile, perVhost);
     if (vhost === "eu.shop") await api.ask("PUT", `vhosts/${vhost}`);
     const channel = await asAdmin();
     for (const operation of Object.values(OPERATIONS)) await operation(channel);

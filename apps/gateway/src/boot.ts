@@ -10,6 +10,7 @@ import { ensureCertificate } from "./certificate/development-ca.ts";
 import { readAccounts } from "./config/accounts.ts";
 import type { Config, ConfigOnNats } from "./config/config.ts";
 import { readServiceBus } from "./config/service-bus.ts";
+import { readTenantStreams } from "./config/tenant-streams.ts";
 import { loadDefinitions } from "./definitions/load.ts";
 import { type LegacyConfig, upgradeConfig } from "./deprecated.ts";
 import { EmbeddedServer } from "./embedded/embedded.ts";
@@ -73,6 +74,8 @@ export async function boot(given: Config | LegacyConfig, log: Logger, signal?: A
     // What is wrong with them is known before anything is started.
     if (tls !== undefined) await steps.take(() => readCertificate(tls));
     if (serviceBus !== undefined) await steps.take(() => readServiceBus(serviceBus));
+    const { tenantStreams } = config;
+    if (tenantStreams !== undefined) await steps.take(() => readTenantStreams(tenantStreams));
     const nats = await startNats(config, log, steps);
     const served = await (config.workers > 1 ? bootWorkers : bootAlone)({ ...config, nats }, log, steps);
     steps.done();
@@ -147,7 +150,19 @@ async function overOne({ auth, nats, ...config }: ConfigOnNats, told: Told, conn
   const { publishing, delivering } = await connect(nats);
   const { issuerSeed } = nats;
   const callout = issuerSeed === undefined ? undefined : { issuerSeed, dial: dialer(nats, told.log) };
-  const options = { ...brokerOptions({ ...config, auth, nats }), publishing, delivering, auth, callout, ...told };
+  const tenants = {
+    tenantStreams: config.tenantStreams && (await readTenantStreams(config.tenantStreams)),
+    connect: () => connectNats(nats, told.log, config.natsTimeout),
+  };
+  const options = {
+    ...brokerOptions({ ...config, auth, nats }),
+    ...tenants,
+    publishing,
+    delivering,
+    auth,
+    callout,
+    ...told,
+  };
   if (config.serviceBus === undefined) return () => openBroker(options);
   const files = await readServiceBus(config.serviceBus);
   const own = await connect(nats);

@@ -39,7 +39,7 @@ export {
 } from "./boot/open.ts";
 export { type AccountsOptions, type NatsLogin, type NatsPair, openAccounts } from "./boot/open-accounts.ts";
 export type { BrokerManagement, ManagementUser } from "./boot/open-management.ts";
-export type { CalloutOptions } from "./boot/open-users.ts";
+export type { CalloutOptions } from "./boot/options.ts";
 export type { Credit, CreditWaiter } from "./core/credit.ts";
 export type { PublishOutcome, PublishSink } from "./core/jetstream.ts";
 export type { Delivery, MessageFormat, Outcome, Properties as EncodedProperties } from "./core/message.ts";
@@ -111,6 +111,7 @@ export type { NatsConnections } from "./nats/connection/connection.ts";
 export { WINDOW_OCTETS as UNCONFIRMED_OCTETS } from "./nats/in-flight.ts";
 export type { LatencyCounts } from "./nats/latency.ts";
 export { type InspectOptions, inspectStorage, type StorageReport } from "./nats/provision/deployment.ts";
+export type { StreamLimits, TenantStreams } from "./nats/provision/placement.ts";
 export { StorageRolledBack } from "./nats/rollback.ts";
 export type { StoredStream, StreamReplica } from "./nats/storage-report.ts";
 export {

@@ -8,7 +8,16 @@ import { type ExchangeKind, PREDECLARED, toWord } from "@amqp/translator";
 import type { Entry } from "./bucket.ts";
 import type { Binding, Exchange, Fleet, Queue, ReplicaRecord } from "./entities.ts";
 import { Intervals } from "./intervals.ts";
-import { type BindingPlace, bindingKey, FLEET_KEY, isWord, type ParsedKey, parseKey, SETTINGS_KEY } from "./keys.ts";
+import {
+  type BindingPlace,
+  bindingKey,
+  FLEET_KEY,
+  isWord,
+  type ParsedKey,
+  parseKey,
+  SETTINGS_KEY,
+  TENANT_STREAM_KEY,
+} from "./keys.ts";
 import { decodeRecord, idOf, type RawRecord, toBinding, toExchange, toQueue, toReplica } from "./records.ts";
 import { isRoutedKey, type RoutedBindings, RoutedIndex, toRouted } from "./routed.ts";
 import { Routes } from "./routes.ts";
@@ -33,6 +42,8 @@ export interface TopologyListener {
 export interface NamespaceRecords {
   /** The prefix of the namespace's subjects. */
   readonly root: string;
+  /** Its messages and consumers are not in the shared stream. */
+  readonly hasOwnStream?: boolean;
   queue(name: string): Queue | undefined;
   queues(): Iterable<Queue>;
   exchanges(): Iterable<Exchange>;
@@ -43,7 +54,7 @@ export interface NamespaceRecords {
 }
 
 /** The key of an exchange, a queue, a binding or the settings, after an optional tenant prefix. */
-const RECORD_KEY = /^(?:o\.([^.]+)\.)?([xqbec]\..+|settings)$/;
+const RECORD_KEY = /^(?:o\.([^.]+)\.)?([xqbec]\..+|settings|stream)$/;
 
 /** A key's latest value, kept to write back what this version does not know. */
 interface Held {
@@ -59,6 +70,7 @@ export class TopologyCache {
   listener: TopologyListener | undefined;
   /** {@link Topology.lastChange}. */
   lastChange: Entry | undefined;
+  hasOwnStream: boolean = false;
   readonly root: string;
   readonly routed: RoutedIndex = new RoutedIndex();
   /** Derived, never stored, like the default exchange: they are there before anything is declared, and cannot be deleted. */
@@ -221,6 +233,8 @@ export class TopologyCache {
     const [, tenant, key] = RECORD_KEY.exec(entry.key) ?? [];
     if (key !== undefined) this.lastChange = entry;
     if (key !== undefined && tenant !== undefined) this.#applyToTenant(tenant, { ...entry, key });
+    if (entry.key === TENANT_STREAM_KEY)
+      this.hasOwnStream = entry.value !== undefined && decodeRecord(entry.value)?.stream !== undefined;
     const parsed = parseKey(entry.key);
     if (parsed === undefined && entry.key !== SETTINGS_KEY && !isRoutedKey(entry.key)) return;
     const raw = entry.value === undefined ? undefined : decodeRecord(entry.value);
@@ -237,7 +251,7 @@ export class TopologyCache {
   #applyToTenant(name: string, entry: Entry): void {
     const tenant = this.#tenants.get(name) ?? new TopologyCache(`${this.root}.@${name}`);
     tenant.apply(entry);
-    if (tenant.#records.size === 0) this.#tenants.delete(name);
+    if (tenant.#records.size === 0 && !tenant.hasOwnStream) this.#tenants.delete(name);
     else this.#tenants.set(name, tenant);
   }
 

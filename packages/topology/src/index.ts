@@ -43,6 +43,7 @@ export {
   queueKey,
   replicaKey,
   SETTINGS_KEY,
+  TENANT_STREAM_KEY,
 } from "./keys.ts";
 export { Lease, type LeaseOptions } from "./lease.ts";
 export { type SendRequest, type StreamApi, streamApi } from "./nats/api.ts";

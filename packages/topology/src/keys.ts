@@ -30,6 +30,9 @@ export const LEADER_KEY = "leader";
 /** The key of a virtual host's policies and metadata. */
 export const SETTINGS_KEY = "settings";
 
+/** The key in which a namespace records whether it has a stream of its own. */
+export const TENANT_STREAM_KEY = "stream";
+
 const WORD = /^[A-Za-z0-9_=-]+$/;
 
 /** The key of an exchange: `x.<exchange>`. The default exchange is derived, never stored (HIP §2). */

@@ -31,7 +31,7 @@ export async function backUp(job: Job): Promise<Manifest> {
   await mkdir(folder, { mode: 0o700 });
   try {
     const streams: ArchivedStream[] = [];
-    for (const name of streamNames(job)) if (await api.info(name)) streams.push(await archiveStream(job, name));
+    for (const name of await streamNames(job)) streams.push(await archiveStream(job, name));
     // A gateway that has stopped again has left the marker of its deleted lease.
     for (const filter of LEASE_KEYS) {
       for await (const _ of api.entries(bucket, filter, revision))

@@ -58,6 +58,19 @@ export class SnapshotApi {
     return ignoring(STREAM_NOT_FOUND, this.#request(`STREAM.INFO.${stream}`, {}));
   }
 
+  async streams(): Promise<readonly string[]> {
+    const names = new Set<string>();
+    for (let offset = 0; ; ) {
+      const { streams, total } = await this.#request<{ streams: string[] | null; total: number }>("STREAM.NAMES", {
+        offset,
+      });
+      for (const name of streams ?? []) names.add(name);
+      if (offset + (streams?.length ?? total) >= total) return [...names];
+      // Pages overlap, because another application may delete a stream meanwhile.
+      offset += Math.ceil((streams?.length ?? 0) / 2);
+    }
+  }
+
   async streamsOn(subject: string): Promise<readonly string[]> {
     return (await this.#request<{ streams: string[] | null }>("STREAM.NAMES", { subject })).streams ?? [];
   }

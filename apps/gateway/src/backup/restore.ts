@@ -16,25 +16,25 @@ const CONFIRMING_POLLS = 3;
 export async function checkTarget(job: Job, manifest: Manifest): Promise<void> {
   const present = new Set<string>();
   let remedy = "restore into an empty NATS account or data folder";
-  for (const name of streamNames(job)) {
+  for (const name of new Set([...(await streamNames(job)), ...manifest.streams.map(({ config }) => config.name)])) {
     const info = await job.api.info(name);
     if (info !== undefined) present.add(name);
     if (info?.config.metadata?.[OWNER_BUCKET] === UNFINISHED)
       remedy = "a restore has not finished; if it was killed, delete these streams";
   }
-  for (const subject of manifest.streams.flatMap(({ config }) => config.subjects)) {
+  for (const subject of manifest.streams.flatMap(({ config }) => config.subjects ?? [])) {
     for (const name of await job.api.streamsOn(subject)) present.add(name);
   }
   if (present.size > 0)
     throw new BootError(`the target already has ${[...present].join(", ")}, and nothing was changed`, remedy);
 }
 
-/** Resolves when every replica has all messages and consumers. */
-export async function restore(job: Job, manifest: Manifest, replicas: number): Promise<void> {
+/** Resolves when every replica has all messages and consumers. Without `replicas` each stream keeps its number. */
+export async function restore(job: Job, manifest: Manifest, replicas: number | undefined): Promise<void> {
   const { api, folder } = job;
   const configure = (config: StreamConfig, owner: string): StreamConfig => ({
     ...config,
-    num_replicas: replicas,
+    num_replicas: replicas ?? config.num_replicas,
     // Placement names servers of the source.
     placement: undefined,
     // These stop the broker from working, and only a restore can unset them.
@@ -50,7 +50,7 @@ export async function restore(job: Job, manifest: Manifest, replicas: number): P
       created.push(config.name);
       await api.upload(subject, tracked(job, config.name, readSnapshot(folder, config.name)));
     }
-    for (const stream of manifest.streams) await untilComplete(job, stream, replicas);
+    for (const stream of manifest.streams) await untilComplete(job, stream, replicas ?? stream.config.num_replicas);
     for (const { config } of manifest.streams.toReversed()) await api.update(configure(config, job.bucket));
   } catch (error) {
     const left: string[] = [];
@@ -87,8 +87,8 @@ async function findMissing(
 ): Promise<string | undefined> {
   const info = await job.api.info(config.name);
   if (info === undefined) return "the stream is missing";
-  // Entries of the other streams can expire.
-  if (config.name === job.stream && info.state.messages < state.messages)
+  const canExpire = config.allow_msg_ttl === true || Number(config.max_age) > 0;
+  if (!canExpire && info.state.messages < state.messages)
     return `${state.messages - info.state.messages} messages are missing`;
   if (info.state.last_seq < state.last_seq) return `the last sequence is ${info.state.last_seq}, not ${state.last_seq}`;
   const followers = info.cluster?.replicas ?? [];

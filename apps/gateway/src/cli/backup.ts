@@ -71,7 +71,7 @@ async function runRestore(place: Place, folder: string, wantedReplicas: number |
     if (count > 1 && !mayBeCluster)
       throw new BootError(`a single NATS server cannot store ${count} replicas`, "set NATS_URL to a cluster");
     await checkTarget(job, manifest);
-    await restore(job, manifest, count);
+    await restore(job, manifest, mayBeCluster ? wantedReplicas : 1);
     return count;
   });
   printStreams(manifest);

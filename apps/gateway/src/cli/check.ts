@@ -3,6 +3,7 @@
 import type { GatewayReport, RunningBroker, Gathered as Told } from "@amqp/broker";
 import { hasServiceBus, readStreamSize } from "../config/config.ts";
 import type { Gathered } from "../config/gather.ts";
+import { readTenantStreamsConfig } from "../config/tenant-streams.ts";
 import { checkNats, type Finding, type Note } from "../nats/check.ts";
 import { checkLogins } from "../nats/nats.ts";
 import { printJson, render } from "./output.ts";
@@ -11,7 +12,13 @@ import { type Place, placesOf, visit, withNats } from "./visit.ts";
 /** Prints what was found; resolves to whether a gateway could serve. */
 export async function check(place: Place, given: Gathered, isJson: boolean): Promise<boolean> {
   const { streamReplicas: replicas, streamMaxBytes: maxBytes } = readStreamSize(given);
-  const wanted = { replicas, maxBytes, storeDir: place.dataDir, hasServiceBus: hasServiceBus(given) };
+  const wanted = {
+    replicas,
+    maxBytes,
+    storeDir: place.dataDir,
+    hasServiceBus: hasServiceBus(given),
+    hasTenantStreams: readTenantStreamsConfig(given) !== undefined,
+  };
   const findings: Finding[] = [];
   for (const [account, each] of await placesOf(place)) {
     const note: Note = (state, what, text) => {

@@ -91,7 +91,7 @@ function addServe(line: Command): Command {
 }
 
 function addCheck(line: Command): void {
-  const storage = ["streamReplicas", "streamMaxBytes", "serviceBus", "serviceBusConfig"] as const;
+  const storage = ["streamReplicas", "streamMaxBytes", "streamPerVhost", "serviceBus", "serviceBusConfig"] as const;
   addPlace(addSettings(line.command("check").option("--json", "print JSON"), storage))
     .description("check whether NATS can carry a broker: version, limits, permissions, stream; exit code 1 if not")
     .addHelpText("after", examples("NATS_URL=nats://nats:4222 NATS_CREDS=gateway.creds amqp-gateway check"))

@@ -134,6 +134,7 @@ export async function withNats<T>(place: Place, use: (connections: NatsConnectio
 export async function visit<T>(place: Place, use: (broker: RunningBroker) => Promise<T>): Promise<T> {
   const { nats, stream, bucket, logLevel } = place;
   return await withNats(place, async ({ publishing, delivering }) => {
+    const connect = (): Promise<NatsConnections> => connectNats(nats, createErrorLog(logLevel), PATIENCE);
     const options = { stream, bucket, natsTimeout: PATIENCE, ...(nats.domain && { domain: nats.domain }) };
     const hasUsers = place.dataDir !== undefined && publishing.info?.auth_required === true;
     const auth = { kind: hasUsers ? "users" : "none", vhosts: "*" } as const;
@@ -144,6 +145,7 @@ export async function visit<T>(place: Place, use: (broker: RunningBroker) => Pro
       ...options,
       publishing,
       delivering,
+      connect,
       auth,
       visits: true,
       log: createErrorLog(logLevel),

@@ -20,6 +20,7 @@ import { BadSetting, type Gathered, type Given, unknownVariables } from "./gathe
 import { type NamedFile, toFile } from "./named-file.ts";
 import { withRabbitMqSettings } from "./rabbitmq.ts";
 import { SETTINGS, type SettingName } from "./settings.ts";
+import { readTenantStreamsConfig, type TenantStreamsConfig } from "./tenant-streams.ts";
 import { amount, bad, bytes, integer, isLoopback, quoted, required, seconds, toggle, word } from "./values.ts";
 
 /** The gateway's NATS credentials. `seed` is a seed or the path of its file, and `from` names the setting. */
@@ -158,6 +159,8 @@ export interface Config {
   readonly streamMaxBytes: number | undefined;
   /** How much history the stream keeps after queues have consumed it; undefined: none. */
   readonly streamKeep: Keep | undefined;
+  /** Absent: new virtual hosts and Service Bus namespaces share the streams. */
+  readonly tenantStreams?: TenantStreamsConfig | undefined;
   /** `always`: messages are synced to disk before they are confirmed. `interval` by default. */
   readonly sync?: "interval" | "always";
   /** Milliseconds that NATS may be away before clients are disconnected. */
@@ -195,6 +198,7 @@ export function readConfig(gathered: Gathered, machine: Machine): Config {
   if (replicas && nats.kind === "embedded" && streamReplicas !== 1) {
     throw bad(replicas, "needs as many servers", { instead: "set NATS_URL to a cluster, or keep 1" });
   }
+  const tenantStreams = readTenantStreamsConfig(given);
   const tls = readTls(given, machine);
   const port = readPlainPort(given, tls);
   const management = readManagement(given);
@@ -220,6 +224,7 @@ export function readConfig(gathered: Gathered, machine: Machine): Config {
     streamReplicas,
     streamMaxBytes,
     streamKeep: given.streamKeep && amount(given.streamKeep),
+    ...(tenantStreams && { tenantStreams }),
     sync,
     natsTimeout: seconds(required(given, "natsTimeout"), 1, 86_400) * 1000,
     workers: integer(required(given, "workers"), 1, 64),

@@ -45,6 +45,16 @@ export async function readEntries(
   none: string,
   remedy: string,
 ): Promise<readonly (readonly [name: string, value: unknown, location: string])[]> {
+  const { value, at } = await readObject(file, none, remedy);
+  return Object.entries(value).map(([name, entry]) => [name, entry, `${file.path}: ${at(value, name)}`]);
+}
+
+/** As {@link readEntries}, with the positions of nested values. */
+export async function readObject(
+  file: NamedFile,
+  none: string,
+  remedy: string,
+): Promise<Pick<JsonFile, "at"> & { readonly value: Readonly<Record<string, unknown>> }> {
   const text = await readNamedFile(file, jsonContent);
   let json: JsonFile;
   try {
@@ -55,7 +65,7 @@ export async function readEntries(
   const { value, duplicates, at } = json;
   if (duplicates.length > 0) throw new BootError(`${file.path}: ${duplicates.join("; ")}`, "remove one");
   if (!isObject(value) || Object.keys(value).length === 0) throw new BootError(`the file ${file.path} ${none}`, remedy);
-  return Object.entries(value).map(([name, entry]) => [name, entry, `${file.path}: ${at(value, name)}`]);
+  return { value, at };
 }
 
 export function isObject(value: unknown): value is Readonly<Record<string, unknown>> {

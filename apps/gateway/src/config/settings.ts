@@ -81,6 +81,8 @@ export type SettingName =
   | "streamReplicas"
   | "streamMaxBytes"
   | "streamKeep"
+  | "streamPerVhost"
+  | "streamsFile"
   | "natsTimeout"
   | "workers"
   | "maxConnections"
@@ -447,6 +449,18 @@ export const SETTINGS: Readonly<Record<SettingName, Setting>> = {
     value: "TIME|SIZE",
     about:
       "how long, or up to which size, messages are kept for NATS applications after no queue needs them: 30m, 12h, 7d, 500MiB, 20GiB; default: not at all",
+  },
+  streamPerVhost: {
+    env: "AMQP_STREAM_PER_VHOST",
+    flag: "--stream-per-vhost",
+    fallback: "0",
+    about: "1 gives each new virtual host, tenant and Service Bus namespace a stream of its own",
+  },
+  streamsFile: {
+    env: "AMQP_STREAMS_FILE",
+    flag: "--streams-file",
+    value: "FILE",
+    about: "JSON file with the size limits, replicas and placement tags of those streams (docs/operators/scaling.md)",
   },
   natsTimeout: {
     env: "AMQP_NATS_TIMEOUT",

@@ -5,6 +5,7 @@
 import { hasSpareSubscriptions, type InspectOptions, inspectStorage } from "@amqp/broker";
 import { jetstreamManager, type StreamInfo } from "@nats-io/jetstream";
 import { headers, type NatsConnection, PermissionViolationError } from "@nats-io/nats-core";
+import { OWNER_BUCKET } from "../backup/job.ts";
 import { compareVersions } from "../nats-server/version.ts";
 
 export interface Finding {
@@ -17,6 +18,7 @@ export type Note = (state: Finding["state"], what: string, text: string) => void
 
 /** What is to be there. */
 export interface Checked extends Omit<InspectOptions, "domain"> {
+  readonly hasTenantStreams?: boolean;
   readonly nats: { readonly servers: readonly string[]; readonly domain: string | undefined };
 }
 
@@ -54,7 +56,7 @@ function checkServer({ info }: NatsConnection, { nats }: Checked, note: Note): v
 /** Where a gateway writes, with requests that change nothing, and what it subscribes to. */
 async function checkPermissions(
   connection: NatsConnection,
-  { bucket, stream, nats, hasServiceBus }: Checked,
+  { bucket, stream, nats, hasServiceBus, hasTenantStreams }: Checked,
   note: Note,
 ): Promise<void> {
   const block = headers();
@@ -69,6 +71,7 @@ async function checkPermissions(
     "$JS.FC.$check",
     `${nats.domain === undefined ? "" : `${api}.`}$KV.${bucket}.$check`,
     ...(hasServiceBus === true ? ["amqp-sb.$check"] : []),
+    ...(hasTenantStreams === true ? ["amqp-v.$check", ...(hasServiceBus === true ? ["amqp-sbn.$check"] : [])] : []),
     "_AMQP.$check",
     ...(isClustered ? ["$SYS.REQ.ACCOUNT.PING.STATZ"] : []),
   ];
@@ -139,6 +142,11 @@ async function checkStreams(connection: NatsConnection, checked: Checked, note: 
     else if (reports[0]?.exists && reports[0].refusal === undefined)
       note("warning", what, "there is no such bucket: the next gateway creates an empty one");
     for (const warning of warnings) note("warning", what, warning);
+  }
+  for await (const other of manager.streams.list()) {
+    const { name, metadata } = other.config;
+    if (metadata?.[OWNER_BUCKET] === bucket && !reports.some(({ stream }) => stream === name))
+      noteUsage(connection, other, false, (state, text) => note(state, name, text));
   }
   return reports.slice(0, 2).every(({ exists }) => exists);
 }

@@ -9,6 +9,7 @@ import type { StoredStream } from "../nats/storage-report.ts";
 import type { ConnectionStatistics, ProtocolName } from "../server/connection-registry.ts";
 import type { Server } from "../server/server.ts";
 import type { EntityStatus } from "../servicebus/entities/counts.ts";
+import type { EntityStream } from "../servicebus/entity-stream.ts";
 import type { ServiceBus } from "../servicebus/service-bus.ts";
 import type { TrafficCounts } from "../traffic.ts";
 import { backgroundFailures } from "../util/background.ts";
@@ -70,6 +71,8 @@ interface Opened {
   readonly stream: string;
   /** Whether the virtual host covers the whole stream and uses the gateway's own login. */
   readonly isWhole: boolean;
+  /** Its stream is its own: a failure there does not make the gateway unready, or hide the other streams. */
+  readonly isTenant: boolean;
   readonly virtualHost: LocalVirtualHost;
 }
 
@@ -134,19 +137,21 @@ export class Monitor {
 
   /** See `RunningBroker.isAway`. */
   get isAway(): boolean {
-    return this.#monitored.streams.some(({ virtualHost }) => virtualHost.isAway);
+    return this.#monitored.streams.some(({ isTenant, virtualHost }) => !isTenant && virtualHost.isAway);
   }
 
   /** See `RunningBroker.streams`. */
   async streams(): Promise<readonly StreamStatus[]> {
-    const streams = this.#monitored.streams.map(async ({ vhost, stream, virtualHost }) => {
-      const state = await withTimeout(virtualHost.streamState());
-      return { vhost, stream, hasTopology: true, ...sizeOf(state), oldest: state.oldest, ...virtualHost.trimming };
-    });
-    return await Promise.all([
-      ...streams,
-      ...(this.#serviceBus === undefined ? [] : [this.#ofEntities(this.#serviceBus)]),
-    ]);
+    const streams = this.#monitored.streams.map(({ vhost, stream, isTenant, virtualHost }) =>
+      readPart(isTenant, async () => {
+        const state = await virtualHost.streamState();
+        return { vhost, stream, hasTopology: true, ...sizeOf(state), oldest: state.oldest, ...virtualHost.trimming };
+      }),
+    );
+    const entities = (this.#serviceBus?.streams ?? []).map((each) =>
+      readPart(each.isTenant, () => this.#ofEntities(each)),
+    );
+    return (await Promise.all([...streams, ...entities])).flat();
   }
 
   /** See `RunningBroker.storage`. */
@@ -166,23 +171,25 @@ export class Monitor {
   /** See `RunningBroker.entities`. */
   async entities(): Promise<readonly EntityStatus[]> {
     if (this.#serviceBus === undefined || !this.#leadsRoot) return [];
-    return await withTimeout(this.#serviceBus.entities());
+    const parts = this.#serviceBus.streams.map((each) => readPart(each.isTenant, () => each.status()));
+    return (await Promise.all(parts)).flat(2);
   }
 
   /** See `RunningBroker.led`. */
   async led(): Promise<readonly VirtualHostStatus[]> {
     const led = this.#monitored.virtualHosts.filter(({ virtualHost }) => virtualHost.trimming.isLeader);
-    return await Promise.all(
-      led.map(async ({ vhost, virtualHost: { inspector } }) => {
-        const { items } = await withTimeout(inspector.queues());
+    const parts = led.map(({ vhost, isTenant, virtualHost: { inspector } }) =>
+      readPart(isTenant, async () => {
+        const { items } = await inspector.queues();
         return { vhost, exchanges: inspector.exchanges().length, queues: items };
       }),
     );
+    return (await Promise.all(parts)).flat();
   }
 
-  async #ofEntities(serviceBus: ServiceBus): Promise<StreamStatus> {
-    const place = { vhost: "/", stream: serviceBus.stream, hasTopology: false };
-    const size = sizeOf(await withTimeout(serviceBus.streamState()));
+  async #ofEntities({ store }: EntityStream): Promise<StreamStatus> {
+    const place = { vhost: "/", stream: store.stream, hasTopology: false };
+    const size = sizeOf(await store.state());
     // Its first message is nearly always the record of an entity.
     return { ...place, ...size, oldest: undefined, isLeader: this.#leadsRoot, heldBy: undefined };
   }
@@ -195,12 +202,22 @@ export class Monitor {
   async #check(): Promise<readonly string[]> {
     const serviceBus = this.#serviceBus;
     const found = await Promise.all([
-      ...this.#monitored.streams.map(findProblems),
+      ...this.#monitored.streams.filter(({ isTenant }) => !isTenant).map(findProblems),
       ...(serviceBus === undefined ? [] : [failureOf(`the stream ${serviceBus.stream}`, serviceBus.streamState())]),
     ]);
     const closed = this.#server.closedPorts.map((port) => `port ${port} is closed until clients can be served again`);
     // Several streams are on the same NATS servers.
     return [...new Set([...closed, ...found.flat()])];
+  }
+}
+
+/** A tenant's stream that does not answer is left out. */
+async function readPart<T>(isTenant: boolean, read: () => Promise<T>): Promise<readonly T[]> {
+  try {
+    return [await withTimeout(read())];
+  } catch (error) {
+    if (isTenant) return [];
+    throw error;
   }
 }
 

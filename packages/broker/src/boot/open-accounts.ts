@@ -11,9 +11,10 @@ import { NatsPermissions } from "../nats/permissions.ts";
 import { StorageRolledBack } from "../nats/rollback.ts";
 import { atMost } from "../util/at-most.ts";
 import { Monitored } from "./monitor.ts";
-import { type BrokerOptions, losing, openStorage, type RunningBroker, toRunningBroker, withBootError } from "./open.ts";
+import { type BrokerOptions, losing, type RunningBroker, toRunningBroker, withBootError } from "./open.ts";
 import { openLogin } from "./open-login.ts";
 import type { VirtualHosts } from "./open-management.ts";
+import { openStorage } from "./open-storage.ts";
 import { closeOnFailure, openVirtualHost } from "./open-virtual-host.ts";
 import { type OpenAccount, ServedAccount } from "./served-account.ts";
 

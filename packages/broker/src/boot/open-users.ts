@@ -4,7 +4,7 @@
  */
 import type { Authenticator } from "../auth/authenticator.ts";
 import { keysOnly } from "../auth/keys.ts";
-import type { LoginVirtualHost, NatsLogin, NatsPair } from "../auth/nats.ts";
+import type { LoginVirtualHost } from "../auth/nats.ts";
 import { RefCounted } from "../auth/ref-counted.ts";
 import { UsersAuthenticator } from "../auth/users/authenticator.ts";
 import { UserStore, type Users } from "../auth/users/store.ts";
@@ -18,20 +18,14 @@ import { AuthCallout } from "../nats/callout.ts";
 import { NatsPermissions } from "../nats/permissions.ts";
 import { openLogin } from "./open-login.ts";
 import type { VirtualHosts } from "./open-management.ts";
+import type { OpenTenant } from "./open-tenants.ts";
 import { closeOnFailure, type Storage } from "./open-virtual-host.ts";
-
-/** A NATS server whose `auth_callout` in the global account is answered by the broker's own login. */
-export interface CalloutOptions {
-  /** The seed of the callout's issuer. */
-  readonly issuerSeed: string;
-  dial(login: NatsLogin): Promise<NatsPair>;
-}
+import type { CalloutOptions } from "./options.ts";
 
 export interface UsersOptions {
   readonly storage: Storage;
   readonly root: LocalVirtualHost;
   readonly virtualHosts: VirtualHosts;
-  readonly api: NatsPair["publishing"];
   readonly callout: CalloutOptions | undefined;
   readonly configured: readonly User[];
 }
@@ -46,24 +40,27 @@ export interface OpenUsers {
 const LOGIN_LINGER_MS = 5_000;
 
 export async function openUsers(options: UsersOptions): Promise<OpenUsers> {
-  const { storage, root, virtualHosts, api, callout, configured } = options;
-  const { bucket, lost, log, visits } = storage.virtualHost;
+  const { storage: sharedStorage, root, virtualHosts, callout, configured } = options;
+  const { bucket, lost, log, visits } = sharedStorage.virtualHost;
   if (callout === undefined && visits !== true)
     throw new BootError("users need the option callout, or the embedded nats-server");
   const store = await UserStore.open(bucket, lost);
   if (callout === undefined || visits === true)
     return { authenticator: keysOnly(root), users: store, close: () => store.close() };
   await closeOnFailure(store.configure(configured), store);
-  const tickets = new AuthCallout(api, callout.issuerSeed, log);
+  const tickets = new AuthCallout(sharedStorage.api, callout.issuerSeed, log);
   const logins = new RefCounted<LoginVirtualHost>(LOGIN_LINGER_MS);
 
   const openRestricted = async (
     user: string,
     permission: UserPermission,
+    storage: Storage,
     invalid: () => void,
   ): Promise<LoginVirtualHost> => {
     const { stream, domain } = storage.streamOptions;
-    const namespace = permission.vhost === "/" ? undefined : toNamespace(permission.vhost, root.profile);
+    const onSharedStream =
+      permission.vhost === "/" || storage !== sharedStorage ? undefined : toNamespace(permission.vhost, root.profile);
+    const namespace = storage.namespace ?? onSharedStream;
     const { token, revoke } = tickets.issue(user, permittedSubjects(permission, stream, storage.bucketName, namespace));
     const pair = await callout.dial({ kind: "token", token }).catch((error: unknown) => {
       revoke();
@@ -72,7 +69,8 @@ export async function openUsers(options: UsersOptions): Promise<OpenUsers> {
     const close = (): Promise<void> => pair.close().finally(revoke);
     const checks = new NatsPermissions({ connection: pair.publishing, stream, bucket: storage.bucketName, domain });
     const permissions = await closeOnFailure(userPermissions(checks, namespace), { close });
-    const login = await closeOnFailure(openLogin(storage, { pair, api, permissions, namespace, invalid }), { close });
+    const opening = openLogin(storage, { pair, api: storage.api, permissions, namespace: onSharedStream, invalid });
+    const login = await closeOnFailure(opening, { close });
     if (namespace === undefined) login.virtualHost.declared = root.declared;
     return { ...login, close: () => login.close().finally(close) };
   };
@@ -82,7 +80,8 @@ export async function openUsers(options: UsersOptions): Promise<OpenUsers> {
     const shared = await virtualHosts.find(permission.vhost);
     if (shared === undefined || isUnrestricted(permission)) return shared;
     const key = JSON.stringify([user, permission]);
-    const opening = logins.use(key, () => openRestricted(user, permission, () => logins.drop(key)));
+    const { storage = sharedStorage } = shared.resource as Partial<OpenTenant>;
+    const opening = logins.use(key, () => openRestricted(user, permission, storage, () => logins.drop(key)));
     const own = await closeOnFailure(opening, { close: async () => shared.leave() });
     const leave = (): void => {
       own.leave();

@@ -1,7 +1,7 @@
 import { toName } from "@amqp/translator";
 import { Health, type JetStreamListeners } from "../core/health.ts";
 import { LocalVirtualHost, type LocalVirtualHostOptions } from "../core/local-virtual-host.ts";
-import { type Namespace, NamespacedJetStream } from "../core/namespace.ts";
+import { type Namespace, NamespacedJetStream, rpcScope } from "../core/namespace.ts";
 import { childLogger } from "../logger.ts";
 import { toDeadLetter, withDeliveryCount } from "../message/dead-letter.ts";
 import { expirationOf } from "../message/expiration.ts";
@@ -22,6 +22,10 @@ export interface Storage {
   /** How the stream was opened: for another login on the same one. */
   readonly streamOptions: Omit<JetStreamOptions, keyof NatsConnections | "listener" | "denied">;
   readonly bucketName: string;
+  /** Set if the stream is one virtual host's own. */
+  readonly namespace: Namespace | undefined;
+  /** The publishing connection. */
+  readonly api: NatsConnections["publishing"];
   /** RPC with the other replicas; with those of a namespace where `within` names one. */
   rpc(within?: string): NatsRpc;
   /** As {@link rpc}, for direct replies. */
@@ -36,6 +40,8 @@ export interface VirtualHostOptions extends Omit<LocalVirtualHostOptions, "healt
   readonly vhost: string;
   readonly stream: string;
   readonly monitored: Monitored;
+  /** The stream is this virtual host's own, and its failures are none of the gateway's. */
+  readonly isTenant?: boolean;
 }
 
 export interface OpenVirtualHost {
@@ -58,7 +64,7 @@ export async function openVirtualHost(options: VirtualHostOptions): Promise<Open
     },
   );
   const isWhole = consumerPrefix === undefined && options.follows !== true;
-  const forget = options.monitored.add({ vhost, stream, isWhole, virtualHost });
+  const forget = options.monitored.add({ vhost, stream, isWhole, isTenant: options.isTenant === true, virtualHost });
   return {
     virtualHost,
     health,
@@ -108,8 +114,8 @@ export function inNamespace({ virtualHost: whole, rpc, replies }: Storage, names
     jetstream: new NamespacedJetStream(whole.jetstream, namespace),
     trim: undefined,
     bucket: whole.bucket.within(keyPrefix),
-    rpc: rpc(`@${org}.`),
-    replies: replies(`@${org}.`),
+    rpc: rpc(rpcScope(namespace)),
+    replies: replies(rpcScope(namespace)),
     log,
   };
 }

@@ -1,47 +1,29 @@
-/**
- * Opens a broker: stream and bucket → topology → who may log in → ports, each step failing closed (HIP §5).
- *
- * Applies the options' defaults, composes core, front ends and NATS, and stops them in reverse order.
- * `open-accounts.ts` shares the steps that do not depend on the auth mode.
- */
-
-import { BucketRolledBack, openBucket } from "@amqp/topology";
-import { type NameRule, ROOT, toName } from "@amqp/translator";
 import { amqp10 } from "../amqp10/connection.ts";
 import { amqp091 } from "../amqp091/connection.ts";
 import { AnonymousAuthenticator } from "../auth/anonymous.ts";
 import type { Authenticator } from "../auth/authenticator.ts";
 import { openKeys } from "../auth/jwks.ts";
-import { JwtAuthenticator, LINGER, type Tenant, type TokenRules, Tokens, verify } from "../auth/jwt.ts";
+import { JwtAuthenticator, Tokens, verify } from "../auth/jwt.ts";
 import { keysOnly } from "../auth/keys.ts";
-import { RefCounted } from "../auth/ref-counted.ts";
 import type { Users } from "../auth/users/store.ts";
-import type { User } from "../auth/users/user.ts";
-import { Health, JetStreamListeners } from "../core/health.ts";
+import { Health } from "../core/health.ts";
 import { isUnanswered, type JetStreamFailure } from "../core/jetstream.ts";
 import type { LocalVirtualHost } from "../core/local-virtual-host.ts";
-import type { Tracer } from "../core/monitoring/tracer.ts";
-import { type Namespace, toNamespace } from "../core/namespace.ts";
+import { toNamespace } from "../core/namespace.ts";
 import { type Profile, SettingsMismatch } from "../core/profile.ts";
-import type { Keep } from "../core/retention/trim-pace.ts";
 import { type Counters, toCounters, upgradeLimits, upgradeOptions } from "../deprecated.ts";
 import type { Log } from "../logger.ts";
 import { BootError, retryUnanswered } from "../nats/api.ts";
-import { type NatsConnections, unguarded } from "../nats/connection/connection.ts";
-import { type NatsJetStream, openJetStream } from "../nats/jetstream.ts";
+import { Placement } from "../nats/provision/placement.ts";
 import { serviceBusStream } from "../nats/provision/specs.ts";
-import { NatsReplies } from "../nats/replies.ts";
-import { RollbackGuard } from "../nats/rollback.ts";
-import { NatsRpc } from "../nats/rpc.ts";
-import { readStorage } from "../nats/storage-report.ts";
 import type { Protocol } from "../server/protocol.ts";
 import { byProtocolHeader } from "../server/protocol-header.ts";
 import { type Listening, type ListenOptions, Server } from "../server/server.ts";
 import type { ServiceBusAdministration } from "../servicebus/administration.ts";
-import { type Authorize, type Identity, identify } from "../servicebus/auth/identities.ts";
+import { type Authorize, identify } from "../servicebus/auth/identities.ts";
 import { isEmulatorKey, type SharedAccessKey } from "../servicebus/auth/sas.ts";
 import type { EntityStatus } from "../servicebus/entities/counts.ts";
-import type { EntityFile } from "../servicebus/entities/file.ts";
+import type { NamespaceStreamsOptions } from "../servicebus/namespace-streams.ts";
 import { ServiceBus } from "../servicebus/service-bus.ts";
 import { withCreated } from "./created-virtual-hosts.ts";
 import {
@@ -52,107 +34,14 @@ import {
   type StreamStorage,
   type VirtualHostStatus,
 } from "./monitor.ts";
-import { type BrokerManagement, managing, type OtherVirtualHosts, type VirtualHosts } from "./open-management.ts";
-import { type CalloutOptions, openUsers } from "./open-users.ts";
-import {
-  closeOnFailure,
-  inNamespace,
-  openVirtualHost,
-  type Storage,
-  type VirtualHostOptions,
-} from "./open-virtual-host.ts";
+import { type BrokerManagement, managing, type VirtualHosts } from "./open-management.ts";
+import { connectTenant, openStorage } from "./open-storage.ts";
+import { Tenants } from "./open-tenants.ts";
+import { openUsers } from "./open-users.ts";
+import { closeOnFailure, openVirtualHost } from "./open-virtual-host.ts";
+import type { AuthOptions, BrokerOptions, OpenOptions, ServiceBusSettings, ServiceBusTokens } from "./options.ts";
 
-/** How stream and bucket are kept, and how long NATS may be unreachable. */
-export interface BrokerOptions {
-  /** The stream's name; `AMQP` by default. */
-  readonly stream?: string;
-  /** The key-value bucket's name; `amqp` by default. */
-  readonly bucket?: string;
-  /** Replicas of the streams and the bucket on a NATS cluster; 1 for new ones by default. Never lowered. */
-  readonly replicas?: number;
-  /**
-   * Bytes that the message stream may take, and the Service Bus stream again; by default the account's storage. Near the limit
-   * publishes are refused; nothing is dropped.
-   */
-  readonly maxBytes?: number;
-  /** The store directory of a NATS server on this machine: publishes are refused before its disk is full. */
-  readonly storeDir?: string | undefined;
-  /** How much of the stream is kept after every queue is done with it, for native readers that come later; none by default. */
-  readonly keep?: Keep;
-  /**
-   * Which names of exchanges and queues, and which routing keys, clients may use: those of the specification (`strict`, the
-   * default), or any (`escaped`). All gateways on a bucket must have the same.
-   */
-  readonly names?: NameRule;
-  /** `rabbitmq` serves the RabbitMQ features that HIP-1326 refuses, and implies escaped names. The same on all gateways. */
-  readonly profile?: Profile | undefined;
-  readonly domain?: string;
-  /** Milliseconds that NATS may be unreachable before connections are closed; 30,000 by default. */
-  readonly natsTimeout?: number;
-  /** @deprecated Use `natsTimeout`. */
-  readonly busTimeout?: number;
-  /** Octets of publishes that JetStream has not confirmed, above which publishers are not read; 32 MiB by default. */
-  readonly unconfirmed?: number;
-  /** For a NATS server with `sync_interval: always`: waiting publishes are stored together, and share a disk sync. */
-  readonly groupCommit?: boolean;
-  /**
-   * For a short-lived program that looks at a broker or works on it: it never leads and creates nothing, opens no port, and
-   * is there whether a gateway runs or not. Only what changes exchanges, queues and bindings needs one.
-   */
-  readonly visits?: boolean;
-  /** Set when reopening after a `StorageRolledBack`: any stored message may have been delivered, so all are flagged. */
-  readonly afterRollback?: boolean;
-  /** Observes every publish and delivery, for distributed tracing. */
-  readonly tracer?: Tracer | undefined;
-  readonly log: Log;
-}
-
-/** What {@link openBroker} needs. */
-export interface OpenOptions extends BrokerOptions {
-  /** Carries publishes, the topology and the API. */
-  readonly publishing: NatsConnections["publishing"];
-  /** Carries deliveries and their acknowledgements: a slow reader there must not hold up publishes. */
-  readonly delivering: NatsConnections["delivering"];
-  /** Who may connect; by default any client. */
-  readonly auth?: AuthOptions;
-  /** Required by the auth kind `users`, unless the broker only visits. */
-  readonly callout?: CalloutOptions | undefined;
-  /** Serves clients of Azure Service Bus too; not with the auth kind `jwt`. */
-  readonly serviceBus?: ServiceBusSettings;
-}
-
-/** How clients of Azure Service Bus are served. */
-export interface ServiceBusSettings {
-  /** Connections to NATS of its own, as those of {@link OpenOptions}. */
-  readonly publishing: NatsConnections["publishing"];
-  readonly delivering: NatsConnections["delivering"];
-  /** Octets of a message; the maximum of NATS counts too. */
-  readonly messageSize?: number | undefined;
-  /** Applied when the broker opens. Without a file, the existing entities are served. */
-  readonly entities?: EntityFile;
-  /** The keys with which clients sign their tokens. By default the emulator's key, accepted only from this machine. */
-  readonly keys?: readonly SharedAccessKey[];
-  /** An issuer whose tokens are also accepted, such as Microsoft Entra; none by default. */
-  readonly tokens?: ServiceBusTokens;
-}
-
-/** Which tokens of Microsoft Entra clients of Azure Service Bus may log in with. */
-export interface ServiceBusTokens extends Omit<TokenRules, "orgClaim"> {
-  /** The issuer's key set: a URL or a file's path. */
-  readonly keys: string;
-  readonly identities: readonly Identity[];
-}
-
-/**
- * Who may connect. `none`: any client, to one flat namespace, and to `vhosts`, each a namespace of its own; `*` is every
- * name that is allowed. `jwt`: clients with a token of an issuer, to the namespace of the token's organisation; `keys` is the issuer's key set, a URL or a file's path. For logins of NATS itself see
- * `openAccounts`. `users`: the stored users, of which `users` replaces those of the previous start. `keys`: only Service Bus clients.
- */
-export type AuthOptions =
-  | { readonly kind: "none"; readonly vhosts?: readonly string[] | "*" }
-  | { readonly kind: "users"; readonly vhosts?: readonly string[] | "*"; readonly users?: readonly User[] }
-  | { readonly kind: "keys"; readonly vhosts?: readonly string[] | "*" }
-  | ({ readonly kind: "jwt"; readonly keys: string } & TokenRules);
+export type { AuthOptions, BrokerOptions, OpenOptions, ServiceBusSettings, ServiceBusTokens };
 
 /** An open broker. */
 export interface RunningBroker extends BrokerManagement {
@@ -205,19 +94,26 @@ export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
   const options = upgradeOptions(given);
   const { log, auth = { kind: "none" } } = options;
   checkKeys(auth, options.serviceBus?.keys, log);
+  if (options.tenantStreams !== undefined && options.connect === undefined)
+    throw new BootError("the option tenantStreams needs the option connect");
   const tokens = auth.kind === "jwt" ? new Tokens(await openKeys(auth.keys, { log }), auth) : undefined;
   const { lost, lose } = losing();
   const monitored = new Monitored();
   const storage = await openStorage(options, options, log, lose, { vhost: "/", monitored });
   const { virtualHost } = storage;
   const { jetstream, listener, natsTimeout } = virtualHost;
+  const placing = retryUnanswered(() => Placement.open(virtualHost.bucket, options), natsTimeout, log);
+  const placement = await closeOnFailure(withBootError(placing), jetstream);
   if (tokens === undefined) {
     const opened = await closeOnFailure(withBootError(openVirtualHost(virtualHost)), jetstream);
     const close = async (): Promise<void> => {
       await opened.close();
       await jetstream.close();
     };
-    const serviceBus = await closeOnFailure(openServiceBus(options, opened.virtualHost, lose), { close });
+    const serviceBus = await closeOnFailure(
+      openServiceBus(options, opened.virtualHost, { placement, bucket: virtualHost.bucket }, lose),
+      { close },
+    );
     const closeAll = async (): Promise<void> => {
       await serviceBus?.close();
       await close();
@@ -226,11 +122,12 @@ export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
     // A visiting broker takes these settings from the gateways.
     const { names, profile, isServedElsewhere: opensOnDemand } = opened.virtualHost;
     const named = { ...storage, virtualHost: { ...virtualHost, names, profile, opensOnDemand } };
-    const opening = vhosts === "*" ? openAny(named) : withBootError(openNamed(named, vhosts));
+    const tenants = new Tenants({ broker: options, storage: named, root: opened.virtualHost, placement, lose });
+    const opening = vhosts === "*" ? tenants.any() : withBootError(tenants.named(vhosts));
     const configured = await closeOnFailure(Promise.resolve(opening), { close: closeAll });
     const others =
       profile === "rabbitmq" && options.visits !== true
-        ? withCreated(opened.virtualHost, configured, vhosts === "*" ? configured : openAny(named), log)
+        ? withCreated(opened.virtualHost, configured, vhosts === "*" ? configured : tenants.any(), log)
         : configured;
     const end = async (): Promise<void> => {
       await others.close();
@@ -242,7 +139,7 @@ export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
       find: (name) => (name === "/" ? whole : others.find(name)),
     };
     const root = opened.virtualHost;
-    const parts = { storage: named, root, virtualHosts, api: options.publishing, callout: options.callout };
+    const parts = { storage: named, root, virtualHosts, callout: options.callout };
     const logins =
       auth.kind === "users"
         ? await closeOnFailure(withBootError(openUsers({ ...parts, configured: auth.users ?? [] })), { close: end })
@@ -268,9 +165,10 @@ export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
   const leading = await closeOnFailure(withBootError(openVirtualHost(virtualHost)), jetstream);
   const health = new Health(log, natsTimeout);
   listener.join(health);
-  const authenticator = new JwtAuthenticator(tokens, (namespace) => openTenant(storage, namespace), health);
+  const tenants = new Tenants({ broker: options, storage, root: leading.virtualHost, placement, lose });
+  const authenticator = new JwtAuthenticator(tokens, (namespace) => tenants.open(namespace), health);
   const virtualHosts: VirtualHosts = {
-    names: async () => union(authenticator.organisations, await namesInUse(jetstream)),
+    names: () => tenants.names(authenticator.organisations),
     find: (name) => {
       const namespace = toNamespace(name);
       return namespace === undefined ? undefined : authenticator.use(namespace);
@@ -299,55 +197,13 @@ function checkKeys({ kind }: AuthOptions, keys: readonly SharedAccessKey[] | und
     );
 }
 
-/** The virtual hosts that have queues, whether they are open or not. */
-async function namesInUse(jetstream: NatsJetStream): Promise<readonly string[]> {
-  const consumers = await jetstream.queueConsumers();
-  return consumers.flatMap(({ queue }) => (queue.includes("@") ? [toName(queue.slice(0, queue.indexOf("@")))] : []));
-}
-
-function union(...names: readonly (readonly string[])[]): readonly string[] {
-  return [...new Set(names.flat())].sort();
-}
-
-/** Virtual hosts of any name, each open while it is in use. */
-function openAny(storage: Storage): OtherVirtualHosts {
-  const opened = new RefCounted<Tenant>(LINGER);
-  return {
-    names: async () => union(opened.keys, await namesInUse(storage.virtualHost.jetstream)),
-    find: (name) => {
-      const namespace = toNamespace(name, storage.virtualHost.profile);
-      return namespace === undefined ? undefined : opened.use(name, () => openTenant(storage, namespace));
-    },
-    close: () => opened.close(),
-  };
-}
-
-/** The virtual hosts that the operator configured. */
-async function openNamed(storage: Storage, names: readonly string[]): Promise<OtherVirtualHosts> {
-  const opened = new Map<string, Tenant>();
-  for (const name of names) {
-    const namespace = toNamespace(name, storage.virtualHost.profile);
-    if (namespace === undefined)
-      throw new BootError(`'${name}' is no name of a virtual host; use 1 to 63 of A-Z a-z 0-9 _ -`);
-    opened.set(name, await openTenant(storage, namespace));
-  }
-  return {
-    names: async () => names,
-    find: (name) => {
-      const resource = opened.get(name);
-      return resource === undefined ? undefined : { resource, leave: () => undefined };
-    },
-    close: async () => {
-      await Promise.all([...opened.values()].map((other) => other.close()));
-    },
-  };
-}
-
 async function openServiceBus(
-  { serviceBus, ...options }: OpenOptions,
+  options: OpenOptions,
   virtualHost: LocalVirtualHost,
+  tenancy: Omit<NamespaceStreamsOptions, "connect">,
   rolledBack: (error: Error) => void,
 ): Promise<ServiceBus | undefined> {
+  const { serviceBus } = options;
   if (serviceBus === undefined) return undefined;
   const {
     stream = "AMQP",
@@ -366,6 +222,7 @@ async function openServiceBus(
     keys,
     identify: tokens === undefined ? undefined : await openIdentities(tokens, log),
     virtualHost,
+    namespaceStreams: { ...tenancy, connect: () => connectTenant(options) },
     stream: serviceBusStream(stream),
     owner: { stream, bucket },
     maxBytes: options.maxBytes,
@@ -384,108 +241,6 @@ async function openServiceBus(
 async function openIdentities({ keys, identities, ...rules }: ServiceBusTokens, log: Log): Promise<Authorize> {
   const keySet = await openKeys(keys, { log });
   return identify((token) => verify(token, keySet, rules), identities);
-}
-
-/** A tenant's virtual host, on its part of the stream and the bucket. */
-async function openTenant(storage: Storage, namespace: Namespace): Promise<Tenant> {
-  const options = inNamespace(storage, namespace);
-  const { log } = options;
-  const { virtualHost, close } = await openVirtualHost(options);
-  log.info({}, "virtual host opened");
-  return {
-    virtualHost,
-    get holdsTransient() {
-      return virtualHost.holdsTransient;
-    },
-    close: async () => {
-      await close();
-      log.info({}, "virtual host closed: it has no connections");
-    },
-  };
-}
-
-/**
- * @param lose called when the topology cannot be followed any more
- * @param named the root virtual host's name, and the registry that lists it while it is open
- */
-export async function openStorage(
-  options: BrokerOptions & Pick<OpenOptions, "serviceBus">,
-  { publishing, delivering }: Omit<NatsConnections, "api">,
-  log: Log,
-  lose: (error: Error) => void,
-  { vhost, monitored }: Pick<VirtualHostOptions, "vhost" | "monitored">,
-): Promise<Storage> {
-  const { stream = "AMQP", bucket: bucketName = "amqp", natsTimeout = 30_000 } = options;
-  const { replicas, maxBytes, keep, domain, unconfirmed, visits } = options;
-  const listener = new JetStreamListeners();
-  const guard = new RollbackGuard({
-    connection: unguarded(publishing),
-    stream,
-    bucket: bucketName,
-    domain,
-    rolledBack: lose,
-    log,
-  });
-  const streamOptions = {
-    rollback: guard,
-    stream,
-    root: ROOT,
-    bucket: bucketName,
-    replicas,
-    maxBytes,
-    storeDir: options.storeDir,
-    domain,
-    unconfirmed,
-    natsTimeout,
-    visits,
-    allowsLargeProperties: options.profile === "rabbitmq",
-    hasServiceBus: options.serviceBus !== undefined,
-    groupCommit: options.groupCommit,
-    latencies: monitored.latencies,
-    log,
-  };
-  const jetstream = await openJetStream({ publishing, delivering, ...streamOptions, listener, lost: lose });
-  const opening = retryUnanswered(
-    () =>
-      openBucket(publishing, {
-        name: bucketName,
-        provision: false,
-        domain,
-        send: (...request) => jetstream.request(...request),
-      }),
-    natsTimeout,
-    log,
-  );
-  const bucket = await closeOnFailure(opening, jetstream);
-  monitored.storage.set(vhost, () => readStorage(publishing, { stream, bucket: bucketName }, domain));
-  const rpc = (within?: string): NatsRpc => new NatsRpc(publishing, bucketName, within);
-  const replies = (within?: string): NatsReplies => new NatsReplies(publishing, bucketName, within);
-  const virtualHost = {
-    vhost,
-    stream,
-    monitored,
-    root: ROOT,
-    jetstream,
-    trim: visits === true ? undefined : { stream: jetstream, keep },
-    bucket,
-    rpc: rpc(),
-    replies: replies(),
-    names: options.names,
-    profile: options.profile,
-    visits,
-    tracer: options.tracer,
-    log,
-    witness: guard,
-    flaggedUpTo: options.afterRollback === true ? await closeOnFailure(jetstream.lastSequence(), jetstream) : 0,
-    // After a restart the watch of the bucket can notice the loss before the guard does.
-    lost: (error: Error) =>
-      error instanceof BucketRolledBack || (guard.isChecking && !publishing.isClosed())
-        ? guard.trip(error.message)
-        : lose(error),
-    listener,
-    natsTimeout,
-  };
-  return { virtualHost, streamOptions, bucketName, rpc, replies };
 }
 
 /** The components behind a broker's listeners. */

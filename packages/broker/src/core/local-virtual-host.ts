@@ -8,7 +8,7 @@
  */
 
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { type Owner, type Queue, routedKey, SETTINGS_KEY, type Settings } from "@amqp/topology";
+import { type NamespaceRecords, type Owner, type Queue, routedKey, SETTINGS_KEY, type Settings } from "@amqp/topology";
 import {
   checkRoutingKey,
   type ExchangeKind,
@@ -147,6 +147,11 @@ export class LocalVirtualHost implements VirtualHost {
 
   get settings(): Settings {
     return this.#replica.context.topology.settings();
+  }
+
+  /** The records of the namespaces inside this one. */
+  get tenants(): ReadonlyMap<string, NamespaceRecords> {
+    return this.#replica.context.topology.tenants();
   }
 
   get defaultQueueType(): QueueSpec["type"] | undefined {

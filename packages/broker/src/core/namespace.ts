@@ -51,6 +51,19 @@ export function toNamespace(name: unknown, profile: Profile = "hip"): Namespace 
   return { org, root: `${ROOT}.@${org}`, consumerPrefix: `${org}@`, keyPrefix: `o.${org}.` };
 }
 
+/** The first token of the subjects of a tenant with its own stream: nothing can be cut out of the shared stream's subjects. */
+export const OWN_STREAM_ROOT = "amqp-v";
+
+/** The namespace of a tenant that has a stream of its own, where consumer names need no prefix. */
+export function withOwnStream(namespace: Namespace): Namespace {
+  return { ...namespace, root: `${OWN_STREAM_ROOT}.${namespace.org}`, consumerPrefix: "" };
+}
+
+/** A namespace's part of the subjects on which its replicas call each other. */
+export function rpcScope({ org }: Namespace): string {
+  return `@${org}.`;
+}
+
 /** The consumers that are queues of this virtual host: one without a namespace ignores those of namespaces. */
 export async function ownConsumers(jetstream: JetStream): Promise<readonly ConsumerState[]> {
   return (await jetstream.queueConsumers()).filter(({ queue }) => isWord("queue", queue));

@@ -45,9 +45,9 @@ import { BATCH_HEADER_BYTES } from "./group-commit.ts";
 import type { Latencies } from "./latency.ts";
 import { requestWithinPayload } from "./leaf.ts";
 import { base64Length, HEADER_LIMIT, HEADER_OVERHEAD } from "./message.ts";
-import { provisionDeployment } from "./provision/deployment.ts";
+import { provisionDeployment, provisionTenantStream } from "./provision/deployment.ts";
 import { StreamGuard } from "./provision/guard.ts";
-import { messageSpec, topologySpec } from "./provision/specs.ts";
+import { type DeploymentOptions, messageSpec, topologySpec } from "./provision/specs.ts";
 import { Publisher } from "./publisher.ts";
 import { Pulls } from "./pull.ts";
 import type { RollbackGuard } from "./rollback.ts";
@@ -79,6 +79,8 @@ export interface JetStreamOptions extends NatsConnections {
   /** Undefined: 1 for a new stream; an existing one keeps its number. */
   readonly replicas?: number | undefined;
   readonly maxBytes?: number | undefined;
+  /** Set if the stream is one virtual host's own. `scope` is its part of the subjects on which replicas call each other. */
+  readonly tenant?: (NonNullable<DeploymentOptions["tenant"]> & { readonly scope: string }) | undefined;
   /** The store directory of a NATS server on this machine. */
   readonly storeDir?: string | undefined;
   /** Neither creates nor changes the stream: it fails if there is none. */
@@ -264,14 +266,18 @@ export class NatsJetStream implements JetStream, TrimmedStream {
   /** The checks at boot; part of {@link openJetStream}. */
   async open(): Promise<void> {
     const { delivering, visits, bucket = "amqp", listener, log } = this.#options;
-    await checkServer(delivering, this.#requests, log);
+    if (this.#options.tenant === undefined) await checkServer(delivering, this.#requests, log);
     const deployment = { ...this.#options, bucket };
-    const { messages, topology } = await provisionDeployment(this.#bootRequests, deployment, log);
+    const { tenant } = deployment;
+    const { messages, topology } =
+      tenant === undefined
+        ? await provisionDeployment(this.#bootRequests, deployment, log)
+        : { messages: await provisionTenantStream(this.#bootRequests, messageSpec(deployment), visits, log) };
     this.#isReplicated = (messages.config.num_replicas ?? 1) > 1;
     const guarding = { connection: this.#connections.api.client, requests: this.#requests, visits, log };
     this.#streamGuard = new StreamGuard(messageSpec(deployment), messages, guarding);
-    this.#bucketGuard = new StreamGuard(topologySpec(deployment), topology, guarding);
-    this.#trimCalls = new TrimCalls(this.#connections.api, bucket, listener);
+    this.#bucketGuard = topology && new StreamGuard(topologySpec(deployment), topology, guarding);
+    this.#trimCalls = new TrimCalls(this.#connections.api, bucket, tenant?.scope ?? "", listener);
     await this.#space.read();
   }
 

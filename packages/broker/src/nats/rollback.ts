@@ -25,6 +25,8 @@ export interface RollbackGuardOptions {
   readonly stream: string;
   /** The bucket whose records belong to the stream, if any. */
   readonly bucket?: string;
+  /** The prefix of these records, if the stream is a tenant's. */
+  readonly keyPrefix?: string | undefined;
   readonly domain: string | undefined;
   /** Called once. */
   rolledBack(error: StorageRolledBack): void;
@@ -165,12 +167,12 @@ export class RollbackGuard implements StorageWitness, ConnectionGuard {
 
   async #bucketLoss(requests: Requests, { revision, lastChange }: Known): Promise<string | undefined> {
     if (revision === 0) return undefined;
-    const { bucket } = this.#options;
+    const { bucket, keyPrefix = "" } = this.#options;
     const loss = `the bucket ${bucket} went back from revision ${revision}; the latest declarations may be missing`;
     if ((await readStreamState(requests, `KV_${bucket}`)).lastSequence < revision) return loss;
     // Leases soon raise the revision again, so the latest record is checked too.
     if (lastChange === undefined) return undefined;
-    const stored = await nextAbove(requests, `KV_${bucket}`, `$KV.${bucket}.${lastChange.key}`, 0);
+    const stored = await nextAbove(requests, `KV_${bucket}`, `$KV.${bucket}.${keyPrefix}${lastChange.key}`, 0);
     // The marker of a deletion expires.
     const isIntact = stored === undefined ? lastChange.value === undefined : stored >= lastChange.revision;
     return isIntact ? undefined : loss;

@@ -163,13 +163,14 @@ export class TrimCalls {
   constructor(
     connection: Connection,
     bucket: string,
+    within: string,
     listener: Pick<JetStreamListener, "trimming" | "trimmed" | "held">,
   ) {
     this.#connection = connection;
     // No replica or organisation has a `$` in its name.
-    this.#trimming = `_AMQP.${bucket}.$trimming`;
-    this.#trimmed = `_AMQP.${bucket}.$trimmed`;
-    this.#held = `_AMQP.${bucket}.$held`;
+    this.#trimming = `_AMQP.${bucket}.${within}$trimming`;
+    this.#trimmed = `_AMQP.${bucket}.${within}$trimmed`;
+    this.#held = `_AMQP.${bucket}.${within}$held`;
     this.#subscriptions = [
       connection.client.subscribe(this.#trimming, {
         callback: (error, message) => {

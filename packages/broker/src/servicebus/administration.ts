@@ -32,7 +32,6 @@ import { checkRule, DEFAULT_RULE, type RuleDescription } from "./entities/rule.t
 import { SubscriptionRules } from "./entities/subscription-rules.ts";
 import type { Shared } from "./links/connection.ts";
 import { TooLargeError } from "./nats/batches.ts";
-import { ROOT } from "./nats/store.ts";
 import { Messaging, type RestMessaging } from "./rest/messaging.ts";
 
 /** Why something is not done: 404, 409, 400, 409 with another one's change under way, and 403 for what is too large. */
@@ -146,8 +145,8 @@ export class Administration implements ServiceBusAdministration {
   readonly #isBound: boolean;
 
   constructor(shared: Shared, namespace?: string) {
-    this.#shared = shared;
     this.#namespace = namespace ?? "";
+    this.#shared = shared.of(this.#namespace);
     this.#isBound = namespace !== undefined;
   }
 
@@ -202,11 +201,11 @@ export class Administration implements ServiceBusAdministration {
     const { kind } = await this.#find(path);
     const idles = [idle.idle(this.#pathOf(path)) ?? [], (await store.idle(this.#pathOf(path))) ?? []].flat();
     const token = tokenOf(this.#pathOf(path));
-    const own = `${ROOT}.${token}.m.`;
-    const dead = `${ROOT}.${token}$dlq.m.`;
-    const transfer = `${ROOT}.${token}${TRANSFER_SUFFIX}.m.`;
+    const own = `${store.root}.${token}.m.`;
+    const dead = `${store.root}.${token}$dlq.m.`;
+    const transfer = `${store.root}.${token}${TRANSFER_SUFFIX}.m.`;
     const subjects = await Promise.all([own, dead, transfer].map((prefix) => store.subjects(`${prefix}>`)));
-    const countsOf = countsIn(new Map(subjects.flatMap((each) => [...each])));
+    const countsOf = countsIn(new Map(subjects.flatMap((each) => [...each])), store.root);
     const counts = countsOf(token);
     const transferDeadLetter = countsOf(token + TRANSFER_SUFFIX).active;
     const { active, deadLetter, scheduled } = counts;
@@ -309,7 +308,7 @@ export class Administration implements ServiceBusAdministration {
 
   async probe(): Promise<void> {
     const headers = { "Nats-Rollup": "sub" };
-    const message = { subject: `${ROOT}.$probe`, headers, payload: new Uint8Array(0) };
+    const message = { subject: `${this.#shared.store.root}.$probe`, headers, payload: new Uint8Array(0) };
     const timeout = new AbortController();
     const late = sleep(PROBE, undefined, { ref: false, signal: timeout.signal }).then(() => {
       throw new Error(`JetStream has stored nothing for ${PROBE} ms`);

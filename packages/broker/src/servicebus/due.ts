@@ -8,7 +8,7 @@ import { type Backoff, backoffMs } from "../util/retry.ts";
 import type { Target } from "./entities/target.ts";
 import { readMessage, withId } from "./message.ts";
 import type { NewMessage } from "./nats/batches.ts";
-import { ROOT, type Store } from "./nats/store.ts";
+import type { Store } from "./nats/store.ts";
 import { type MessageRecord, Records } from "./queue/records.ts";
 
 const CONSUMER = "$due";
@@ -39,11 +39,11 @@ export class DueMessages implements PullSink {
       log,
     });
     this.#find = find;
-    this.#records = new Records(store, `${ROOT}.${CONSUMER}.r`);
+    this.#records = new Records(store, `${store.root}.${CONSUMER}.r`);
   }
 
   async open(): Promise<void> {
-    await this.#store.consumers.open(CONSUMER, `${ROOT}.*.m.due`, ACK_WAIT_MS);
+    await this.#store.consumers.open(CONSUMER, `${this.#store.root}.*.m.due`, ACK_WAIT_MS);
     if (this.#isClosed) return;
     this.#pull = this.#store.consumers.pull(CONSUMER, this);
     this.#pull.request(MAX_PULL_MESSAGES, true);

@@ -16,7 +16,7 @@ import { copiesOf } from "./entities/target.ts";
 import { readMessage, withId, withSubject } from "./message.ts";
 import type { NewMessage } from "./nats/batches.ts";
 import { marked, marksOf, toMark } from "./nats/marks.ts";
-import { ROOT, type Store } from "./nats/store.ts";
+import type { Store } from "./nats/store.ts";
 
 export interface TopicExchangesOptions {
   /** Where the exchanges are. */
@@ -142,7 +142,10 @@ export class TopicExchanges implements Subscriber {
     const copies = copiesOf(target, message, this.#options.store.maxBatchMessages);
     if (copies.length === 0) return undefined;
     // With the time, because a stream that has lost data assigns sequences again.
-    return { delivery, copies: marked(copies, toMark(`${ROOT}.$exchange.${sequence}-${time}`, COPY_MARK_TTL_MS)) };
+    return {
+      delivery,
+      copies: marked(copies, toMark(`${this.#options.store.root}.$exchange.${sequence}-${time}`, COPY_MARK_TTL_MS)),
+    };
   }
 
   /** Copies all that wait, in order. */

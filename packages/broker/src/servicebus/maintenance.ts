@@ -7,18 +7,16 @@ import type { Queue } from "./queue/queue.ts";
 const RECOVERY_INTERVAL_MS = 30_000;
 
 /** Returns the timers, which the caller clears on close. */
-export function startMaintenance({ entities, exchanges, idle, log }: Shared): readonly NodeJS.Timeout[] {
-  const binding = new TaskStatus({
-    name: "servicebus-exchange-bind",
-    failure: "exchanges could not be bound to their topics",
-    log,
-  });
+export function startMaintenance({
+  entities,
+  idle,
+  log,
+}: Pick<Shared, "entities" | "idle" | "log">): readonly NodeJS.Timeout[] {
   const sweep = new TaskStatus({ name: "servicebus-auto-delete", failure: "the check for idle entities failed", log });
   const recovery = { name: "servicebus-recovery", failure: "the check for skipped messages failed", log };
   // One status per queue, so that healthy queues do not hide one that keeps failing.
   const recoveries = new WeakMap<Queue, TaskStatus>();
   const recover = async (): Promise<void> => {
-    await report(binding, exchanges.followChanges());
     for (const queue of entities.queues) {
       const status = recoveries.get(queue) ?? new TaskStatus({ ...recovery, fields: { entity: queue.name } });
       recoveries.set(queue, status);
@@ -26,6 +24,15 @@ export function startMaintenance({ entities, exchanges, idle, log }: Shared): re
     }
   };
   return [every(RECOVERY_INTERVAL_MS, recover), every(IDLE_SWEEP_INTERVAL_MS, () => report(sweep, idle.sweep()))];
+}
+
+export function followExchanges({ exchanges, log }: Shared): NodeJS.Timeout {
+  const binding = new TaskStatus({
+    name: "servicebus-exchange-bind",
+    failure: "exchanges could not be bound to their topics",
+    log,
+  });
+  return every(RECOVERY_INTERVAL_MS, () => report(binding, exchanges.followChanges()));
 }
 
 function report(status: TaskStatus, work: Promise<void>): Promise<void> {

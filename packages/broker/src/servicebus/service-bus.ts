@@ -2,6 +2,7 @@
 //
 // How the parts fit:
 //   service-bus.ts    opens the parts, and implements the port `Nodes` of amqp10/
+//   entity-stream.ts  one stream with its entities; namespace-streams.ts finds the stream of a namespace
 //   entities/         entities.ts resolves addresses, records.ts stores the definitions, file.ts and apply-file.ts load the entity
 //                     file, topic.ts copies messages to subscriptions
 //   administration.ts creates, updates and deletes entities at run time
@@ -38,22 +39,15 @@ import {
   isEmulatorKey,
   type SharedAccessKey,
 } from "./auth/sas.ts";
-import { DueMessages } from "./due.ts";
-import { pathOf, TRANSFER_SUFFIX, tokenOf } from "./entities/addresses.ts";
-import { applyFile } from "./entities/apply-file.ts";
-import { countsIn, type EntityStatus } from "./entities/counts.ts";
-import { finishDeletion } from "./entities/deletion.ts";
+import { namespaceOf } from "./entities/addresses.ts";
 import type { EntityKind } from "./entities/description.ts";
-import { Entities } from "./entities/entities.ts";
 import type { EntityFile } from "./entities/file.ts";
-import { IdleEntities } from "./entities/idle.ts";
-import { Namespaces } from "./entities/namespaces.ts";
-import { EntityRecords } from "./entities/records.ts";
+import { EntityStream } from "./entity-stream.ts";
 import { TopicExchanges } from "./exchanges.ts";
 import { ServiceBusConnection, type Shared } from "./links/connection.ts";
-import { startMaintenance } from "./maintenance.ts";
-import { ROOT, Store, type StoreOptions } from "./nats/store.ts";
-import { settleHere } from "./rest/messaging.ts";
+import { followExchanges } from "./maintenance.ts";
+import { NamespaceStreams, type NamespaceStreamsOptions } from "./namespace-streams.ts";
+import type { StoreOptions } from "./nats/store.ts";
 
 export interface ServiceBusOptions extends StoreOptions {
   /** Applied when it starts; without it there are those that were made before. */
@@ -64,6 +58,7 @@ export interface ServiceBusOptions extends StoreOptions {
   readonly identify: Authorize | undefined;
   /** Its exchanges feed the topics of their names. */
   readonly virtualHost: VirtualHost;
+  readonly namespaceStreams: NamespaceStreamsOptions;
 }
 
 /** A JSON Web Token: no shared access signature reads so. */
@@ -77,39 +72,25 @@ export class ServiceBus implements Nodes {
   readonly administration: ServiceBusAdministration;
   readonly #shared: Shared;
 
-  readonly #due: DueMessages;
+  readonly #streams: NamespaceStreams;
+  readonly #timer: NodeJS.Timeout;
 
-  readonly #timers: readonly NodeJS.Timeout[];
-
-  private constructor(shared: Shared, due: DueMessages) {
+  private constructor(shared: Shared, streams: NamespaceStreams) {
     this.#shared = shared;
-    this.#due = due;
+    this.#streams = streams;
     this.administration = new Administration(shared);
-    this.#timers = startMaintenance(shared);
+    this.#timer = followExchanges(shared);
   }
 
   /** @throws BootError */
   static async open(options: ServiceBusOptions): Promise<ServiceBus> {
     const { keys, log } = options;
-    const store = new Store(options);
+    const entityKeys = new EntityKeys();
+    const first = await EntityStream.open({ ...options, entityKeys });
+    const streams = new NamespaceStreams(first, { ...options, ...options.namespaceStreams, entityKeys });
     try {
-      await store.open();
-      await store.consumers.repair();
-      const records = new EntityRecords(store);
-      const entities = new Entities(records, { store, log });
-      const idle = new IdleEntities({ entities, records, store, log, now: Date.now });
-      store.restarted = () => {
-        for (const queue of entities.queues) queue.loseLocks();
-      };
-      const entityKeys = new EntityKeys(records);
-      records.changed = (path) => {
-        entityKeys.update(path);
-        entities.update(path);
-      };
-      await openRecords({ records, entities, idle }, store, options);
-      for (const queue of entities.queues) if (queue.isForwarding) await queue.forwarding.forwardAll();
-      const due = new DueMessages(store, log, (subject) => entities.findDue(subject));
-      await due.open();
+      const { store, records, entities } = first;
+      await streams.follow();
       const count = (of: EntityKind): number => records.all.filter(({ kind }) => kind === of).length;
       const [queues, topics] = [count("queue"), count("topic")];
       log.info({ queues, topics }, `serving Azure Service Bus: ${queues} queues, ${topics} topics`);
@@ -118,8 +99,10 @@ export class ServiceBus implements Nodes {
       }
       const keysFor = (remote: string): readonly SharedAccessKey[] => keys ?? (isLocal(remote) ? EMULATOR_KEYS : []);
       const isOpenTo = (remote: string): boolean => keysFor(remote).some(isEmulatorKey);
-      const namespaces = new Namespaces(records, options.entities);
-      const exists = (path: string): boolean => entities.find(path) !== undefined || entities.hasBelow(path);
+      const exists = (path: string): boolean => {
+        const own = streams.of(namespaceOf(path)).entities;
+        return own.find(path) !== undefined || own.hasBelow(path);
+      };
       const authorize = async (token: string, remote: string, path: string): Promise<Authorization | string> => {
         // The type that clients give says less: Python's calls all of its tokens jwt.
         if (JWT.test(token)) return (await options.identify?.(token)) ?? NO_IDENTITIES;
@@ -127,17 +110,21 @@ export class ServiceBus implements Nodes {
           entityKeys: entityKeys.of(path),
           exists,
         });
-        if (typeof authorization !== "string") await namespaces.open(authorization.namespace);
+        if (typeof authorization !== "string")
+          await (await streams.open(authorization.namespace)).namespaces.open(authorization.namespace);
         return authorization;
       };
       const exchanges = new TopicExchanges({ virtualHost: options.virtualHost, entities, records, store, log });
       await exchanges.follow();
-      return new ServiceBus(
-        { entities, records, idle, exchanges, store, log, authorize, isOpenTo, name: options.entities?.name },
-        due,
-      );
+      const common = { exchanges, log, authorize, isOpenTo, name: options.entities?.name };
+      const of = (namespace: string): Shared => {
+        const { entities, records, idle, store } = streams.of(namespace);
+        return { ...common, entities, records, idle, store, of };
+      };
+      return new ServiceBus(of(""), streams);
     } catch (error) {
-      await store.close();
+      await streams.close();
+      await first.close();
       throw error;
     }
   }
@@ -155,16 +142,9 @@ export class ServiceBus implements Nodes {
     return await this.#shared.store.state();
   }
 
-  /** What each entity holds, in whichever namespace. */
-  async entities(): Promise<readonly EntityStatus[]> {
-    const { store, records } = this.#shared;
-    const countsOf = countsIn(await store.subjects(`${ROOT}.*.m.>`));
-    return records.all.map(({ path }) => {
-      const token = tokenOf(pathOf(path));
-      const counts = countsOf(token);
-      // Monitoring counts both kinds of dead letter together.
-      return { path, ...counts, deadLetter: counts.deadLetter + countsOf(token + TRANSFER_SUFFIX).active };
-    });
+  /** The shared stream, and those of the namespaces that have their own. */
+  get streams(): readonly EntityStream[] {
+    return this.#streams.all;
   }
 
   /** A client has declared an exchange, and waits for the answer. */
@@ -173,51 +153,10 @@ export class ServiceBus implements Nodes {
   }
 
   async close(): Promise<void> {
-    for (const timer of this.#timers) clearInterval(timer);
+    clearInterval(this.#timer);
     await this.#shared.exchanges.close();
-    await this.#due.close();
-    this.#shared.entities.close();
-    await this.#shared.store.close();
-  }
-}
-
-/** Reads the records and applies the file to them; from then on the entities follow them. */
-async function openRecords(
-  { records, entities, idle }: Pick<Shared, "records" | "entities" | "idle">,
-  store: Store,
-  options: ServiceBusOptions,
-): Promise<void> {
-  const { entities: file, log } = options;
-  store.follow({
-    changed: (path) =>
-      records
-        .follow(path)
-        .catch((error: unknown) => log.error({ err: error }, "changes of entities could not be read")),
-    idle: (path) => idle.idle(path),
-    settle: (request) => settleHere(entities, request),
-  });
-  await records.open();
-  const { ending } = records;
-  if (ending.length > 0) await finishDeletion(ending, records, store);
-  if (file !== undefined) await applyFile(file, records, log);
-  await reportUnknown(entities, store, options);
-}
-
-/** Entities that are not in the file any more, and hold messages: these stay where they are. */
-async function reportUnknown(entities: Entities, store: Store, { log }: ServiceBusOptions): Promise<void> {
-  const known = new Set(entities.queues.map(({ subject }) => subject));
-  const held = new Map<string, number>();
-  for (const [subject, count] of await store.subjects(`${ROOT}.*.m.>`)) {
-    const entity = subject.split(".", 2).join(".");
-    // A topic has no queue, but keeps its scheduled messages.
-    if (!known.has(entity) && entities.findDue(`${entity}.m.due`) === undefined)
-      held.set(entity, (held.get(entity) ?? 0) + count);
-  }
-  for (const [subject, messages] of held) {
-    log.warn(
-      { subject, messages },
-      "an entity is not in the file any more: its messages are kept until it is there again",
-    );
+    await this.#streams.close();
+    await this.#streams.of("").close();
   }
 }
 

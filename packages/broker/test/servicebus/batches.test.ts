@@ -2,8 +2,9 @@
 import type { NatsConnection } from "@nats-io/nats-core";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { isUnanswered } from "../../src/core/jetstream.ts";
+import { SERVICE_BUS_ROOT as ROOT } from "../../src/nats/provision/specs.ts";
 import type { NewMessage } from "../../src/servicebus/nats/batches.ts";
-import { ROOT, Store } from "../../src/servicebus/nats/store.ts";
+import { Store } from "../../src/servicebus/nats/store.ts";
 import { bytes, Lines, NatsServer, Outcomes, text, until } from "../nats/harness.ts";
 
 let server: NatsServer;

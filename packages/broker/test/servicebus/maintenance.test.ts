@@ -1,6 +1,6 @@
 import { afterEach, expect, it, vi } from "vitest";
 import type { Shared } from "../../src/servicebus/links/connection.ts";
-import { startMaintenance } from "../../src/servicebus/maintenance.ts";
+import { followExchanges, startMaintenance } from "../../src/servicebus/maintenance.ts";
 import { backgroundFailures } from "../../src/util/background.ts";
 
 afterEach(() => {
@@ -13,7 +13,9 @@ it("logs and counts persistent failures, also those of one queue among healthy o
   const log = { debug: vi.fn(), warn: vi.fn() };
   const healthy = { name: "healthy", recover: vi.fn(() => Promise.resolve()) };
   const entities = { queues: [{ name: "broken", recover: fail }, healthy] };
-  startMaintenance({ entities, exchanges: { followChanges: fail }, idle: { sweep: fail }, log } as unknown as Shared);
+  const shared = { entities, exchanges: { followChanges: fail }, idle: { sweep: fail }, log } as unknown as Shared;
+  startMaintenance(shared);
+  followExchanges(shared);
   await vi.advanceTimersByTimeAsync(30_000);
   expect(log.warn).not.toHaveBeenCalled();
   await vi.advanceTimersByTimeAsync(90_000);

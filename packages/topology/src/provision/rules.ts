@@ -58,6 +58,8 @@ export interface StreamSpec {
   readonly replicas?: number | undefined;
   /** Undefined: no limit for a new stream; an existing one keeps its own. */
   readonly maxBytes?: number | undefined;
+  /** A new stream is placed on servers with all of these tags. An existing one is not moved. */
+  readonly tags?: readonly string[] | undefined;
   /** Its `max_bytes` in an account that requires one: a share of the unreserved storage, up to a size. */
   readonly requiredSize: { readonly share: number; readonly maxBytes?: number | undefined };
   /** Requested as far as the account allows. The server's default is 1,000, and -1 does not lift it. */
@@ -129,6 +131,7 @@ export function initialSettings(spec: StreamSpec, account: AccountLimits): Strea
     num_replicas: replicas,
     max_bytes: maxBytes,
     max_consumers: Math.min(spec.maxConsumers, consumerLimit(account, replicas)),
+    ...(spec.tags?.length && { placement: { tags: spec.tags } }),
     ...spec.defaults,
     ...spec.corrected,
     ...spec.protective,
@@ -182,6 +185,9 @@ export function planStream(spec: StreamSpec, { config, state }: StreamSnapshot, 
   // Last, since the stream elects a leader afterwards.
   if (replicas !== undefined && replicas > copies) change("num_replicas", replicas);
   if (replicas !== undefined && replicas < copies) warnings.push(`${label}: has ${copies} replicas and keeps them`);
+  const placed = (config.placement as { readonly tags?: readonly string[] } | undefined)?.tags ?? [];
+  if (spec.tags?.some((tag) => !placed.includes(tag)))
+    warnings.push(`${label}: is not placed by the tags ${spec.tags}: move it with nats stream edit ${spec.name} --tag`);
   if (quota !== undefined && spec.protective.discard === undefined) {
     const sizes = Object.entries(quota).flatMap(([unit, most]) => (Number.isFinite(most) ? [`${most} ${unit}`] : []));
     warnings.push(

@@ -120,14 +120,14 @@ export class RetentionView {
   }
 }
 
-/** Consumer name → queue id, for all namespaces. */
+/** Consumer name → queue id, for all namespaces on this stream. */
 function readyQueues(topology: Topology): Map<string, number> {
   const queues = new Map<string, number>();
   const add = (prefix: string, all: Iterable<Queue>): void => {
     for (const { name, id, state } of all) if (state === "ready") queues.set(prefix + name, id);
   };
   add("", topology.queues());
-  for (const [name, tenant] of topology.tenants()) add(`${name}@`, tenant.queues());
+  for (const [name, tenant] of topology.tenants()) if (!tenant.hasOwnStream) add(`${name}@`, tenant.queues());
   return queues;
 }
 

@@ -77,6 +77,25 @@ export async function provisionStream(requests: BootRequests, spec: StreamSpec, 
   }
 }
 
+/** As {@link provisionStream}, for a tenant. A visitor creates a missing stream, but changes none. @throws BootError */
+export async function provisionTenantStream(
+  requests: BootRequests,
+  spec: StreamSpec,
+  visits: boolean | undefined,
+  log: Log,
+): Promise<StreamSnapshot> {
+  const api: StreamApi = (verb, body) => requests.write(verb, body);
+  try {
+    const { present, refusal } = await new Provisioner(api).survey(spec);
+    const reason = refusal ?? (present === undefined ? creationRefusal(spec, await api("INFO"), []) : undefined);
+    if (reason !== undefined) throw new BootError(reason);
+    if (present !== undefined && visits === true) return present;
+  } catch (error) {
+    throw explain(spec, error);
+  }
+  return await provisionStream(requests, spec, log);
+}
+
 /** The settings that {@link inspectStorage} compares the streams with; see `BrokerOptions`. */
 export interface InspectOptions {
   readonly stream: string;

@@ -10,26 +10,33 @@ export interface DeploymentOptions extends Deployment {
   readonly storeDir?: string | undefined;
   /** The Service Bus stream has to be usable too. */
   readonly hasServiceBus?: boolean | undefined;
+  /** Set if the stream is one virtual host's own. */
+  readonly tenant?: { readonly owner: Deployment; readonly tags: readonly string[] | undefined } | undefined;
 }
 
 /** The first token of every subject of the Service Bus stream. */
 export const SERVICE_BUS_ROOT = "amqp-sb";
 
+/** The first token of the subjects of a Service Bus namespace with its own stream. */
+export const NAMESPACE_ROOT = "amqp-sbn";
+
+const TENANT_SIZE = { share: 1 / 16 } as const;
 const REMEDY = "use another NATS account, or set AMQP_STREAM to another name if the subjects do not overlap";
 /** Queues would inherit an `inactive_threshold`, and be deleted while idle. */
 const NO_CONSUMER_LIMITS = { consumer_limits: {} } as const;
 const NO_EXPIRY = { retention: "limits", max_age: 0, max_msgs_per_subject: -1 } as const;
 
-export function messageSpec({ stream, bucket, root, replicas, maxBytes }: DeploymentOptions): StreamSpec {
+export function messageSpec({ stream, bucket, root, replicas, maxBytes, tenant }: DeploymentOptions): StreamSpec {
   return {
     name: stream,
     label: `stream ${stream}`,
     subject: `${root}.>`,
     description: "AMQP 0-9-1: everything published; queues are consumers of it (HIP-1326)",
-    owner: { stream, bucket },
+    owner: tenant?.owner ?? { stream, bucket },
     replicas,
     maxBytes,
-    requiredSize: { share: 1 / 2 },
+    tags: tenant?.tags,
+    requiredSize: tenant === undefined ? { share: 1 / 2 } : TENANT_SIZE,
     maxConsumers: 100_000,
     // NATS refuses to lift the limit per subject while discard_new_per_subject is set.
     protective: { discard_new_per_subject: false, ...NO_EXPIRY, discard: "new" },
@@ -50,7 +57,12 @@ export function serviceBusStream(messageStream: string): string {
   return `${messageStream}_SB`;
 }
 
-export function serviceBusSpec(name: string, owner: Deployment | undefined, replicas: number | undefined): StreamSpec {
+export function serviceBusSpec(
+  name: string,
+  owner: Deployment | undefined,
+  replicas: number | undefined,
+  { root = SERVICE_BUS_ROOT, tags }: { readonly root?: string | undefined } & Pick<StreamSpec, "tags"> = {},
+): StreamSpec {
   const features = {
     allow_direct: true,
     allow_msg_ttl: true,
@@ -61,11 +73,12 @@ export function serviceBusSpec(name: string, owner: Deployment | undefined, repl
   return {
     name,
     label: `stream ${name}`,
-    subject: `${SERVICE_BUS_ROOT}.>`,
+    subject: `${root}.>`,
     description: "AMQP: the messages of Service Bus entities",
     owner,
     replicas,
-    requiredSize: { share: 3 / 4 },
+    tags,
+    requiredSize: root === SERVICE_BUS_ROOT ? { share: 3 / 4 } : TENANT_SIZE,
     maxConsumers: 1_000_000,
     protective: NO_EXPIRY,
     corrected: { ...features, no_ack: false, ...NO_CONSUMER_LIMITS },

@@ -1,23 +1,17 @@
 // Finds the keys that queues and topics have in their authorization rules.
 import { namespaceOf, pathOf, topLevelOf, withoutNamespace } from "../entities/addresses.ts";
-import type { EntityRecords } from "../entities/records.ts";
+import type { EntityRecord } from "../entities/records.ts";
 import type { EntityKey } from "./sas.ts";
 
 export class EntityKeys {
-  readonly #records: EntityRecords;
   /** By entity, then by namespace: a token does not name its namespace, so only the signature can tell. */
   readonly #keys: Map<string, Map<string, readonly EntityKey[]>> = new Map();
 
-  constructor(records: EntityRecords) {
-    this.#records = records;
-  }
-
   /** Must be called when a record has changed. */
-  update(path: string): void {
+  update(path: string, record: EntityRecord | undefined): void {
     const [namespace, entity] = [namespaceOf(path), withoutNamespace(path)];
-    const keys = (this.#records.get(path)?.authorizationRules ?? []).flatMap(
-      ({ name, rights, primaryKey, secondaryKey }) =>
-        [primaryKey, secondaryKey].map((key) => ({ name, key, rights, namespace, entity })),
+    const keys = (record?.authorizationRules ?? []).flatMap(({ name, rights, primaryKey, secondaryKey }) =>
+      [primaryKey, secondaryKey].map((key) => ({ name, key, rights, namespace, entity })),
     );
     const byNamespace = this.#keys.get(entity) ?? new Map<string, readonly EntityKey[]>();
     if (keys.length > 0) byNamespace.set(namespace, keys);

@@ -69,6 +69,11 @@ export function tokenOf(path: string): string {
   return (splitSubscription(path) ?? [path]).map(encode).join("$");
 }
 
+/** The entity's token in a subject below `root`. */
+export function tokenIn(root: string, subject: string): string {
+  return subject.slice(root.length + 1).split(".", 1)[0] ?? "";
+}
+
 function encode(name: string): string {
   let token = "";
   for (const octet of Buffer.from(name.toLowerCase())) {

@@ -13,10 +13,10 @@ export interface EntityStatus extends MessageCounts {
 }
 
 /** @param subjects how many messages there are on each; returns what the entity of a token has of them */
-export function countsIn(subjects: ReadonlyMap<string, number>): (token: string) => MessageCounts {
+export function countsIn(subjects: ReadonlyMap<string, number>, root: string): (token: string) => MessageCounts {
   const held = new Map<string, number>();
   for (const [subject, count] of subjects) {
-    const [, token = "", , state] = subject.split(".", 4);
+    const [token = "", , state] = subject.slice(root.length + 1).split(".", 3);
     const where = state === "scheduled" ? `${token}.scheduled` : token;
     held.set(where, (held.get(where) ?? 0) + count);
   }

@@ -1,8 +1,8 @@
 // Deletes an entity with all that it holds. Its record says first that it ends, so that nobody finds it any more and clients are
 // told; then its consumers go, its messages and all that is kept beside them, and the record last. Whoever finds such a record
 // later, as after a gateway was killed, does the rest: an entity that is made again is empty.
-import { ROOT, type Store } from "../nats/store.ts";
-import { pathOf, TRANSFER_SUFFIX, tokenOf } from "./addresses.ts";
+import type { Store } from "../nats/store.ts";
+import { pathOf, TRANSFER_SUFFIX, tokenIn, tokenOf } from "./addresses.ts";
 import type { EntityRecord, EntityRecords } from "./records.ts";
 
 /** With more entities than these, it is looked first which hold anything: a purge costs more than its line in that answer. */
@@ -61,11 +61,11 @@ export async function finishDeletion(
 export async function purge(tokens: readonly string[], store: Store, before?: number): Promise<void> {
   let holding = tokens;
   if (tokens.length > FEW) {
-    const subjects = [...(await store.subjects(`${ROOT}.>`)).keys()];
-    const present = new Set(subjects.map((subject) => subject.split(".", 2)[1]));
+    const subjects = [...(await store.subjects(`${store.root}.>`)).keys()];
+    const present = new Set(subjects.map((subject) => tokenIn(store.root, subject)));
     holding = tokens.filter((token) => present.has(token));
   }
-  await Promise.all(holding.map((token) => store.purge(`${ROOT}.${token}.>`, before)));
+  await Promise.all(holding.map((token) => store.purge(`${store.root}.${token}.>`, before)));
 }
 
 /** Where it keeps its messages, and what belongs to them. */

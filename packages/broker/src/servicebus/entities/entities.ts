@@ -1,7 +1,6 @@
 // The entities that there are, by their addresses, as this replica serves them. They follow their records: what is made is
 // served at once, what is changed changes for the links that are open, and what is deleted ends them.
 import { ErrorCondition } from "@amqp/codec10";
-import { ROOT } from "../nats/store.ts";
 import { Duplicates } from "../queue/duplicates.ts";
 import { Queue, type QueueContext, type QueueSettings } from "../queue/queue.ts";
 import { Sessions } from "../queue/sessions.ts";
@@ -140,7 +139,7 @@ export class Entities {
     const entity = record.kind === "topic" ? this.#toTopic(path, record) : this.#toQueue(path, record);
     this.#entities.set(path, entity);
     for (const [name, node] of entity.nodes) this.#nodes.set(name, node);
-    if (entity.due !== undefined) this.#due.set(`${ROOT}.${tokenOf(path)}.m.due`, entity.due);
+    if (entity.due !== undefined) this.#due.set(`${this.#context.store.root}.${tokenOf(path)}.m.due`, entity.due);
     const [topic] = splitSubscription(path) ?? [];
     if (topic !== undefined && entity.subscription !== undefined) this.#of(topic).set(path, entity.subscription);
     if (topic !== undefined) return;
@@ -155,7 +154,7 @@ export class Entities {
     let bytes = 0;
     for (const token of [path, ...(this.#subscriptions.get(path)?.keys() ?? [])].map(tokenOf)) {
       for (const part of [token, `${token}$dlq`, token + TRANSFER_SUFFIX])
-        bytes += await this.#context.store.sizeOf(`${ROOT}.${part}.m.>`);
+        bytes += await this.#context.store.sizeOf(`${this.#context.store.root}.${part}.m.>`);
     }
     return bytes;
   }
@@ -165,7 +164,7 @@ export class Entities {
     this.#context.store.admission.entities.delete(tokenOf(path));
     const [topic] = splitSubscription(path) ?? [];
     if (topic !== undefined) this.#of(topic).delete(path);
-    this.#due.delete(`${ROOT}.${tokenOf(path)}.m.due`);
+    this.#due.delete(`${this.#context.store.root}.${tokenOf(path)}.m.due`);
     for (const name of entity.nodes.keys()) this.#nodes.delete(name);
     entity.links.end(ErrorCondition.NOT_FOUND, missing(entity.record.path));
     for (const { queue, sessions } of entity.nodes.values()) {
@@ -239,7 +238,7 @@ export class Entities {
 
   #toTopic(path: string, record: EntityRecord): Entity {
     const settings = { options: readOptions(record) };
-    const subject = `${ROOT}.${tokenOf(path)}`;
+    const subject = `${this.#context.store.root}.${tokenOf(path)}`;
     const { store } = this.#context;
     const window = (): number => settings.options.duplicateWindow ?? 0;
     const duplicates =

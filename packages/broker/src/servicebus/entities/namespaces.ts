@@ -27,8 +27,12 @@ export class Namespaces {
     }
   }
 
+  has(namespace: string): boolean {
+    return this.#records.all.some(({ path }) => namespaceOf(pathOf(path)) === namespace);
+  }
+
   async #fill(namespace: string): Promise<void> {
-    if (this.#records.all.some(({ path }) => namespaceOf(pathOf(path)) === namespace)) return;
+    if (this.has(namespace)) return;
     const now = Date.now();
     const entities = this.#file?.entities ?? [];
     // What another gateway has made meanwhile is the same.

@@ -2,8 +2,8 @@
 // Every replica has them all, and is told when one changes. Of several who change the same one, one does: a record is written
 // only where it is still what its writer has read.
 import { BATCH_MAX, type NewMessage } from "../nats/batches.ts";
-import { ROOT, type Store } from "../nats/store.ts";
-import { pathFromToken, pathOf, splitSubscription, tokenOf } from "./addresses.ts";
+import type { Store } from "../nats/store.ts";
+import { pathFromToken, pathOf, splitSubscription, tokenIn, tokenOf } from "./addresses.ts";
 import type { AuthorizationRule } from "./authorization-rules.ts";
 import type { EntityDescription, EntityKind, Properties } from "./description.ts";
 import type { Described } from "./forwarding.ts";
@@ -34,10 +34,9 @@ interface Kept {
   readonly sequence: number;
 }
 
-const SUBJECT = `${ROOT}.$entity`;
-
 export class EntityRecords implements Described {
   readonly #store: Store;
+  readonly #subject: string;
   readonly #byPath: Map<string, Kept> = new Map<string, Kept>();
   /** The paths of each topic's subscriptions. */
   readonly #byTopic: Map<string, Set<string>> = new Map<string, Set<string>>();
@@ -47,14 +46,19 @@ export class EntityRecords implements Described {
 
   constructor(store: Store) {
     this.#store = store;
+    this.#subject = `${store.root}.$entity`;
   }
 
   /** Reads what there is. */
   async open(): Promise<void> {
-    const paths = new Set([...(await this.#store.subjects(`${SUBJECT}.>`)).keys()].map(pathFrom));
+    const paths = new Set(
+      [...(await this.#store.subjects(`${this.#subject}.>`)).keys()].map((subject) =>
+        pathFromToken(tokenIn(this.#subject, subject)),
+      ),
+    );
     const missing = new Set(paths);
     for (let next = 1; missing.size > 0; ) {
-      const stored = await this.#store.browse(`${SUBJECT}.>`, next, BATCH_MAX);
+      const stored = await this.#store.browse(`${this.#subject}.>`, next, BATCH_MAX);
       for (const { payload, sequence } of stored) {
         next = sequence + 1;
         const record = JSON.parse(payload.toString()) as EntityRecord;
@@ -102,7 +106,7 @@ export class EntityRecords implements Described {
   async read(path: string): Promise<EntityRecord | undefined> {
     for (;;) {
       const before = this.#byPath.get(path)?.sequence;
-      const stored = await this.#store.get({ last_by_subj: subjectOf(path) });
+      const stored = await this.#store.get({ last_by_subj: `${this.#subject}.${tokenOf(path)}` });
       // Something newer may have come meanwhile.
       if (this.#byPath.get(path)?.sequence !== before) continue;
       if (stored?.sequence === before) return this.#byPath.get(path)?.record;
@@ -123,7 +127,7 @@ export class EntityRecords implements Described {
     const path = pathOf(record.path);
     const kept = this.#byPath.get(path);
     if (kept?.record !== before) return false;
-    const sequence = await this.#store.append([toMessage(record, kept?.sequence ?? 0)]);
+    const sequence = await this.#store.append([toMessage(this.#subject, record, kept?.sequence ?? 0)]);
     if (sequence === undefined) return false;
     this.#keep({ record, sequence });
     this.changed(path);
@@ -141,7 +145,11 @@ export class EntityRecords implements Described {
       const some = records.slice(from, from + size);
       const messages = some.map((record, index) => {
         const kept = this.#byPath.get(pathOf(record.path));
-        return toMessage(record, kept !== undefined && kept.record === before[from + index] ? kept.sequence : 0);
+        return toMessage(
+          this.#subject,
+          record,
+          kept !== undefined && kept.record === before[from + index] ? kept.sequence : 0,
+        );
       });
       const last = await this.#store.append(messages);
       if (last === undefined) {
@@ -193,18 +201,13 @@ export class EntityRecords implements Described {
 }
 
 /** @param last the sequence of the record that it replaces, 0 for none */
-function toMessage(record: EntityRecord, last: number): NewMessage {
+function toMessage(prefix: string, record: EntityRecord, last: number): NewMessage {
   const headers = { "Nats-Expected-Last-Subject-Sequence": String(last), ...(last > 0 && { "Nats-Rollup": "sub" }) };
-  return { subject: subjectOf(pathOf(record.path)), headers, payload: Buffer.from(JSON.stringify(record)) };
-}
-
-function subjectOf(path: string): string {
-  return `${SUBJECT}.${tokenOf(path)}`;
-}
-
-/** The path whose record lies there. */
-function pathFrom(subject: string): string {
-  return pathFromToken(subject.slice(SUBJECT.length + 1));
+  return {
+    subject: `${prefix}.${tokenOf(pathOf(record.path))}`,
+    headers,
+    payload: Buffer.from(JSON.stringify(record)),
+  };
 }
 
 function compare(one: string, other: string): number {

@@ -51,10 +51,12 @@ export interface Shared {
   authorize(token: string, remote: string, path: string): Promise<Authorization | string>;
   /** Whether clients at this address may use the emulator's well-known key. */
   isOpenTo(remote: string): boolean;
+  /** The same with the stream of a namespace, after {@link authorize} has admitted a token of it. */
+  of(namespace: string): Shared;
 }
 
 export class ServiceBusConnection implements ConnectionNodes {
-  readonly #shared: Shared;
+  readonly #default: Shared;
   readonly #connection: NodeConnection;
   readonly #authorizations: Authorizations = new Authorizations();
   readonly #answers: AnswerLinks = new AnswerLinks();
@@ -67,12 +69,18 @@ export class ServiceBusConnection implements ConnectionNodes {
   #hasOtherLinks: boolean = false;
 
   constructor(shared: Shared, connection: NodeConnection) {
-    this.#shared = shared;
+    this.#default = shared;
     this.#connection = connection;
-    const { store, log } = shared;
-    this.#transactions = new Transactions(committer(store, log), TRANSACTION_TIMEOUT_MS, () =>
+    const { log } = shared;
+    const commit: ReturnType<typeof committer> = (...work) => committer(this.#shared.store, log)(...work);
+    this.#transactions = new Transactions(commit, TRANSACTION_TIMEOUT_MS, () =>
       log.warn({ peer: connection.remote }, "a transaction was idle for too long, and rolled back"),
     );
+  }
+
+  /** The first token decides the namespace, before any link to an entity is accepted. */
+  get #shared(): Shared {
+    return this.#default.of(this.#authorizations.namespace ?? "");
   }
 
   attach(link: Receiver | Sender): boolean {
@@ -88,11 +96,14 @@ export class ServiceBusConnection implements ConnectionNodes {
     const { path, part } = parseAddress(terminus.address);
     if (path === CBS) {
       this.#isServiceBusClient = true;
-      const { log, entities } = this.#shared;
+      const { log } = this.#shared;
       const { remote: peer } = this.#connection;
       const cbs = openCbs(this.#authorizations, {
         authorize: (token, audience) => this.#shared.authorize(token, peer, audience),
-        exists: async (audience) => (await entities.read(audience)) !== undefined || entities.hasBelow(audience),
+        exists: async (audience) => {
+          const { entities } = this.#shared;
+          return (await entities.read(audience)) !== undefined || entities.hasBelow(audience);
+        },
         refused: (reason) => log.warn({ peer, reason }, "token refused"),
       });
       this.#attachNode(link, cbs);

@@ -1,7 +1,6 @@
 // Admits clients' sends in their order, while the stream has room and their entities are below MaxSizeInMegabytes.
 // NATS counts no bytes per subject, so an entity's size is estimated, and only once the whole stream exceeds the entity's limit.
 import { setTimeout as sleep } from "node:timers/promises";
-import { SERVICE_BUS_ROOT } from "../../nats/provision/specs.ts";
 import { RECORD_BYTES, type StreamSpace } from "../../nats/space.ts";
 import type { NewMessage } from "./batches.ts";
 import { QuotaError } from "./quota.ts";
@@ -11,7 +10,8 @@ const ALLOWANCE_RATIO: number = 1 / 16;
 /** A full entity is measured again after this multiple of the time that a measurement takes. */
 const REMEASURE_PAUSE_FACTOR = 10;
 const PENDING_POLL_MS = 2;
-const MESSAGE_SUBJECT = new RegExp(`^${SERVICE_BUS_ROOT}\\.([^.$]+)[^.]*\\.m\\.`);
+/** The part of a subject after the root. */
+const MESSAGE_SUBJECT = /^\.([^.$]+)[^.]*\.m\./;
 
 /** A queue or topic. */
 export interface SizedEntity {
@@ -37,12 +37,14 @@ export class SendAdmission {
   readonly entities: Map<string, SizedEntity> = new Map();
   readonly #measurements: WeakMap<SizedEntity, Measurement> = new WeakMap();
   readonly #space: StreamSpace;
+  readonly #root: string;
   readonly #pendingBytes: () => number;
   #last: Promise<void> = Promise.resolve();
   #waiting = 0;
 
   /** @param pendingBytes of the admitted sends that JetStream has not answered */
-  constructor(space: StreamSpace, pendingBytes: () => number) {
+  constructor(space: StreamSpace, pendingBytes: () => number, root: string) {
+    this.#root = root;
     this.#space = space;
     this.#pendingBytes = pendingBytes;
     space.writers.add({ pendingBytes });
@@ -122,7 +124,7 @@ export class SendAdmission {
   #sharesOf(messages: readonly NewMessage[]): ReadonlyMap<SizedEntity, number> {
     const shares = new Map<SizedEntity, number>();
     for (const { subject, payload } of messages) {
-      const entity = this.entities.get(MESSAGE_SUBJECT.exec(subject)?.[1] ?? "");
+      const entity = this.entities.get(MESSAGE_SUBJECT.exec(subject.slice(this.#root.length))?.[1] ?? "");
       if (entity !== undefined) shares.set(entity, (shares.get(entity) ?? 0) + payload.length);
     }
     return shares;

@@ -52,6 +52,7 @@ const PATIENCE = 2_500;
 
 export class Announcements {
   readonly #connection: NatsConnection;
+  readonly #subject: string;
   readonly #id: string = randomBytes(9).toString("hex");
   readonly #others: Set<string> = new Set<string>();
   readonly #inbox: string = createInbox();
@@ -60,13 +61,14 @@ export class Announcements {
   readonly #subscriptions: readonly Subscription[];
   #latest = 0;
 
-  constructor(connection: NatsConnection, follower: Follower) {
+  constructor(connection: NatsConnection, follower: Follower, subject: string = SUBJECT) {
+    this.#subject = subject;
     this.#connection = connection;
     this.#follower = follower;
     const listen = (subject: string, heard: (message: Msg) => void): Subscription =>
       connection.subscribe(subject, { callback: (error, message) => void (error === null && heard(message)) });
     this.#subscriptions = [
-      listen(SUBJECT, (message) => void this.#heard(message)),
+      listen(subject, (message) => void this.#heard(message)),
       listen(`${this.#inbox}.*`, (message) => this.#answered(message)),
     ];
     this.greet();
@@ -120,7 +122,7 @@ export class Announcements {
   }
 
   #say(announcement: Announcement, reply?: string): void {
-    this.#connection.publish(SUBJECT, JSON.stringify(announcement), reply === undefined ? {} : { reply });
+    this.#connection.publish(this.#subject, JSON.stringify(announcement), reply === undefined ? {} : { reply });
   }
 
   async #heard(message: Msg): Promise<void> {

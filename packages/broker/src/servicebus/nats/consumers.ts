@@ -9,7 +9,6 @@ import type { Connections } from "../../nats/connection/connection.ts";
 import { createOverLeftovers } from "../../nats/consumer-files.ts";
 import { Consumers } from "../../nats/consumers.ts";
 import { toAckSubject } from "../../nats/message.ts";
-import { SERVICE_BUS_ROOT } from "../../nats/provision/specs.ts";
 import { Pulls } from "../../nats/pull.ts";
 import type { RollbackGuard } from "../../nats/rollback.ts";
 import { type NewMessage, ttlHeader } from "./batches.ts";
@@ -45,6 +44,7 @@ interface ConsumerInfo {
 
 /** The stream operations that consumers need. */
 interface StreamAccess {
+  readonly root: string;
   state(): Promise<StreamState>;
   first(subject: string): Promise<number | undefined>;
   get(query: { readonly seq: number; readonly next_by_subj: string }): Promise<StoredMessage | undefined>;
@@ -176,7 +176,7 @@ export class EntityConsumers {
   async openCurrent(token: string, filter: string, ackWaitMs: number, deadline: number): Promise<void> {
     const name = consumerName(token);
     if (this.#connection.isClustered) {
-      const marker = `${SERVICE_BUS_ROOT}.$marker.${name}`;
+      const marker = `${this.#store.root}.$marker.${name}`;
       const headers = { "Nats-TTL": ttlHeader(deadline - Date.now()) };
       let [{ num_pending: found }] = await Promise.all([
         this.open(name, marker, ackWaitMs, ackWaitMs),

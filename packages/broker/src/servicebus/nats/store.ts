@@ -8,7 +8,7 @@ import type { Log } from "../../logger.ts";
 import { BootError, BootRequests, Code, hasCode, JetStreamError, Requests, toBootError } from "../../nats/api.ts";
 import { Elections } from "../../nats/cluster.ts";
 import { Connections, type ConnectionUse, unguarded } from "../../nats/connection/connection.ts";
-import { provisionStream } from "../../nats/provision/deployment.ts";
+import { provisionStream, provisionTenantStream } from "../../nats/provision/deployment.ts";
 import { StreamGuard } from "../../nats/provision/guard.ts";
 import { SERVICE_BUS_ROOT, serviceBusSpec } from "../../nats/provision/specs.ts";
 import { isFull, Publisher } from "../../nats/publisher.ts";
@@ -32,6 +32,8 @@ export interface StoreOptions {
   readonly stream: string;
   /** The deployment that the stream belongs to. */
   readonly owner?: Deployment | undefined;
+  /** Set if the stream is one namespace's own: the prefix of its subjects, and the subject of its announcements. */
+  readonly tenant?: { readonly root: string; readonly announcements: string; readonly tags: StreamSpec["tags"] };
   /** The stream is neither created nor changed. */
   readonly visits?: boolean | undefined;
   /** Single messages share atomic batches too, and with them the server's disk syncs. */
@@ -53,8 +55,6 @@ export interface StoreOptions {
 
 export type { StoredMessage };
 
-/** The first token of every subject. */
-export const ROOT: string = SERVICE_BUS_ROOT;
 /** The part of the maximum payload that is reserved for JetStream's headers. */
 const RESERVED_HEADER_BYTES = 1_024;
 const MAX_BATCH_HEADER_BYTES = 200;
@@ -78,6 +78,8 @@ interface RawMessage {
 }
 
 export class Store {
+  /** The prefix of every subject. */
+  readonly root: string;
   readonly consumers: EntityConsumers;
   readonly admission: SendAdmission;
   readonly #space: StreamSpace;
@@ -107,6 +109,7 @@ export class Store {
 
   constructor(options: StoreOptions) {
     this.#options = options;
+    this.root = options.tenant?.root ?? SERVICE_BUS_ROOT;
     const { publishing, delivering, stream, domain, natsTimeout, log } = options;
     const nothing = (): void => undefined;
     const { rolledBack } = options;
@@ -139,8 +142,8 @@ export class Store {
     this.#publisher = new Publisher({ link, listener, inboxPrefix: "_INBOX", timeout: natsTimeout, log });
     const { maxBytes, storeDir } = options;
     this.#space = new StreamSpace({ requests: this.#requests, stream, maxBytes, storeDir, log });
-    this.admission = new SendAdmission(this.#space, () => this.#pendingBytes + this.#publisher.pendingBytes);
-    this.#spec = serviceBusSpec(stream, options.owner, options.replicas);
+    this.admission = new SendAdmission(this.#space, () => this.#pendingBytes + this.#publisher.pendingBytes, this.root);
+    this.#spec = serviceBusSpec(stream, options.owner, options.replicas, options.tenant);
     this.#batches = new Batches(link, natsTimeout, () => this.#connections.isUp, {
       mayDrop: () => this.#guard?.mayDrop === true,
       admit: (messages, isSend) => this.#admit(messages, isSend),
@@ -160,17 +163,19 @@ export class Store {
     const { stream, domain, natsTimeout, visits, log } = this.#options;
     const requests = new BootRequests(this.#connections.delivering, domain, natsTimeout, log);
     const present =
-      visits === true
-        ? await requests.read<StreamSnapshot>(`STREAM.INFO.${stream}`).catch((error: unknown) => {
-            if (!hasCode(error, Code.streamNotFound)) throw toBootError(`stream ${stream}`, error);
-            throw new BootError(
-              `there is no stream ${stream}: start a gateway that serves Service Bus, which creates it`,
-            );
-          })
-        : await provisionStream(requests, this.#spec, log);
+      this.#options.tenant !== undefined
+        ? await provisionTenantStream(requests, this.#spec, visits, log)
+        : visits === true
+          ? await requests.read<StreamSnapshot>(`STREAM.INFO.${stream}`).catch((error: unknown) => {
+              if (!hasCode(error, Code.streamNotFound)) throw toBootError(`stream ${stream}`, error);
+              throw new BootError(
+                `there is no stream ${stream}: start a gateway that serves Service Bus, which creates it`,
+              );
+            })
+          : await provisionStream(requests, this.#spec, log);
     const connection = this.#connections.delivering.client;
     this.#guard = new StreamGuard(this.#spec, present, { connection, requests: this.#requests, visits, log });
-    await Promise.all([this.#space.read(), this.#batches.readLimit(`${ROOT}.$probe`)]);
+    await Promise.all([this.#space.read(), this.#batches.readLimit(`${this.root}.$probe`)]);
   }
 
   async close(): Promise<void> {
@@ -324,7 +329,11 @@ export class Store {
       this.#announcements?.greet();
       void follower.changed(undefined);
     };
-    this.#announcements = new Announcements(this.#connections.publishing.client, follower);
+    this.#announcements = new Announcements(
+      this.#connections.publishing.client,
+      follower,
+      this.#options.tenant?.announcements,
+    );
   }
 
   // --- deleting and reading ---

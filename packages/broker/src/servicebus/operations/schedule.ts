@@ -58,7 +58,7 @@ export const cancelScheduledMessage: Operation = {
       messages.push(message);
     }
     if (enlist !== undefined) {
-      enlist(messages.map(toCancellation));
+      enlist(messages.map((message) => toCancellation(store, message)));
       return OK;
     }
     let late: number | undefined;

@@ -9,7 +9,7 @@ import type { Target } from "../entities/target.ts";
 import { readMessage, timeToLive, toDelivered, wasScheduled } from "../message.ts";
 import type { NewMessage } from "../nats/batches.ts";
 import { marked } from "../nats/marks.ts";
-import { ROOT, type Store } from "../nats/store.ts";
+import type { Store } from "../nats/store.ts";
 import { Duplicates } from "./duplicates.ts";
 import { Forwarding } from "./forwarding.ts";
 import { HeldMessage, type Taken } from "./held-message.ts";
@@ -89,7 +89,7 @@ export class Queue implements Target {
     this.name = name;
     this.settings = settings;
     this.deadLetters = deadLetters;
-    this.subject = `${ROOT}.${token}`;
+    this.subject = `${store.root}.${token}`;
     this.active = session?.subject ?? `${this.subject}.m.active`;
     this.#consumer = session?.consumer ?? token;
     this.#removals = new Removals(store, this.active);

@@ -7,7 +7,7 @@ import type { Target } from "../entities/target.ts";
 import { withState } from "../message.ts";
 import type { NewMessage } from "../nats/batches.ts";
 import { marked } from "../nats/marks.ts";
-import { ROOT, type Store, type StoredMessage } from "../nats/store.ts";
+import type { Store, StoredMessage } from "../nats/store.ts";
 
 const EMPTY = new Uint8Array(0);
 
@@ -30,7 +30,7 @@ export function toScheduled(
  */
 export async function reserveSequence(store: Store): Promise<number> {
   const sequence = await store.append([
-    { subject: `${ROOT}.$reserved`, headers: { "Nats-TTL": "1s" }, payload: EMPTY },
+    { subject: `${store.root}.$reserved`, headers: { "Nats-TTL": "1s" }, payload: EMPTY },
   ]);
   if (sequence === undefined) throw new Error("JetStream refused an unconditional write");
   return sequence;
@@ -49,7 +49,7 @@ export async function findScheduled(
 }
 
 /** A message that makes JetStream delete a schedule. Its batch is refused if the schedule has fired or was cancelled. */
-export function toCancellation({ subject, sequence }: StoredMessage): NewMessage {
+export function toCancellation(store: Store, { subject, sequence }: StoredMessage): NewMessage {
   const headers = {
     "Nats-Scheduler": subject,
     "Nats-Schedule-Next": "purge",
@@ -57,5 +57,5 @@ export function toCancellation({ subject, sequence }: StoredMessage): NewMessage
     "Nats-Expected-Last-Subject-Sequence-Subject": subject,
     "Nats-TTL": "1s",
   };
-  return { subject: `${ROOT}.$cancelled`, headers, payload: EMPTY };
+  return { subject: `${store.root}.$cancelled`, headers, payload: EMPTY };
 }

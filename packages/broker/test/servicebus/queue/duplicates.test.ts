@@ -1,9 +1,10 @@
 // Which messages are taken for duplicates, on a real nats-server.
 import { encodeMessage, Message } from "@amqp/codec10";
 import { beforeEach, expect, it, onTestFinished } from "vitest";
+import { SERVICE_BUS_ROOT as ROOT } from "../../../src/nats/provision/specs.ts";
 import type { NewMessage } from "../../../src/servicebus/nats/batches.ts";
 import { marked, toMark } from "../../../src/servicebus/nats/marks.ts";
-import { ROOT, Store } from "../../../src/servicebus/nats/store.ts";
+import { Store } from "../../../src/servicebus/nats/store.ts";
 import { Duplicates } from "../../../src/servicebus/queue/duplicates.ts";
 import { Lines, NatsServer } from "../../nats/harness.ts";
 

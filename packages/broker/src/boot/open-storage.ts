@@ -1,0 +1,124 @@
+/** Opens a message stream with its records in the bucket: the deployment's stream, or one virtual host's own. */
+import { BucketRolledBack, openBucket } from "@amqp/topology";
+import { ROOT } from "@amqp/translator";
+import type { NatsPair } from "../auth/nats.ts";
+import { JetStreamListeners } from "../core/health.ts";
+import { JetStreamUnavailable } from "../core/jetstream.ts";
+import { type Namespace, rpcScope } from "../core/namespace.ts";
+import type { Log } from "../logger.ts";
+import { BootError, retryUnanswered } from "../nats/api.ts";
+import { type NatsConnections, unguarded } from "../nats/connection/connection.ts";
+import { openJetStream } from "../nats/jetstream.ts";
+import type { TenantStream } from "../nats/provision/placement.ts";
+import { NatsReplies } from "../nats/replies.ts";
+import { RollbackGuard } from "../nats/rollback.ts";
+import { NatsRpc } from "../nats/rpc.ts";
+import { readStorage } from "../nats/storage-report.ts";
+import { closeOnFailure, type Storage, type VirtualHostOptions } from "./open-virtual-host.ts";
+import type { BrokerOptions, OpenOptions } from "./options.ts";
+
+interface OwnStream extends TenantStream {
+  readonly namespace: Namespace;
+}
+
+/** Each stream has connections of its own, so that its flow control and pull budget involve no other tenant. */
+export async function connectTenant({ connect }: OpenOptions): Promise<NatsPair> {
+  if (connect === undefined) throw new BootError("a tenant with a stream of its own needs the option connect");
+  return await connect().catch((error: unknown) => {
+    throw new JetStreamUnavailable(`a tenant's connection to NATS failed: ${String(error)}`);
+  });
+}
+
+/**
+ * @param lose called when the topology cannot be followed any more
+ * @param named the root virtual host's name, and the registry that lists it while it is open
+ */
+export async function openStorage(
+  options: BrokerOptions & Pick<OpenOptions, "serviceBus">,
+  { publishing, delivering }: Omit<NatsConnections, "api">,
+  log: Log,
+  lose: (error: Error) => void,
+  { vhost, monitored, tenant }: Pick<VirtualHostOptions, "vhost" | "monitored"> & { readonly tenant?: OwnStream },
+): Promise<Storage> {
+  const { stream: shared = "AMQP", bucket: bucketName = "amqp", natsTimeout = 30_000 } = options;
+  const { keep, domain, unconfirmed, visits } = options;
+  const { stream = shared, replicas, maxBytes } = tenant ?? options;
+  const namespace = tenant?.namespace;
+  const root = namespace?.root ?? ROOT;
+  const scope = namespace === undefined ? "" : rpcScope(namespace);
+  if (tenant === undefined)
+    monitored.storage.set(vhost, () => readStorage(publishing, { stream, bucket: bucketName }, domain));
+  const listener = new JetStreamListeners();
+  const guard = new RollbackGuard({
+    connection: unguarded(publishing),
+    stream,
+    bucket: bucketName,
+    keyPrefix: namespace?.keyPrefix,
+    domain,
+    rolledBack: lose,
+    log,
+  });
+  const streamOptions = {
+    rollback: guard,
+    stream,
+    root,
+    bucket: bucketName,
+    replicas,
+    maxBytes,
+    tenant: tenant && { owner: { stream: shared, bucket: bucketName }, tags: tenant.tags, scope },
+    storeDir: options.storeDir,
+    domain,
+    unconfirmed,
+    natsTimeout,
+    visits,
+    allowsLargeProperties: options.profile === "rabbitmq",
+    hasServiceBus: options.serviceBus !== undefined,
+    groupCommit: options.groupCommit,
+    latencies: monitored.latencies,
+    log,
+  };
+  // Reopening recreates a tenant's deleted stream, without an exit that would stop the other tenants.
+  const lost = tenant === undefined ? lose : (error: Error): void => guard.trip(error.message);
+  const jetstream = await openJetStream({ publishing, delivering, ...streamOptions, listener, lost });
+  const opening = retryUnanswered(
+    () =>
+      openBucket(publishing, {
+        name: bucketName,
+        provision: false,
+        domain,
+        send: (...request) => jetstream.request(...request),
+      }),
+    natsTimeout,
+    log,
+  );
+  const bucket = await closeOnFailure(opening, jetstream);
+  const rpc = (within: string = scope): NatsRpc => new NatsRpc(publishing, bucketName, within);
+  const replies = (within: string = scope): NatsReplies => new NatsReplies(publishing, bucketName, within);
+  const virtualHost = {
+    vhost,
+    stream,
+    monitored,
+    root,
+    jetstream,
+    trim: visits === true ? undefined : { stream: jetstream, keep },
+    bucket: namespace === undefined ? bucket : bucket.within(namespace.keyPrefix),
+    isTenant: tenant !== undefined,
+    rpc: rpc(),
+    replies: replies(),
+    names: options.names,
+    profile: options.profile,
+    visits,
+    tracer: options.tracer,
+    log,
+    witness: guard,
+    flaggedUpTo: options.afterRollback === true ? await closeOnFailure(jetstream.lastSequence(), jetstream) : 0,
+    // After a restart the watch of the bucket can notice the loss before the guard does.
+    lost: (error: Error) =>
+      error instanceof BucketRolledBack || (guard.isChecking && !publishing.isClosed())
+        ? guard.trip(error.message)
+        : lose(error),
+    listener,
+    natsTimeout,
+  };
+  return { virtualHost, streamOptions, bucketName, rpc, replies, namespace, api: publishing };
+}

@@ -1,0 +1,120 @@
+/** The options of a broker. */
+import type { NameRule } from "@amqp/translator";
+import type { TokenRules } from "../auth/jwt.ts";
+import type { NatsLogin, NatsPair } from "../auth/nats.ts";
+import type { User } from "../auth/users/user.ts";
+import type { Tracer } from "../core/monitoring/tracer.ts";
+import type { Profile } from "../core/profile.ts";
+import type { Keep } from "../core/retention/trim-pace.ts";
+import type { Log } from "../logger.ts";
+import type { NatsConnections } from "../nats/connection/connection.ts";
+import type { TenantStreams } from "../nats/provision/placement.ts";
+import type { Identity } from "../servicebus/auth/identities.ts";
+import type { SharedAccessKey } from "../servicebus/auth/sas.ts";
+import type { EntityFile } from "../servicebus/entities/file.ts";
+
+/** How stream and bucket are kept, and how long NATS may be unreachable. */
+export interface BrokerOptions {
+  /** The stream's name; `AMQP` by default. */
+  readonly stream?: string;
+  /** The key-value bucket's name; `amqp` by default. */
+  readonly bucket?: string;
+  /** Replicas of the streams and the bucket on a NATS cluster; 1 for new ones by default. Never lowered. */
+  readonly replicas?: number;
+  /**
+   * Bytes that the message stream may take, and the Service Bus stream again; by default the account's storage. Near the limit
+   * publishes are refused; nothing is dropped.
+   */
+  readonly maxBytes?: number;
+  /** The store directory of a NATS server on this machine: publishes are refused before its disk is full. */
+  readonly storeDir?: string | undefined;
+  /** How much of the stream is kept after every queue is done with it, for native readers that come later; none by default. */
+  readonly keep?: Keep;
+  /**
+   * Which names of exchanges and queues, and which routing keys, clients may use: those of the specification (`strict`, the
+   * default), or any (`escaped`). All gateways on a bucket must have the same.
+   */
+  readonly names?: NameRule;
+  /** `rabbitmq` serves the RabbitMQ features that HIP-1326 refuses, and implies escaped names. The same on all gateways. */
+  readonly profile?: Profile | undefined;
+  readonly domain?: string;
+  /** Milliseconds that NATS may be unreachable before connections are closed; 30,000 by default. */
+  readonly natsTimeout?: number;
+  /** @deprecated Use `natsTimeout`. */
+  readonly busTimeout?: number;
+  /** Octets of publishes that JetStream has not confirmed, above which publishers are not read; 32 MiB by default. */
+  readonly unconfirmed?: number;
+  /** For a NATS server with `sync_interval: always`: waiting publishes are stored together, and share a disk sync. */
+  readonly groupCommit?: boolean;
+  /**
+   * For a short-lived program that looks at a broker or works on it: it never leads and creates nothing, opens no port, and
+   * is there whether a gateway runs or not. Only what changes exchanges, queues and bindings needs one.
+   */
+  readonly visits?: boolean;
+  /** Set when reopening after a `StorageRolledBack`: any stored message may have been delivered, so all are flagged. */
+  readonly afterRollback?: boolean;
+  /** Observes every publish and delivery, for distributed tracing. */
+  readonly tracer?: Tracer | undefined;
+  readonly log: Log;
+}
+
+/** What {@link openBroker} needs. */
+export interface OpenOptions extends BrokerOptions {
+  /** Carries publishes, the topology and the API. */
+  readonly publishing: NatsConnections["publishing"];
+  /** Carries deliveries and their acknowledgements: a slow reader there must not hold up publishes. */
+  readonly delivering: NatsConnections["delivering"];
+  /**
+   * Gives each new virtual host, tenant and Service Bus namespace a stream of its own. Existing ones stay where they are.
+   * Requires {@link connect}.
+   */
+  readonly tenantStreams?: TenantStreams | undefined;
+  /** Opens two more connections with the same login, for each open tenant that has its own stream. The broker closes them. */
+  readonly connect?: (() => Promise<NatsPair>) | undefined;
+  /** Who may connect; by default any client. */
+  readonly auth?: AuthOptions;
+  /** Required by the auth kind `users`, unless the broker only visits. */
+  readonly callout?: CalloutOptions | undefined;
+  /** Serves clients of Azure Service Bus too; not with the auth kind `jwt`. */
+  readonly serviceBus?: ServiceBusSettings;
+}
+
+/** A NATS server whose `auth_callout` in the global account is answered by the broker's own login. */
+export interface CalloutOptions {
+  /** The seed of the callout's issuer. */
+  readonly issuerSeed: string;
+  dial(login: NatsLogin): Promise<NatsPair>;
+}
+
+/** How clients of Azure Service Bus are served. */
+export interface ServiceBusSettings {
+  /** Connections to NATS of its own, as those of {@link OpenOptions}. */
+  readonly publishing: NatsConnections["publishing"];
+  readonly delivering: NatsConnections["delivering"];
+  /** Octets of a message; the maximum of NATS counts too. */
+  readonly messageSize?: number | undefined;
+  /** Applied when the broker opens. Without a file, the existing entities are served. */
+  readonly entities?: EntityFile;
+  /** The keys with which clients sign their tokens. By default the emulator's key, accepted only from this machine. */
+  readonly keys?: readonly SharedAccessKey[];
+  /** An issuer whose tokens are also accepted, such as Microsoft Entra; none by default. */
+  readonly tokens?: ServiceBusTokens;
+}
+
+/** Which tokens of Microsoft Entra clients of Azure Service Bus may log in with. */
+export interface ServiceBusTokens extends Omit<TokenRules, "orgClaim"> {
+  /** The issuer's key set: a URL or a file's path. */
+  readonly keys: string;
+  readonly identities: readonly Identity[];
+}
+
+/**
+ * Who may connect. `none`: any client, to one flat namespace, and to `vhosts`, each a namespace of its own; `*` is every
+ * name that is allowed. `jwt`: clients with a token of an issuer, to the namespace of the token's organisation; `keys` is the issuer's key set, a URL or a file's path. For logins of NATS itself see
+ * `openAccounts`. `users`: the stored users, of which `users` replaces those of the previous start. `keys`: only Service Bus clients.
+ */
+export type AuthOptions =
+  | { readonly kind: "none"; readonly vhosts?: readonly string[] | "*" }
+  | { readonly kind: "users"; readonly vhosts?: readonly string[] | "*"; readonly users?: readonly User[] }
+  | { readonly kind: "keys"; readonly vhosts?: readonly string[] | "*" }
+  | ({ readonly kind: "jwt"; readonly keys: string } & TokenRules);

@@ -1,0 +1,131 @@
+// One stream with the entities stored in it: the shared stream, or that of a namespace with its own.
+
+import type { EntityKeys } from "./auth/entity-keys.ts";
+import { DueMessages } from "./due.ts";
+import { pathOf, TRANSFER_SUFFIX, tokenIn, tokenOf } from "./entities/addresses.ts";
+import { applyFile } from "./entities/apply-file.ts";
+import { countsIn, type EntityStatus } from "./entities/counts.ts";
+import { finishDeletion } from "./entities/deletion.ts";
+import { Entities } from "./entities/entities.ts";
+import type { EntityFile } from "./entities/file.ts";
+import { IdleEntities } from "./entities/idle.ts";
+import { Namespaces } from "./entities/namespaces.ts";
+import { EntityRecords } from "./entities/records.ts";
+import { startMaintenance } from "./maintenance.ts";
+import { Store, type StoreOptions } from "./nats/store.ts";
+import { settleHere } from "./rest/messaging.ts";
+
+export interface EntityStreamOptions extends StoreOptions {
+  /** Applied to the shared stream at the start, and copied into each new namespace. */
+  readonly entities?: EntityFile | undefined;
+  readonly entityKeys: EntityKeys;
+}
+
+export class EntityStream {
+  readonly store: Store;
+  readonly records: EntityRecords;
+  readonly entities: Entities;
+  readonly idle: IdleEntities;
+  readonly namespaces: Namespaces;
+  readonly isTenant: boolean;
+  readonly #due: DueMessages;
+  #timers: readonly NodeJS.Timeout[] = [];
+
+  /** @throws BootError */
+  static async open(options: EntityStreamOptions): Promise<EntityStream> {
+    const stream = new EntityStream(options);
+    const { store, entities, idle } = stream;
+    try {
+      await store.open();
+      await store.consumers.repair();
+      await openRecords(stream, store, options);
+      for (const queue of entities.queues) if (queue.isForwarding) await queue.forwarding.forwardAll();
+      await stream.#due.open();
+      stream.#timers = startMaintenance({ entities, idle, log: options.log });
+      return stream;
+    } catch (error) {
+      await stream.close();
+      throw error;
+    }
+  }
+
+  private constructor(options: EntityStreamOptions) {
+    const { entityKeys, log } = options;
+    const store = new Store(options);
+    const records = new EntityRecords(store);
+    const entities = new Entities(records, { store, log });
+    this.store = store;
+    this.records = records;
+    this.entities = entities;
+    this.idle = new IdleEntities({ entities, records, store, log, now: Date.now });
+    this.namespaces = new Namespaces(records, options.entities);
+    this.isTenant = options.tenant !== undefined;
+    this.#due = new DueMessages(store, log, (subject) => entities.findDue(subject));
+    store.restarted = () => {
+      for (const queue of entities.queues) queue.loseLocks();
+    };
+    records.changed = (path) => {
+      entityKeys.update(path, records.get(path));
+      entities.update(path);
+    };
+  }
+
+  /** What each entity holds. */
+  async status(): Promise<readonly EntityStatus[]> {
+    const { store, records } = this;
+    const countsOf = countsIn(await store.subjects(`${store.root}.*.m.>`), store.root);
+    return records.all.map(({ path }) => {
+      const token = tokenOf(pathOf(path));
+      const counts = countsOf(token);
+      // Monitoring counts both kinds of dead letter together.
+      return { path, ...counts, deadLetter: counts.deadLetter + countsOf(token + TRANSFER_SUFFIX).active };
+    });
+  }
+
+  async close(): Promise<void> {
+    for (const timer of this.#timers) clearInterval(timer);
+    await this.#due.close();
+    this.entities.close();
+    await this.store.close();
+  }
+}
+
+/** Reads the records and applies the file to them; from then on the entities follow them. */
+async function openRecords(
+  { records, entities, idle }: Pick<EntityStream, "records" | "entities" | "idle">,
+  store: Store,
+  options: EntityStreamOptions,
+): Promise<void> {
+  const { entities: file, log } = options;
+  store.follow({
+    changed: (path) =>
+      records
+        .follow(path)
+        .catch((error: unknown) => log.error({ err: error }, "changes of entities could not be read")),
+    idle: (path) => idle.idle(path),
+    settle: (request) => settleHere(entities, request),
+  });
+  await records.open();
+  const { ending } = records;
+  if (ending.length > 0) await finishDeletion(ending, records, store);
+  if (file !== undefined && options.tenant === undefined) await applyFile(file, records, log);
+  await reportUnknown(entities, store, options);
+}
+
+/** Entities that are not in the file any more, and hold messages: these stay where they are. */
+async function reportUnknown(entities: Entities, store: Store, { log }: EntityStreamOptions): Promise<void> {
+  const known = new Set(entities.queues.map(({ subject }) => subject));
+  const held = new Map<string, number>();
+  for (const [subject, count] of await store.subjects(`${store.root}.*.m.>`)) {
+    const entity = `${store.root}.${tokenIn(store.root, subject)}`;
+    // A topic has no queue, but keeps its scheduled messages.
+    if (!known.has(entity) && entities.findDue(`${entity}.m.due`) === undefined)
+      held.set(entity, (held.get(entity) ?? 0) + count);
+  }
+  for (const [subject, messages] of held) {
+    log.warn(
+      { subject, messages },
+      "an entity is not in the file any more: its messages are kept until it is there again",
+    );
+  }
+}
