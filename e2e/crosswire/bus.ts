@@ -14,12 +14,12 @@ import { type KV, Kvm } from "@nats-io/kv";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { PATIENCE } from "../harness/patience.ts";
 
-const STREAM = "AMQP";
 const BUCKET = "amqp";
 
 /** A native client of the bus. */
 export interface Bus {
   readonly nats: NatsConnection;
+  readonly streamName: string;
   readonly stream: JetStreamClient;
   readonly manager: JetStreamManager;
   streamConfig(): Promise<StreamConfig>;
@@ -38,28 +38,33 @@ export interface Bus {
 }
 
 /** Connects to the bus. */
-export async function openBus(url: string, login?: { readonly user: string; readonly pass: string }): Promise<Bus> {
+export async function openBus(
+  url: string,
+  login?: { readonly user: string; readonly pass: string },
+  streamName = "AMQP",
+): Promise<Bus> {
   const nats = await connect({ ...login, servers: url.split(","), maxReconnectAttempts: -1 });
   const stream = jetstream(nats);
   const manager = await jetstreamManager(nats);
   const consumer = async (queue: string): Promise<ConsumerConfig> =>
-    (await manager.consumers.info(STREAM, queue)).config;
+    (await manager.consumers.info(streamName, queue)).config;
   const bucket = (): Promise<KV> => new Kvm(stream).open(BUCKET);
   return {
     nats,
+    streamName,
     stream,
     manager,
     consumer,
     bucket,
-    streamConfig: async () => (await manager.streams.info(STREAM)).config,
-    messages: async () => (await manager.streams.info(STREAM)).state.messages,
+    streamConfig: async () => (await manager.streams.info(streamName)).config,
+    messages: async () => (await manager.streams.info(streamName)).state.messages,
     filters: async (queue) => {
       const { filter_subject, filter_subjects } = await consumer(queue);
       return [...(filter_subjects ?? (filter_subject === undefined ? [] : [filter_subject]))].sort();
     },
     consumers: async () => {
       const names: string[] = [];
-      for await (const { name } of manager.consumers.list(STREAM)) if (!name.startsWith("$")) names.push(name);
+      for await (const { name } of manager.consumers.list(streamName)) if (!name.startsWith("$")) names.push(name);
       return names.sort(ascending);
     },
     keys: async (containing) => {

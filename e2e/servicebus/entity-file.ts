@@ -40,9 +40,9 @@ export function tokenFor(
 
 /** Has a client put it. */
 export const putToken =
-  (port: number) =>
+  (port: number, keyName?: string) =>
   async (client: Transactor): Promise<void> => {
-    const { audience, token } = tokenFor(port);
+    const { audience, token } = tokenFor(port, undefined, keyName);
     await client.request("$cbs", {
       applicationProperties: [
         ["operation", "put-token"],

@@ -40,7 +40,7 @@ export function oneServer(nats: NatsServer): BusProcesses {
 
 /** Killed or cut off one at a time: the next one after all copies are up to date, as docs/operators/cluster.md asks of whoever rolls servers. */
 async function threeServers(
-  { nats }: Namespace,
+  { nats, ownStream }: Namespace,
   streams: readonly string[],
   partitionable: boolean,
 ): Promise<BusProcesses> {
@@ -64,7 +64,7 @@ async function threeServers(
         await sleep(away * 2);
         await victim.start();
       }
-      await cluster.whole(streams);
+      await cluster.whole(ownStream === undefined ? streams : [...streams, ownStream]);
     },
     stop: () => cluster.stop(),
   };

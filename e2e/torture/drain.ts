@@ -93,11 +93,11 @@ async function backlogOf(
   consumer: string,
   hasLevels: boolean,
 ): Promise<{ num_pending: number; num_ack_pending: number }> {
-  const total = await bus.manager.consumers.info("AMQP", consumer);
+  const total = await bus.manager.consumers.info(bus.streamName, consumer);
   const suffix = `=09${total.config.metadata?.["amqp-queue-id"]}`;
   for (const name of hasLevels ? await bus.consumers() : []) {
     if (!name.endsWith(suffix)) continue;
-    const level = await bus.manager.consumers.info("AMQP", name);
+    const level = await bus.manager.consumers.info(bus.streamName, name);
     total.num_pending += level.num_pending;
     total.num_ack_pending += level.num_ack_pending;
   }
@@ -128,11 +128,11 @@ async function deleteReported(world: World, bus: Bus, processes: Processes): Pro
   const warnings = processes.logs().filter(({ text }) => text.includes("its queue has no record"));
   const reported = warnings.map(({ text }) => consumerOf(world, JSON.parse(text).queue));
   for (const name of await bus.consumers())
-    if (reported.includes(name)) await bus.manager.consumers.delete("AMQP", name);
+    if (reported.includes(name)) await bus.manager.consumers.delete(bus.streamName, name);
 }
 
-function consumerOf({ namespace: { tenant } }: World, queue: string): string {
-  return tenant === undefined ? queue : `${tenant}@${queue}`;
+function consumerOf({ namespace: { tenant, ownStream } }: World, queue: string): string {
+  return tenant === undefined || ownStream !== undefined ? queue : `${tenant}@${queue}`;
 }
 
 async function look(bus: Bus, live: number, tenant: string | undefined): Promise<Leftovers> {
@@ -143,7 +143,10 @@ async function look(bus: Bus, live: number, tenant: string | undefined): Promise
     consumers: await bus.consumers(),
     keys: keys
       .map((key) => key.replace(`o.${tenant}.`, ""))
-      .filter((key) => !key.startsWith("r.") && !["fleet", "leader"].includes(key) && !isPredeclared(key)),
+      .filter(
+        (key) =>
+          !key.startsWith("r.") && !["fleet", "leader", "stream", "streams"].includes(key) && !isPredeclared(key),
+      ),
     leases: keys.filter((key) => key.startsWith("r.")).length,
     live,
   };

@@ -9,7 +9,7 @@ import { app } from "../security/documented-bus.ts";
 import { GUEST, type Login } from "./peer.ts";
 import type { Setup } from "./setup.ts";
 
-const TENANT = "shop";
+export const TENANT = "shop";
 const TOKEN_LIFETIME_SECONDS = 7 * 24 * 3_600;
 const OBSERVER = { user: "observer", pass: "observer" };
 const OBSERVER_ENTRY = `{ user: ${OBSERVER.user}, password: ${OBSERVER.pass} }`;
@@ -20,6 +20,8 @@ export interface Namespace {
   readonly env: Readonly<Record<string, string>>;
   /** The prefix of its consumers and records, if it has one. */
   readonly tenant?: string;
+  /** The tenant's stream, if it has its own. */
+  readonly ownStream?: string;
   /** Configuration of nats-server, and an unrestricted login with which the test inspects the stream. */
   readonly nats?: { readonly conf: string; readonly login: typeof OBSERVER };
 }
@@ -49,6 +51,11 @@ export async function createNamespace(kind: Setup["namespace"], hasServiceBus = 
       return { login: app, env, nats: { conf, login: OBSERVER } };
     }
   }
+}
+
+/** Gives a tenant, or a Service Bus namespace, a stream of its own. */
+export function withOwnStream(namespace: Namespace, prefix = "AMQP_V"): Namespace {
+  return { ...namespace, env: { ...namespace.env, AMQP_STREAM_PER_VHOST: "1" }, ownStream: `${prefix}_${TENANT}` };
 }
 
 function deploymentPermissions(hasServiceBus: boolean): string {

@@ -8,7 +8,6 @@ import type { Bus } from "../crosswire/bus.ts";
 import type { Reading } from "./history.ts";
 import type { Random } from "./random.ts";
 
-const STREAM = "AMQP";
 const NAME = "native-reader";
 const BATCH = 500;
 /** Longest that it is behind, milliseconds. */
@@ -36,7 +35,11 @@ export class Reader {
     const reader = new Reader(bus, random);
     const config = { durable_name: NAME, ack_policy: AckPolicy.Explicit, headers_only: true, max_ack_pending: -1 };
     const { delivered } = await insistent(() =>
-      bus.manager.consumers.add(STREAM, { ...config, deliver_policy: DeliverPolicy.New, ack_wait: 10_000_000_000 }),
+      bus.manager.consumers.add(bus.streamName, {
+        ...config,
+        deliver_policy: DeliverPolicy.New,
+        ack_wait: 10_000_000_000,
+      }),
     );
     reader.#start = delivered.stream_seq + 1;
     reader.#reading = reader.#read();
@@ -49,7 +52,7 @@ export class Reader {
     this.#isStopping = true;
     await this.#reading;
     const { manager } = this.#bus;
-    await insistent(() => manager.consumers.delete(STREAM, NAME));
+    await insistent(() => manager.consumers.delete(this.#bus.streamName, NAME));
     const missing: number[] = [];
     const last = [...this.#seen].reduce((most, each) => Math.max(most, each), 0);
     for (let sequence = this.#start; sequence < last; sequence++) if (!this.#seen.has(sequence)) missing.push(sequence);
@@ -62,17 +65,19 @@ export class Reader {
       for (const { seq } of messages ?? []) this.#seen.add(seq);
       if (!this.#isStopping) await sleep(this.#random.integer(0, BEHIND));
       for (const message of messages ?? []) message.ack();
-      const { first_seq } = (await insistent(() => this.#bus.manager.streams.info(STREAM))).state;
+      const { first_seq } = (await insistent(() => this.#bus.manager.streams.info(this.#bus.streamName))).state;
       if (first_seq > this.#first) this.#trims++;
       this.#first = first_seq;
       if (!this.#isStopping || (messages !== undefined && messages.length > 0)) continue;
-      const { num_pending, num_ack_pending } = await insistent(() => this.#bus.manager.consumers.info(STREAM, NAME));
+      const { num_pending, num_ack_pending } = await insistent(() =>
+        this.#bus.manager.consumers.info(this.#bus.streamName, NAME),
+      );
       if (num_pending + num_ack_pending === 0) return;
     }
   }
 
   async #pull(): Promise<readonly JsMsg[]> {
-    const consumer = await this.#bus.stream.consumers.get(STREAM, NAME);
+    const consumer = await this.#bus.stream.consumers.get(this.#bus.streamName, NAME);
     const messages: JsMsg[] = [];
     for await (const message of await consumer.fetch({ max_messages: BATCH, expires: 1_000 })) messages.push(message);
     return messages;

@@ -14,7 +14,7 @@ import { type History, now } from "./history.ts";
 import { check, explain } from "./laws/check.ts";
 import type { Violation } from "./laws/violation.ts";
 import { mover } from "./mover.ts";
-import { createNamespace } from "./namespaces.ts";
+import { createNamespace, withOwnStream } from "./namespaces.ts";
 import { noAckConsumer } from "./no-ack-consumer.ts";
 import { owner } from "./owner.ts";
 import { prepare } from "./prepare.ts";
@@ -60,7 +60,8 @@ export async function torture(options: TortureOptions): Promise<TortureResult> {
   const { seed, gateways = 3, servers = 1, rate = 200, program } = options;
   const random = (name: string): Random => randomOf(seed, name);
   const setup = drawSetup(DIMENSIONS, options);
-  const namespace = await createNamespace(setup.namespace);
+  const shared = await createNamespace(setup.namespace);
+  const namespace = setup.ownStream ? withOwnStream(shared) : shared;
   const storage = await createStorage(setup, seed);
   const patience = servers === 3 ? PATIENCE_OF_THREE : PATIENCE;
   const world: World = new World(setup, namespace, gateways, patience, (gateway) => processes.portOf(gateway));
@@ -68,7 +69,7 @@ export async function torture(options: TortureOptions): Promise<TortureResult> {
   const bus = await startBus(servers, setup, namespace, storage);
   const env = setup.profile === "hip" ? namespace.env : { ...namespace.env, AMQP_PROFILE: setup.profile };
   const processes = await Processes.start(gateways, bus, history.faults, env, program);
-  const observer = await openBus(bus.urls, namespace.nats?.login);
+  const observer = await openBus(bus.urls, namespace.nats?.login, namespace.ownStream);
   let reader: Reader | undefined;
   const startReader = async (): Promise<void> => {
     if (setup.nativeReader) reader = await Reader.start(observer, random("reader"));

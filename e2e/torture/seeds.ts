@@ -9,6 +9,8 @@ export const CI_SEEDS = {
 
 /** Run on three servers, with partitions. */
 export const PARTITION_SEED = 7;
+/** The same for a tenant with a stream of its own. */
+export const OWN_STREAM_SEED = 53;
 export const SERVICE_BUS_PARTITION_SEED = 7;
 
 export const SERVICE_BUS_CI_SEEDS = [2, 88, 155, 1971] as const;

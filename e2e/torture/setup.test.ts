@@ -1,12 +1,18 @@
 // The drawing of setups, and the coverage of the seeds that CI runs.
 import { expect, it } from "vitest";
-import { CI_SEEDS, PARTITION_SEED, SERVICE_BUS_CI_SEEDS, SERVICE_BUS_PARTITION_SEED } from "./seeds.ts";
+import {
+  CI_SEEDS,
+  OWN_STREAM_SEED,
+  PARTITION_SEED,
+  SERVICE_BUS_CI_SEEDS,
+  SERVICE_BUS_PARTITION_SEED,
+} from "./seeds.ts";
 import { DIMENSIONS, describeSetup, drawSetup, SERVICE_BUS_DIMENSIONS, type Setup } from "./setup.ts";
 
 const setups = Object.values(CI_SEEDS)
   .flat()
   .map((seed) => drawSetup(DIMENSIONS, { seed }))
-  .concat(drawSetup(DIMENSIONS, { seed: PARTITION_SEED, servers: 3 }));
+  .concat([PARTITION_SEED, OWN_STREAM_SEED].map((seed) => drawSetup(DIMENSIONS, { seed, servers: 3 })));
 
 it.each(Object.keys(DIMENSIONS) as (keyof Setup)[])("CI covers the dimension %s", (name) => {
   // Queue counts are covered by the page sizes that they exceed.

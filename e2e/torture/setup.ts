@@ -19,6 +19,8 @@ const STORAGE_DIMENSIONS = {
   outage: ["nats", "machine"],
   /** What happens to one of three servers. */
   serverFault: ["kill", "partition"],
+  /** The tenant or Service Bus namespace has a stream of its own. */
+  ownStream: [true, false],
 } as const;
 
 /** Queues whose backlog waits until the end. JetStream lists consumers in pages of 256, and their names in pages of 1,024. */
@@ -71,7 +73,7 @@ export function drawSetup<D extends Dimensions & typeof STORAGE_DIMENSIONS>(
   for (const [name, values] of Object.entries<Dimensions[string]>(dimensions)) {
     setup[name] = given.get(name) ?? randomOf(seed, `setup ${name}`).pick(values);
   }
-  const force = (name: string, value: string, reason: string): void => {
+  const force = (name: string, value: string | boolean, reason: string): void => {
     if ((given.get(name) ?? value) !== value) throw new Error(`${name}=${given.get(name)} is impossible ${reason}`);
     setup[name] = value;
   };
@@ -81,6 +83,9 @@ export function drawSetup<D extends Dimensions & typeof STORAGE_DIMENSIONS>(
   if (setup.storage === "none") force("outage", "nats", "with storage=none");
   if (setup.storage !== "files") for (const part of parts) force(part, "intact", "without storage=files");
   else if (parts.every((part) => setup[part] === "intact")) force("stream", "truncated", "if no other file is damaged");
+  if (setup.storage === "files") force("ownStream", false, "with storage=files, which damages the shared stream");
+  const mayOwn = "protocol" in dimensions ? ["virtual-host", "jwt-tenant"] : ["root"];
+  if (!mayOwn.includes(`${setup.namespace}`)) force("ownStream", false, "in this namespace");
   return setup as Drawn<D>;
 }
 

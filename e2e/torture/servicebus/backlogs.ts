@@ -15,8 +15,8 @@ const SHORT_WAITS_PER_BURST = 10;
 const QUEUE_CONCURRENCY = 16;
 const RETRY_DELAY_MS = 250;
 
-export async function park({ port, ledger }: Place, queues: readonly string[]): Promise<void> {
-  await forEachQueue(port, queues, (client, queue) => fill(client, ledger, queue, PARKED_MESSAGES));
+export async function park(place: Place, queues: readonly string[]): Promise<void> {
+  await forEachQueue(place, queues, (client, queue) => fill(client, place.ledger, queue, PARKED_MESSAGES));
 }
 
 /** Sends and reads one burst. Messages in flight may be lost only if the client fails, or a fault hits its gateway or NATS. */
@@ -45,10 +45,11 @@ export function receiveAndDelete(
 }
 
 /** Receives the messages that these clients' queues still owe. */
-export async function drainBacklogs({ port, gateway, ledger }: Place): Promise<void> {
+export async function drainBacklogs(place: Place): Promise<void> {
+  const { gateway, ledger } = place;
   const queues = new Set(ledger.owed.flatMap(({ queue }) => queue ?? []));
   let progress = now();
-  await forEachQueue(port, [...queues], async (client, queue) => {
+  await forEachQueue(place, [...queues], async (client, queue) => {
     const receiver = client.createReceiver(queue, { receiveMode: "receiveAndDelete" });
     for (
       let owed = owedBy(ledger, queue);
@@ -78,13 +79,15 @@ function owedBy(ledger: Ledger, queue: string): Entry[] {
 
 /** Repeats failed work with a new client. The SDK's own retries could store a message twice. */
 async function forEachQueue(
-  port: number,
+  { port, keyName }: Place,
   queues: readonly string[],
   work: (client: ServiceBusClient, queue: string) => Promise<void>,
 ): Promise<void> {
   const left = queues.values();
   const connect = (): ServiceBusClient =>
-    new ServiceBusClient(connectionString(port), { retryOptions: { maxRetries: 0, timeoutInMs: 10_000 } });
+    new ServiceBusClient(connectionString(port, undefined, keyName), {
+      retryOptions: { maxRetries: 0, timeoutInMs: 10_000 },
+    });
   const worker = async (): Promise<void> => {
     let client = connect();
     for (const queue of left) {

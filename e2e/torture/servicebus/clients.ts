@@ -19,6 +19,8 @@ const NO_RENEWAL = { maxAutoLockRenewalDurationInMs: 0 };
 export interface Place {
   readonly gateway: number;
   readonly port: number;
+  /** Selects the namespace. */
+  readonly keyName: string | undefined;
   readonly ledger: Ledger;
   readonly stop: AbortSignal;
 }
@@ -31,7 +33,7 @@ export type SdkWork = (client: ServiceBusClient, place: Place) => Promise<void>;
 
 export function onSdk(work: SdkWork): Work {
   return async (place) => {
-    const client = new ServiceBusClient(connectionString(place.port), {
+    const client = new ServiceBusClient(connectionString(place.port, undefined, place.keyName), {
       retryOptions: { maxRetries: 0, timeoutInMs: 10_000 },
     });
     try {
@@ -131,8 +133,8 @@ export const receiveSessions: SdkWork = async (client, { gateway, ledger, stop }
 };
 
 /** Completes messages and sends others in one transaction, and disconnects without a word now and then. */
-export const move: Work = async ({ gateway, port, ledger, stop }) => {
-  const client = await Transactor.connect(port, putToken(port));
+export const move: Work = async ({ gateway, port, keyName, ledger, stop }) => {
+  const client = await Transactor.connect(port, putToken(port, keyName));
   const leave = (): void => client.destroy();
   stop.addEventListener("abort", leave);
   try {

@@ -7,7 +7,7 @@ import { connectionString, entityFile } from "../../servicebus/entity-file.ts";
 import { startBus } from "../bus.ts";
 import type { Verdict } from "../command.ts";
 import type { Fault } from "../history.ts";
-import { createNamespace } from "../namespaces.ts";
+import { createNamespace, TENANT, withOwnStream } from "../namespaces.ts";
 import { Processes } from "../processes.ts";
 import { randomOf } from "../random.ts";
 import { playSchedule, type RunOptions } from "../schedule.ts";
@@ -34,7 +34,9 @@ const GATEWAYS = 2;
 export async function tortureServiceBus(options: RunOptions): Promise<Verdict> {
   const { seed, servers = 1, program } = options;
   const setup = drawSetup(SERVICE_BUS_DIMENSIONS, options);
-  const namespace = await createNamespace(setup.namespace, true);
+  const shared = await createNamespace(setup.namespace, true);
+  const namespace = setup.ownStream ? withOwnStream(shared, "AMQP_SB") : shared;
+  const keyName = setup.ownStream ? TENANT : undefined;
   const storage = await createStorage(setup, seed);
   const parked = Array.from({ length: setup.parkedQueues }, (_, n) => `parked-${n}`);
   const deleting = Array.from({ length: setup.settle === "mixed" ? GATEWAYS : 0 }, (_, n) => `deleting-${n}`);
@@ -61,6 +63,7 @@ export async function tortureServiceBus(options: RunOptions): Promise<Verdict> {
   const stopping = new AbortController();
   const placeAt = (gateway: number): Place => ({
     gateway,
+    keyName,
     port: processes.portOf(gateway) ?? 0,
     ledger,
     stop: stopping.signal,
@@ -77,7 +80,7 @@ export async function tortureServiceBus(options: RunOptions): Promise<Verdict> {
         ...[send, receive, receive, sendToSessions(`g${gateway}`), receiveSessions, receiveSessions].map(onSdk),
         move,
         ...deleters.slice(gateway, gateway + 1),
-      ].map((work) => persist(processes, work, { gateway, ledger, stop: stopping.signal })),
+      ].map((work) => persist(processes, work, { gateway, keyName, ledger, stop: stopping.signal })),
     );
     const schedule = playSchedule(options, processes, storage, {
       failed: ({ mayLoseMessages }) => ledger.storageFailed(mayLoseMessages),
@@ -87,7 +90,7 @@ export async function tortureServiceBus(options: RunOptions): Promise<Verdict> {
     // Once more without faults, which excuse losses.
     await Promise.all(deleters.map((work, gateway) => until(() => work(placeAt(gateway)).catch(() => false))));
     const place = placeAt(0);
-    const client = new ServiceBusClient(connectionString(place.port)); // tries again
+    const client = new ServiceBusClient(connectionString(place.port, undefined, place.keyName)); // tries again
     await Promise.all([drain(client, place, Date.now() + PATIENCE), drainBacklogs(place)]).finally(() =>
       client.close(),
     );
