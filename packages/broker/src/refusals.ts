@@ -128,6 +128,17 @@ export const REFUSALS = {
       class: "exchange, queue, basic",
     },
   },
+  // RabbitMQ closes the connection for these.
+  "stream-operation": {
+    code: 540,
+    scope: "connection",
+    text: "{text:60} not supported by stream queue '{queue}' in vhost '/'",
+  },
+  "stream-prefetch": {
+    code: 406,
+    scope: "channel",
+    text: "consumer prefetch count is not set for stream queue '{queue}' in vhost '/'",
+  },
   // What a command says is wrong (AMQP 404, 406, 311).
   "no-previous-queue": { code: 404, scope: "channel", text: "no previously declared queue" },
   "invalid-queue-type": {

@@ -13,6 +13,8 @@ export interface Dialect {
   readonly name: RegExp;
   /** What may stand around any other name: the opening character, and the closing one, which is doubled inside. */
   readonly delimiters: ReadonlyMap<string, string>;
+  /** Double quotes enclose strings too, and `0x…` is a string of these characters in upper case. */
+  readonly amqpLiterals?: true;
   /** Numeric literals, tried in this order: bigint is an exact number, number an approximate one. */
   readonly numbers: readonly (readonly [literal: RegExp, read: (literal: string) => bigint | number])[];
   /** Words that are functions where a parenthesis follows. */
@@ -110,6 +112,20 @@ export const SERVICE_BUS_FILTER: Dialect = {
   // neither the comparison nor its negation may match.
   concatenation: true,
   unlikeTypes: undefined,
+};
+
+/** The SQL filter of AMQP Filter Expressions 1.0, as far as RabbitMQ has it. */
+export const AMQP_SQL: Dialect = {
+  ...SERVICE_BUS_FILTER,
+  name: /(?:h|header)\.priority\b|(?:p|properties)\.(?:(?:message|user|correlation|group|reply_to_group)_id|to|subject|reply_to|content_(?:type|encoding)|(?:absolute_expiry|creation)_time|group_sequence)\b|(?:(?:a|application_properties)\.)?[A-Za-z]\w*/y,
+  delimiters: new Map([["[", "]"]]),
+  amqpLiterals: true,
+  functions: new Set(["UTC"]),
+  parameters: false,
+  systemProperties: undefined,
+  nullLiteral: false,
+  concatenation: false,
+  unlikeTypes: false,
 };
 
 export const SERVICE_BUS_ACTION: Dialect = {

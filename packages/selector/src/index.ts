@@ -1,9 +1,9 @@
 /**
- * The public door of @amqp/selector: a text of one of three dialects of SQL's conditions, compiled once to a function
+ * The public door of @amqp/selector: a text of one of several dialects of SQL's conditions, compiled once to a function
  * that is asked for each message. What is not listed here is internal.
  */
 import { type Change, compile, compileStatements, type Lookup } from "./compile.ts";
-import { type Dialect, JMS, SERVICE_BUS_ACTION, SERVICE_BUS_FILTER } from "./dialects.ts";
+import { AMQP_SQL, type Dialect, JMS, SERVICE_BUS_ACTION, SERVICE_BUS_FILTER } from "./dialects.ts";
 import { type Parameters, parseCondition, parseStatements } from "./parser.ts";
 
 export type { Change, Lookup } from "./compile.ts";
@@ -18,6 +18,18 @@ export type { Scope } from "./expression.ts";
  */
 export function compileSelector(text: string): (property: (name: string) => unknown) => boolean {
   return text.trim() === "" ? () => true : condition(text, JMS, new Map());
+}
+
+/**
+ * The SQL filter of AMQP Filter Expressions 1.0, as RabbitMQ's streams take it. The function tells whether a message
+ * matches. It asks for fields as the text names them, such as `p.subject`; bytes compare as the string `0x…` in upper case.
+ *
+ * @throws SelectorError where the text is no filter
+ */
+export function compileSqlFilter(text: string): (field: (name: string) => unknown) => boolean {
+  const holds = condition(text, AMQP_SQL, new Map());
+  // The only name in the scope `sys` is the function UTC().
+  return (field) => holds((name, scope) => (scope === "sys" ? BigInt(Date.now()) : field(name)));
 }
 
 /**

@@ -26,6 +26,7 @@ export interface NumberToken {
 export type Token = TextToken | NumberToken;
 
 const SPACE = /\s+/y;
+const BINARY = /0x(?:[\dA-Fa-f]{2})+/y;
 const PARAMETER = /@[\p{L}_][\p{L}\p{Nd}_]*/uy;
 const SYMBOL = /<>|!=|<=|>=|[=<>+\-*/%(),.;]/y;
 
@@ -58,7 +59,10 @@ export function tokenize(text: string, dialect: Dialect): readonly Token[] {
 
 function read(text: string, position: number, dialect: Dialect): Token {
   const first = text.charAt(position);
-  if (first === "'") return delimited("string", text, position, first);
+  if (first === "'" || (first === '"' && dialect.amqpLiterals)) return delimited("string", text, position, first);
+  const binary = dialect.amqpLiterals ? at(BINARY, text, position) : undefined;
+  if (binary !== undefined)
+    return { kind: "string", text: binary, value: `0x${binary.slice(2).toUpperCase()}`, position };
   const closing = dialect.delimiters.get(first);
   if (closing !== undefined) return delimited("name", text, position, closing);
   const word = at(dialect.name, text, position);

@@ -234,6 +234,7 @@ class Parser {
 
   #called(name: string): Expression {
     if (name === "NEWID") return { kind: "newid" };
+    if (name === "UTC") return { kind: "property", scope: "sys", name };
     if (name === "EXISTS") return { kind: "exists", property: this.#property() };
     const start = this.#next;
     const argument = this.#asValue(

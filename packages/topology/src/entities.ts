@@ -71,6 +71,9 @@ export interface QueuePolicy {
   readonly maxPriority?: number;
   /** Strategy `at-least-once`. With `reject-publish`, a dead letter waits until a queue takes it. */
   readonly keepsDeadLetters?: true;
+  /** The retention of a stream queue: the age and the total size above which its oldest messages are removed. */
+  readonly retainedMs?: number;
+  readonly retainedBytes?: number;
 }
 
 /** A queue as stored under `q.<queue>`. */
@@ -83,7 +86,7 @@ export interface QueueRecord {
   readonly durable: boolean;
   readonly autoDelete: boolean;
   readonly exclusive: Owner | null;
-  readonly type: "classic" | "quorum";
+  readonly type: "classic" | "quorum" | "stream";
   /** As in {@link ExchangeRecord}. */
   readonly arguments: string;
   /** Absent for most queues. */

@@ -60,7 +60,7 @@ export function toExchange(raw: RawRecord): ExchangeRecord | undefined {
 export function toQueue(raw: RawRecord): QueueRecord | undefined {
   const { state, durable, autoDelete, exclusive, type, arguments: args, from } = raw;
   if (state !== "making" && state !== "ready" && state !== "deleting") return undefined;
-  if (type !== "classic" && type !== "quorum") return undefined;
+  if (type !== "classic" && type !== "quorum" && type !== "stream") return undefined;
   if (typeof durable !== "boolean" || typeof autoDelete !== "boolean") return undefined;
   if (typeof args !== "string" || typeof from !== "number") return undefined;
   const consumed = raw.consumed === true;
@@ -87,7 +87,16 @@ export function toQueue(raw: RawRecord): QueueRecord | undefined {
   return { ...rest, exclusive: { replica, connection } };
 }
 
-const POLICY_NUMBERS = ["ttl", "expires", "deliveryLimit", "maxLength", "maxBytes", "maxPriority"] as const;
+const POLICY_NUMBERS = [
+  "ttl",
+  "expires",
+  "deliveryLimit",
+  "maxLength",
+  "maxBytes",
+  "maxPriority",
+  "retainedMs",
+  "retainedBytes",
+] as const;
 
 /** What is no number, or no exchange, is none: the queue stays usable. */
 function toPolicy(raw: RawRecord): QueuePolicy {

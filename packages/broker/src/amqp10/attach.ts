@@ -4,7 +4,7 @@
 
 import { ErrorCondition, type FieldsOf, type Source, StdDistMode, TerminusExpiryPolicy } from "@amqp/codec10";
 import { type ErrorInput, errorOf, type Receiver, type Sender } from "@amqp/engine10";
-import { REPLY_TO } from "../core/virtual-host.ts";
+import { REPLY_TO, type SubscribeOptions } from "../core/virtual-host.ts";
 import { type Address, isAddress, parseAddress, queueNamed } from "../message/addresses.ts";
 import { isRefusal, type Refusal, refuse } from "../refusals.ts";
 import { attachSubscription, recoverSubscription } from "./attach-subscription.ts";
@@ -17,6 +17,7 @@ import { type Filters, hasSelector, readFilters, toAccepts } from "./filters.ts"
 import type { LinkConnection } from "./link-connection.ts";
 import { Requests, Responses } from "./management.ts";
 import { Publisher } from "./publisher.ts";
+import { FILTER_CAPABILITIES, readStreamFilters } from "./stream-filters.ts";
 
 type Refused = Refusal | ErrorInput | undefined;
 type NodeAddress = Exclude<Address, { readonly type: "management" }>;
@@ -83,6 +84,8 @@ async function attachPublisher(link: Receiver, connection: LinkConnection): Prom
 async function attachConsumer(link: Sender, connection: LinkConnection): Promise<Refused> {
   const source = link.peer?.source;
   if (source === undefined) return recoverSubscription(link, connection);
+  const stream = await findStream(source, connection);
+  if (stream !== undefined) return await attachStream(link, connection, source, stream);
   const filters = readFilters(source.filter, "queue");
   if ("condition" in filters) return filters;
   if (source.dynamic && link.presettled && source.capabilities?.includes(VOLATILE_QUEUE)) {
@@ -113,11 +116,57 @@ async function attachConsumer(link: Sender, connection: LinkConnection): Promise
   if (hasSelector(source.filter)) return SELECTOR_ON_QUEUE;
   const consumer = new Consumer(link, connection, () => node.queue);
   const credits = [connection.socketCredit, consumer.credit];
-  const options = { acknowledge: !link.presettled, exclusive: false, credits };
+  const options = { acknowledge: !link.presettled, exclusive: false, credits, check: sameType(node.queue, false) };
   const subscription = await connection.virtualHost.subscribe(connection.client, node.queue, consumer, options);
   if (isRefusal(subscription)) return subscription;
   link.context = consumer;
   link.accept({ source: { ...answerOf(source, made), ...(made !== undefined && DYNAMIC) } });
+  consumer.start(subscription);
+  return undefined;
+}
+
+/** The stream queue that a source names, if it does. */
+async function findStream(
+  { address, dynamic, capabilities }: Source,
+  connection: LinkConnection,
+): Promise<string | undefined> {
+  if (dynamic || connection.virtualHost.profile !== "rabbitmq") return undefined;
+  const parsed = parseAddress(address ?? "");
+  if (!isAddress(parsed) || (parsed.type !== "queue" && parsed.type !== "name")) return undefined;
+  const node = await find(parsed, connection, capabilities);
+  const queue = !isRefusal(node) && node.type === "queue" ? node.queue : undefined;
+  return queue !== undefined && connection.virtualHost.isStreamQueue?.(queue) ? queue : undefined;
+}
+
+/** Refuses a queue that was declared again with another type after the link's filters were read. */
+function sameType(queue: string, isStream: boolean): NonNullable<SubscribeOptions["check"]> {
+  return (type) => ((type === "stream") === isStream ? undefined : refuse("no-queue", { queue }));
+}
+
+async function attachStream(link: Sender, connection: LinkConnection, source: Source, queue: string): Promise<Refused> {
+  const filters = readStreamFilters(source.filter);
+  if ("condition" in filters) return filters;
+  const { offset, accepts, taken } = filters;
+  const consumer = new Consumer(link, connection, () => queue);
+  const credits = [connection.socketCredit, consumer.credit];
+  const options = {
+    acknowledge: !link.presettled,
+    exclusive: false,
+    credits,
+    offset,
+    accepts,
+    check: sameType(queue, true),
+  };
+  const subscription =
+    connection.quota.forConsumer() ??
+    (await connection.virtualHost.subscribe(connection.client, queue, consumer, options));
+  if (isRefusal(subscription)) return subscription;
+  link.context = consumer;
+  const filter = taken.length > 0 ? taken : undefined;
+  link.accept({
+    source: { ...answerOf(source, undefined), distributionMode: StdDistMode.COPY, filter },
+    offeredCapabilities: FILTER_CAPABILITIES,
+  });
   consumer.start(subscription);
   return undefined;
 }

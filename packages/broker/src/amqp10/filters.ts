@@ -28,11 +28,15 @@ const TOPIC_BINDING = { code: 0x0000_468c_0000_0001n, name: "apache.org:legacy-a
 const NO_LOCAL = { code: 0x0000_468c_0000_0003n, name: "apache.org:no-local-filter:list" };
 const SELECTOR = { code: 0x0000_468c_0000_0004n, name: "apache.org:selector-filter:string" };
 /** AMQP Filter Expressions, which RabbitMQ's clients send for streams. */
-const FILTER_EXPRESSIONS = [
-  { code: 0x120n, name: "amqp:sql-filter" },
-  { code: 0x173n, name: "amqp:properties-filter" },
-  { code: 0x174n, name: "amqp:application-properties-filter" },
-];
+export const SQL_FILTER: FilterType = { code: 0x120n, name: "amqp:sql-filter" };
+export const PROPERTIES_FILTER: FilterType = { code: 0x173n, name: "amqp:properties-filter" };
+export const APPLICATION_PROPERTIES_FILTER: FilterType = { code: 0x174n, name: "amqp:application-properties-filter" };
+const FILTER_EXPRESSIONS = [SQL_FILTER, PROPERTIES_FILTER, APPLICATION_PROPERTIES_FILTER];
+
+interface FilterType {
+  readonly code: bigint;
+  readonly name: string;
+}
 
 const NOTHING = new Uint8Array(0);
 
@@ -90,7 +94,7 @@ function checkFilter(filter: Described, followsSelector: boolean): ErrorInput | 
   if (expression !== undefined) {
     return errorOf(
       ErrorCondition.NOT_IMPLEMENTED,
-      `${expression.name} is not implemented; subscribe to an exchange with ${SELECTOR.name}`,
+      `${expression.name} is not implemented here; use a stream queue, or subscribe to an exchange with ${SELECTOR.name}`,
     );
   }
   if (!is(filter, SELECTOR) || filter.value === null) return undefined;
@@ -114,11 +118,11 @@ export function toFilters({ selector, noLocal }: Terms): Entries {
   });
 }
 
-function isDescribed(value: Value): value is Described {
+export function isDescribed(value: Value): value is Described {
   return typeof value === "object" && value !== null && "type" in value && value.type === "described";
 }
 
-function is({ descriptor }: Described, { code, name }: { readonly code: bigint; readonly name: string }): boolean {
+export function is({ descriptor }: Described, { code, name }: FilterType): boolean {
   if (typeof descriptor !== "object" || descriptor === null || !("type" in descriptor)) return false;
   return descriptor.value === (descriptor.type === "symbol" ? name : code);
 }
@@ -152,7 +156,7 @@ export function toAccepts(
 const NONE = new Message(NOTHING);
 
 /** What stands before the body of a message; nothing where it is malformed, since any NATS client may have written it. */
-function frontOf({ format, properties, body, exchange, routingKey }: Published): Message {
+export function frontOf({ format, properties, body, exchange, routingKey }: Published): Message {
   try {
     if (format === "amqp-0-9-1") return toAmqp10({ properties, body: NOTHING }, exchange, routingKey);
     return openStored({ head: properties, payload: body })?.front ?? NONE;
@@ -191,7 +195,7 @@ const HEADER_FIELDS: Readonly<Record<string, (message: Message) => Value | undef
 };
 
 /** A value as selectors have it: see the README of `@amqp/selector`. */
-function toOperand(value: Value | undefined): unknown {
+export function toOperand(value: Value | undefined): unknown {
   if (typeof value === "number") return Number.isInteger(value) ? BigInt(value) : value;
   if (typeof value !== "object" || value === null || !("type" in value)) return value;
   switch (value.type) {

@@ -6,7 +6,7 @@ import { isFault, toWord } from "@amqp/translator";
 import { checkExchangeKind, type ExchangeSpec, type QueueSpec, type VirtualHost } from "../core/virtual-host.ts";
 import { isRefusal, type Refusal, refuse, refuseFault } from "../refusals.ts";
 import { canonical, toText } from "./canonical.ts";
-import { findArgument, type Policy, type QueueType } from "./table.ts";
+import { type ConsumerSettings, findArgument, type Policy, type QueueType, typeFault } from "./table.ts";
 
 /** What the virtual host decides about arguments. */
 export type ArgumentRules = Pick<VirtualHost, "profile" | "defaultQueueType">;
@@ -54,7 +54,7 @@ export function queueArguments(name: string, table: FieldTable, rules: ArgumentR
       else if (argument.startsWith("x-")) return refuseArgument(argument);
       continue;
     }
-    const fault = row.read?.(field, policy, type, table);
+    const fault = typeFault(argument, type) ?? row.read?.(field, policy, type, table);
     if (fault !== undefined) return refuse("invalid-argument", { argument, queue, text: fault });
     compared.push([argument, field]);
   }
@@ -69,7 +69,7 @@ function queueType(queue: string, field: FieldValue | undefined, rules: Argument
   }
   const wanted = toText(field.value);
   if (wanted === "classic" || wanted === "quorum") return wanted;
-  if (wanted === "stream") return refuseArgument("x-queue-type=stream");
+  if (wanted === "stream") return rules.profile === "rabbitmq" ? wanted : refuseArgument("x-queue-type=stream");
   return refuse("invalid-queue-type", { queue, wanted });
 }
 
@@ -117,11 +117,11 @@ export function consumerArguments(
   name: string,
   table: FieldTable,
   rules: ArgumentRules = {},
-): { readonly priority: number } | Refusal {
-  const settings = { priority: 0 };
+): Readonly<ConsumerSettings> | Refusal {
+  const settings: ConsumerSettings = { priority: 0 };
   for (const [argument, field] of table) {
     if (!argument.startsWith("x-")) continue;
-    const row = findArgument(argument);
+    const row = findArgument(argument, rules.profile);
     if (row?.appliesTo !== "consumer") {
       if (isIgnored(argument, rules)) continue;
       return refuseArgument(argument);
@@ -130,4 +130,13 @@ export function consumerArguments(
     if (text !== undefined) return refuse("invalid-argument", { argument, queue: toWord("queue", name), text });
   }
   return settings;
+}
+
+/** Refuses the arguments of basic.consume that are for another type of queue. */
+export function checkConsumerArguments(name: string, table: FieldTable, type: QueueType): Refusal | undefined {
+  for (const [argument] of table) {
+    const text = findArgument(argument, "rabbitmq")?.appliesTo === "consumer" ? typeFault(argument, type) : undefined;
+    if (text !== undefined) return refuse("invalid-argument", { argument, queue: toWord("queue", name), text });
+  }
+  return undefined;
 }

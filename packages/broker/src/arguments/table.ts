@@ -5,11 +5,19 @@
 import { type FieldTable, type FieldValue, getField } from "@amqp/codec";
 import type { QueuePolicy } from "@amqp/topology";
 import { toWord } from "@amqp/translator";
-import type { Profile } from "../core/virtual-host.ts";
+import { type Profile, parseAge, type StreamOffset } from "../core/virtual-host.ts";
 import { toText } from "./canonical.ts";
+import { offsetAt, offsetAtTime, parseOffset } from "./stream-offset.ts";
 
-export type QueueType = "classic" | "quorum";
+export type QueueType = "classic" | "quorum" | "stream";
 export type Policy = { -readonly [K in keyof QueuePolicy]: QueuePolicy[K] };
+
+export interface ConsumerSettings {
+  priority: number;
+  offset?: StreamOffset | undefined;
+  filterValues?: readonly string[];
+  matchesUnfiltered?: boolean;
+}
 
 /** Stores an argument's effect in `target`. For an invalid value, returns the detail of the error in RabbitMQ's words. */
 type Reader<Target, Context extends unknown[] = []> = (
@@ -22,7 +30,7 @@ type Reader<Target, Context extends unknown[] = []> = (
 type Argument =
   | { readonly appliesTo: "queue"; readonly read?: Reader<Policy, [type: QueueType, table: FieldTable]> }
   | { readonly appliesTo: "exchange"; readonly read: Reader<{ alternate: string | undefined }> }
-  | { readonly appliesTo: "consumer"; readonly read?: Reader<{ priority: number }> }
+  | { readonly appliesTo: "consumer"; readonly read?: Reader<ConsumerSettings> }
   | { readonly appliesTo?: never; readonly remedy: string };
 
 const MAX_ROUTING_KEY_BYTES = 255;
@@ -112,8 +120,10 @@ const ARGUMENTS: Readonly<Record<string, Argument>> = {
   "x-max-length-bytes": { remedy: LENGTH_REMEDY },
   "x-overflow": { remedy: LENGTH_REMEDY },
   "x-max-priority": { remedy: "set AMQP_PROFILE=rabbitmq, or use a queue for each priority" },
-  "x-queue-type=stream": { remedy: "use quorum, or read the messages from NATS (AMQP_STREAM_KEEP)" },
-  "x-stream-offset": { remedy: "read the messages from NATS (AMQP_STREAM_KEEP)" },
+  "x-queue-type=stream": {
+    remedy: "set AMQP_PROFILE=rabbitmq, use quorum, or read the messages from NATS (AMQP_STREAM_KEEP)",
+  },
+  "x-stream-offset": { remedy: "set AMQP_PROFILE=rabbitmq, or read the messages from NATS (AMQP_STREAM_KEEP)" },
   "x-delayed-retry-type": { remedy: "retry through a queue with x-message-ttl and a dead-letter exchange" },
   "x-consumer-timeout": { remedy: "set AMQP_CONSUMER_TIMEOUT" },
 };
@@ -126,7 +136,52 @@ const PROFILE_ARGUMENTS: Readonly<Record<string, Argument>> = {
   },
   "x-max-length-bytes": {
     appliesTo: "queue",
-    read: (field, policy) => readInteger(field, 0, (bytes) => (policy.maxBytes = bytes), Number.POSITIVE_INFINITY),
+    read: (field, policy, type) => {
+      const take = (bytes: number): void => {
+        if (type === "stream") policy.retainedBytes = Math.min(bytes, Number.MAX_SAFE_INTEGER);
+        else policy.maxBytes = bytes;
+      };
+      return readInteger(field, 0, take, Number.POSITIVE_INFINITY);
+    },
+  },
+  "x-max-age": {
+    appliesTo: "queue",
+    read: ({ value }, policy) => {
+      const age = parseAge(value);
+      if (age === undefined) return "invalid_max_age";
+      policy.retainedMs = age;
+      return undefined;
+    },
+  },
+  // JetStream decides these too.
+  "x-stream-max-segment-size-bytes": { appliesTo: "queue" },
+  "x-stream-filter-size-bytes": { appliesTo: "queue" },
+  "x-initial-cluster-size": { appliesTo: "queue" },
+  "x-stream-offset": {
+    appliesTo: "consumer",
+    read: (field, consumer) => {
+      if (field.type === "timestamp") consumer.offset = offsetAtTime(Number(field.value) * 1_000);
+      else if (field.type === "longstr") consumer.offset = parseOffset(toText(field.value));
+      else consumer.offset = offsetAt(toInteger(field) ?? -1);
+      return consumer.offset === undefined ? "use first, last, next, an offset, a timestamp or an age" : undefined;
+    },
+  },
+  "x-stream-filter": {
+    appliesTo: "consumer",
+    read: (field, consumer) => {
+      const values = (field.type === "array" ? field.value : [field]).map(({ value }) => value);
+      if (!values.every((value) => typeof value === "string")) return "use a string, or an array of strings";
+      consumer.filterValues = values;
+      return undefined;
+    },
+  },
+  "x-stream-match-unfiltered": {
+    appliesTo: "consumer",
+    read: (field, consumer) => {
+      if (field.type !== "bool") return `{unacceptable_type,${field.type}}`;
+      consumer.matchesUnfiltered = field.value;
+      return undefined;
+    },
   },
   "x-overflow": {
     appliesTo: "queue",
@@ -154,6 +209,15 @@ const PROFILE_ARGUMENTS: Readonly<Record<string, Argument>> = {
         : readInteger(field, 0, (priority) => (policy.maxPriority = priority), MAX_PRIORITY),
   },
 };
+
+const STREAM_ONLY = /^x-(stream-.*|max-age|initial-cluster-size)$/;
+const SHARED_WITH_STREAMS = /^x-(max-length-bytes|queue-leader-locator|cancel-on-ha-failover)$/;
+
+/** Why a queue of that type, or its consumer, cannot have this accepted argument. */
+export function typeFault(name: string, type: QueueType): string | undefined {
+  if (STREAM_ONLY.test(name)) return type === "stream" ? undefined : "only a stream queue has it";
+  return type !== "stream" || SHARED_WITH_STREAMS.test(name) ? undefined : "a stream queue does not have it";
+}
 
 export function findArgument(name: string, profile: Profile = "hip"): Argument | undefined {
   if (profile === "rabbitmq" && Object.hasOwn(PROFILE_ARGUMENTS, name)) return PROFILE_ARGUMENTS[name];

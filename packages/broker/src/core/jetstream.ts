@@ -3,8 +3,8 @@
  *
  * Everything that core/ needs of JetStream, without the NATS client. Implemented by nats/.
  */
-import type { LeaseCheck, ServerRun, Topology } from "@amqp/topology";
-import type { MessageFormat, Properties } from "./message.ts";
+import type { LeaseCheck, Queue, ServerRun, Topology } from "@amqp/topology";
+import type { MessageContent, MessageFormat, Properties } from "./message.ts";
 
 /**
  * What became of a publish. `stored`: PubAck received. `full`: the stream has reached its size limit. `denied`: the
@@ -353,6 +353,49 @@ export interface PublishWatcher {
   failed(error: Error): void;
 }
 
+/** Reads one subject of a side stream. */
+export interface SideReader {
+  state(): Promise<StreamState>;
+  /** The sequence of the first message above a sequence, or stored since a time; undefined if there is none. */
+  nextAbove(above: number | Date): Promise<number | undefined>;
+  openCursor(above: number): Promise<StreamCursor>;
+}
+
+export interface SideStream extends SideReader {
+  /** Its account or disk has no room for clients' messages. */
+  readonly isFull: boolean;
+  /** Creates the stream, or corrects its settings. Resolves to whether it was created. */
+  provision(leaseCheck: LeaseCheck): Promise<boolean>;
+}
+
+/** The stream of a stream queue. */
+export interface QueueStream extends SideStream {
+  /** Without `routed`, the message counts as published to the default exchange. */
+  publish(message: MessageContent, routed: Routed | undefined, sink: PublishSink, tag: number): void;
+}
+
+/** A virtual host's delayed messages. Its reader sees only those that are due. */
+export interface DelayStream extends SideStream {
+  exists(): Promise<boolean>;
+  /** `dueAt` is in milliseconds since the epoch. */
+  schedule(dueAt: number, payload: readonly Uint8Array[], sink: PublishSink, tag: number): void;
+  remove(sequences: readonly number[], leaseCheck: LeaseCheck): Promise<void>;
+}
+
+/**
+ * The streams beside a virtual host's message stream: one for each stream queue, and one for delayed messages. The gateway's own login
+ * uses them, after core has checked the client's permissions. `root` is the prefix of the virtual host's subjects. Implemented by nats/side/.
+ */
+export interface SideStreams {
+  ofQueue(root: string, queue: Pick<Queue, "name" | "id" | "policy">): QueueStream;
+  /** The ids of the queues that have a stream. */
+  queueIds(root: string): Promise<readonly number[]>;
+  /** Whether a message was ever stored in that queue's stream. */
+  wasUsed(root: string, queueId: number): Promise<boolean>;
+  delete(root: string, queueId: number, leaseCheck: LeaseCheck): Promise<void>;
+  ofDelays(root: string): DelayStream;
+}
+
 export interface JetStream
   extends StreamPublisher,
     QueuePulls,
@@ -363,6 +406,7 @@ export interface JetStream
     PublishWatch {
   /** Whether all connections are up. */
   readonly isConnected: boolean;
+  readonly sideStreams: SideStreams;
   /** Asks all servers of a cluster for their present run; `heard` is called for each that answers. */
   askServers(heard: (server: ServerRun) => void): void;
 }

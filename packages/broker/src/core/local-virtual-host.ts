@@ -154,7 +154,7 @@ export class LocalVirtualHost implements VirtualHost {
     return this.#replica.context.topology.tenants();
   }
 
-  get defaultQueueType(): QueueSpec["type"] | undefined {
+  get defaultQueueType(): VirtualHost["defaultQueueType"] {
     return this.settings.metadata.defaultQueueType;
   }
 
@@ -278,12 +278,16 @@ export class LocalVirtualHost implements VirtualHost {
     const { context } = this.#replica;
     const queue = await this.#usableQueue(client, name);
     if (isRefusal(queue)) return queue;
-    const localQueue = context.localQueues.of(queue);
+    const localQueue = queue.type === "stream" ? undefined : context.localQueues.of(queue);
     const [messages, elsewhere] = await Promise.all([
-      localQueue.ready(),
+      localQueue?.ready() ?? context.streamQueues.count(queue),
       context.replicas.subscriptionsElsewhere(queue.name),
     ]);
-    return { name, messages, consumers: localQueue.subscriptionCount + elsewhere };
+    return {
+      name,
+      messages,
+      consumers: (localQueue?.subscriptionCount ?? context.streamQueues.consumerCount(queue.name)) + elsewhere,
+    };
   }
 
   async deleteQueue(
@@ -301,7 +305,9 @@ export class LocalVirtualHost implements VirtualHost {
     const refusal = await this.#access.mayRead(name);
     if (refusal !== undefined) return refusal;
     const queue = await this.#usableQueue(client, name);
-    return isRefusal(queue) ? queue : { messages: await this.#replica.context.localQueues.of(queue).purge() };
+    if (isRefusal(queue)) return queue;
+    if (queue.type === "stream") return refuse("stream-operation", { text: "queue.purge", queue: queue.name });
+    return { messages: await this.#replica.context.localQueues.of(queue).purge() };
   }
 
   async bind(
@@ -353,6 +359,10 @@ export class LocalVirtualHost implements VirtualHost {
     const bindings = this.inspector.bindings(name);
     const spec = { name, durable, autoDelete, type, exclusive: exclusive !== null, arguments: queue.arguments };
     return { spec, bindings };
+  }
+
+  isStreamQueue(name: string): boolean {
+    return this.#replica.context.topology.queue(toWord("queue", name))?.type === "stream";
   }
 
   get size(): { readonly queues: number; readonly bindings: number } {
@@ -497,6 +507,7 @@ export class LocalVirtualHost implements VirtualHost {
     const { context } = this.#replica;
     const queue = await this.#usableQueue(client, name);
     if (isRefusal(queue)) return queue;
+    if (queue.type === "stream") return context.streamQueues.browse(queue);
     const localQueue = context.localQueues.of(queue);
     return await localQueue.withinLimit(async () => localQueue.browse());
   }
@@ -527,6 +538,7 @@ export class LocalVirtualHost implements VirtualHost {
     if (refusal !== undefined) return refusal;
     const queue = await this.#usableQueue(client, name);
     if (isRefusal(queue)) return queue;
+    if (queue.type === "stream") return refuse("stream-operation", { text: "basic.get", queue: queue.name });
     const localQueue = this.#replica.context.localQueues.of(queue);
     if (!(await localQueue.mayPull())) return refuse("subscription-limit", { queue: queue.name });
     if (options.acknowledge && localQueue.isOutOfMemory) return refuse("too-much-unacked", { queue: queue.name });
@@ -595,6 +607,12 @@ export class LocalVirtualHost implements VirtualHost {
     const queue = await this.#usableQueue(client, called);
     if (isRefusal(queue)) return queue;
     const { name } = queue;
+    const unfit = options.check?.(queue.type);
+    if (unfit !== undefined) return unfit;
+    if (queue.type === "stream") {
+      if (options.exclusive) return refuse("exclusive-use", { queue: name });
+      return (await context.streamQueues.subscribe(queue, subscriber, options)) ?? "again";
+    }
     const localQueue = context.localQueues.of(queue);
     if (!(await localQueue.mayPull())) return refuse("subscription-limit", { queue: name });
     const isSingleActive = queue.policy?.isSingleActive === true;

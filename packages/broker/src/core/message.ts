@@ -71,6 +71,8 @@ export interface RoutingFields {
 export interface PropertyCodec {
   routingFields?(message: MessageContent): RoutingFields;
   priorityOf?(message: MessageContent): number | undefined;
+  /** Returns a function that writes `x-stream-offset` into the messages of one consumer. */
+  offsetWriter?(): (message: Pick<Delivery, "properties" | "format" | "body">, offset: number) => Properties;
   /**
    * The time to live in these properties, milliseconds; undefined: none. With `storedAt` an absolute expiry time counts too, and the
    * result is negative if the message had expired by then.
@@ -122,6 +124,8 @@ export interface Delivery {
   readonly deliveryCount: number;
   /** A queue has dead-lettered it. */
   readonly isDeadLetter?: boolean;
+  /** From a stream queue: the message stays there, however the delivery ends. */
+  readonly isRetained?: true;
   /** Whether it can still be ended: false once it was, and where the queue or this replica's lease is lost. */
   readonly isPending: boolean;
   /**

@@ -20,6 +20,7 @@ import type {
   ReadMessage,
   Routed,
   Settlement,
+  SideStreams,
   StreamCursor,
   StreamState,
 } from "./jetstream.ts";
@@ -93,6 +94,10 @@ export class NamespacedJetStream implements JetStream {
 
   get isConnected(): boolean {
     return this.#jetstream.isConnected;
+  }
+
+  get sideStreams(): SideStreams {
+    return this.#jetstream.sideStreams;
   }
 
   get isClustered(): boolean {

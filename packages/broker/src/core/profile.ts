@@ -37,7 +37,8 @@ function findIn(records: NamespaceRecords): string | undefined {
   const [routed] = records.routed.all();
   if (routed !== undefined)
     return `the binding from exchange '${toName(routed.source)}' to ${routed.destinationType} '${toName(routed.destination)}'`;
-  for (const { name, level, policy = {} } of records.queues()) {
+  for (const { name, type, level, policy = {} } of records.queues()) {
+    if (type === "stream") return `stream queue '${toName(name)}'`;
     if (level !== undefined) return `queue '${toName(level.queue)}', which has used priorities,`;
     if ((policy.maxLength ?? policy.maxBytes ?? policy.maxPriority ?? policy.keepsDeadLetters) !== undefined)
       return `queue '${toName(name)}'`;

@@ -40,6 +40,7 @@ import { type Holding, RemoteError, type ReplicaRpc, UNKNOWN_QUESTION } from "./
 import type { TrimOptions } from "./retention/trim.ts";
 import { Routing } from "./routing/routing.ts";
 import { highestSequence } from "./stream-search.ts";
+import { StreamQueues } from "./streams/stream-queues.ts";
 
 export interface ReplicaOptions {
   /** Of the one login that uses it; without it everything is permitted. */
@@ -286,6 +287,7 @@ export class Replica {
       replicas,
       mutex: new KeyedMutex(),
       localQueues,
+      streamQueues: new StreamQueues(jetstream, topology, codec, log),
       election,
       log,
       names,
@@ -307,6 +309,7 @@ export class Replica {
         if (queue === undefined) this.routing.levels.forget(name);
         options.witness?.sawSequence(queue?.from ?? 0);
         localQueues.queueChanged(name, queue);
+        this.context.streamQueues.queueChanged(name, queue);
         this.routing.queueChanged(name, queue);
         this.leader.queueChanged(name, queue);
       },
@@ -375,6 +378,7 @@ export class Replica {
     // nobody answers: leases expire by themselves.
     for (const step of [
       () => this.leader.close(),
+      async () => this.context.streamQueues.close(),
       () => localQueues.close(),
       () => this.#election.close(),
       () => this.#lease.release(),
@@ -526,7 +530,8 @@ export class Replica {
   async #holding(queue: string): Promise<Holding> {
     const localQueue = this.context.localQueues.find(queue);
     const held = (await localQueue?.unacked()) ?? [];
-    return { consumers: localQueue?.subscriptionCount ?? 0, held, isCurrent: this.holdsLease };
+    const consumers = localQueue?.subscriptionCount ?? this.context.streamQueues.consumerCount(queue);
+    return { consumers, held, isCurrent: this.holdsLease };
   }
 
   /** Also where none of its clients has used the queue yet: one may do so next. */

@@ -23,7 +23,7 @@ export interface QueueSpec {
   readonly durable: boolean;
   readonly exclusive: boolean;
   readonly autoDelete: boolean;
-  readonly type: "classic" | "quorum";
+  readonly type: "classic" | "quorum" | "stream";
   readonly arguments: string;
   /** What the arguments ask for. */
   readonly policy?: QueuePolicy | undefined;
@@ -52,9 +52,9 @@ export function toRoutedPlace(spec: BindingSpec | ExchangeBindingSpec): RoutedPl
     : { ...common, source: spec.source, destinationType: "exchange", destination: spec.destination };
 }
 
-/** As in RabbitMQ, a quorum queue is durable, and neither exclusive nor auto-delete. */
+/** As in RabbitMQ, a quorum queue or a stream queue is durable, and neither exclusive nor auto-delete. */
 export function checkQuorum({ name, type, durable, exclusive, autoDelete }: QueueSpec): Refusal | undefined {
-  if (type !== "quorum") return undefined;
+  if (type === "classic") return undefined;
   const unfit = !durable ? "non-durable" : exclusive ? "exclusive-owner" : autoDelete ? "auto-delete" : undefined;
   return unfit === undefined ? undefined : refuse("quorum-property", { queue: name, argument: unfit });
 }

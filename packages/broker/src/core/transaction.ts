@@ -24,9 +24,9 @@ export interface Settlement {
 
 /**
  * `lost`: one of the deliveries is not the client's any more. `unroutable`: no queue takes one of the messages any more.
- * `too-many`: the copies of its messages exceed one batch. Otherwise as of a publish; only `stored` changes anything.
+ * `not-atomic`: a message is delayed or goes to a stream queue, and a batch cannot span streams. `too-many`: the copies of its messages exceed one batch. Otherwise as of a publish; only `stored` changes anything.
  */
-export type CommitOutcome = PublishOutcome | "lost" | "unroutable" | "too-many";
+export type CommitOutcome = PublishOutcome | "lost" | "unroutable" | "too-many" | "not-atomic";
 
 /** `holdsLease`: whether this replica may acknowledge, in this tick. */
 export async function commit(
@@ -36,7 +36,7 @@ export async function commit(
 ): Promise<CommitOutcome> {
   if (!holdsLease() || !settlements.every(({ delivery }) => delivery.isPending)) return "lost";
   // One that is discarded may be dead-lettered first: if that is interrupted, it comes again.
-  const removed = settlements.filter(({ outcome }) => outcome === "complete");
+  const removed = settlements.filter(({ outcome, delivery }) => outcome === "complete" && !delivery.isRetained);
   const records = removed.map(({ delivery: { queue, sequence } }) => ({
     subject: `${root}.${RECORDS}.${queue}.${sequence}`,
     properties: NOTHING,

@@ -18,6 +18,7 @@ import type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "
 import type { CommitOutcome, Settlement } from "./transaction.ts";
 
 export type { ConnectionDescription, DescribedConnection } from "./monitoring/reports.ts";
+export { parseAge } from "./policies/age.ts";
 export type { SettingsChange } from "./policies/changes.ts";
 export { checkExchangeKind, type Profile } from "./profile.ts";
 export type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "./specs.ts";
@@ -105,6 +106,9 @@ export interface Watcher {
   failed(error: Error): void;
 }
 
+/** Where a consumer of a stream queue starts: at an end, at an offset, or at the first message stored since a time. */
+export type StreamOffset = "first" | "last" | "next" | number | Date;
+
 /** The options of a subscription to a queue. */
 export interface SubscribeOptions {
   /** False: a delivery is complete once it is sent (`no-ack`). */
@@ -121,9 +125,13 @@ export interface SubscribeOptions {
   readonly name?: string;
   /**
    * What it does not accept is removed from the queue, and takes no credit. The queue belongs to subscriptions that accept
-   * the same.
+   * the same. In a stream queue it is only skipped.
    */
-  readonly accepts?: (message: Published) => boolean;
+  readonly accepts?: ((message: Published) => boolean) | undefined;
+  /** Only for a stream queue; `next` by default. */
+  readonly offset?: StreamOffset | undefined;
+  /** Asked with the queue's type before the subscription begins. */
+  readonly check?: (type: QueueSpec["type"]) => Refusal | undefined;
 }
 
 export type { ConsumerActivity };
@@ -207,6 +215,8 @@ export interface VirtualHost {
 
   /** A queue as far as this replica has seen: `undefined` is provisional, see {@link sync}. */
   describeQueue(name: string): QueueDescription | undefined;
+  /** Provisional, as {@link describeQueue}. */
+  isStreamQueue?(name: string): boolean;
   /** How many queues and bindings there are, without the bindings of the default exchange. */
   readonly size: { readonly queues: number; readonly bindings: number };
   /** Rises with every change of the topology that this replica has seen. */

@@ -366,7 +366,7 @@ function asStored<T extends { readonly arguments: string }>(spec: T, stored: rea
 
 /** The type of a queue is an argument too. */
 function queueInJson<T extends QueueReport>(report: T): InJson<T> {
-  const type = report.type === "quorum" ? { "x-queue-type": report.type } : {};
+  const type = report.type !== "classic" ? { "x-queue-type": report.type } : {};
   const { arguments: args, ...others } = report;
   return { ...others, arguments: { ...type, ...canonicalToJson(args) } };
 }

@@ -53,6 +53,7 @@ import { Pulls } from "./pull.ts";
 import type { RollbackGuard } from "./rollback.ts";
 import { TrimCalls } from "./rpc.ts";
 import { askServers, checkServer } from "./servers.ts";
+import { NatsSideStreams } from "./side/side-streams.ts";
 import { RECORD_BYTES, type SpaceWriter, StreamSpace } from "./space.ts";
 import {
   messageAbove,
@@ -140,6 +141,7 @@ export async function openJetStream(options: JetStreamOptions): Promise<NatsJetS
 }
 
 export class NatsJetStream implements JetStream, TrimmedStream {
+  readonly sideStreams: NatsSideStreams;
   readonly #options: JetStreamOptions;
   readonly #connections: Connections;
   readonly #requests: Requests;
@@ -246,6 +248,9 @@ export class NatsJetStream implements JetStream, TrimmedStream {
     this.#pulls = new Pulls({ ...pulling, connection: delivering });
     this.#cursorPulls = api === delivering ? this.#pulls : new Pulls({ ...pulling, connection: api });
     const isClustered = (): boolean => this.isClustered;
+    const full = (): void => void this.#space.read().then(() => this.#space.admit(1, false));
+    const sharing = { publishing, api, requesting, pulling, inboxPrefix, timeoutMs: timeout, isClustered, full };
+    this.sideStreams = guardedBy?.sideStreams ?? new NatsSideStreams({ ...options, ...sharing });
     const isBeyondEnd = async (sequence: number): Promise<boolean> =>
       sequence > (options.rollback?.highest ?? 0) && sequence > (await this.lastSequence());
     this.#consumers = new Consumers(this.#requests, stream, isClustered, isBeyondEnd);
@@ -289,6 +294,7 @@ export class NatsJetStream implements JetStream, TrimmedStream {
     this.#bucketGuard?.close();
     this.#elections.close();
     this.#trimCalls?.close();
+    if (this.#options.guardedBy === undefined) await this.sideStreams.close();
     await this.#pulls.close();
     if (this.#cursorPulls !== this.#pulls) await this.#cursorPulls.close();
     this.#publisher.close();
@@ -591,6 +597,7 @@ export class NatsJetStream implements JetStream, TrimmedStream {
   }
 
   #changed(use: ConnectionUse): void {
+    if (this.#options.guardedBy === undefined) this.sideStreams.changed(use, this.#connections[use].isUp);
     if (use === "delivering") this.#deliveryRequests.changed();
     if (use === "api" || this.#connections.api === this.#connections.delivering) this.#requests.changed();
   }
@@ -599,6 +606,7 @@ export class NatsJetStream implements JetStream, TrimmedStream {
     if (use === "publishing") {
       this.#batches.denied(subject);
       this.#publisher.denied(subject);
+      if (this.#options.guardedBy === undefined) this.sideStreams.denied(subject);
     } else if (use === "delivering") this.#options.denied?.(subject);
   }
 }

@@ -44,6 +44,8 @@ export interface StreamSpaceOptions {
   readonly stream: string;
   /** A limit in addition to the stream's `max_bytes`. */
   readonly maxBytes?: number | undefined;
+  /** Whether the stream's `max_bytes` is meant to drop the oldest messages, so that it never makes the stream full. */
+  readonly isRetention?: () => boolean;
   /** The store directory of a NATS server on this machine. */
   readonly storeDir?: string | undefined;
   readonly log: Log;
@@ -206,7 +208,9 @@ export class StreamSpace {
       this.#otherStreamsBytes = Math.max(0, accountBytes - state.bytes);
     return roomOf({
       streamBytes: state.bytes,
-      streamLimit: Math.min(orUnlimited(config.max_bytes), orUnlimited(maxBytes)),
+      streamLimit: this.#options.isRetention?.()
+        ? UNLIMITED
+        : Math.min(orUnlimited(config.max_bytes), orUnlimited(maxBytes)),
       accountBytes: Math.max(accountBytes, this.#otherStreamsBytes + state.bytes),
       accountLimit,
       diskFree: disk === undefined ? UNLIMITED : disk.bavail * disk.bsize,

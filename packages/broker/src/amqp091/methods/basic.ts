@@ -1,9 +1,11 @@
 /** Class basic (60): publishing (see channel/publish), consuming, getting, settling. */
 import { randomBytes } from "node:crypto";
 import type { FieldsOf } from "@amqp/codec";
-import { consumerArguments } from "../../arguments/arguments.ts";
+import { toWord } from "@amqp/translator";
+import { checkConsumerArguments, consumerArguments } from "../../arguments/arguments.ts";
 import type { Outcome as SettleOutcome } from "../../core/message.ts";
-import { REPLY_TO } from "../../core/virtual-host.ts";
+import { REPLY_TO, type SubscribeOptions } from "../../core/virtual-host.ts";
+import { byFilterValue } from "../../message/stream-filter.ts";
 import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
 import type { Channel } from "../channel/channel.ts";
 import type { Content } from "../channel/command-queue.ts";
@@ -39,7 +41,18 @@ export const BASIC: Handlers<"basic"> = {
     const { exclusive } = fields;
     const { prefetchCount } = channel;
     const consumer = new Consumer(channel, { tag, queue, acknowledge, exclusive, prefetchCount });
-    const options = { acknowledge, exclusive, priority: args.priority, credits: consumer.credits };
+    const { priority, offset, filterValues, matchesUnfiltered = false } = args;
+    const options: SubscribeOptions = {
+      acknowledge,
+      exclusive,
+      priority,
+      credits: consumer.credits,
+      offset,
+      accepts: filterValues && byFilterValue(filterValues, matchesUnfiltered),
+      check: (type) =>
+        checkConsumerArguments(queue, fields.arguments, type) ??
+        (type === "stream" ? checkStreamConsumer(channel, toWord("queue", queue), acknowledge) : undefined),
+    };
     const subscription = await channel.virtualHost.subscribe(channel.connection.client, queue, consumer, options);
     if (isRefusal(subscription)) return subscription;
     if (!channel.isOpen) {
@@ -114,6 +127,12 @@ export const BASIC: Handlers<"basic"> = {
 
   "basic.recover-async": () => refuse("recover-async"),
 };
+
+/** As in RabbitMQ, the consumer of a stream queue is paced by its own prefetch. */
+function checkStreamConsumer(channel: Channel, queue: string, acknowledge: boolean): Refusal | undefined {
+  if (channel.prefetchCount === 0) return refuse("stream-prefetch", { queue });
+  return acknowledge ? undefined : refuse("stream-operation", { text: "automatic acknowledgement", queue });
+}
 
 /** RabbitMQ 4.3 counts basic.reject and a closed channel as failed deliveries, but not basic.nack and basic.recover. */
 function nackOutcome({ virtualHost }: Channel): SettleOutcome {

@@ -78,6 +78,8 @@ export interface QueueCleanup {
   /** An interval was closed, or may be half closed; or a deletion was interrupted. */
   schedule(queue: string): void;
   scheduleLater(queue: string, pause: number): void;
+  /** A declaration may have left a stream without a record. */
+  searchOrphansLater(): void;
 }
 
 /** Replaces the missing or damaged consumer of a queue. */
@@ -178,7 +180,8 @@ export class Bindings {
     const fresh = new Map<string, Bind>();
     for (const bind of binds) {
       const { exchange, key, arguments: args } = bind.spec;
-      if (bind.filters.length === 0) await addRouted(this.#context, toRoutedPlace(bind.spec), bind.exchange, queue);
+      if (bind.filters.length === 0 || queue.type === "stream")
+        await addRouted(this.#context, toRoutedPlace(bind.spec), bind.exchange, queue);
       else if (openInterval(topology.binding(name, exchange, key, args), queue, bind.exchange) === undefined)
         fresh.set(JSON.stringify([exchange, key, args]), bind);
     }
@@ -236,7 +239,7 @@ export class Bindings {
    */
   async #stillThere(queue: Queue, bind: Bind): Promise<undefined> {
     const present = this.#context.topology.exchange(bind.exchange.name);
-    if (present?.state === "ready" && present.id === bind.exchange.id) return undefined;
+    if (queue.type === "stream" || (present?.state === "ready" && present.id === bind.exchange.id)) return undefined;
     await this.#close(queue, [bind.spec], (interval) => interval.exchangeId === bind.exchange.id);
     return undefined;
   }

@@ -15,6 +15,7 @@ import { ownConsumers } from "../namespace.ts";
 import { anyAbove } from "../stream-search.ts";
 import type { ConsumerFilters, IntervalCloser } from "./bindings.ts";
 import type { QueueLifecycle } from "./queues.ts";
+import { deleteOrphanStreams } from "./stream-queues.ts";
 
 /** Milliseconds until a queue is checked again: at first, and at most. */
 const FIRST = 250;
@@ -74,6 +75,7 @@ export class Cleanup {
     for (const { queue } of await ownConsumers(this.#context.jetstream)) {
       if (this.#context.topology.queue(queue) === undefined) this.scheduleLater(queue);
     }
+    if (this.#context.profile === "rabbitmq") await deleteOrphanStreams(this.#context);
   }
 
   close(): void {
@@ -121,6 +123,7 @@ export class Cleanup {
       return true;
     }
     if (queue.state === "ready") {
+      if (queue.type === "stream") return true;
       for (const exchange of await this.#closer.finish(queue)) this.#unbound(exchange);
       return this.#narrow(queue);
     }

@@ -195,7 +195,7 @@ function toOperations(
       expiry.used(spec.name);
       const declared = await queues.declare(asker, spec);
       await policies.applyToQueue(spec.name);
-      if (spec.policy !== undefined || spec.type === "quorum") await routingChanged();
+      if (spec.policy !== undefined || spec.type !== "classic") await routingChanged();
       return declared;
     },
     declareLevel: async (level) => {

@@ -13,6 +13,7 @@ import { applyChange, checkSettingsChange, type SettingsChange } from "../polici
 import { declaredPolicy, dropHeadLimit, effectiveOfExchange, effectiveOfQueue } from "../policies/effective.ts";
 import { compilePattern, firstMatch, PatternTooSlow } from "../policies/patterns.ts";
 import { levelPolicy } from "../priorities.ts";
+import { provisionStream } from "./stream-queues.ts";
 
 /** Records that are updated at once. */
 const BATCH_SIZE = 64;
@@ -61,9 +62,15 @@ export class Policies {
   }
 
   async applyToQueue(name: string): Promise<void> {
-    const { topology } = this.#context;
+    const { topology, mutex } = this.#context;
     await this.#applyToRecord(name);
     const queue = topology.queue(name);
+    if (queue?.type === "stream") {
+      await mutex.run(queueLock(name), async () => {
+        const present = topology.queue(name);
+        if (present?.state === "ready" && present.id === queue.id) await provisionStream(this.#context, present);
+      });
+    }
     if (queue !== undefined)
       await Promise.all(topology.levelsOf(queue).map((level) => this.#applyToRecord(level.name)));
   }

@@ -13,6 +13,7 @@ import { ConsumerMissing } from "../consumer-state.ts";
 import { isForeign, queueLock, type ReplicaContext, readyQueue, retryConflicts, usableQueue } from "../context.ts";
 import { firstDifference } from "../difference.ts";
 import { type ConsumerSpec, type CreatedConsumer, ELECTION_TIMEOUT, isRejection, isUnanswered } from "../jetstream.ts";
+import { effectiveOfQueue } from "../policies/effective.ts";
 import { levelName, levelPolicy } from "../priorities.ts";
 import type { Done, Subscribed } from "../replicas/rpc.ts";
 import { checkQuorum, type QueueSpec } from "../specs.ts";
@@ -21,6 +22,7 @@ import type { Exchanges } from "./exchanges.ts";
 import { FormerQueues } from "./former-queues.ts";
 import { autoDeleteSources, removeRouted } from "./routed-bindings.ts";
 import { endsWithServer, type SingleCopyQueues } from "./single-copy.ts";
+import { createStream } from "./stream-queues.ts";
 import type { SubscriptionRegistry } from "./subscriptions.ts";
 
 export class Queues {
@@ -66,6 +68,7 @@ export class Queues {
           if (topology.queue(name) !== undefined) return "conflict";
           // There may be a consumer without a record, or the record still comes: servers that elect a leader keep requests.
           this.#cleanup.scheduleLater(name, ELECTION_TIMEOUT);
+          if (spec.type === "stream") this.#cleanup.searchOrphansLater();
           throw error;
         }
       }),
@@ -105,21 +108,29 @@ export class Queues {
       const queue = await readyQueue(this.#context, name);
       if (queue === undefined || queue.level !== undefined) return { messages: 0, removed: undefined };
       if (isForeign(asker.connection, queue)) return refuse("queue-locked", { queue: name });
-      if (options.ifUnused && this.#subscriptions.has(name)) return refuse("queue-in-use", { queue: name });
-      const messages = await this.#context.localQueues
-        .of(queue)
-        .ready()
-        .catch((error: unknown) => {
+      if (options.ifUnused && (await this.#isInUse(queue))) return refuse("queue-in-use", { queue: name });
+      const { localQueues, streamQueues } = this.#context;
+      const isStream = queue.type === "stream";
+      const messages = await (isStream ? streamQueues.count(queue) : localQueues.of(queue).ready()).catch(
+        (error: unknown) => {
           // A damaged queue can still be deleted, unless the client requires it to be empty.
-          if (error instanceof ConsumerMissing && !options.ifEmpty) return 0;
+          if ((isStream ? isRejection(error) : error instanceof ConsumerMissing) && !options.ifEmpty) return 0;
           throw error;
-        });
+        },
+      );
       if (options.ifEmpty && messages > 0) return refuse("queue-not-empty", { queue: name });
       return { messages, removed: await this.#remove(queue) };
     });
     if (isRefusal(deleted)) return deleted;
     await this.#finishRemoved(deleted.removed);
     return { messages: deleted.messages };
+  }
+
+  /** The leader is not told of the consumers of a stream queue. */
+  async #isInUse({ name, type }: Queue): Promise<boolean> {
+    const { streamQueues, replicas } = this.#context;
+    if (type !== "stream") return this.#subscriptions.has(name);
+    return streamQueues.consumerCount(name) + (await replicas.subscriptionsElsewhere(name)) > 0;
   }
 
   /** Deletes those of these queues that are exclusive to that connection. */
@@ -272,10 +283,11 @@ export class Queues {
       if (present?.id !== queue.id) return undefined;
       if (present.state === "deleting") return present;
       if (
+        queue.type === "stream" ||
         topology.bindingsOf(queue.name).length +
           topology.routed.to("queue", queue.name).length +
           topology.levelsOf(queue).length >
-        0
+          0
       )
         return topology.updateQueue(present, { state: "deleting" });
       const removed = await topology.removeQueue(present);
@@ -426,6 +438,13 @@ export class QueueLifecycle {
     };
     election.requireLease();
     const id = newQueueId();
+    if (spec.type === "stream") {
+      // With the retention of its policies from the start: NATS reserves `max_bytes`, and may lack room for the argument's.
+      const effective = { ...record, ...effectiveOfQueue({ name, ...record }, topology.settings()) };
+      await createStream(this.#context, { name, id, ...effective });
+      election.requireLease();
+      return await topology.createQueue(name, effective, id);
+    }
     const placed = await this.#place({ name, id, revision: topology.revision }, record);
     if (isRefusal(placed)) return placed;
     election.requireLease();
@@ -433,7 +452,7 @@ export class QueueLifecycle {
     const queue = topology.queue(name);
     if (made !== "conflict" || queue?.id === id) return queue ?? made;
     // An earlier leader's write arrived late: the consumer is to be that queue's.
-    if (queue?.state === "ready") await this.replaceConsumer(queue);
+    if (queue?.state === "ready" && queue.type !== "stream") await this.replaceConsumer(queue);
     return made;
   }
 
@@ -531,7 +550,8 @@ export class QueueLifecycle {
   async finishDeletion(queue: Queue): Promise<readonly string[]> {
     const { topology, replicas, jetstream, election } = this.#context;
     await Promise.all(topology.levelsOf(queue).map(({ name }) => this.#deleteLevel(name)));
-    await jetstream.deleteConsumer(queue.name, election.leaseCheck);
+    if (queue.type === "stream") await jetstream.sideStreams.delete(topology.root, queue.id, election.leaseCheck);
+    else await jetstream.deleteConsumer(queue.name, election.leaseCheck);
     this.#filters.forget(queue.name);
     const bindings = topology.bindingsOf(queue.name);
     // As for most exclusive queues: the record is gone already, and every replica knows.

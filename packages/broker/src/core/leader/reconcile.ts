@@ -114,6 +114,8 @@ async function reconcileQueue(
 ): Promise<void> {
   const { context, repair, closer, cleanup } = parts;
   const { topology } = context;
+  // The policies provision its stream.
+  if (queue.type === "stream" && queue.state === "ready") return;
   // A priority level may just have been deleted with its queue.
   if (queue.level !== undefined && topology.queue(queue.name) === undefined) return;
   // A declaration that began before this replica lost the lead, and has it again, may have made the consumer since.

@@ -104,7 +104,7 @@ export class Recovery {
     // A replica that is not in this cache yet may have deliveries too.
     await this.#context.topology.sync();
     const queue = await readyQueue(this.#context, name);
-    if (queue === undefined) return 0;
+    if (queue === undefined || queue.type === "stream") return 0;
     const { replicas, jetstream, election } = this.#context;
     // Replicas recover a queue after a NATS restart before they pull, so no damaged consumer delivers.
     await this.#repair.consumer(queue, await jetstream.consumerState(name));

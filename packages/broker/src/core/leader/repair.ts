@@ -69,6 +69,7 @@ export class Repair {
   /** Repairs the queue's consumer if needed. `listed` is its state, read without the queue's mutex. */
   async consumer(queue: Queue, listed: ConsumerState | undefined): Promise<void> {
     const { topology, jetstream, mutex } = this.#context;
+    if (queue.type === "stream") return;
     if (listed !== undefined && this.#hasFilters(queue, listed) && (await this.#damageOf(queue, listed)) === undefined)
       return;
     const isGone = await mutex.run(queueLock(queue.name), async () => {

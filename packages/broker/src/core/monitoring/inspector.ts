@@ -9,6 +9,7 @@
 import { hostname } from "node:os";
 import { hasOpen, type Queue } from "@amqp/topology";
 import { isFault, toName, toWord } from "@amqp/translator";
+import { atMost } from "../../util/at-most.ts";
 import { readConsumerState } from "../consumer-state.ts";
 import type { ReplicaContext } from "../context.ts";
 import type { ConsumerState } from "../jetstream.ts";
@@ -71,6 +72,8 @@ type LevelStates = readonly (ConsumerState | undefined)[];
 
 interface QueueNumbers {
   readonly consumers: ReadonlyMap<string, ConsumerState>;
+  /** The messages of stream queues, by queue id. */
+  readonly retained: ReadonlyMap<number, number>;
   /** Queues whose consumer is missing or has no leader. Their numbers are unknown, not 0. */
   readonly uncounted: ReadonlySet<string>;
   readonly uses: ReadonlyMap<string, QueueUse>;
@@ -158,13 +161,17 @@ export class ReplicaInspector implements Inspector {
         this.#numbers = undefined;
       });
     }
-    const { consumers, uncounted, uses, missing, at } = await this.#numbers.read;
+    const { consumers, retained, uncounted, uses, missing, at } = await this.#numbers.read;
     const items: QueueReport[] = [];
     for (const queue of [...this.#context.topology.queues()]) {
       if (queue.state !== "ready" || queue.level !== undefined) continue;
       const use = uses.get(queue.name);
       const levels = this.#withLevels(queue);
-      if (!levels.some(({ name }) => uncounted.has(name)))
+      if (queue.type === "stream") {
+        const unknown = options?.allowUncounted === true ? Number.NaN : undefined;
+        const ready = retained.get(queue.id) ?? unknown ?? (await this.#context.streamQueues.count(queue));
+        items.push({ ...toReport(queue, [], use), ready });
+      } else if (!levels.some(({ name }) => uncounted.has(name)))
         items.push(
           toReport(
             queue,
@@ -186,6 +193,13 @@ export class ReplicaInspector implements Inspector {
     // Do not query JetStream for an undeclared name: NATS closes the connection if a subject is too long.
     const declared = topology.queue(word);
     if (declared?.state !== "ready" || namesLevel(word)) return undefined;
+    if (declared.type === "stream") {
+      const [{ messages, oldest }, uses] = await Promise.all([
+        this.#context.streamQueues.streamOf(declared).state(),
+        this.#gather<QueueUse>("queues", word),
+      ]);
+      return { ...toReport(declared, [], sum(uses.items).get(word)), ready: messages, oldest };
+    }
     const levels = this.#withLevels(declared);
     const [states, uses] = await Promise.all([
       Promise.all(levels.map((level) => readConsumerState(this.#context, level.name))),
@@ -204,7 +218,8 @@ export class ReplicaInspector implements Inspector {
     const worker = async (): Promise<void> => {
       for (let name = queues[next++]; name !== undefined; name = queues[next++]) {
         const queue = this.#context.topology.queue(toWord("queue", name));
-        if (queue?.state !== "ready") continue;
+        // Nobody waits for the oldest message of a stream queue.
+        if (queue?.state !== "ready" || queue.type === "stream") continue;
         const levels = this.#withLevels(queue);
         const states = await Promise.all(levels.map((level) => this.#context.jetstream.consumerState(level.name)));
         const time = await this.#oldestAmong(levels, states);
@@ -323,7 +338,7 @@ export class ReplicaInspector implements Inspector {
   }
 
   #uses(only: string | undefined): Iterable<readonly [Place, QueueUse]> {
-    const uses = [...sum(this.#context.localQueues.uses()).values()].filter(
+    const uses = [...sum([...this.#context.localQueues.uses(), ...this.#context.streamQueues.uses()]).values()].filter(
       ({ queue }) => only === undefined || queue === only,
     );
     uses.sort((a, b) => (a.queue < b.queue ? -1 : 1));
@@ -358,13 +373,29 @@ export class ReplicaInspector implements Inspector {
     for (const queue of [...this.#context.topology.queues()]) {
       const listed = consumers.get(queue.name);
       if (listed?.isLeaderless === true) uncounted.add(queue.name);
-      if (queue.state !== "ready" || listed !== undefined) continue;
+      if (queue.state !== "ready" || listed !== undefined || queue.type === "stream") continue;
       // Most unlisted queues were declared while the list was read.
       const read = await this.#readState(queue).catch(() => void uncounted.add(queue.name));
       if (read !== undefined) consumers.set(queue.name, read);
     }
     const at = uses.missing.length === 0 ? startedAt : undefined;
-    return { consumers, uncounted, uses: sum(uses.items), missing: uses.missing, at };
+    const retained = await this.#countStreams();
+    return { consumers, retained, uncounted, uses: sum(uses.items), missing: uses.missing, at };
+  }
+
+  /** Leaves out a stream that does not answer in time. */
+  async #countStreams(): Promise<ReadonlyMap<number, number>> {
+    const { topology, streamQueues } = this.#context;
+    const retained = new Map<number, number>();
+    const left = [...topology.queues()].filter(({ type, state }) => type === "stream" && state === "ready").values();
+    const worker = async (): Promise<void> => {
+      for (const queue of left) {
+        const counted = streamQueues.count(queue).then((messages) => retained.set(queue.id, messages));
+        await atMost(GATEWAY_TIMEOUT_MS, counted);
+      }
+    };
+    await Promise.all(Array.from({ length: SEARCH_CONCURRENCY }, worker));
+    return retained;
   }
 
   /** Waits for an election, or rejects. */

@@ -2,6 +2,7 @@
 import type { Policy, Settings, VirtualHostMetadata } from "@amqp/topology";
 import { type Refusal, refuse } from "../../refusals.ts";
 import { toNamespace } from "../namespace.ts";
+import { parseAge } from "./age.ts";
 import { compilePattern } from "./patterns.ts";
 
 /** Operator policies cap what arguments and ordinary policies ask for. */
@@ -40,12 +41,15 @@ const KEYS: ReadonlyMap<string, Validator> = new Map([
   ["dead-letter-routing-key", isShortString],
   ["dead-letter-strategy", oneOf("at-most-once", "at-least-once")],
   ["alternate-exchange", isShortString],
+  ["max-age", (value) => parseAge(value) !== undefined],
 ]);
 const TARGETS: readonly string[] = ["all", "exchanges", "queues", "classic_queues", "quorum_queues", "streams"];
 
 /** Whether a policy key only says where and how RabbitMQ stores a queue, which JetStream decides here. */
 export function isPlacementKey(key: string): boolean {
-  return /^(ha-.*|max-in-memory-.*|queue-(mode|version|master-locator|leader-locator)|target-group-size)$/.test(key);
+  return /^(ha-.*|max-in-memory-.*|queue-(mode|version|master-locator|leader-locator)|target-group-size|initial-cluster-size|stream-(max-segment|filter)-size-bytes)$/.test(
+    key,
+  );
 }
 
 /** Why the change is invalid, whatever the virtual host holds. */

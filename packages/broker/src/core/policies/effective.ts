@@ -5,10 +5,14 @@
 import type { AppliedPolicies, Exchange, Policy, Queue, QueuePolicy, Settings } from "@amqp/topology";
 import { toName, toWord } from "@amqp/translator";
 import { hasArgument } from "../difference.ts";
+import { parseAge } from "./age.ts";
+import { isPlacementKey } from "./changes.ts";
 import { compilePattern, firstMatch } from "./patterns.ts";
 
 /** RabbitMQ 4's default for quorum queues. */
 const DEFAULT_DELIVERY_LIMIT = 20;
+
+const STREAM_KEYS: readonly string[] = ["max-age", "max-length-bytes", "alternate-exchange"];
 
 type Definition = Policy["definition"];
 type Policies = Pick<Settings, "policies" | "operatorPolicies">;
@@ -21,10 +25,34 @@ export function declaredPolicy({ policy, applied }: Pick<Queue, "policy" | "appl
 /** @throws PatternTooSlow */
 export function effectiveOfQueue(queue: DeclaredQueue, settings: Policies): Pick<Queue, "policy" | "applied"> {
   const declared = declaredPolicy(queue);
-  const matched = match(settings, queue.name, ["all", "queues", `${queue.type}_queues`]);
+  if (queue.type === "stream") return effectiveOfStream(queue.name, declared, settings);
+  // Likewise a policy with an age is for stream queues only.
+  const policies = settings.policies.filter(({ definition }) => !("max-age" in definition));
+  const matched = match({ ...settings, policies }, queue.name, ["all", "queues", `${queue.type}_queues`]);
   if (matched === undefined && queue.type !== "quorum") return defined({ policy: declared });
   const applied = defined({ definition: {}, ...matched, declared });
   return { policy: merge(queue, declared ?? {}, applied.definition), applied };
+}
+
+/** As in RabbitMQ, a policy overrides the arguments of a stream queue, and does not match if it has a key for other queue types. */
+function effectiveOfStream(
+  name: string,
+  declared: QueuePolicy | undefined,
+  settings: Policies,
+): Pick<Queue, "policy" | "applied"> {
+  const fits = ({ definition }: Policy): boolean =>
+    Object.keys(definition).every((key) => STREAM_KEYS.includes(key) || isPlacementKey(key));
+  const fitting = {
+    policies: settings.policies.filter(fits),
+    operatorPolicies: settings.operatorPolicies.filter(fits),
+  };
+  const matched = match(fitting, name, ["all", "queues", "streams"]);
+  if (matched === undefined) return defined({ policy: declared });
+  const policy = defined({
+    retainedMs: parseAge(matched.definition["max-age"]) ?? declared?.retainedMs,
+    retainedBytes: lower(matched.definition["max-length-bytes"]) ?? declared?.retainedBytes,
+  });
+  return { policy, applied: defined({ ...matched, declared }) };
 }
 
 /** @throws PatternTooSlow */

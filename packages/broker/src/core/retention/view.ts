@@ -124,7 +124,8 @@ export class RetentionView {
 function readyQueues(topology: Topology): Map<string, number> {
   const queues = new Map<string, number>();
   const add = (prefix: string, all: Iterable<Queue>): void => {
-    for (const { name, id, state } of all) if (state === "ready") queues.set(prefix + name, id);
+    for (const { name, id, state, type } of all)
+      if (state === "ready" && type !== "stream") queues.set(prefix + name, id);
   };
   add("", topology.queues());
   for (const [name, tenant] of topology.tenants()) if (!tenant.hasOwnStream) add(`${name}@`, tenant.queues());

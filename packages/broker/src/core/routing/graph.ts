@@ -15,7 +15,7 @@ export type Routes = readonly [Route, ...Route[]];
 /** The queues that a message reaches. */
 export interface Reach {
   readonly queues: readonly string[];
-  /** The one subject that reaches exactly these queues, if there is one. */
+  /** The one subject that reaches exactly these queues, apart from stream queues, if there is one. */
   readonly subject: string | undefined;
   /** Another message with the same route may reach other queues. */
   readonly readsProperties: boolean;
@@ -96,6 +96,7 @@ export class ExchangeGraph {
       isPlain: bindings.length === 0,
       alternate: exchange?.alternate,
       filtered: (key: string) => topology.queuesOf(name, key, this.#subjectOf(name, key) ?? ""),
+      isStream: (queue: string) => topology.queue(queue)?.type === "stream",
       routed: toMatcher(exchange?.kind ?? "direct", exchange?.arguments ?? "", bindings),
     };
     this.#nodes.set(name, node);

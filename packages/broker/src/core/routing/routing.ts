@@ -26,6 +26,7 @@ import { ExchangeGraph, type Routes } from "./graph.ts";
 import { InFlight } from "./in-flight.ts";
 import { Levels } from "./levels.ts";
 import { PublishRights } from "./publish-rights.ts";
+import { SideTargets, type StreamTarget } from "./side-targets.ts";
 
 interface Message extends MessageContent {
   /** The message was dead-lettered from a queue. */
@@ -64,6 +65,8 @@ export interface RoutingOptions {
 /** How a message is to be stored. */
 interface Plan {
   readonly subjects: readonly string[];
+  /** The stream queues that get a copy. */
+  readonly streams?: readonly StreamTarget[];
   /** A subject that the login may not publish to; then nothing is stored. */
   readonly denied?: string;
   /** The queues that take it, where they had to be looked up. */
@@ -76,6 +79,7 @@ interface Plan {
 export const ORIGIN_RESERVE_BYTES = 1_100;
 
 const ROOM_POLL_INTERVAL_MS = 10;
+const NONE: readonly never[] = [];
 
 export class Routing {
   readonly levels: Levels;
@@ -84,6 +88,7 @@ export class Routing {
   readonly #jetstream: JetStream;
   readonly #graph: ExchangeGraph;
   readonly #backlog: Backlog;
+  readonly #sides: SideTargets;
   readonly #rights: PublishRights | undefined;
   readonly #status: TaskStatus;
   readonly #inFlight: InFlight = new InFlight();
@@ -101,6 +106,7 @@ export class Routing {
     this.#jetstream = options.jetstream;
     this.#graph = new ExchangeGraph(options.topology, options.codec);
     this.#backlog = new Backlog(options.writable);
+    this.#sides = new SideTargets(options.topology, options.jetstream, options.writable);
     const permissions = options.profile === "rabbitmq" ? options.permissions : undefined;
     this.#rights = permissions && new PublishRights(permissions);
     this.#status = new TaskStatus({ name: "routing", failure: "a message could not be routed", log: options.log });
@@ -108,6 +114,7 @@ export class Routing {
   }
 
   queueChanged(name: string, queue: Queue | undefined): void {
+    this.#sides.queueChanged(name, queue);
     this.#admissions.delete(name);
     if (queue === undefined || !rejectsPublishes(queue)) return;
     const source: AdmissionSource = {
@@ -121,7 +128,7 @@ export class Routing {
 
   /** False while too many messages wait to be routed or stored. */
   get hasCapacity(): boolean {
-    return this.#jetstream.hasCapacity && this.#backlog.hasCapacity;
+    return this.#jetstream.hasCapacity && this.#backlog.hasCapacity && this.#sides.hasCapacity;
   }
 
   /** `exchange` is the subject token of an existing exchange, or empty. */
@@ -225,19 +232,25 @@ export class Routing {
     const plan = (isSynced ? undefined : this.#syncFor(routes[0], arrival)) ?? this.#plan(routes, publish, arrival);
     if (plan instanceof Promise) return plan;
     const { properties, body, tag, format, isDeadLetter = false } = publish;
-    const { subjects, denied, queues, full } = plan;
+    const { subjects, streams = NONE, denied, queues, full } = plan;
+    if (publish.sink.blocksWhenFull === true && streams.some(({ stream }) => stream.isFull))
+      return sleep(ROOM_POLL_INTERVAL_MS, undefined, { ref: false });
     const sink = full === undefined || full.length === 0 ? publish.sink : this.#reject(routes[0], publish, plan);
     if (this.#admissions.size > 0)
       for (const queue of queues ?? []) this.#admissions.get(queue)?.admit({ messages: 1, bytes: bodySize(publish) });
-    if (subjects.length === 0) {
+    if (subjects.length + streams.length === 0) {
       queueMicrotask(() => sink.published(tag, denied === undefined ? "stored" : "denied", denied));
       return undefined;
     }
     const origin = routes[0].subject;
-    const tracked = this.#inFlight.track(sink, subjects.length);
+    const tracked = this.#inFlight.track(sink, subjects.length + streams.length);
     for (const subject of subjects) {
       const routed = isDeadLetter || subject !== origin ? { origin, isDeadLetter } : undefined;
       this.#jetstream.publish(subject, properties, body, tracked, tag, format, routed);
+    }
+    for (const { stream, directSubject } of streams) {
+      const routed = isDeadLetter || directSubject !== origin ? { origin, isDeadLetter } : undefined;
+      stream.publish(publish, routed, this.#sides.inWindow(tracked, properties.length + bodySize(publish)), tag);
     }
     return undefined;
   }
@@ -261,6 +274,7 @@ export class Routing {
       const plan = this.#syncFor(route, arrival) ?? this.#plan([route], message, arrival);
       if (plan instanceof Promise) return plan;
       if (plan.denied !== undefined) return "denied";
+      if (plan.streams !== undefined && plan.streams.length > 0) return "not-atomic";
       // The gateway's login stores a transaction that involves a priority level, so NATS may not check it.
       const isPermitted = this.#permitsAll(plan.subjects.filter((subject) => !isLevelSubject(subject)));
       if (isPermitted !== true) return isPermitted === false ? "denied" : isPermitted;
@@ -306,14 +320,20 @@ export class Routing {
     const admitted = this.#admitting(reach.queues, message, arrival);
     if (admitted instanceof Promise) return admitted;
     const { queues, full } = admitted;
-    const subjects = this.#place(queues, queues.length === reach.queues.length ? reach.subject : undefined, message);
+    const { byQueue } = this.#sides;
+    const streams =
+      byQueue.size === 0 ? NONE : queues.map((queue) => byQueue.get(queue)).filter((each) => each !== undefined);
+    const others = streams.length === 0 ? queues : queues.filter((queue) => !byQueue.has(queue));
+    const shared = queues.length === reach.queues.length ? reach.subject : undefined;
+    const subjects = streams.length > 0 && others.length === 0 ? NONE : this.#place(others, shared, message);
     if (subjects instanceof Promise) return subjects;
-    const plan = { subjects, queues, full };
+    const plan = { subjects, streams, queues, full };
     if (this.#rights === undefined || message.isDeadLetter === true) return plan;
     // A rejected message can become a dead letter, which the gateway's login stores.
     const unstored = full.map(({ name }) => reach.subject ?? this.#graph.queueSubject(name));
     for (const subject of [...routes.map((route) => route.subject), ...unstored]) {
-      const isPermitted = (subjects.length === 1 && subjects[0] === subject) || this.#rights.permits(subject);
+      const isCheckedByNats = subjects.length === 1 && subjects[0] === subject && streams.length === 0;
+      const isPermitted = isCheckedByNats || this.#rights.permits(subject);
       if (isPermitted !== true) return isPermitted === false ? { subjects: [], denied: subject } : isPermitted;
     }
     return plan;
@@ -342,7 +362,8 @@ export class Routing {
 
   /** False if the message is stored on its own subject, whichever queues that reaches. */
   #needsQueues(routes: Routes, message: Message): boolean {
-    if (this.#admissions.size > 0) return true;
+    const { directSubjects } = this.#sides;
+    if (this.#admissions.size > 0 || (directSubjects.size > 0 && directSubjects.has(routes[0].subject))) return true;
     return (
       routes.length > 1 ||
       message.excluded !== undefined ||

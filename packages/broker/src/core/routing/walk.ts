@@ -8,6 +8,8 @@ export interface ExchangeNode {
   /** The queues whose NATS filters match the key. */
   filtered(key: string): ReadonlySet<string>;
   readonly routed: Matcher;
+  /** A stream queue has no filter that could match the original too, so its copy may stand beside it. */
+  isStream?(queue: string): boolean;
 }
 
 export interface Walked {
@@ -43,7 +45,7 @@ export function walk(
       for (const { destinationType, destination } of node.routed(key, fields)) {
         isMatched = true;
         hasFollowedBinding = true;
-        needsCopies ||= destinationType === "queue";
+        needsCopies ||= destinationType === "queue" && node.isStream?.(destination) !== true;
         (destinationType === "queue" ? queues : exchanges).add(destination);
       }
     }

@@ -1,0 +1,40 @@
+/**
+ * The streams of stream queues. A stream is created before its queue's record and deleted before it, so a crash leaves either an
+ * empty stream without a record, or a record that is `deleting`.
+ */
+import type { Queue } from "@amqp/topology";
+import type { ReplicaContext } from "../context.ts";
+import { ELECTION_TIMEOUT } from "../jetstream.ts";
+
+export async function createStream(
+  { jetstream, topology, election }: ReplicaContext,
+  queue: Pick<Queue, "name" | "id" | "policy">,
+): Promise<void> {
+  // The consumer of an earlier queue of that name would hold back the trim.
+  const former = await jetstream.consumerState(queue.name, true);
+  if (former !== undefined && former.queueId > 0 && (await topology.wasDeleted(queue.name)))
+    await jetstream.deleteConsumer(queue.name, election.leaseCheck);
+  await jetstream.sideStreams.ofQueue(topology.root, queue).provision(election.leaseCheck);
+}
+
+/** Applies the queue's retention to its stream. The caller holds the queue's mutex. */
+export async function provisionStream({ streamQueues, election, log }: ReplicaContext, queue: Queue): Promise<void> {
+  if (await streamQueues.streamOf(queue).provision(election.leaseCheck))
+    log.error({ queue: queue.name }, "the stream of a stream queue was missing, and was created empty");
+}
+
+/** Deletes the streams of interrupted declarations. One that was ever used is kept: its record may have been lost. */
+export async function deleteOrphanStreams({ jetstream, topology, election, log }: ReplicaContext): Promise<void> {
+  const { sideStreams } = jetstream;
+  const ids = await sideStreams.queueIds(topology.root);
+  if (ids.length === 0) return;
+  await topology.sync();
+  const recorded = new Set([...topology.queues()].map(({ id }) => id));
+  for (const id of ids) {
+    // An id is the time of the declaration in microseconds.
+    if (recorded.has(id) || Date.now() - id / 1_000 < ELECTION_TIMEOUT) continue;
+    if (await sideStreams.wasUsed(topology.root, id))
+      log.warn({ queueId: id }, "a stream queue has no record; its stream is kept until the bucket is restored");
+    else await sideStreams.delete(topology.root, id, election.leaseCheck);
+  }
+}

@@ -1,0 +1,59 @@
+/** The side streams that routing stores into, and the window of the messages that they have not answered yet. */
+import type { Queue, Topology } from "@amqp/topology";
+import { implicitFilter, toName } from "@amqp/translator";
+import type { JetStream, PublishSink, QueueStream } from "../jetstream.ts";
+
+const WINDOW_BYTES: number = 8 * 1024 * 1024;
+const MESSAGE_OVERHEAD_BYTES = 1_024;
+/** There is capacity again below this part of the window. */
+const RESUME_RATIO = 0.75;
+
+export interface StreamTarget {
+  readonly queue: string;
+  /** Of a message for this queue on the default exchange. */
+  readonly directSubject: string;
+  readonly stream: QueueStream;
+}
+
+export class SideTargets {
+  readonly byQueue: Map<string, StreamTarget> = new Map();
+  readonly directSubjects: Set<string> = new Set();
+  hasCapacity: boolean = true;
+  readonly #topology: Topology;
+  readonly #jetstream: JetStream;
+  readonly #writable: () => void;
+  #pendingBytes = 0;
+
+  constructor(topology: Topology, jetstream: JetStream, writable: () => void) {
+    this.#topology = topology;
+    this.#jetstream = jetstream;
+    this.#writable = writable;
+  }
+
+  queueChanged(name: string, queue: Queue | undefined): void {
+    const before = this.byQueue.get(name);
+    if (before !== undefined && this.byQueue.delete(name)) this.directSubjects.delete(before.directSubject);
+    if (queue?.type !== "stream" || queue.state !== "ready") return;
+    const { root } = this.#topology;
+    const directSubject = implicitFilter(toName(name), root);
+    this.byQueue.set(name, { queue: name, directSubject, stream: this.#jetstream.sideStreams.ofQueue(root, queue) });
+    this.directSubjects.add(directSubject);
+  }
+
+  /** Returns the sink for one copy of a message of that size. */
+  inWindow(sink: PublishSink, messageBytes: number): PublishSink {
+    const bytes = messageBytes + MESSAGE_OVERHEAD_BYTES;
+    this.#pendingBytes += bytes;
+    if (this.#pendingBytes >= WINDOW_BYTES) this.hasCapacity = false;
+    return {
+      blocksWhenFull: sink.blocksWhenFull,
+      published: (tag, outcome, subject) => {
+        this.#pendingBytes -= bytes;
+        sink.published(tag, outcome, subject);
+        if (this.hasCapacity || this.#pendingBytes > WINDOW_BYTES * RESUME_RATIO) return;
+        this.hasCapacity = true;
+        this.#writable();
+      },
+    };
+  }
+}

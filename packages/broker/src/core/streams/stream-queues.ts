@@ -1,0 +1,259 @@
+/**
+ * Stream queues on this replica. Each consumer reads the queue's stream by itself, from its own offset: the offset of a message is
+ * its sequence minus 1. Settling a delivery changes nothing in the stream, and only returns credit.
+ */
+import type { Queue, Topology } from "@amqp/topology";
+import { fromSubject, toName } from "@amqp/translator";
+import type { Log } from "../../logger.ts";
+import type { CreditWaiter } from "../credit.ts";
+import type { JetStream, PulledMessage, QueueStream } from "../jetstream.ts";
+import type { Delivery, Properties, PropertyCodec } from "../message.ts";
+import type { Browser, StreamOffset, SubscribeOptions, Subscriber, Subscription } from "../virtual-host.ts";
+import { Tail } from "./tail.ts";
+
+export class StreamQueues {
+  readonly #jetstream: JetStream;
+  readonly #topology: Topology;
+  readonly #codec: PropertyCodec;
+  readonly #log: Log;
+  readonly #consumers: Map<string, Set<StreamConsumer>> = new Map();
+
+  constructor(jetstream: JetStream, topology: Topology, codec: PropertyCodec, log: Log) {
+    this.#jetstream = jetstream;
+    this.#topology = topology;
+    this.#codec = codec;
+    this.#log = log;
+  }
+
+  streamOf(queue: Queue): QueueStream {
+    return this.#jetstream.sideStreams.ofQueue(this.#topology.root, queue);
+  }
+
+  /** The messages that the queue retains. */
+  async count(queue: Queue): Promise<number> {
+    return (await this.streamOf(queue).state()).messages;
+  }
+
+  consumerCount(queue: string): number {
+    return this.#consumers.get(queue)?.size ?? 0;
+  }
+
+  uses(): { queue: string; consumers: number; unacked: number }[] {
+    return [...this.#consumers].map(([queue, all]) => ({
+      queue,
+      consumers: all.size,
+      unacked: [...all].reduce((sum, { unacked }) => sum + unacked, 0),
+    }));
+  }
+
+  /** Undefined if the queue was deleted meanwhile. */
+  async subscribe(queue: Queue, subscriber: Subscriber, options: SubscribeOptions): Promise<Subscription | undefined> {
+    const stream = this.streamOf(queue);
+    const above = await startOf(stream, options.offset ?? "next").catch((error: unknown) => {
+      if (this.#exists(queue)) throw error;
+    });
+    if (above === undefined || !this.#exists(queue)) return undefined;
+    const consumer = new StreamConsumer(
+      queue.id,
+      subscriber,
+      options,
+      this.#toDeliveries(queue),
+      (arrived) => new Tail(stream, above, arrived, this.#log),
+    );
+    const all = this.#consumers.get(queue.name) ?? new Set();
+    this.#consumers.set(queue.name, all.add(consumer));
+    return { cancel: async () => this.#end(queue.name, consumer), fetch: (count) => consumer.fetch(count) };
+  }
+
+  /** Reads from the first retained message. */
+  browse(queue: Queue): Browser {
+    let arrived = (): void => undefined;
+    const tail = new Tail(this.streamOf(queue), 0, () => arrived(), this.#log);
+    const toDelivery = this.#toDeliveries(queue);
+    return {
+      read: async (count) => {
+        const found: Delivery[] = [];
+        while (found.length < count && this.#exists(queue) && (await tail.hasMore()))
+          found.push(toDelivery(tail.take() as PulledMessage, undefined));
+        return this.#exists(queue) ? found : undefined;
+      },
+      more: () =>
+        new Promise((resolve) => {
+          arrived = resolve;
+        }),
+      close: () => tail.close(),
+    };
+  }
+
+  queueChanged(name: string, queue: Queue | undefined): void {
+    for (const consumer of [...(this.#consumers.get(name) ?? [])]) {
+      if (queue?.state === "ready" && queue.id === consumer.queueId) continue;
+      this.#end(name, consumer);
+      consumer.subscriber.cancelled();
+    }
+  }
+
+  close(): void {
+    for (const [queue, all] of this.#consumers) for (const consumer of all) this.#end(queue, consumer);
+  }
+
+  #exists({ name, id }: Queue): boolean {
+    const present = this.#topology.queue(name);
+    return present?.state === "ready" && present.id === id;
+  }
+
+  #end(queue: string, consumer: StreamConsumer): void {
+    consumer.close();
+    const all = this.#consumers.get(queue);
+    if (all?.delete(consumer) === true && all.size === 0) this.#consumers.delete(queue);
+  }
+
+  #toDeliveries({ name }: Queue): ToDelivery {
+    const direct = { exchange: "", routingKey: toName(name) };
+    const withOffset = this.#codec.offsetWriter?.();
+    let origin: string | undefined;
+    let address = direct;
+    return (message, settled) => {
+      if (message.routed?.origin !== origin) {
+        origin = message.routed?.origin;
+        address = fromSubject(origin ?? "", this.#topology.root) ?? direct;
+      }
+      const properties = withOffset?.(message, message.sequence - 1) ?? message.properties;
+      return new StreamDelivery(name, message, address, properties, settled);
+    };
+  }
+}
+
+/** The sequence above which a consumer starts. */
+async function startOf(stream: QueueStream, offset: StreamOffset): Promise<number> {
+  if (offset === "first") return 0;
+  if (typeof offset === "number") return offset;
+  const { lastSequence } = await stream.state();
+  if (offset === "next") return lastSequence;
+  if (offset === "last") return Math.max(0, lastSequence - 1);
+  // A later message must not be taken for the start: those before it were stored after the consumer began.
+  return Math.min(lastSequence, ((await stream.nextAbove(offset)) ?? Number.POSITIVE_INFINITY) - 1);
+}
+
+type ToDelivery = (message: PulledMessage, settled: (() => void) | undefined) => Delivery;
+
+class StreamConsumer implements CreditWaiter {
+  readonly queueId: number;
+  readonly subscriber: Subscriber;
+  unacked = 0;
+  readonly #options: SubscribeOptions;
+  readonly #toDelivery: ToDelivery;
+  readonly #tail: Tail;
+  readonly #settled: (() => void) | undefined;
+  #isScheduled: boolean = false;
+  #isClosed: boolean = false;
+
+  constructor(
+    queueId: number,
+    subscriber: Subscriber,
+    options: SubscribeOptions,
+    toDelivery: ToDelivery,
+    openTail: (arrived: () => void) => Tail,
+  ) {
+    this.queueId = queueId;
+    this.subscriber = subscriber;
+    this.#options = options;
+    this.#toDelivery = toDelivery;
+    this.#settled = options.acknowledge ? () => void this.unacked-- : undefined;
+    this.#tail = openTail(() => this.credited());
+    for (const credit of options.credits) credit.join(this);
+  }
+
+  /** Deliveries grant credit themselves, so they are not made within this call. */
+  credited(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    queueMicrotask(() => {
+      this.#dispatch();
+      this.#isScheduled = false;
+    });
+  }
+
+  async fetch(count: number): Promise<number> {
+    let delivered = 0;
+    while (delivered < count && (await this.#tail.hasMore())) {
+      const delivery = this.#next();
+      if (delivery === undefined) continue;
+      delivered++;
+      this.#deliver(delivery);
+    }
+    return delivered;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#tail.close();
+    for (const credit of this.#options.credits) credit.leave(this);
+  }
+
+  #dispatch(): void {
+    const { credits } = this.#options;
+    while (!this.#isClosed && credits.every(({ wanted }) => wanted > 0)) {
+      const delivery = this.#next();
+      if (delivery === undefined) return;
+      for (const credit of credits) credit.take();
+      this.#deliver(delivery);
+    }
+  }
+
+  #deliver(delivery: Delivery): void {
+    if (delivery.isPending) this.unacked++;
+    this.subscriber.deliver(delivery);
+  }
+
+  /** The next message that has arrived and passes the filter. */
+  #next(): Delivery | undefined {
+    for (let message = this.#tail.take(); message !== undefined; message = this.#tail.take()) {
+      const delivery = this.#toDelivery(message, this.#settled);
+      if (this.#options.accepts?.(delivery) !== false) return delivery;
+    }
+    return undefined;
+  }
+}
+
+class StreamDelivery implements Delivery {
+  readonly queue: string;
+  readonly sequence: number;
+  readonly exchange: string;
+  readonly routingKey: string;
+  readonly properties: Properties;
+  readonly format: Delivery["format"];
+  readonly body: Uint8Array;
+  readonly time: number;
+  readonly redelivered: boolean = false;
+  readonly deliveryCount: number = 0;
+  readonly isRetained: true = true;
+  #settled: (() => void) | undefined;
+
+  constructor(
+    queue: string,
+    message: PulledMessage,
+    address: Pick<Delivery, "exchange" | "routingKey">,
+    properties: Properties,
+    settled: (() => void) | undefined,
+  ) {
+    this.queue = queue;
+    this.sequence = message.sequence;
+    this.exchange = address.exchange;
+    this.routingKey = address.routingKey;
+    this.properties = properties;
+    this.format = message.format;
+    this.body = message.body;
+    this.time = message.time;
+    this.#settled = settled;
+  }
+
+  get isPending(): boolean {
+    return this.#settled !== undefined;
+  }
+
+  settle(): void {
+    this.#settled?.();
+    this.#settled = undefined;
+  }
+}

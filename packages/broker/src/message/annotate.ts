@@ -1,0 +1,68 @@
+/** Writes annotations into the properties of a stored message. Those of an AMQP 0-9-1 message are its `x-` headers. */
+import { decodeProperties, encodeProperties } from "@amqp/codec";
+import { type Entries, fields, textOf, typed } from "@amqp/codec10";
+import { type Delivery, PROFILE_PROPERTIES_MAX_BYTES, type Properties, type PropertyCodec } from "../core/message.ts";
+import { toTable } from "./convert.ts";
+import { openStored } from "./stored-message.ts";
+
+type Stored = Pick<Delivery, "properties" | "format" | "body">;
+
+/** Undefined if another NATS client wrote malformed properties. */
+export function annotate(message: Stored, annotations: Entries): Properties | undefined {
+  try {
+    return (message.format === "amqp-1.0" ? withAnnotations : withHeaders)(message, annotations);
+  } catch {
+    return undefined;
+  }
+}
+
+function withAnnotations({ properties, body }: Stored, added: Entries): Properties | undefined {
+  const opened = openStored({ head: properties, payload: body });
+  if (opened === undefined) return undefined;
+  const names = new Set(added.map(([key]) => textOf(key)));
+  const kept = (opened.front.messageAnnotations ?? []).filter(([key]) => !names.has(textOf(key)));
+  // The last piece is the payload, which is not part of the head.
+  return Buffer.concat([
+    ...opened.front.patched({ messageAnnotations: [...kept, ...added] }),
+    ...opened.rest.slice(0, -1),
+  ]);
+}
+
+function withHeaders({ properties }: Stored, annotations: Entries): Properties {
+  const { headers = [], ...others } = decodeProperties(properties);
+  const added = toTable(annotations).filter(([name]) => name.startsWith("x-"));
+  const names = new Set(added.map(([name]) => name));
+  return encodeProperties({ ...others, headers: [...headers.filter(([name]) => !names.has(name)), ...added] });
+}
+
+/** Encoded in eight bytes by both protocols, and unlikely to be a message's own value. */
+const PLACEHOLDER = 0x5f3c_91e7_a2d8_46b1n;
+const PLACEHOLDER_BYTES: Buffer = Buffer.from(PLACEHOLDER.toString(16), "hex");
+
+function withOffset(message: Stored, offset: bigint): Properties | undefined {
+  return annotate(message, fields({ "x-stream-offset": typed("long", offset) }));
+}
+
+/** See `PropertyCodec.offsetWriter`. Messages with equal properties share one encoding, in which only the offset is replaced. */
+export function offsetWriter(): ReturnType<NonNullable<PropertyCodec["offsetWriter"]>> {
+  let latest: (Omit<Stored, "body"> & { readonly template: Buffer; readonly at: number }) | undefined;
+  return (message, offset) => {
+    const { properties, format } = message;
+    if (latest?.format !== format || (latest.properties !== properties && !isSame(latest.properties, properties))) {
+      const encoded = withOffset(message, PLACEHOLDER);
+      if (encoded === undefined || encoded.length > PROFILE_PROPERTIES_MAX_BYTES) return properties;
+      const template = Buffer.from(encoded);
+      const at = template.indexOf(PLACEHOLDER_BYTES);
+      if (at !== template.lastIndexOf(PLACEHOLDER_BYTES)) return withOffset(message, BigInt(offset)) ?? properties;
+      latest = { properties, format, template, at };
+    }
+    const written = Buffer.from(latest.template);
+    written.writeUInt32BE(Math.floor(offset / 2 ** 32), latest.at);
+    written.writeUInt32BE(offset >>> 0, latest.at + 4);
+    return written;
+  };
+}
+
+function isSame(one: Uint8Array, other: Uint8Array): boolean {
+  return Buffer.compare(one, other) === 0;
+}

@@ -1,0 +1,11 @@
+/** RabbitMQ's filter by `x-stream-filter-value`. It is exact here, where RabbitMQ may also deliver other messages. */
+import type { Published } from "../core/virtual-host.ts";
+import { routingFields } from "./routing-fields.ts";
+
+export function byFilterValue(values: readonly string[], matchesUnfiltered: boolean): (message: Published) => boolean {
+  const wanted = new Set(values.map((value) => JSON.stringify(["longstr", value])));
+  return ({ properties, format, body }) => {
+    const value = routingFields({ properties, format, body: [body] }).header("x-stream-filter-value");
+    return value === undefined ? matchesUnfiltered : wanted.has(value);
+  };
+}

@@ -1,0 +1,279 @@
+/** Implements the port `SideStreams`. A stream that this gateway does not use costs it nothing. */
+import {
+  type AccountLimits,
+  type LeaseCheck,
+  Provisioner,
+  type Queue,
+  type StreamApi,
+  type StreamSettings,
+  type StreamSnapshot,
+  type StreamSpec,
+} from "@amqp/topology";
+import { nuid } from "@nats-io/nats-core";
+import type { DelayStream, QueueStream, SideReader, SideStreams } from "../../core/jetstream.ts";
+import { untilDone } from "../../util/background.ts";
+import { Code, hasCode, Requests, type RequestsOptions } from "../api.ts";
+import type { Connection, ConnectionUse } from "../connection/connection.ts";
+import { Consumers } from "../consumers.ts";
+import { PropsHeader, toPayload } from "../message.ts";
+import { readAllPages } from "../paging.ts";
+import { Pulls, type PullsOptions } from "../pull.ts";
+import { RECORD_BYTES } from "../space.ts";
+import { readStreamState, removeMessages, streamExists } from "../stream.ts";
+import { delayAddress, delaySpec, queueAddress, queuePrefixes, queueSpec } from "./specs.ts";
+import { SideWriter, type WriterLimits, type WriterOptions } from "./writer.ts";
+
+const IDLE_WRITER_MS = 30_000;
+const GUARD_RETRY_MS = 2_000;
+/** A new stream answers after its first election. */
+const PROVISION_TIMEOUT_MS = 10_000;
+
+export interface SideStreamsOptions extends Omit<WriterOptions, "requests"> {
+  /** The message stream. */
+  readonly stream: string;
+  /** The size limit of each stream of delayed messages. */
+  readonly maxBytes?: number | undefined;
+  readonly requesting: RequestsOptions;
+  readonly pulling: Pick<PullsOptions, "log" | "inboxPrefix" | "expires" | "flowing">;
+  isClustered(): boolean;
+  /** A side stream has no room. The message stream shares its account and disk, and may have none either. */
+  full(): void;
+}
+
+export class NatsSideStreams implements SideStreams {
+  readonly #options: SideStreamsOptions & WriterOptions;
+  readonly #requests: Requests;
+  readonly #header: PropsHeader = new PropsHeader();
+  readonly #writers: Map<string, SideWriter> = new Map();
+  /** The streams whose `max_bytes` is a queue's retention. */
+  readonly #retained: Set<string> = new Set();
+  #pulls: Pulls | undefined;
+  #timer: NodeJS.Timeout | undefined;
+  #isClosed: boolean = false;
+
+  constructor(options: SideStreamsOptions) {
+    // A missing side stream does not mean that the message stream was deleted.
+    this.#requests = new Requests(options.api, { ...options.requesting, missing: undefined });
+    const [publishing, api] = [withoutGuard(options.publishing), withoutGuard(options.api)];
+    this.#options = { ...options, publishing, api, requests: this.#requests };
+  }
+
+  ofQueue(root: string, queue: Pick<Queue, "name" | "id" | "policy">): QueueStream {
+    const address = queueAddress(this.#options.stream, root, queue);
+    const { name, subject } = address;
+    const { retainedBytes = Number.POSITIVE_INFINITY } = queue.policy ?? {};
+    if (Number.isFinite(retainedBytes)) this.#retained.add(name);
+    else this.#retained.delete(name);
+    const toSpec = (parent: StreamSettings, account?: AccountLimits): StreamSpec =>
+      queueSpec(address, parent, queue, account);
+    const limits = { isRetention: () => this.#retained.has(name), full: this.#options.full };
+    const writers = this.#writers;
+    return {
+      ...this.#reader(name, subject),
+      get isFull() {
+        return writers.get(name)?.isFull === true;
+      },
+      provision: (leaseCheck) => this.#provision(name, toSpec, leaseCheck),
+      publish: ({ properties, body, format }, routed, sink, tag) => {
+        const head = this.#header.block(properties, format, routed);
+        const payload = toPayload(properties, body, routed);
+        let bytes = RECORD_BYTES + subject.length + head.length;
+        for (const piece of payload) bytes += piece.length;
+        // NATS would confirm the message, and then drop it with all others.
+        if (bytes > retainedBytes) return queueMicrotask(() => sink.published(tag, "rejected"));
+        const writer = writers.get(name) ?? this.#openWriter(name, toSpec, limits, this.#options);
+        writer.publisher.publishBlock(subject, head, payload, writer.track(sink), tag, routed?.isDeadLetter);
+      },
+    };
+  }
+
+  async queueIds(root: string): Promise<readonly number[]> {
+    const { name: prefix, subject } = queuePrefixes(this.#options.stream, root);
+    const names = await readAllPages(async (offset) => {
+      const { streams, total } = await this.#requests.read<{ streams: readonly string[] | null; total: number }>(
+        "STREAM.NAMES",
+        { subject: `${subject}>`, offset },
+      );
+      return { entries: (streams ?? []).map((name) => [name, true] as const), total };
+    });
+    const ids = [...names.keys()].flatMap((name) => (name.startsWith(prefix) ? Number(name.slice(prefix.length)) : []));
+    return ids.filter(Number.isSafeInteger);
+  }
+
+  async wasUsed(root: string, queueId: number): Promise<boolean> {
+    const name = queuePrefixes(this.#options.stream, root).name + queueId;
+    return (await readStreamState(this.#requests, name)).lastSequence > 0;
+  }
+
+  async delete(root: string, queueId: number, leaseCheck: LeaseCheck): Promise<void> {
+    const name = queuePrefixes(this.#options.stream, root).name + queueId;
+    this.#retained.delete(name);
+    try {
+      await this.#requests.write(`STREAM.DELETE.${name}`, undefined, leaseCheck);
+    } catch (error) {
+      if (!hasCode(error, Code.streamNotFound)) throw error;
+    }
+  }
+
+  ofDelays(root: string): DelayStream {
+    const address = delayAddress(this.#options.stream, root);
+    const { name, prefix } = address;
+    const due = `${prefix}due`;
+    const toSpec = (parent: StreamSettings): StreamSpec => delaySpec(address, parent);
+    const { maxBytes, full } = this.#options;
+    const writers = this.#writers;
+    return {
+      ...this.#reader(name, due),
+      get isFull() {
+        return writers.get(name)?.isFull === true;
+      },
+      provision: (leaseCheck) => this.#provision(name, toSpec, leaseCheck),
+      exists: () => streamExists(this.#requests, name),
+      schedule: (dueAt, payload, sink, tag) => {
+        const at = new Date(dueAt).toISOString();
+        const head = Buffer.from(`NATS/1.0\r\nNats-Schedule: @at ${at}\r\nNats-Schedule-Target: ${due}\r\n\r\n`);
+        const writer =
+          writers.get(name) ??
+          this.#openWriter(name, toSpec, { maxBytes, full }, { ...this.#options, groupCommit: false });
+        // A subject holds one schedule.
+        writer.publisher.publishBlock(`${prefix}at.${nuid.next()}`, head, payload, writer.track(sink), tag);
+      },
+      remove: (sequences, leaseCheck) => removeMessages(this.#requests, name, sequences, leaseCheck),
+    };
+  }
+
+  /** A connection of the gateway's login went down or came up. */
+  changed(use: ConnectionUse, isUp: boolean): void {
+    if (use !== "publishing") {
+      this.#requests.changed();
+      if (isUp) this.#pulls?.up();
+      else this.#pulls?.down();
+      return;
+    }
+    for (const { publisher } of this.#writers.values()) {
+      if (isUp) publisher.up();
+      else publisher.down();
+    }
+  }
+
+  /** The gateway's login may not publish to that subject. */
+  denied(subject: string): void {
+    for (const { publisher } of this.#writers.values()) publisher.denied(subject);
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    clearInterval(this.#timer);
+    for (const writer of this.#writers.values()) writer.close();
+    this.#writers.clear();
+    await this.#pulls?.close();
+  }
+
+  #reader(stream: string, subject: string): SideReader {
+    return {
+      state: () => readStreamState(this.#requests, stream),
+      nextAbove: async (above) => {
+        const start = typeof above === "number" ? { seq: above + 1 } : { start_time: above.toISOString() };
+        try {
+          const verb = `STREAM.MSG.GET.${stream}`;
+          const { message } = await this.#requests.read<{ message: { seq: number } }>(verb, {
+            ...start,
+            next_by_subj: subject,
+          });
+          return message.seq;
+        } catch (error) {
+          if (hasCode(error, Code.noMessage)) return undefined;
+          throw error;
+        }
+      },
+      openCursor: async (above) => {
+        const consumers = this.#consumersOf(stream);
+        const name = await consumers.createCursor([subject], above);
+        if (this.#isClosed) throw new Error("the broker is closed");
+        const pulls = this.#openPulls();
+        return {
+          openPull: (sink) => pulls.open(`${stream}.${name}`, sink),
+          close: () => {
+            pulls.forget(`${stream}.${name}`);
+            // Not awaited: if this fails, the consumer expires by itself.
+            void consumers.delete(name).catch(() => false);
+          },
+        };
+      },
+    };
+  }
+
+  #consumersOf(stream: string): Consumers {
+    return new Consumers(this.#requests, stream, this.#options.isClustered, async () => false);
+  }
+
+  /** Its consumers are named `<stream>.<consumer>`. */
+  #openPulls(): Pulls {
+    this.#pulls ??= new Pulls({
+      ...this.#options.pulling,
+      connection: this.#options.api,
+      nextSubject: (cursor) => this.#requests.subject(`CONSUMER.MSG.NEXT.${cursor}`),
+      // A reader replaces a cursor that does not answer, which is quicker than asking for its state.
+      isDeleted: async () => false,
+    });
+    return this.#pulls;
+  }
+
+  #openWriter(
+    name: string,
+    toSpec: (parent: StreamSettings) => StreamSpec,
+    limits: WriterLimits,
+    options: WriterOptions,
+  ): SideWriter {
+    const writer = new SideWriter(name, options, limits);
+    this.#writers.set(name, writer);
+    const task = { name: "side-stream", failure: `the settings of stream ${name} were not read`, log: options.log };
+    void untilDone(
+      { ...task, delayMs: GUARD_RETRY_MS, isWanted: () => this.#writers.get(name) === writer },
+      async () => {
+        const [parent, present] = await Promise.all([this.#read(this.#options.stream), this.#read(name)]);
+        writer.guard(toSpec(parent.config), present);
+      },
+    );
+    this.#timer ??= setInterval(() => {
+      for (const [each, open] of this.#writers) if (open.wasIdle() && this.#writers.delete(each)) open.close();
+    }, IDLE_WRITER_MS).unref();
+    return writer;
+  }
+
+  #read(stream: string): Promise<StreamSnapshot> {
+    return this.#requests.read(`STREAM.INFO.${stream}`);
+  }
+
+  async #provision(
+    name: string,
+    toSpec: (parent: StreamSettings, account: AccountLimits) => StreamSpec,
+    leaseCheck: LeaseCheck,
+  ): Promise<boolean> {
+    const { stream, log } = this.#options;
+    const api: StreamApi = (verb, body) =>
+      /^STREAM\.(CREATE|UPDATE)\./.test(verb)
+        ? this.#requests.write(verb, body, leaseCheck, PROVISION_TIMEOUT_MS)
+        : this.#requests.read(verb, body);
+    const [parent, account, exists] = await Promise.all([
+      this.#read(stream),
+      this.#requests.read<AccountLimits>("INFO"),
+      streamExists(this.#requests, name),
+    ]);
+    const spec = toSpec(parent.config, account);
+    const provisioner = new Provisioner(api, (level, line) => log[level]({}, line));
+    if (!exists) await provisioner.create(spec);
+    await provisioner.update(spec);
+    return !exists;
+  }
+}
+
+/** The guard of a connection follows the sequences of the message stream, and must not see those of another one. */
+function withoutGuard(connection: Connection): Connection {
+  return new Proxy(connection, {
+    get: (target, key) => {
+      const value: unknown = key === "guard" ? undefined : Reflect.get(target, key);
+      return typeof value === "function" ? value.bind(target) : value;
+    },
+  });
+}
