@@ -8,11 +8,11 @@ import { expect, it, onTestFinished } from "vitest";
 import { connectTo, openReceiver, openSender, send } from "../amqp10/rhea.ts";
 import { start } from "../cli/run.ts";
 import { until } from "../harness/patience.ts";
-import { channelOf, closing, drain, publish } from "../security/logins.ts";
+import { drain, publish } from "../security/logins.ts";
 import { twoGateways } from "./brokers.ts";
 import { readStream } from "./read-stream.ts";
 
-const { gateway, connect, open, http } = twoGateways();
+const { gateway, open, http } = twoGateways();
 const { types } = rhea;
 const stream = (more: object = {}) => ({ arguments: { "x-queue-type": "stream", ...more } });
 const described = (name: string, value: unknown) => types.wrap_described(value, name);
@@ -211,11 +211,8 @@ it("refuses what a stream queue does not have", async () => {
   await expect((await open()).consume("strict", () => undefined)).rejects.toThrow(/406.*prefetch/);
   await expect(readStream(await open(), "strict", -1)).rejects.toThrow(/406.*x-stream-offset/);
   await expect(readStream(await open(), "classic", "first")).rejects.toThrow(/406.*only a stream queue/);
-  for (const operation of ["get", "purgeQueue"] as const) {
-    const connection = await connect();
-    (await channelOf(connection))[operation]("strict").catch(() => undefined);
-    expect(await closing(connection)).toMatchObject({ code: 540 });
-  }
+  for (const operation of ["get", "purgeQueue"] as const)
+    await expect((await open())[operation]("strict")).rejects.toThrow(/540.*not supported by stream queue/);
   expect(await http().ask("DELETE", "queues/%2F/strict/contents")).toMatchObject({ status: 400 });
 });
 

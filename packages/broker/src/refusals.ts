@@ -128,10 +128,10 @@ export const REFUSALS = {
       class: "exchange, queue, basic",
     },
   },
-  // RabbitMQ closes the connection for these.
+  // What a stream queue does not have.
   "stream-operation": {
     code: 540,
-    scope: "connection",
+    scope: "channel",
     text: "{text:60} not supported by stream queue '{queue}' in vhost '/'",
   },
   "stream-prefetch": {
@@ -148,6 +148,11 @@ export const REFUSALS = {
   },
   "queue-full": { code: 406, scope: "channel", text: "a queue is at its length limit and rejected the message" },
   "invalid-binding": { code: 406, scope: "channel", text: "{text}" },
+  "invalid-delayed-type": {
+    code: 406,
+    scope: "channel",
+    text: "Invalid argument, 'x-delayed-type' must be an existing exchange type",
+  },
   "invalid-hash-source": {
     code: 406,
     scope: "channel",

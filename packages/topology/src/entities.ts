@@ -71,8 +71,9 @@ export interface QueuePolicy {
   readonly maxPriority?: number;
   /** Strategy `at-least-once`. With `reject-publish`, a dead letter waits until a queue takes it. */
   readonly keepsDeadLetters?: true;
-  /** The retention of a stream queue: the age and the total size above which its oldest messages are removed. */
+  /** A stream queue removes messages that are older than this. */
   readonly retainedMs?: number;
+  /** A stream queue removes its oldest messages above this total size. */
   readonly retainedBytes?: number;
 }
 

@@ -82,7 +82,7 @@ const UNTRANSLATABLE: ReadonlyMap<string, string> = new Map([
   ["x-modulus-hash", `${NO_SUBJECT}; use direct, and put the shard into the key when publishing`],
   ["x-random", `${NO_SUBJECT}; let several consumers share one queue`],
   ["x-local-random", `${NO_SUBJECT}; let several consumers share one queue`],
-  ["x-delayed-message", "holds messages back; let them expire in a queue whose dead-letter exchange routes them"],
+  ["x-delayed-message", "holds messages back; let them expire in a queue with a dead-letter exchange"],
   ["x-recent-history", "replays messages from before a binding; declare and bind the queue first"],
   ["x-lvc", "replays messages from before a binding; declare and bind the queue first"],
   ["x-message-deduplication", "drops legal duplicates; let the consumer remember message-ids"],
@@ -96,7 +96,7 @@ const UNTRANSLATABLE: ReadonlyMap<string, string> = new Map([
 export function checkKind(kind: string): ExchangeKind | Fault {
   if (kind === "direct" || kind === "fanout" || kind === "topic") return kind;
   const reason = UNTRANSLATABLE.get(kind);
-  const profile = isRoutedKind(kind) ? ", or set AMQP_PROFILE=rabbitmq" : "";
+  const profile = isRoutedKind(kind) || kind === "x-delayed-message" ? ", or set AMQP_PROFILE=rabbitmq" : "";
   if (reason !== undefined) return refuse(540, "exchange type ", kind, ` ${reason}${profile}`);
   return refuse(
     406,

@@ -134,8 +134,12 @@ class VirtualHostPlan {
   ): Promise<Pick<Plan, "exchanges" | "queues" | "bindings">> {
     const management = this.#management;
     const previewer = await management.preview();
-    const types = new Map(management.exchanges().map(({ name, kind }) => [name, `${kind}`]));
-    for (const { name, type } of exchanges) types.set(name, type);
+    const routedAs = (type: string, args: JsonObject): string =>
+      type === "x-delayed-message" ? String(args["x-delayed-type"]) : type;
+    const types = new Map(
+      management.exchanges().map(({ name, kind, arguments: args }) => [name, routedAs(kind, args)]),
+    );
+    for (const { name, type, arguments: args } of exchanges) types.set(name, routedAs(type, args));
     const names = new Set([...(await management.queues()).items, ...queues].map(({ name }) => name));
     return {
       exchanges: exchanges.map(({ vhost, name, type, ...definition }) => {

@@ -11,6 +11,7 @@ import { attachSubscription, recoverSubscription } from "./attach-subscription.t
 import { BrowsingLink } from "./browsing-link.ts";
 import { Consumer } from "./consumer.ts";
 import { Coordinator } from "./coordinator.ts";
+import { DELAYED_DELIVERY } from "./delay.ts";
 import { DYNAMIC, declareDynamic } from "./dynamic-nodes.ts";
 import { toError } from "./errors.ts";
 import { type Filters, hasSelector, readFilters, toAccepts } from "./filters.ts";
@@ -74,6 +75,7 @@ async function attachPublisher(link: Receiver, connection: LinkConnection): Prom
   link.accept({
     target: { type: "target", ...answer, ...(made !== undefined && DYNAMIC) },
     maxMessageSize: BigInt(connection.messageSize),
+    ...(connection.virtualHost.profile === "rabbitmq" && { offeredCapabilities: [DELAYED_DELIVERY] }),
   });
   if (link.detached) publisher.detached();
   else publisher.start();

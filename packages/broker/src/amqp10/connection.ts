@@ -22,6 +22,7 @@ import type { Traffic } from "../traffic.ts";
 import { atMostUntil } from "../util/at-most.ts";
 import { Deadline } from "../util/deadline.ts";
 import { attach } from "./attach.ts";
+import { DELAYED_DELIVERY, retryTimeOf } from "./delay.ts";
 import { describing } from "./description.ts";
 import { ofLink, toError } from "./errors.ts";
 import { KeptSubscriptions } from "./kept-subscriptions.ts";
@@ -101,11 +102,13 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     this.traffic = services.countTraffic("amqp10");
     this.quota = new Quota(limits, () => this.virtualHost, this.traffic);
     this.transactions = new Transactions(
-      (messages, steps) =>
-        this.virtualHost.commit(
-          messages,
-          steps.map((step) => ({ ...step, properties: modifiedProperties(step.delivery, step.state, this) })),
-        ),
+      async (messages, steps) =>
+        steps.some(({ state }) => retryTimeOf(state, this.virtualHost) !== undefined)
+          ? "not-atomic"
+          : await this.virtualHost.commit(
+              messages,
+              steps.map((step) => ({ ...step, properties: modifiedProperties(step.delivery, step.state, this) })),
+            ),
       limits.transactionTimeout,
       () => services.log.warn(this.#fields(), "a transaction was idle for too long, and rolled back"),
       BATCH_MAX,
@@ -454,7 +457,11 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     const properties = { product: "amqp", version: RABBITMQ_VERSION, "product-version": version, platform };
     this.#engine.open({
       properties: [...fields({ ...properties, cluster_name: clusterName }), ...(isSole ? DETECTION_POLICY : [])],
-      offeredCapabilities: CAPABILITIES,
+      // Service Bus entities have their own annotation: beside them, only the links to queues and exchanges offer a delay.
+      offeredCapabilities:
+        virtualHost.profile === "rabbitmq" && this.#nodes === undefined
+          ? [...CAPABILITIES, DELAYED_DELIVERY]
+          : CAPABILITIES,
     });
     this.#services.log.info(this.#fields(), "connection opened");
     this.#tick();

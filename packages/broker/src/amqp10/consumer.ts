@@ -2,10 +2,11 @@
 // consumers of AMQP 0-9-1 beside them, share the queue fairly.
 
 import { ACCEPTED, type DeliveryState } from "@amqp/codec10";
-import { type DetachEvent, errorOf, type OutcomeEvent, type Sender } from "@amqp/engine10";
+import { type DetachEvent, type ErrorInput, errorOf, type OutcomeEvent, type Sender } from "@amqp/engine10";
 import { Credit } from "../core/credit.ts";
 import type { Delivery, Outcome } from "../core/message.ts";
-import type { ConsumerActivity, Subscriber, Subscription } from "../core/virtual-host.ts";
+import type { ConsumerActivity, Retry, Subscriber, Subscription } from "../core/virtual-host.ts";
+import { retryTimeOf } from "./delay.ts";
 import { DeliveryEncoder, detachIfOversized, sizeLimitOf } from "./delivered.ts";
 import { toError } from "./errors.ts";
 import type { LinkConnection, OutgoingLink } from "./link-connection.ts";
@@ -108,6 +109,11 @@ export class Consumer implements OutgoingLink, Subscriber {
     const outcome = toOutcome(state);
     if (outcome === undefined) return;
     if (outcome === "complete") this.#connection.traffic.acknowledged += deliveries.length;
+    const dueAt = retryTimeOf(state, this.#connection.virtualHost);
+    if (dueAt !== undefined && (outcome === "requeue" || outcome === "release")) {
+      this.#retryLater(event, outcome, dueAt);
+      return;
+    }
     for (const delivery of deliveries) {
       const held = delivery.context as Delivery;
       held.settle(outcome, modifiedProperties(held, state, this.#connection));
@@ -124,6 +130,27 @@ export class Consumer implements OutgoingLink, Subscriber {
     const outcome = by === "transport" ? "requeue" : "release";
     for (const { context } of unsettled) (context as Delivery).settle(outcome);
     this.#connection.quota.consuming(-1);
+  }
+
+  /** An outcome cannot be refused, so a delay that is not possible ends the link. */
+  #retryLater(
+    { deliveries, state, settled }: OutcomeEvent,
+    outcome: Retry["outcome"],
+    dueAt: number | ErrorInput,
+  ): void {
+    const connection = this.#connection;
+    if (typeof dueAt === "object") {
+      // Before the requeue, so that this link is not given the messages again.
+      this.#link.detach(dueAt);
+      if (settled) for (const { context } of deliveries) (context as Delivery).settle(outcome);
+      return;
+    }
+    for (const delivery of deliveries) {
+      const held = delivery.context as Delivery;
+      const retry = { outcome, dueAt, properties: modifiedProperties(held, state, connection) };
+      connection.finish(connection.virtualHost.retryLater?.(held, retry) ?? Promise.resolve());
+      if (!settled) delivery.settle(state);
+    }
   }
 
   /** Removes a pre-settled message from its queue after this turn's output, which is written only under the lease. */

@@ -10,6 +10,7 @@ import { type Address, isAddress, parseAddress, queueNamed } from "../message/ad
 import { type StoredMessage, toStored } from "../message/stored-message.ts";
 import { isRefusal, type Refusal, refuse } from "../refusals.ts";
 import { ACCEPTED, Confirms, type NotStored, RELEASED } from "./confirms.ts";
+import { dueTimeOf } from "./delay.ts";
 import { toError } from "./errors.ts";
 import type { IncomingLink, LinkConnection } from "./link-connection.ts";
 
@@ -22,6 +23,8 @@ const NOT_STORED: NotStored = {
   denied: errorOf(ErrorCondition.UNAUTHORIZED_ACCESS, "this login may not publish there; grant it in NATS"),
   refused: errorOf(ErrorCondition.INTERNAL_ERROR, "JetStream refused the message; the broker's log says why"),
 };
+
+const DELAYED_REPLY = errorOf(ErrorCondition.NOT_IMPLEMENTED, "a direct reply cannot be delayed; reply to a queue");
 
 export class Publisher implements IncomingLink {
   readonly #link: Receiver;
@@ -97,7 +100,14 @@ export class Publisher implements IncomingLink {
       this.#confirms.reject(delivery, route);
       return true;
     }
-    if (!this.#isRoutable(route, stored) || !(isCurrent || virtualHost.isCurrent)) {
+    const dueAt = dueTimeOf(message, virtualHost);
+    if (typeof dueAt === "object" || (dueAt !== undefined && route.isReply === true)) {
+      this.#confirms.reject(delivery, typeof dueAt === "object" ? dueAt : DELAYED_REPLY);
+      return true;
+    }
+    // A topic's subscribers are those of the time when the message is due.
+    const mayBeUnbound = dueAt !== undefined && route.exchange !== "";
+    if (!(mayBeUnbound || this.#isRoutable(route, stored)) || !(isCurrent || virtualHost.isCurrent)) {
       if (!isCurrent) return false;
       const isDropped = isForTopic(this.#link, message);
       this.#count(delivery, isDropped ? "unroutableDropped" : "unroutableReturned");
@@ -111,8 +121,9 @@ export class Publisher implements IncomingLink {
       return true;
     }
     this.#count(delivery, "routed");
+    if (dueAt !== undefined) route = { ...route, dueAt };
     if (delivery.state?.type === "transactional-state") {
-      const mandatory = !isForTopic(this.#link, message);
+      const mandatory = !mayBeUnbound && !isForTopic(this.#link, message);
       const routed = { route, mandatory, properties: head, body: [payload], format: "amqp-1.0" } as const;
       const error = this.#connection.transactions.publish(delivery.state, routed, delivery.message.length);
       if (error === undefined) this.#confirms.settle(delivery, ACCEPTED);

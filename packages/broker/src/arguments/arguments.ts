@@ -3,7 +3,13 @@
 import { type FieldTable, type FieldValue, getField } from "@amqp/codec";
 import type { QueuePolicy } from "@amqp/topology";
 import { isFault, toWord } from "@amqp/translator";
-import { checkExchangeKind, type ExchangeSpec, type QueueSpec, type VirtualHost } from "../core/virtual-host.ts";
+import {
+  checkExchangeKind,
+  DELAYED_KIND,
+  type ExchangeSpec,
+  type QueueSpec,
+  type VirtualHost,
+} from "../core/virtual-host.ts";
 import { isRefusal, type Refusal, refuse, refuseFault } from "../refusals.ts";
 import { canonical, toText } from "./canonical.ts";
 import { type ConsumerSettings, findArgument, type Policy, type QueueType, typeFault } from "./table.ts";
@@ -87,20 +93,23 @@ export function exchangeArguments(
   table: FieldTable,
   rules: ArgumentRules = {},
 ): ExchangeArguments | Refusal {
-  const known = checkExchangeKind(kind, rules.profile);
-  if (isFault(known)) return refuseFault(known);
+  const isDelayed = kind === DELAYED_KIND && rules.profile === "rabbitmq";
+  const delayedType = isDelayed ? getField(table, "x-delayed-type") : undefined;
+  const known = checkExchangeKind(delayedType?.type === "longstr" ? toText(delayedType.value) : kind, rules.profile);
+  if (isFault(known)) return isDelayed ? refuse("invalid-delayed-type") : refuseFault(known);
   const hashed = new Map(known === "x-consistent-hash" ? table.filter(([name]) => HASH_SOURCES.includes(name)) : []);
   for (const [name, { type, value }] of hashed) {
     const isKnown = name === "hash-header" ? type === "longstr" : HASH_PROPERTIES.includes(value);
     if (!isKnown || hashed.size > 1) return refuse("invalid-hash-source");
   }
+  const compared = new Map<string, FieldValue>(hashed);
+  if (delayedType !== undefined) compared.set("x-delayed-type", delayedType);
   const foreign = table.filter(
-    ([name]) => !hashed.has(name) && findArgument(name, rules.profile)?.appliesTo !== "exchange",
+    ([name]) => !compared.has(name) && findArgument(name, rules.profile)?.appliesTo !== "exchange",
   );
   const ignored = rules.profile === "rabbitmq" ? foreign : [];
   for (const [name] of foreign) if (ignored.length === 0 && name.startsWith("x-")) return refuseArgument(name);
   const settings: { alternate: string | undefined } = { alternate: undefined };
-  const compared = new Map<string, FieldValue>(hashed);
   for (const [argument, field] of table) {
     const row = findArgument(argument, rules.profile);
     if (row?.appliesTo !== "exchange" || compared.has(argument)) continue;

@@ -3,7 +3,7 @@ import { Health, type JetStreamListeners } from "../core/health.ts";
 import { LocalVirtualHost, type LocalVirtualHostOptions } from "../core/local-virtual-host.ts";
 import { type Namespace, NamespacedJetStream, rpcScope } from "../core/namespace.ts";
 import { childLogger } from "../logger.ts";
-import { offsetWriter } from "../message/annotate.ts";
+import { offsetWriter, withElapsedDelay } from "../message/annotate.ts";
 import { toDeadLetter, withDeliveryCount } from "../message/dead-letter.ts";
 import { expirationOf } from "../message/expiration.ts";
 import { priorityOf } from "../message/priority.ts";
@@ -92,6 +92,7 @@ async function openOnce(options: VirtualHostOptions, health: Health): Promise<Lo
       routingFields,
       priorityOf,
       offsetWriter,
+      withElapsedDelay,
     },
     lost: (error) => {
       if (isOpen) options.lost(error);

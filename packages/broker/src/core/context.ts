@@ -13,6 +13,7 @@ import type { Profile } from "./profile.ts";
 import type { LocalQueues } from "./queue/local-queues.ts";
 import type { LeaderElection } from "./replicas/leader-election.ts";
 import type { Replicas } from "./replicas/replicas.ts";
+import type { DueMessages } from "./streams/due.ts";
 import type { StreamQueues } from "./streams/stream-queues.ts";
 
 export interface ReplicaContext {
@@ -22,6 +23,7 @@ export interface ReplicaContext {
   readonly mutex: KeyedMutex;
   readonly localQueues: LocalQueues;
   readonly streamQueues: StreamQueues;
+  readonly dueMessages: DueMessages;
   readonly election: LeaderElection;
   readonly log: Log;
   /** The same on every replica. */

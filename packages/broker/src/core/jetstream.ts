@@ -43,6 +43,8 @@ export interface Routed {
   readonly origin: string;
   /** It was in a queue before: what its properties say of that is the broker's word, not its publisher's. */
   readonly isDeadLetter: boolean;
+  /** It returns to its queue after a delay: how many of its earlier deliveries failed. */
+  readonly failures?: number | undefined;
 }
 
 /** A message as JetStream delivered it. */

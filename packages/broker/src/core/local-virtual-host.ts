@@ -40,6 +40,7 @@ import type { ReplyTransport } from "./replicas/rpc.ts";
 import { Replies } from "./replies.ts";
 import { ORIGIN_RESERVE_BYTES } from "./routing/routing.ts";
 import { type ExchangeBindingSpec, toRoutedPlace } from "./specs.ts";
+import { retryLater } from "./streams/retry.ts";
 import { type CommitOutcome, commit, type Settlement } from "./transaction.ts";
 import {
   type BindingSpec,
@@ -51,6 +52,7 @@ import {
   type QueueCounts,
   type QueueDescription,
   type QueueSpec,
+  type Retry,
   type Route,
   type RoutedMessage,
   type SubscribeOptions,
@@ -564,6 +566,11 @@ export class LocalVirtualHost implements VirtualHost {
     for (const delivery of deliveries) delivery.settle("requeue");
     const queues = new Set(deliveries.map(({ queue }) => queue));
     await Promise.all([...queues].map((queue) => this.#untilReturned(queue)));
+  }
+
+  async retryLater(delivery: Delivery, retry: Retry): Promise<void> {
+    const { context, routing } = this.#replica;
+    await atMost(REQUEUE_PATIENCE, retryLater(context.topology, routing, delivery, retry));
   }
 
   /** Resolves when what clients gave back to that queue is ready for every replica; JetStream may be away for longer. */

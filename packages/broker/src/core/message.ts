@@ -71,6 +71,8 @@ export interface RoutingFields {
 export interface PropertyCodec {
   routingFields?(message: MessageContent): RoutingFields;
   priorityOf?(message: MessageContent): number | undefined;
+  /** Negates the header `x-delay` of a message that has waited, as RabbitMQ's plugin does. */
+  withElapsedDelay?(message: MessageContent, delayMs: number): Properties | undefined;
   /** Returns a function that writes `x-stream-offset` into the messages of one consumer. */
   offsetWriter?(): (message: Pick<Delivery, "properties" | "format" | "body">, offset: number) => Properties;
   /**

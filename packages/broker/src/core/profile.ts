@@ -1,6 +1,7 @@
 /** The profile decides whether RabbitMQ features beyond HIP-1326 are served. It is the same on all gateways of a bucket. */
-import type { NamespaceRecords, Topology } from "@amqp/topology";
+import type { Exchange, NamespaceRecords, Topology } from "@amqp/topology";
 import { checkKind, type ExchangeKind, type Fault, isRoutedKind, toName } from "@amqp/translator";
+import { readArguments } from "./difference.ts";
 
 /** `hip`: HIP-1326 exactly. `rabbitmq`: also the RabbitMQ features that the HIP refuses, and escaped names. */
 export type Profile = "hip" | "rabbitmq";
@@ -11,6 +12,20 @@ export const HEADERS_EXCHANGES: ReadonlySet<string> = new Set(["amq.headers", "a
 /** Returns the exchange type if the profile has it. */
 export function checkExchangeKind(kind: string, profile: Profile | undefined): ExchangeKind | Fault {
   return profile === "rabbitmq" && isRoutedKind(kind) ? kind : checkKind(kind);
+}
+
+/** The type of an exchange that holds messages back, and then routes them as the type in its argument `x-delayed-type` does. */
+export const DELAYED_KIND = "x-delayed-message";
+
+/** The type by which a delayed exchange routes; undefined for any other exchange. `args` are canonical. */
+export function delayedTypeOf(args: string): string | undefined {
+  const [, type] = (args.includes("x-delayed-type") && readArguments(args).get("x-delayed-type")) || [];
+  return typeof type === "string" ? type : undefined;
+}
+
+/** The type as clients declare it. The record has the type by which the exchange routes. */
+export function declaredKind({ kind, arguments: args }: Pick<Exchange, "kind" | "arguments">): string {
+  return delayedTypeOf(args) === undefined ? kind : DELAYED_KIND;
 }
 
 /** This gateway's settings do not fit the other gateways or the stored records. */
@@ -33,7 +48,9 @@ function findIn(records: NamespaceRecords): string | undefined {
   if (stored !== undefined) return `policy '${stored.name}'`;
   if (vhosts.length > 0) return `the entry for the created vhost '${vhosts[0]}'`;
   if (metadata.defaultQueueType === "quorum") return "the default queue type";
-  for (const { name, kind } of records.exchanges()) if (isRoutedKind(kind)) return `exchange '${toName(name)}'`;
+  for (const exchange of records.exchanges())
+    if (isRoutedKind(exchange.kind) || declaredKind(exchange) === DELAYED_KIND)
+      return `exchange '${toName(exchange.name)}'`;
   const [routed] = records.routed.all();
   if (routed !== undefined)
     return `the binding from exchange '${toName(routed.source)}' to ${routed.destinationType} '${toName(routed.destination)}'`;

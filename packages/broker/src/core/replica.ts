@@ -40,6 +40,7 @@ import { type Holding, RemoteError, type ReplicaRpc, UNKNOWN_QUESTION } from "./
 import type { TrimOptions } from "./retention/trim.ts";
 import { Routing } from "./routing/routing.ts";
 import { highestSequence } from "./stream-search.ts";
+import { DueMessages } from "./streams/due.ts";
 import { StreamQueues } from "./streams/stream-queues.ts";
 
 export interface ReplicaOptions {
@@ -220,6 +221,7 @@ export class Replica {
       log,
       profile,
       declareLevel: (level) => this.leaderClient.call("declareLevel", level),
+      openDelays: () => this.leaderClient.call("openDelays", null),
       permissions,
       holdsLease: () => this.holdsLease,
       writable: () => health.writable(),
@@ -288,6 +290,7 @@ export class Replica {
       mutex: new KeyedMutex(),
       localQueues,
       streamQueues: new StreamQueues(jetstream, topology, codec, log),
+      dueMessages: new DueMessages({ jetstream, topology, routing: this.routing, election, codec, log }),
       election,
       log,
       names,

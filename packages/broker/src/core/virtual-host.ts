@@ -20,7 +20,7 @@ import type { CommitOutcome, Settlement } from "./transaction.ts";
 export type { ConnectionDescription, DescribedConnection } from "./monitoring/reports.ts";
 export { parseAge } from "./policies/age.ts";
 export type { SettingsChange } from "./policies/changes.ts";
-export { checkExchangeKind, type Profile } from "./profile.ts";
+export { checkExchangeKind, DELAYED_KIND, type Profile } from "./profile.ts";
 export type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "./specs.ts";
 export type { CommitOutcome, Settlement } from "./transaction.ts";
 
@@ -67,6 +67,10 @@ export interface Route {
   readonly hasAlternate?: true;
   /** The queues depend on the properties of each message. */
   readonly readsProperties?: true;
+  /** The exchange holds back a message with the header `x-delay`. */
+  readonly isDelaying?: true;
+  /** Set by a front end, under the RabbitMQ profile: the message is routed at that time, in milliseconds since the epoch. */
+  readonly dueAt?: number;
 }
 
 /** A message of a transaction. */
@@ -79,6 +83,15 @@ export interface RoutedMessage {
   readonly format: MessageFormat;
   /** For a message that is moved between queues: the subject whose exchange and key its consumers are told. */
   readonly routed?: { readonly origin: string; readonly isDeadLetter: boolean };
+}
+
+/** How a delivery returns to its queue later. */
+export interface Retry {
+  readonly outcome: "requeue" | "release";
+  /** Milliseconds since the epoch. */
+  readonly dueAt: number;
+  /** See {@link Delivery.settle}. */
+  readonly properties?: Properties | undefined;
 }
 
 /** Receives the deliveries of one subscription. */
@@ -311,6 +324,8 @@ export interface VirtualHost {
    * replica, or after a few seconds without JetStream.
    */
   requeue(deliveries: readonly Delivery[]): Promise<void>;
+  /** Settles a delivery so that it is not delivered again before a time. Resolves as {@link requeue} does. */
+  retryLater?(delivery: Delivery, retry: Retry): Promise<void>;
 
   /** What it tells about itself. */
   readonly inspector: Inspector;

@@ -1,7 +1,13 @@
 /** Writes annotations into the properties of a stored message. Those of an AMQP 0-9-1 message are its `x-` headers. */
 import { decodeProperties, encodeProperties } from "@amqp/codec";
 import { type Entries, fields, textOf, typed } from "@amqp/codec10";
-import { type Delivery, PROFILE_PROPERTIES_MAX_BYTES, type Properties, type PropertyCodec } from "../core/message.ts";
+import {
+  type Delivery,
+  type MessageContent,
+  PROFILE_PROPERTIES_MAX_BYTES,
+  type Properties,
+  type PropertyCodec,
+} from "../core/message.ts";
 import { toTable } from "./convert.ts";
 import { openStored } from "./stored-message.ts";
 
@@ -33,6 +39,12 @@ function withHeaders({ properties }: Stored, annotations: Entries): Properties {
   const added = toTable(annotations).filter(([name]) => name.startsWith("x-"));
   const names = new Set(added.map(([name]) => name));
   return encodeProperties({ ...others, headers: [...headers.filter(([name]) => !names.has(name)), ...added] });
+}
+
+export function withElapsedDelay(message: MessageContent, delayMs: number): Properties | undefined {
+  const { properties, format = "amqp-0-9-1", body } = message;
+  const stored = { properties, format, body: body.length === 1 ? (body[0] as Uint8Array) : Buffer.concat(body) };
+  return annotate(stored, fields({ "x-delay": typed("long", BigInt(-delayMs)) }));
 }
 
 /** Encoded in eight bytes by both protocols, and unlikely to be a message's own value. */

@@ -162,6 +162,7 @@ const LETTER_O = 0x4f;
 const ORIGIN = "Amqp-Origin: ";
 /** No subject has a space. */
 const DEAD_LETTER = " dead-letter";
+const FAILURES = " failures=";
 /** The server's limit for headers. */
 export const HEADER_LIMIT = 65_535;
 
@@ -237,8 +238,8 @@ function encode(properties: Uint8Array, format: MessageFormat): Buffer {
 }
 
 /** Before the properties, where a look at one octet tells that there is none. */
-function withRouted(block: Buffer, { origin, isDeadLetter }: Routed): Buffer {
-  const line = `${ORIGIN}${origin}${isDeadLetter ? DEAD_LETTER : ""}\r\n`;
+function withRouted(block: Buffer, { origin, isDeadLetter, failures }: Routed): Buffer {
+  const line = `${ORIGIN}${origin}${isDeadLetter ? DEAD_LETTER : ""}${failures === undefined ? "" : FAILURES + failures}\r\n`;
   return Buffer.concat([Buffer.from(VERSION + line), block.subarray(VERSION_LINE)]);
 }
 
@@ -248,9 +249,12 @@ export function readRouted(block: Buffer): Routed | undefined {
   const at = VERSION_LINE + ORIGIN.length;
   const end = block.indexOf(13, at);
   if (end <= at || block.toString("latin1", VERSION_LINE, at) !== ORIGIN) return undefined;
-  const value = block.toString("utf8", at, end);
+  const line = block.toString("utf8", at, end);
+  const retried = line.indexOf(FAILURES);
+  const value = retried < 0 ? line : line.slice(0, retried);
   const isDeadLetter = value.endsWith(DEAD_LETTER);
-  return { origin: isDeadLetter ? value.slice(0, -DEAD_LETTER.length) : value, isDeadLetter };
+  const routed = { origin: isDeadLetter ? value.slice(0, -DEAD_LETTER.length) : value, isDeadLetter };
+  return retried < 0 ? routed : { ...routed, failures: Number(line.slice(retried + FAILURES.length)) >>> 0 };
 }
 
 function equal(a: Uint8Array, b: Uint8Array): boolean {

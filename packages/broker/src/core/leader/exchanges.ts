@@ -10,7 +10,7 @@ import { checkName, isFault, isWord } from "@amqp/translator";
 import { type Refusal, refuse, refuseFault } from "../../refusals.ts";
 import { exchangeLock, type ReplicaContext, retryConflicts } from "../context.ts";
 import { firstDifference } from "../difference.ts";
-import { checkExchangeKind } from "../profile.ts";
+import { checkExchangeKind, declaredKind, delayedTypeOf } from "../profile.ts";
 import type { ExchangeSpec } from "../virtual-host.ts";
 import type { Bindings } from "./bindings.ts";
 import { removeRouted } from "./routed-bindings.ts";
@@ -26,7 +26,7 @@ export class Exchanges {
 
   async declare(spec: ExchangeSpec): Promise<Refusal | undefined> {
     if (spec.name === "") return refuse("default-exchange");
-    const kind = checkExchangeKind(spec.kind, this.#context.profile);
+    const kind = checkExchangeKind(delayedTypeOf(spec.arguments) ?? spec.kind, this.#context.profile);
     if (isFault(kind)) return refuseFault(kind);
     // Replicas of earlier versions leave this check to the leader.
     const fault = isWord("exchange", spec.name) ? undefined : checkName("exchange", spec.name);
@@ -133,7 +133,7 @@ export class Exchanges {
 /** In RabbitMQ's order: type, durable, auto_delete, internal, arguments. */
 function difference(spec: ExchangeSpec, present: Exchange): Refusal | undefined {
   const different = firstDifference([
-    ["type", spec.kind, present.kind],
+    ["type", spec.kind, declaredKind(present)],
     ["durable", spec.durable, present.durable],
     ["auto_delete", spec.autoDelete, present.autoDelete],
     ["internal", spec.internal, present.internal],

@@ -4,6 +4,7 @@ import { untilDone } from "../../util/background.ts";
 import { leaderTask, type ReplicaContext } from "../context.ts";
 import type { Held } from "../jetstream.ts";
 import type { PropertyCodec } from "../message.ts";
+import { DELAYED_KIND } from "../profile.ts";
 import type { LeaderOperations, Subscribed } from "../replicas/rpc.ts";
 import { readHeld } from "../retention/held.ts";
 import { Trim, type TrimOptions } from "../retention/trim.ts";
@@ -95,6 +96,7 @@ export class Leader {
     await this.#queues.activateAll();
     await this.#deadReplicas.begin(starting);
     this.#expiry.begin();
+    if (this.#context.profile === "rabbitmq") this.#context.dueMessages.begin();
     // Not awaited: a queue whose consumer has no leader stays locked.
     void untilDone(leaderTask(this.#context, "policies", "applying policies failed"), () =>
       this.#policies.applyToAll(),
@@ -153,6 +155,7 @@ export class Leader {
 
   /** Starts nothing more; resolves when running operations have ended. */
   async close(): Promise<void> {
+    await this.#context.dueMessages.close();
     await this.#trim?.close();
     this.#expiry.close();
     this.#singleCopies.close();
@@ -163,7 +166,7 @@ export class Leader {
 
 /** What replicas call on the leader, by the names that are part of the RPC format. */
 function toOperations(
-  { profile, replicas, topology }: ReplicaContext,
+  { profile, replicas, topology, dueMessages }: ReplicaContext,
   exchanges: Exchanges,
   queues: Queues,
   bindings: Bindings,
@@ -184,6 +187,8 @@ function toOperations(
       return true;
     },
     declareExchange: async (spec) => {
+      // A limit of NATS is reported to the client that declares, since a publisher gets only a nack.
+      if (spec.kind === DELAYED_KIND && topology.exchange(spec.name) === undefined) await dueMessages.open();
       const refusal = await exchanges.declare(spec);
       await policies.applyToExchange(spec.name);
       if (spec.alternate !== undefined) await routingChanged();
@@ -202,6 +207,10 @@ function toOperations(
       const failure = await queues.declareLevel(level);
       await routingChanged();
       return failure;
+    },
+    openDelays: async () => {
+      await dueMessages.open();
+      return undefined;
     },
     used: async ({ queue }) => {
       expiry.used(queue);

@@ -15,6 +15,7 @@ import type { ReplicaContext } from "../context.ts";
 import type { ConsumerState } from "../jetstream.ts";
 import { namesLevel } from "../jetstream.ts";
 import { ownConsumers } from "../namespace.ts";
+import { declaredKind } from "../profile.ts";
 import type { Routing } from "../routing/routing.ts";
 import type { ExchangeBindingSpec } from "../specs.ts";
 import { intervalsOf, segmentsAbove } from "../stream-search.ts";
@@ -102,12 +103,12 @@ export class ReplicaInspector implements Inspector {
     const reports: ExchangeReport[] = [];
     const { topology } = this.#context;
     for (const exchange of new Set([...topology.predeclared(), ...topology.exchanges()])) {
-      const { state, name, kind, durable, autoDelete, internal, arguments: args, alternate } = exchange;
+      const { state, name, durable, autoDelete, internal, arguments: args, alternate } = exchange;
       if (state !== "ready") continue;
       const named = alternate === undefined ? undefined : toName(alternate);
       reports.push({
         name: toName(name),
-        kind,
+        kind: declaredKind(exchange),
         durable,
         autoDelete,
         internal,

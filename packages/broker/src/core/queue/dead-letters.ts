@@ -77,7 +77,7 @@ export class DeadLetters {
         await this.#topology.sync();
         const routes = this.#routesOf(target.exchange, keys);
         if (routes === undefined) return false;
-        if (keepsDeadLetters(this.#topology.queue(queue)) && this.#routing.queuesFor(routes, content).length === 0)
+        if (keepsDeadLetters(this.#topology.queue(queue)) && !this.#routing.takes(routes[0], content, routes.slice(1)))
           return false;
         const outcome = await new Promise<PublishOutcome>((resolve) => {
           const sink = { publisher: queue, published: (_: number, known: PublishOutcome) => resolve(known) };

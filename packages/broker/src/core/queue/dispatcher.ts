@@ -379,11 +379,13 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
     const address = this.#addressOf(message);
     if (address === undefined) return undefined;
     const { sequence, attempts } = message;
+    const failures = message.routed?.failures;
     const redelivered =
       isOutOfOrder ||
+      failures !== undefined ||
       this.#redelivered.isRedelivered(sequence, attempts) ||
       this.#redelivered.isLate(sequence, attempts);
-    const deliveryCount = this.#redelivered.countOf(sequence, attempts);
+    const deliveryCount = this.#redelivered.countOf(sequence, attempts) + (failures ?? 0);
     const isCounted = this.#isQuorum && deliveryCount > 0;
     const unacked = new UnackedDelivery(
       this.#name,

@@ -109,6 +109,8 @@ export interface LeaderOperations {
   yielded(question: { readonly queue: string; readonly revision: number }): Promise<Done>;
   /** Resolves when every replica knows the priority level, or to the reason why there is none. */
   declareLevel(level: NonNullable<Queue["level"]>): Promise<string | undefined>;
+  /** Resolves when the stream of delayed messages exists, and the leader follows it. */
+  openDelays(question: null): Promise<Done>;
   /** The replica's last subscription to that queue was cancelled. */
   consumed(question: { readonly replica: string; readonly queue: string; readonly queueId: number }): Promise<Done>;
   /** After a restart of JetStream: messages up to there may have been delivered, whatever its delivery counts say. */

@@ -2,9 +2,10 @@
 import type { Topology } from "@amqp/topology";
 import { implicitFilter, isFault, toName, toSubject } from "@amqp/translator";
 import type { MessageContent, PropertyCodec, RoutingFields } from "../message.ts";
+import { delayedTypeOf } from "../profile.ts";
 import type { Route } from "../virtual-host.ts";
 import { toMatcher } from "./matchers.ts";
-import { type ExchangeNode, walk } from "./walk.ts";
+import { type Delay, type ExchangeNode, walk } from "./walk.ts";
 
 const MAX_CACHED_SUBJECTS = 4_096;
 const NO_FIELDS: RoutingFields = { header: () => undefined, property: () => undefined };
@@ -17,8 +18,16 @@ export interface Reach {
   readonly queues: readonly string[];
   /** The one subject that reaches exactly these queues, apart from stream queues, if there is one. */
   readonly subject: string | undefined;
+  readonly delays: readonly Delay[] | undefined;
   /** Another message with the same route may reach other queues. */
   readonly readsProperties: boolean;
+}
+
+function withoutDelay(fields: RoutingFields): RoutingFields {
+  return {
+    header: (name) => (name === "x-delay" ? undefined : fields.header(name)),
+    property: (name) => fields.property(name),
+  };
 }
 
 export class ExchangeGraph {
@@ -35,27 +44,27 @@ export class ExchangeGraph {
   }
 
   /** Whether NATS filters alone route the messages of this exchange. */
-  isPlain({ exchange, hasAlternate }: Route): boolean {
-    if (hasAlternate === true) return false;
+  isPlain({ exchange, hasAlternate, isDelaying }: Route): boolean {
+    if (hasAlternate === true || isDelaying === true) return false;
     if (this.#topology.routed.size === 0) return true;
     this.#refresh();
     return this.#nodeOf(exchange)?.isPlain !== false;
   }
 
-  /** Without `content`, the message counts as having no properties. */
-  reach(routes: Routes, content?: MessageContent): Reach {
+  /** Without `content`, the message counts as having no properties. One that `hasWaited` is not held back again. */
+  reach(routes: Routes, content?: MessageContent, hasWaited: boolean = false): Reach {
     this.#refresh();
     const [first] = routes;
     const known = routes.length === 1 ? this.#reaches.get(first.subject) : undefined;
     if (known !== undefined && !(known.readsProperties && content !== undefined)) return known;
     let fields: RoutingFields | undefined;
     const keys = routes.map(({ routingKey }) => routingKey);
-    const { queues, via } = walk(this.#nodeOf, first.exchange, keys, () => {
+    const { queues, via, delays } = walk(this.#nodeOf, first.exchange, keys, () => {
       fields ??= (content && this.#codec.routingFields?.(content)) ?? NO_FIELDS;
-      return fields;
+      return hasWaited ? withoutDelay(fields) : fields;
     });
     const subject = via === undefined ? undefined : this.#subjectOf(via, first.routingKey);
-    const reach = { queues: [...queues], subject, readsProperties: fields !== undefined };
+    const reach = { queues: [...queues], subject, delays, readsProperties: fields !== undefined };
     if (routes.length === 1 && (fields === undefined || content === undefined)) {
       if (this.#reaches.size >= MAX_CACHED_SUBJECTS) this.#reaches.clear();
       this.#reaches.set(first.subject, reach);
@@ -95,6 +104,7 @@ export class ExchangeGraph {
     const node = {
       isPlain: bindings.length === 0,
       alternate: exchange?.alternate,
+      isDelaying: delayedTypeOf(exchange?.arguments ?? "") !== undefined,
       filtered: (key: string) => topology.queuesOf(name, key, this.#subjectOf(name, key) ?? ""),
       isStream: (queue: string) => topology.queue(queue)?.type === "stream",
       routed: toMatcher(exchange?.kind ?? "direct", exchange?.arguments ?? "", bindings),

@@ -13,16 +13,18 @@ import type { Queue, Topology } from "@amqp/topology";
 import { type Fault, isFault, toName, toSubject } from "@amqp/translator";
 import type { Log } from "../../logger.ts";
 import { TaskStatus } from "../../util/background.ts";
-import type { JetStream, Permissions, Publication, PublishSink } from "../jetstream.ts";
+import type { Delayed, DelayedAddress } from "../delayed.ts";
+import type { JetStream, Permissions, Publication, PublishOutcome, PublishSink } from "../jetstream.ts";
 import { isLevelSubject } from "../jetstream.ts";
 import type { MessageContent, PropertyCodec } from "../message.ts";
-import type { Profile } from "../profile.ts";
+import { delayedTypeOf, type Profile } from "../profile.ts";
 import type { LeaderOperations } from "../replicas/rpc.ts";
 import type { CommitOutcome } from "../transaction.ts";
 import type { Route, RoutedMessage } from "../virtual-host.ts";
 import { Admission, type AdmissionSource, type Load, rejectsPublishes } from "./admission.ts";
 import { Backlog, type Wait } from "./backlog.ts";
-import { ExchangeGraph, type Routes } from "./graph.ts";
+import { Delays } from "./delays.ts";
+import { ExchangeGraph, type Reach, type Routes } from "./graph.ts";
 import { InFlight } from "./in-flight.ts";
 import { Levels } from "./levels.ts";
 import { PublishRights } from "./publish-rights.ts";
@@ -33,14 +35,16 @@ interface Message extends MessageContent {
   readonly isDeadLetter?: true;
   /** Queues that must not receive it. */
   readonly excluded?: ReadonlySet<string>;
+  /** Of a delayed message that is due. `hasWaited`: for its `x-delay`. The other fields are as in `Routed`. */
+  readonly due?: { readonly origin: string; readonly hasWaited: boolean; readonly failures: number | undefined };
 }
 
 /** A message and the sink for its outcome. */
 export interface Publish extends Message {
   readonly sink: PublishSink;
   readonly tag: number;
-  /** Called before the outcome `rejected`, with the queues that did take the message. */
-  readonly accepted?: (queues: readonly string[]) => void;
+  /** Called before the outcome `rejected`, with the queues that did take the message, and the full ones. */
+  readonly accepted?: (queues: readonly string[], full: readonly string[]) => void;
 }
 
 export interface RoutingOptions {
@@ -49,6 +53,7 @@ export interface RoutingOptions {
   readonly codec: PropertyCodec;
   readonly log: Log;
   readonly declareLevel: LeaderOperations["declareLevel"];
+  openDelays(): Promise<unknown>;
   readonly profile: Profile;
   readonly permissions: Permissions | undefined;
   holdsLease(): boolean;
@@ -67,6 +72,8 @@ interface Plan {
   readonly subjects: readonly string[];
   /** The stream queues that get a copy. */
   readonly streams?: readonly StreamTarget[];
+  /** The copies that are routed later. */
+  readonly delayed?: readonly DelayedAddress[];
   /** A subject that the login may not publish to; then nothing is stored. */
   readonly denied?: string;
   /** The queues that take it, where they had to be looked up. */
@@ -80,6 +87,8 @@ export const ORIGIN_RESERVE_BYTES = 1_100;
 
 const ROOM_POLL_INTERVAL_MS = 10;
 const NONE: readonly never[] = [];
+const NOT_DUE: Partial<NonNullable<Message["due"]>> = {};
+const UNREACHED: Reach = { queues: NONE, subject: undefined, delays: undefined, readsProperties: false };
 
 export class Routing {
   readonly levels: Levels;
@@ -89,6 +98,7 @@ export class Routing {
   readonly #graph: ExchangeGraph;
   readonly #backlog: Backlog;
   readonly #sides: SideTargets;
+  readonly #delays: Delays;
   readonly #rights: PublishRights | undefined;
   readonly #status: TaskStatus;
   readonly #inFlight: InFlight = new InFlight();
@@ -107,6 +117,8 @@ export class Routing {
     this.#graph = new ExchangeGraph(options.topology, options.codec);
     this.#backlog = new Backlog(options.writable);
     this.#sides = new SideTargets(options.topology, options.jetstream, options.writable);
+    const delayStream = () => options.jetstream.sideStreams.ofDelays(options.topology.root);
+    this.#delays = new Delays(delayStream, options.openDelays, options.log);
     const permissions = options.profile === "rabbitmq" ? options.permissions : undefined;
     this.#rights = permissions && new PublishRights(permissions);
     this.#status = new TaskStatus({ name: "routing", failure: "a message could not be routed", log: options.log });
@@ -135,9 +147,10 @@ export class Routing {
   toRoute(exchange: string, routingKey: string): Route | Fault {
     const subject = toSubject(toName(exchange), routingKey, this.#topology.root);
     if (isFault(subject)) return subject;
-    const { kind = "direct", alternate } = this.#topology.exchange(exchange) ?? {};
+    const { kind = "direct", alternate, arguments: args = "" } = this.#topology.exchange(exchange) ?? {};
     const plain: Route = { kind: "route", exchange, exchangeKind: kind, routingKey, subject };
-    const route: Route = alternate === undefined ? plain : { ...plain, hasAlternate: true };
+    const direct: Route = alternate === undefined ? plain : { ...plain, hasAlternate: true };
+    const route: Route = delayedTypeOf(args) === undefined ? direct : { ...direct, isDelaying: true };
     const readsProperties = !this.#graph.isPlain(route) && this.#graph.reach([route]).readsProperties;
     return readsProperties ? { ...route, readsProperties } : route;
   }
@@ -153,7 +166,8 @@ export class Routing {
   takes(route: Route, content?: MessageContent, others: readonly Route[] = []): boolean {
     if (others.length === 0 && this.#graph.isPlain(route))
       return this.#topology.routes(route.exchange, route.routingKey, route.subject);
-    return this.queuesFor([route, ...others], content).length > 0;
+    const { queues, delays } = this.#graph.reach([route, ...others], content);
+    return queues.length > 0 || delays !== undefined;
   }
 
   /** The queues that the routes reach. Certain only after a sync. */
@@ -171,6 +185,12 @@ export class Routing {
   /** To every queue that one of the routes reaches. To be called after a sync, so that every confirmed binding is known. */
   publishToAll(routes: Routes, publish: Publish): void {
     this.#submit(routes, publish, true);
+  }
+
+  /** Stores a message that the broker itself delays. */
+  async delay(delayed: Delayed): Promise<PublishOutcome> {
+    await this.#delays.ready();
+    return await new Promise((resolve) => this.#delays.store(delayed, { published: (_, known) => resolve(known) }, 0));
   }
 
   /** Routes the messages of a transaction, and calls `store` in the same tick. */
@@ -223,7 +243,8 @@ export class Routing {
   }
 
   /** A backlog of messages that cannot be refused is stored no faster than it is admitted. */
-  #roomFor({ sink }: Publish): Wait | undefined {
+  #roomFor({ sink, due }: Publish): Wait | undefined {
+    if (due !== undefined) return undefined;
     const mustWait = sink.blocksWhenFull === true && (this.#jetstream.isFull === true || !this.#jetstream.hasCapacity);
     return mustWait ? sleep(ROOM_POLL_INTERVAL_MS, undefined, { ref: false }) : undefined;
   }
@@ -232,27 +253,45 @@ export class Routing {
     const plan = (isSynced ? undefined : this.#syncFor(routes[0], arrival)) ?? this.#plan(routes, publish, arrival);
     if (plan instanceof Promise) return plan;
     const { properties, body, tag, format, isDeadLetter = false } = publish;
-    const { subjects, streams = NONE, denied, queues, full } = plan;
-    if (publish.sink.blocksWhenFull === true && streams.some(({ stream }) => stream.isFull))
-      return sleep(ROOM_POLL_INTERVAL_MS, undefined, { ref: false });
+    const { subjects, streams = NONE, delayed = NONE, denied, queues, full } = plan;
+    const copies = subjects.length + streams.length + delayed.length;
+    const wait = copies > subjects.length ? this.#awaitSideStreams(publish, streams, delayed.length > 0) : undefined;
+    if (wait !== undefined) return wait;
     const sink = full === undefined || full.length === 0 ? publish.sink : this.#reject(routes[0], publish, plan);
     if (this.#admissions.size > 0)
       for (const queue of queues ?? []) this.#admissions.get(queue)?.admit({ messages: 1, bytes: bodySize(publish) });
-    if (subjects.length + streams.length === 0) {
+    if (copies === 0) {
       queueMicrotask(() => sink.published(tag, denied === undefined ? "stored" : "denied", denied));
       return undefined;
     }
-    const origin = routes[0].subject;
-    const tracked = this.#inFlight.track(sink, subjects.length + streams.length);
+    const { origin = routes[0].subject, failures } = publish.due ?? NOT_DUE;
+    const isMarked = isDeadLetter || failures !== undefined;
+    const tracked = this.#inFlight.track(sink, copies);
     for (const subject of subjects) {
-      const routed = isDeadLetter || subject !== origin ? { origin, isDeadLetter } : undefined;
+      const routed = isMarked || subject !== origin ? { origin, isDeadLetter, failures } : undefined;
       this.#jetstream.publish(subject, properties, body, tracked, tag, format, routed);
     }
     for (const { stream, directSubject } of streams) {
       const routed = isDeadLetter || directSubject !== origin ? { origin, isDeadLetter } : undefined;
       stream.publish(publish, routed, this.#sides.inWindow(tracked, properties.length + bodySize(publish)), tag);
     }
+    for (const address of delayed) {
+      const content = { properties, body, format };
+      this.#delays.store(
+        { address, content },
+        this.#sides.inWindow(tracked, properties.length + bodySize(publish)),
+        tag,
+      );
+    }
     return undefined;
+  }
+
+  /** A client that cannot be told of a refusal waits while a side stream is full. */
+  #awaitSideStreams({ sink, due }: Publish, streams: readonly StreamTarget[], isDelayed: boolean): Wait | undefined {
+    const isFull = (isDelayed && this.#delays.isFull) || streams.some(({ stream }) => stream.isFull);
+    if (isFull && sink.blocksWhenFull === true && due === undefined)
+      return sleep(ROOM_POLL_INTERVAL_MS, undefined, { ref: false });
+    return isDelayed ? this.#delays.ready() : undefined;
   }
 
   /** Returns the sink for the copies of a message that some queues reject. The publisher is answered after their dead letters. */
@@ -261,7 +300,11 @@ export class Routing {
     const letters = Promise.allSettled(lettering.map((queue) => this.#options.overflowed(queue, route, publish)));
     return {
       published: (tag, outcome, subject) => {
-        if (outcome === "stored") publish.accepted?.(queues);
+        if (outcome === "stored")
+          publish.accepted?.(
+            queues,
+            full.map(({ name }) => name),
+          );
         void letters.then(() => publish.sink.published(tag, outcome === "stored" ? "rejected" : outcome, subject));
       },
     };
@@ -274,7 +317,7 @@ export class Routing {
       const plan = this.#syncFor(route, arrival) ?? this.#plan([route], message, arrival);
       if (plan instanceof Promise) return plan;
       if (plan.denied !== undefined) return "denied";
-      if (plan.streams !== undefined && plan.streams.length > 0) return "not-atomic";
+      if ((plan.streams?.length ?? 0) + (plan.delayed?.length ?? 0) > 0) return "not-atomic";
       // The gateway's login stores a transaction that involves a priority level, so NATS may not check it.
       const isPermitted = this.#permitsAll(plan.subjects.filter((subject) => !isLevelSubject(subject)));
       if (isPermitted !== true) return isPermitted === false ? "denied" : isPermitted;
@@ -316,7 +359,8 @@ export class Routing {
   #plan(routes: Routes, message: Message, arrival: number): Plan | Wait {
     const origin = routes[0].subject;
     if (!this.#needsQueues(routes, message)) return { subjects: [origin] };
-    const reach = this.#graph.reach(routes, message);
+    const reach =
+      routes[0].dueAt === undefined ? this.#graph.reach(routes, message, message.due?.hasWaited) : UNREACHED;
     const admitted = this.#admitting(reach.queues, message, arrival);
     if (admitted instanceof Promise) return admitted;
     const { queues, full } = admitted;
@@ -327,7 +371,7 @@ export class Routing {
     const shared = queues.length === reach.queues.length ? reach.subject : undefined;
     const subjects = streams.length > 0 && others.length === 0 ? NONE : this.#place(others, shared, message);
     if (subjects instanceof Promise) return subjects;
-    const plan = { subjects, streams, queues, full };
+    const plan = { subjects, streams, delayed: toDelayed(routes, message, reach), queues, full };
     if (this.#rights === undefined || message.isDeadLetter === true) return plan;
     // A rejected message can become a dead letter, which the gateway's login stores.
     const unstored = full.map(({ name }) => reach.subject ?? this.#graph.queueSubject(name));
@@ -366,6 +410,7 @@ export class Routing {
     if (this.#admissions.size > 0 || (directSubjects.size > 0 && directSubjects.has(routes[0].subject))) return true;
     return (
       routes.length > 1 ||
+      routes[0].dueAt !== undefined ||
       message.excluded !== undefined ||
       !this.#graph.isPlain(routes[0]) ||
       this.#priorityOf(message) !== undefined
@@ -395,6 +440,20 @@ export class Routing {
     }
     return true;
   }
+}
+
+function toDelayed(routes: Routes, message: Message, { delays }: Reach): readonly DelayedAddress[] {
+  const [{ dueAt, exchange, subject }] = routes;
+  if (dueAt === undefined && delays === undefined) return NONE;
+  const common = {
+    keys: routes.map(({ routingKey }) => routingKey),
+    origin: message.due?.origin ?? subject,
+    isDeadLetter: message.isDeadLetter,
+    excluded: message.excluded && [...message.excluded],
+  };
+  if (dueAt !== undefined) return [{ ...common, exchange, dueAt }];
+  // The clock counts whole milliseconds, so one more keeps a message from being early.
+  return delays?.map((delay) => ({ ...common, ...delay, dueAt: Date.now() + delay.delayMs + 1 })) ?? NONE;
 }
 
 function bodySize({ body }: MessageContent): number {

@@ -8,6 +8,8 @@ export interface ExchangeNode {
   /** The queues whose NATS filters match the key. */
   filtered(key: string): ReadonlySet<string>;
   readonly routed: Matcher;
+  /** It holds back a message with the header `x-delay`. */
+  readonly isDelaying?: boolean;
   /** A stream queue has no filter that could match the original too, so its copy may stand beside it. */
   isStream?(queue: string): boolean;
 }
@@ -16,6 +18,23 @@ export interface Walked {
   readonly queues: ReadonlySet<string>;
   /** The exchange whose subject, with the first key, reaches exactly these queues. Undefined if the message needs copies. */
   readonly via: string | undefined;
+  /** The exchanges that hold the message back, and route it after so many milliseconds. */
+  readonly delays?: readonly Delay[];
+}
+
+export interface Delay {
+  readonly exchange: string;
+  readonly delayMs: number;
+}
+
+/** Keeps a delay within 64 bits. */
+const MAX_DELAY_MS: number = 2 ** 43;
+
+/** Any number counts, also as text; 0 without a delay. */
+function delayOf(fields: RoutingFields): number {
+  const [type, value] = JSON.parse(fields.header("x-delay") ?? "[]") as readonly unknown[];
+  const delayMs = type === "int" || type === "float" || type === "longstr" ? Math.ceil(Number(value)) : 0;
+  return delayMs > 0 ? Math.min(delayMs, MAX_DELAY_MS) : 0;
 }
 
 export function walk(
@@ -26,6 +45,7 @@ export function walk(
 ): Walked {
   const queues = new Set<string>();
   const exchanges = new Set([start]);
+  const delays: Delay[] = [];
   let via = start;
   let needsCopies = false;
   let hasFollowedBinding = false;
@@ -33,6 +53,11 @@ export function walk(
   for (const exchange of exchanges) {
     const node = nodeOf(exchange);
     if (node === undefined) continue;
+    const delayMs = node.isDelaying === true ? delayOf(fields()) : 0;
+    if (delayMs > 0) {
+      delays.push({ exchange, delayMs });
+      continue;
+    }
     const isIndirect: boolean = hasFollowedBinding;
     let isMatched = false;
     for (const [index, key] of keys.entries()) {
@@ -51,5 +76,7 @@ export function walk(
     }
     if (!isMatched && node.alternate !== undefined) exchanges.add(node.alternate);
   }
+  // On the subject of an exchange that holds it back, the message would reach that exchange's queues at once.
+  if (delays.length > 0) return { queues, via: undefined, delays };
   return { queues, via: needsCopies ? undefined : via };
 }

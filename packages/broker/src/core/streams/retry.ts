@@ -1,0 +1,43 @@
+/**
+ * Delayed retry: a delivery is stored as a delayed message for its queue alone, and then acknowledged. A delayed nak would not do,
+ * since every recovery of the queue requeues what no client holds.
+ */
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Topology } from "@amqp/topology";
+import { isFault, toName, toSubject } from "@amqp/translator";
+import type { Delivery } from "../message.ts";
+import type { Routing } from "../routing/routing.ts";
+import type { Retry } from "../virtual-host.ts";
+
+const STORE_RETRY_MS = 1_000;
+
+/** Resolves when the delivery is settled. While the copy cannot be stored, the delivery is held, at most until it is due. */
+export async function retryLater(
+  topology: Topology,
+  routing: Routing,
+  delivery: Delivery,
+  retry: Retry,
+): Promise<void> {
+  const { outcome, dueAt, properties = delivery.properties } = retry;
+  const held = topology.queue(delivery.queue);
+  const queue = held?.level === undefined ? held : topology.queue(held.level.queue);
+  const origin = toSubject(delivery.exchange, delivery.routingKey, topology.root);
+  const failures = delivery.deliveryCount + (outcome === "requeue" ? 1 : 0);
+  const isSpent = outcome === "requeue" && failures > (queue?.policy?.deliveryLimit ?? Number.POSITIVE_INFINITY);
+  if (queue !== undefined && !isFault(origin) && !isSpent && delivery.isRetained !== true) {
+    const address = {
+      dueAt,
+      exchange: "",
+      keys: [toName(queue.name)],
+      origin,
+      retry: { queueId: queue.id, failures },
+      isDeadLetter: delivery.isDeadLetter || undefined,
+    };
+    const content = { properties, body: [delivery.body], format: delivery.format };
+    while (delivery.isPending && Date.now() < dueAt) {
+      if ((await routing.delay({ address, content })) === "stored") return delivery.settle("complete");
+      await sleep(Math.max(0, Math.min(STORE_RETRY_MS, dueAt - Date.now())), undefined, { ref: false });
+    }
+  }
+  delivery.settle(outcome, retry.properties);
+}
