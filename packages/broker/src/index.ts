@@ -38,7 +38,12 @@ export {
   type ServiceBusTokens,
 } from "./boot/open.ts";
 export { type AccountsOptions, type NatsLogin, type NatsPair, openAccounts } from "./boot/open-accounts.ts";
-export type { BrokerManagement, ManagementUser } from "./boot/open-management.ts";
+export {
+  type BrokerManagement,
+  type ManagementUser,
+  type ServiceBusVisit,
+  visitServiceBus,
+} from "./boot/open-management.ts";
 export type { CalloutOptions } from "./boot/options.ts";
 export type { Credit, CreditWaiter } from "./core/credit.ts";
 export type { PublishOutcome, PublishSink } from "./core/jetstream.ts";
@@ -108,6 +113,20 @@ export type {
 } from "./management/management.ts";
 export { NotStored } from "./management/management.ts";
 export type { Preview, Previewer } from "./management/preview.ts";
+export {
+  type BrowsedMessage,
+  type DeadLetterGroup,
+  type DeadLetterGroups,
+  type DeathSummary,
+  ExplorerError,
+  groupDeadLetters,
+  type MessageSelection,
+  type MoveOptions,
+  type MoveProgress,
+  type MoveTarget,
+  type QueueExplorer,
+  readPage,
+} from "./message/explorer.ts";
 export type { JsonObject } from "./message/json.ts";
 export type { NatsConnections } from "./nats/connection/connection.ts";
 export { WINDOW_OCTETS as UNCONFIRMED_OCTETS } from "./nats/in-flight.ts";
@@ -150,6 +169,12 @@ export type { EntityDescription, EntityKind, Properties } from "./servicebus/ent
 export { type EntityFile, EntityFileError, parseEntityFile } from "./servicebus/entities/file.ts";
 export type { CorrelationFilter, RuleDescription } from "./servicebus/entities/rule.ts";
 export type { Parameters, PropertyValue, TypedText } from "./servicebus/entities/rule-values.ts";
+export type {
+  ExploredEntity,
+  ExploredSession,
+  ServiceBusExplorer,
+  SubscriptionMatch,
+} from "./servicebus/explorer/explorer.ts";
 export type { LockAction } from "./servicebus/nats/announcements.ts";
 export { RestError } from "./servicebus/rest/errors.ts";
 export type { RestMessage, RestValue } from "./servicebus/rest/message.ts";

@@ -1,6 +1,7 @@
 /**
  * A running broker's health, stream status and statistics. The gateway serves them; no port is opened here (HIP §7).
  */
+import { toName } from "@amqp/translator";
 import type { StreamState } from "../core/jetstream.ts";
 import type { LocalVirtualHost } from "../core/local-virtual-host.ts";
 import type { QueueReport } from "../core/monitoring/reports.ts";
@@ -61,8 +62,8 @@ export interface VirtualHostStatus {
 export interface StreamStorage extends StoredStream {
   /** `/`, or the NATS account that has the stream. */
   readonly account: string;
-  /** The consumer that needs the first message, as a rule a queue: `orders`, or `acme@orders` in a virtual host. */
-  readonly heldBy: string | undefined;
+  /** The consumer that needs the first message, as a rule a queue. */
+  readonly heldBy: { readonly vhost: string; readonly name: string } | undefined;
 }
 
 /** An open virtual host. */
@@ -163,7 +164,13 @@ export class Monitor {
         // Every account has a stream of the same name.
         const own = account === "/" ? trimmed[0] : trimmed.find(({ vhost }) => vhost === account);
         const gateways = await own?.virtualHost.inspector.gateways();
-        return { ...stream, account, heldBy: gateways?.items.find(({ leads }) => leads)?.streamHeldBy };
+        const [queue, tenant] =
+          gateways?.items
+            .find(({ leads }) => leads)
+            ?.streamHeldBy?.split("@")
+            .reverse() ?? [];
+        const vhost = tenant === undefined ? (own?.vhost ?? account) : toName(tenant);
+        return { ...stream, account, heldBy: queue === undefined ? undefined : { vhost, name: toName(queue) } };
       }),
     );
   }

@@ -5,8 +5,12 @@ import type { FindVirtualHost } from "../auth/anonymous.ts";
 import { type AuthenticatedUser, type Credentials, isLoginRefused, type LoginRefused } from "../auth/authenticator.ts";
 import type { Users } from "../auth/users/store.ts";
 import { permissionIn, type User } from "../auth/users/user.ts";
+import type { Log } from "../logger.ts";
 import { Management } from "../management/management.ts";
+import type { NatsConnections } from "../nats/connection/connection.ts";
+import { serviceBusStream } from "../nats/provision/specs.ts";
 import type { Server } from "../server/server.ts";
+import { type ServiceBusExplorer, visitEntities } from "../servicebus/explorer/explorer.ts";
 
 /** The virtual hosts of a broker. */
 export interface VirtualHosts {
@@ -79,4 +83,23 @@ function toManagementUser(user: AuthenticatedUser, hosts: VirtualHosts): Managem
     },
     leave: () => user.leave(),
   };
+}
+
+/** Where {@link visitServiceBus} finds a deployment. */
+export interface ServiceBusVisit extends Pick<NatsConnections, "publishing" | "delivering"> {
+  /** The names of the deployment's message stream and bucket. */
+  readonly stream: string;
+  readonly bucket: string;
+  readonly domain?: string | undefined;
+  /** How long NATS may be silent, in milliseconds. */
+  readonly natsTimeout: number;
+  readonly log: Log;
+}
+
+/** Opens a deployment's Service Bus entities while `use` runs. No gateway has to run. */
+export function visitServiceBus<T>(
+  { stream, bucket, ...options }: ServiceBusVisit,
+  use: (explorer: ServiceBusExplorer) => Promise<T>,
+): Promise<T> {
+  return visitEntities({ ...options, stream: serviceBusStream(stream), owner: { stream, bucket } }, use);
 }

@@ -6,7 +6,6 @@
  * others: exclusive queues of connections are closed to it. Separate from the front ends because nobody speaks AMQP here.
  */
 import { isDeepStrictEqual } from "node:util";
-import { decodeProperties, encodeProperties, PROPERTIES } from "@amqp/codec";
 import type { Settings } from "@amqp/topology";
 import { toWord } from "@amqp/translator";
 import { Credit } from "../core/credit.ts";
@@ -25,7 +24,8 @@ import type {
 import { changeExchangeBinding, type ExchangeBindingSpec } from "../core/virtual-host.ts";
 import { contentOf } from "../message/content.ts";
 import { checkExpiration } from "../message/expiration.ts";
-import { canonicalToJson, type JsonObject, tableToJson } from "../message/json.ts";
+import type { QueueExplorer } from "../message/explorer.ts";
+import { canonicalToJson, type JsonObject } from "../message/json.ts";
 import { isRefusal, type Refusal, refuse } from "../refusals.ts";
 import {
   type BindingDeclaration,
@@ -36,9 +36,10 @@ import {
   toExchangeBindingSpec,
   toExchangeSpec,
   toQueueSpec,
-  toTable,
 } from "./declarations.ts";
+import { AmqpQueueExplorer } from "./explorer.ts";
 import { Previewer } from "./preview.ts";
+import { propertiesFromJson, propertiesToJson, typedHeadersOf } from "./properties.ts";
 
 /** What {@link T} is, with its arguments as JSON. */
 export type InJson<T extends { readonly arguments: string }> = Omit<T, "arguments"> & {
@@ -57,6 +58,8 @@ export interface MessageToPublish {
   readonly exchange?: string;
   readonly routingKey: string;
   readonly properties?: MessageProperties;
+  /** {@link ManagedMessage.typedHeaders}: restores the type of each header whose JSON is unchanged. */
+  readonly typedHeaders?: Uint8Array | undefined;
   readonly body: Uint8Array;
 }
 
@@ -68,6 +71,8 @@ export interface ManagedMessage {
   /** When it was published, milliseconds since the epoch. */
   readonly time: number;
   readonly properties: MessageProperties;
+  /** The headers as an encoded field table, if they have types that JSON lacks. */
+  readonly typedHeaders?: Uint8Array | undefined;
   readonly body: Uint8Array;
 }
 
@@ -217,7 +222,7 @@ export class Management {
     await this.#virtualHost.sync();
     const route = this.#virtualHost.route(exchange, routingKey);
     if (isRefusal(route)) return route;
-    const encoded = toOctets(properties);
+    const encoded = propertiesFromJson(properties, message.typedHeaders);
     const invalid = typeof properties.expiration === "string" ? checkExpiration(properties.expiration) : undefined;
     if (invalid !== undefined) return invalid;
     const tooLarge = checkSize(this.#virtualHost, encoded.length, body.length);
@@ -254,6 +259,11 @@ export class Management {
     } finally {
       browser.close();
     }
+  }
+
+  /** Browses and moves the messages of a queue. */
+  explore(queue: string): QueueExplorer {
+    return new AmqpQueueExplorer(this.#virtualHost, this.#client, queue);
   }
 
   /**
@@ -374,29 +384,7 @@ function queueInJson<T extends QueueReport>(report: T): InJson<T> {
 function toMessage(delivery: Published & Pick<Delivery, "redelivered" | "time">): ManagedMessage {
   const { exchange, routingKey, redelivered, time } = delivery;
   const { properties, body } = contentOf(delivery);
-  return { exchange, routingKey, redelivered, time, properties: toJson(properties), body };
-}
-
-function toJson(octets: Uint8Array): MessageProperties {
-  const { headers, ...properties } = decodeProperties(octets);
-  const named = Object.entries(properties).map(([name, value]) => [
-    name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`),
-    typeof value === "bigint" ? Number(value) : value,
-  ]);
-  return { ...Object.fromEntries(named), ...(headers === undefined ? {} : { headers: tableToJson(headers) }) };
-}
-
-/** @throws RangeError for a property that there is not, CodecError for a value that it does not take */
-function toOctets({ headers, timestamp, ...others }: MessageProperties): Buffer {
-  const named = Object.entries(others).map(([name, value]) => {
-    const property = name.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase());
-    if (!PROPERTIES.some(([known]) => known === property))
-      throw new RangeError(`'${name}' is no property of a message`);
-    return [property, value];
-  });
-  return encodeProperties({
-    ...Object.fromEntries(named),
-    headers: headers === undefined ? undefined : toTable(headers as JsonObject),
-    timestamp: timestamp === undefined ? undefined : BigInt(Number(timestamp)),
-  });
+  const typedHeaders = typedHeadersOf(properties);
+  const message = { exchange, routingKey, redelivered, time, properties: propertiesToJson(properties), body };
+  return typedHeaders === undefined ? message : { ...message, typedHeaders };
 }

@@ -30,6 +30,7 @@ import { checkForwarding } from "./entities/forwarding.ts";
 import type { EntityRecord } from "./entities/records.ts";
 import { checkRule, DEFAULT_RULE, type RuleDescription } from "./entities/rule.ts";
 import { SubscriptionRules } from "./entities/subscription-rules.ts";
+import { Explorer, type ServiceBusExplorer } from "./explorer/explorer.ts";
 import type { Shared } from "./links/connection.ts";
 import { TooLargeError } from "./nats/batches.ts";
 import { Messaging, type RestMessaging } from "./rest/messaging.ts";
@@ -115,6 +116,8 @@ export interface ServiceBusAdministration {
 
   /** Sends and receives the messages of an entity. */
   messaging(path: string): RestMessaging;
+  /** Browses and moves messages in every namespace, for operators. */
+  readonly explorer: ServiceBusExplorer;
   /** The same for the namespace that the key of a token has. The key of a single entity is found by `path`. */
   of(token: string, remote: string, path?: string): Promise<ServiceBusAdministration>;
   /** Deletes all messages, with what is remembered of them and of sessions. Clients keep their links. */
@@ -160,6 +163,10 @@ export class Administration implements ServiceBusAdministration {
       this.#shared,
       typeof authorization === "string" ? this.#namespace : authorization.namespace,
     );
+  }
+
+  get explorer(): ServiceBusExplorer {
+    return new Explorer(this.#shared);
   }
 
   messaging(path: string): RestMessaging {

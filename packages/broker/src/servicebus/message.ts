@@ -191,6 +191,21 @@ export function toDeadLetter(message: Message, source: string, deliveryCount: nu
   return new Message(Buffer.concat(pieces));
 }
 
+/** Undoes {@link toDeadLetter}, for a message that is sent again. */
+export function fromDeadLetter(letter: Message): Message {
+  const without = (entries: Entries = [], ...names: readonly string[]): Entries =>
+    entries.filter(([name]) => !names.includes(textOf(name) ?? ""));
+  const messageAnnotations = without(letter.messageAnnotations, ANNOTATION.deadLetterSource);
+  const applicationProperties = without(letter.applicationProperties, "DeadLetterReason", "DeadLetterErrorDescription");
+  const changed = encodeSections({
+    header: { ...letter.header, deliveryCount: undefined },
+    ...(messageAnnotations.length > 0 && { messageAnnotations }),
+    ...(applicationProperties.length > 0 && { applicationProperties }),
+  });
+  const replaced: readonly MessagePart[] = ["header", "message-annotations", "application-properties"];
+  return new Message(Buffer.concat(PARTS.map((part) => (replaced.includes(part) ? changed : letter).slice(part))));
+}
+
 /** The message with these application properties changed or added. */
 export function withProperties(message: Message, changes: Entries): Message {
   if (changes.length === 0) return message;

@@ -131,6 +131,11 @@ export class Records {
     return this.toMessage(sequence, { state: "moved", changed: [] }, before);
   }
 
+  /** For a deleted message whose record expires by itself. */
+  forget(sequence: number): void {
+    this.#known.delete(sequence);
+  }
+
   /** Must be called only after the message is deleted. */
   async remove(sequence: number): Promise<void> {
     if (this.#known.has(sequence)) await this.#store.purge(`${this.#subject}.${sequence}`);

@@ -184,6 +184,19 @@ export class Sessions implements Target {
     return ids;
   }
 
+  /** The sessions that have messages, state or a holder. */
+  async describe(): Promise<readonly { id: string; messages: number; isLocked: boolean; hasState: boolean }[]> {
+    const read = (part: string): Promise<ReadonlyMap<string, number>> =>
+      this.#context.store.subjects(`${this.#queue.subject}.${part}.*`);
+    const [messages, leases, states] = await Promise.all([read("m.session"), read("s"), read("state")]);
+    return [...new Set([messages, leases, states].flatMap(idsOf))].map((id) => ({
+      id,
+      messages: messages.get(this.subjectOf(id)) ?? 0,
+      isLocked: leases.has(`${this.#queue.subject}.s.${tokenOf(id)}`),
+      hasState: states.has(this.#stateOf(id)),
+    }));
+  }
+
   close(): void {
     for (const session of this.#held.values()) void session.end();
   }

@@ -1,0 +1,267 @@
+/**
+ * Browses and moves the messages of an AMQP queue.
+ *
+ * A move takes messages as `basic.get` does, so it neither triggers auto-delete nor competes for a single active consumer's
+ * place. Each batch is one transaction that stores the copies and acknowledges the originals: a kill loses nothing and
+ * duplicates nothing. Messages keep their stored bytes, whichever protocol published them.
+ */
+import { checkSize, type Delivery } from "../core/message.ts";
+import type { Client, CommitOutcome, RoutedMessage, VirtualHost } from "../core/virtual-host.ts";
+import { contentOf } from "../message/content.ts";
+import {
+  type BrowsedMessage,
+  ExplorerError,
+  isSelected,
+  type MessageSelection,
+  type MoveOptions,
+  type MoveProgress,
+  MoveTally,
+  type MoveTarget,
+  type QueueExplorer,
+} from "../message/explorer.ts";
+import type { JsonObject } from "../message/json.ts";
+import { isRefusal, type Refusal } from "../refusals.ts";
+import { propertiesToJson, typedHeadersOf } from "./properties.ts";
+
+const MAX_BATCH_MESSAGES = 256;
+const MAX_BATCH_BYTES: number = 4 * 1024 * 1024;
+/** A queue can be read only from its head, so unselected messages before the last selected one are held until the end. */
+const MAX_HELD_BYTES: number = 256 * 1024 * 1024;
+const HELD_OVERHEAD_BYTES = 1_024;
+/** Gateways remember this many released messages. Further ones would count as failed deliveries. */
+const MAX_HELD_WITH_DELIVERY_LIMIT = 10_000;
+
+/** What the count before a move has found. */
+interface Extent {
+  /** The number of messages up to the last selected one. */
+  readonly span: number;
+  readonly lastSequence: number;
+  readonly largestBytes: number;
+}
+
+/** A selected message, with its copy unless it is discarded. */
+interface Step {
+  readonly delivery: Delivery;
+  readonly copy?: RoutedMessage;
+}
+
+/** Undefined for a message that is not selected, and the cause for one that cannot be moved. */
+type Planner = (delivery: Delivery) => Step | string | undefined;
+
+export class AmqpQueueExplorer implements QueueExplorer {
+  readonly #virtualHost: VirtualHost;
+  readonly #client: Client;
+  readonly #queue: string;
+
+  constructor(virtualHost: VirtualHost, client: Client, queue: string) {
+    this.#virtualHost = virtualHost;
+    this.#client = client;
+    this.#queue = queue;
+  }
+
+  async *scan(): AsyncIterable<BrowsedMessage> {
+    for await (const delivery of this.#browse()) yield toBrowsed(delivery);
+  }
+
+  async move(selection: MessageSelection, target: MoveTarget, options: MoveOptions = {}): Promise<MoveProgress> {
+    await this.#virtualHost.sync();
+    if (target.kind === "exchange") granted(this.#virtualHost.route(target.name, target.routingKey ?? ""));
+    if (target.kind === "queue" && this.#virtualHost.describeQueue(target.name) === undefined)
+      throw new ExplorerError("not-found", `there is no queue '${target.name}' to move messages to`);
+    const plan: Planner = (delivery) => {
+      const message = toBrowsed(delivery);
+      return isSelected(message, selection) ? this.#plan(delivery, message, target) : undefined;
+    };
+    const tally = new MoveTally(options);
+    const extent = await this.#count(plan, selection.count ?? selection.sequences?.size, tally);
+    tally.phase = "moving";
+    const held = new Set<Delivery>();
+    try {
+      await this.#transfer(plan, extent, held, tally);
+    } catch (error) {
+      throw tally.failure(error);
+    } finally {
+      for (const delivery of held) delivery.settle("release");
+      await this.#virtualHost.requeue([...held]);
+    }
+    return tally.finish();
+  }
+
+  async *#browse(): AsyncIterable<Delivery> {
+    const browser = granted(await this.#virtualHost.browse(this.#client, this.#queue));
+    try {
+      // Batches grow, because the size of the messages is unknown at first.
+      for (let wanted = 4, largest = 0; ; wanted = Math.min(2 * wanted, batchSize(largest))) {
+        const read = await browser.read(wanted);
+        if (read === undefined) throw new ExplorerError("not-found", `the queue '${this.#queue}' was deleted`);
+        largest = Math.max(largest, ...read.map(sizeOf));
+        yield* read;
+        if (read.length < wanted) return;
+      }
+    } finally {
+      browser.close();
+    }
+  }
+
+  /** Finds the selected messages without taking any. */
+  async #count(plan: Planner, most: number | undefined, tally: MoveTally): Promise<Extent> {
+    const { messages: ready } = granted(await this.#virtualHost.checkQueue(this.#client, this.#queue));
+    let [position, span, lastSequence, largestBytes, passedBytes, heldBytes] = [0, 0, 0, 0, 0, 0];
+    for await (const delivery of this.#browse()) {
+      if (position++ === ready || !tally.proceed()) break;
+      largestBytes = Math.max(largestBytes, sizeOf(delivery));
+      const step = plan(delivery);
+      if (typeof step === "string") tally.skip(step);
+      if (typeof step !== "object") {
+        passedBytes += sizeOf(delivery);
+        continue;
+      }
+      [span, heldBytes, lastSequence] = [position, passedBytes, Math.max(lastSequence, delivery.sequence)];
+      if (++tally.total === most) break;
+    }
+    const passed = span - tally.total;
+    const isLimited =
+      passed > MAX_HELD_WITH_DELIVERY_LIMIT &&
+      this.#virtualHost.profile !== "rabbitmq" &&
+      (await this.#virtualHost.inspector.queue(this.#queue))?.policy?.deliveryLimit !== undefined;
+    if (heldBytes > MAX_HELD_BYTES || isLimited) {
+      const text = `${passed} other messages are ahead of the selected ones, too many to hold: move those first, or set a count`;
+      throw new ExplorerError("invalid", text);
+    }
+    return { span, lastSequence, largestBytes };
+  }
+
+  /** `held` has every delivery that is taken and not moved. */
+  async #transfer(plan: Planner, extent: Extent, held: Set<Delivery>, tally: MoveTally): Promise<void> {
+    const { span, lastSequence, largestBytes } = extent;
+    let [taken, heldBytes] = [0, 0];
+    while (tally.moved < tally.total && heldBytes <= MAX_HELD_BYTES && tally.proceed()) {
+      const batch = await this.#take(Math.min(batchSize(largestBytes), Math.max(1, span - taken)), held);
+      taken += batch.length;
+      const steps: Step[] = [];
+      for (const delivery of batch) {
+        const isDue = delivery.sequence <= lastSequence && tally.moved + steps.length < tally.total;
+        const step = isDue ? plan(delivery) : undefined;
+        if (typeof step === "object") steps.push(step);
+        else heldBytes += sizeOf(delivery);
+      }
+      await this.#commit(steps, held, tally);
+      // Consumers have taken the rest.
+      if (batch.length === 0 || (taken >= span && batch.every(({ sequence }) => sequence > lastSequence))) return;
+    }
+  }
+
+  async #take(count: number, held: Set<Delivery>): Promise<readonly Delivery[]> {
+    const get = (): ReturnType<VirtualHost["get"]> =>
+      this.#virtualHost.get(this.#client, this.#queue, { acknowledge: true });
+    const answers = await Promise.allSettled(Array.from({ length: count }, get));
+    const batch = answers.flatMap((answer) =>
+      answer.status === "rejected" || isRefusal(answer.value) ? [] : (answer.value.delivery ?? []),
+    );
+    for (const delivery of batch) held.add(delivery);
+    for (const answer of answers) {
+      if (answer.status === "rejected") throw answer.reason;
+      granted(answer.value);
+    }
+    return batch;
+  }
+
+  async #commit(steps: readonly Step[], held: Set<Delivery>, tally: MoveTally): Promise<void> {
+    if (steps.length === 0) return;
+    const outcome = await this.#virtualHost.commit(
+      steps.flatMap(({ copy }) => copy ?? []),
+      steps.map(({ delivery }) => ({ delivery, outcome: "complete" })),
+    );
+    if (outcome === "stored") {
+      for (const { delivery } of steps) held.delete(delivery);
+      tally.moved += steps.length;
+      return;
+    }
+    if (steps.length === 1 || (outcome !== "too-many" && outcome !== "rejected"))
+      throw new ExplorerError(outcome === "denied" ? "forbidden" : "unavailable", NOT_COMMITTED[outcome]);
+    // A part of the batch may fit.
+    const half = steps.length >> 1;
+    await this.#commit(steps.slice(0, half), held, tally);
+    await this.#commit(steps.slice(half), held, tally);
+  }
+
+  #plan(delivery: Delivery, message: BrowsedMessage, target: MoveTarget): Step | string {
+    if (target.kind === "discard") return { delivery };
+    const queue = target.kind === "queue" ? target.name : message.death?.origin;
+    const address = (target.kind === "queue" ? undefined : addressBeforeDeath(message.properties)) ?? delivery;
+    const [exchange, key] =
+      target.kind === "exchange" ? [target.name, target.routingKey ?? address.routingKey] : ["", queue];
+    if (key === undefined) return "no x-death header names a queue to go back to";
+    const route = this.#virtualHost.route(exchange, key);
+    if (isRefusal(route)) return route.text;
+    const content = { properties: delivery.properties, body: [delivery.body], format: delivery.format };
+    if (route.isReply === true || !this.#virtualHost.routable(route, content))
+      return exchange === "" ? `there is no queue '${key}'` : `no queue is bound to '${exchange}' for the key '${key}'`;
+    const tooLarge = checkSize(this.#virtualHost, delivery.properties.length, delivery.body.length);
+    if (tooLarge !== undefined) return tooLarge.text;
+    // Only the target queue gets the copy, but its consumers see the exchange and key that they dispatch on.
+    const shown = target.kind === "exchange" ? route : this.#virtualHost.route(address.exchange, address.routingKey);
+    // A dead letter stays marked as one: its x-death keeps counting, and its absolute expiry time stays void.
+    const routed = { origin: (isRefusal(shown) ? route : shown).subject, isDeadLetter: delivery.isDeadLetter === true };
+    return { delivery, copy: { ...content, route, routed, mandatory: true } };
+  }
+}
+
+const NOT_COMMITTED: Readonly<Record<Exclude<CommitOutcome, "stored">, string>> = {
+  denied: "this user may not publish to the target, or may not use transactions on the queue",
+  rejected: "the target queue is full",
+  full: "the stream is full: consume some of it, or raise its limit",
+  refused: "JetStream refused the copies; the log says why",
+  unknown: "NATS did not answer, so the last batch may be in both queues",
+  lost: "the queue was deleted or recovered meanwhile",
+  unroutable: "the target queue was deleted or unbound meanwhile",
+  "too-many": "a message has more copies than one transaction can store",
+};
+
+function granted<T>(answer: T | Refusal): T {
+  if (!isRefusal(answer)) return answer;
+  const failure = answer.code === 404 ? "not-found" : answer.code === 403 ? "forbidden" : "invalid";
+  throw new ExplorerError(failure, answer.text, { cause: answer });
+}
+
+function batchSize(largestBytes: number): number {
+  return Math.max(1, Math.min(MAX_BATCH_MESSAGES, Math.floor(MAX_BATCH_BYTES / largestBytes)));
+}
+
+function sizeOf({ properties, body }: Delivery): number {
+  return properties.length + body.length + HELD_OVERHEAD_BYTES;
+}
+
+function toBrowsed(delivery: Delivery): BrowsedMessage {
+  const { sequence, time, exchange, routingKey, redelivered } = delivery;
+  const content = contentOf(delivery);
+  const properties = propertiesToJson(content.properties);
+  const { queue: origin, reason } = lastDeath(properties);
+  const death = typeof origin === "string" && typeof reason === "string" ? { reason, origin } : undefined;
+  return {
+    sequence,
+    time,
+    exchange,
+    routingKey,
+    redelivered,
+    properties,
+    body: content.body,
+    death,
+    // Few readers need it.
+    get typedHeaders() {
+      return typedHeadersOf(content.properties);
+    },
+  };
+}
+
+/** Any client can write an `x-death` header, so its fields may have any type. */
+function lastDeath({ headers }: JsonObject): JsonObject {
+  const deaths = (headers as JsonObject | undefined)?.["x-death"];
+  return (Array.isArray(deaths) ? deaths[0] : undefined) ?? {};
+}
+
+function addressBeforeDeath(properties: JsonObject): Pick<Delivery, "exchange" | "routingKey"> | undefined {
+  const { exchange, "routing-keys": keys } = lastDeath(properties);
+  const routingKey: unknown = Array.isArray(keys) ? keys[0] : undefined;
+  return typeof exchange === "string" && typeof routingKey === "string" ? { exchange, routingKey } : undefined;
+}

@@ -1,0 +1,204 @@
+/** The port for browsing and moving the messages of a queue, and what its AMQP and Service Bus implementations share. */
+import type { JsonObject } from "./json.ts";
+
+/** Why a message was last dead-lettered, and from which queue or entity. */
+export interface DeathSummary {
+  readonly reason: string;
+  readonly origin: string;
+}
+
+/** A message that stays in its queue while it is read. */
+export interface BrowsedMessage {
+  /** Identifies it in a {@link MessageSelection}. */
+  readonly sequence: number;
+  /** When it was stored, in milliseconds since the epoch. */
+  readonly time: number;
+  /** By the names of RabbitMQ's HTTP API. Application properties of Service Bus are the `headers`. */
+  readonly properties: JsonObject;
+  readonly body: Uint8Array;
+  readonly death: DeathSummary | undefined;
+  /** Absent for Service Bus. */
+  readonly exchange?: string;
+  readonly routingKey?: string;
+  readonly redelivered?: boolean;
+  /** The headers as an encoded field table, if they have types that JSON lacks. */
+  readonly typedHeaders?: Uint8Array | undefined;
+  /** Only for Service Bus. */
+  readonly state?: "active" | "scheduled" | "deferred";
+}
+
+/** The messages that match all given fields. An empty selection matches every message. */
+export interface MessageSelection {
+  readonly sequences?: ReadonlySet<number> | undefined;
+  readonly reason?: string | undefined;
+  readonly origin?: string | undefined;
+  /** Only for Service Bus. */
+  readonly state?: string | undefined;
+  readonly session?: string | undefined;
+  /** At most this many, the oldest first. */
+  readonly count?: number | undefined;
+}
+
+/** Where messages go. `back` is the queue or entity that dead-lettered each one. */
+export type MoveTarget =
+  | { readonly kind: "back" | "discard" }
+  | { readonly kind: "queue"; readonly name: string }
+  | { readonly kind: "exchange"; readonly name: string; readonly routingKey?: string | undefined };
+
+/** The state of a move. */
+export interface MoveProgress {
+  /** The selected messages are counted before any is moved. */
+  readonly phase: "counting" | "moving" | "done";
+  readonly total: number;
+  readonly moved: number;
+  /** Selected messages that stay in the queue, by cause. They are not part of `total`. */
+  readonly skipped: readonly { readonly cause: string; readonly count: number }[];
+}
+
+/** Follows a move, and stops it between two batches. */
+export interface MoveOptions {
+  readonly onProgress?: ((progress: MoveProgress) => void) | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Reads and moves the messages of one queue. Methods reject with an {@link ExplorerError}. */
+export interface QueueExplorer {
+  /** The messages in delivery order, read in batches. */
+  scan(): AsyncIterable<BrowsedMessage>;
+  /** Moves the selected messages that are in the queue at the start. A message is removed only after its copy is stored. */
+  move(selection: MessageSelection, target: MoveTarget, options?: MoveOptions): Promise<MoveProgress>;
+}
+
+/** A request that cannot be served. The message names the cause. */
+export class ExplorerError extends Error {
+  override readonly name: string = "ExplorerError";
+  readonly failure: "not-found" | "invalid" | "forbidden" | "unavailable";
+
+  constructor(failure: ExplorerError["failure"], message: string, options?: ErrorOptions) {
+    super(message, options);
+    this.failure = failure;
+  }
+}
+
+/** Ignores {@link MessageSelection.count}. */
+export function isSelected(message: BrowsedMessage, selection: MessageSelection): boolean {
+  const { sequences, reason, origin, state, session } = selection;
+  return (
+    (sequences === undefined || sequences.has(message.sequence)) &&
+    (reason === undefined || reason === message.death?.reason) &&
+    (origin === undefined || origin === message.death?.origin) &&
+    (state === undefined || state === message.state) &&
+    (session === undefined || session === message.properties.session_id)
+  );
+}
+
+const MAX_PAGE_BYTES: number = 32 * 1024 * 1024;
+
+/** The selected messages after the first `offset`. A page ends early after 32 MiB. */
+export async function readPage(
+  explorer: QueueExplorer,
+  selection: MessageSelection,
+  offset: number = 0,
+): Promise<readonly BrowsedMessage[]> {
+  const page: BrowsedMessage[] = [];
+  let [position, bytes] = [0, 0];
+  for await (const message of explorer.scan()) {
+    if (!isSelected(message, selection) || position++ < offset) continue;
+    page.push(message);
+    bytes += message.body.length;
+    if (page.length === selection.count || bytes >= MAX_PAGE_BYTES) break;
+  }
+  return page;
+}
+
+/** The dead letters that have one reason and origin. Times are in milliseconds since the epoch. */
+export interface DeadLetterGroup extends DeathSummary {
+  readonly count: number;
+  readonly oldest: number;
+  readonly newest: number;
+}
+
+/** The dead letters among the first `scanned` messages of a queue, the largest group first. */
+export interface DeadLetterGroups {
+  readonly groups: readonly DeadLetterGroup[];
+  readonly scanned: number;
+  /** False if messages or groups were left out. */
+  readonly isComplete: boolean;
+}
+
+/** Service Bus clients choose their reasons freely, so every message may have another one. */
+const MAX_GROUPS = 1_000;
+/** A large message counts against the limit as several, because it takes longer to read. */
+const BYTES_PER_SCANNED_MESSAGE: number = 16 * 1024;
+
+/** Groups the dead letters among the first `limit` messages, or fewer large ones. */
+export async function groupDeadLetters(
+  explorer: QueueExplorer,
+  limit: number,
+  signal?: AbortSignal,
+): Promise<DeadLetterGroups> {
+  const groups = new Map<string, DeadLetterGroup>();
+  let [scanned, cost, isComplete] = [0, 0, true];
+  for await (const { death, time, body } of explorer.scan()) {
+    if (cost >= limit || signal?.aborted === true) {
+      isComplete = false;
+      break;
+    }
+    scanned++;
+    cost += Math.max(1, body.length / BYTES_PER_SCANNED_MESSAGE);
+    if (death === undefined) continue;
+    const key = JSON.stringify([death.reason, death.origin]);
+    const { count = 0, oldest = time, newest = time } = groups.get(key) ?? {};
+    if (count === 0 && groups.size === MAX_GROUPS) isComplete = false;
+    else
+      groups.set(key, { ...death, count: count + 1, oldest: Math.min(oldest, time), newest: Math.max(newest, time) });
+  }
+  return { groups: [...groups.values()].sort((a, b) => b.count - a.count), scanned, isComplete };
+}
+
+const MAX_SKIP_CAUSES = 20;
+const PROGRESS_INTERVAL_MS = 100;
+
+/** Counts the messages of one move, and reports its progress. */
+export class MoveTally {
+  phase: MoveProgress["phase"] = "counting";
+  total: number = 0;
+  moved: number = 0;
+  readonly #options: MoveOptions;
+  readonly #skipped: Map<string, number> = new Map();
+  #reportedAt: number = performance.now();
+
+  constructor(options: MoveOptions) {
+    this.#options = options;
+  }
+
+  skip(cause: string): void {
+    const key = this.#skipped.has(cause) || this.#skipped.size < MAX_SKIP_CAUSES ? cause : "other causes";
+    this.#skipped.set(key, (this.#skipped.get(key) ?? 0) + 1);
+  }
+
+  /** Reports the progress from time to time. False once the caller has stopped the move. */
+  proceed(): boolean {
+    if (performance.now() - this.#reportedAt >= PROGRESS_INTERVAL_MS) {
+      this.#reportedAt = performance.now();
+      this.#options.onProgress?.(this.#progress);
+    }
+    return this.#options.signal?.aborted !== true;
+  }
+
+  finish(): MoveProgress {
+    this.phase = "done";
+    return this.#progress;
+  }
+
+  /** Says how far the move came before it failed. */
+  failure(error: unknown): ExplorerError {
+    const text = `stopped after ${this.moved} of ${this.total} messages: ${error instanceof Error ? error.message : error}`;
+    return new ExplorerError(error instanceof ExplorerError ? error.failure : "unavailable", text);
+  }
+
+  get #progress(): MoveProgress {
+    const skipped = [...this.#skipped].map(([cause, count]) => ({ cause, count }));
+    return { phase: this.phase, total: this.total, moved: this.moved, skipped };
+  }
+}

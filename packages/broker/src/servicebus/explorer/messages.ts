@@ -1,0 +1,227 @@
+// Browses and moves the messages of one Service Bus entity or dead-letter queue, straight from the stream and without locks.
+// The copies are stored atomically with the originals' `moved` records, and the originals are deleted afterwards. After a kill in
+// between, the next move deletes them without another copy.
+import { lookup, type Message, textOf } from "@amqp/codec10";
+import {
+  type BrowsedMessage,
+  ExplorerError,
+  isSelected,
+  type MessageSelection,
+  type MoveOptions,
+  type MoveProgress,
+  MoveTally,
+  type MoveTarget,
+  type QueueExplorer,
+} from "../../message/explorer.ts";
+import { MessageState } from "../annotations.ts";
+import { inNamespace, namespaceOf, pathOf } from "../entities/addresses.ts";
+import { allows, disabled, type Entities, missing, type Node } from "../entities/entities.ts";
+import { fromDeadLetter, readMessage, wasScheduled, withProperties, withState } from "../message.ts";
+import { type NewMessage, ttlHeader } from "../nats/batches.ts";
+import type { Store, StoredMessage } from "../nats/store.ts";
+import type { Queue } from "../queue/queue.ts";
+import type { MessageRecord } from "../queue/records.ts";
+import { toRest } from "../rest/message.ts";
+
+const BATCH_MESSAGES = 200;
+/** A record outlives its message, so that a concurrent move that has already read the message cannot copy it again. */
+const MOVED_RECORD_TTL_MS = 30_000;
+/** A batch is stored within this time after it was read, or never. */
+const BATCH_TIMEOUT_MS = 20_000;
+
+interface Entry {
+  readonly stored: StoredMessage;
+  readonly record: MessageRecord | undefined;
+}
+
+/** The copies of a selected message, the cause why it cannot be moved, or undefined if it is not selected. */
+type Planner = (entry: Entry) => readonly NewMessage[] | string | undefined;
+
+export class EntityExplorer implements QueueExplorer {
+  readonly #entities: Entities;
+  readonly #store: Store;
+  readonly #path: string;
+  readonly #node: Node;
+
+  /** @param path in lower case, with its namespace */
+  constructor(entities: Entities, store: Store, path: string, node: Node) {
+    this.#entities = entities;
+    this.#store = store;
+    this.#path = path;
+    this.#node = node;
+  }
+
+  async *scan(): AsyncIterable<BrowsedMessage> {
+    for await (const batch of this.#batches())
+      for (const entry of batch) if (entry.record?.state !== "moved") yield this.#toBrowsed(entry, messageOf(entry));
+  }
+
+  async move(selection: MessageSelection, target: MoveTarget, options: MoveOptions = {}): Promise<MoveProgress> {
+    const { queue } = this.#node;
+    if (queue === undefined) throw new ExplorerError("invalid", "a topic holds no messages: name a subscription");
+    if (target.kind === "exchange")
+      throw new ExplorerError("invalid", "a Service Bus message can move only to a queue, topic or subscription");
+    if (target.kind === "queue" && (await this.#entities.read(this.#resolve(target.name))) === undefined)
+      throw new ExplorerError("not-found", missing(target.name));
+    const plan: Planner = (entry) => {
+      if (entry.record?.state === "moved") return undefined;
+      const message = messageOf(entry);
+      const browsed = this.#toBrowsed(entry, message);
+      return isSelected(browsed, selection) ? this.#copiesOf(message, browsed, target) : undefined;
+    };
+    const tally = new MoveTally(options);
+    const last = await this.#count(plan, selection.count ?? selection.sequences?.size, tally);
+    tally.phase = "moving";
+    try {
+      for await (const batch of this.#batches(last)) {
+        if (!tally.proceed()) break;
+        await this.#transfer(queue, batch, plan, tally);
+      }
+    } catch (error) {
+      throw tally.failure(error);
+    }
+    return tally.finish();
+  }
+
+  /** A topic has only scheduled messages. */
+  async *#batches(last: number = Number.POSITIVE_INFINITY): AsyncIterable<readonly Entry[]> {
+    const { queue, target } = this.#node;
+    const recorded = await queue?.records.list();
+    for (let next = 1; next <= last; ) {
+      const read = await this.#store.browse(queue?.all ?? `${target?.scheduled}.*`, next, BATCH_MESSAGES);
+      const end = read.at(-1);
+      if (end === undefined) return;
+      next = end.sequence + 1;
+      const withRecord = async (stored: StoredMessage): Promise<Entry> => ({
+        stored,
+        record: recorded?.has(stored.sequence) === true ? await queue?.records.read(stored.sequence) : undefined,
+      });
+      yield await Promise.all(read.filter(({ sequence }) => sequence <= last).map(withRecord));
+    }
+  }
+
+  /** Counts the selected messages, and resolves to the sequence at which the move ends. */
+  async #count(plan: Planner, most: number | undefined, tally: MoveTally): Promise<number> {
+    let last = 0;
+    for await (const batch of this.#batches((await this.#store.state()).lastSequence)) {
+      if (!tally.proceed()) break;
+      for (const entry of batch) {
+        const copies = plan(entry);
+        if (typeof copies === "string") tally.skip(copies);
+        if (typeof copies === "object" || entry.record?.state === "moved") last = entry.stored.sequence;
+        if (typeof copies === "object" && ++tally.total === most) return last;
+      }
+    }
+    return last;
+  }
+
+  async #transfer(queue: Queue, batch: readonly Entry[], plan: Planner, tally: MoveTally): Promise<void> {
+    const before = Date.now() + BATCH_TIMEOUT_MS;
+    const steps = batch.flatMap((entry) => {
+      const copies = plan(entry);
+      return typeof copies === "object" ? { ...entry, copies } : [];
+    });
+    const store = async (part: typeof steps): Promise<void> => {
+      const messages = part.flatMap(({ stored, record, copies }) => [
+        queue.records.toMoved(stored.sequence, record),
+        ...copies,
+      ]);
+      if (messages.length === 0) return;
+      const fits = messages.length <= this.#store.maxBatchMessages;
+      if (fits && (await this.#store.append(messages, { before })) !== undefined) {
+        tally.moved += part.length;
+        await this.#delete(queue, part);
+      } else if (part.length > 1) {
+        await store(part.slice(0, part.length >> 1));
+        await store(part.slice(part.length >> 1));
+      } else tally.skip("a receiver or another move has changed them meanwhile");
+    };
+    await this.#delete(
+      queue,
+      batch.filter(({ record }) => record?.state === "moved"),
+    );
+    await store(steps);
+  }
+
+  /** Deletes moved messages, and lets their records expire. */
+  async #delete(queue: Queue, entries: readonly Entry[]): Promise<void> {
+    await Promise.all(entries.map(({ stored }) => this.#store.remove(stored.sequence)));
+    const headers = { "Nats-Rollup": "sub", "Nats-TTL": ttlHeader(MOVED_RECORD_TTL_MS) };
+    const expiring = entries.map(({ stored }) => ({ ...queue.records.toMoved(stored.sequence, undefined), headers }));
+    while (expiring.length > 0) await this.#store.append(expiring.splice(0, this.#store.maxBatchMessages));
+    for (const { stored } of entries) queue.records.forget(stored.sequence);
+  }
+
+  #copiesOf(original: Message, { state, death }: BrowsedMessage, target: MoveTarget): readonly NewMessage[] | string {
+    if (target.kind === "discard") return [];
+    if (state === "scheduled") return "scheduled messages cannot be moved";
+    const name = target.kind === "queue" ? target.name : death?.origin;
+    if (name === undefined) return "only dead letters have an entity to go back to";
+    const node = this.#entities.find(this.#resolve(name));
+    if (node === undefined) return `there is no entity '${name}'`;
+    // A subscription gets its copy directly, so that the other subscriptions of its topic see no duplicate.
+    const into = node.target ?? (node.subscription === undefined ? undefined : (node.sessions ?? node.queue));
+    if (into === undefined) return "a dead-letter queue cannot be a target";
+    const { status } = node.settings.options;
+    if (!allows(status, "Send")) return disabled(name, status);
+    const revived = death === undefined ? original : fromDeadLetter(original);
+    const message = wasScheduled(revived) ? withState(revived, MessageState.ACTIVE) : revived;
+    if (message.octets.length > into.maxMessageSize) return `they are too large for '${name}'`;
+    const refusal = into.refuses(message);
+    if (refusal !== undefined) return refusal;
+    // Without marks, because duplicate detection would drop a message whose id the entity has seen.
+    const copies = into.copies(message).map(({ marks: _, ...copy }) => copy);
+    if (copies.length >= this.#store.maxBatchMessages) return `'${name}' makes more copies than one batch can store`;
+    return copies.length > 0 ? copies : `no subscription of '${name}' takes them`;
+  }
+
+  /** A name without a namespace is in that of the source. */
+  #resolve(name: string): string {
+    return name.includes(":") ? pathOf(name) : inNamespace(namespaceOf(this.#path), pathOf(name));
+  }
+
+  #toBrowsed({ stored, record }: Entry, message: Message): BrowsedMessage {
+    const { queue } = this.#node;
+    const { body, contentType, brokerProperties: system, userProperties } = toRest(message, false);
+    const isScheduled = queue === undefined || stored.subject.startsWith(queue.scheduled);
+    const isInDeadLetterQueue = queue !== undefined && queue.deadLetters === undefined;
+    const source = textOf(lookup(message.messageAnnotations, "x-opt-deadletter-source"));
+    // A dead letter that was too large for a reason has no source either.
+    const origin = source ?? (isInDeadLetterQueue ? queue.name.replace(/\/\$.*$/s, "") : undefined);
+    const headers = [...userProperties].map(([name, value]) => [name, toJson(value)]);
+    const properties = {
+      message_id: system.MessageId,
+      correlation_id: system.CorrelationId,
+      session_id: system.SessionId,
+      subject: system.Label,
+      to: system.To,
+      reply_to: system.ReplyTo,
+      reply_to_session_id: system.ReplyToSessionId,
+      partition_key: system.PartitionKey,
+      content_type: contentType,
+      time_to_live: message.header?.ttl === undefined ? undefined : system.TimeToLive,
+      scheduled_enqueue_time: system.ScheduledEnqueueTimeUtc,
+      delivery_count: queue?.deliveriesOf(message, record),
+      headers: headers.length === 0 ? undefined : Object.fromEntries(headers),
+    };
+    return {
+      sequence: stored.sequence,
+      time: stored.time,
+      state: isScheduled ? "scheduled" : record?.state === "deferred" ? "deferred" : "active",
+      properties: Object.fromEntries(Object.entries(properties).filter(([, value]) => value !== undefined)),
+      body,
+      death:
+        origin === undefined ? undefined : { reason: String(userProperties.get("DeadLetterReason") ?? ""), origin },
+    };
+  }
+}
+
+function messageOf({ stored, record }: Entry): Message {
+  return withProperties(readMessage(stored.payload), record?.changed ?? []);
+}
+
+function toJson(value: unknown): unknown {
+  if (value instanceof Date) return value.toJSON();
+  if (typeof value !== "bigint") return value;
+  return Number.isSafeInteger(Number(value)) ? Number(value) : String(value);
+}
