@@ -8,24 +8,38 @@ const FIELDS: readonly string[] = [
   "routing_key",
   "redelivered",
   "time",
+  "sequence",
   "properties",
+  "typed_headers",
   "payload",
   "payload_encoding",
 ];
 
-export function toJsonLine({ exchange, routingKey, redelivered, time, properties, body }: ManagedMessage): string {
-  const isText = isUtf8(body);
+/** A browsed message has a sequence number. */
+export type ShownMessage = ManagedMessage & { readonly sequence?: number };
+
+export function toJsonLine(message: ShownMessage): string {
+  const { exchange, routingKey, redelivered, time, sequence, properties, typedHeaders, body } = message;
   return escapeLine(
     JSON.stringify({
       exchange,
       routing_key: routingKey,
       redelivered,
       time: new Date(time).toISOString(),
+      sequence,
       properties,
-      payload: Buffer.from(body).toString(isText ? "utf8" : "base64"),
-      payload_encoding: isText ? "string" : "base64",
+      typed_headers: typedHeaders && Buffer.from(typedHeaders).toString("base64"),
+      ...payloadToJson(body),
     }),
   );
+}
+
+export function payloadToJson(body: Uint8Array): { readonly payload: string; readonly payload_encoding: string } {
+  const isText = isUtf8(body);
+  return {
+    payload: Buffer.from(body).toString(isText ? "utf8" : "base64"),
+    payload_encoding: isText ? "string" : "base64",
+  };
 }
 
 /** `exchange` and `routingKey` replace those of the line. Undefined for a blank line. @throws Error */
@@ -51,6 +65,7 @@ export function fromJsonLine(line: Buffer, exchange?: string, routingKey?: strin
     exchange: exchange ?? string("exchange"),
     routingKey: routingKey ?? string("routing_key"),
     properties,
+    typedHeaders: fields.typed_headers === undefined ? undefined : Buffer.from(string("typed_headers"), "base64"),
     body,
   };
 }

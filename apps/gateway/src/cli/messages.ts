@@ -1,23 +1,16 @@
 /**
- * The commands that show and send messages: `queue peek`, `consume`, `publish` and `trace`. A message is a line about it and its
+ * The commands that show and send messages: `consume`, `publish` and `trace`. A message is a line about it and its
  * body, or one line of JSON.
  */
 
 import { isUtf8 } from "node:buffer";
 import process from "node:process";
 import { buffer } from "node:stream/consumers";
-import type { ManagedMessage, Management, MessageToPublish } from "@amqp/broker";
+import type { ManagedMessage, Management, MessageProperties, MessageToPublish } from "@amqp/broker";
 import { BootError } from "../boot-error.ts";
-import { fromJsonLine, splitLines, toJsonLine } from "./message-lines.ts";
+import { fromJsonLine, type ShownMessage, splitLines, toJsonLine } from "./message-lines.ts";
 import { escapeLine, PROGRAM, print, printError, render } from "./output.ts";
 import { granted, outputFailure } from "./visit.ts";
-
-/** Shows the next ready messages, which stay where they are. */
-export async function peek(management: Management, queue: string, count: number, isJson: boolean): Promise<void> {
-  const messages = granted(await management.peek(queue, count));
-  for (const message of messages) process.stdout.write(format(message, isJson));
-  if (messages.length === 0) printError(`${queue} has no ready messages`);
-}
 
 /** Takes `count` messages, or all until the queue is deleted. Each is acknowledged after it was written, or else requeued. */
 export async function consume(management: Management, queue: string, count: number, isJson: boolean): Promise<void> {
@@ -25,7 +18,7 @@ export async function consume(management: Management, queue: string, count: numb
   let failure: Error | undefined;
   const receive = async (message: ManagedMessage): Promise<void> => {
     const error = await new Promise<Error | null | undefined>((resolve) =>
-      process.stdout.write(format(message, isJson), resolve),
+      process.stdout.write(formatMessage(message, isJson), resolve),
     );
     if (error) failure = outputFailure(error);
     left -= 1;
@@ -114,7 +107,7 @@ export async function trace(
     await new Promise<void>((resolve, reject) => {
       const received = (message: ManagedMessage): void => {
         if (left === 0) return;
-        process.stdout.write(format(message, isJson));
+        process.stdout.write(formatMessage(message, isJson));
         left -= 1;
         if (left === 0) resolve();
       };
@@ -134,19 +127,23 @@ export async function trace(
   }
 }
 
-function format(message: ManagedMessage, isJson: boolean): string {
+export function formatMessage(message: ShownMessage, isJson: boolean): string {
   if (isJson) return `${toJsonLine(message)}\n`;
-  const { exchange, routingKey, redelivered, time, properties, body } = message;
-  const named = Object.entries(properties).map(
-    ([name, value]) => `${name}=${typeof value === "object" ? JSON.stringify(value) : String(value)}`,
-  );
+  const { exchange, routingKey, redelivered, time, sequence, properties, body } = message;
   const facts = [
     new Date(time).toISOString(),
     exchange === "" ? "(default)" : exchange,
     JSON.stringify(routingKey),
     ...(redelivered ? ["redelivered"] : []),
-    ...named,
   ];
+  return formatFacts(facts, sequence === undefined ? properties : { ...properties, sequence }, body);
+}
+
+/** A line about a message, and its body. */
+export function formatFacts(facts: readonly string[], properties: MessageProperties, body: Uint8Array): string {
+  const named = Object.entries(properties).map(
+    ([name, value]) => `${name}=${typeof value === "object" ? JSON.stringify(value) : String(value)}`,
+  );
   const text = isUtf8(body) ? Buffer.from(body).toString() : `${body.length} bytes that are no text: --json shows them`;
-  return `${render(escapeLine(facts.join("  ")), "dim")}\n${render(text)}\n`;
+  return `${render(escapeLine([...facts, ...named].join("  ")), "dim")}\n${render(text)}\n`;
 }

@@ -3,7 +3,7 @@ import { homedir } from "node:os";
 import process from "node:process";
 import type { Management } from "@amqp/broker";
 import completion from "@bomb.sh/tab/commander";
-import { Command, InvalidArgumentError, Option } from "commander";
+import { Command, Option } from "commander";
 import { BootError } from "../boot-error.ts";
 import { readConfig } from "../config/config.ts";
 import type { Machine } from "../config/folders.ts";
@@ -15,8 +15,11 @@ import { readVersion } from "../version.ts";
 import { addBackup } from "./backup.ts";
 import { check } from "./check.ts";
 import { showConfig } from "./config.ts";
+import { toCount } from "./count.ts";
 import { importDefinitions, readDefinitions, writeDefinitions } from "./definitions.ts";
-import { consume, type PublishOptions, peek, publish, publishLines, trace } from "./messages.ts";
+import { addEntities } from "./entities.ts";
+import { addExploring } from "./explore.ts";
+import { consume, type PublishOptions, publish, publishLines, trace } from "./messages.ts";
 import { PROGRAM, print, warn } from "./output.ts";
 import { addPolicies } from "./policies.ts";
 import { serve } from "./serve.ts";
@@ -135,7 +138,7 @@ function addDefinitions(line: Command): void {
 }
 
 function addQueue(line: Command): void {
-  const group = line.command("queue").description("purge, delete or read a queue");
+  const group = line.command("queue").description("read, move, purge or delete the messages of a queue");
   addPlace(group.command("purge <queue>"))
     .description("delete the ready messages of a queue")
     .addHelpText("after", examples("amqp-gateway queue purge invoices"))
@@ -160,17 +163,7 @@ function addQueue(line: Command): void {
         print(there ? `deleted ${queue} with ${count(messages)}` : `there is no queue ${queue} in vhost ${vhost}`);
       }),
     );
-  addPlace(
-    group
-      .command("peek <queue>")
-      .option("-n, --count <count>", "how many messages", toCount, 10)
-      .option("--json", "print a line of JSON for each"),
-  )
-    .description("show the next ready messages, and leave them where they are")
-    .addHelpText("after", examples("amqp-gateway queue peek invoices --count 1"))
-    .action((queue: string, { count, json }: Count, command: Command) =>
-      on(command, (management) => peek(management, queue, count, json === true)),
-    );
+  addExploring(group, machine, examples);
 }
 
 function addMessages(line: Command): void {
@@ -243,9 +236,9 @@ function addMessages(line: Command): void {
 }
 
 function addServiceBus(line: Command): void {
-  line
-    .command("servicebus")
-    .description("move entities of Azure Service Bus")
+  const group = line.command("servicebus").description("show, send to and export entities of Azure Service Bus");
+  addEntities(group, machine, examples);
+  group
     .command("export [file]")
     .description("write the entities of a namespace as Config.json, to standard output without a file")
     .addOption(
@@ -285,11 +278,6 @@ function on(command: Command, use: (management: Management) => Promise<void>): P
 
 function count(messages: number): string {
   return messages === 1 ? "1 message" : `${messages} messages`;
-}
-
-function toCount(text: string): number {
-  if (/^[1-9]\d{0,8}$/.test(text)) return Number(text);
-  throw new InvalidArgumentError("use a whole number, 1 or more");
 }
 
 function examples(...lines: readonly string[]): string {

@@ -5,7 +5,16 @@
  */
 
 import process from "node:process";
-import { isRefusal, type Management, openBroker, type Refusal, type RunningBroker } from "@amqp/broker";
+import {
+  ExplorerError,
+  isRefusal,
+  type Management,
+  openBroker,
+  type Refusal,
+  type RunningBroker,
+  type ServiceBusExplorer,
+  visitServiceBus,
+} from "@amqp/broker";
 import type { Command } from "commander";
 import { BootError } from "../boot-error.ts";
 import { readAccounts } from "../config/accounts.ts";
@@ -217,11 +226,36 @@ export async function manage<T>(
     try {
       return await use(management, broker);
     } catch (error) {
-      if (error instanceof Refused)
-        throw new BootError(error.refusal.text, await suggestion(error.refusal, management));
-      throw error;
+      const refusal =
+        error instanceof Refused ? error.refusal : error instanceof ExplorerError ? error.cause : undefined;
+      if (isRefusal(refusal)) throw new BootError(refusal.text, await suggestion(refusal, management));
+      throw error instanceof ExplorerError ? new BootError(error.message) : error;
     } finally {
       await management.close();
+    }
+  });
+}
+
+/** Opens the Service Bus entities while `use` runs. */
+export async function visitEntities<T>(
+  command: Command,
+  machine: Machine,
+  use: (explorer: ServiceBusExplorer) => Promise<T>,
+): Promise<T> {
+  const place = readPlace(command, machine);
+  const { nats, stream, bucket, logLevel } = place;
+  if (command.opts<{ readonly vhost: string }>().vhost !== "/")
+    throw new BootError("Service Bus has no virtual hosts", "write namespace:entity for the namespace of a key");
+  return await withNats(place, async ({ publishing, delivering }) => {
+    const options = { stream, bucket, domain: nats.domain, natsTimeout: PATIENCE, log: createErrorLog(logLevel) };
+    try {
+      return await visitServiceBus({ ...options, publishing, delivering }, (explorer) =>
+        untilInterrupted(use(explorer)),
+      );
+    } catch (error) {
+      throw error instanceof ExplorerError
+        ? new BootError(error.message)
+        : explain(error, nats.servers, "the Service Bus stream");
     }
   });
 }
@@ -251,7 +285,7 @@ async function suggestion({ name, text }: Refusal, management: Management): Prom
     there.map((each) => each.name),
   );
   return alike === undefined
-    ? "amqp-gateway topology lists what there is, and --vhost names another virtual host"
+    ? "amqp-gateway topology lists what there is, --vhost names another virtual host, and amqp-gateway servicebus list has the entities for --servicebus"
     : `did you mean ${alike}?`;
 }
 

@@ -25,6 +25,16 @@ export function text(body: Body, name: string, absent?: string): string {
   throw badRequest(value === undefined ? `${name} is missing` : `${name} is no string`);
 }
 
+export function optionalText(body: Body, name: string): string | undefined {
+  return body[name] === undefined ? undefined : text(body, name);
+}
+
+/** A misspelled filter must not select every message. */
+export function onlyFields(body: Body, known: readonly string[]): void {
+  const unknown = Object.keys(body).find((name) => !known.includes(name));
+  if (unknown !== undefined) throw badRequest(`unknown field ${JSON.stringify(unknown)}: use ${known.join(", ")}`);
+}
+
 export function flag(body: Body, name: string, absent: boolean): boolean {
   const value = body[name] ?? absent;
   if (typeof value === "boolean") return value;

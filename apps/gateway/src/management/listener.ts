@@ -7,7 +7,7 @@
  */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { InvalidUser, limitIn, NotStored, type RunningBroker } from "@amqp/broker";
+import { AdministrationError, ExplorerError, InvalidUser, limitIn, NotStored, type RunningBroker } from "@amqp/broker";
 import type { AuthConfig, ManagementConfig } from "../config/config.ts";
 import { isLoopback } from "../config/values.ts";
 import { readBytes } from "../http/body.ts";
@@ -23,7 +23,9 @@ import { parseBody } from "./body.ts";
 import { findFile } from "./page.ts";
 import { Rates } from "./rates.ts";
 import type { Listener } from "./reports.ts";
-import { type Api, findRoute } from "./routes.ts";
+import type { Api } from "./request.ts";
+import { findRoute } from "./routes.ts";
+import { Sampler } from "./sampler.ts";
 import { Sessions } from "./sessions.ts";
 
 const LIMITS = { connections: 1_000, requestTimeout: 30_000 };
@@ -33,6 +35,17 @@ const BODY_MAX = 32 * 1024 * 1024;
 const LOOK = 100;
 const AWAY = "NATS is disconnected: try again when it is back; a change may still be made then";
 const READ_ONLY = "the management API is read-only: unset AMQP_MANAGEMENT_READ_ONLY, or use the command line";
+const LINES_TYPE = "application/x-ndjson";
+const COMMON_HEADERS = { "cache-control": "no-store", "x-content-type-options": "nosniff" } as const;
+const FAILURES = {
+  "not-found": [404, "Object Not Found"],
+  invalid: [400, "bad_request"],
+  forbidden: [403, "not_authorised"],
+  "quota-exceeded": [403, "resource_error"],
+  "already-exists": [409, "conflict"],
+  conflict: [409, "conflict"],
+  unavailable: [503, "unavailable"],
+} as const;
 
 export class ManagementListener {
   readonly #port: HttpPort;
@@ -52,7 +65,7 @@ export class ManagementListener {
     this.#log = log;
     this.#sessions = new Sessions(broker);
     const about = { version: readVersion(), clusterName: "amqp", listeners };
-    this.#api = { broker, auth, isReadOnly, about, rates: new Rates(), log };
+    this.#api = { broker, auth, isReadOnly, about, rates: new Rates(), sampler: new Sampler(broker, auth, log), log };
     this.#port = new HttpPort(LIMITS, (request, response) => void this.#serve(request, response));
   }
 
@@ -72,6 +85,7 @@ export class ManagementListener {
     try {
       await listener.#port.open(host, port);
     } catch (error) {
+      listener.#api.sampler.close();
       const another = "set AMQP_MANAGEMENT_PORT to another port";
       refuseListen(error, { host, port, hostSetting: "AMQP_MANAGEMENT_HOST", another });
     }
@@ -86,6 +100,7 @@ export class ManagementListener {
   }
 
   async close(): Promise<void> {
+    this.#api.sampler.close();
     await this.#port.close();
     await this.#sessions.close();
   }
@@ -103,7 +118,7 @@ export class ManagementListener {
         return;
       }
       this.#checkOrigin(request);
-      respond(response, method, await this.#answer(request, pathname.slice("/api/".length), searchParams));
+      respond(response, method, await this.#answer(request, response, pathname.slice("/api/".length), searchParams));
     } catch (error) {
       if (error instanceof Failure) respond(response, method, error.answer);
       else respond(response, method, this.#failed(error, method, url));
@@ -127,18 +142,30 @@ export class ManagementListener {
       throw new Failure(403, "forbidden", "pages of other sites may ask for nothing here");
   }
 
-  async #answer(request: IncomingMessage, path: string, query: URLSearchParams): Promise<Answer> {
+  async #answer(
+    request: IncomingMessage,
+    response: ServerResponse,
+    path: string,
+    query: URLSearchParams,
+  ): Promise<Answer> {
     const { method = "GET", headers, socket } = request;
     // Without a login: the page tells its users by it what to log in with.
     if (method === "GET" && path === "auth") return ok({ mode: this.#api.auth });
     const peer = `${socket.remoteAddress}:${socket.remotePort}`;
+    const ended = new AbortController();
+    response.once("close", () => ended.abort());
+    const progress = (line: object): void => {
+      if (headers.accept?.includes(LINES_TYPE) !== true || response.writableEnded || response.writableNeedDrain) return;
+      if (!response.headersSent) response.writeHead(200, { ...COMMON_HEADERS, "content-type": LINES_TYPE });
+      response.write(`${JSON.stringify(line)}\n`);
+    };
     const answering = this.#sessions.run(headers.authorization, peer, async (login) => {
       const { handler, names, route } = findRoute(method, path);
       const session = authorize(login, route, names);
       if (this.#api.isReadOnly && !route.startsWith("GET ")) throw new Failure(403, "read_only", READ_ONLY);
       const body =
         method === "GET" || method === "HEAD" ? {} : parseBody(await bodyOf(request), path.startsWith("definitions"));
-      return await handler({ session, names, query, body }, this.#api);
+      return await handler({ session, names, query, body, peer, signal: ended.signal, progress }, this.#api);
     });
     return await this.#unlessAway(answering);
   }
@@ -156,6 +183,10 @@ export class ManagementListener {
 
   #failed(error: unknown, method: string, url: string | undefined): Answer {
     if (error instanceof InvalidUser) return badRequest(error.message).answer;
+    if (error instanceof ExplorerError || error instanceof AdministrationError) {
+      const [status, kind] = FAILURES[error.failure];
+      return { status, body: { error: kind, reason: error.message } };
+    }
     // What the codec says of values that AMQP cannot carry.
     if (error instanceof RangeError || (error instanceof Error && error.name === "CodecError"))
       return { status: 400, body: { error: "bad_request", reason: error.message } };
@@ -178,11 +209,12 @@ async function bodyOf(request: IncomingMessage): Promise<Buffer> {
 }
 
 function respond(response: ServerResponse, method: string, { status, body, headers }: Answer): void {
-  if (response.headersSent) return;
+  if (response.writableEnded) return;
   const text = body === undefined ? "" : JSON.stringify(body);
+  // After lines of progress, the answer is the last line.
+  if (response.headersSent) return void response.end(`${text}\n`);
   response.writeHead(status, {
-    "cache-control": "no-store",
-    "x-content-type-options": "nosniff",
+    ...COMMON_HEADERS,
     ...(status === 401 ? { "www-authenticate": 'Basic realm="amqp management"' } : {}),
     ...(body === undefined ? {} : { "content-type": "application/json" }),
     ...(status === 204 ? {} : { "content-length": Buffer.byteLength(text) }),

@@ -111,11 +111,15 @@ export async function unbindExchange(
   return NO_CONTENT;
 }
 
-export async function publish(management: Management, exchange: string, body: Body): Promise<Answer> {
+export function decodePayload(body: Body): Buffer {
   const encoding = text(body, "payload_encoding", "string");
   if (encoding !== "string" && encoding !== "base64")
     throw badRequest(`payload_encoding is ${JSON.stringify(encoding)}: use string or base64`);
-  const payload = Buffer.from(text(body, "payload"), encoding === "string" ? "utf8" : "base64");
+  return Buffer.from(text(body, "payload"), encoding === "string" ? "utf8" : "base64");
+}
+
+export async function publish(management: Management, exchange: string, body: Body): Promise<Answer> {
+  const payload = decodePayload(body);
   const routingKey = text(body, "routing_key");
   const properties = object(body, "properties");
   return ok(unlessRefused(await management.publish({ exchange, routingKey, properties, body: payload })));
@@ -140,29 +144,19 @@ export async function get(management: Management, queue: string, body: Body): Pr
   return ok(messages.map((message) => ({ ...toItem(message, body), message_count: message.left })));
 }
 
-const PEEK_MOST = 500;
-
-/** Not of RabbitMQ: reads messages and leaves them where they are, not even flagged as redelivered. */
-export async function peek(management: Management, queue: string, query: URLSearchParams): Promise<Answer> {
-  const body = { count: query.get("count") ?? 20, truncate: query.get("truncate") ?? undefined };
-  const messages = await management.peek(queue, count(body, "count", { least: 1, most: PEEK_MOST }));
-  if (isRefusal(messages)) throw refused(messages);
-  return ok(messages.map((message) => ({ ...toItem(message, body), published_at: message.time })));
+function toItem({ exchange, routingKey, redelivered, properties, body }: ManagedMessage, request: Body): object {
+  return { exchange, routing_key: routingKey, redelivered, properties, ...payloadOf(body, request) };
 }
 
-function toItem(message: ManagedMessage, body: Body): object {
-  const truncate = body.truncate === undefined ? undefined : count(body, "truncate", { least: 0, most: 2 ** 31 });
-  const octets = Buffer.from(message.body).subarray(0, truncate);
-  const isCut = octets.length < message.body.length;
-  const isText = text(body, "encoding", "auto") !== "base64" && isUtf8(octets, isCut);
+/** A message's body in the `encoding` that the request asks for, cut to its `truncate`. */
+export function payloadOf(body: Uint8Array, request: Body): object {
+  const truncate = request.truncate === undefined ? undefined : count(request, "truncate", { least: 0, most: 2 ** 31 });
+  const octets = Buffer.from(body.subarray(0, truncate));
+  const isText = text(request, "encoding", "auto") !== "base64" && isUtf8(octets, octets.length < body.length);
   return {
-    exchange: message.exchange,
-    routing_key: message.routingKey,
-    redelivered: message.redelivered,
-    properties: message.properties,
     payload: octets.toString(isText ? "utf8" : "base64"),
     payload_encoding: isText ? "string" : "base64",
-    payload_bytes: message.body.length,
+    payload_bytes: body.length,
   };
 }
 

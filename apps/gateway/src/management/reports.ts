@@ -17,8 +17,10 @@ import {
 import { listedBindings } from "../definitions/bindings.ts";
 import { fromMetadata } from "../definitions/settings.ts";
 import { notFound } from "./answer.ts";
+import type { QueueHistory } from "./history.ts";
 import type { Costly } from "./lists.ts";
 import type { Rates } from "./rates.ts";
+import type { Sampler } from "./sampler.ts";
 import type { Session } from "./sessions.ts";
 
 export type Item = Record<string, unknown>;
@@ -48,28 +50,32 @@ export async function ofEach(
 /** An unknown count is NaN, and so is every total that includes it. JSON has `null` for both. */
 const ALLOW_UNCOUNTED = { allowUncounted: true } as const;
 
-export function listQueues(session: Session, vhost?: string): Promise<readonly Item[]> {
+export function listQueues(session: Session, sampler: Sampler, vhost?: string): Promise<readonly Item[]> {
   return ofEach(session, vhost, async (management, name) => {
     const { items } = await management.queues(ALLOW_UNCOUNTED);
-    return items.map((queue) => toQueue(queue, name));
+    const history = await sampler.of(session, name);
+    history.recordAll(items);
+    return items.map((queue) => toQueue(queue, name, history));
   });
 }
 
-export async function showQueue(session: Session, vhost: string, name: string): Promise<Item> {
+export async function showQueue(session: Session, sampler: Sampler, vhost: string, name: string): Promise<Item> {
   const management = await session.manage(vhost);
   const queue = await management.queue(name);
   if (queue === undefined) throw notFound(`there is no queue ${JSON.stringify(name)} in ${vhost}`);
   const { oldest } = queue;
+  const history = await sampler.of(session, vhost);
+  history.record(queue);
   const consumers = (await listConsumers(session, vhost)).filter((each) => (each.queue as Item).name === name);
   return {
-    ...toQueue(queue, vhost),
+    ...toQueue(queue, vhost, history),
     // Seconds, as RabbitMQ has it.
     head_message_timestamp: oldest === undefined ? null : Math.floor(oldest / 1000),
     consumer_details: consumers,
   };
 }
 
-function toQueue(queue: QueueItem, vhost: string): Item {
+function toQueue(queue: QueueItem, vhost: string, history: QueueHistory): Item {
   const { name, durable, exclusive, autoDelete, type, ready, unacked, consumers, owner } = queue;
   return {
     name,
@@ -84,6 +90,7 @@ function toQueue(queue: QueueItem, vhost: string): Item {
     messages_ready: ready,
     messages_unacknowledged: unacked,
     consumers,
+    message_stats: history.stats(name),
     policy: queue.applied?.policy ?? null,
     operator_policy: queue.applied?.operatorPolicy ?? null,
     effective_policy_definition: queue.applied?.definition ?? queuePolicy(queue),
@@ -130,6 +137,7 @@ export function listExchanges(session: Session, vhost?: string): Promise<readonl
       internal: false,
       arguments: {},
       applied: undefined,
+      alternate: undefined,
     };
     return [{ name: "", ...kind }, ...management.exchanges()].map((exchange) => ({
       name: exchange.name,
@@ -140,6 +148,7 @@ export function listExchanges(session: Session, vhost?: string): Promise<readonl
       internal: exchange.internal,
       arguments: exchange.arguments,
       policy: exchange.applied?.policy ?? null,
+      alternate_exchange: exchange.alternate,
     }));
   });
 }

@@ -3,39 +3,19 @@
  *
  * `*` stands for a name, percent-encoded as one part of the path: the virtual host `/` is `%2F`.
  */
-import type { RunningBroker } from "@amqp/broker";
-import type { AuthConfig } from "../config/config.ts";
-import type { Logger } from "../log.ts";
 import { USER_ROUTES } from "../users/routes.ts";
-import { type Answer, badRequest, Failure, NO_CONTENT, notFound, ok } from "./answer.ts";
-import type { Body } from "./body.ts";
+import { badRequest, Failure, NO_CONTENT, notFound, ok } from "./answer.ts";
 import { readDefinitions, writeDefinitions } from "./definitions.ts";
 import { toItem, toList } from "./lists.ts";
+import { messageRoutes } from "./messages.ts";
 import * as operations from "./operations.ts";
 import { exchangeNamed } from "./operations.ts";
-import type { Rates } from "./rates.ts";
 import * as reports from "./reports.ts";
+import type { ApiRequest, Handler } from "./request.ts";
+import { SERVICE_BUS_ROUTES } from "./servicebus.ts";
 import type { Session } from "./sessions.ts";
 import { SETTINGS_ROUTES } from "./settings.ts";
-
-export interface ApiRequest {
-  readonly session: Session;
-  /** What stands for the `*` of the path, decoded. */
-  readonly names: readonly string[];
-  readonly query: URLSearchParams;
-  readonly body: Body;
-}
-
-export interface Api {
-  readonly auth: AuthConfig["kind"];
-  readonly isReadOnly: boolean;
-  readonly broker: Pick<RunningBroker, "problems" | "isAway" | "users">;
-  readonly about: reports.About;
-  readonly rates: Rates;
-  readonly log: Logger;
-}
-
-type Handler = (request: ApiRequest, api: Api) => Promise<Answer> | Answer;
+import { maySeeStorage, showStorage } from "./storage.ts";
 
 type Lister = (session: Session, vhost?: string) => Promise<readonly reports.Item[]>;
 
@@ -44,8 +24,8 @@ const list =
   async ({ session, names: [vhost], query }) =>
     ok(await toList(await lister(session, vhost), query));
 
-const listQueues: Handler = async ({ session, names: [vhost], query }) =>
-  ok(await toList(await reports.listQueues(session, vhost), query, reports.agesOf(session)));
+const listQueues: Handler = async ({ session, names: [vhost], query }, { sampler }) =>
+  ok(await toList(await reports.listQueues(session, sampler, vhost), query, reports.agesOf(session)));
 
 /** One of a list, by its name. */
 const one =
@@ -138,8 +118,8 @@ const ROUTES: Readonly<Record<string, Handler>> = {
 
   "GET queues": listQueues,
   "GET queues/*": listQueues,
-  "GET queues/*/*": async ({ session, names: [vhost = "", name = ""], query }) =>
-    ok(toItem(await reports.showQueue(session, vhost, name), query)),
+  "GET queues/*/*": async ({ session, names: [vhost = "", name = ""], query }, { sampler }) =>
+    ok(toItem(await reports.showQueue(session, sampler, vhost, name), query)),
   "PUT queues/*/*": async ({ session, names: [vhost = "", name = ""], body }) =>
     operations.declareQueue(await session.manage(vhost), name, body),
   "DELETE queues/*/*": async ({ session, names: [vhost = "", name = ""], query }) =>
@@ -151,8 +131,13 @@ const ROUTES: Readonly<Record<string, Handler>> = {
   "GET queues/*/*/bindings": async ({ session, names: [vhost = "", name = ""], query }) =>
     ok(await toList(await reports.listBindings(session, vhost, { queue: name }), query)),
   // Not of RabbitMQ.
-  "GET queues/*/*/peek": async ({ session, names: [vhost = "", name = ""], query }) =>
-    operations.peek(await session.manage(vhost), name, query),
+  ...messageRoutes("queues/*/*", async ({ session, names: [vhost = "", name = ""] }) =>
+    (await session.manage(vhost)).explore(name),
+  ),
+  "GET queues/*/*/history": async ({ session, names: [vhost = "", name = ""] }, { sampler }) => {
+    await reports.showQueue(session, sampler, vhost, name);
+    return ok((await sampler.of(session, vhost)).samples(name));
+  },
 
   "GET exchanges": list(reports.listExchanges),
   "GET exchanges/*": list(reports.listExchanges),
@@ -208,6 +193,23 @@ const ROUTES: Readonly<Record<string, Handler>> = {
   "GET vhosts/*": one((session) => reports.listVhosts(session)),
   ...SETTINGS_ROUTES,
   ...USER_ROUTES,
+
+  // Not of RabbitMQ.
+  ...SERVICE_BUS_ROUTES,
+  "GET storage": showStorage,
+  "GET capabilities": async (request, api) => {
+    const { session } = request;
+    const [vhost = "/"] = session.record === undefined ? [] : await session.virtualHosts();
+    const management = await session.manage(vhost).catch(() => undefined);
+    return ok({
+      read_only: api.isReadOnly,
+      tags: session.record?.tags ?? ["administrator"],
+      users: api.broker.users !== undefined,
+      policies: management?.settings !== undefined,
+      storage: maySeeStorage(request, api),
+      servicebus: api.broker.serviceBus !== undefined,
+    });
+  },
 
   "GET parameters": nothing,
   "GET global-parameters": nothing,

@@ -8,7 +8,8 @@ const MANAGEMENT_TAGS = ["management", "policymaker", "monitoring", "administrat
 /** Routes that reveal password hashes or permissions. */
 const SECRETS = /^GET (users|permissions|definitions|vhosts\/\*\/permissions)/;
 /** Routes that run with the user's own permissions, whatever its tags. */
-const OWN_RIGHTS = /^(PUT|POST|DELETE) (queues|exchanges|bindings|connections)\/|^GET queues\/\*\/\*\/(?!bindings$)/;
+const OWN_RIGHTS =
+  /^(PUT|POST|DELETE) (queues|exchanges|bindings|connections)\/|^GET queues\/\*\/\*\/(?!bindings$|history$)/;
 
 /** Returns the session in which the route runs. `route` is a key of the route table. @throws Failure */
 export function authorize(session: Session, route: string, [vhost = ""]: readonly string[]): Session {

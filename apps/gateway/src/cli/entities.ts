@@ -1,0 +1,137 @@
+/** The `servicebus` commands for this broker's own entities: `list`, `show`, `send` and `match`. */
+import process from "node:process";
+import { buffer } from "node:stream/consumers";
+import type { ExploredEntity, RestMessage, ServiceBusExplorer } from "@amqp/broker";
+import type { Command } from "commander";
+import { BootError } from "../boot-error.ts";
+import type { Machine } from "../config/folders.ts";
+import { entityToJson, sessionToJson, toRestMessage } from "../servicebus/json.ts";
+import { print, printJson, printTable } from "./output.ts";
+import { addPlace, visitEntities } from "./visit.ts";
+
+interface Options {
+  readonly json?: true;
+  readonly body?: string;
+  readonly properties?: string;
+}
+
+const ABOUT_PROPERTIES = "JSON as queue peek --json shows it: subject, session_id, message_id, headers and others";
+
+export function addEntities(group: Command, machine: Machine, examples: (...lines: string[]) => string): void {
+  const add = (
+    command: Command,
+    about: string,
+    example: string,
+    run: (explorer: ServiceBusExplorer, options: Options, path: string) => Promise<void>,
+  ): Command =>
+    addPlace(command)
+      .description(about)
+      .addHelpText("after", examples(`amqp-gateway servicebus ${example}`))
+      .action(() =>
+        visitEntities(command, machine, (explorer) => run(explorer, command.opts(), command.args[0] ?? "")),
+      );
+  add(
+    group.command("list").option("--json", "print JSON"),
+    "list queues, topics and subscriptions with their message counts",
+    "list",
+    async (explorer, { json }) => {
+      const entities = (await explorer.entities()).toSorted((a, b) => (a.path < b.path ? -1 : 1));
+      if (json) printJson(entities.map(entityToJson));
+      else printEntities(entities);
+    },
+  );
+  add(
+    group.command("show <entity>").option("--json", "print JSON"),
+    "show the properties, subscriptions, rules and sessions of an entity",
+    "show events/Subscriptions/billing",
+    show,
+  );
+  add(
+    group
+      .command("send <entity>")
+      .option("--body <text>", "the message; without it standard input is read")
+      .option("--properties <json>", ABOUT_PROPERTIES),
+    "send a message to a queue or topic, and wait until it is stored",
+    `send events --body 'order 1' --properties '{"subject":"paid","headers":{"amount":120}}'`,
+    async (explorer, { body, properties }, path) => {
+      if (body === undefined && process.stdin.isTTY) process.stderr.write("type the message; Ctrl-D ends it\n");
+      await explorer.send(
+        path,
+        toMessage(properties, body === undefined ? await buffer(process.stdin) : Buffer.from(body)),
+      );
+      print("stored");
+    },
+  );
+  add(
+    group.command("match <topic>").option("--properties <json>", ABOUT_PROPERTIES).option("--json", "print JSON"),
+    "show which subscriptions a message would reach, and send nothing",
+    `match events --properties '{"headers":{"amount":120}}'`,
+    async (explorer, { properties, json }, path) => {
+      const matches = await explorer.match(path, toMessage(properties, new Uint8Array()));
+      if (json) return printJson(matches);
+      printTable(
+        ["subscription", "reached", "by the rules"],
+        matches.map(({ subscription, rules }) => [subscription, rules.length > 0 ? "yes" : "no", rules.join(", ")]),
+      );
+    },
+  );
+}
+
+async function show(explorer: ServiceBusExplorer, { json }: Options, path: string): Promise<void> {
+  const [entities, sessions] = [await explorer.entity(path), await explorer.sessions(path)];
+  const [entity, ...subscriptions] = entities;
+  if (entity === undefined) return;
+  if (json) {
+    const parts = { subscriptions: subscriptions.map(entityToJson), sessions: sessions.map(sessionToJson) };
+    return printJson({ ...entityToJson(entity), ...parts });
+  }
+  printEntities(entities);
+  const section = (heads: readonly string[], rows: readonly (readonly (string | number)[])[]): void => {
+    if (rows.length === 0) return;
+    print("");
+    printTable(heads, rows);
+  };
+  section(["property", "value"], Object.entries(entity.properties));
+  section(
+    ["rule", "filter", "action"],
+    entity.rules.map(({ name, filter, action = "" }) => [
+      name,
+      typeof filter === "string" ? filter : JSON.stringify(filter),
+      action,
+    ]),
+  );
+  section(
+    ["session", "messages", "locked", "state"],
+    sessions.map(({ id, messages, isLocked, hasState }) => [
+      id,
+      messages,
+      isLocked ? "yes" : "no",
+      hasState ? "yes" : "no",
+    ]),
+  );
+}
+
+function printEntities(entities: readonly ExploredEntity[]): void {
+  printTable(
+    ["entity", "kind", "active", "scheduled", "dead letters", "transfer dead letters"],
+    entities.map((each) => [
+      each.path,
+      each.kind,
+      each.active,
+      each.scheduled,
+      each.deadLetter,
+      each.transferDeadLetter,
+    ]),
+  );
+}
+
+/** @throws BootError */
+function toMessage(properties: string = "{}", body: Uint8Array): RestMessage {
+  try {
+    const parsed: unknown = JSON.parse(properties);
+    if (typeof parsed !== "object" || parsed === null || Array.isArray(parsed)) throw new Error("give a JSON object");
+    return toRestMessage({ ...parsed }, body);
+  } catch (error) {
+    throw new BootError("--properties is invalid", (error as Error).message);
+  }
+}

@@ -1,0 +1,100 @@
+/** The depth and message rates of queues over the last ten minutes, kept in this gateway's memory. */
+import type { QueueReport } from "@amqp/broker";
+
+/** A queue at one time. Rates are per second since the sample before, and absent in the first. */
+export interface Sample {
+  /** Milliseconds since the epoch. */
+  readonly time: number;
+  readonly ready: number;
+  readonly unacked: number;
+  readonly rates?: Counts | undefined;
+}
+
+/** By the names of RabbitMQ's `message_stats`. */
+export type Counts = Readonly<Record<(typeof NAMES)[number], number>>;
+
+export type Reading = Pick<QueueReport, "name" | "ready" | "unacked" | "counters">;
+
+interface Series {
+  /** The counts of the latest reading, which can fall. */
+  raw: Counts;
+  /** The sum of their rises. */
+  totals: Counts;
+  readonly samples: Sample[];
+}
+
+const NAMES = ["publish", "deliver_get", "ack", "redeliver"] as const;
+const KEPT_MS = 600_000;
+/** Shorter intervals would make the rates jump. */
+const MIN_INTERVAL_MS = 4_000;
+/** Bounds the memory: with thousands of busy queues, each has a shorter history. */
+const MAX_SAMPLES = 200_000;
+const MIN_SAMPLES_PER_QUEUE = 4;
+
+export class QueueHistory {
+  readonly #series: Map<string, Series> = new Map();
+
+  /** Records all queues, and forgets those that no longer exist. */
+  recordAll(readings: readonly Reading[]): void {
+    const names = new Set(readings.map(({ name }) => name));
+    for (const name of this.#series.keys()) if (!names.has(name)) this.#series.delete(name);
+    for (const reading of readings) this.record(reading);
+  }
+
+  record({ name, ready, unacked, counters }: Reading): void {
+    if (counters === undefined || Number.isNaN(ready)) return;
+    const { at: time, delivered, acknowledged, redelivered, removed } = counters;
+    // JetStream routes most messages, so no gateway sees them arrive. Each one is still in the queue or was removed.
+    const raw = {
+      publish: ready + unacked + removed,
+      deliver_get: delivered,
+      ack: acknowledged,
+      redeliver: redelivered,
+    };
+    const series = this.#series.get(name);
+    const last = series?.samples.at(-1);
+    if (series === undefined || last === undefined || time - last.time > KEPT_MS) {
+      this.#series.set(name, { raw, totals: raw, samples: [{ time, ready, unacked }] });
+      return;
+    }
+    if (time - last.time < MIN_INTERVAL_MS) return;
+    // A count falls when a gateway stops, or when a queue is purged.
+    const rises = mapCounts((key) => Math.max(0, raw[key] - series.raw[key]));
+    const rates = mapCounts((key) => Math.round((rises[key] * 100_000) / (time - last.time)) / 100);
+    series.raw = raw;
+    series.totals = mapCounts((key) => series.totals[key] + rises[key]);
+    const { samples } = series;
+    const sample = { time, ready, unacked, rates };
+    // An unchanged stretch needs only its two ends.
+    if (isSame(sample, last) && isSame(sample, samples.at(-2))) samples.pop();
+    samples.push(sample);
+    const most = Math.max(MIN_SAMPLES_PER_QUEUE, MAX_SAMPLES / this.#series.size);
+    while (samples.length > most || (samples[1]?.time ?? time) < time - KEPT_MS) samples.shift();
+  }
+
+  /** The oldest first. */
+  samples(name: string): readonly Sample[] {
+    const samples = this.#series.get(name)?.samples ?? [];
+    const start = (samples.at(-1)?.time ?? 0) - KEPT_MS;
+    return samples.map((sample) => (sample.time < start ? { ...sample, time: start } : sample));
+  }
+
+  /** RabbitMQ's `message_stats`; undefined until there are two samples. */
+  stats(name: string): Readonly<Record<string, unknown>> | undefined {
+    const series = this.#series.get(name);
+    const rates = series?.samples.at(-1)?.rates;
+    if (series === undefined || rates === undefined) return undefined;
+    const stats: Record<string, unknown> = { ...series.totals };
+    for (const key of NAMES) stats[`${key}_details`] = { rate: rates[key] };
+    return stats;
+  }
+}
+
+function mapCounts(of: (name: keyof Counts) => number): Counts {
+  return { publish: of("publish"), deliver_get: of("deliver_get"), ack: of("ack"), redeliver: of("redeliver") };
+}
+
+function isSame(one: Sample, other: Sample | undefined): boolean {
+  if (one.ready !== other?.ready || one.unacked !== other.unacked) return false;
+  return NAMES.every((key) => one.rates?.[key] === other.rates?.[key]);
+}

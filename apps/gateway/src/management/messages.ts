@@ -1,0 +1,89 @@
+/** The routes that browse, group, move and discard messages, for AMQP queues and Service Bus entities alike. */
+import {
+  type BrowsedMessage,
+  groupDeadLetters,
+  type MessageSelection,
+  type MoveTarget,
+  type QueueExplorer,
+  readPage,
+} from "@amqp/broker";
+import { badRequest, ok } from "./answer.ts";
+import { type Body, count, onlyFields, optionalText } from "./body.ts";
+import { exchangeNamed, payloadOf } from "./operations.ts";
+import type { Api, ApiRequest, Handler } from "./request.ts";
+
+const MAX_PEEKED_MESSAGES = 500;
+const DEFAULT_GROUPED_MESSAGES = 10_000;
+const ANY_COUNT = { least: 1, most: Number.MAX_SAFE_INTEGER } as const;
+const SELECTION_FIELDS = ["sequences", "reason", "origin", "state", "session", "count"];
+
+/** `path` is the route of one queue, for which `open` returns the explorer. */
+export function messageRoutes(
+  path: string,
+  open: (request: ApiRequest, api: Api) => Promise<QueueExplorer>,
+): Readonly<Record<string, Handler>> {
+  const move = async (request: ApiRequest, api: Api, target: MoveTarget): Promise<ReturnType<typeof ok>> => {
+    const { body, signal, progress: onProgress } = request;
+    return ok(await (await open(request, api)).move(toSelection(body), target, { onProgress, signal }));
+  };
+  return {
+    [`GET ${path}/peek`]: async (request, api) => {
+      const query = { count: 20, offset: 0, ...Object.fromEntries(request.query) };
+      const sequences = request.query.get("sequences")?.split(",").map(Number);
+      const most = count(query, "count", { least: 1, most: MAX_PEEKED_MESSAGES });
+      const selection = { ...toSelection({ ...query, sequences }), count: Math.min(most, sequences?.length ?? most) };
+      const page = await readPage(
+        await open(request, api),
+        selection,
+        count(query, "offset", { ...ANY_COUNT, least: 0 }),
+      );
+      return ok(page.map((message) => toItem(message, query)));
+    },
+    [`GET ${path}/dead-letters`]: async (request, api) => {
+      const limit = count({ limit: request.query.get("limit") ?? DEFAULT_GROUPED_MESSAGES }, "limit", ANY_COUNT);
+      const { isComplete, ...found } = await groupDeadLetters(await open(request, api), limit, request.signal);
+      return ok({ ...found, complete: isComplete });
+    },
+    [`POST ${path}/move`]: (request, api) => {
+      onlyFields(request.body, [...SELECTION_FIELDS, "to_queue", "to_exchange", "routing_key"]);
+      return move(request, api, toTarget(request.body));
+    },
+    [`POST ${path}/discard`]: (request, api) => {
+      onlyFields(request.body, SELECTION_FIELDS);
+      return move(request, api, { kind: "discard" });
+    },
+  };
+}
+
+function toSelection(body: Body): MessageSelection {
+  const { sequences } = body;
+  if (sequences !== undefined && !(Array.isArray(sequences) && sequences.every(Number.isSafeInteger)))
+    throw badRequest("sequences must be a list of whole numbers");
+  const state = optionalText(body, "state");
+  if (state !== undefined && !["active", "scheduled", "deferred"].includes(state))
+    throw badRequest(`state is ${JSON.stringify(state)}: use active, scheduled or deferred`);
+  return {
+    sequences: sequences && new Set<number>(sequences),
+    reason: optionalText(body, "reason"),
+    origin: optionalText(body, "origin"),
+    session: optionalText(body, "session"),
+    state,
+    count: body.count === undefined ? undefined : count(body, "count", ANY_COUNT),
+  };
+}
+
+function toTarget(body: Body): MoveTarget {
+  const [queue, exchange, routingKey] = ["to_queue", "to_exchange", "routing_key"].map((name) =>
+    optionalText(body, name),
+  );
+  if (queue !== undefined && exchange !== undefined) throw badRequest("give to_queue or to_exchange, not both");
+  if (exchange !== undefined) return { kind: "exchange", name: exchangeNamed(exchange), routingKey };
+  if (routingKey !== undefined) throw badRequest("routing_key needs to_exchange");
+  return queue === undefined ? { kind: "back" } : { kind: "queue", name: queue };
+}
+
+function toItem(message: BrowsedMessage, query: Body): object {
+  const { sequence, exchange, routingKey, redelivered, state, death, properties, time, body } = message;
+  const place = { sequence, exchange, routing_key: routingKey, redelivered, state, death };
+  return { ...place, properties, ...payloadOf(body, query), published_at: time };
+}
