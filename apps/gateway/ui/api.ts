@@ -1,5 +1,5 @@
 /**
- * What the page asks the management API, with the login of its user. It only reads: no view changes anything.
+ * What the page asks the management API, with the login of its user.
  *
  * The login is kept for this tab, and sent by the page alone: the browser does not know it, so no other site can use it.
  */
@@ -34,19 +34,55 @@ export async function logIn(user: string, password: string): Promise<void> {
 }
 
 /** @throws NotLoggedIn, or an Error with the reason */
-export async function get<T>(path: string, signal?: AbortSignal): Promise<T> {
+async function request(path: string, init: RequestInit, accept: string = "application/json"): Promise<Response> {
+  // A browser would resolve these parts, and so send the request to another queue or virtual host.
+  if (/\/\.\.?(\/|$)/.test(path.replace(/\?.*/s, "")))
+    throw new Error("A browser cannot address the names . and ..: use the command line.");
   const response = await fetch(`api/${path}`, {
+    ...init,
     // Else the browser would ask for a password itself.
     credentials: "omit",
-    headers: { authorization: `Basic ${login}` },
-    ...(signal === undefined ? {} : { signal }),
+    headers: { authorization: `Basic ${login}`, accept },
   }).catch((error: unknown) => {
-    throw signal?.aborted === true ? error : new Error("The gateway does not answer.");
+    throw init.signal?.aborted === true ? error : new Error("The gateway does not answer.");
   });
   if (response.status === 401) throw new NotLoggedIn("Log in again.");
-  const body = (await response.json()) as T & { readonly reason?: string };
-  if (!response.ok) throw new Error(body.reason ?? `The gateway answered ${response.status}.`);
-  return body;
+  if (response.ok) return response;
+  const { reason } = (await response.json().catch(() => ({}))) as { readonly reason?: string };
+  throw new Error(reason ?? `The gateway answered ${response.status}.`);
+}
+
+export async function get<T>(path: string, signal?: AbortSignal): Promise<T> {
+  return (await (await request(path, { signal: signal ?? null })).json()) as T;
+}
+
+/** Changes something. A body that is no file is sent as JSON. */
+export function send(method: "PUT" | "POST" | "DELETE", path: string, body: object = {}): Promise<Response> {
+  return request(path, { method, body: body instanceof Blob ? body : JSON.stringify(body) });
+}
+
+/** Reads an answer of JSON lines, and resolves to the one whose phase is `done`. */
+export async function postWithProgress<T extends { readonly phase: string }>(
+  path: string,
+  body: object,
+  signal: AbortSignal,
+  onProgress: (step: T) => void,
+): Promise<T> {
+  const response = await request(path, { method: "POST", body: JSON.stringify(body), signal }, "application/x-ndjson");
+  const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
+  for (let rest = "", isEnded = false; !isEnded; ) {
+    const chunk = (await reader?.read().catch(() => undefined))?.value;
+    isEnded = chunk === undefined;
+    const lines = (rest + (chunk ?? "\n")).split("\n");
+    rest = lines.pop() ?? "";
+    for (const line of lines.filter((each) => each.endsWith("}"))) {
+      const step = JSON.parse(line) as T & { readonly reason?: string };
+      if (step.reason !== undefined) throw new Error(step.reason);
+      if (step.phase === "done") return step;
+      onProgress(step);
+    }
+  }
+  throw new Error("The connection to the gateway ended. No message is lost: repeat the action for the rest.");
 }
 
 /** A path of names, each encoded as one part. */
@@ -101,6 +137,7 @@ export interface Queue {
   readonly messages_ready: number | null;
   readonly messages_unacknowledged: number;
   readonly consumers: number;
+  readonly message_stats?: Readonly<Record<`${string}_details`, { readonly rate: number }>>;
 }
 
 export interface QueueDetails extends Queue {
@@ -126,9 +163,13 @@ export interface Binding {
 }
 
 export interface Message {
-  readonly exchange: string;
-  readonly routing_key: string;
-  readonly redelivered: boolean;
+  readonly sequence: number;
+  /** Absent for Service Bus, whose messages have a state instead. */
+  readonly exchange?: string;
+  readonly routing_key?: string;
+  readonly redelivered?: boolean;
+  readonly state?: string;
+  readonly death?: { readonly reason: string; readonly origin: string };
   readonly properties: Arguments;
   readonly payload: string;
   readonly payload_encoding: "string" | "base64";
@@ -141,6 +182,8 @@ export interface Exchange {
   readonly type: string;
   readonly durable: boolean;
   readonly internal: boolean;
+  readonly policy: string | null;
+  readonly alternate_exchange?: string;
   readonly auto_delete: boolean;
   readonly arguments: Arguments;
 }
@@ -167,4 +210,23 @@ export interface Channel {
   readonly global_prefetch_count: number;
   readonly messages_unacknowledged: number;
   readonly messages_unconfirmed: number;
+}
+
+export interface Entity {
+  readonly name: string;
+  readonly kind: "queue" | "topic" | "subscription";
+  readonly active: number;
+  readonly scheduled: number;
+  readonly dead_letters: number;
+  readonly transfer_dead_letters: number;
+  readonly properties: Readonly<Record<string, string>>;
+  readonly rules: readonly Rule[];
+}
+
+export interface Rule {
+  readonly name: string;
+  readonly filter: string | Arguments;
+  readonly filterParameters?: Arguments;
+  readonly action?: string;
+  readonly actionParameters?: Arguments;
 }

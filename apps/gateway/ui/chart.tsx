@@ -17,7 +17,6 @@ interface ChartProps {
   readonly data: readonly (readonly number[])[];
 }
 
-const HEIGHT = 240;
 /** Seconds from left to right. */
 const LEAST = 60;
 
@@ -35,7 +34,9 @@ export function Chart({ series, data }: ChartProps): JSX.Element {
       plot.current?.destroy();
       plot.current = new uPlot(options(series, element), latest.current as uPlot.AlignedData, element);
     };
-    const fit = new ResizeObserver(() => plot.current?.setSize({ width: element.clientWidth, height: HEIGHT }));
+    const fit = new ResizeObserver(() =>
+      plot.current?.setSize({ width: element.clientWidth, height: element.clientHeight }),
+    );
     draw();
     fit.observe(element);
     dark.addEventListener("change", draw);
@@ -56,7 +57,7 @@ function options(series: readonly Series[], element: HTMLElement): uPlot.Options
   const axis = { stroke: color("--faint"), grid: { stroke: color("--line"), width: 1 }, ticks: { show: false } };
   return {
     width: element.clientWidth,
-    height: HEIGHT,
+    height: element.clientHeight,
     legend: { show: false },
     cursor: { show: false },
     scales: {

@@ -1,6 +1,7 @@
 /** Who is connected, and what the channels of one connection have in hand. */
 import type { JSX } from "preact";
-import { type Channel, type Connection, pathOf } from "./api.ts";
+import { Action } from "./action.tsx";
+import { type Channel, type Connection, pathOf, send } from "./api.ts";
 import { useLive } from "./live.ts";
 import { linkTo, type Route } from "./route.ts";
 import { type Column, List, Table, Trouble } from "./table.tsx";
@@ -112,7 +113,7 @@ const CHANNEL: readonly Column<Channel>[] = [
   },
 ];
 
-export function ConnectionPage({ name }: { readonly name: string }): JSX.Element {
+export function ConnectionPage({ vhost, name }: { readonly vhost: string; readonly name: string }): JSX.Element {
   const path = pathOf("connections", name);
   const { data, error } = useLive<Connection>(path, 5_000);
   const channels = useLive<readonly Channel[]>(`${path}/channels`, 2_000);
@@ -121,9 +122,26 @@ export function ConnectionPage({ name }: { readonly name: string }): JSX.Element
   return (
     <>
       <Trouble error={error} />
-      <p>
-        {protocol}, user {user}, on {node}, connected for {duration(Date.now() - since)}
-      </p>
+      <div class="tools">
+        <span>
+          {protocol}, user {user}, on {node}, connected for {duration(Date.now() - since)}
+        </span>
+        <div class="actions end">
+          <Action
+            label="Close connection"
+            title={`Close the connection of ${user}?`}
+            verb="Close it"
+            isDestructive
+            next={linkTo("connections", vhost)}
+            run={async () => {
+              await send("DELETE", path);
+              return "Closed the connection.";
+            }}
+          >
+            <p>Its unacknowledged messages are requeued, and its exclusive queues are deleted.</p>
+          </Action>
+        </div>
+      </div>
       <section>
         <h2>Channels</h2>
         <Trouble error={channels.error} />

@@ -1,11 +1,13 @@
 /** The exchanges of a virtual host, and one of them with its bindings and where it would put a key. */
 import type { JSX } from "preact";
-import { type Binding, type Exchange, pathOf } from "./api.ts";
+import { type Binding, type Exchange, type Page, pathOf } from "./api.ts";
 import { useLive } from "./live.ts";
 import { ExchangeLink } from "./queues.tsx";
 import { change, linkTo, type Route } from "./route.ts";
+import { RoutesDrawing } from "./routes-drawing.tsx";
 import { type Column, List, Table, Trouble } from "./table.tsx";
-import { json, named } from "./words.ts";
+import { Bind, DeclareExchange, Publish, Remove, Unbind } from "./topology-actions.tsx";
+import { count, json, named } from "./words.ts";
 
 interface ExchangesProps {
   readonly route: Route;
@@ -18,7 +20,11 @@ export function Exchanges({ route, vhost }: ExchangesProps): JSX.Element {
     { title: "Type", sort: "type", cell: ({ type }) => type },
     { title: "Features", cell: (exchange) => <span class="long">{features(exchange)}</span> },
   ];
-  return <List route={route} path={pathOf("exchanges", vhost)} what="exchanges" columns={columns} none="" />;
+  return (
+    <List route={route} path={pathOf("exchanges", vhost)} what="exchanges" columns={columns} none="">
+      <DeclareExchange vhost={vhost} />
+    </List>
+  );
 }
 
 function features({ durable, internal, auto_delete: autoDelete, arguments: args }: Exchange): string {
@@ -30,15 +36,63 @@ function features({ durable, internal, auto_delete: autoDelete, arguments: args 
 export function ExchangePage({ route, vhost, name }: ExchangesProps & { readonly name: string }): JSX.Element {
   const path = pathOf("exchanges", vhost, name);
   const { data, error } = useLive<Exchange>(path, 10_000);
-  const bindings = useLive<readonly Binding[]>(`${path}/bindings/source`, 10_000);
+  const page = Number(route.query.get("page") ?? 1);
+  const bindings = useLive<Page<Binding>>(`${path}/bindings/source?page=${page}`, 10_000);
+  const incoming = useLive<readonly Binding[]>(`${path}/bindings/destination`, 10_000);
+  const key = route.query.get("key") ?? undefined;
+  const asked = key === undefined ? undefined : `${path}/route?${new URLSearchParams({ routing_key: key })}`;
+  const routed = useLive<{ readonly queues: readonly string[] }>(asked, 0);
   if (data === undefined) return <Trouble error={error} />;
+  const reached = routed.isCurrent ? routed.data?.queues : undefined;
+  const { page_count: pages = 1, items = [] } = bindings.data ?? {};
   return (
     <>
       <Trouble error={error} />
-      <p>{[data.type, features(data)].filter(Boolean).join(", ")}</p>
-      <Routing route={route} vhost={vhost} path={path} />
+      <div class="tools">
+        <span>{[data.type, features(data), data.policy && `policy ${data.policy}`].filter(Boolean).join(", ")}</span>
+        <div class="actions end">
+          {!data.internal && <Publish vhost={vhost} exchange={name} />}
+          {!name.startsWith("amq.") && (
+            <Remove
+              label="Delete exchange"
+              what={`the exchange ${name}`}
+              path={path}
+              warning="Its bindings are lost."
+              next={linkTo("exchanges", vhost)}
+            />
+          )}
+        </div>
+      </div>
       <section>
-        <h2>Bindings</h2>
+        <h2>Routes</h2>
+        <RoutesDrawing
+          vhost={vhost}
+          name={name}
+          incoming={incoming.data ?? []}
+          outgoing={items}
+          alternate={data.alternate_exchange ?? undefined}
+          reached={reached ?? []}
+        />
+      </section>
+      <Routing route={route} vhost={vhost} reached={reached} error={routed.error} />
+      <section>
+        <div class="tools">
+          <h2>Bindings</h2>
+          {data.name !== "" && <Bind vhost={vhost} source={name} />}
+          {(pages > 1 || page > 1) && (
+            <nav aria-label="Pages">
+              <button type="button" disabled={page <= 1} onClick={() => change(route, { page: `${page - 1}` })}>
+                Previous
+              </button>
+              <span>
+                Page {count(page)} of {count(pages)}
+              </span>
+              <button type="button" disabled={page >= pages} onClick={() => change(route, { page: `${page + 1}` })}>
+                Next
+              </button>
+            </nav>
+          )}
+        </div>
         <Trouble error={bindings.error} />
         <Table
           caption="Bindings"
@@ -53,8 +107,9 @@ export function ExchangePage({ route, vhost, name }: ExchangesProps & { readonly
               ),
             },
             { title: "Arguments", cell: (binding) => json(binding.arguments) },
+            { title: "Actions", isAction: true, cell: (binding) => <Unbind vhost={vhost} binding={binding} /> },
           ]}
-          items={bindings.data ?? []}
+          items={items}
           none="No queue is bound: what is published here is dropped, or returned to its publisher."
         />
       </section>
@@ -62,10 +117,13 @@ export function ExchangePage({ route, vhost, name }: ExchangesProps & { readonly
   );
 }
 
-function Routing({ route, vhost, path }: ExchangesProps & { readonly path: string }): JSX.Element {
-  const key = route.query.get("key") ?? undefined;
-  const asked = key === undefined ? undefined : `${path}/route?${new URLSearchParams({ routing_key: key })}`;
-  const { data, error, isCurrent } = useLive<{ readonly queues: readonly string[] }>(asked, 0);
+interface RoutingProps extends ExchangesProps {
+  readonly reached: readonly string[] | undefined;
+  readonly error: string | undefined;
+}
+
+function Routing({ route, vhost, reached, error }: RoutingProps): JSX.Element {
+  const key = route.query.get("key");
   return (
     <section>
       <h2>Where would this key go?</h2>
@@ -81,10 +139,10 @@ function Routing({ route, vhost, path }: ExchangesProps & { readonly path: strin
       </label>
       <Trouble error={error} />
       <div role="status">
-        {data !== undefined && isCurrent && data.queues.length === 0 && <p>To no queue.</p>}
-        {data !== undefined && isCurrent && data.queues.length > 0 && (
+        {reached?.length === 0 && <p>To no queue.</p>}
+        {reached !== undefined && reached.length > 0 && (
           <ul class="found">
-            {data.queues.map((queue) => (
+            {reached.map((queue) => (
               <li key={queue}>
                 <a href={linkTo("queues", vhost, queue)}>{queue}</a>
               </li>

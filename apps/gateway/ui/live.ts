@@ -18,6 +18,13 @@ export function onLeave(callback: () => void): void {
   leave = callback;
 }
 
+const REFRESH = "refresh";
+
+/** Makes every view ask again, as after an action. */
+export function refresh(): void {
+  dispatchEvent(new Event(REFRESH));
+}
+
 interface Known<T> {
   readonly path?: string;
   readonly data?: T;
@@ -31,27 +38,33 @@ export function useLive<T>(path: string | undefined, every: number): Live<T> {
   const [known, setKnown] = useState<Known<T>>({});
   useEffect(() => {
     if (path === undefined) return;
-    const ending = new AbortController();
+    let ending = new AbortController();
     let timer: ReturnType<typeof setTimeout> | undefined;
     const ask = async (): Promise<void> => {
       clearTimeout(timer);
+      // An earlier answer must not replace a later one.
+      ending.abort();
+      ending = new AbortController();
+      const { signal } = ending;
       try {
-        const data = await get<T>(path, ending.signal);
-        if (!ending.signal.aborted) setKnown({ path, data });
+        const data = await get<T>(path, signal);
+        if (!signal.aborted) setKnown({ path, data });
       } catch (error) {
-        if (ending.signal.aborted) return;
+        if (signal.aborted) return;
         if (error instanceof NotLoggedIn) return leave();
         const text = error instanceof Error ? error.message : String(error);
         setKnown((last) => ({ ...(stem(last.path) === stem(path) ? last : {}), path, error: text }));
       }
-      if (every > 0 && !document.hidden && !ending.signal.aborted) timer = setTimeout(() => void ask(), every);
+      if (every > 0 && !document.hidden && !signal.aborted) timer = setTimeout(() => void ask(), every);
     };
     const wake = (): void => {
       if (!document.hidden && every > 0) void ask();
     };
     void ask();
     document.addEventListener("visibilitychange", wake);
+    addEventListener(REFRESH, ask);
     return () => {
+      removeEventListener(REFRESH, ask);
       ending.abort();
       clearTimeout(timer);
       document.removeEventListener("visibilitychange", wake);

@@ -1,10 +1,10 @@
 /** The whole broker: rates, totals, gateways, and what clients were refused lately. */
 import type { JSX } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import type { GatewayNode, Overview as OverviewData, Refusal } from "./api.ts";
 import { Chart, type Series } from "./chart.tsx";
 import { useLive } from "./live.ts";
-import { type Column, Table, Trouble } from "./table.tsx";
+import { type Column, Table, Totals, Trouble } from "./table.tsx";
 import { count, duration, octets, rate } from "./words.ts";
 
 const EVERY = 2_000;
@@ -35,8 +35,10 @@ export function Overview(): JSX.Element {
   const { data, error } = useLive<OverviewData>("overview", EVERY);
   const nodes = useLive<readonly GatewayNode[]>("nodes", 2 * EVERY);
   const [samples, setSamples] = useState(history);
+  const answers = useRef(0);
   useEffect(() => {
-    if (data === undefined) return;
+    // A rate is taken between two requests, so the first answer has none.
+    if (data === undefined || ++answers.current === 1) return;
     const now = [Date.now() / 1000, ...ratesOf(data)];
     history = history.map((values, place) => [...values.slice(1 - SAMPLES), now[place] ?? 0]);
     setSamples(history);
@@ -55,14 +57,7 @@ export function Overview(): JSX.Element {
   return (
     <>
       <Trouble error={error} />
-      <dl class="totals">
-        {totals.map(([name, value]) => (
-          <div key={name}>
-            <dt>{name}</dt>
-            <dd>{count(value)}</dd>
-          </div>
-        ))}
-      </dl>
+      <Totals totals={totals.map(([name, value]) => [name, count(value)])} />
       <section>
         <h2>Messages a second</h2>
         <div class="rates">
@@ -71,7 +66,7 @@ export function Overview(): JSX.Element {
             {RATES.map(({ label, color }, place) => (
               <div key={label}>
                 <dt class={`key ${color.slice(2)}`}>{label}</dt>
-                <dd>{rate(rates[place] ?? 0)}</dd>
+                <dd>{samples[0]?.length === 0 ? "…" : rate(rates[place] ?? 0)}</dd>
               </div>
             ))}
           </dl>

@@ -1,13 +1,19 @@
 /** The page: logs its user in, and shows the view that the address names. build.mjs makes one file of it and its libraries. */
 import { type JSX, render } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
+import { Dialogs } from "./action.tsx";
+import { Admin } from "./admin.tsx";
 import { isLoggedIn, logIn, logOut } from "./api.ts";
+import { type Capabilities, CapabilitiesContext, NO_CAPABILITIES } from "./capabilities.ts";
 import { Channels, ConnectionPage, Connections } from "./connections.tsx";
 import { ExchangePage, Exchanges } from "./exchanges.tsx";
 import { onLeave, useLive } from "./live.ts";
 import { Overview } from "./overview.tsx";
+import { Policies } from "./policies.tsx";
 import { QueuePage, Queues } from "./queues.tsx";
 import { linkTo, type Route, useRoute } from "./route.ts";
+import { Entities, EntityPage } from "./servicebus.tsx";
+import { Storage } from "./storage.tsx";
 import { Trouble } from "./table.tsx";
 
 function App(): JSX.Element {
@@ -62,24 +68,41 @@ function Login({ enter }: { readonly enter: () => void }): JSX.Element {
   );
 }
 
-/** By what the address begins with; with the word for one of them. */
-const VIEWS: readonly (readonly [string, string, string?])[] = [
-  ["", "Overview"],
-  ["queues", "Queues", "Queue"],
-  ["exchanges", "Exchanges", "Exchange"],
-  ["connections", "Connections", "Connection"],
-  ["channels", "Channels"],
+interface ViewEntry {
+  /** What the address begins with. */
+  readonly path: string;
+  readonly title: string;
+  /** The word for one item. */
+  readonly one?: string;
+  /** The address names a virtual host next. */
+  readonly hasVhost?: boolean;
+  readonly isOffered?: (capabilities: Capabilities) => boolean;
+}
+
+const VIEWS: readonly ViewEntry[] = [
+  { path: "", title: "Overview" },
+  { path: "queues", title: "Queues", one: "Queue", hasVhost: true },
+  { path: "exchanges", title: "Exchanges", one: "Exchange", hasVhost: true },
+  { path: "servicebus", title: "Service Bus", one: "Entity", isOffered: ({ servicebus }) => servicebus },
+  { path: "connections", title: "Connections", one: "Connection", hasVhost: true },
+  { path: "channels", title: "Channels", hasVhost: true },
+  { path: "policies", title: "Policies", hasVhost: true, isOffered: ({ policies }) => policies },
+  { path: "storage", title: "Storage", isOffered: ({ storage }) => storage },
+  { path: "admin", title: "Admin", isOffered: ({ tags }) => tags.includes("administrator") },
 ];
 
 function Shell({ leave }: { readonly leave: () => void }): JSX.Element {
   const route = useRoute();
-  const [view = "", chosen, name] = route.parts;
+  const [view = "", ...rest] = route.parts;
+  const { title: all = "Nothing is here", one, hasVhost = false } = VIEWS.find(({ path }) => path === view) ?? {};
+  const [chosen, name] = hasVhost ? rest : [undefined, ...rest];
+  const { data: known } = useLive<Capabilities>("capabilities", 30_000);
+  const capabilities = known ?? NO_CAPABILITIES;
   const { data: vhosts, error } = useLive<readonly { readonly name: string }[]>("vhosts?columns=name", 0);
   const [last, setLast] = useState<string>();
   const vhost = chosen ?? last ?? vhosts?.[0]?.name ?? "/";
   useEffect(() => setLast(vhost), [vhost]);
 
-  const [, all = "Nothing is here", one] = VIEWS.find(([path]) => path === view) ?? [];
   const title = name === undefined ? all : `${one} ${name}`;
   const heading = useRef<HTMLHeadingElement>(null);
   const place = route.parts.join("\n");
@@ -92,23 +115,25 @@ function Shell({ leave }: { readonly leave: () => void }): JSX.Element {
   }, [title, place]);
 
   return (
-    <>
+    <CapabilitiesContext.Provider value={capabilities}>
       <header>
         <a class="brand" href={linkTo("")}>
           <img src="icon.svg" alt="" width="24" height="24" /> amqp
         </a>
         <nav aria-label="Views">
-          {VIEWS.map(([path, text]) => (
-            <a
-              key={path}
-              href={path === "" ? linkTo("") : linkTo(path, vhost)}
-              aria-current={path === view ? "page" : undefined}
-            >
-              {text}
-            </a>
-          ))}
+          {VIEWS.filter(({ isOffered }) => isOffered?.(capabilities) !== false).map(
+            ({ path, title: text, ...entry }) => (
+              <a
+                key={path}
+                href={entry.hasVhost ? linkTo(path, vhost) : linkTo(path)}
+                aria-current={path === view ? "page" : undefined}
+              >
+                {text}
+              </a>
+            ),
+          )}
         </nav>
-        {vhosts !== undefined && vhosts.length > 1 && view !== "" && (
+        {vhosts !== undefined && vhosts.length > 1 && hasVhost && (
           <label>
             Virtual host{" "}
             <select
@@ -123,6 +148,7 @@ function Shell({ leave }: { readonly leave: () => void }): JSX.Element {
             </select>
           </label>
         )}
+        {known?.read_only === true && <span class="badge">read-only</span>}
         <button type="button" onClick={leave}>
           Log out
         </button>
@@ -132,31 +158,49 @@ function Shell({ leave }: { readonly leave: () => void }): JSX.Element {
           {title}
         </h1>
         <Trouble error={error} />
-        <View key={place} route={route} vhost={vhost} name={name} />
+        <View key={place} route={route} vhost={vhost} vhosts={vhosts?.map((each) => each.name) ?? []} name={name} />
+        <Dialogs />
       </main>
-    </>
+    </CapabilitiesContext.Provider>
   );
 }
 
 interface ViewProps {
   readonly route: Route;
   readonly vhost: string;
+  readonly vhosts: readonly string[];
   readonly name: string | undefined;
 }
 
-function View({ route, vhost, name }: ViewProps): JSX.Element {
+function View({ route, vhost, vhosts, name }: ViewProps): JSX.Element {
   switch (route.parts[0]) {
     case "":
       return <Overview />;
     case "queues":
-      return name === undefined ? <Queues route={route} vhost={vhost} /> : <QueuePage vhost={vhost} name={name} />;
+      return name === undefined ? (
+        <Queues route={route} vhost={vhost} />
+      ) : (
+        <QueuePage route={route} vhost={vhost} name={name} />
+      );
     case "exchanges":
       if (name === undefined) return <Exchanges route={route} vhost={vhost} />;
       return <ExchangePage route={route} vhost={vhost} name={name} />;
     case "connections":
-      return name === undefined ? <Connections route={route} vhost={vhost} /> : <ConnectionPage name={name} />;
+      return name === undefined ? (
+        <Connections route={route} vhost={vhost} />
+      ) : (
+        <ConnectionPage vhost={vhost} name={name} />
+      );
     case "channels":
       return <Channels route={route} vhost={vhost} />;
+    case "servicebus":
+      return name === undefined ? <Entities route={route} /> : <EntityPage route={route} name={name} />;
+    case "policies":
+      return <Policies vhost={vhost} />;
+    case "storage":
+      return <Storage />;
+    case "admin":
+      return <Admin vhosts={vhosts} />;
     default:
       return (
         <p>

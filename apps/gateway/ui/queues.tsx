@@ -1,17 +1,28 @@
-/** The queues of a virtual host, and one of them with its bindings, its consumers and its next messages. */
+/** The queues of a virtual host, and one of them with its history, messages, bindings and consumers. */
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
-import { type Binding, type Consumer, type Message, pathOf, type Queue, type QueueDetails } from "./api.ts";
+import { Action } from "./action.tsx";
+import { type Binding, type Consumer, pathOf, type Queue, type QueueDetails, send } from "./api.ts";
 import { ConnectionLink } from "./connections.tsx";
+import { QueueHistory } from "./history.tsx";
 import { useLive } from "./live.ts";
+import { Messages } from "./messages.tsx";
 import { linkTo, type Route } from "./route.ts";
-import { type Column, List, Table, Trouble } from "./table.tsx";
-import { count, duration, json, named, octets } from "./words.ts";
+import { type Column, List, Table, Totals, Trouble } from "./table.tsx";
+import { Bind, DeclareQueue, Publish, Remove, Unbind } from "./topology-actions.tsx";
+import { count, duration, json, messages, named, rate } from "./words.ts";
 
 type Listed = Queue & { readonly message_age?: number };
 
 function age(seconds: number | null | undefined): string {
   return typeof seconds === "number" ? duration(Date.now() - 1000 * seconds) : "";
+}
+
+function rateColumn(title: string, of: string): Column<Listed> {
+  const cell = ({ message_stats: stats }: Listed): string => {
+    const details = stats?.[`${of}_details`];
+    return details === undefined ? "" : rate(details.rate);
+  };
+  return { title, sort: `message_stats.${of}_details.rate`, isNumber: true, cell };
 }
 
 export function Queues({ route, vhost }: { readonly route: Route; readonly vhost: string }): JSX.Element {
@@ -25,6 +36,8 @@ export function Queues({ route, vhost }: { readonly route: Route; readonly vhost
       cell: (queue) => count(queue.messages_unacknowledged),
     },
     { title: "Consumers", sort: "consumers", isNumber: true, cell: ({ consumers }) => count(consumers) },
+    rateColumn("In/s", "publish"),
+    rateColumn("Out/s", "deliver_get"),
     {
       title: "Oldest message",
       sort: "message_age",
@@ -41,12 +54,14 @@ export function Queues({ route, vhost }: { readonly route: Route; readonly vhost
       columns={columns}
       fields={FIELDS}
       none={`There are no queues in virtual host ${vhost} yet: clients declare them.`}
-    />
+    >
+      <DeclareQueue vhost={vhost} />
+    </List>
   );
 }
 
 const FIELDS =
-  "name,type,durable,exclusive,auto_delete,arguments,effective_policy_definition,messages_ready,messages_unacknowledged,consumers,message_age";
+  "name,type,durable,exclusive,auto_delete,arguments,effective_policy_definition,messages_ready,messages_unacknowledged,consumers,message_stats,message_age";
 
 /** With the arguments that an imported policy gives it. */
 function features({ durable, exclusive, auto_delete: autoDelete, ...queue }: Queue): string {
@@ -59,7 +74,7 @@ function features({ durable, exclusive, auto_delete: autoDelete, ...queue }: Que
     .join(", ");
 }
 
-export function QueuePage({ vhost, name }: { readonly vhost: string; readonly name: string }): JSX.Element {
+export function QueuePage({ route, vhost, name }: { route: Route; vhost: string; name: string }): JSX.Element {
   const path = pathOf("queues", vhost, name);
   const { data, error } = useLive<QueueDetails>(path, 2_000);
   const bindings = useLive<readonly Binding[]>(`${path}/bindings`, 10_000);
@@ -73,18 +88,42 @@ export function QueuePage({ vhost, name }: { readonly vhost: string; readonly na
   return (
     <>
       <Trouble error={error} />
-      <dl class="totals">
-        {numbers.map(([title, value]) => (
-          <div key={title}>
-            <dt>{title}</dt>
-            <dd>{value}</dd>
-          </div>
-        ))}
-      </dl>
-      <p>{features(data) || data.type}</p>
-      <Peek path={path} />
+      <div class="tools">
+        <span>{features(data) || `${data.type} queue`}</span>
+        <div class="actions end">
+          <Publish vhost={vhost} exchange="amq.default" queue={name} />
+          <Action
+            label="Purge"
+            title={`Purge the queue ${name}?`}
+            verb="Purge"
+            isDestructive
+            run={async () => {
+              await send("DELETE", `${path}/contents`);
+              return `Purged the queue ${name}.`;
+            }}
+          >
+            <p>This deletes all ready messages, now {count(data.messages_ready)}, and cannot be undone.</p>
+          </Action>
+          <Remove
+            label="Delete queue"
+            what={`the queue ${name}`}
+            path={path}
+            warning={`Its bindings and ${data.messages_ready === null ? "messages" : messages(data.messages_ready + data.messages_unacknowledged)} are lost.`}
+            next={linkTo("queues", vhost)}
+          />
+        </div>
+      </div>
+      <Totals totals={numbers} />
+      <QueueHistory path={path} />
+      <Messages
+        route={route}
+        source={{ path, isServiceBus: false, linkToOrigin: (origin) => linkTo("queues", vhost, origin) }}
+      />
       <section>
-        <h2>Bindings</h2>
+        <div class="tools">
+          <h2>Bindings</h2>
+          <Bind vhost={vhost} queue={name} />
+        </div>
         <Trouble error={bindings.error} />
         <Table caption="Bindings" columns={bindingColumns(vhost)} items={bindings.data ?? []} none="There are none." />
       </section>
@@ -106,6 +145,7 @@ function bindingColumns(vhost: string): readonly Column<Binding>[] {
     { title: "Exchange", cell: ({ source }) => <ExchangeLink vhost={vhost} name={source} /> },
     { title: "Key", cell: (binding) => <code>{binding.routing_key}</code> },
     { title: "Arguments", cell: (binding) => json(binding.arguments) },
+    { title: "Actions", isAction: true, cell: (binding) => <Unbind vhost={vhost} binding={binding} /> },
   ];
 }
 
@@ -125,47 +165,3 @@ function consumerColumns(vhost: string): readonly Column<Consumer>[] {
     { title: "Acknowledges", cell: ({ ack_required: acknowledges }) => (acknowledges ? "yes" : "no") },
   ];
 }
-
-/** Octets of each payload that are shown. */
-const SHOWN = 2_000;
-
-function Peek({ path }: { readonly path: string }): JSX.Element {
-  const [asked, setAsked] = useState(0);
-  const query = `count=20&truncate=${SHOWN}&time=${asked}`;
-  const { data, error, isCurrent } = useLive<readonly Message[]>(asked === 0 ? undefined : `${path}/peek?${query}`, 0);
-  return (
-    <section>
-      <h2>Next messages</h2>
-      <p>
-        <button type="button" onClick={() => setAsked(Date.now())}>
-          {asked === 0 ? "Look at the next 20" : "Look again"}
-        </button>{" "}
-        They stay in the queue as they are.
-      </p>
-      <Trouble error={error} />
-      {data !== undefined && isCurrent && (
-        <Table caption="Next messages" columns={MESSAGES} items={data} none="No message is ready." />
-      )}
-    </section>
-  );
-}
-
-const MESSAGES: readonly Column<Message>[] = [
-  { title: "Age", isNumber: true, cell: (message) => duration(Date.now() - message.published_at) },
-  { title: "Exchange", cell: ({ exchange }) => exchange || "(default)" },
-  { title: "Key", cell: (message) => <code>{message.routing_key}</code> },
-  { title: "Properties", cell: ({ properties }) => <code class="long">{json(properties)}</code> },
-  {
-    title: "Payload",
-    cell: ({ payload, payload_encoding: encoding, payload_bytes: size }) => (
-      <>
-        <pre>{payload}</pre>
-        {encoding === "base64" && <small>base64, </small>}
-        <small>
-          {octets(size)}
-          {size > SHOWN && `, the first ${octets(SHOWN)} are shown`}
-        </small>
-      </>
-    ),
-  },
-];

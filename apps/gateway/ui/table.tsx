@@ -1,13 +1,17 @@
 /** Tables, and lists that the gateway sorts, filters and cuts into pages: ten thousand rows never reach the browser. */
 import type { ComponentChildren, JSX } from "preact";
 import type { Page } from "./api.ts";
+import { useCapabilities } from "./capabilities.ts";
 import { useLive } from "./live.ts";
 import { change, type Route } from "./route.ts";
+import { plain } from "./words.ts";
 
 export interface Column<T> {
   readonly title: string;
   readonly cell: (item: T) => ComponentChildren;
   readonly isNumber?: boolean;
+  /** It is left out on a read-only page. */
+  readonly isAction?: boolean;
   /** The field that the API sorts by. */
   readonly sort?: string;
 }
@@ -27,7 +31,9 @@ interface TableProps<T> {
   readonly sorting?: Sorting;
 }
 
-export function Table<T>({ caption, columns, items, none, sorting }: TableProps<T>): JSX.Element {
+export function Table<T>({ caption, columns: all, items, none, sorting }: TableProps<T>): JSX.Element {
+  const { read_only: isReadOnly } = useCapabilities();
+  const columns = all.filter(({ isAction }) => !(isAction && isReadOnly));
   return (
     // What scrolls must be reached by keyboard.
     <section class="scroll" aria-label={caption} tabindex={0}>
@@ -43,8 +49,8 @@ export function Table<T>({ caption, columns, items, none, sorting }: TableProps<
         <tbody>
           {items.map((item, place) => (
             <tr key={place}>
-              {columns.map(({ title, isNumber, cell }) => (
-                <td key={title} class={isNumber ? "number" : undefined}>
+              {columns.map(({ title, isNumber, isAction, cell }) => (
+                <td key={title} class={isNumber ? "number" : isAction ? "action" : undefined}>
                   {cell(item)}
                 </td>
               ))}
@@ -96,12 +102,16 @@ interface ListProps<T> {
   /** Fields that are asked for: all if absent. */
   readonly fields?: string;
   readonly none: string;
+  /** The singular, if it is irregular. */
+  readonly one?: string;
+  /** Actions, beside the filter. */
+  readonly children?: ComponentChildren;
 }
 
 const PAGE_SIZE = 100;
 const EVERY = 5_000;
 
-export function List<T>({ route, path, what, columns, fields, none }: ListProps<T>): JSX.Element {
+export function List<T>({ route, path, what, columns, fields, none, one, children }: ListProps<T>): JSX.Element {
   const { query } = route;
   const by = query.get("sort") ?? "name";
   const isReversed = query.get("down") === "1";
@@ -132,9 +142,10 @@ export function List<T>({ route, path, what, columns, fields, none }: ListProps<
           <span role="status">
             {data.filtered_count.toLocaleString("en")}
             {data.filtered_count === data.total_count ? "" : ` of ${data.total_count.toLocaleString("en")}`}{" "}
-            {data.total_count === 1 ? what.slice(0, -1) : what}
+            {data.total_count === 1 ? (one ?? what.slice(0, -1)) : what}
           </span>
         )}
+        {children}
         {data !== undefined && data.page_count > 1 && (
           <nav aria-label="Pages">
             <button type="button" disabled={data.page <= 1} onClick={() => turn(data.page - 1)}>
@@ -173,5 +184,32 @@ export function Trouble({ error }: { readonly error: string | undefined }): JSX.
     <p class="trouble" role="alert">
       {error}
     </p>
+  );
+}
+
+export function Totals({ totals }: { readonly totals: readonly (readonly [string, string])[] }): JSX.Element {
+  return (
+    <dl class="totals">
+      {totals.map(([title, value]) => (
+        <div key={title}>
+          <dt>{title}</dt>
+          <dd>{value}</dd>
+        </div>
+      ))}
+    </dl>
+  );
+}
+
+/** Names with their values. */
+export function Pairs({ pairs }: { readonly pairs: readonly (readonly [string, unknown])[] }): JSX.Element | null {
+  return pairs.length === 0 ? null : (
+    <dl class="pairs">
+      {pairs.map(([name, value]) => (
+        <div key={name}>
+          <dt>{name}</dt>
+          <dd>{plain(value)}</dd>
+        </div>
+      ))}
+    </dl>
   );
 }

@@ -23,7 +23,8 @@ export function duration(milliseconds: number): string {
 export function octets(value: number): string {
   if (value < 1024) return `${value} B`;
   if (value < 1024 ** 2) return `${(value / 1024).toFixed(1)} KiB`;
-  return `${Math.round(value / 1024 ** 2)} MiB`;
+  if (value < 1024 ** 3) return `${Math.round(value / 1024 ** 2)} MiB`;
+  return `${(value / 1024 ** 3).toFixed(1)} GiB`;
 }
 
 const CLOCK = new Intl.DateTimeFormat("en", { timeStyle: "medium", hourCycle: "h23" });
@@ -43,4 +44,20 @@ export function named(values: Readonly<Record<string, unknown>>): string {
 /** JSON of what has something in it. */
 export function json(value: object): string {
   return Object.keys(value).length === 0 ? "" : JSON.stringify(value);
+}
+
+export function messages(value: number): string {
+  return value === 1 ? "1 message" : `${count(value)} messages`;
+}
+
+const DATE_TIME = new Intl.DateTimeFormat("en", { dateStyle: "medium", timeStyle: "medium", hourCycle: "h23" });
+
+/** Local time, of milliseconds since the epoch. A publisher's timestamp may be outside the range of dates. */
+export function dateTime(milliseconds: number): string {
+  return Number.isNaN(new Date(milliseconds).getTime()) ? `${milliseconds}` : DATE_TIME.format(milliseconds);
+}
+
+/** A string as it is, and any other value as JSON. */
+export function plain(value: unknown): string {
+  return typeof value === "string" ? value : (JSON.stringify(value) ?? "");
 }

@@ -1,0 +1,237 @@
+/** What only administrators see: users and their permissions, virtual hosts, and definitions. */
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { Action } from "./action.tsx";
+import { get, pathOf, send } from "./api.ts";
+import { useCapabilities } from "./capabilities.ts";
+import { Field } from "./fields.tsx";
+import { useLive } from "./live.ts";
+import { linkTo } from "./route.ts";
+import { type Column, Table, Trouble } from "./table.tsx";
+import { Remove } from "./topology-actions.tsx";
+
+interface User {
+  readonly name: string;
+  readonly tags: readonly string[];
+}
+
+type Permission = Readonly<Record<"user" | "vhost" | (typeof RIGHTS)[number], string>>;
+
+const RIGHTS = ["configure", "write", "read"] as const;
+
+export function Admin({ vhosts }: { readonly vhosts: readonly string[] }): JSX.Element {
+  const { users, policies } = useCapabilities();
+  return (
+    <>
+      {users ? <Users vhosts={vhosts} /> : <p>This gateway stores no users. Set AMQP_USER to manage them here.</p>}
+      <VirtualHosts vhosts={vhosts} isEditable={policies} />
+      <Definitions />
+    </>
+  );
+}
+
+function Users({ vhosts }: { readonly vhosts: readonly string[] }): JSX.Element {
+  const users = useLive<readonly User[]>("users?columns=name,tags", 0);
+  const permissions = useLive<readonly Permission[]>("permissions", 0);
+  const names = users.data?.map(({ name }) => name) ?? [];
+  const userColumns: readonly Column<User>[] = [
+    { title: "Name", cell: ({ name }) => name },
+    { title: "Tags", cell: ({ tags }) => tags.join(", ") },
+    {
+      title: "Actions",
+      isAction: true,
+      cell: (user) => (
+        <div class="actions">
+          <EditUser user={user} />
+          <Remove what={`the user ${user.name}`} path={pathOf("users", user.name)} />
+        </div>
+      ),
+    },
+  ];
+  const permissionColumns: readonly Column<Permission>[] = [
+    { title: "User", cell: ({ user }) => user },
+    { title: "Virtual host", cell: ({ vhost }) => vhost },
+    { title: "Configure", cell: ({ configure }) => <code>{configure}</code> },
+    { title: "Write", cell: ({ write }) => <code>{write}</code> },
+    { title: "Read", cell: ({ read }) => <code>{read}</code> },
+    {
+      title: "Actions",
+      isAction: true,
+      cell: (each) => (
+        <div class="actions">
+          <EditPermission users={[each.user]} vhosts={[each.vhost]} permission={each} />
+          <Remove
+            what={`the access of ${each.user} to ${each.vhost}`}
+            path={pathOf("permissions", each.vhost, each.user)}
+          />
+        </div>
+      ),
+    },
+  ];
+  return (
+    <>
+      <section>
+        <div class="tools">
+          <h2>Users</h2>
+          <EditUser />
+        </div>
+        <Trouble error={users.error} />
+        <Table caption="Users" columns={userColumns} items={users.data ?? []} none="There are none." />
+      </section>
+      <section>
+        <div class="tools">
+          <h2>Permissions</h2>
+          <EditPermission users={names} vhosts={vhosts} />
+        </div>
+        <Trouble error={permissions.error} />
+        <Table
+          caption="Permissions"
+          columns={permissionColumns}
+          items={permissions.data ?? []}
+          none="There are none."
+        />
+      </section>
+    </>
+  );
+}
+
+function EditUser({ user }: { readonly user?: User }): JSX.Element {
+  const title = user === undefined ? "New user" : `Edit the user ${user.name}`;
+  return (
+    <Action
+      label={user === undefined ? title : "Edit"}
+      name={title}
+      title={title}
+      verb="Save"
+      run={async (form) => {
+        const password = form.text("password") === "" ? {} : { password: form.text("password") };
+        await send("PUT", pathOf("users", form.text("name")), { tags: form.text("tags"), ...password });
+        return `Saved the user ${form.text("name")}.`;
+      }}
+    >
+      <Field name="name" label="Name" value={user?.name} isRequired isFixed={user !== undefined} />
+      <Field
+        name="password"
+        label="Password"
+        type="password"
+        isRequired={user === undefined}
+        hint={user && "Empty: unchanged."}
+      />
+      <Field
+        name="tags"
+        label="Tags"
+        value={user?.tags.join(", ")}
+        hint="management, policymaker, monitoring, administrator"
+      />
+    </Action>
+  );
+}
+
+interface EditPermissionProps {
+  readonly users: readonly string[];
+  readonly vhosts: readonly string[];
+  readonly permission?: Permission;
+}
+
+function EditPermission({ users, vhosts, permission }: EditPermissionProps): JSX.Element {
+  const title =
+    permission === undefined ? "Grant access" : `Edit the access of ${permission.user} to ${permission.vhost}`;
+  return (
+    <Action
+      label={permission === undefined ? title : "Edit"}
+      name={title}
+      title={title}
+      verb="Save"
+      run={async (form) => {
+        const patterns = Object.fromEntries(RIGHTS.map((right) => [right, form.text(right)]));
+        await send("PUT", pathOf("permissions", form.text("vhost"), form.text("user")), patterns);
+        return `Saved the access of ${form.text("user")}.`;
+      }}
+    >
+      <Field name="user" label="User" options={users} />
+      <Field name="vhost" label="Virtual host" options={vhosts} />
+      <Field name="configure" label="Configure" value={permission?.configure ?? ".*"} />
+      <Field name="write" label="Write" value={permission?.write ?? ".*"} />
+      <Field
+        name="read"
+        label="Read"
+        value={permission?.read ?? ".*"}
+        hint=".* for all names, ^$ for none, or ^(orders|invoices)$"
+      />
+    </Action>
+  );
+}
+
+function VirtualHosts({ vhosts, isEditable }: { vhosts: readonly string[]; isEditable: boolean }): JSX.Element {
+  const columns: readonly Column<string>[] = [
+    { title: "Name", cell: (name) => <a href={linkTo("queues", name)}>{name}</a> },
+    {
+      title: "Actions",
+      isAction: true,
+      cell: (name) =>
+        name !== "/" && (
+          <Remove
+            what={`the virtual host ${name}`}
+            path={pathOf("vhosts", name)}
+            warning="All its queues and messages are lost."
+          />
+        ),
+    },
+  ];
+  return (
+    <section>
+      <div class="tools">
+        <h2>Virtual hosts</h2>
+        {isEditable && (
+          <Action
+            label="New virtual host"
+            title="New virtual host"
+            verb="Create"
+            run={async (form) => {
+              await send("PUT", pathOf("vhosts", form.text("name")));
+              return `Created the virtual host ${form.text("name")}.`;
+            }}
+          >
+            <Field name="name" label="Name" isRequired />
+          </Action>
+        )}
+      </div>
+      <Table caption="Virtual hosts" columns={isEditable ? columns : columns.slice(0, 1)} items={vhosts} none="" />
+    </section>
+  );
+}
+
+function Definitions(): JSX.Element {
+  const [error, setError] = useState<string>();
+  const download = async (): Promise<void> => {
+    const text = JSON.stringify(await get("definitions"), undefined, 2);
+    const href = URL.createObjectURL(new Blob([text], { type: "application/json" }));
+    Object.assign(document.createElement("a"), { href, download: "definitions.json" }).click();
+    URL.revokeObjectURL(href);
+    setError(undefined);
+  };
+  return (
+    <section>
+      <h2>Definitions</h2>
+      <p>Exchanges, queues, bindings, policies and users in RabbitMQ's file format, without messages.</p>
+      <div class="actions">
+        <button type="button" onClick={() => void download().catch(({ message }: Error) => setError(message))}>
+          Export
+        </button>
+        <Action
+          label="Import"
+          title="Import definitions"
+          verb="Import"
+          run={async (form) => {
+            const notes = (await send("POST", "definitions", form.file("file"))).headers.get("import-notes");
+            return `Imported the definitions.${notes === null ? "" : ` Notes: ${notes}`}`;
+          }}
+        >
+          <p>Users and policies of the same name are replaced. If any item is refused, nothing is imported.</p>
+          <Field name="file" label="File" type="file" isRequired />
+        </Action>
+      </div>
+      <Trouble error={error} />
+    </section>
+  );
+}

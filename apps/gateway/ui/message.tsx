@@ -1,0 +1,97 @@
+/** One message in full: why it died, its properties and headers, and its payload. */
+import type { JSX } from "preact";
+import { useMemo, useState } from "preact/hooks";
+import type { Message } from "./api.ts";
+import { formatJson } from "./format-json.ts";
+import { useLive } from "./live.ts";
+import type { Source } from "./move.tsx";
+import { type Column, Pairs, Table, Trouble } from "./table.tsx";
+import { dateTime, octets, plain } from "./words.ts";
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/** Bytes of each payload that a page of messages loads. */
+export const PREVIEW_BYTES = 20_000;
+
+/** The table of deaths shows the same. */
+const DEATH_HEADERS = /^x-(death|(first|last)-death-(exchange|queue|reason))$/;
+
+const REASONS: ReadonlyMap<unknown, string> = new Map([
+  ["rejected", "A consumer rejected it without requeue."],
+  ["expired", "Its time to live passed."],
+  ["maxlen", "The queue was over its length limit."],
+  ["delivery_limit", "It was requeued more often than the delivery limit allows."],
+]);
+
+export function MessageDetails({ message, source }: { message: Message; source: Source }): JSX.Element {
+  const { headers = {}, timestamp, ...others } = message.properties as Fields & { readonly headers?: Fields };
+  const { death, exchange, routing_key: key, redelivered, state } = message;
+  const recorded = headers["x-death"];
+  const deaths = Array.isArray(recorded) && death !== undefined ? recorded.map((each): Fields => each ?? {}) : [];
+  const facts = {
+    ...(exchange === undefined ? { state } : { exchange: exchange || "(default)", routing_key: key, redelivered }),
+    ...others,
+    ...(typeof timestamp === "number" && { timestamp: dateTime(1000 * timestamp) }),
+  };
+  const shownHeaders = Object.entries(headers).filter(([name]) => deaths.length === 0 || !DEATH_HEADERS.test(name));
+  const name = `of message ${message.sequence}`;
+  return (
+    <div class="message">
+      {death !== undefined && (
+        <div class="wide">
+          <h3>Why it died</h3>
+          <p>
+            <strong>{death.reason || "No reason"}</strong> in{" "}
+            <a href={source.linkToOrigin(death.origin)}>{death.origin}</a>.{" "}
+            {source.isServiceBus ? plain(headers.DeadLetterErrorDescription) : REASONS.get(death.reason)}
+          </p>
+          {deaths.length > 0 && <Table caption={`Deaths ${name}`} columns={DEATHS} items={deaths} none="" />}
+        </div>
+      )}
+      <div>
+        <h3>Properties</h3>
+        <Pairs pairs={Object.entries(facts)} />
+        {shownHeaders.length > 0 && <h3>{source.isServiceBus ? "Application properties" : "Headers"}</h3>}
+        <Pairs pairs={shownHeaders} />
+      </div>
+      <Payload preview={message} path={source.path} />
+    </div>
+  );
+}
+
+const DEATHS: readonly Column<Fields>[] = [
+  { title: "Queue", cell: ({ queue }) => plain(queue) },
+  { title: "Reason", cell: ({ reason }) => plain(reason) },
+  { title: "Count", isNumber: true, cell: ({ count }) => plain(count) },
+  {
+    title: "First time",
+    cell: ({ time }) => <span class="whole">{typeof time === "number" ? dateTime(1000 * time) : plain(time)}</span>,
+  },
+  { title: "Exchange", cell: ({ exchange }) => plain(exchange) || "(default)" },
+  { title: "Routing keys", cell: ({ "routing-keys": keys }) => <code>{[keys].flat().map(plain).join(", ")}</code> },
+];
+
+function Payload({ preview, path }: { preview: Message; path: string }): JSX.Element {
+  const [isWanted, setWanted] = useState(false);
+  const whole = useLive<readonly Message[]>(isWanted ? `${path}/peek?sequences=${preview.sequence}` : undefined, 0);
+  const { payload, payload_encoding: encoding, payload_bytes: size } = whole.data?.[0] ?? preview;
+  const formatted = useMemo(() => (encoding === "string" ? formatJson(payload) : undefined), [payload, encoding]);
+  return (
+    <div>
+      <h3>
+        Payload{" "}
+        <small>
+          {octets(size)}
+          {encoding === "base64" ? ", as base64" : formatted === undefined ? "" : ", formatted JSON"}
+        </small>
+      </h3>
+      <pre class="payload">{formatted ?? payload}</pre>
+      <Trouble error={whole.data?.length === 0 ? "The message has left the queue." : whole.error} />
+      {size > PREVIEW_BYTES && whole.data === undefined && (
+        <button type="button" onClick={() => setWanted(true)}>
+          Show the whole payload
+        </button>
+      )}
+    </div>
+  );
+}

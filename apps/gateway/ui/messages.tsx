@@ -1,0 +1,212 @@
+/** Browses the messages of a queue or Service Bus entity in pages, with its dead letters grouped by reason and origin. */
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import type { Message } from "./api.ts";
+import { useCapabilities } from "./capabilities.ts";
+import { refresh, useLive } from "./live.ts";
+import { MessageDetails, PREVIEW_BYTES } from "./message.tsx";
+import { MoveActions, type Source } from "./move.tsx";
+import { change, type Route } from "./route.ts";
+import { type Column, Table, Trouble } from "./table.tsx";
+import { count, dateTime, messages, plain } from "./words.ts";
+
+const PAGE_SIZE = 20;
+const SUMMARY_CHARS = 200;
+/** The filters in the page's address. Each value starts with `=`, because a reason or a session id can be empty. */
+const FILTERS = ["reason", "origin", "state", "session"] as const;
+
+type Filter = Readonly<Partial<Record<(typeof FILTERS)[number], string>>>;
+
+export function showOnly(route: Route, filter: Filter, more: Readonly<Record<string, string>> = {}): void {
+  const words = FILTERS.map((name) => [name, filter[name] === undefined ? "" : `=${filter[name]}`]);
+  change(route, { ...Object.fromEntries(words), offset: "", ...more });
+}
+
+export function filterOf({ query }: Route): Filter {
+  return Object.fromEntries(FILTERS.flatMap((name) => (query.has(name) ? [[name, query.get(name)?.slice(1)]] : [])));
+}
+
+export function Messages({ route, source }: { readonly route: Route; readonly source: Source }): JSX.Element {
+  const filter = filterOf(route);
+  const offset = Number(route.query.get("offset") ?? 0);
+  // One more than a page tells whether there is a next one.
+  const asked = new URLSearchParams({
+    ...filter,
+    count: `${PAGE_SIZE + 1}`,
+    offset: `${offset}`,
+    truncate: `${PREVIEW_BYTES}`,
+  });
+  const { data, error, isCurrent } = useLive<readonly Message[]>(`${source.path}/peek?${asked}`, 0);
+  const [picked, setPicked] = useState<ReadonlySet<number>>(new Set());
+  const { read_only: isReadOnly } = useCapabilities();
+  const page = data?.slice(0, PAGE_SIZE) ?? [];
+  const selected = page.filter(({ sequence }) => picked.has(sequence));
+  const hasDeaths = page.some(({ death }) => death !== undefined);
+  const back = hasDeaths ? "where they died" : undefined;
+  const filterText = Object.entries(filter).map(([name, value]) => `${name} “${value}”`);
+  const all = filterText.length === 0 ? "all messages" : `all messages with ${filterText.join(" and ")}`;
+  // The API ends a page of large messages early.
+  const hasNext = (data?.length ?? 0) > PAGE_SIZE || page.reduce((sum, each) => sum + each.payload_bytes, 0) >= 2 ** 25;
+  const turn = (to: number): void => change(route, { offset: to <= 0 ? "" : `${to}` });
+  const toggle = (sequence: number): void =>
+    setPicked(new Set(picked.has(sequence) ? [...picked].filter((each) => each !== sequence) : [...picked, sequence]));
+  return (
+    <>
+      {hasDeaths && <DeadLetters route={route} source={source} />}
+      <section>
+        <h2>Messages</h2>
+        <div class="tools">
+          <button type="button" onClick={refresh}>
+            Refresh
+          </button>
+          {filterText.length > 0 && (
+            <span>
+              Only {filterText.join(" and ")}.{" "}
+              <button type="button" onClick={() => showOnly(route, {})}>
+                Show all
+              </button>
+            </span>
+          )}
+          {page.length > 0 && selected.length === 0 && (
+            <MoveActions
+              source={source}
+              selection={filter}
+              what={all}
+              suffix="all"
+              back={back}
+              mayDelete={source.isServiceBus}
+            />
+          )}
+          {selected.length > 0 && (
+            <MoveActions
+              source={source}
+              selection={{ sequences: selected.map(({ sequence }) => sequence) }}
+              what={messages(selected.length)}
+              suffix="selected"
+              back={back}
+            />
+          )}
+          {(offset > 0 || hasNext) && (
+            <nav aria-label="Pages of messages">
+              <button type="button" disabled={offset === 0} onClick={() => turn(offset - PAGE_SIZE)}>
+                Previous
+              </button>
+              <span>{page.length > 0 && isCurrent && `${count(offset + 1)} to ${count(offset + page.length)}`}</span>
+              <button type="button" disabled={!hasNext} onClick={() => turn(offset + page.length)}>
+                Next
+              </button>
+            </nav>
+          )}
+        </div>
+        <Trouble error={error} />
+        <ul class="messages" aria-label="Messages" aria-busy={!isCurrent}>
+          {page.map((message) => (
+            <li key={message.sequence}>
+              {!isReadOnly && (
+                <input
+                  type="checkbox"
+                  aria-label={`Select message ${message.sequence}`}
+                  checked={picked.has(message.sequence)}
+                  onChange={() => toggle(message.sequence)}
+                />
+              )}
+              <Row message={message} source={source} />
+            </li>
+          ))}
+          {page.length === 0 && (
+            <li class="none">{data !== undefined ? "No messages." : error === undefined ? "Reading…" : "Unknown."}</li>
+          )}
+        </ul>
+      </section>
+    </>
+  );
+}
+
+function Row({ message, source }: { readonly message: Message; readonly source: Source }): JSX.Element {
+  const [isOpen, setOpen] = useState(false);
+  const {
+    published_at: time,
+    routing_key: key,
+    properties,
+    death,
+    state,
+    payload,
+    payload_encoding: encoding,
+  } = message;
+  return (
+    <details onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
+      <summary>
+        <time>{dateTime(time)}</time>
+        {death !== undefined && <span class="badge bad">{death.reason || "dead letter"}</span>}
+        {state !== undefined && state !== "active" && <span class="badge">{state}</span>}
+        <span class="cut">{key ?? plain(properties.subject ?? properties.message_id)}</span>
+        <code class="cut rest">{encoding === "base64" ? "(binary)" : payload.slice(0, SUMMARY_CHARS)}</code>
+      </summary>
+      {isOpen && <MessageDetails message={message} source={source} />}
+    </details>
+  );
+}
+
+interface Group {
+  readonly reason: string;
+  readonly origin: string;
+  readonly count: number;
+  readonly newest: number;
+}
+
+interface Groups {
+  readonly groups: readonly Group[];
+  readonly scanned: number;
+  readonly complete: boolean;
+}
+
+function DeadLetters({ route, source }: { readonly route: Route; readonly source: Source }): JSX.Element {
+  const [isWhole, setWhole] = useState(false);
+  const limit = isWhole ? `?limit=${Number.MAX_SAFE_INTEGER}` : "";
+  const { data, error, isCurrent } = useLive<Groups>(`${source.path}/dead-letters${limit}`, 0);
+  const columns: readonly Column<Group>[] = [
+    {
+      title: "Reason",
+      cell: ({ reason, origin }) => (
+        <button type="button" class="link" onClick={() => showOnly(route, { reason, origin })}>
+          {reason || "(none)"}
+        </button>
+      ),
+    },
+    { title: "Origin", cell: ({ origin }) => <a href={source.linkToOrigin(origin)}>{origin}</a> },
+    { title: "Messages", isNumber: true, cell: (group) => count(group.count) },
+    { title: "Latest", cell: ({ newest }) => <span class="whole">{dateTime(newest)}</span> },
+    {
+      title: "Actions",
+      isAction: true,
+      cell: ({ reason, origin }) => (
+        <MoveActions
+          source={source}
+          selection={{ reason, origin }}
+          what={`all “${reason}” from ${origin}`}
+          back={origin}
+        />
+      ),
+    },
+  ];
+  return (
+    <section>
+      <h2>Dead letters</h2>
+      <Trouble error={error} />
+      <Table
+        caption="Dead letters"
+        columns={columns}
+        items={data?.groups ?? []}
+        none={isCurrent ? "None." : "Counting…"}
+      />
+      {data?.complete === false && (
+        <p>
+          Counted among the first {messages(data.scanned)}. The actions apply to the whole queue.{" "}
+          <button type="button" disabled={isWhole} onClick={() => setWhole(true)}>
+            {isCurrent ? "Count all" : "Counting…"}
+          </button>
+        </p>
+      )}
+    </section>
+  );
+}

@@ -1,0 +1,114 @@
+/** The policies and operator policies of a virtual host. */
+import type { JSX } from "preact";
+import { Action } from "./action.tsx";
+import { pathOf, send } from "./api.ts";
+import { Field } from "./fields.tsx";
+import { useLive } from "./live.ts";
+import { type Column, Table, Trouble } from "./table.tsx";
+import { Remove } from "./topology-actions.tsx";
+import { named } from "./words.ts";
+
+interface Policy {
+  readonly name: string;
+  readonly pattern: string;
+  readonly "apply-to": string;
+  readonly priority: number;
+  readonly definition: Readonly<Record<string, unknown>>;
+}
+
+interface Kind {
+  readonly vhost: string;
+  readonly isOperator: boolean;
+}
+
+export function Policies({ vhost }: { readonly vhost: string }): JSX.Element {
+  return (
+    <>
+      <PolicyTable vhost={vhost} isOperator={false} />
+      <section>
+        <h2>Operator policies</h2>
+        <PolicyTable vhost={vhost} isOperator />
+      </section>
+    </>
+  );
+}
+
+function describe({ vhost, isOperator }: Kind): { path: string; noun: string; tag: string } {
+  return isOperator
+    ? { path: pathOf("operator-policies", vhost), noun: "operator policy", tag: "administrator" }
+    : { path: pathOf("policies", vhost), noun: "policy", tag: "policymaker" };
+}
+
+function PolicyTable(kind: Kind): JSX.Element {
+  const { path, noun, tag } = describe(kind);
+  const { data = [], error } = useLive<readonly Policy[]>(path, 10_000);
+  const columns: readonly Column<Policy>[] = [
+    { title: "Name", cell: ({ name }) => name },
+    { title: "Pattern", cell: ({ pattern }) => <code>{pattern}</code> },
+    { title: "Applies to", cell: (policy) => policy["apply-to"] },
+    { title: "Priority", isNumber: true, cell: ({ priority }) => priority },
+    { title: "Definition", cell: ({ definition }) => <span class="long">{named(definition)}</span> },
+    {
+      title: "Actions",
+      isAction: true,
+      cell: (policy) => (
+        <div class="actions">
+          <EditPolicy kind={kind} policy={policy} />
+          <Remove what={`the ${noun} ${policy.name}`} path={`${path}/${pathOf(policy.name)}`} tag={tag} />
+        </div>
+      ),
+    },
+  ];
+  return (
+    <>
+      <div class="tools">
+        <EditPolicy kind={kind} />
+      </div>
+      <Trouble error={error} />
+      <Table caption={`Each ${noun}`} columns={columns} items={data} none="There are none." />
+    </>
+  );
+}
+
+function EditPolicy({ kind, policy }: { readonly kind: Kind; readonly policy?: Policy }): JSX.Element {
+  const { path, noun, tag } = describe(kind);
+  const title = policy === undefined ? `New ${noun}` : `Edit the ${noun} ${policy.name}`;
+  const targets = [
+    ...(kind.isOperator ? [] : ["all", "exchanges"]),
+    "queues",
+    "classic_queues",
+    "quorum_queues",
+    "streams",
+  ];
+  return (
+    <Action
+      label={policy === undefined ? title : "Edit"}
+      name={title}
+      title={title}
+      verb="Save"
+      tag={tag}
+      run={async (form) => {
+        await send("PUT", `${path}/${pathOf(form.text("name"))}`, {
+          pattern: form.text("pattern"),
+          "apply-to": form.text("target"),
+          priority: Number(form.text("priority")),
+          definition: form.object("definition"),
+        });
+        return `Saved the ${noun} ${form.text("name")}.`;
+      }}
+    >
+      <Field name="name" label="Name" value={policy?.name} isRequired isFixed={policy !== undefined} />
+      <Field name="pattern" label="Pattern" value={policy?.pattern} hint="A regular expression for names." isRequired />
+      <Field name="target" label="Applies to" value={policy?.["apply-to"]} options={targets} />
+      <Field name="priority" label="Priority" type="number" value={`${policy?.priority ?? 0}`} />
+      <Field
+        name="definition"
+        label="Definition"
+        rows={4}
+        value={policy && JSON.stringify(policy.definition, undefined, 2)}
+        hint='JSON, such as {"message-ttl": 60000}. A lower limit removes messages at once.'
+        isRequired
+      />
+    </Action>
+  );
+}

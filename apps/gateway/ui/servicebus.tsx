@@ -1,0 +1,321 @@
+/** Service Bus: the list of entities, and one of them with its messages, subscriptions, rules and sessions. */
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { type Entity, type Page, pathOf, type Rule } from "./api.ts";
+import { Field } from "./fields.tsx";
+import { History } from "./history.tsx";
+import { useLive } from "./live.ts";
+import { filterOf, Messages, showOnly } from "./messages.tsx";
+import { linkTo, type Route } from "./route.ts";
+import { CreateEntity, EditEntity, EditRule, PROPERTIES_HINT, Send } from "./servicebus-actions.tsx";
+import { type Column, List, Pairs, Table, Totals, Trouble } from "./table.tsx";
+import { Remove } from "./topology-actions.tsx";
+import { count, plain } from "./words.ts";
+
+interface EntityDetails extends Entity {
+  readonly subscriptions: readonly Entity[];
+  readonly history: readonly Readonly<Record<string, number>>[];
+}
+
+const linkToEntity = (name: string): string => linkTo("servicebus", name);
+
+const ENTITIES: readonly Column<Entity>[] = [
+  { title: "Name", sort: "name", cell: ({ name }) => <a href={linkToEntity(name)}>{name}</a> },
+  { title: "Kind", sort: "kind", cell: ({ kind }) => kind },
+  {
+    title: "Active",
+    sort: "active",
+    isNumber: true,
+    cell: ({ kind, active }) => (kind === "topic" ? "" : count(active)),
+  },
+  { title: "Scheduled", sort: "scheduled", isNumber: true, cell: ({ scheduled }) => count(scheduled) },
+  {
+    title: "Dead letters",
+    sort: "dead_letters",
+    isNumber: true,
+    cell: ({ name, kind, dead_letters: dead }) =>
+      dead > 0 ? (
+        <a href={`${linkToEntity(name)}?part=dead`} aria-label={`${count(dead)} dead letters in ${name}`}>
+          {count(dead)}
+        </a>
+      ) : (
+        kind !== "topic" && "0"
+      ),
+  },
+  { title: "Features", cell: (entity) => <span class="long">{features(entity)}</span> },
+];
+
+function features({ properties, transfer_dead_letters: stuck }: Entity): string {
+  const {
+    Status: status,
+    RequiresSession: sessions,
+    RequiresDuplicateDetection: unique,
+    ForwardTo: target,
+  } = properties;
+  return [
+    status !== "Active" && status,
+    sessions?.toLowerCase() === "true" && "sessions",
+    unique?.toLowerCase() === "true" && "duplicate detection",
+    target && `forwards to ${target}`,
+    stuck > 0 && `${count(stuck)} transfer dead letters`,
+  ]
+    .filter(Boolean)
+    .join(", ");
+}
+
+export function Entities({ route }: { readonly route: Route }): JSX.Element {
+  return (
+    <List
+      route={route}
+      path="servicebus"
+      what="entities"
+      one="entity"
+      columns={ENTITIES}
+      none="There are no entities yet."
+    >
+      <CreateEntity />
+    </List>
+  );
+}
+
+const DEPTH = [
+  { label: "Active", of: "active", color: "--blue" },
+  { label: "Dead letters", of: "dead_letters", color: "--red", dash: [6, 4] },
+];
+
+export function EntityPage({ route, name }: { readonly route: Route; readonly name: string }): JSX.Element {
+  const path = pathOf("servicebus", name);
+  const { data, error } = useLive<EntityDetails>(path, 3_000);
+  if (data === undefined) return <Trouble error={error} />;
+  const { kind, properties } = data;
+  const isTopic = kind === "topic";
+  // An entity in a key's own namespace can be changed only with that key.
+  const isEditable = !name.includes(":");
+  const topic = data.name.replace(/\/Subscriptions\/[^/]*$/i, "");
+  const totals: readonly (readonly [string, number])[] = isTopic
+    ? [
+        ["Subscriptions", data.subscriptions.length],
+        ["Scheduled", data.scheduled],
+      ]
+    : [
+        ["Active or deferred", data.active],
+        ["Scheduled", data.scheduled],
+        ["Dead letters", data.dead_letters],
+        ["Transfer dead letters", data.transfer_dead_letters],
+      ];
+  return (
+    <>
+      <Trouble error={error} />
+      <div class="tools">
+        <span>
+          {kind}
+          {kind === "subscription" && (
+            <>
+              {" "}
+              of <a href={linkToEntity(topic)}>{topic}</a>
+            </>
+          )}
+          {features(data) && `, ${features(data)}`}
+        </span>
+        <div class="actions end">
+          {kind !== "subscription" && <Send name={name} />}
+          {isEditable && <EditEntity entity={data} />}
+          {isEditable && (
+            <Remove
+              label={`Delete ${kind}`}
+              what={`the ${kind} ${name}`}
+              path={path}
+              warning={
+                isTopic ? "Its subscriptions and their messages are lost." : "Its messages and dead letters are lost."
+              }
+              next={linkTo("servicebus")}
+              tag="administrator"
+            />
+          )}
+        </div>
+      </div>
+      <Totals totals={totals.map(([title, value]) => [title, count(value)])} />
+      {isTopic && (
+        <section>
+          <div class="tools">
+            <h2>Subscriptions</h2>
+            {isEditable && <CreateEntity topic={name} />}
+          </div>
+          <Table
+            caption="Subscriptions"
+            columns={ENTITIES}
+            items={data.subscriptions}
+            none="There are none: messages are dropped."
+          />
+        </section>
+      )}
+      {isTopic && <Match path={path} />}
+      {(!isTopic || data.scheduled > 0) && <EntityMessages route={route} name={name} isTopic={isTopic} />}
+      {properties.RequiresSession?.toLowerCase() === "true" && <Sessions route={route} path={path} />}
+      {kind === "subscription" && <Rules entity={data} isEditable={isEditable} />}
+      <section class="pair">
+        {!isTopic && <History title="Depth" lines={DEPTH} points={data.history} />}
+        <div>
+          <h2>Properties</h2>
+          <Pairs
+            pairs={Object.entries(properties).map(([key, value]) => [
+              key,
+              value.startsWith("P10675199D") ? "never" : value,
+            ])}
+          />
+        </div>
+      </section>
+    </>
+  );
+}
+
+/** Each tab shows one state of the entity's messages, or one of its dead-letter queues. */
+const TABS: readonly { readonly label: string; readonly part: string; readonly state?: string }[] = [
+  { label: "All", part: "" },
+  { label: "Active", part: "", state: "active" },
+  { label: "Scheduled", part: "", state: "scheduled" },
+  { label: "Deferred", part: "", state: "deferred" },
+  { label: "Dead-lettered", part: "dead" },
+  { label: "Transfer dead-lettered", part: "transfer" },
+];
+
+function EntityMessages({ route, name, isTopic }: { route: Route; name: string; isTopic: boolean }): JSX.Element {
+  const part = route.query.get("part") ?? "";
+  const suffix = part === "dead" ? "/$DeadLetterQueue" : part === "transfer" ? "/$Transfer/$DeadLetterQueue" : "";
+  const namespace = name.slice(0, name.indexOf(":") + 1);
+  const linkToOrigin = (origin: string): string => linkToEntity(namespace + origin);
+  const { state: shown } = filterOf(route);
+  return (
+    <>
+      {!isTopic && (
+        <nav class="tabs" aria-label="Kinds of messages">
+          {TABS.map(({ label, state, ...tab }) => (
+            <button
+              type="button"
+              key={label}
+              aria-pressed={tab.part === part && state === shown}
+              onClick={() => showOnly(route, state === undefined ? {} : { state }, tab)}
+            >
+              {label}
+            </button>
+          ))}
+        </nav>
+      )}
+      <Messages
+        key={part}
+        route={route}
+        source={{ path: pathOf("servicebus", name + suffix), isServiceBus: true, linkToOrigin }}
+      />
+    </>
+  );
+}
+
+interface Session {
+  readonly name: string;
+  readonly messages: number;
+  readonly locked: boolean;
+  readonly has_state: boolean;
+}
+
+function Sessions({ route, path }: { readonly route: Route; readonly path: string }): JSX.Element {
+  const { data, error } = useLive<Page<Session>>(`${path}/sessions?page=1&sort=messages&sort_reverse=true`, 5_000);
+  const columns: readonly Column<Session>[] = [
+    {
+      title: "Session",
+      cell: ({ name }) => (
+        <button type="button" class="link" onClick={() => showOnly(route, { session: name }, { part: "" })}>
+          {name || "(empty)"}
+        </button>
+      ),
+    },
+    { title: "Messages", isNumber: true, cell: ({ messages }) => count(messages) },
+    { title: "Held by a receiver", cell: ({ locked }) => (locked ? "yes" : "no") },
+    { title: "Has state", cell: ({ has_state: hasState }) => (hasState ? "yes" : "no") },
+  ];
+  return (
+    <section>
+      <h2>Sessions</h2>
+      <Trouble error={error} />
+      <Table caption="Sessions" columns={columns} items={data?.items ?? []} none="No session has messages or state." />
+      {data !== undefined && data.page_count > 1 && <p>These are the largest of {count(data.total_count)} sessions.</p>}
+    </section>
+  );
+}
+
+function Rules({ entity: { name, rules }, isEditable }: { entity: Entity; isEditable: boolean }): JSX.Element {
+  const columns: readonly Column<Rule>[] = [
+    { title: "Name", cell: (rule) => rule.name },
+    {
+      title: "Filter",
+      cell: ({ filter, filterParameters }) => <code>{`${plain(filter)} ${plain(filterParameters)}`}</code>,
+    },
+    {
+      title: "Action",
+      cell: ({ action, actionParameters }) => <code>{`${plain(action)} ${plain(actionParameters)}`}</code>,
+    },
+    {
+      title: "Actions",
+      isAction: true,
+      cell: (rule) => (
+        <div class="actions">
+          {typeof rule.filter === "string" && (rule.filterParameters ?? rule.actionParameters) === undefined && (
+            <EditRule subscription={name} rule={rule} />
+          )}
+          <Remove
+            what={`the rule ${rule.name}`}
+            path={pathOf("servicebus", name, "rules", rule.name)}
+            tag="administrator"
+          />
+        </div>
+      ),
+    },
+  ];
+  return (
+    <section>
+      <div class="tools">
+        <h2>Rules</h2>
+        {isEditable && <EditRule subscription={name} />}
+      </div>
+      <Table
+        caption="Rules"
+        columns={isEditable ? columns : columns.slice(0, -1)}
+        items={rules}
+        none="Without a rule it gets no messages."
+      />
+    </section>
+  );
+}
+
+interface SubscriptionMatch {
+  readonly subscription: string;
+  readonly rules: readonly string[];
+}
+
+const MATCHES: readonly Column<SubscriptionMatch>[] = [
+  { title: "Subscription", cell: ({ subscription }) => <a href={linkToEntity(subscription)}>{subscription}</a> },
+  { title: "Reached", cell: ({ rules }) => (rules.length > 0 ? <span class="badge good">yes</span> : "no") },
+  { title: "By the rules", cell: ({ rules }) => rules.join(", ") },
+];
+
+function Match({ path }: { readonly path: string }): JSX.Element {
+  const [properties, setProperties] = useState<string>();
+  const asked = properties === undefined ? undefined : `${path}/match?${new URLSearchParams({ properties })}`;
+  const { data, error, isCurrent } = useLive<readonly SubscriptionMatch[]>(asked, 0);
+  const submit = (event: SubmitEvent): void => {
+    event.preventDefault();
+    setProperties(String(new FormData(event.currentTarget as HTMLFormElement).get("properties")));
+  };
+  return (
+    <section>
+      <h2>Which subscriptions would a message reach?</h2>
+      <form class="inline" onSubmit={submit}>
+        <Field name="properties" label="Properties of the message" rows={2} hint={PROPERTIES_HINT} />
+        <button type="submit">Test the rules</button>
+      </form>
+      <Trouble error={error} />
+      {data !== undefined && isCurrent && error === undefined && (
+        <Table caption="Reached subscriptions" columns={MATCHES} items={data} none="The topic has no subscriptions." />
+      )}
+    </section>
+  );
+}

@@ -1,0 +1,76 @@
+/** The deployment's streams: their size against their limit, their replicas, and the queue that holds back each trim. */
+import type { JSX } from "preact";
+import { useLive } from "./live.ts";
+import { linkTo } from "./route.ts";
+import { type Column, Table, Trouble } from "./table.tsx";
+import { count, duration, octets } from "./words.ts";
+
+/** The numbers of a stream that does not answer are null. */
+interface Stream {
+  readonly name: string;
+  readonly description: string;
+  readonly messages: number | null;
+  readonly bytes: number | null;
+  readonly max_bytes: number | null;
+  readonly oldest: number | null;
+  readonly configured_replicas: number | null;
+  readonly replicas: readonly { readonly server: string; readonly state: string; readonly lag: number }[];
+  readonly held_by: { readonly vhost: string; readonly name: string } | null;
+}
+
+export function Storage(): JSX.Element {
+  const { data, error } = useLive<readonly Stream[]>("storage", 5_000);
+  return (
+    <>
+      <Trouble error={error} />
+      {data !== undefined && <Table caption="Streams" columns={STREAMS} items={data} none="NATS lists no stream." />}
+      <p class="faint">
+        A stream is trimmed up to the oldest message that a queue still needs. To free space, consume, move or purge
+        that queue.
+      </p>
+    </>
+  );
+}
+
+const STREAMS: readonly Column<Stream>[] = [
+  { title: "Stream", cell: ({ name, description }) => <span title={description}>{name}</span> },
+  { title: "Size", cell: (stream) => <Size stream={stream} /> },
+  { title: "Messages", isNumber: true, cell: ({ messages }) => count(messages) },
+  { title: "Oldest", isNumber: true, cell: ({ oldest }) => (oldest === null ? "" : duration(Date.now() - oldest)) },
+  {
+    title: "Trim held back by",
+    cell: ({ held_by: queue }) =>
+      queue !== null && <a href={linkTo("queues", queue.vhost, queue.name)}>{queue.name}</a>,
+  },
+  { title: "Replicas", cell: (stream) => <Replicas stream={stream} /> },
+];
+
+function Size({ stream: { name, bytes, max_bytes: most } }: { readonly stream: Stream }): JSX.Element {
+  if (bytes === null) return <>unknown</>;
+  if (most === null) return <span class="whole">{octets(bytes)}, limited by the server</span>;
+  return (
+    <span class="whole">
+      <meter aria-label={`Use of ${name}`} value={bytes / most} low={0.7} high={0.9} optimum={0} /> {octets(bytes)} of{" "}
+      {octets(most)}
+    </span>
+  );
+}
+
+function Replicas({ stream: { replicas, configured_replicas: wanted } }: { readonly stream: Stream }): JSX.Element {
+  if (replicas.length === 0) return <span class="badge bad">no leader</span>;
+  const healthy = replicas.filter(({ state }) => state === "leader" || state === "current").length;
+  return (
+    <>
+      <span class={healthy === wanted ? "badge good" : "badge bad"}>
+        {healthy} of {wanted} current
+      </span>
+      {replicas.length > 1 &&
+        replicas.map(({ server, state, lag }) => (
+          <div key={server} class="whole">
+            {server}: {state}
+            {state === "behind" && lag > 0 && ` by ${count(lag)}`}
+          </div>
+        ))}
+    </>
+  );
+}

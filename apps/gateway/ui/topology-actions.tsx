@@ -1,0 +1,170 @@
+/** The dialogs that declare queues and exchanges, bind them, and publish. */
+import type { JSX } from "preact";
+import { Action } from "./action.tsx";
+import { type Binding, pathOf, send } from "./api.ts";
+import { Check, Field } from "./fields.tsx";
+
+const EXCHANGE_TYPES = ["direct", "topic", "fanout", "headers", "x-consistent-hash", "x-delayed-message"];
+
+export function DeclareQueue({ vhost }: { readonly vhost: string }): JSX.Element {
+  return (
+    <Action
+      label="New queue"
+      title="Declare a queue"
+      verb="Declare"
+      run={async (form) => {
+        const type = form.text("type") === "default" ? {} : { "x-queue-type": form.text("type") };
+        await send("PUT", pathOf("queues", vhost, form.text("name")), {
+          durable: form.flag("durable"),
+          auto_delete: form.flag("auto_delete"),
+          arguments: { ...type, ...form.object("arguments") },
+        });
+        return `Declared the queue ${form.text("name")}.`;
+      }}
+    >
+      <Field name="name" label="Name" isRequired />
+      <Field name="type" label="Type" options={["default", "classic", "quorum", "stream"]} />
+      <Check name="durable" label="Durable" isOn />
+      <Check name="auto_delete" label="Delete it after its last consumer" />
+      <Field name="arguments" label="Arguments" rows={3} hint='JSON, such as {"x-dead-letter-exchange": "dlx"}' />
+    </Action>
+  );
+}
+
+export function DeclareExchange({ vhost }: { readonly vhost: string }): JSX.Element {
+  return (
+    <Action
+      label="New exchange"
+      title="Declare an exchange"
+      verb="Declare"
+      run={async (form) => {
+        await send("PUT", pathOf("exchanges", vhost, form.text("name")), {
+          type: form.text("type"),
+          durable: form.flag("durable"),
+          auto_delete: form.flag("auto_delete"),
+          internal: form.flag("internal"),
+          arguments: form.object("arguments"),
+        });
+        return `Declared the exchange ${form.text("name")}.`;
+      }}
+    >
+      <Field name="name" label="Name" isRequired />
+      <Field name="type" label="Type" options={EXCHANGE_TYPES} />
+      <Check name="durable" label="Durable" isOn />
+      <Check name="auto_delete" label="Delete it after its last binding" />
+      <Check name="internal" label="Internal" />
+      <Field
+        name="arguments"
+        label="Arguments"
+        rows={3}
+        hint='JSON, such as {"alternate-exchange": "unrouted"} or {"x-delayed-type": "topic"}'
+      />
+    </Action>
+  );
+}
+
+/** One end of the binding is given, and the dialog asks for the other. */
+export function Bind({ vhost, source, queue }: { vhost: string; source?: string; queue?: string }): JSX.Element {
+  return (
+    <Action
+      label="Add binding"
+      title={queue === undefined ? `Bind to the exchange ${source}` : `Bind the queue ${queue}`}
+      verb="Bind"
+      run={async (form) => {
+        const kind = form.text("kind") === "exchange" ? "e" : "q";
+        const path = pathOf("bindings", vhost, "e", source ?? form.text("other"), kind, queue ?? form.text("other"));
+        await send("POST", path, { routing_key: form.text("key"), arguments: form.object("arguments") });
+        return "Added the binding.";
+      }}
+    >
+      {queue === undefined && <Field name="kind" label="Kind" options={["queue", "exchange"]} />}
+      <Field name="other" label={queue === undefined ? "Destination" : "Exchange"} isRequired />
+      <Field name="key" label="Binding key" />
+      <Field name="arguments" label="Arguments" rows={2} hint='JSON, such as {"x-match": "all", "region": "eu"}' />
+    </Action>
+  );
+}
+
+export function Unbind({ vhost, binding }: { readonly vhost: string; readonly binding: Binding }): JSX.Element | null {
+  const { source, destination, destination_type: type, routing_key: key, properties_key: id } = binding;
+  if (source === "") return null;
+  return (
+    <Action
+      label="Unbind"
+      name={`Unbind ${destination} from ${source} for the key ${key}`}
+      title={`Unbind ${destination} from ${source}?`}
+      verb="Unbind"
+      isDestructive
+      run={async () => {
+        await send("DELETE", pathOf("bindings", vhost, "e", source, type.charAt(0), destination, id));
+        return "Removed the binding.";
+      }}
+    >
+      <p>It gets no more messages for the key “{key}”.</p>
+    </Action>
+  );
+}
+
+/** To an exchange, or through the default exchange to a queue. */
+export function Publish({ vhost, exchange, queue }: { vhost: string; exchange: string; queue?: string }): JSX.Element {
+  return (
+    <Action
+      label="Publish"
+      title={`Publish to ${queue ?? exchange}`}
+      verb="Publish"
+      run={async (form) => {
+        const headers = form.object("headers");
+        const response = await send("POST", pathOf("exchanges", vhost, exchange, "publish"), {
+          routing_key: queue ?? form.text("key"),
+          properties: {
+            delivery_mode: 2,
+            ...(Object.keys(headers).length > 0 && { headers }),
+            ...form.object("properties"),
+          },
+          payload: form.text("payload"),
+          payload_encoding: form.flag("base64") ? "base64" : "string",
+        });
+        const { routed } = (await response.json()) as { readonly routed: boolean };
+        if (!routed) throw new Error("No queue takes this message, so it was not published.");
+        return "Published the message.";
+      }}
+    >
+      {queue === undefined && <Field name="key" label="Routing key" />}
+      <Field name="payload" label="Payload" rows={5} />
+      <Check name="base64" label="Decode it from base64" />
+      <Field name="headers" label="Headers" rows={2} hint='JSON, such as {"region": "eu"}' />
+      <Field name="properties" label="Properties" rows={2} hint='JSON, such as {"content_type": "application/json"}' />
+    </Action>
+  );
+}
+
+interface RemoveProps {
+  /** `the queue orders` */
+  readonly what: string;
+  readonly path: string;
+  /** What else is lost. */
+  readonly warning?: string;
+  readonly label?: string;
+  readonly next?: string;
+  readonly tag?: string;
+}
+
+/** Deletes whatever the API has at a path, after a confirmation. */
+export function Remove({ what, path, warning = "", label, ...others }: RemoveProps): JSX.Element {
+  return (
+    <Action
+      {...others}
+      label={label ?? "Delete"}
+      name={label ?? `Delete ${what}`}
+      title={`Delete ${what}?`}
+      verb="Delete"
+      isDestructive
+      run={async () => {
+        await send("DELETE", path);
+        return `Deleted ${what}.`;
+      }}
+    >
+      <p>{warning} This cannot be undone.</p>
+    </Action>
+  );
+}
