@@ -85,3 +85,22 @@ it("publishes its JSON lines again", async () => {
     expect(await channel.get(queue)).toBe(false);
   }
 });
+
+it("keeps the types of headers in its JSON lines, except where a line was edited", async () => {
+  const headers = {
+    at: { "!": "timestamp", value: 1e9 },
+    bytes: Buffer.from([0xff, 0]),
+    price: { "!": "decimal", value: { places: 2, digits: 1250 } },
+    nested: [{ at: { "!": "timestamp", value: 5 } }],
+    edited: Buffer.from("old"),
+  };
+  await fill("typed", ["1"], { headers });
+  const { out } = await start(["consume", "typed", "-n", "1", "--json"], env).end;
+  const line = JSON.parse(out);
+  line.properties.headers.edited = "new";
+  await start(["publish", "--json"], env, out + JSON.stringify(line)).end;
+  for (const expected of [headers, { ...headers, edited: "new" }]) {
+    const message = await channel.get("typed");
+    expect(message === false ? undefined : message.properties.headers).toEqual(expected);
+  }
+});

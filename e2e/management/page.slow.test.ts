@@ -25,6 +25,7 @@ const VIEWS = [
   ["exchange", "exchanges/%2F/orders?key=eu.paid", "invoices"],
   ["connections", "connections/%2F", "AMQP 0-9-1"],
   ["channels", "channels/%2F", "Prefetch of a consumer"],
+  ["storage", "storage", "KV_amqp"],
 ] as const;
 
 describe.skipIf(withoutBrowser !== undefined)("the page", () => {
@@ -74,7 +75,7 @@ describe.skipIf(withoutBrowser !== undefined)("the page", () => {
     const page = await open({ colorScheme: scheme });
     for (const [name, place, text] of VIEWS) {
       await page.goto(`${url}/#/${place}`);
-      await page.getByText(text).first().waitFor();
+      await page.getByText(text).filter({ visible: true }).first().waitFor();
       await page.screenshot({ path: `${SHOTS}${name}-${scheme}.png`, fullPage: true });
       expect(await faultsOf(page), name).toEqual([]);
     }
@@ -125,10 +126,11 @@ describe.skipIf(withoutBrowser !== undefined)("the page", () => {
     await page.getByLabel("Name contains").fill("arch");
     await expect.poll(() => page.getByRole("status").textContent()).toBe("1 of 3 queues");
     await page.getByRole("link", { name: "archive" }).press("Enter");
-    await page.getByRole("button", { name: "Look at the next 20" }).press("Enter");
-    const messages = page.getByRole("region", { name: "Next messages" }).getByRole("row");
-    await expect.poll(() => messages.count()).toBe(21);
-    expect(await messages.nth(1).textContent()).toContain('{"order":5}');
+    const messages = page.getByRole("list", { name: "Messages" }).getByRole("listitem");
+    await expect.poll(() => messages.count()).toBe(20);
+    expect(await messages.first().textContent()).toContain('{"order":5}');
+    await page.getByRole("button", { name: "Next" }).press("Enter");
+    await expect.poll(() => messages.first().textContent()).toContain('{"order":25}');
     await page.goBack();
     await expect.poll(() => page.getByLabel("Name contains").inputValue()).toBe("arch");
     await page.context().close();
@@ -153,7 +155,7 @@ describe.skipIf(withoutBrowser !== undefined)("the page", () => {
     const page = await open();
     await page.getByRole("link", { name: "Queues" }).click();
     await page.getByRole("link", { name: EVIL }).click();
-    await page.getByRole("button", { name: "Look at" }).click();
+    await page.locator("summary").click();
     await expect.poll(() => page.getByText(EVIL).count()).toBeGreaterThan(4);
     expect(await page.locator("img").count()).toBe(1);
     expect(await page.title()).toBe(`Queue ${EVIL} – amqp`);

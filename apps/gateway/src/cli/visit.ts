@@ -248,8 +248,9 @@ export async function visitEntities<T>(
     throw new BootError("Service Bus has no virtual hosts", "write namespace:entity for the namespace of a key");
   return await withNats(place, async ({ publishing, delivering }) => {
     const options = { stream, bucket, domain: nats.domain, natsTimeout: PATIENCE, log: createErrorLog(logLevel) };
+    const connect = (): Promise<NatsConnections> => connectNats(nats, options.log, PATIENCE);
     try {
-      return await visitServiceBus({ ...options, publishing, delivering }, (explorer) =>
+      return await visitServiceBus({ ...options, publishing, delivering, connect }, (explorer) =>
         untilInterrupted(use(explorer)),
       );
     } catch (error) {

@@ -10,7 +10,8 @@ import { Management } from "../management/management.ts";
 import type { NatsConnections } from "../nats/connection/connection.ts";
 import { serviceBusStream } from "../nats/provision/specs.ts";
 import type { Server } from "../server/server.ts";
-import { type ServiceBusExplorer, visitEntities } from "../servicebus/explorer/explorer.ts";
+import type { ServiceBusExplorer } from "../servicebus/explorer/explorer.ts";
+import { visitEntities } from "../servicebus/explorer/visit.ts";
 
 /** The virtual hosts of a broker. */
 export interface VirtualHosts {
@@ -94,6 +95,8 @@ export interface ServiceBusVisit extends Pick<NatsConnections, "publishing" | "d
   /** How long NATS may be silent, in milliseconds. */
   readonly natsTimeout: number;
   readonly log: Log;
+  /** Opens further connections, for a namespace that has its own stream. */
+  connect(): Promise<NatsConnections & { close(): Promise<void> }>;
 }
 
 /** Opens a deployment's Service Bus entities while `use` runs. No gateway has to run. */

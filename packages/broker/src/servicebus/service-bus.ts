@@ -10,6 +10,7 @@
 //   links/            connection.ts attaches a client's links: publisher.ts for sending, consumer.ts for receiving, requests.ts for
 //                     $cbs and $management (management.ts); commit.ts commits a transaction
 //   operations/       the operations of $management
+//   explorer/         browsing and moving messages for operators
 //   rest/             sending and receiving for HTTP clients
 //   sending.ts        from a client's messages to the copies to store
 //   queue/            a queue, subscription or dead-letter queue on this replica
@@ -119,7 +120,7 @@ export class ServiceBus implements Nodes {
       const common = { exchanges, log, authorize, isOpenTo, name: options.entities?.name };
       const of = (namespace: string): Shared => {
         const { entities, records, idle, store } = streams.of(namespace);
-        return { ...common, entities, records, idle, store, of };
+        return { ...common, entities, records, idle, store, of, all: () => streams.all };
       };
       return new ServiceBus(of(""), streams);
     } catch (error) {

@@ -1,14 +1,14 @@
 // The operator's view of Service Bus, for the management API and the command line. It covers every namespace and checks no keys.
 import { CodecError, type Message } from "@amqp/codec10";
 import { ExplorerError, type QueueExplorer } from "../../message/explorer.ts";
-import { pathOf, TRANSFER_SUFFIX, tokenOf } from "../entities/addresses.ts";
+import { namespaceOf, pathOf, TRANSFER_SUFFIX, tokenOf } from "../entities/addresses.ts";
 import { countsIn, type MessageCounts } from "../entities/counts.ts";
 import { type EntityDescription, wholeProperties } from "../entities/description.ts";
-import { Entities, missing, type Node } from "../entities/entities.ts";
-import { type EntityRecord, EntityRecords } from "../entities/records.ts";
+import { type Entities, missing, type Node } from "../entities/entities.ts";
+import type { EntityRecord, EntityRecords } from "../entities/records.ts";
 import { compileRule } from "../entities/rule.ts";
 import { toStored } from "../message.ts";
-import { ROOT, Store, type StoreOptions } from "../nats/store.ts";
+import type { Store } from "../nats/store.ts";
 import { RestError } from "../rest/errors.ts";
 import { fromRest, type RestMessage } from "../rest/message.ts";
 import { Messaging } from "../rest/messaging.ts";
@@ -48,91 +48,86 @@ export interface ServiceBusExplorer {
   match(topic: string, message: RestMessage): Promise<readonly SubscriptionMatch[]>;
 }
 
-interface Parts {
+/** A stream with the entities stored in it. */
+export interface ExploredStream {
   readonly entities: Entities;
   readonly records: EntityRecords;
   readonly store: Store;
 }
 
-export class Explorer implements ServiceBusExplorer {
-  readonly #parts: Parts;
+interface Streams {
+  all(): Promise<readonly ExploredStream[]> | readonly ExploredStream[];
+  of(namespace: string): Promise<ExploredStream> | ExploredStream;
+}
 
-  constructor(parts: Parts) {
-    this.#parts = parts;
+export class Explorer implements ServiceBusExplorer {
+  readonly #streams: Streams;
+
+  constructor(streams: Streams) {
+    this.#streams = streams;
   }
 
   async entities(): Promise<readonly ExploredEntity[]> {
-    return this.#withCounts(this.#parts.records.all, await this.#parts.store.subjects(`${ROOT}.*.m.>`));
+    const parts = (await this.#streams.all()).map(({ records, store }) => withCounts(records.all, store, ["*"]));
+    return (await Promise.all(parts)).flat();
   }
 
   async entity(path: string): Promise<readonly ExploredEntity[]> {
-    const { records, store } = this.#parts;
-    await this.#find(path);
+    const { records, store } = await this.#find(path);
     const record = records.get(pathOf(path));
     if (record === undefined) throw new ExplorerError("not-found", missing(path));
     if (record.kind === "topic")
-      return this.#withCounts([record, ...records.subscriptions(pathOf(path))], await store.subjects(`${ROOT}.*.m.>`));
-    const filters = ["", "$dlq", TRANSFER_SUFFIX].map((suffix) => `${ROOT}.${tokenOf(pathOf(path))}${suffix}.m.>`);
-    const subjects = await Promise.all(filters.map((filter) => store.subjects(filter)));
-    return this.#withCounts([record], new Map(subjects.flatMap((each) => [...each])));
+      return await withCounts([record, ...records.subscriptions(pathOf(path))], store, ["*"]);
+    const token = tokenOf(pathOf(path));
+    return await withCounts([record], store, [token, `${token}$dlq`, token + TRANSFER_SUFFIX]);
   }
 
   async sessions(path: string): Promise<readonly ExploredSession[]> {
-    return (await (await this.#find(path)).sessions?.describe()) ?? [];
+    return (await (await this.#find(path)).node.sessions?.describe()) ?? [];
   }
 
   async explore(path: string): Promise<QueueExplorer> {
-    return new EntityExplorer(this.#parts.entities, this.#parts.store, pathOf(path), await this.#find(path));
+    const { entities, store, node } = await this.#find(path);
+    return new EntityExplorer(entities, store, pathOf(path), node);
   }
 
   async send(path: string, message: RestMessage): Promise<void> {
-    await this.#find(path);
-    await new Messaging(this.#parts.entities, this.#parts.store, pathOf(path)).send([message]).catch(rethrow);
+    const { entities, store } = await this.#find(path);
+    await new Messaging(entities, store, pathOf(path)).send([message]).catch(rethrow);
   }
 
   async match(topic: string, message: RestMessage): Promise<readonly SubscriptionMatch[]> {
-    if ((await this.#find(topic)).queue !== undefined) throw new ExplorerError("invalid", `'${topic}' is not a topic`);
+    const { records, node } = await this.#find(topic);
+    if (node.queue !== undefined) throw new ExplorerError("invalid", `'${topic}' is not a topic`);
     const stored = encode(message);
-    return this.#parts.records.subscriptions(pathOf(topic)).map(({ path, rules }) => ({
+    return records.subscriptions(pathOf(topic)).map(({ path, rules }) => ({
       subscription: path,
       rules: rules.filter((rule) => compileRule(rule).matches(stored)).map(({ name }) => name),
     }));
   }
 
-  async #find(path: string): Promise<Node> {
-    const node = pathOf(path) === "" ? undefined : await this.#parts.entities.read(pathOf(path));
+  async #find(path: string): Promise<ExploredStream & { readonly node: Node }> {
+    const { entities, records, store } = await this.#streams.of(namespaceOf(pathOf(path)));
+    const node = pathOf(path) === "" ? undefined : await entities.read(pathOf(path));
     if (node === undefined) throw new ExplorerError("not-found", missing(path));
-    return node;
-  }
-
-  #withCounts(records: readonly EntityRecord[], subjects: ReadonlyMap<string, number>): readonly ExploredEntity[] {
-    const countsOf = countsIn(subjects);
-    return records.map((record) => {
-      const { kind, path, rules } = record;
-      const token = tokenOf(pathOf(path));
-      const transferDeadLetter = countsOf(token + TRANSFER_SUFFIX).active;
-      return { kind, path, rules, properties: wholeProperties(record), ...countsOf(token), transferDeadLetter };
-    });
+    return { entities, records, store, node };
   }
 }
 
-/** Opens the Service Bus stream for a short-lived program, which serves no clients and does no background work. */
-export async function visitEntities<T>(
-  options: StoreOptions,
-  use: (explorer: ServiceBusExplorer) => Promise<T>,
-): Promise<T> {
-  const store = new Store({ ...options, visits: true });
-  const records = new EntityRecords(store);
-  const entities = new Entities(records, { store, log: options.log });
-  records.changed = (path) => entities.update(path);
-  try {
-    await store.open();
-    await records.open();
-    return await use(new Explorer({ entities, records, store }));
-  } finally {
-    entities.close();
-    await store.close();
-  }
+/** `tokens` are the subject tokens whose messages are counted. */
+async function withCounts(
+  records: readonly EntityRecord[],
+  store: Store,
+  tokens: readonly string[],
+): Promise<readonly ExploredEntity[]> {
+  const subjects = await Promise.all(tokens.map((token) => store.subjects(`${store.root}.${token}.m.>`)));
+  const countsOf = countsIn(new Map(subjects.flatMap((each) => [...each])), store.root);
+  return records.map((record) => {
+    const { kind, path, rules } = record;
+    const token = tokenOf(pathOf(path));
+    const transferDeadLetter = countsOf(token + TRANSFER_SUFFIX).active;
+    return { kind, path, rules, properties: wholeProperties(record), ...countsOf(token), transferDeadLetter };
+  });
 }
 
 function encode(message: RestMessage): Message {

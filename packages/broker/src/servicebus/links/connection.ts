@@ -53,6 +53,8 @@ export interface Shared {
   isOpenTo(remote: string): boolean;
   /** The same with the stream of a namespace, after {@link authorize} has admitted a token of it. */
   of(namespace: string): Shared;
+  /** The shared stream, and those of the namespaces that have their own. */
+  all(): readonly Pick<Shared, "entities" | "records" | "store">[];
 }
 
 export class ServiceBusConnection implements ConnectionNodes {
