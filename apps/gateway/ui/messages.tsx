@@ -38,7 +38,7 @@ export function Messages({ route, source }: { readonly route: Route; readonly so
   });
   const { data, error, isCurrent } = useLive<readonly Message[]>(`${source.path}/peek?${asked}`, 0);
   const [picked, setPicked] = useState<ReadonlySet<number>>(new Set());
-  const { read_only: isReadOnly } = useCapabilities();
+  const isReadOnly = useCapabilities().read_only || source.isFixed;
   const page = data?.slice(0, PAGE_SIZE) ?? [];
   const selected = page.filter(({ sequence }) => picked.has(sequence));
   const hasDeaths = page.some(({ death }) => death !== undefined);
@@ -67,7 +67,7 @@ export function Messages({ route, source }: { readonly route: Route; readonly so
               </button>
             </span>
           )}
-          {page.length > 0 && selected.length === 0 && (
+          {!isReadOnly && page.length > 0 && selected.length === 0 && (
             <MoveActions
               source={source}
               selection={filter}
@@ -195,7 +195,7 @@ function DeadLetters({ route, source }: { readonly route: Route; readonly source
       <Trouble error={error} />
       <Table
         caption="Dead letters"
-        columns={columns}
+        columns={source.isFixed ? columns.slice(0, -1) : columns}
         items={data?.groups ?? []}
         none={isCurrent ? "None." : "Counting…"}
       />

@@ -92,18 +92,20 @@ export function QueuePage({ route, vhost, name }: { route: Route; vhost: string;
         <span>{features(data) || `${data.type} queue`}</span>
         <div class="actions end">
           <Publish vhost={vhost} exchange="amq.default" queue={name} />
-          <Action
-            label="Purge"
-            title={`Purge the queue ${name}?`}
-            verb="Purge"
-            isDestructive
-            run={async () => {
-              await send("DELETE", `${path}/contents`);
-              return `Purged the queue ${name}.`;
-            }}
-          >
-            <p>This deletes all ready messages, now {count(data.messages_ready)}, and cannot be undone.</p>
-          </Action>
+          {data.type !== "stream" && (
+            <Action
+              label="Purge"
+              title={`Purge the queue ${name}?`}
+              verb="Purge"
+              isDestructive
+              run={async () => {
+                await send("DELETE", `${path}/contents`);
+                return `Purged the queue ${name}.`;
+              }}
+            >
+              <p>This deletes all ready messages, now {count(data.messages_ready)}, and cannot be undone.</p>
+            </Action>
+          )}
           <Remove
             label="Delete queue"
             what={`the queue ${name}`}
@@ -117,7 +119,12 @@ export function QueuePage({ route, vhost, name }: { route: Route; vhost: string;
       <QueueHistory path={path} />
       <Messages
         route={route}
-        source={{ path, isServiceBus: false, linkToOrigin: (origin) => linkTo("queues", vhost, origin) }}
+        source={{
+          path,
+          isServiceBus: false,
+          isFixed: data.type === "stream",
+          linkToOrigin: (origin) => linkTo("queues", vhost, origin),
+        }}
       />
       <section>
         <div class="tools">

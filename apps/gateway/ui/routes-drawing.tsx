@@ -21,7 +21,7 @@ interface End {
 }
 
 const MAX_ENDS = 12;
-const MAX_LABEL_CHARS = 24;
+const MAX_LABEL_CHARS = 22;
 const ROW = 46;
 const BOX = { width: 200, height: 32 } as const;
 const GAP = 270;
@@ -37,10 +37,10 @@ export function RoutesDrawing({ vhost, name, incoming, outgoing, alternate, reac
   const left = endsOf(incoming, (binding) => [binding.source, "exchange"]).slice(0, MAX_ENDS);
   const height = ROW * Math.max(1, left.length, right.length);
   const middle = left.length === 0 ? 1 : 1 + BOX.width + GAP;
-  const width = middle + 2 * BOX.width + GAP + 1;
+  const width = middle + 2 * BOX.width + GAP + 2;
   const yOf = (place: number, count: number): number => height / 2 + ROW * (place - (count - 1) / 2);
   const box = (end: Omit<End, "keys">, x: number, y: number): JSX.Element => (
-    <a href={linkTo(`${end.kind}s`, vhost, end.name)} aria-label={`${end.kind} ${end.name}`}>
+    <a href={linkTo(`${end.kind}s`, vhost, end.name)} aria-label={`${end.kind} ${shorten(end.name)}`}>
       <title>{end.name}</title>
       <rect class={end.kind} x={x} y={y - BOX.height / 2} {...BOX} rx={end.kind === "queue" ? 4 : 16} />
       <text x={x + BOX.width / 2} y={y + 4} text-anchor="middle">

@@ -204,7 +204,7 @@ function EntityMessages({ route, name, isTopic }: { route: Route; name: string; 
       <Messages
         key={part}
         route={route}
-        source={{ path: pathOf("servicebus", name + suffix), isServiceBus: true, linkToOrigin }}
+        source={{ path: pathOf("servicebus", name + suffix), isServiceBus: true, isFixed: isTopic, linkToOrigin }}
       />
     </>
   );

@@ -12,6 +12,7 @@ interface Stream {
   readonly messages: number | null;
   readonly bytes: number | null;
   readonly max_bytes: number | null;
+  readonly limited_by: string | null;
   readonly oldest: number | null;
   readonly configured_replicas: number | null;
   readonly replicas: readonly { readonly server: string; readonly state: string; readonly lag: number }[];
@@ -33,7 +34,15 @@ export function Storage(): JSX.Element {
 }
 
 const STREAMS: readonly Column<Stream>[] = [
-  { title: "Stream", cell: ({ name, description }) => <span title={description}>{name}</span> },
+  {
+    title: "Stream",
+    cell: ({ name, description }) => (
+      <>
+        {name}
+        <small class="long">{description}</small>
+      </>
+    ),
+  },
   { title: "Size", cell: (stream) => <Size stream={stream} /> },
   { title: "Messages", isNumber: true, cell: ({ messages }) => count(messages) },
   { title: "Oldest", isNumber: true, cell: ({ oldest }) => (oldest === null ? "" : duration(Date.now() - oldest)) },
@@ -45,13 +54,18 @@ const STREAMS: readonly Column<Stream>[] = [
   { title: "Replicas", cell: (stream) => <Replicas stream={stream} /> },
 ];
 
-function Size({ stream: { name, bytes, max_bytes: most } }: { readonly stream: Stream }): JSX.Element {
+function Size({
+  stream: { name, bytes, max_bytes: most, limited_by: limit },
+}: {
+  readonly stream: Stream;
+}): JSX.Element {
   if (bytes === null) return <>unknown</>;
   if (most === null) return <span class="whole">{octets(bytes)}, limited by the server</span>;
   return (
     <span class="whole">
       <meter aria-label={`Use of ${name}`} value={bytes / most} low={0.7} high={0.9} optimum={0} /> {octets(bytes)} of{" "}
       {octets(most)}
+      {limit !== "stream" && <small> ({limit})</small>}
     </span>
   );
 }

@@ -61,6 +61,7 @@ export type {
   Inspector,
   QueueCounters,
   QueueDetails,
+  QueueListOptions,
   QueueReport,
   RefusalReport,
 } from "./core/monitoring/reports.ts";

@@ -76,7 +76,7 @@ export class Sampler {
   async #sampleQueues(vhost: string, history: QueueHistory): Promise<void> {
     const management = await this.#broker.manage(vhost);
     try {
-      history.recordAll((await management?.inspector.queues({ allowUncounted: true }))?.items ?? []);
+      history.recordAll((await management?.inspector.queues({ allowUncounted: true, isSample: true }))?.items ?? []);
     } finally {
       await management?.close();
     }

@@ -62,7 +62,7 @@ export const SERVICE_BUS_ROUTES: Readonly<Record<string, Handler>> = {
     return ok({ ...entityToJson(entity), subscriptions: subscriptions.map(entityToJson), history });
   },
 
-  /** Creates an entity, or changes the given properties of an existing one. */
+  /** Creates an entity. Without `kind`, it changes the given properties of an existing one. */
   "PUT servicebus/*": async (request, api) => {
     const [serviceBus, path] = [open(request, api), editablePathIn(request)];
     onlyFields(request.body, ["kind", "properties"]);
@@ -74,7 +74,7 @@ export const SERVICE_BUS_ROUTES: Readonly<Record<string, Handler>> = {
     const kind = text(request.body, "kind", present?.kind ?? (splitSubscription(path) ? "subscription" : "queue"));
     if (kind !== "queue" && kind !== "topic" && kind !== "subscription")
       throw badRequest(`kind is ${JSON.stringify(kind)}: use queue, topic or subscription`);
-    if (present?.kind !== kind) {
+    if (present === undefined || request.body.kind !== undefined) {
       await serviceBus.create(kind, path, Object.fromEntries(given));
       return { status: 201 };
     }

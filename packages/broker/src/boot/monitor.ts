@@ -170,7 +170,10 @@ export class Monitor {
             ?.streamHeldBy?.split("@")
             .reverse() ?? [];
         const vhost = tenant === undefined ? (own?.vhost ?? account) : toName(tenant);
-        return { ...stream, account, heldBy: queue === undefined ? undefined : { vhost, name: toName(queue) } };
+        const heldBy = queue === undefined ? undefined : { vhost, name: toName(queue) };
+        const maxBytes = this.#serviceBus?.streams.find(({ store }) => store.stream === stream.name)?.store.maxBytes;
+        const isLower = maxBytes !== undefined && maxBytes < (stream.maxBytes ?? Number.POSITIVE_INFINITY);
+        return { ...stream, ...(isLower && { maxBytes, limitedBy: "stream" as const }), account, heldBy };
       }),
     );
   }

@@ -47,7 +47,7 @@ export async function openStorage(
   const root = namespace?.root ?? ROOT;
   const scope = namespace === undefined ? "" : rpcScope(namespace);
   if (tenant === undefined)
-    monitored.storage.set(vhost, () => readStorage(publishing, { stream, bucket: bucketName }, domain));
+    monitored.storage.set(vhost, () => readStorage(publishing, { stream, bucket: bucketName }, options));
   const listener = new JetStreamListeners();
   const guard = new RollbackGuard({
     connection: unguarded(publishing),

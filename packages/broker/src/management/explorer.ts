@@ -5,6 +5,7 @@
  * place. Each batch is one transaction that stores the copies and acknowledges the originals: a kill loses nothing and
  * duplicates nothing. Messages keep their stored bytes, whichever protocol published them.
  */
+import type { PublishOutcome } from "../core/jetstream.ts";
 import { checkSize, type Delivery } from "../core/message.ts";
 import type { Client, CommitOutcome, RoutedMessage, VirtualHost } from "../core/virtual-host.ts";
 import { contentOf } from "../message/content.ts";
@@ -65,6 +66,8 @@ export class AmqpQueueExplorer implements QueueExplorer {
 
   async move(selection: MessageSelection, target: MoveTarget, options: MoveOptions = {}): Promise<MoveProgress> {
     await this.#virtualHost.sync();
+    if (this.#virtualHost.isStreamQueue?.(this.#queue) === true)
+      throw new ExplorerError("invalid", `'${this.#queue}' is a stream queue: only its retention removes messages`);
     if (target.kind === "exchange") granted(this.#virtualHost.route(target.name, target.routingKey ?? ""));
     if (target.kind === "queue" && this.#virtualHost.describeQueue(target.name) === undefined)
       throw new ExplorerError("not-found", `there is no queue '${target.name}' to move messages to`);
@@ -177,12 +180,35 @@ export class AmqpQueueExplorer implements QueueExplorer {
       tally.moved += steps.length;
       return;
     }
-    if (steps.length === 1 || (outcome !== "too-many" && outcome !== "rejected"))
-      throw new ExplorerError(outcome === "denied" ? "forbidden" : "unavailable", NOT_COMMITTED[outcome]);
+    if (outcome === "not-atomic") return await this.#publishThenComplete(steps, held, tally);
+    if (steps.length === 1 || (outcome !== "too-many" && outcome !== "rejected")) throw notStored(outcome);
     // A part of the batch may fit.
     const half = steps.length >> 1;
     await this.#commit(steps.slice(0, half), held, tally);
     await this.#commit(steps.slice(half), held, tally);
+  }
+
+  /** For stream queues and delayed exchanges, which no transaction reaches. A kill can leave this batch in both places. */
+  async #publishThenComplete(steps: readonly Step[], held: Set<Delivery>, tally: MoveTally): Promise<void> {
+    const outcomes: PublishOutcome[] = [];
+    await new Promise<void>((resolve) => {
+      const published = (tag: number, outcome: PublishOutcome): void => {
+        const { delivery } = steps[tag] as Step;
+        if (outcome === "stored") {
+          delivery.settle("complete");
+          held.delete(delivery);
+          tally.moved++;
+        }
+        if (outcomes.push(outcome) === steps.length) resolve();
+      };
+      const sink = { published };
+      for (const [tag, { copy }] of steps.entries()) {
+        const { route, properties, body, format } = copy as RoutedMessage;
+        this.#virtualHost.publish(route, properties, body, sink, tag, format);
+      }
+    });
+    const failed = outcomes.find((outcome) => outcome !== "stored");
+    if (failed !== undefined) throw notStored(failed);
   }
 
   #plan(delivery: Delivery, message: BrowsedMessage, target: MoveTarget): Step | string {
@@ -207,7 +233,7 @@ export class AmqpQueueExplorer implements QueueExplorer {
   }
 }
 
-const NOT_COMMITTED: Readonly<Record<Exclude<CommitOutcome, "stored">, string>> = {
+const NOT_COMMITTED: Readonly<Record<Exclude<CommitOutcome, "stored" | "not-atomic">, string>> = {
   denied: "this user may not publish to the target, or may not use transactions on the queue",
   rejected: "the target queue is full",
   full: "the stream is full: consume some of it, or raise its limit",
@@ -217,6 +243,10 @@ const NOT_COMMITTED: Readonly<Record<Exclude<CommitOutcome, "stored">, string>> 
   unroutable: "the target queue was deleted or unbound meanwhile",
   "too-many": "a message has more copies than one transaction can store",
 };
+
+function notStored(outcome: keyof typeof NOT_COMMITTED): ExplorerError {
+  return new ExplorerError(outcome === "denied" ? "forbidden" : "unavailable", NOT_COMMITTED[outcome]);
+}
 
 function granted<T>(answer: T | Refusal): T {
   if (!isRefusal(answer)) return answer;

@@ -1,7 +1,9 @@
 /** Reports every stream of a deployment: its size, its limit, and the health of its replicas. */
-import { type Deployment, ownerOf, type StreamSettings } from "@amqp/topology";
+import { statfs } from "node:fs/promises";
+import { type AccountLimits, type Deployment, ownerOf, type StreamSettings } from "@amqp/topology";
 import type { NatsConnection } from "@nats-io/nats-core";
 import { readAllPages } from "./paging.ts";
+import { accountUsage, orUnlimited } from "./room.ts";
 
 /** One copy of a stream on a NATS server. */
 export interface StreamReplica {
@@ -18,8 +20,9 @@ export interface StoredStream {
   readonly description: string;
   readonly messages: number;
   readonly bytes: number;
-  /** The stream's own limit or else its account's; undefined if there is neither. */
+  /** The size at which the stream meets its nearest limit; undefined if none is known. */
   readonly maxBytes: number | undefined;
+  readonly limitedBy: "stream" | "account" | "disk" | undefined;
   readonly consumers: number;
   /** When its first message was stored, in milliseconds since the epoch; undefined while it is empty. */
   readonly oldest: number | undefined;
@@ -54,17 +57,14 @@ interface StreamList {
   readonly missing?: readonly string[];
 }
 
-interface Limits {
-  readonly limits?: { readonly max_storage?: number };
-}
-
 /** A cluster waits four seconds for a stream without a leader before it answers a list. */
 const REQUEST_TIMEOUT_MS = 6_000;
 
+/** `storeDir` is the store directory of a NATS server on this machine. */
 export async function readStorage(
   connection: NatsConnection,
   deployment: Deployment,
-  domain: string | undefined,
+  { domain, storeDir }: { readonly domain?: string | undefined; readonly storeDir?: string | undefined },
 ): Promise<readonly StoredStream[]> {
   const request = async <T>(verb: string, body?: object): Promise<T> => {
     const subject = `${domain === undefined ? "$JS" : `$JS.${domain}`}.API.${verb}`;
@@ -78,7 +78,8 @@ export async function readStorage(
     const known = (streams ?? []).map((info) => [info.config.name, info] as const);
     return { entries: [...known, ...missing.map((name) => [name, undefined] as const)], total };
   });
-  const account = await request<Limits & { readonly tiers?: Readonly<Record<string, Limits>> }>("INFO");
+  const account = await request<AccountLimits>("INFO");
+  const disk = storeDir === undefined ? undefined : await statfs(storeDir);
   const { stream, bucket } = deployment;
   return [...listed].flatMap(([name, info]) => {
     const owner = info && ownerOf(info.config);
@@ -89,15 +90,25 @@ export async function readStorage(
         : owner.stream === stream && owner.bucket === bucket;
     if (!isOwn) return [];
     const replicas = Number(info?.config.num_replicas ?? Number.NaN);
-    const tier = account.tiers?.[`R${replicas}`];
-    // Without tiers, every replica counts against the account's limit.
-    const accountBytes = tier?.limits?.max_storage ?? Math.floor((account.limits?.max_storage ?? 0) / replicas);
+    const bytes = info?.state.bytes ?? Number.NaN;
+    const { accountBytes, accountLimit } = accountUsage(account, replicas);
+    const [maxBytes, limitedBy] =
+      (
+        [
+          [orUnlimited(info?.config.max_bytes), "stream"],
+          [Math.floor(bytes + accountLimit - accountBytes), "account"],
+          [disk === undefined ? Number.POSITIVE_INFINITY : bytes + disk.bavail * disk.bsize, "disk"],
+        ] as const
+      )
+        .filter(([limit]) => Number.isFinite(limit))
+        .sort(([one], [other]) => one - other)[0] ?? [];
     return {
       name,
       description: String(info?.config.description ?? ""),
       messages: info?.state.messages ?? Number.NaN,
-      bytes: info?.state.bytes ?? Number.NaN,
-      maxBytes: [Number(info?.config.max_bytes), accountBytes].find((limit) => limit > 0),
+      bytes,
+      maxBytes,
+      limitedBy,
       consumers: info?.state.consumer_count ?? Number.NaN,
       oldest: info?.state.messages ? Date.parse(info.state.first_ts) : undefined,
       configuredReplicas: replicas,

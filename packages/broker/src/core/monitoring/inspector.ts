@@ -12,7 +12,7 @@ import { isFault, toName, toWord } from "@amqp/translator";
 import { atMost } from "../../util/at-most.ts";
 import { readConsumerState } from "../consumer-state.ts";
 import type { ReplicaContext } from "../context.ts";
-import type { ConsumerState } from "../jetstream.ts";
+import type { ConsumerState, StreamState } from "../jetstream.ts";
 import { namesLevel } from "../jetstream.ts";
 import { ownConsumers } from "../namespace.ts";
 import { declaredKind } from "../profile.ts";
@@ -31,6 +31,7 @@ import type {
   Inspector,
   QueueCounters,
   QueueDetails,
+  QueueListOptions,
   QueueReport,
 } from "./reports.ts";
 
@@ -73,8 +74,8 @@ type LevelStates = readonly (ConsumerState | undefined)[];
 
 interface QueueNumbers {
   readonly consumers: ReadonlyMap<string, ConsumerState>;
-  /** The messages of stream queues, by queue id. */
-  readonly retained: ReadonlyMap<number, number>;
+  /** The streams of stream queues, by queue id. */
+  readonly retained: ReadonlyMap<number, StreamState>;
   /** Queues whose consumer is missing or has no leader. Their numbers are unknown, not 0. */
   readonly uncounted: ReadonlySet<string>;
   readonly uses: ReadonlyMap<string, QueueUse>;
@@ -153,25 +154,21 @@ export class ReplicaInspector implements Inspector {
       }));
   }
 
-  async queues(options?: { readonly allowUncounted?: boolean }): Promise<Gathered<QueueReport>> {
-    const now = performance.now();
-    if (this.#numbers === undefined || now - this.#numbers.at > COUNTS_MAX_AGE_MS) {
-      const read = this.#readNumbers();
-      this.#numbers = { at: now, read };
-      read.catch(() => {
-        this.#numbers = undefined;
-      });
-    }
-    const { consumers, retained, uncounted, uses, missing, at } = await this.#numbers.read;
+  async queues(options?: QueueListOptions): Promise<Gathered<QueueReport>> {
+    const { consumers, retained, uncounted, uses, missing, at } = await this.#recentNumbers(options?.isSample === true);
     const items: QueueReport[] = [];
     for (const queue of [...this.#context.topology.queues()]) {
       if (queue.state !== "ready" || queue.level !== undefined) continue;
       const use = uses.get(queue.name);
       const levels = this.#withLevels(queue);
       if (queue.type === "stream") {
-        const unknown = options?.allowUncounted === true ? Number.NaN : undefined;
-        const ready = retained.get(queue.id) ?? unknown ?? (await this.#context.streamQueues.count(queue));
-        items.push({ ...toReport(queue, [], use), ready });
+        const state = retained.get(queue.id);
+        if (state === undefined && options?.allowUncounted === true)
+          items.push({ ...toReport(queue, [], use), ready: Number.NaN });
+        else
+          items.push(
+            toStreamReport(queue, state ?? (await this.#context.streamQueues.streamOf(queue).state()), use, at),
+          );
       } else if (!levels.some(({ name }) => uncounted.has(name)))
         items.push(
           toReport(
@@ -195,11 +192,12 @@ export class ReplicaInspector implements Inspector {
     const declared = topology.queue(word);
     if (declared?.state !== "ready" || namesLevel(word)) return undefined;
     if (declared.type === "stream") {
-      const [{ messages, oldest }, uses] = await Promise.all([
+      const [state, uses] = await Promise.all([
         this.#context.streamQueues.streamOf(declared).state(),
         this.#gather<QueueUse>("queues", word),
       ]);
-      return { ...toReport(declared, [], sum(uses.items).get(word)), ready: messages, oldest };
+      const at = uses.missing.length === 0 ? Date.now() : undefined;
+      return { ...toStreamReport(declared, state, sum(uses.items).get(word), at), oldest: state.oldest };
     }
     const levels = this.#withLevels(declared);
     const [states, uses] = await Promise.all([
@@ -366,6 +364,18 @@ export class ReplicaInspector implements Inspector {
     };
   }
 
+  #recentNumbers(isSample: boolean): Promise<QueueNumbers> {
+    const now = performance.now();
+    if (this.#numbers !== undefined && now - this.#numbers.at <= COUNTS_MAX_AGE_MS) return this.#numbers.read;
+    const read = this.#readNumbers();
+    if (isSample) return read;
+    this.#numbers = { at: now, read };
+    read.catch(() => {
+      this.#numbers = undefined;
+    });
+    return read;
+  }
+
   async #readNumbers(): Promise<QueueNumbers> {
     const startedAt = Date.now();
     const [states, uses] = await Promise.all([ownConsumers(this.#context.jetstream), this.#gather<QueueUse>("queues")]);
@@ -385,13 +395,16 @@ export class ReplicaInspector implements Inspector {
   }
 
   /** Leaves out a stream that does not answer in time. */
-  async #countStreams(): Promise<ReadonlyMap<number, number>> {
+  async #countStreams(): Promise<ReadonlyMap<number, StreamState>> {
     const { topology, streamQueues } = this.#context;
-    const retained = new Map<number, number>();
+    const retained = new Map<number, StreamState>();
     const left = [...topology.queues()].filter(({ type, state }) => type === "stream" && state === "ready").values();
     const worker = async (): Promise<void> => {
       for (const queue of left) {
-        const counted = streamQueues.count(queue).then((messages) => retained.set(queue.id, messages));
+        const counted = streamQueues
+          .streamOf(queue)
+          .state()
+          .then((state) => retained.set(queue.id, state));
         await atMost(GATEWAY_TIMEOUT_MS, counted);
       }
     };
@@ -456,6 +469,13 @@ function toReport(queue: Queue, states: LevelStates, use: QueueUse | undefined, 
     owner: exclusive?.connection,
     counters: at === undefined ? undefined : { ...(use?.counters ?? NO_TRAFFIC), at },
   };
+}
+
+function toStreamReport(queue: Queue, state: StreamState, use: QueueUse | undefined, at?: number): QueueReport {
+  const { counters, ...report } = toReport(queue, [], use, at);
+  // Unacknowledged messages are also ready. As for other queues, the three add up to the messages that have arrived.
+  const removed = state.lastSequence - state.messages - report.unacked;
+  return { ...report, ready: state.messages, counters: counters && { ...counters, removed } };
 }
 
 function sum(uses: readonly QueueUse[]): ReadonlyMap<string, QueueUse> {

@@ -164,6 +164,13 @@ export interface Gathered<T> {
   readonly missing: readonly string[];
 }
 
+/** The options of {@link Inspector.queues}. */
+export interface QueueListOptions {
+  readonly allowUncounted?: boolean;
+  /** A background reading, which is not cached: it must not make the numbers of the next request older. */
+  readonly isSample?: boolean;
+}
+
 /** Answers what a virtual host has: exchanges, queues, bindings, connections, channels and consumers. */
 export interface Inspector {
   /** Declared and predeclared exchanges, except the default exchange. */
@@ -176,7 +183,7 @@ export interface Inspector {
    * Numbers may be two seconds old, and `ready` may count messages that no binding holds any more. Rejects if a queue cannot be
    * counted; with `allowUncounted`, that queue's `ready` is NaN instead.
    */
-  queues(options?: { readonly allowUncounted?: boolean }): Promise<Gathered<QueueReport>>;
+  queues(options?: QueueListOptions): Promise<Gathered<QueueReport>>;
   /** The queue's current state; undefined if it does not exist. */
   queue(name: string): Promise<QueueDetails | undefined>;
   /** {@link QueueDetails.oldest} of these queues; those without messages are left out. */

@@ -8,6 +8,8 @@ import type { Log } from "../../logger.ts";
 import type { CreditWaiter } from "../credit.ts";
 import type { JetStream, PulledMessage, QueueStream } from "../jetstream.ts";
 import type { Delivery, Properties, PropertyCodec } from "../message.ts";
+import type { QueueCounters } from "../monitoring/reports.ts";
+import { QueueTraffic } from "../queue/traffic.ts";
 import type { Browser, StreamOffset, SubscribeOptions, Subscriber, Subscription } from "../virtual-host.ts";
 import { Tail } from "./tail.ts";
 
@@ -17,6 +19,8 @@ export class StreamQueues {
   readonly #codec: PropertyCodec;
   readonly #log: Log;
   readonly #consumers: Map<string, Set<StreamConsumer>> = new Map();
+  /** Of each queue that has had a consumer here. */
+  readonly #traffic: Map<string, QueueTraffic> = new Map();
 
   constructor(jetstream: JetStream, topology: Topology, codec: PropertyCodec, log: Log) {
     this.#jetstream = jetstream;
@@ -38,11 +42,12 @@ export class StreamQueues {
     return this.#consumers.get(queue)?.size ?? 0;
   }
 
-  uses(): { queue: string; consumers: number; unacked: number }[] {
-    return [...this.#consumers].map(([queue, all]) => ({
+  uses(): { queue: string; consumers: number; unacked: number; counters: QueueCounters }[] {
+    return [...this.#traffic].map(([queue, traffic]) => ({
       queue,
-      consumers: all.size,
-      unacked: [...all].reduce((sum, { unacked }) => sum + unacked, 0),
+      consumers: this.consumerCount(queue),
+      unacked: [...(this.#consumers.get(queue) ?? [])].reduce((sum, { unacked }) => sum + unacked, 0),
+      counters: { ...traffic, removed: 0 },
     }));
   }
 
@@ -53,8 +58,11 @@ export class StreamQueues {
       if (this.#exists(queue)) throw error;
     });
     if (above === undefined || !this.#exists(queue)) return undefined;
+    const traffic = this.#traffic.get(queue.name) ?? new QueueTraffic();
+    this.#traffic.set(queue.name, traffic);
     const consumer = new StreamConsumer(
       queue.id,
+      traffic,
       subscriber,
       options,
       this.#toDeliveries(queue),
@@ -86,6 +94,7 @@ export class StreamQueues {
   }
 
   queueChanged(name: string, queue: Queue | undefined): void {
+    if (queue?.state !== "ready") this.#traffic.delete(name);
     for (const consumer of [...(this.#consumers.get(name) ?? [])]) {
       if (queue?.state === "ready" && queue.id === consumer.queueId) continue;
       this.#end(name, consumer);
@@ -141,6 +150,7 @@ class StreamConsumer implements CreditWaiter {
   readonly queueId: number;
   readonly subscriber: Subscriber;
   unacked = 0;
+  readonly #traffic: QueueTraffic;
   readonly #options: SubscribeOptions;
   readonly #toDelivery: ToDelivery;
   readonly #tail: Tail;
@@ -150,6 +160,7 @@ class StreamConsumer implements CreditWaiter {
 
   constructor(
     queueId: number,
+    traffic: QueueTraffic,
     subscriber: Subscriber,
     options: SubscribeOptions,
     toDelivery: ToDelivery,
@@ -159,7 +170,12 @@ class StreamConsumer implements CreditWaiter {
     this.subscriber = subscriber;
     this.#options = options;
     this.#toDelivery = toDelivery;
-    this.#settled = options.acknowledge ? () => void this.unacked-- : undefined;
+    this.#traffic = traffic;
+    const settled = (): void => {
+      this.unacked--;
+      traffic.acknowledged++;
+    };
+    this.#settled = options.acknowledge ? settled : undefined;
     this.#tail = openTail(() => this.credited());
     for (const credit of options.credits) credit.join(this);
   }
@@ -203,6 +219,7 @@ class StreamConsumer implements CreditWaiter {
 
   #deliver(delivery: Delivery): void {
     if (delivery.isPending) this.unacked++;
+    this.#traffic.delivered++;
     this.subscriber.deliver(delivery);
   }
 

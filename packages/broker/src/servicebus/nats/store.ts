@@ -191,6 +191,11 @@ export class Store {
     this.#connections.close();
   }
 
+  /** The limit that the gateway enforces, because this stream cannot have one in NATS. */
+  get maxBytes(): number | undefined {
+    return this.#options.maxBytes;
+  }
+
   get stream(): string {
     return this.#options.stream;
   }
