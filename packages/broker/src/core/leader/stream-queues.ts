@@ -2,9 +2,9 @@
  * The streams of stream queues. A stream is created before its queue's record and deleted before it, so a crash leaves either an
  * empty stream without a record, or a record that is `deleting`.
  */
-import type { Queue } from "@amqp/topology";
+import { type Queue, StreamRefused } from "@amqp/topology";
 import type { ReplicaContext } from "../context.ts";
-import { ELECTION_TIMEOUT } from "../jetstream.ts";
+import { ELECTION_TIMEOUT, isRejection } from "../jetstream.ts";
 
 export async function createStream(
   { jetstream, topology, election }: ReplicaContext,
@@ -19,8 +19,14 @@ export async function createStream(
 
 /** Applies the queue's retention to its stream. The caller holds the queue's mutex. */
 export async function provisionStream({ streamQueues, election, log }: ReplicaContext, queue: Queue): Promise<void> {
-  if (await streamQueues.streamOf(queue).provision(election.leaseCheck))
-    log.error({ queue: queue.name }, "the stream of a stream queue was missing, and was created empty");
+  try {
+    if (await streamQueues.streamOf(queue).provision(election.leaseCheck))
+      log.error({ queue: queue.name }, "the stream of a stream queue was missing, and was created empty");
+  } catch (err) {
+    // It must not keep a policy from the other queues.
+    if (!(err instanceof StreamRefused || isRejection(err))) throw err;
+    log.error({ err, queue: queue.name }, "the retention of a stream queue was not applied");
+  }
 }
 
 /** Deletes the streams of interrupted declarations. One that was ever used is kept: its record may have been lost. */
@@ -30,11 +36,12 @@ export async function deleteOrphanStreams({ jetstream, topology, election, log }
   if (ids.length === 0) return;
   await topology.sync();
   const recorded = new Set([...topology.queues()].map(({ id }) => id));
+  const isRecordedNow = (id: number): boolean => [...topology.queues()].some((queue) => queue.id === id);
   for (const id of ids) {
     // An id is the time of the declaration in microseconds.
     if (recorded.has(id) || Date.now() - id / 1_000 < ELECTION_TIMEOUT) continue;
     if (await sideStreams.wasUsed(topology.root, id))
       log.warn({ queueId: id }, "a stream queue has no record; its stream is kept until the bucket is restored");
-    else await sideStreams.delete(topology.root, id, election.leaseCheck);
+    else if (!isRecordedNow(id)) await sideStreams.delete(topology.root, id, election.leaseCheck);
   }
 }

@@ -11,7 +11,7 @@ import type { Log } from "../../logger.ts";
 import { atMost } from "../../util/at-most.ts";
 import { type RetriedTask, untilDone } from "../../util/background.ts";
 import { type Delayed, decodeDelayed } from "../delayed.ts";
-import type { DelayStream, JetStream, PublishOutcome } from "../jetstream.ts";
+import { type DelayStream, isRejection, type JetStream, type PublishOutcome } from "../jetstream.ts";
 import type { PropertyCodec } from "../message.ts";
 import type { LeaderElection } from "../replicas/leader-election.ts";
 import type { Routing } from "../routing/routing.ts";
@@ -22,6 +22,7 @@ const BATCH_MESSAGES = 512;
 const RETRY_DELAY_MS = 1_000;
 /** How often an idle leader checks that it still leads. */
 const IDLE_CHECK_MS = 1_000;
+const RESTART_CHECK_MS = 10_000;
 /** How much later a message is tried again that a queue at its length limit has rejected. */
 const POSTPONE_MS = 5_000;
 /** How long a stop waits for messages that are routed to be deleted. */
@@ -93,12 +94,22 @@ export class DueMessages {
     const run = {};
     this.#run = run;
     const isCurrent = (): boolean => this.#run === run && this.#mayWork;
-    const tail = new Tail(this.#stream, 0, () => this.#wake(), this.#parts.log);
+    const open = (): Tail => new Tail(this.#stream, 0, () => this.#wake(), this.#parts.log);
+    let tail = open();
+    let checkedAt = performance.now();
     while (isCurrent()) {
       const batch = this.#take(tail);
       if (batch.length > 0) {
         this.#batch = this.#release(batch, isCurrent);
         await this.#batch;
+        continue;
+      }
+      if (performance.now() - checkedAt > RESTART_CHECK_MS) {
+        checkedAt = performance.now();
+        if (await this.#hasUnread()) {
+          tail.close();
+          tail = open();
+        }
         continue;
       }
       const arrival = new Promise<void>((resolve) => {
@@ -108,6 +119,18 @@ export class DueMessages {
     }
     tail.close();
     if (this.#run === run) this.#run = undefined;
+  }
+
+  /** With nothing left to route, a due message is one below the reader's position: the stream was replaced, or lost its end. */
+  async #hasUnread(): Promise<boolean> {
+    try {
+      return (await this.#stream.nextAbove(0)) !== undefined;
+    } catch (err) {
+      const { election, log } = this.#parts;
+      const isCreated = isRejection(err) && (await this.#stream.provision(election.leaseCheck).catch(() => false));
+      if (isCreated) log.error({}, "the stream of delayed messages was missing, and was created empty");
+      return isCreated;
+    }
   }
 
   #take(tail: Tail): Due[] {

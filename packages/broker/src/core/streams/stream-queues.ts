@@ -2,10 +2,11 @@
  * Stream queues on this replica. Each consumer reads the queue's stream by itself, from its own offset: the offset of a message is
  * its sequence minus 1. Settling a delivery changes nothing in the stream, and only returns credit.
  */
+import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Queue, Topology } from "@amqp/topology";
 import { fromSubject, toName } from "@amqp/translator";
 import type { Log } from "../../logger.ts";
-import type { CreditWaiter } from "../credit.ts";
+import type { Credit, CreditWaiter } from "../credit.ts";
 import type { JetStream, PulledMessage, QueueStream } from "../jetstream.ts";
 import type { Delivery, Properties, PropertyCodec } from "../message.ts";
 import type { QueueCounters } from "../monitoring/reports.ts";
@@ -144,7 +145,7 @@ async function startOf(stream: QueueStream, offset: StreamOffset): Promise<numbe
   return Math.min(lastSequence, ((await stream.nextAbove(offset)) ?? Number.POSITIVE_INFINITY) - 1);
 }
 
-type ToDelivery = (message: PulledMessage, settled: (() => void) | undefined) => Delivery;
+type ToDelivery = (message: PulledMessage, settled: (() => void) | undefined) => StreamDelivery;
 
 class StreamConsumer implements CreditWaiter {
   readonly queueId: number;
@@ -155,6 +156,8 @@ class StreamConsumer implements CreditWaiter {
   readonly #toDelivery: ToDelivery;
   readonly #tail: Tail;
   readonly #settled: (() => void) | undefined;
+  /** A message that its subscriber could not send. It comes next. */
+  #unsent: PulledMessage | undefined;
   #isScheduled: boolean = false;
   #isClosed: boolean = false;
 
@@ -192,11 +195,11 @@ class StreamConsumer implements CreditWaiter {
 
   async fetch(count: number): Promise<number> {
     let delivered = 0;
-    while (delivered < count && (await this.#tail.hasMore())) {
-      const delivery = this.#next();
-      if (delivery === undefined) continue;
-      delivered++;
-      this.#deliver(delivery);
+    while (delivered < count && !this.#isClosed && (this.#unsent !== undefined || (await this.#tail.hasMore()))) {
+      const outcome = this.#deliverNext([]);
+      // The queue is not empty. The subscriber asks again, unless it ends in the next turn.
+      if (outcome === "unsent") return await nextTurn(count);
+      if (outcome === "sent") delivered++;
     }
     return delivered;
   }
@@ -209,27 +212,26 @@ class StreamConsumer implements CreditWaiter {
 
   #dispatch(): void {
     const { credits } = this.#options;
-    while (!this.#isClosed && credits.every(({ wanted }) => wanted > 0)) {
-      const delivery = this.#next();
-      if (delivery === undefined) return;
-      for (const credit of credits) credit.take();
-      this.#deliver(delivery);
-    }
+    while (!this.#isClosed && credits.every(({ wanted }) => wanted > 0))
+      if (this.#deliverNext(credits) !== "sent") return;
   }
 
-  #deliver(delivery: Delivery): void {
-    if (delivery.isPending) this.unacked++;
-    this.#traffic.delivered++;
-    this.subscriber.deliver(delivery);
-  }
-
-  /** The next message that has arrived and passes the filter. */
-  #next(): Delivery | undefined {
-    for (let message = this.#tail.take(); message !== undefined; message = this.#tail.take()) {
+  /** Delivers the next message that has arrived and passes the filter. */
+  #deliverNext(credits: readonly Credit[]): "sent" | "unsent" | "none" {
+    for (let message = this.#unsent ?? this.#tail.take(); message !== undefined; message = this.#tail.take()) {
+      this.#unsent = undefined;
       const delivery = this.#toDelivery(message, this.#settled);
-      if (this.#options.accepts?.(delivery) !== false) return delivery;
+      if (this.#options.accepts?.(delivery) === false) continue;
+      for (const credit of credits) credit.take();
+      if (delivery.isPending) this.unacked++;
+      this.#traffic.delivered++;
+      this.subscriber.deliver(delivery);
+      // No client can have settled it within that call.
+      if (!delivery.isSettled) return "sent";
+      this.#unsent = message;
+      return "unsent";
     }
-    return undefined;
+    return "none";
   }
 }
 
@@ -245,6 +247,7 @@ class StreamDelivery implements Delivery {
   readonly redelivered: boolean = false;
   readonly deliveryCount: number = 0;
   readonly isRetained: true = true;
+  isSettled: boolean = false;
   #settled: (() => void) | undefined;
 
   constructor(
@@ -270,6 +273,7 @@ class StreamDelivery implements Delivery {
   }
 
   settle(): void {
+    this.isSettled = true;
     this.#settled?.();
     this.#settled = undefined;
   }
