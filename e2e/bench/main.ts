@@ -31,6 +31,7 @@ import { CONSUME } from "./rows/consume.ts";
 import { LARGE } from "./rows/large.ts";
 import { PROFILE, UNUSED_PROFILE } from "./rows/profile.ts";
 import { PUBLISH } from "./rows/publish.ts";
+import { STREAM_QUEUES, WAITING_DELAYS } from "./rows/streams.ts";
 import { THREE_SERVERS, THREE_SERVERS_SYNCED } from "./rows/three-servers.ts";
 import { startOurCluster, startOurs, startReference, startReferenceCluster } from "./targets.ts";
 
@@ -47,7 +48,7 @@ const PARTS: readonly Part[] = [
   },
   {
     title: "The RabbitMQ profile",
-    rows: PROFILE,
+    rows: [...PROFILE, ...STREAM_QUEUES],
     ours: () => startOurs({ env: { AMQP_PROFILE: "rabbitmq" } }),
     reference: startReference,
   },
@@ -81,6 +82,7 @@ const OWN: readonly OwnRow[] = [
   SERVICE_BUS,
   BOTH_PROTOCOLS,
   UNUSED_PROFILE,
+  WAITING_DELAYS,
 ];
 
 const { values, positionals } = parseArgs({
