@@ -91,15 +91,15 @@ it("replays small and large messages in order, and drains an AMQP 1.0 link", asy
   const read = await readStream(await open(), "long", "first");
   await until(() => read.messages.length >= bodies.length);
   expect(read.entries().map((entry) => entry.trim())).toEqual(bodies.map((_, n) => `${n}:${n}`));
-  const filter = { from: described("rabbitmq:stream-offset-spec", types.wrap_ulong(2_990)) };
+  const filter = { from: described("rabbitmq:stream-offset-spec", types.wrap_ulong(1_990)) };
   const link = await openReceiver(await connectTo(gateway(0).port), {
     source: { address: "/queues/long", filter },
     credit_window: 0,
   });
-  link.receiver.add_credit(100);
+  link.receiver.add_credit(2_000);
   link.receiver.drain_credit();
   await once(link.receiver, "receiver_drained");
-  expect(link.texts).toEqual(bodies.slice(2_990));
+  expect(link.texts).toEqual(bodies.slice(1_990));
 });
 
 it("takes messages by bindings and as dead letters, beside other queues, until it is deleted", async () => {

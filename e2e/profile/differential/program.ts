@@ -1,7 +1,9 @@
 // A random program of declarations, bindings, publishes and reads. Its seed alone decides it, so two brokers run the same one.
 // Left out, as documented differences: hash exchanges, priorities beside length limits, and reject-publish on quorum queues.
+// A stream queue is read by offset, since RabbitMQ counts it late and takes `last` and times by chunk.
 // Priorities of quorum queues changed after RabbitMQ 4.2.
-import type { ConfirmChannel, Options } from "amqplib";
+import type { ConfirmChannel, ConsumeMessage, Options } from "amqplib";
+import { until } from "../../harness/patience.ts";
 import { type Random, randomOf } from "../../torture/random.ts";
 
 export interface Step {
@@ -30,6 +32,15 @@ const QUORUM_ARGUMENTS = [{}, { "x-max-length": 3 }, { "x-delivery-limit": 1 }].
   "x-queue-type": "quorum",
   ...more,
 }));
+
+const STREAM_ARGUMENTS = [
+  {},
+  { "x-max-age": "1h" },
+  { "x-max-length-bytes": 1_000_000, "x-stream-max-segment-size-bytes": 100_000 },
+  // Refused.
+  { "x-max-age": "1w" },
+  { "x-message-ttl": 1_000 },
+].map((more) => ({ "x-queue-type": "stream", ...more }));
 
 /** A call of amqplib whose result is only success or an error. */
 function call<M extends keyof ConfirmChannel>(
@@ -85,6 +96,33 @@ function draining(queue: string): Step {
   };
 }
 
+/** Reads a stream queue up to the `marker`, which this step publishes. */
+function reading(queue: string, offset: unknown, marker: string): Step {
+  return {
+    name: `read ${queue} from ${offset}`,
+    run: async (channel) => {
+      const entries: object[] = [];
+      let isAtMarker = false;
+      const received = (message: ConsumeMessage | null) => {
+        if (message === null) return;
+        const { exchange, routingKey, redelivered } = message.fields;
+        const { headers, priority } = message.properties;
+        entries.push({ body: `${message.content}`, exchange, routingKey, redelivered, headers, priority });
+        channel.nack(message, false, true);
+        isAtMarker ||= `${message.content}` === marker;
+      };
+      await channel.prefetch(3);
+      const args = offset === undefined ? {} : { "x-stream-offset": offset };
+      const { consumerTag } = await channel.consume(queue, received, { arguments: args });
+      channel.sendToQueue(queue, Buffer.from(marker));
+      await channel.waitForConfirms();
+      await until(() => isAtMarker);
+      await channel.cancel(consumerTag);
+      return entries;
+    },
+  };
+}
+
 function keyOf(random: Random, words: readonly string[]): string {
   return Array.from({ length: random.integer(0, 3) }, () => random.pick(words)).join(".");
 }
@@ -99,6 +137,7 @@ export function programOf(seed: number, length: number): Program {
   const random = randomOf(seed, "differential");
   const names = (kind: string) => Array.from({ length: 5 }, (_, n) => `${seed}.${kind}${n}`);
   const [exchanges, queues, deadLetters] = [names("x"), names("q"), `${seed}.dead`];
+  const stream = `${seed}.stream`;
   const hasQuorum = random.chance(0.4);
   const unbinds: Step[] = [];
   const declareExchange = (name: string) =>
@@ -113,8 +152,15 @@ export function programOf(seed: number, length: number): Program {
       deadLetterRoutingKey: deadLetters,
       arguments: random.pick([...CLASSIC_ARGUMENTS, ...(hasQuorum ? QUORUM_ARGUMENTS : [])]),
     });
+  const declareStream = (choices = STREAM_ARGUMENTS) =>
+    call("assertQueue", stream, { arguments: random.pick(choices) });
+  const createStream = () => declareStream(STREAM_ARGUMENTS.slice(0, 3));
+  const read = (offset: unknown = random.pick(["first", "next", undefined, 0, "1h"])) =>
+    reading(stream, offset, `marker ${steps.length}`);
   const bind = () => {
-    const [kind, targets] = random.chance(0.6) ? (["Queue", queues] as const) : (["Exchange", exchanges] as const);
+    const [kind, targets] = random.chance(0.7)
+      ? (["Queue", [...queues, stream, stream]] as const)
+      : (["Exchange", exchanges] as const);
     const args = random.chance(0.5)
       ? {}
       : { "x-match": random.pick(["all", "any", "all-with-x", "any-with-x"]), ...headersOf(random) };
@@ -127,11 +173,12 @@ export function programOf(seed: number, length: number): Program {
     unbinds.push(call(`unbind${kind}`, ...binding));
     return call(`bind${kind}`, ...binding);
   };
-  const steps = [
+  const steps: Step[] = [
     call("assertQueue", deadLetters),
     ...exchanges.map(declareExchange),
     ...queues.map(declareQueue),
-    ...Array.from({ length: 12 }, bind),
+    createStream(),
+    ...Array.from({ length: 16 }, bind),
   ];
   const publish = () =>
     publishing(
@@ -155,10 +202,13 @@ export function programOf(seed: number, length: number): Program {
       [declareExchange(exchange)],
       [call("deleteExchange", exchange, { ifUnused: random.chance(0.5) }), declareExchange(exchange)],
       [call("deleteQueue", queue), declareQueue(queue)],
+      [declareStream()],
+      [call("deleteQueue", stream), createStream()],
+      [call("consume", queue, () => undefined, { arguments: { "x-stream-offset": "first" } })],
       [{ name: `purge ${queue}`, run: (channel) => channel.purgeQueue(queue) }],
     ]);
   };
   while (steps.length < length)
-    steps.push(...[random.pick([publish, publish, publish, publish, publish, get, get, bind, change])()].flat());
-  return { steps: [...steps, ...queues.map(draining)], deadLetters };
+    steps.push(...[random.pick([publish, publish, publish, publish, publish, get, get, read, bind, change])()].flat());
+  return { steps: [...steps, ...queues.map(draining), read("first")], deadLetters };
 }

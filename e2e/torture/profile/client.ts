@@ -40,6 +40,8 @@ export class Client {
   readonly #sessions: Map<Gateway, Session> = new Map();
   readonly #connections: ChannelModel[] = [];
   readonly #queues: string[] = [];
+  /** The round's stream queue, the number of its messages that were read, and the session that reads on. */
+  #stream: { readonly queue: string; next: number; reader?: Session } | undefined;
   readonly #policies: Set<string> = new Set();
 
   constructor(name: string, random: Random, gateways: () => readonly Gateway[]) {
@@ -59,6 +61,15 @@ export class Client {
   async declareQueue(queue: string, args: object = {}): Promise<void> {
     this.#queues.push(queue);
     await (await this.#session()).channel.assertQueue(this.fullName(queue), { arguments: args });
+  }
+
+  /** Declares a stream queue, and a consumer that follows it. */
+  async declareStream(queue: string): Promise<void> {
+    this.#stream = { queue, next: 0 };
+    await (await this.#session()).channel.assertQueue(this.fullName(queue), {
+      arguments: { "x-queue-type": "stream" },
+    });
+    await this.#follow();
   }
 
   async bind(queue: string, key = "", args: object = {}): Promise<void> {
@@ -101,6 +112,7 @@ export class Client {
       id: Number(`${content}`),
       queue,
       redelivered: fields.redelivered,
+      at: Date.now(),
       ...(outputs && { outputs }),
     });
     channel.ack(message);
@@ -110,17 +122,21 @@ export class Client {
   async drain(): Promise<void> {
     const deadline = performance.now() + PATIENCE;
     const isWaiting = (): boolean => this.ledger.owed.length > 0 && performance.now() < deadline;
-    if (this.#random.chance(0.5)) await this.attempt((session) => this.#consume(session, isWaiting));
+    if (this.#stream === undefined && this.#random.chance(0.5))
+      await this.attempt((session) => this.#consume(session, isWaiting));
     do {
       for (const queue of this.#queues) await this.#getAll(queue, deadline);
+      await this.#follow();
       await sleep(POLL_INTERVAL_MS);
     } while (isWaiting());
+    await this.#replay();
   }
 
   /** A fault may leave some of the round's topology behind. */
   async close(): Promise<void> {
     await this.attempt(async ({ channel }) => {
       for (const queue of this.#queues) await channel.deleteQueue(this.fullName(queue));
+      if (this.#stream !== undefined) await channel.deleteQueue(this.fullName(this.#stream.queue));
       await channel.deleteExchange(this.name);
       for (const route of this.#policies) await this.deletePolicy(route);
     });
@@ -146,6 +162,51 @@ export class Client {
     for (const queue of this.#queues) await channel.cancel(queue);
   }
 
+  /** A consumer is replaced only when its connection has ended: through other faults it must go on by itself. */
+  async #follow(): Promise<void> {
+    const stream = this.#stream;
+    if (stream === undefined || stream.reader?.isOpen === true) return;
+    await this.attempt(async (session) => {
+      await this.#read(session, stream.queue, stream.next, (offset, id) => {
+        stream.next = offset + 1;
+        this.ledger.deliveries.push({ id, queue: stream.queue, redelivered: false });
+      });
+      stream.reader = session;
+    });
+  }
+
+  /** Reads the stream queue once more, from a random offset. */
+  async #replay(): Promise<void> {
+    if (this.#stream === undefined || this.#stream.next === 0) return;
+    const { queue, next: end } = this.#stream;
+    await this.attempt(async (session) => {
+      let last = -1;
+      await this.#read(session, queue, this.#random.integer(0, end - 1), (offset) => {
+        last = offset;
+      });
+      await until(() => last >= end - 1 || !session.isOpen);
+    });
+  }
+
+  async #read(
+    { channel }: Session,
+    queue: string,
+    from: number,
+    received: (offset: number, id: number) => void,
+  ): Promise<void> {
+    const entries: Ledger["reads"][number]["entries"] = [];
+    this.ledger.reads.push({ from, entries });
+    await channel.prefetch(this.#random.integer(1, 5));
+    const deliver = (message: Received | null): void => {
+      if (message === null) return;
+      const entry = { offset: message.properties.headers?.["x-stream-offset"], id: Number(`${message.content}`) };
+      entries.push(entry);
+      received(entry.offset, entry.id);
+      channel.ack(message);
+    };
+    await channel.consume(this.fullName(queue), deliver, { arguments: { "x-stream-offset": from } });
+  }
+
   async #getAll(queue: string, deadline: number): Promise<void> {
     for (let isEmpty = false; !isEmpty && performance.now() < deadline; ) {
       await this.attempt(async ({ channel }) => {
@@ -157,17 +218,17 @@ export class Client {
   }
 
   async #askPolicy(method: string, route: string, policy?: object): Promise<void> {
-    const http = new Http(managementUrl(await this.#gateway()));
+    const http = new Http(managementUrl(await this.gateway()));
     const { status, body } = await http.ask(method, `${route}/%2F/${this.name}`, policy);
     if (status >= 300) throw new Error(`${method} ${route}: ${status} ${JSON.stringify(body)}`);
   }
 
-  #gateway(): Promise<Gateway> {
+  gateway(): Promise<Gateway> {
     return until(() => this.#gateways().length > 0 && this.#random.pick(this.#gateways()));
   }
 
   async #session(): Promise<Session> {
-    const gateway = await this.#gateway();
+    const gateway = await this.gateway();
     const known = this.#sessions.get(gateway);
     if (known?.isOpen === true) return known;
     const failed = (error: unknown): void => void this.errors.push(String(error));

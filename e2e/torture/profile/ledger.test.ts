@@ -12,6 +12,17 @@ function ledgerOf(messages: readonly Partial<Message>[], deliveries: string, ove
   return ledger;
 }
 
+/** Each read starts at offset 0, and has the ids of these offsets. */
+function withReads(...reads: readonly Readonly<Record<number, number>>[]): Ledger {
+  const ledger = new Ledger();
+  for (const read of reads)
+    ledger.reads.push({
+      from: 0,
+      entries: Object.entries(read).map(([offset, id]) => ({ offset: Number(offset), id })),
+    });
+  return ledger;
+}
+
 const NACKED = { outcome: "nacked" } as const;
 const HASHED = { queues: ["a", "b"], hashKey: "k" };
 
@@ -19,6 +30,9 @@ it.for<[string, Ledger]>([
   ["0 is lost", ledgerOf([{ queues: ["a", "b"] }], "a:0")],
   ["0 is lost", ledgerOf([HASHED], "")],
   ["0 is lost", ledgerOf([{}, {}], "main:1", "drop-head")],
+  ["0 came early", ledgerOf([{ dueAt: 1 }], "main:0")],
+  ["offset 2 came in place of 1", withReads({ 0: 0, 2: 1 })],
+  ["offset 0 held two messages", withReads({ 0: 0 }, { 0: 1 })],
   ["0 was misrouted to a", ledgerOf([{}], "main:0 a:0")],
   ["key k reached two queues", ledgerOf([HASHED, HASHED], "a:0 b:1")],
   ["0 was delivered after its rollback", ledgerOf([{ outcome: "rolled back" }], "main:0")],

@@ -13,6 +13,10 @@ export interface Message {
   readonly hashKey?: string;
   /** The priority in effect. */
   readonly priority?: number;
+  /** It must not be delivered before this time. */
+  readonly dueAt?: number;
+  /** The time that a `modified` outcome asked for. A fault can lose the outcome. */
+  retryAt?: number;
   /** A nack under a fault can also mean that the outcome is unknown. */
   outcome: "confirmed" | "nacked" | "rolled back" | "unknown";
 }
@@ -21,6 +25,8 @@ export interface Delivery {
   readonly id: number;
   readonly queue: string;
   readonly redelivered: boolean;
+  /** When it arrived, in milliseconds since the epoch. */
+  readonly at?: number;
   /** The publishes of the transaction that acknowledged it. */
   readonly outputs?: readonly Message[];
 }
@@ -36,6 +42,9 @@ export type Disturbance = "none" | "fault" | "deliveries forgotten";
 export class Ledger {
   readonly messages: Message[] = [];
   readonly deliveries: Delivery[] = [];
+  /** What each consumer of the stream queue received, and the offset at which it started. */
+  readonly reads: { readonly from: number; readonly entries: { readonly offset: number; readonly id: number }[] }[] =
+    [];
   /** Of the main queue. */
   limit: Limit | undefined;
 
@@ -61,6 +70,8 @@ export class Ledger {
       ...this.#routing(),
       ...this.#duplicates(disturbance),
       ...this.#overflow(),
+      ...this.#offsets(),
+      ...this.#early(disturbance),
       ...(disturbance === "none" ? [...this.#order(), ...this.#exactOverflow()] : []),
     ];
   }
@@ -94,9 +105,30 @@ export class Ledger {
     for (const [index, { id, queue, redelivered }] of this.deliveries.entries()) {
       const previous = this.deliveries.slice(0, index).findLast((each) => each.id === id && each.queue === queue);
       if (previous === undefined) continue;
+      // Like a dead letter, a delayed message is stored again if a fault interrupts its move.
+      const isDelayed = (this.messages[id]?.dueAt ?? this.messages[id]?.retryAt) !== undefined;
       if (disturbance === "none" && this.#isFinal(previous)) yield `${id} returned to ${queue} after its ack`;
-      else if (!redelivered && queue !== DEAD && disturbance !== "deliveries forgotten")
+      else if (!redelivered && queue !== DEAD && !isDelayed && disturbance !== "deliveries forgotten")
         yield `${id} came twice from ${queue} without the redelivered flag`;
+    }
+  }
+
+  *#offsets(): Iterable<string> {
+    const ids = new Map<number, number>();
+    for (const { from, entries } of this.reads) {
+      const gap = entries.findIndex(({ offset }, index) => offset !== from + index);
+      if (gap >= 0) yield `offset ${entries[gap]?.offset} came in place of ${from + gap}`;
+      for (const { offset, id } of entries) {
+        if ((ids.get(offset) ?? id) !== id) yield `offset ${offset} held two messages`;
+        ids.set(offset, id);
+      }
+    }
+  }
+
+  *#early(disturbance: Disturbance): Iterable<string> {
+    for (const { id, at = 0 } of this.deliveries) {
+      const { dueAt = 0, retryAt = 0 } = this.messages[id] ?? {};
+      if (at < Math.max(dueAt, disturbance === "none" ? retryAt : 0)) yield `${id} came early`;
     }
   }
 

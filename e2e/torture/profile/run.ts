@@ -24,7 +24,8 @@ interface Round {
   readonly until: number;
 }
 
-export async function tortureProfile(options: RunOptions): Promise<Verdict> {
+/** `only`: the names of the scenarios to play; all by default. */
+export async function tortureProfile(options: RunOptions, only?: readonly string[]): Promise<Verdict> {
   const { seed, servers = 1, set, program } = options;
   if (set !== undefined && !/^serverFault=\w+$/.test(set)) throw new Error("only serverFault can be set");
   const bus = await startBus(servers, drawSetup(DIMENSIONS, options), await createNamespace("root"), undefined);
@@ -49,7 +50,8 @@ export async function tortureProfile(options: RunOptions): Promise<Verdict> {
   const schedule = playSchedule(options, processes, undefined, noStorageFault).finally(() => {
     isOver = true;
   });
-  await Promise.all([schedule, ...Object.entries(SCENARIOS).map(repeat)]).finally(() => processes.stop());
+  const scenarios = Object.entries(SCENARIOS).filter(([name]) => only?.includes(name) ?? true);
+  await Promise.all([schedule, ...scenarios.map(repeat)]).finally(() => processes.stop());
   const log = processes.logs().map(({ gateway, text }) => `${gateway} ${text}`);
   for (const round of rounds) {
     const found = round.ledger.violations(disturbanceOf(round, faults));

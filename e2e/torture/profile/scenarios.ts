@@ -3,6 +3,7 @@
 import type { Channel } from "amqplib";
 import type { Random } from "../random.ts";
 import { BODY_BYTES, bodyOf, type Client } from "./client.ts";
+import { delayedExchange, delayedRetry, deliveryDelay } from "./delays.ts";
 import { DEAD, type Limit, MAIN } from "./ledger.ts";
 
 export type Scenario = (client: Client, random: Random) => Promise<void>;
@@ -132,6 +133,15 @@ const transactions: Scenario = async (client, random) => {
   }
 };
 
+/** A stream queue beside a classic one. It is the main queue, so its order is checked. */
+const stream: Scenario = async (client) => {
+  await client.declareExchange("fanout");
+  await client.declareStream(MAIN);
+  await client.declareQueue(OTHER);
+  for (const queue of [MAIN, OTHER]) await client.bind(queue);
+  await client.fill(() => ({ queues: [MAIN, OTHER] }));
+};
+
 export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   ...Object.fromEntries(OVERFLOWS.map((overflow) => [overflow, lengthLimit(overflow)])),
   policies,
@@ -139,4 +149,8 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   headers,
   "consistent-hash": consistentHash,
   transactions,
+  stream,
+  "delayed-exchange": delayedExchange,
+  "delivery-delay": deliveryDelay,
+  "delayed-retry": delayedRetry,
 };

@@ -12,3 +12,10 @@ it("keeps every law of the RabbitMQ profile", { timeout: 4 * PATIENCE }, async (
   const { violations, summary } = await tortureProfile(options);
   expect(violations.slice(0, 20), `${summary}\nnode e2e/torture/profile/main.ts ${argumentsOf(options)}`).toEqual([]);
 });
+
+it("keeps the laws of stream queues and delayed messages through partitions", { timeout: 4 * PATIENCE }, async () => {
+  const options: RunOptions = { seed: 1, seconds: 25, servers: 3, faults: ["bus"], set: "serverFault=partition" };
+  const scenarios = ["stream", "delayed-exchange", "delivery-delay", "delayed-retry"];
+  const { violations, summary } = await tortureProfile(options, scenarios);
+  expect(violations.slice(0, 20), `${summary}\nnode e2e/torture/profile/main.ts ${argumentsOf(options)}`).toEqual([]);
+});
