@@ -1,12 +1,13 @@
-// The commands of docs/operators/runbook.md, run as they stand there: each answers for a gateway with a message that waits.
+// The commands of docs/operators/runbook.md, run as they stand there: each answers for a gateway with a waiting message and a dead letter.
 import { spawnSync } from "node:child_process";
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { connect } from "amqplib";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { type Gateway, startGateway } from "../harness/gateway.ts";
 import { releaseAll, temporaryFolder } from "../harness/owned.ts";
+import { PATIENCE } from "../harness/patience.ts";
 import { opsPort } from "./ops.ts";
 
 afterAll(releaseAll);
@@ -26,9 +27,15 @@ describe("docs/operators/runbook.md", () => {
     const connection = await connect(gateway.url);
     const channel = await connection.createConfirmChannel();
     channel.on("error", () => undefined);
-    await channel.assertQueue("orders");
+    await channel.assertQueue("dead");
+    await channel.assertQueue("orders", { deadLetterExchange: "", deadLetterRoutingKey: "dead" });
+    channel.sendToQueue("orders", Buffer.from("fails"));
     channel.sendToQueue("orders", Buffer.from("waits"));
     await channel.waitForConfirms();
+    const failed = await channel.get("orders");
+    if (failed === false) throw new Error("the queue is empty");
+    channel.reject(failed, false);
+    await vi.waitUntil(async () => (await channel.checkQueue("dead")).messageCount === 1, PATIENCE);
     await channel.checkQueue("missing").catch(() => undefined);
     await connection.close();
   });
