@@ -22,6 +22,7 @@ import { IDLE_CONNECTIONS } from "./own/idle-connections.ts";
 import { IDLE_QUEUES } from "./own/idle-queues.ts";
 import { SERVICE_BUS } from "./own/service-bus.ts";
 import { syncRow } from "./own/sync.ts";
+import { TENANT_ROWS } from "./own/tenants.ts";
 import { UNROUTABLE } from "./own/unroutable.ts";
 import { WORKERS_ROW } from "./own/workers.ts";
 import type { Effort, OwnRow } from "./row.ts";
@@ -83,6 +84,7 @@ const OWN: readonly OwnRow[] = [
   BOTH_PROTOCOLS,
   UNUSED_PROFILE,
   WAITING_DELAYS,
+  ...TENANT_ROWS,
 ];
 
 const { values, positionals } = parseArgs({

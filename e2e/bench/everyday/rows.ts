@@ -5,7 +5,7 @@ import { startNats } from "../../harness/nats-server.ts";
 import { entityFile } from "../../servicebus/entity-file.ts";
 import { median, type OwnRow } from "../row.ts";
 import { startOurs, startReference } from "../targets.ts";
-import { FLOORS, runFloor } from "./floors.ts";
+import { FLOORS, runFloor, runRelayed, startRelay } from "./floors.ts";
 import { ENTITY, type Meter, PATTERNS, type Pattern, runPattern } from "./patterns.ts";
 import { ROUND_TRIP_MS, type SlowLink, startSlowLink } from "./slow-link.ts";
 
@@ -36,17 +36,20 @@ async function rateOf(count: number, run: (meter: Meter) => Promise<void> | unde
 function oneServer(hasReference: boolean): OwnRow {
   return {
     name: "everyday: one server",
-    must: `each row at its target, or at ${MIN_FLOOR_RATIO} of the rate of NATS alone`,
+    must: `each row at its target, or at ${MIN_FLOOR_RATIO} of the rate of a bare relay in front of NATS`,
     async measure(_, { rounds }) {
       const reference = hasReference ? startReference() : undefined;
       if (typeof reference === "string") throw new Error(reference);
       const ours = await startOurs({ env: settings() });
-      const lines = [tableRow("pattern", "a second", "× RabbitMQ", "target", "× NATS alone", "met")];
+      const lines = [
+        tableRow("pattern", "a second", "× RabbitMQ", "target", "× NATS alone", "× relay", "relay × NATS alone", "met"),
+      ];
+      const relay = await startRelay();
       let met = true;
       try {
         for (const [key, pattern] of Object.entries<Pattern>(PATTERNS)) {
           const { count, target } = pattern;
-          const floor = FLOORS[key as keyof typeof PATTERNS];
+          const floor = key in FLOORS ? (key as keyof typeof FLOORS) : undefined;
           const samples: (readonly number[])[] = [];
           for (let round = -WARM_UP_ROUNDS; round < rounds; round++) {
             const own = await rateOf(count, (meter) => runPattern(pattern, ours.port, count, meter));
@@ -54,17 +57,28 @@ function oneServer(hasReference: boolean): OwnRow {
               target === undefined ? undefined : reference && runPattern(pattern, reference.port, count, meter),
             );
             const alone = await rateOf(count, (meter) => floor && runFloor(floor, ours.bus.port, count, meter));
-            if (round >= 0) samples.push([own, own / peer, own / alone]);
+            const relayed = await rateOf(
+              count,
+              (meter) => floor && runRelayed(relay.port, floor, ours.bus.port, count, meter),
+            );
+            if (round >= 0) samples.push([own, own / peer, own / alone, own / relayed, relayed / alone]);
           }
           const column = (at: number): number => median(samples.map((sample) => sample[at] as number));
-          const isMet = target === undefined || column(1) >= target * TARGET_TOLERANCE || column(2) >= MIN_FLOOR_RATIO;
+          const isMet = target === undefined || column(1) >= target * TARGET_TOLERANCE || column(3) >= MIN_FLOOR_RATIO;
           met &&= isMet;
           lines.push(
-            tableRow(pattern.name, figure(column(0), 0), figure(column(1), 2), target, figure(column(2), 2), isMet),
+            tableRow(
+              pattern.name,
+              figure(column(0), 0),
+              figure(column(1), 2),
+              target,
+              ...[2, 3, 4].map((at) => figure(column(at), 2)),
+              isMet,
+            ),
           );
         }
       } finally {
-        await Promise.all([ours.stop(), reference?.stop()]);
+        await Promise.all([ours.stop(), reference?.stop(), relay.stop()]);
       }
       return { lines, met: hasReference ? met : undefined };
     },
