@@ -95,8 +95,8 @@ it("keeps the types of headers in its JSON lines, except where a line was edited
     edited: Buffer.from("old"),
   };
   await fill("typed", ["1"], { headers });
+  const line = JSON.parse((await start(["queue", "peek", "typed", "--json"], env).end).out);
   const { out } = await start(["consume", "typed", "-n", "1", "--json"], env).end;
-  const line = JSON.parse(out);
   line.properties.headers.edited = "new";
   await start(["publish", "--json"], env, out + JSON.stringify(line)).end;
   for (const expected of [headers, { ...headers, edited: "new" }]) {

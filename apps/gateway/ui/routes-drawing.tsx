@@ -23,8 +23,8 @@ interface End {
 const MAX_ENDS = 12;
 const MAX_LABEL_CHARS = 22;
 const ROW = 46;
-const BOX = { width: 200, height: 32 } as const;
-const GAP = 270;
+const BOX = { width: 190, height: 32 } as const;
+const GAP = 250;
 
 export function RoutesDrawing({ vhost, name, incoming, outgoing, alternate, reached }: DrawingProps): JSX.Element {
   const isReached = (end: End): boolean => end.kind === "queue" && reached.includes(end.name);
@@ -58,7 +58,7 @@ export function RoutesDrawing({ vhost, name, incoming, outgoing, alternate, reac
           return (
             <g key={end.name}>
               <path
-                d={`M${1 + BOX.width} ${y}H${middle - 70}C${middle - 30} ${y} ${middle - 40} ${center} ${middle} ${center}`}
+                d={`M${1 + BOX.width} ${y}H${middle - 70}C${middle - 30} ${y} ${middle - 40} ${center} ${middle} ${center}m-7 -4l7 4l-7 4`}
               />
               <text class="edge" x={BOX.width + 10} y={y - 6}>
                 {shorten(end.keys.join(", "))}

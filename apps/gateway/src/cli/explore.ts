@@ -128,7 +128,11 @@ async function peek(explorer: QueueExplorer, options: Options, queue: string): P
 
 function format(message: BrowsedMessage, isJson: boolean): string {
   const { exchange, routingKey = "", redelivered = false, sequence, state, death, time, properties, body } = message;
-  if (exchange !== undefined) return formatMessage({ ...message, exchange, routingKey, redelivered }, isJson);
+  if (exchange !== undefined)
+    return formatMessage(
+      { ...message, exchange, routingKey, redelivered, typedHeaders: message.encodeTypedHeaders?.() },
+      isJson,
+    );
   const facts = { sequence, state, time: new Date(time).toISOString(), death };
   if (isJson) return `${escapeLine(JSON.stringify({ ...facts, properties, ...payloadToJson(body) }))}\n`;
   return formatFacts([facts.time, state ?? ""], { ...properties, sequence }, body);

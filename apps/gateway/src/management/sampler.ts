@@ -44,6 +44,11 @@ export class Sampler {
     return watched.history;
   }
 
+  /** For a deleted virtual host, which sampling would open again. */
+  forget(vhost: string): void {
+    this.#watched.delete(vhost);
+  }
+
   recordEntity({ path, active, deadLetter }: ExploredEntity): void {
     this.entities.record(toReading(path, active, deadLetter));
   }

@@ -1,10 +1,11 @@
 /** The routes of the management API for policies, virtual hosts and feature flags. */
 import type { Management, PolicyKind, SettingsChange } from "@amqp/broker";
 import { toMetadata } from "../definitions/settings.ts";
-import { grantCreator, revokeAll, type UsersApi } from "../users/routes.ts";
+import { grantCreator, revokeAll } from "../users/routes.ts";
 import { type Answer, badRequest, NO_CONTENT, notFound, ok, unlessRefused } from "./answer.ts";
 import { type Body, object, text } from "./body.ts";
 import { ofEach } from "./reports.ts";
+import type { Api } from "./request.ts";
 import type { Session } from "./sessions.ts";
 
 interface SettingsRequest {
@@ -13,7 +14,7 @@ interface SettingsRequest {
   readonly body: Body;
 }
 
-type Handler = (request: SettingsRequest, api: UsersApi & { readonly auth: string }) => Promise<Answer>;
+type Handler = (request: SettingsRequest, api: Api) => Promise<Answer>;
 
 const CREATED: Answer = { status: 201 };
 const FIXED_VHOSTS =
@@ -90,6 +91,7 @@ export const SETTINGS_ROUTES: Readonly<Record<string, Handler>> = {
     const management = await session.manage(name);
     if (!root.settings.vhosts.includes(name)) throw badRequest(FIXED_VHOSTS);
     await revokeAll(api, name);
+    api.sampler.forget(name);
     // While it is listed, an interrupted deletion can be repeated. The second pass removes what reconnecting clients declared.
     await empty(management);
     await change(root, { part: "vhosts", remove: name });

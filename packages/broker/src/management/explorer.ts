@@ -277,10 +277,7 @@ function toBrowsed(delivery: Delivery): BrowsedMessage {
     properties,
     body: content.body,
     death,
-    // Few readers need it.
-    get typedHeaders() {
-      return typedHeadersOf(content.properties);
-    },
+    encodeTypedHeaders: () => typedHeadersOf(content.properties),
   };
 }
 

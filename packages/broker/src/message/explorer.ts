@@ -22,7 +22,7 @@ export interface BrowsedMessage {
   readonly routingKey?: string;
   readonly redelivered?: boolean;
   /** The headers as an encoded field table, if they have types that JSON lacks. */
-  readonly typedHeaders?: Uint8Array | undefined;
+  readonly encodeTypedHeaders?: () => Uint8Array | undefined;
   /** Only for Service Bus. */
   readonly state?: "active" | "scheduled" | "deferred";
 }
