@@ -36,6 +36,18 @@ describe("users of NATS", () => {
     expect((await as(app).get("queues/%2F/invoices")).messages).toBe(0);
   });
 
+  it("move messages only if they may publish, and see their own account's storage and history", async () => {
+    for (const queue of ["invoices", "parked"]) await as(app).ask("PUT", `queues/%2F/${queue}`, {});
+    await as(app).ask("POST", "exchanges/%2F/amq.default/publish", { routing_key: "invoices", payload: "x" });
+    const move = ["POST", "queues/%2F/invoices/move", { to_queue: "parked" }] as const;
+    expect(await as(consumer).ask(...move)).toMatchObject({ status: 403 });
+    expect((await as(app).ask(...move)).body).toMatchObject({ moved: 1 });
+    expect(await as(app).get("queues/%2F/parked/history")).not.toEqual([]);
+    await as(umbrella).ask("PUT", "queues/%2F/parked", {});
+    expect((await as(umbrella).get("queues/%2F/parked/history")).at(-1)).toMatchObject({ ready: 0 });
+    expect(await as(umbrella).get("storage")).toMatchObject([{ name: "AMQP", messages: 0 }, { name: "KV_amqp" }]);
+  });
+
   it("close their own connections, and not those of others", async () => {
     const connection = await connect(`amqp://${app.user}:${app.password}@127.0.0.1:${port}`);
     connection.on("error", () => undefined);
@@ -71,6 +83,7 @@ describe("tokens", () => {
     });
     const other = new Http(url, `ada:${await token(key, { org: "other" })}`);
     expect(await other.ask("GET", "queues/%2F/invoices")).toMatchObject({ status: 404 });
+    expect(await other.ask("GET", "storage")).toMatchObject({ status: 403 });
     expect(await new Http(url, "ada:guess").ask("GET", "overview")).toMatchObject({ status: 401 });
     const expires = Math.floor(Date.now() / 1000) + 5;
     const short = new Http(url, `ada:${await token(key, { org: "acme", exp: expires })}`);
