@@ -119,7 +119,11 @@ describe("a bad value is an error that names it", () => {
     [[], { ...JWT, AMQP_VHOSTS: "*" }, "AMQP_VHOSTS is for AMQP_AUTH=none"],
     [[], { AMQP_MANAGEMENT_HOST: "::1" }, "AMQP_MANAGEMENT_HOST is for the management API, which is off: set AMQP_M"],
     [[], { AMQP_SERVICEBUS_KEYS: "keys.json" }, "set AMQP_SERVICEBUS_CONFIG too"],
-    [[], { ...JWT, AMQP_SERVICEBUS_CONFIG: "Config.json" }, "AMQP_SERVICEBUS_CONFIG does not go with AMQP_AUTH=jwt"],
+    [
+      [],
+      { ...JWT, AMQP_SERVICEBUS_CONFIG: "Config.json" },
+      "AMQP_SERVICEBUS_CONFIG cannot be combined with AMQP_AUTH=jwt",
+    ],
     [[], { NATS_URL: "nats://a", NATS_TOKEN: "hunter2", NATS_CREDS: "f" }, "NATS_CREDS and NATS_TOKEN are two ways"],
   ] as readonly (readonly [string[], Env, string])[])("%j %j", (argv, env, named) => {
     const text = error(argv, env);

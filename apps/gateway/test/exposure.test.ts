@@ -47,7 +47,7 @@ describe("who may connect", () => {
   });
 
   it("keys come a safe way only, and no algorithm of a shared secret is taken", () => {
-    expect(error([], { ...jwt, AMQP_JWT_JWKS: "http://issuer.test/keys" })).toMatch(/no safe way/);
+    expect(error([], { ...jwt, AMQP_JWT_JWKS: "http://issuer.test/keys" })).toMatch(/not a secure URL/);
     const login = error([], { ...jwt, AMQP_JWT_JWKS: "https://user:hidden@issuer.test/keys" });
     expect(login).toMatch(/login/);
     expect(login).not.toContain("hidden");
@@ -71,13 +71,13 @@ describe("TLS", () => {
     [{ AMQP_TLS_KEY: "/k" }, /^AMQP_TLS_KEY /],
     [{ AMQP_TLS_PORT: "5671" }, /^AMQP_TLS_PORT /],
     [{ AMQP_TLS_VERIFY: "require" }, /^AMQP_TLS_VERIFY /],
-    [{ CLOUD_AMQP_PORT: "none" }, /^CLOUD_AMQP_PORT is none, and there is no TLS/],
+    [{ CLOUD_AMQP_PORT: "none" }, /^CLOUD_AMQP_PORT is none and TLS is off/],
     [{ ...pair, AMQP_TLS_VERIFY: "yes" }, /use none or require/],
-    [{ ...pair, AMQP_TLS_VERIFY: "require" }, /name their authority in AMQP_TLS_CA/],
+    [{ ...pair, AMQP_TLS_VERIFY: "require" }, /set AMQP_TLS_CA/],
     [{ ...pair, AMQP_TLS_CA: "/a" }, /set AMQP_TLS_VERIFY=require/],
-    [{ ...pair, AMQP_TLS_PORT: "5672" }, /is the port of TLS too/],
-    [{ NATS_URL: "a", NATS_CERT: "/c" }, /^NATS_CERT is half of a pair/],
-    [{ NATS_URL: "a", NATS_KEY: "/k" }, /^NATS_KEY is half of a pair/],
+    [{ ...pair, AMQP_TLS_PORT: "5672" }, /is also the TLS port/],
+    [{ NATS_URL: "a", NATS_CERT: "/c" }, /^NATS_CERT is set without its counterpart/],
+    [{ NATS_URL: "a", NATS_KEY: "/k" }, /^NATS_KEY is set without its counterpart/],
     [{ NATS_CA: "/a" }, /^NATS_CA is for a NATS server that runs elsewhere/],
   ])("by halves is a mistake: %j", (env, line) => {
     expect(error([], env)).toMatch(line);

@@ -86,7 +86,7 @@ export const REFUSALS = {
   transactions: {
     code: 540,
     scope: "channel",
-    text: "transactions are not implemented; a publish is confirmed one at a time through confirm.select, or set AMQP_PROFILE=rabbitmq",
+    text: "transactions are not implemented; use publisher confirms (confirm.select), or set AMQP_PROFILE=rabbitmq",
     notImplemented: { what: "transactions (`tx.*`)", class: "tx" },
   },
   "prefetch-size": {
@@ -116,7 +116,7 @@ export const REFUSALS = {
   "recover-async": {
     code: 540,
     scope: "channel",
-    text: "basic.recover-async is not implemented; use basic.recover, which is answered",
+    text: "basic.recover-async is not implemented; use basic.recover",
     notImplemented: { what: "`basic.recover-async`", class: "basic" },
   },
   argument: {
@@ -221,7 +221,7 @@ export const REFUSALS = {
   "too-much-assembling": {
     code: 506,
     scope: "connection",
-    text: "more than {present} octets of bodies are announced and not complete, or not committed; send them one after another",
+    text: "more than {present} octets of message bodies are incomplete or uncommitted; send them one after another",
   },
   "subscription-limit": {
     code: 506,
@@ -257,7 +257,7 @@ export const REFUSALS = {
   "login-expired": {
     code: 320,
     scope: "connection",
-    text: "the login's token has expired; connect with a fresh one, or bring it in time by connection.update-secret",
+    text: "the login's token has expired; connect with a new one, or renew it earlier with connection.update-secret",
   },
   "secret-refused": {
     code: 530,
@@ -311,7 +311,7 @@ export const REFUSALS = {
   "unexpected-frame": {
     code: 505,
     scope: "connection",
-    text: "type {wanted} on channel {present}, where only another type may come",
+    text: "type {wanted} on channel {present}: this frame type is not allowed on that channel",
   },
   "malformed-heartbeat": { code: 501, scope: "connection", text: "type 8: a heartbeat has no payload" },
   "consumer-tag-in-use": {
@@ -330,7 +330,7 @@ export const REFUSALS = {
   "stood-still": {
     code: 320,
     scope: "connection",
-    text: "this replica was paused for longer than its lease, and others may have been given its deliveries; connect again",
+    text: "this replica was paused for longer than its lease, and its deliveries may have gone to other clients; connect again",
   },
   silent: {
     code: 320,
@@ -351,7 +351,7 @@ export const REFUSALS = {
   "jetstream-silent": {
     code: 320,
     scope: "connection",
-    text: "JetStream did not answer; whether the last command was done is unknown: connect again and repeat it",
+    text: "JetStream did not answer; the outcome of the last command is unknown: connect again and repeat it",
   },
 } as const; // that each is a RefusalRow, `refuse` has checked
 

@@ -30,9 +30,9 @@ import { addPlace, granted, manage, readPlace, visit } from "./visit.ts";
 
 const machine: Machine = { env: process.env, platform: process.platform, home: homedir() };
 
-const ABOUT_SETTINGS = `Each setting is a flag, an environment variable, which stands in brackets, and a key of the file that --config names.
-A flag wins over the environment, the environment over the file. The commands that work on a broker need only those of
-NATS: without any they find the gateway that runs on this machine with an embedded nats-server.`;
+const ABOUT_SETTINGS = `Each setting is a flag, an environment variable (shown in brackets), and a key of the file that --config names.
+A flag wins over the environment, the environment over the file. Commands that inspect a broker need only the NATS
+settings. Without them, they use the embedded nats-server of the gateway on this machine.`;
 
 const ABOUT_CONSUME = `
 A message is removed from the queue once it is written, even to a pipe that nobody reads to the end.
@@ -43,7 +43,7 @@ export function program(): Command {
   const line = acceptSettingsFirst(new Command("amqp-gateway"))
     .description("Serves AMQP to RabbitMQ, AMQP 1.0 and Azure Service Bus clients, over NATS JetStream.")
     .version(readVersion(), "--version", "print the version and exit")
-    .helpOption("-h, --help", "print this and exit")
+    .helpOption("-h, --help", "print this help and exit")
     .exitOverride()
     .configureOutput({
       outputError: () => undefined,
@@ -87,7 +87,7 @@ function addServe(line: Command): Command {
       process.stdout.write(showConfig(withRabbitMqSettings(gathered, machine.env).given));
     });
   return addSettings(line.command("serve", { isDefault: true }), SETTING_NAMES)
-    .description("serve clients until a signal comes (the default command)")
+    .description("serve clients until stopped (the default command)")
     .action(async (_, command: Command) => {
       process.exit(await serve(readConfig(gatherSettings(settingFlags(command), machine.env), machine)));
     });
@@ -96,7 +96,7 @@ function addServe(line: Command): Command {
 function addCheck(line: Command): void {
   const storage = ["streamReplicas", "streamMaxBytes", "streamPerVhost", "serviceBus", "serviceBusConfig"] as const;
   addPlace(addSettings(line.command("check").option("--json", "print JSON"), storage))
-    .description("check whether NATS can carry a broker: version, limits, permissions, stream; exit code 1 if not")
+    .description("check the NATS setup: version, limits, permissions, stream; exit code 1 on failure")
     .addHelpText("after", examples("NATS_URL=nats://nats:4222 NATS_CREDS=gateway.creds amqp-gateway check"))
     .action(async ({ json }: Json, command: Command) => {
       const given = gatherSettings(settingFlags(command), machine.env);
@@ -123,7 +123,7 @@ function addDefinitions(line: Command): void {
       manage(command, machine, (management, { users }) => writeDefinitions(vhost, management, file, users)),
     );
   addPlace(group.command("import <file>").option("--dry-run", "show what would change, and change nothing"))
-    .description("make what is in the file and not here; nothing is changed if anything in it is refused")
+    .description("create the missing items of the file; nothing changes if any item is refused")
     .addHelpText(
       "after",
       examples(
@@ -175,7 +175,7 @@ function addMessages(line: Command): void {
         ...all,
         header,
       ])
-      .option("--content-type <type>", "what the body is")
+      .option("--content-type <type>", "content type of the body")
       .option("--transient", "delivery mode 1 instead of 2")
       .addOption(
         new Option(
@@ -204,11 +204,11 @@ function addMessages(line: Command): void {
         return on(command, (management) => publish(management, exchange, key, options));
       },
     );
-  const lines = "print a line of JSON for each";
+  const lines = "print one line of JSON for each message";
   addPlace(
     line
       .command("consume <queue>")
-      .option("-n, --count <count>", "end after so many messages", toCount)
+      .option("-n, --count <count>", "stop after this many messages", toCount)
       .option("--json", lines),
   )
     .description("take messages from a queue as a consumer, and show them")
@@ -220,10 +220,10 @@ function addMessages(line: Command): void {
   addPlace(
     line
       .command("trace <exchange> [key]")
-      .option("-n, --count <count>", "end after so many messages", toCount)
+      .option("-n, --count <count>", "stop after this many messages", toCount)
       .option("--json", lines),
   )
-    .description("show what is published to an exchange with a key that this binding key matches, and take nothing")
+    .description("show publishes to an exchange that match a binding key, without consuming them")
     .addHelpText("after", examples("amqp-gateway trace orders '*.paid'", "amqp-gateway trace '' invoices"))
     .action(
       (
@@ -242,7 +242,7 @@ function addServiceBus(line: Command): void {
     .command("export [file]")
     .description("write the entities of a namespace as Config.json, to standard output without a file")
     .addOption(
-      new Option("--connection <string>", "connection string of the namespace, of a key with the right Manage")
+      new Option("--connection <string>", "connection string of the namespace; its key needs the right Manage")
         .env("SERVICEBUS_CONNECTION")
         .makeOptionMandatory(),
     )

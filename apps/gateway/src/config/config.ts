@@ -196,7 +196,7 @@ export function readConfig(gathered: Gathered, machine: Machine): Config {
   const { streamReplicas: replicas } = given;
   const { streamReplicas, streamMaxBytes } = readStreamSize(given);
   if (replicas && nats.kind === "embedded" && streamReplicas !== 1) {
-    throw bad(replicas, "needs as many servers", { instead: "set NATS_URL to a cluster, or keep 1" });
+    throw bad(replicas, "needs one NATS server for each replica", { instead: "set NATS_URL to a cluster, or keep 1" });
   }
   const tenantStreams = readTenantStreamsConfig(given);
   const tls = readTls(given, machine);
@@ -256,7 +256,7 @@ function readHost(
   const what = auth.kind === "jwt" || auth.kind === "keys" ? "tokens" : "passwords and tokens";
   if (!isLoopback(address.text) && auth.kind !== "none" && plainPort !== undefined) {
     warnings.push(
-      `${address.text} is served without TLS (AMQP_AUTH=${auth.kind}): the ${what} of clients can be read on their way; ` +
+      `${address.text} is served without TLS (AMQP_AUTH=${auth.kind}): the ${what} of clients can be read on the network; ` +
         "set AMQP_TLS_CERT and AMQP_TLS_KEY, and CLOUD_AMQP_PORT=none",
     );
   }
@@ -264,8 +264,8 @@ function readHost(
     warnings.push(...exposed(given, required(given, "managementHost"), auth));
     if (auth.kind !== "none")
       warnings.push(
-        `the management API is served on ${management.host} without TLS: the ${what} of its users can be read on their way; ` +
-          "keep AMQP_MANAGEMENT_HOST on loopback, and put a proxy with TLS before it",
+        `the management API is served on ${management.host} without TLS: the ${what} of its users can be read on the network; ` +
+          "keep AMQP_MANAGEMENT_HOST on loopback, and put a TLS proxy in front of it",
       );
   }
   return { host: address.text, warnings: [...new Set(warnings)] };
@@ -277,9 +277,9 @@ function exposed(given: Gathered, address: Given, auth: AuthConfig): readonly st
   const isAllowed = toggle(required(given, "allowAnonymous"));
   if (isLoopback(host) || auth.kind !== "none") return [];
   if (!isAllowed) {
-    throw bad(address, `would serve ${host} to anybody, for no client is authenticated`, {
+    throw bad(address, `would serve ${host} to anybody, without authentication`, {
       instead:
-        "keep a loopback address, set AMQP_USER or AMQP_AUTH, or set AMQP_ALLOW_ANONYMOUS=1 where the network lets only trusted clients in",
+        "keep a loopback address, set AMQP_USER or AMQP_AUTH, or set AMQP_ALLOW_ANONYMOUS=1 if only trusted clients can reach it",
     });
   }
   return [
@@ -353,7 +353,9 @@ function readServers(given: Given): { servers: string[]; secure: boolean; logins
     // The text itself is not shown: it may hold a password.
     const url = URL.parse(piece.includes("://") ? piece : `nats://${piece}`);
     if (url === null || url.hostname === "" || !["nats:", "tls:"].includes(url.protocol)) {
-      throw bad(given, "is not the address of a server", { instead: "write nats://host:4222, several with commas" });
+      throw bad(given, "is not a server address", {
+        instead: "write nats://host:4222, or several separated by commas",
+      });
     }
     if (url.protocol === "tls:") secure = true;
     servers.push(`${url.protocol}//${url.hostname}:${url.port || "4222"}`);
@@ -370,7 +372,7 @@ function readLogin(given: Gathered, fromUrl: readonly Login[]): Login {
   const ways: (readonly [string, Login])[] = [];
   if (creds) ways.push([creds.from, { kind: "creds", file: toFile(creds) }]);
   if (user) ways.push([user.from, { kind: "user", user: user.text, password: password?.text ?? "" }]);
-  else if (password) throw bad(password, "comes without a user", { instead: "set NATS_USER too" });
+  else if (password) throw bad(password, "is set without a user", { instead: "set NATS_USER too" });
   if (token) ways.push([token.from, { kind: "token", token: token.text }]);
   if (nkey) ways.push([nkey.from, { kind: "nkey", seed: nkey.text, from: nkey.from }]);
   const [first, second] = ways;
@@ -384,7 +386,7 @@ function readNatsTls(given: Gathered, secure: boolean): NatsTls | undefined {
   const first = given.natsTlsFirst !== undefined && toggle(given.natsTlsFirst);
   const alone = cert === undefined ? key : key === undefined ? cert : undefined;
   if (alone !== undefined) {
-    throw bad(alone, "is half of a pair", { instead: "set NATS_CERT and NATS_KEY, or neither" });
+    throw bad(alone, "is set without its counterpart", { instead: "set NATS_CERT and NATS_KEY, or neither" });
   }
   if (!secure && !first && ca === undefined && cert === undefined) return undefined;
   const identity = cert && key && { cert: toFile(cert), key: toFile(key) };
@@ -411,10 +413,10 @@ function readTls(given: Gathered, machine: Machine): TlsConfig | undefined {
     });
   }
   if (requires && ca === undefined) {
-    throw bad(verify, "asks for client certificates of nobody", { instead: "name their authority in AMQP_TLS_CA" });
+    throw bad(verify, "has no CA to verify client certificates", { instead: "set AMQP_TLS_CA" });
   }
   if (!requires && ca !== undefined) {
-    throw bad(ca, "is not used while no client certificate is asked for", { instead: "set AMQP_TLS_VERIFY=require" });
+    throw bad(ca, "has no effect unless client certificates are required", { instead: "set AMQP_TLS_VERIFY=require" });
   }
   return {
     port: port === undefined ? AMQPS_PORT : integer(port, 0, 65_535),
@@ -434,7 +436,7 @@ function readDevelopmentTls(
   if (setting === undefined || setting.text === "0") return undefined;
   const other = tlsCert ?? tlsKey;
   if (other !== undefined) {
-    throw bad(setting, `makes a certificate, and ${other.from} names one`, { instead: "set one of the two" });
+    throw bad(setting, `creates a certificate, but ${other.from} is also set`, { instead: "set one of the two" });
   }
   const names = setting.text === "1" ? [] : list(setting);
   if (!names.every((name) => /^[A-Za-z0-9*:][A-Za-z0-9.:-]*$/.test(name))) {
@@ -453,13 +455,13 @@ function readPlainPort(given: Gathered, tls: TlsConfig | undefined): number | un
   const port = required(given, name);
   if (port.text === "none") {
     if (tls !== undefined) return undefined;
-    throw bad(port, "is none, and there is no TLS: nobody is served", {
+    throw bad(port, "is none and TLS is off, so no port would open", {
       instead: "set AMQP_TLS_CERT and AMQP_TLS_KEY",
     });
   }
   const number = integer(port, 0, 65_535);
   if (tls !== undefined && number !== 0 && number === tls.port) {
-    throw bad(port, "is the port of TLS too", { instead: "set CLOUD_AMQP_PORT or AMQP_TLS_PORT to another" });
+    throw bad(port, "is also the TLS port", { instead: "set CLOUD_AMQP_PORT or AMQP_TLS_PORT to another" });
   }
   return number;
 }
@@ -551,7 +553,7 @@ function readVirtualHosts(given: Given, allowsAnyName: boolean): AuthConfig & { 
 export function readNats(given: Gathered): AuthConfig & { readonly kind: "nats" } {
   if (given.natsUrl === undefined) {
     const about = "the embedded nats-server takes its users from AMQP_USER";
-    throw bad({ text: "", from: "NATS_URL" }, "is missing", { instead: `AMQP_AUTH=nats needs it, for ${about}` });
+    throw bad({ text: "", from: "NATS_URL" }, "is missing", { instead: `AMQP_AUTH=nats needs it, because ${about}` });
   }
   for (const name of NATS_LOGIN_SETTINGS) {
     const other = given[name];
@@ -598,7 +600,7 @@ function readServiceBusFiles(given: Gathered, auth: AuthConfig): ServiceBusConfi
   if (auth.kind === "jwt" || auth.kind === "nats") {
     throw bad(
       entities ?? required(given, "serviceBus"),
-      `does not go with AMQP_AUTH=${auth.kind}, since these clients have keys of their own`,
+      `cannot be combined with AMQP_AUTH=${auth.kind}, because Service Bus clients use their own keys`,
       {
         instead: "start another gateway for them, with AMQP_AUTH=none",
       },
@@ -612,7 +614,7 @@ function readServiceBusFiles(given: Gathered, auth: AuthConfig): ServiceBusConfi
     entitiesFile: entities && toFile(entities),
     ...(tier && { messageSize: STANDARD_TIER_MESSAGE_BYTES }),
     keysFile: keys && toFile(keys),
-    tokens: hasTokens ? readTokens(given, "taking tokens for Service Bus") : undefined,
+    tokens: hasTokens ? readTokens(given, "accepting tokens for Service Bus") : undefined,
     adminPort: adminPort && (adminPort.text === "none" ? "none" : integer(adminPort, 0, 65_535)),
   };
 }
@@ -638,10 +640,10 @@ function keySet(given: Given): string {
   const url = URL.parse(given.text);
   const instead = "use an https URL (http only on loopback), or a file";
   // The text itself is not shown: it may hold a password.
-  if (url === null) throw bad(given, "holds no URL", { instead });
-  if (url.username !== "" || url.password !== "") throw bad(given, "holds a login, which is not sent", { instead });
+  if (url === null) throw bad(given, "is not a valid URL", { instead });
+  if (url.username !== "" || url.password !== "") throw bad(given, "must not contain a login", { instead });
   if (url.protocol === "https:" || (url.protocol === "http:" && isLoopback(url.hostname))) return given.text;
-  throw bad(given, "is no safe way to keys", { instead });
+  throw bad(given, "is not a secure URL", { instead });
 }
 
 function list(given: Given): string[] {

@@ -130,7 +130,7 @@ export const SETTINGS: Readonly<Record<SettingName, Setting>> = {
     value: "ADDRESS",
     fallback: "localhost",
     about:
-      "address to listen on, localhost being 127.0.0.1 and ::1; any but a loopback address requires AMQP_USER, AMQP_SERVICEBUS_KEYS, AMQP_AUTH or AMQP_ALLOW_ANONYMOUS=1",
+      "address to listen on (localhost is 127.0.0.1 and ::1); any but a loopback address requires AMQP_USER, AMQP_SERVICEBUS_KEYS, AMQP_AUTH or AMQP_ALLOW_ANONYMOUS=1",
   },
   // AMQP over TLS.
   tlsCert: {
@@ -163,15 +163,13 @@ export const SETTINGS: Readonly<Record<SettingName, Setting>> = {
     env: "AMQP_TLS_DEVELOPMENT",
     flag: "--tls-development",
     value: "NAME,...",
-    about:
-      "for development, in place of a certificate: makes an authority that clients can trust, and a certificate for this machine and for these names; 1: without others",
+    about: "creates a development CA, and a certificate for this machine and these names; 1 adds no names",
   },
   trustedProxies: {
     env: "AMQP_TRUSTED_PROXIES",
     flag: "--trusted-proxies",
     value: "ADDRESS,...",
-    about:
-      "load balancers that send the PROXY protocol (version 1 or 2): addresses, or networks such as 10.0.0.0/8; they must send it",
+    about: "addresses or networks (10.0.0.0/8) of load balancers, which must send the PROXY protocol",
   },
   // Health checks and metrics.
   opsHost: {
@@ -179,7 +177,7 @@ export const SETTINGS: Readonly<Record<SettingName, Setting>> = {
     flag: "--ops-host",
     value: "ADDRESS",
     fallback: "127.0.0.1",
-    about: "address for health checks and metrics, which anybody who reaches it may read",
+    about: "address for health checks and metrics, which need no login",
   },
   opsPort: {
     env: "AMQP_OPS_PORT",
@@ -236,7 +234,7 @@ export const SETTINGS: Readonly<Record<SettingName, Setting>> = {
     env: "AMQP_ALLOW_ANONYMOUS",
     flag: "--allow-anonymous",
     fallback: "0",
-    about: "1 allows listening on other addresses than loopback without authentication",
+    about: "1 allows listening beyond loopback without authentication",
   },
   vhosts: {
     env: "AMQP_VHOSTS",
@@ -282,47 +280,46 @@ export const SETTINGS: Readonly<Record<SettingName, Setting>> = {
   serviceBus: {
     env: "AMQP_SERVICEBUS",
     flag: "--servicebus",
-    about: "1 serves clients of Azure Service Bus, which create their own entities; implied by AMQP_SERVICEBUS_CONFIG",
+    about: "1 serves Azure Service Bus clients; implied by AMQP_SERVICEBUS_CONFIG",
   },
   serviceBusConfig: {
     env: "AMQP_SERVICEBUS_CONFIG",
     flag: "--servicebus-config",
     value: "FILE",
-    about:
-      "JSON file with the entities for clients of Azure Service Bus, as its emulator has it (docs/users/servicebus.md)",
+    about: "Service Bus entities, in the format of the emulator's Config.json (docs/users/servicebus.md)",
   },
   serviceBusKeys: {
     env: "AMQP_SERVICEBUS_KEYS",
     flag: "--servicebus-keys",
     value: "FILE",
     about:
-      "JSON file with the shared access keys of these clients; default: the emulator's well-known key, from this machine only",
+      "JSON file with Service Bus shared access keys; default: the emulator's well-known key, from this machine only",
   },
   serviceBusTier: {
     env: "AMQP_SERVICEBUS_TIER",
     flag: "--servicebus-tier",
     value: "TIER",
-    about: "standard limits their messages and batches to 256 KiB, as Azure's Standard tier does",
+    about: "standard limits Service Bus messages and batches to 256 KiB, as Azure's Standard tier does",
   },
   serviceBusAdminPort: {
     env: "AMQP_SERVICEBUS_ADMIN_PORT",
     flag: "--servicebus-admin-port",
     value: "PORT",
     about:
-      "second port for these clients, where tools expect the emulator's administration; default 5300 if it is free, none disables it",
+      "second Service Bus port, for tools that expect the emulator's administration port; default 5300 if it is free, none disables it",
   },
   // AMQP over WebSocket.
   webSocket: {
     env: "AMQP_WEBSOCKET",
     flag: "--websocket",
     fallback: "0",
-    about: "1 accepts AMQP over WebSocket on the ports of AMQP; always on with Service Bus",
+    about: "1 accepts AMQP over WebSocket on the AMQP ports; always on with Service Bus",
   },
   webSocketOrigins: {
     env: "AMQP_WEBSOCKET_ORIGINS",
     flag: "--websocket-origins",
     value: "URL,...",
-    about: "web pages that may connect so, such as https://shop.example; * allows every page; default: none",
+    about: "origins that may connect over WebSocket, such as https://shop.example; * allows every page; default: none",
   },
   // NATS.
   natsUrl: {
@@ -428,7 +425,7 @@ export const SETTINGS: Readonly<Record<SettingName, Setting>> = {
     flag: "--product",
     value: "NAME",
     fallback: "RabbitMQ",
-    about: "product that AMQP 0-9-1 clients are told; some, Celery for example, need RabbitMQ",
+    about: "product name sent to AMQP 0-9-1 clients; some, Celery for example, need RabbitMQ",
   },
   streamReplicas: {
     env: "AMQP_STREAM_REPLICAS",
@@ -568,8 +565,7 @@ export const SETTINGS: Readonly<Record<SettingName, Setting>> = {
     flag: "--transaction-timeout",
     value: "SECONDS",
     fallback: `${DEFAULT_LIMITS.transactionTimeout / 1000}`,
-    about:
-      "how long nothing may happen in a transaction of AMQP 1.0, after its first message or settlement, before it is rolled back; 0: without limit",
+    about: "idle time after which an AMQP 1.0 transaction is rolled back; 0: without limit",
   },
   maxUnsent: {
     env: "AMQP_MAX_UNSENT",
@@ -633,8 +629,7 @@ export const SETTINGS: Readonly<Record<SettingName, Setting>> = {
     flag: "--log-level",
     value: "LEVEL",
     fallback: "info",
-    about:
-      "lowest level that is logged: fatal, error, warn, info, debug, trace or silent; default warn for commands on a broker",
+    about: "lowest level that is logged: fatal, error, warn, info, debug, trace or silent; commands default to warn",
   },
 };
 
