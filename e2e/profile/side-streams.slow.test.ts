@@ -7,8 +7,10 @@ import { account, burst, channelOn, consume, logOf, MIB, server } from "../envir
 import { startGateway } from "../harness/gateway.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { until } from "../harness/patience.ts";
+import { Http, managementUrl } from "../management/http.ts";
 import { app, consumer, DocumentedBus, publisher } from "../security/documented-bus.ts";
 import { channelOf, login, publish } from "../security/logins.ts";
+import { perVhost, workIn } from "../tenants/site.ts";
 import { readStream } from "./read-stream.ts";
 
 const PROFILE = { AMQP_PROFILE: "rabbitmq" };
@@ -142,4 +144,72 @@ it("needs the documented permissions: the gateway's for the streams, and a clien
   await expect(denied.waitForConfirms()).rejects.toThrow();
   expect((await admin.checkQueue("secret")).messageCount).toBe(0);
   expect((await admin.checkQueue("invoices")).messageCount).toBe(2);
+});
+
+it("gives each queue one copy of a due message or dead letter that a stream queue refuses", async () => {
+  const { gateway } = await start("");
+  const channel = await channelOn(gateway);
+  await channel.assertQueue("small", { arguments: { ...STREAM.arguments, "x-max-length-bytes": 1_000 } });
+  await channel.assertQueue("log", STREAM);
+  await channel.assertQueue("plain");
+  await channel.assertExchange("dead", "fanout");
+  await channel.assertQueue("dying", {
+    arguments: {
+      "x-queue-type": "quorum",
+      "x-message-ttl": 1,
+      "x-dead-letter-exchange": "dead",
+      "x-dead-letter-strategy": "at-least-once",
+      "x-overflow": "reject-publish",
+    },
+  });
+  for (const queue of ["small", "log", "plain"]) {
+    await declareDelayed(channel, "later", queue);
+    await channel.bindQueue(queue, "dead", "");
+  }
+  await delayMany(channel, 1, 1);
+  await burst(channel, "dying", 1, BODY_BYTES);
+  // The warning follows the second attempt.
+  await until(() => gateway.lines.some(({ level, task }) => task === "delayed-postponed" && level === "warn"));
+  expect([await channel.checkQueue("log"), await channel.checkQueue("plain")]).toMatchObject([
+    { messageCount: 2 },
+    { messageCount: 2 },
+  ]);
+});
+
+it.for([{}, { "x-max-length-bytes": 100 * MIB }])("limits a stream queue to its tenant's size (%j)", async (size) => {
+  const limits = perVhost({ vhosts: { tiny: { maxBytes: 2 * MIB } } });
+  const { gateway } = await start(account("max_file: 32MB"), { ...limits, AMQP_VHOSTS: "tiny" });
+  const tiny = await workIn(gateway, "tiny");
+  await tiny.assertQueue("log", { arguments: { ...STREAM.arguments, ...size } });
+  const stored = await burst(tiny, "log", 100, BODY_BYTES);
+  expect(stored).toBeLessThan(21);
+  expect(await (await workIn(gateway, "tiny")).checkQueue("log")).toMatchObject({ messageCount: stored });
+  expect(await burst(await workIn(gateway, "/"), "work", 20, BODY_BYTES)).toBe(20);
+});
+
+it("deletes the waiting messages of a deleted virtual host", async () => {
+  const { gateway, jsm } = await start("", { AMQP_MANAGEMENT_PORT: "0" });
+  const api = new Http(managementUrl(gateway));
+  await api.ask("PUT", "vhosts/shop");
+  const channel = await workIn(gateway, "shop");
+  await declareDelayed(channel, "later", "work");
+  expect(await delayMany(channel, 1, 3_600_000)).toBe(1);
+  expect(await api.ask("DELETE", "vhosts/shop")).toMatchObject({ status: 204 });
+  expect((await jsm.streams.info("AMQP_DELAY@shop")).state.messages).toBe(0);
+});
+
+it("refuses a virtual host whose stream does not fit, and keeps the API working for the others", async () => {
+  const limits = perVhost({ vhosts: { "*": { maxBytes: 64 * MIB } } });
+  const { gateway } = await start(account("max_file: 32MB"), { ...limits, AMQP_MANAGEMENT_PORT: "0" });
+  const api = new Http(managementUrl(gateway));
+  const refused = { status: 507, body: { reason: expect.stringContaining("max_file") } };
+  expect(await api.ask("PUT", "vhosts/large")).toMatchObject(refused);
+  expect(await api.get("vhosts")).toMatchObject([{ name: "/" }]);
+  // An import lists the virtual host before it opens it.
+  await api.ask("POST", "definitions", { vhosts: [{ name: "large" }], queues: [{ vhost: "large", name: "q" }] });
+  expect(await api.get("vhosts")).toMatchObject([{ name: "/" }, { name: "large", state: "unavailable" }]);
+  for (const path of ["overview", "queues", "connections"]) await api.get(path);
+  expect(await api.ask("GET", "queues/large")).toMatchObject(refused);
+  expect(await api.ask("DELETE", "vhosts/large")).toMatchObject({ status: 204 });
+  expect(await api.get("vhosts")).toHaveLength(1);
 });

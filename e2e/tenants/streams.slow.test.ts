@@ -226,6 +226,11 @@ it.each([
   expect(await refusalToBoot({ env: perVhost(text) })).toContain(reason);
 });
 
+it("has the command config check the file", async () => {
+  const { code, err } = await start(["config"], perVhost({ vhosts: { a: { maxbytes: 1 } } })).end;
+  expect([code, err]).toEqual([1, expect.stringContaining('unknown key "maxbytes"')]);
+});
+
 it("refuses a file without the setting", async () => {
   const env = { ...perVhost({ vhosts: {} }), AMQP_STREAM_PER_VHOST: "0" };
   expect(await refusalToBoot({ env })).toContain("set AMQP_STREAM_PER_VHOST=1");

@@ -17,6 +17,7 @@ export async function check(place: Place, given: Gathered, isJson: boolean): Pro
     maxBytes,
     storeDir: place.dataDir,
     hasServiceBus: hasServiceBus(given),
+    hasSideStreams: given.profile?.text === "rabbitmq",
     hasTenantStreams: readTenantStreamsConfig(given) !== undefined,
   };
   const findings: Finding[] = [];

@@ -11,6 +11,7 @@ import { gatherSettings } from "../config/gather.ts";
 import { acceptSettingsFirst, addSettings, settingFlags } from "../config/options.ts";
 import { withRabbitMqSettings } from "../config/rabbitmq.ts";
 import { SETTING_NAMES } from "../config/settings.ts";
+import { readTenantStreams } from "../config/tenant-streams.ts";
 import { readVersion } from "../version.ts";
 import { addBackup } from "./backup.ts";
 import { check } from "./check.ts";
@@ -81,9 +82,11 @@ function addServe(line: Command): Command {
   addSettings(line.command("config"), SETTING_NAMES)
     .description("check the settings, and print them with the origin of each")
     .addHelpText("after", examples("amqp-gateway config --config gateway.toml"))
-    .action((_, command: Command) => {
+    .action(async (_, command: Command) => {
       const gathered = gatherSettings(settingFlags(command), machine.env);
-      for (const warning of readConfig(gathered, machine).warnings) warn(warning);
+      const { warnings, tenantStreams } = readConfig(gathered, machine);
+      if (tenantStreams !== undefined) await readTenantStreams(tenantStreams);
+      for (const warning of warnings) warn(warning);
       process.stdout.write(showConfig(withRabbitMqSettings(gathered, machine.env).given));
     });
   return addSettings(line.command("serve", { isDefault: true }), SETTING_NAMES)
@@ -94,7 +97,14 @@ function addServe(line: Command): Command {
 }
 
 function addCheck(line: Command): void {
-  const storage = ["streamReplicas", "streamMaxBytes", "streamPerVhost", "serviceBus", "serviceBusConfig"] as const;
+  const storage = [
+    "streamReplicas",
+    "streamMaxBytes",
+    "streamPerVhost",
+    "profile",
+    "serviceBus",
+    "serviceBusConfig",
+  ] as const;
   addPlace(addSettings(line.command("check").option("--json", "print JSON"), storage))
     .description("check the NATS setup: version, limits, permissions, stream; exit code 1 on failure")
     .addHelpText("after", examples("NATS_URL=nats://nats:4222 NATS_CREDS=gateway.creds amqp-gateway check"))

@@ -30,10 +30,13 @@ type QueueItem = Awaited<ReturnType<Management["queues"]>>["items"][number];
 /** How paths name the default exchange, which has no name. */
 export const DEFAULT_EXCHANGE = "amq.default";
 
-/** The virtual hosts that are meant, opened. */
+/** The virtual hosts that are meant, opened. One whose stream is unavailable must not hide the others: `listVhosts` shows it. */
 async function opened(session: Session, vhost: string | undefined): Promise<(readonly [string, Management])[]> {
   const names = vhost === undefined ? await session.virtualHosts() : [vhost];
-  return await Promise.all(names.map(async (name) => [name, await session.manage(name)] as const));
+  const results = await Promise.allSettled(names.map(async (name) => [name, await session.manage(name)] as const));
+  const open = results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));
+  if (open.length === 0 && results[0]?.status === "rejected") throw results[0].reason;
+  return open;
 }
 
 export async function ofEach(
@@ -372,10 +375,13 @@ export async function listNodes(session: Session): Promise<readonly Item[]> {
 }
 
 export async function listVhosts(session: Session): Promise<readonly Item[]> {
-  return await ofEach(session, undefined, async (management, name) => {
+  const names = await session.virtualHosts();
+  const open = await ofEach(session, undefined, async (management, name) => {
     const { items } = await management.queues(ALLOW_UNCOUNTED);
     return [{ name, tracing: false, ...fromMetadata(management.settings?.metadata), ...totalsOf(items) }];
   });
+  const byName = new Map(open.map((item) => [item.name, item]));
+  return names.map((name) => byName.get(name) ?? { name, tracing: false, state: "unavailable" });
 }
 
 function totalsOf(queues: readonly Pick<QueueReport, "ready" | "unacked">[]): Record<string, number> {

@@ -1,5 +1,5 @@
 /** The routes of the management API for policies, virtual hosts and feature flags. */
-import type { Management, PolicyKind, SettingsChange } from "@amqp/broker";
+import { limitIn, type Management, type PolicyKind, type SettingsChange } from "@amqp/broker";
 import { toMetadata } from "../definitions/settings.ts";
 import { grantCreator, revokeAll } from "../users/routes.ts";
 import { type Answer, badRequest, NO_CONTENT, notFound, ok, unlessRefused } from "./answer.ts";
@@ -80,7 +80,11 @@ export const SETTINGS_ROUTES: Readonly<Record<string, Handler>> = {
     const merge = toMetadata(body);
     if (typeof merge === "string") throw badRequest(merge);
     if (isNew) await change(root, { part: "vhosts", add: name });
-    await change(await session.manage(name), { part: "metadata", merge });
+    const management = await session.manage(name).catch(async (error: unknown) => {
+      if (isNew) await change(root, { part: "vhosts", remove: name });
+      throw error;
+    });
+    await change(management, { part: "metadata", merge });
     if (isNew) await grantCreator(api, session, name);
     return isNew ? CREATED : NO_CONTENT;
   },
@@ -88,14 +92,17 @@ export const SETTINGS_ROUTES: Readonly<Record<string, Handler>> = {
   "DELETE vhosts/*": async ({ session, names: [name = ""] }, api) => {
     const root = await session.manage("/");
     if (root.settings === undefined) throw badRequest(FIXED_VHOSTS);
-    const management = await session.manage(name);
+    // One whose stream could not be created is empty.
+    const management = await session.manage(name).catch((error: unknown) => {
+      if (limitIn(String(error)) === undefined) throw error;
+    });
     if (!root.settings.vhosts.includes(name)) throw badRequest(FIXED_VHOSTS);
     await revokeAll(api, name);
     api.sampler.forget(name);
     // While it is listed, an interrupted deletion can be repeated. The second pass removes what reconnecting clients declared.
-    await empty(management);
+    if (management) await empty(management);
     await change(root, { part: "vhosts", remove: name });
-    await empty(management);
+    if (management) await empty(management);
     return NO_CONTENT;
   },
 };
@@ -113,6 +120,7 @@ async function empty(management: Management): Promise<void> {
     if (!exclusive) unlessRefused(await management.deleteQueue(name));
   for (const { name } of management.exchanges())
     if (!name.startsWith("amq.")) unlessRefused(await management.deleteExchange(name));
+  unlessRefused(await management.purgeDelayed());
   for (const part of ["policies", "operatorPolicies"] as const)
     for (const { name } of management.settings?.[part] ?? []) await change(management, { part, remove: name });
   await change(management, { part: "metadata", merge: { description: "", tags: [], defaultQueueType: "classic" } });

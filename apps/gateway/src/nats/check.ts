@@ -19,6 +19,8 @@ export type Note = (state: Finding["state"], what: string, text: string) => void
 /** What is to be there. */
 export interface Checked extends Omit<InspectOptions, "domain"> {
   readonly hasTenantStreams?: boolean;
+  /** Stream queues and delayed messages can be used. */
+  readonly hasSideStreams?: boolean;
   readonly nats: { readonly servers: readonly string[]; readonly domain: string | undefined };
 }
 
@@ -56,7 +58,7 @@ function checkServer({ info }: NatsConnection, { nats }: Checked, note: Note): v
 /** Where a gateway writes, with requests that change nothing, and what it subscribes to. */
 async function checkPermissions(
   connection: NatsConnection,
-  { bucket, stream, nats, hasServiceBus, hasTenantStreams }: Checked,
+  { bucket, stream, nats, hasServiceBus, hasTenantStreams, hasSideStreams }: Checked,
   note: Note,
 ): Promise<void> {
   const block = headers();
@@ -72,6 +74,7 @@ async function checkPermissions(
     `${nats.domain === undefined ? "" : `${api}.`}$KV.${bucket}.$check`,
     ...(hasServiceBus === true ? ["amqp-sb.$check"] : []),
     ...(hasTenantStreams === true ? ["amqp-v.$check", ...(hasServiceBus === true ? ["amqp-sbn.$check"] : [])] : []),
+    ...(hasSideStreams === true ? ["amqp-q.$check", "amqp-d.$check"] : []),
     "_AMQP.$check",
     ...(isClustered ? ["$SYS.REQ.ACCOUNT.PING.STATZ"] : []),
   ];

@@ -2,6 +2,7 @@
 import type { FindVirtualHost } from "../auth/anonymous.ts";
 import type { LocalVirtualHost } from "../core/local-virtual-host.ts";
 import type { Log } from "../logger.ts";
+import { TaskStatus } from "../util/background.ts";
 import type { OtherVirtualHosts } from "./open-management.ts";
 
 const FOLLOW_INTERVAL_MS = 1_000;
@@ -16,11 +17,12 @@ export function withCreated(
   const open = async (name: string): Promise<Awaited<ReturnType<FindVirtualHost>>> =>
     await (configured.find(name) ?? onDemand.find(name));
   const held = new Map<string, ReturnType<typeof open>>();
+  const status = new TaskStatus({ name: "vhost-open", failure: "a virtual host could not be opened", log });
   const timer = setInterval(() => {
     const listed = new Set(root.settings.vhosts);
     for (const name of listed) {
       const failed = (err: unknown): undefined => {
-        if (held.delete(name)) log.warn({ err, vhost: name }, "a virtual host could not be opened");
+        if (held.delete(name)) status.failed(err);
       };
       if (!held.has(name)) held.set(name, open(name).catch(failed));
     }

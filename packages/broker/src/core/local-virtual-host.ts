@@ -164,6 +164,13 @@ export class LocalVirtualHost implements VirtualHost {
     return (await this.#access.mayConfigure(SETTINGS_KEY)) ?? this.#replica.leaderClient.call("changeSettings", change);
   }
 
+  async purgeDelayed(): Promise<Refusal | undefined> {
+    const { jetstream, topology } = this.#replica.context;
+    const refusal = await this.#access.mayConfigure(SETTINGS_KEY);
+    if (refusal === undefined) await jetstream.sideStreams.ofDelays(topology.root).purge();
+    return refusal;
+  }
+
   /** Whether another replica serves clients. */
   get isServedElsewhere(): boolean {
     return this.#replica.context.replicas.serving.length > 0;

@@ -186,6 +186,8 @@ export interface VirtualHost {
   /** Policies and metadata, as of the last {@link sync}. */
   readonly settings?: Settings;
   changeSettings?(change: SettingsChange): Promise<Refusal | undefined>;
+  /** Deletes the delayed messages that are not due yet. */
+  purgeDelayed?(): Promise<Refusal | undefined>;
   /** `connection` is asked when somebody wants to see it; absent for a client that has none. */
   openClient(connection?: DescribedConnection): Client;
   /** Deletes its exclusive queues. Its front end has cancelled its subscriptions and requeued its deliveries before. */

@@ -132,6 +132,11 @@ export class Management {
     return refuse("invalid-setting", { text });
   }
 
+  /** Deletes the delayed messages that are not due yet. */
+  async purgeDelayed(): Promise<Refusal | undefined> {
+    return await this.#virtualHost.purgeDelayed?.();
+  }
+
   exchanges(): readonly InJson<ExchangeReport>[] {
     return this.inspector.exchanges().map(inJson);
   }

@@ -44,7 +44,9 @@ function withHeaders({ properties }: Stored, annotations: Entries): Properties {
 export function withElapsedDelay(message: MessageContent, delayMs: number): Properties | undefined {
   const { properties, format = "amqp-0-9-1", body } = message;
   const stored = { properties, format, body: body.length === 1 ? (body[0] as Uint8Array) : Buffer.concat(body) };
-  return annotate(stored, fields({ "x-delay": typed("long", BigInt(-delayMs)) }));
+  // Some clients read a 64-bit field as unsigned.
+  const elapsed = delayMs <= 2 ** 31 ? typed("int", -delayMs) : typed("long", BigInt(-delayMs));
+  return annotate(stored, fields({ "x-delay": elapsed }));
 }
 
 /** Encoded in eight bytes by both protocols, and unlikely to be a message's own value. */

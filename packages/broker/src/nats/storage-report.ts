@@ -57,6 +57,8 @@ interface StreamList {
   readonly missing?: readonly string[];
 }
 
+/** Stream queues and delayed messages have the size limit of their message stream, whose name theirs starts with. */
+const SIDE_STREAM = /^([^@]+)_(?:DELAY(?:@.+)?|Q(?:@.+)?_\d+)$/;
 /** A cluster waits four seconds for a stream without a leader before it answers a list. */
 const REQUEST_TIMEOUT_MS = 6_000;
 
@@ -96,6 +98,7 @@ export async function readStorage(
       (
         [
           [orUnlimited(info?.config.max_bytes), "stream"],
+          [orUnlimited(listed.get(SIDE_STREAM.exec(name)?.[1] ?? "")?.config.max_bytes), "stream"],
           [Math.floor(bytes + accountLimit - accountBytes), "account"],
           [disk === undefined ? Number.POSITIVE_INFINITY : bytes + disk.bavail * disk.bsize, "disk"],
         ] as const

@@ -43,7 +43,7 @@ interface Message extends MessageContent {
 export interface Publish extends Message {
   readonly sink: PublishSink;
   readonly tag: number;
-  /** Called before the outcome `rejected`, with the queues that did take the message, and the full ones. */
+  /** Called before an outcome other than `stored`, with queues that did take the message, and the full ones. */
   readonly accepted?: (queues: readonly string[], full: readonly string[]) => void;
 }
 
@@ -267,13 +267,23 @@ export class Routing {
     const { origin = routes[0].subject, failures } = publish.due ?? NOT_DUE;
     const isMarked = isDeadLetter || failures !== undefined;
     const tracked = this.#inFlight.track(sink, copies);
+    const shared =
+      streams.length === 0
+        ? tracked
+        : this.#accepting(
+            publish,
+            tracked,
+            subjects.length,
+            queues?.filter((queue) => !this.#sides.byQueue.has(queue)),
+          );
     for (const subject of subjects) {
       const routed = isMarked || subject !== origin ? { origin, isDeadLetter, failures } : undefined;
-      this.#jetstream.publish(subject, properties, body, tracked, tag, format, routed);
+      this.#jetstream.publish(subject, properties, body, shared, tag, format, routed);
     }
-    for (const { stream, directSubject } of streams) {
+    for (const { queue, stream, directSubject } of streams) {
       const routed = isDeadLetter || directSubject !== origin ? { origin, isDeadLetter } : undefined;
-      stream.publish(publish, routed, this.#sides.inWindow(tracked, properties.length + bodySize(publish)), tag);
+      const own = this.#accepting(publish, tracked, 1, [queue]);
+      stream.publish(publish, routed, this.#sides.inWindow(own, properties.length + bodySize(publish)), tag);
     }
     for (const address of delayed) {
       const content = { properties, body, format };
@@ -284,6 +294,19 @@ export class Routing {
       );
     }
     return undefined;
+  }
+
+  /** Streams store or refuse their copies independently, so a publisher that repeats a message must learn which queues have it. */
+  #accepting({ accepted }: Publish, sink: PublishSink, copies: number, queues: readonly string[] = NONE): PublishSink {
+    if (accepted === undefined) return sink;
+    let missing = copies;
+    return {
+      blocksWhenFull: sink.blocksWhenFull,
+      published: (tag, outcome, subject) => {
+        if (outcome === "stored" && --missing === 0) accepted(queues, NONE);
+        sink.published(tag, outcome, subject);
+      },
+    };
   }
 
   /** A client that cannot be told of a refusal waits while a side stream is full. */

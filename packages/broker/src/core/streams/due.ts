@@ -6,10 +6,10 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Topology } from "@amqp/topology";
-import { isFault, toWord } from "@amqp/translator";
+import { isFault, toName, toWord } from "@amqp/translator";
 import type { Log } from "../../logger.ts";
 import { atMost } from "../../util/at-most.ts";
-import { type RetriedTask, untilDone } from "../../util/background.ts";
+import { type RetriedTask, TaskStatus, untilDone } from "../../util/background.ts";
 import { type Delayed, decodeDelayed } from "../delayed.ts";
 import { type DelayStream, isRejection, type JetStream, type PublishOutcome } from "../jetstream.ts";
 import type { PropertyCodec } from "../message.ts";
@@ -39,11 +39,14 @@ export interface DueParts {
 
 interface Due extends Delayed {
   readonly sequence: number;
+  /** The queues that must not receive it, or have it from an earlier attempt. */
+  readonly excluded: Set<string>;
 }
 
 export class DueMessages {
   readonly #parts: DueParts;
   readonly #stream: DelayStream;
+  readonly #postponed: TaskStatus;
   /** Ends with the leadership in which it began. */
   #run: object | undefined;
   #batch: Promise<unknown> = Promise.resolve();
@@ -52,6 +55,11 @@ export class DueMessages {
 
   constructor(parts: DueParts) {
     this.#parts = parts;
+    this.#postponed = new TaskStatus({
+      name: "delayed-postponed",
+      failure: "a delayed message is postponed",
+      log: parts.log,
+    });
     this.#stream = parts.jetstream.sideStreams.ofDelays(parts.topology.root);
   }
 
@@ -141,7 +149,7 @@ export class DueMessages {
       const { sequence, body } = message;
       const delayed = decodeDelayed(body);
       if (delayed === undefined) this.#parts.log.warn({ sequence }, "a delayed message is malformed, and is kept");
-      else batch.push({ ...delayed, sequence });
+      else batch.push({ ...delayed, sequence, excluded: new Set(delayed.address.excluded) });
     }
     return batch.sort(({ address: a }, { address: b }) => a.dueAt - b.dueAt || (a.order ?? 0) - (b.order ?? 0));
   }
@@ -164,12 +172,11 @@ export class DueMessages {
     });
   }
 
-  async #route({ address, content }: Due): Promise<PublishOutcome> {
+  async #route({ address, content, excluded }: Due): Promise<PublishOutcome> {
     const { topology, routing, codec } = this.#parts;
     const [first, ...others] = this.#routesOf(address);
     if (first === undefined) return "stored";
     const { origin, delayMs, retry, isDeadLetter } = address;
-    const excluded = new Set(address.excluded);
     const properties =
       (delayMs === undefined ? undefined : codec.withElapsedDelay?.(content, delayMs)) ?? content.properties;
     const outcome = await new Promise<PublishOutcome>((resolve) => {
@@ -188,7 +195,9 @@ export class DueMessages {
         },
       });
     });
-    if (outcome !== "rejected" && outcome !== "refused") return outcome;
+    const isQueueFull = outcome === "full" && this.#parts.jetstream.isFull !== true;
+    if (outcome !== "rejected" && outcome !== "refused" && !isQueueFull) return outcome;
+    this.#postponed.failed(`a queue of the exchange '${toName(address.exchange)}' answered "${outcome}"`);
     // Its publisher cannot be told any more, and it must not hold up the others.
     const later = { ...address, dueAt: Date.now() + POSTPONE_MS, excluded: [...excluded] };
     return await routing.delay({ address: later, content });

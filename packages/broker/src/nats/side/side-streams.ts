@@ -31,7 +31,7 @@ const PROVISION_TIMEOUT_MS = 10_000;
 export interface SideStreamsOptions extends Omit<WriterOptions, "requests"> {
   /** The message stream. */
   readonly stream: string;
-  /** The size limit of each stream of delayed messages. */
+  /** The size limit of each side stream. */
   readonly maxBytes?: number | undefined;
   readonly requesting: RequestsOptions;
   readonly pulling: Pick<PullsOptions, "log" | "inboxPrefix" | "expires" | "flowing">;
@@ -61,12 +61,15 @@ export class NatsSideStreams implements SideStreams {
   ofQueue(root: string, queue: Pick<Queue, "name" | "id" | "policy">): QueueStream {
     const address = queueAddress(this.#options.stream, root, queue);
     const { name, subject } = address;
-    const { retainedBytes = Number.POSITIVE_INFINITY } = queue.policy ?? {};
+    const { maxBytes, full } = this.#options;
+    // A retention above the limit is never reached, and must not reserve the storage of other tenants.
+    const { retainedBytes: wanted = Number.POSITIVE_INFINITY, ...policy } = queue.policy ?? {};
+    const retainedBytes = wanted > (maxBytes ?? wanted) ? Number.POSITIVE_INFINITY : wanted;
     if (Number.isFinite(retainedBytes)) this.#retained.add(name);
     else this.#retained.delete(name);
     const toSpec = (parent: StreamSettings, account?: AccountLimits): StreamSpec =>
-      queueSpec(address, parent, queue, account);
-    const limits = { isRetention: () => this.#retained.has(name), full: this.#options.full };
+      queueSpec(address, parent, Number.isFinite(retainedBytes) ? queue : { policy }, account);
+    const limits = { isRetention: () => this.#retained.has(name), maxBytes, full };
     const writers = this.#writers;
     return {
       ...this.#reader(name, subject),
@@ -137,6 +140,9 @@ export class NatsSideStreams implements SideStreams {
           this.#openWriter(name, toSpec, { maxBytes, full }, { ...this.#options, groupCommit: false });
         // A subject holds one schedule.
         writer.publisher.publishBlock(`${prefix}at.${nuid.next()}`, head, payload, writer.track(sink), tag);
+      },
+      purge: async () => {
+        if (await streamExists(this.#requests, name)) await this.#requests.write(`STREAM.PURGE.${name}`);
       },
       remove: (sequences, leaseCheck) => removeMessages(this.#requests, name, sequences, leaseCheck),
     };

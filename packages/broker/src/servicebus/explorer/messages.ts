@@ -157,7 +157,8 @@ export class EntityExplorer implements QueueExplorer {
     if (state === "scheduled") return "scheduled messages cannot be moved";
     const name = target.kind === "queue" ? target.name : death?.origin;
     if (name === undefined) return "only dead letters have an entity to go back to";
-    const node = this.#entities.find(this.#resolve(name));
+    // A sender can set the annotation that names the origin, which therefore never leads into another namespace.
+    const node = target.kind !== "queue" && name.includes(":") ? undefined : this.#entities.find(this.#resolve(name));
     if (node === undefined) return `there is no entity '${name}'`;
     // A subscription gets its copy directly, so that the other subscriptions of its topic see no duplicate.
     const into = node.target ?? (node.subscription === undefined ? undefined : (node.sessions ?? node.queue));
