@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import rhea from "rhea";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { start } from "../cli/run.ts";
+import { type Ran, start } from "../cli/run.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { declareWork, poison, reject, type Site, startSite } from "./incident.ts";
 
@@ -132,6 +132,63 @@ it("moves to a queue or an exchange, and keeps what the target cannot take", asy
     ["4", "3"],
     ["2"],
     ["1", "0"],
+  ]);
+});
+
+it("refuses a move that would make its target drop messages", async () => {
+  const { channel } = site;
+  await channel.assertQueue("ten");
+  for (let n = 0; n < 10; n++) channel.sendToQueue("ten", Buffer.from(`${n}`));
+  await channel.waitForConfirms();
+  for (const [name, args] of Object.entries({
+    short: { "x-max-length": 3 },
+    light: { "x-max-length-bytes": 3 },
+    astray: { "x-max-length": 3, "x-dead-letter-exchange": "missing" },
+  })) {
+    await channel.assertQueue(name, { arguments: args });
+    expect((await move("ten", { to_queue: name, count: 4 })).body.reason).toContain(`'${name}' would drop messages`);
+    expect((await move("ten", { to_queue: name, count: 2 })).body.moved).toBe(2);
+    expect((await move("ten", { to_queue: name, count: 2 })).status).toBe(400);
+  }
+  await channel.assertQueue("spill", { maxLength: 1, deadLetterExchange: "", deadLetterRoutingKey: "ten" });
+  expect((await move("ten", { to_queue: "spill" })).body.moved).toBe(4);
+  await expect.poll(() => peek("ten")).toEqual(["6", "7", "8"]);
+});
+
+it("lets a moved dead letter pass the queues where it expired, and still ends a cycle", async () => {
+  const { channel, http, gateway } = site;
+  const expiring = (name: string, next: string): Promise<unknown> =>
+    channel.assertQueue(name, { messageTtl: 1, deadLetterExchange: "", deadLetterRoutingKey: next });
+  await channel.assertQueue("end");
+  await Promise.all([expiring("t1", "t2"), expiring("t2", "end"), expiring("c1", "c2"), expiring("c2", "c1")]);
+  channel.sendToQueue("t1", Buffer.from("x"));
+  const login = { host: "127.0.0.1", port: gateway.port, username: "guest", password: "guest", reconnect: false };
+  const connection = rhea.create_container().connect(login);
+  const sender = connection.open_sender("/queues/t1");
+  await once(sender, "sendable");
+  sender.send({ body: "AMQP 1.0" });
+  await once(sender, "accepted");
+  connection.close();
+  for (const count of [1, 2, 3]) {
+    const letter = { properties: { headers: { "x-death": [{ count }, { count }] } } };
+    await expect.poll(() => http.get("queues/%2F/end/peek")).toMatchObject([letter, letter]);
+    await move("end", { to_queue: count < 3 ? "t1" : "c1" });
+  }
+  await expect.poll(() => JSON.stringify(gateway.lines)).toContain("dead-letter cycle");
+});
+
+it("says what `queue move` did not find or move", async () => {
+  const run = (...args: string[]): Promise<Ran> =>
+    start(["queue", "move", ...args], { NATS_URL: site.gateway.natsUrl }).end;
+  await site.channel.assertQueue("plain");
+  for (const body of ["1", "2"]) site.channel.sendToQueue("plain", Buffer.from(body));
+  await site.channel.waitForConfirms();
+  expect(
+    await Promise.all([run("plain", "--reason", "none"), run("plain"), run("events", "--dead-letters")]),
+  ).toMatchObject([
+    { code: 0, out: "no ready message in plain matches\n" },
+    { code: 1, out: "moved 0 of 2 messages\n" },
+    { err: expect.stringContaining("events/Subscriptions/audit") },
   ]);
 });
 

@@ -2,6 +2,7 @@
 import process from "node:process";
 import {
   type BrowsedMessage,
+  ExplorerError,
   groupDeadLetters,
   type MessageSelection,
   type MoveProgress,
@@ -16,7 +17,7 @@ import { toCount } from "./count.ts";
 import { payloadToJson } from "./message-lines.ts";
 import { formatFacts, formatMessage } from "./messages.ts";
 import { escapeLine, print, printError, printJson, printTable, warn, withProgress } from "./output.ts";
-import { addPlace, manage, visitEntities } from "./visit.ts";
+import { addPlace, manage, stoppable, visitEntities } from "./visit.ts";
 
 interface Options extends Omit<MessageSelection, "sequences"> {
   readonly sequence?: readonly number[];
@@ -68,7 +69,7 @@ export function addExploring(group: Command, machine: Machine, examples: (...lin
       .addOption(new Option("--exchange <name>", "publish to this exchange instead").conflicts("to"))
       .option("--key <key>", "the routing key for --exchange; by default the message's original key")
       .option("--json", "print the result as JSON"),
-    move,
+    (explorer, options, queue) => stoppable((signal) => move(explorer, options, queue, signal)),
   )
     .description("send dead letters back to the queues where they died, or move any messages elsewhere")
     .addHelpText(
@@ -114,7 +115,17 @@ async function explore(
 ): Promise<void> {
   if (servicebus || deadLetters) {
     const path = deadLetters ? `${queue}/$DeadLetterQueue` : queue;
-    return await visitEntities(command, machine, async (entities) => use(await entities.explore(path)));
+    return await visitEntities(command, machine, async (entities) => {
+      const [entity, subscription] = deadLetters ? await entities.entity(queue) : [];
+      if (entity?.kind === "topic") {
+        const example = subscription?.path ?? `${queue}/Subscriptions/NAME`;
+        throw new ExplorerError(
+          "invalid",
+          `'${queue}' is a topic: its subscriptions have the dead letters, such as ${example}`,
+        );
+      }
+      await use(await entities.explore(path));
+    });
   }
   if ((state ?? session) !== undefined) throw new BootError("--state and --session need --servicebus");
   await manage(command, machine, (management) => use(management.explore(queue)));
@@ -152,13 +163,15 @@ async function showGroups(explorer: QueueExplorer, { json }: Options): Promise<v
   );
 }
 
-async function move(explorer: QueueExplorer, options: Options): Promise<void> {
+async function move(explorer: QueueExplorer, options: Options, queue: string, signal: AbortSignal): Promise<void> {
   const result = await withProgress("move:", (tell) =>
-    explorer.move(toSelection(options), toTarget(options), { onProgress: (progress) => tell(toBar(progress)) }),
+    explorer.move(toSelection(options), toTarget(options), { signal, onProgress: (progress) => tell(toBar(progress)) }),
   );
   const { total, moved, skipped } = result;
+  const selected = skipped.reduce((all, { count }) => all + count, total);
   if (options.json) printJson(result);
-  else print(`moved ${moved} of ${total} messages`);
+  else if (selected === 0 && !signal.aborted) print(`no ready message in ${queue} matches`);
+  else print(`moved ${moved} of ${selected} messages`);
   for (const { cause, count } of skipped) warn(`${count} not moved: ${cause}`);
   if (moved < total || skipped.length > 0) process.exitCode = 1;
 }

@@ -28,6 +28,7 @@ import type { SettingName } from "../config/settings.ts";
 import { required, word } from "../config/values.ts";
 import { portServedFrom } from "../embedded/process.ts";
 import { createErrorLog } from "../log.ts";
+import { inVhost } from "../management/answer.ts";
 import { embeddedLogin } from "../nats/embedded-logins.ts";
 import { connectNats, explain, type NatsConnections } from "../nats/nats.ts";
 import { warn } from "./output.ts";
@@ -191,6 +192,20 @@ export function outputFailure({ code, message }: NodeJS.ErrnoException): Error {
   return new BootError("cannot write to standard output", message);
 }
 
+/** Set while {@link stoppable} runs. */
+let stopping: AbortController | undefined;
+
+/** Gives `work` time to stop and report when the process gets a signal. @throws Interrupted */
+export async function stoppable(work: (signal: AbortSignal) => Promise<void>): Promise<void> {
+  stopping = new AbortController();
+  try {
+    await work(stopping.signal);
+    stopping.signal.throwIfAborted();
+  } finally {
+    stopping = undefined;
+  }
+}
+
 async function untilInterrupted<T>(work: Promise<T>): Promise<T> {
   // It may fail when the broker is closed beneath it.
   work.catch(() => undefined);
@@ -198,9 +213,16 @@ async function untilInterrupted<T>(work: Promise<T>): Promise<T> {
   const interrupted = new Promise<never>((_, reject) => {
     fail = reject;
   });
-  const interrupt = (signal: keyof typeof SIGNALS): void => fail(new Interrupted(signal));
+  const interrupt = (signal: keyof typeof SIGNALS): void => {
+    const error = new Interrupted(signal);
+    if (stopping === undefined) fail(error);
+    else {
+      stopping.abort(error);
+      setTimeout(fail, PATIENCE, error).unref();
+    }
+  };
   const unread = (error: Error): void => fail(outputFailure(error));
-  process.once("SIGINT", interrupt).once("SIGTERM", interrupt);
+  process.on("SIGINT", interrupt).on("SIGTERM", interrupt);
   process.stdout.once("error", unread);
   try {
     return await Promise.race([work, interrupted]);
@@ -228,8 +250,8 @@ export async function manage<T>(
     } catch (error) {
       const refusal =
         error instanceof Refused ? error.refusal : error instanceof ExplorerError ? error.cause : undefined;
-      if (isRefusal(refusal)) throw new BootError(refusal.text, await suggestion(refusal, management));
-      throw error instanceof ExplorerError ? new BootError(error.message) : error;
+      if (isRefusal(refusal)) throw new BootError(inVhost(refusal.text, vhost), await suggestion(refusal, management));
+      throw error instanceof ExplorerError ? new BootError(inVhost(error.message, vhost)) : error;
     } finally {
       await management.close();
     }
@@ -254,6 +276,7 @@ export async function visitEntities<T>(
         untilInterrupted(use(explorer)),
       );
     } catch (error) {
+      if (error instanceof Interrupted) throw error;
       throw error instanceof ExplorerError
         ? new BootError(error.message)
         : explain(error, nats.servers, "the Service Bus stream");

@@ -3,12 +3,15 @@
  *
  * A move takes messages as `basic.get` does, so it neither triggers auto-delete nor competes for a single active consumer's
  * place. Each batch is one transaction that stores the copies and acknowledges the originals: a kill loses nothing and
- * duplicates nothing. Messages keep their stored bytes, whichever protocol published them.
+ * duplicates nothing. Messages keep their format, whichever protocol published them.
  */
+import { toName } from "@amqp/translator";
 import type { PublishOutcome } from "../core/jetstream.ts";
 import { checkSize, type Delivery } from "../core/message.ts";
+import type { Load } from "../core/routing/admission.ts";
 import type { Client, CommitOutcome, RoutedMessage, VirtualHost } from "../core/virtual-host.ts";
 import { contentOf } from "../message/content.ts";
+import { asMoved } from "../message/dead-letter.ts";
 import {
   type BrowsedMessage,
   ExplorerError,
@@ -38,12 +41,16 @@ interface Extent {
   readonly span: number;
   readonly lastSequence: number;
   readonly largestBytes: number;
+  /** What each target queue would get. Empty for a move to an exchange. */
+  readonly loads: ReadonlyMap<string, Load>;
 }
 
 /** A selected message, with its copy unless it is discarded. */
 interface Step {
   readonly delivery: Delivery;
   readonly copy?: RoutedMessage;
+  /** The target, unless an exchange chooses it. */
+  readonly queue?: string | undefined;
 }
 
 /** Undefined for a message that is not selected, and the cause for one that cannot be moved. */
@@ -77,6 +84,7 @@ export class AmqpQueueExplorer implements QueueExplorer {
     };
     const tally = new MoveTally(options);
     const extent = await this.#count(plan, selection.count ?? selection.sequences?.size, tally);
+    for (const [queue, load] of extent.loads) if (queue !== this.#queue) await this.#checkRoom(queue, load);
     tally.phase = "moving";
     const held = new Set<Delivery>();
     try {
@@ -90,13 +98,13 @@ export class AmqpQueueExplorer implements QueueExplorer {
     return tally.finish();
   }
 
-  async *#browse(): AsyncIterable<Delivery> {
-    const browser = granted(await this.#virtualHost.browse(this.#client, this.#queue));
+  async *#browse(queue: string = this.#queue): AsyncIterable<Delivery> {
+    const browser = granted(await this.#virtualHost.browse(this.#client, queue));
     try {
       // Batches grow, because the size of the messages is unknown at first.
       for (let wanted = 4, largest = 0; ; wanted = Math.min(2 * wanted, batchSize(largest))) {
         const read = await browser.read(wanted);
-        if (read === undefined) throw new ExplorerError("not-found", `the queue '${this.#queue}' was deleted`);
+        if (read === undefined) throw new ExplorerError("not-found", `the queue '${queue}' was deleted`);
         largest = Math.max(largest, ...read.map(sizeOf));
         yield* read;
         if (read.length < wanted) return;
@@ -110,6 +118,7 @@ export class AmqpQueueExplorer implements QueueExplorer {
   async #count(plan: Planner, most: number | undefined, tally: MoveTally): Promise<Extent> {
     const { messages: ready } = granted(await this.#virtualHost.checkQueue(this.#client, this.#queue));
     let [position, span, lastSequence, largestBytes, passedBytes, heldBytes] = [0, 0, 0, 0, 0, 0];
+    const loads = new Map<string, Load>();
     for await (const delivery of this.#browse()) {
       if (position++ === ready || !tally.proceed()) break;
       largestBytes = Math.max(largestBytes, sizeOf(delivery));
@@ -120,6 +129,10 @@ export class AmqpQueueExplorer implements QueueExplorer {
         continue;
       }
       [span, heldBytes, lastSequence] = [position, passedBytes, Math.max(lastSequence, delivery.sequence)];
+      if (step.queue !== undefined) {
+        const { messages = 0, bytes = 0 } = loads.get(step.queue) ?? {};
+        loads.set(step.queue, { messages: messages + 1, bytes: bytes + delivery.body.length });
+      }
       if (++tally.total === most) break;
     }
     const passed = span - tally.total;
@@ -131,7 +144,31 @@ export class AmqpQueueExplorer implements QueueExplorer {
       const text = `${passed} other messages are ahead of the selected ones, too many to hold: move those first, or set a count`;
       throw new ExplorerError("invalid", text);
     }
-    return { span, lastSequence, largestBytes };
+    return { span, lastSequence, largestBytes, loads };
+  }
+
+  /** Refuses a load that would make a queue drop its oldest messages for good. */
+  async #checkRoom(queue: string, load: Load): Promise<void> {
+    const { inspector } = this.#virtualHost;
+    const { policy = {}, ready = 0 } = (await inspector.queue(queue)) ?? {};
+    const { maxLength, maxBytes, overflow = "drop-head", deadLetter } = policy;
+    if (overflow !== "drop-head" || (maxLength ?? maxBytes) === undefined) return;
+    if (deadLetter !== undefined) {
+      const reached = await inspector.queuesFor(toName(deadLetter.exchange), deadLetter.key ?? "");
+      // Other exchanges may route by each message's key or headers.
+      if (reached !== undefined && (reached.length > 0 || deadLetter.exchange !== "")) return;
+    }
+    const refuse = (excess: string): never => {
+      const text = `the queue '${queue}' would drop messages, and no dead-letter queue takes them: ${excess}. Nothing was moved: move fewer, or raise the limit`;
+      throw new ExplorerError("invalid", text);
+    };
+    if (maxLength !== undefined && ready + load.messages > maxLength)
+      refuse(`its max-length is ${maxLength}, it has ${ready} and would get ${load.messages}`);
+    if (maxBytes === undefined) return;
+    let bytes = 0;
+    if (ready > 0) for await (const { body } of this.#browse(queue)) bytes += body.length;
+    if (bytes + load.bytes > maxBytes)
+      refuse(`its max-length-bytes is ${maxBytes}, it has ${bytes} and would get ${load.bytes}`);
   }
 
   /** `held` has every delivery that is taken and not moved. */
@@ -220,16 +257,20 @@ export class AmqpQueueExplorer implements QueueExplorer {
     if (key === undefined) return "no x-death header names a queue to go back to";
     const route = this.#virtualHost.route(exchange, key);
     if (isRefusal(route)) return route.text;
-    const content = { properties: delivery.properties, body: [delivery.body], format: delivery.format };
+    const { body, format = "amqp-0-9-1" } = delivery;
+    const mayCycle =
+      delivery.isDeadLetter === true && message.death !== undefined && message.death.reason !== "rejected";
+    const properties = mayCycle ? asMoved({ properties: delivery.properties, body, format }) : delivery.properties;
+    const content = { properties, body: [body], format };
     if (route.isReply === true || !this.#virtualHost.routable(route, content))
       return exchange === "" ? `there is no queue '${key}'` : `no queue is bound to '${exchange}' for the key '${key}'`;
-    const tooLarge = checkSize(this.#virtualHost, delivery.properties.length, delivery.body.length);
+    const tooLarge = checkSize(this.#virtualHost, properties.length, body.length);
     if (tooLarge !== undefined) return tooLarge.text;
     // Only the target queue gets the copy, but its consumers see the exchange and key that they dispatch on.
     const shown = target.kind === "exchange" ? route : this.#virtualHost.route(address.exchange, address.routingKey);
     // A dead letter stays marked as one: its x-death keeps counting, and its absolute expiry time stays void.
     const routed = { origin: (isRefusal(shown) ? route : shown).subject, isDeadLetter: delivery.isDeadLetter === true };
-    return { delivery, copy: { ...content, route, routed, mandatory: true } };
+    return { delivery, copy: { ...content, route, routed, mandatory: true }, queue: exchange === "" ? key : undefined };
   }
 }
 

@@ -15,6 +15,8 @@ import { type Annotated, toAnnotated } from "./convert.ts";
 
 const DEATHS_HEADER = "x-death";
 const DELIVERY_COUNT_HEADER = "x-delivery-count";
+/** How many of the first `x-death` entries are newer than an operator's last move. Only those can form a cycle. */
+const SINCE_MOVE_HEADER = "x-deaths-since-move";
 /** The exchange, queue and reason of the first death and the latest one. */
 const DEATH_SUMMARY_HEADER = /^x-(?:first|last)-death-(?:exchange|queue|reason)$/;
 
@@ -27,19 +29,28 @@ export const toDeadLetter: PropertyCodec["toDeadLetter"] = (message, death, isRe
   const { format, headers, expiration, withHeaders } = open(message);
   const before = message.isDeadLetter ? getField(headers, DEATHS_HEADER) : undefined;
   const copies = textsOf(getField(headers, "CC"));
-  const deaths = withDeath(before?.type === "array" ? before.value.flatMap(tableOf) : [], death, copies, expiration);
+  const earlier = before?.type === "array" ? before.value.flatMap(tableOf) : [];
+  const deaths = withDeath(earlier, death, copies, expiration);
+  const sinceMove = message.isDeadLetter ? countSinceMove(headers, earlier, death) : undefined;
   const first = message.isDeadLetter ? headers.filter(([name]) => name.startsWith("x-first-death-")) : [];
   const isKept = (name: string): boolean =>
     name !== DEATHS_HEADER &&
     name !== DELIVERY_COUNT_HEADER &&
+    name !== SINCE_MOVE_HEADER &&
     !DEATH_SUMMARY_HEADER.test(name) &&
     !(isRerouted && name === "CC");
   const history: FieldTable = [
     [DEATHS_HEADER, { type: "array", value: deaths.map((value) => ({ type: "table", value })) }],
     ...(first.length === 3 ? first : summary("first", death)),
     ...summary("last", death),
+    ...(sinceMove === undefined ? [] : sinceMoveHeader(sinceMove)),
   ];
-  const letter = { format, body, copies: isRerouted ? [] : copies, deaths: deaths.map(toPastDeath) } as const;
+  const letter = {
+    format,
+    body,
+    copies: isRerouted ? [] : copies,
+    deaths: deaths.slice(0, sinceMove).map(toPastDeath),
+  } as const;
   const whole = withHeaders(isKept, history);
   if (fits(whole.length, body.length)) return { ...letter, properties: whole };
   // Drop the history rather than the message.
@@ -47,6 +58,23 @@ export const toDeadLetter: PropertyCodec["toDeadLetter"] = (message, death, isRe
   const isBareEnough = fits(bare.length, body.length);
   return { ...letter, properties: isBareEnough ? bare : withHeaders(() => false, []), isShortened: true };
 };
+
+/** The properties of a dead letter that an operator moves: like a rejection, the move lets it pass its earlier queues again. */
+export function asMoved(letter: Pick<DeadLetter, "properties" | "format" | "body">): Properties {
+  return open(letter).withHeaders((name) => name !== SINCE_MOVE_HEADER, sinceMoveHeader(0));
+}
+
+function sinceMoveHeader(count: number): FieldTable {
+  return [[SINCE_MOVE_HEADER, { type: "int64", value: BigInt(count) }]];
+}
+
+/** Includes `death`. Undefined for a message that was never moved. */
+function countSinceMove(headers: FieldTable, earlier: readonly FieldTable[], death: Death): number | undefined {
+  const field = getField(headers, SINCE_MOVE_HEADER);
+  if (field === undefined || !isInteger(field) || field.value < 0) return undefined;
+  const recent = earlier.slice(0, Number(field.value)).map(toPastDeath);
+  return 1 + recent.filter(({ queue, reason }) => queue !== death.queue || reason !== death.reason).length;
+}
 
 /** Only quorum queues report the delivery count, and only on redelivery. */
 export function withDeliveryCount(properties: Properties, format: MessageFormat, count: number): Properties {

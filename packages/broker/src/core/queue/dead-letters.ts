@@ -29,6 +29,7 @@ export class DeadLetters {
   readonly #codec: PropertyCodec;
   readonly #log: Log;
   readonly #warnedAt: WeakMap<Queue, number> = new WeakMap();
+  readonly #warnedOfCycleAt: WeakMap<Queue, number> = new WeakMap();
 
   constructor(topology: Topology, routing: Routing, codec: PropertyCodec, log: Log) {
     this.#topology = topology;
@@ -66,7 +67,8 @@ export class DeadLetters {
     }
     const { properties, format, body } = letter;
     const content = { properties, format, body: [body], isDeadLetter: true } as const;
-    const excluded = circles(letter.deaths);
+    const cycle = circles(letter.deaths);
+    const excluded = new Set(cycle);
     const accepted = (queues: readonly string[]): void => {
       for (const each of queues) excluded.add(each);
     };
@@ -79,6 +81,7 @@ export class DeadLetters {
         if (routes === undefined) return false;
         if (keepsDeadLetters(this.#topology.queue(queue)) && !this.#routing.takes(routes[0], content, routes.slice(1)))
           return false;
+        if (cycle.size > 0) this.#warnOfCycle(queue, routes, content, cycle);
         const outcome = await new Promise<PublishOutcome>((resolve) => {
           const sink = { publisher: queue, published: (_: number, known: PublishOutcome) => resolve(known) };
           this.#routing.publishToAll(routes, { ...content, sink, tag: 0, excluded, accepted });
@@ -111,9 +114,26 @@ export class DeadLetters {
   }
 
   #warnOfParked(queue: Queue): void {
-    if (performance.now() - (this.#warnedAt.get(queue) ?? Number.NEGATIVE_INFINITY) < WARNING_INTERVAL_MS) return;
+    if (isRecent(this.#warnedAt.get(queue))) return;
     this.#warnedAt.set(queue, performance.now());
     this.#log.warn({ queue: queue.name }, "dead letters wait, because their target queue is missing or full");
+  }
+
+  #warnOfCycle(
+    name: string,
+    routes: readonly [Route, ...Route[]],
+    content: MessageContent,
+    cycle: ReadonlySet<string>,
+  ): void {
+    const queue = this.#topology.queue(name);
+    if (queue === undefined || isRecent(this.#warnedOfCycleAt.get(queue))) return;
+    const target = this.#routing.queuesFor(routes, content).find((each) => cycle.has(each));
+    if (target === undefined) return;
+    this.#warnedOfCycleAt.set(queue, performance.now());
+    this.#log.warn(
+      { queue: name, target },
+      "dropping messages in a dead-letter cycle: they already died in the target queue",
+    );
   }
 
   #routesOf(exchange: string, keys: readonly string[]): readonly [Route, ...Route[]] | undefined {
@@ -126,6 +146,10 @@ export class DeadLetters {
     const [first, ...others] = routes;
     return first === undefined ? undefined : [first, ...others];
   }
+}
+
+function isRecent(warnedAt: number | undefined): boolean {
+  return warnedAt !== undefined && performance.now() - warnedAt < WARNING_INTERVAL_MS;
 }
 
 /** The queues where the message was before, if no client has rejected it since. The latest death comes first. */
