@@ -114,6 +114,54 @@ describe.skipIf(withoutBrowser !== undefined)("the page", () => {
     await page.context().close();
   });
 
+  it("starts in the user's own virtual host, and neither overwrites nor rounds", async () => {
+    const args = ["--management-port", "0", "--profile", "rabbitmq", "--servicebus"];
+    const own = managementUrl(await startGateway({ args, env: { AMQP_USER: "admin:secret-1" } }));
+    const http = new Http(own, "admin:secret-1");
+    await http.ask("PUT", "vhosts/shop.prod", {});
+    await http.ask("PUT", "users/shop", { password: "shop", tags: "management" });
+    await http.ask("PUT", "permissions/shop.prod/shop", { configure: ".*", write: ".*", read: ".*" });
+    await http.ask("PUT", "queues/shop.prod/carts", {});
+    await http.ask("PUT", "policies/%2F/ttl", { pattern: "^a", definition: { "message-ttl": 1 } });
+    for (const [method, path, body] of [
+      ["PUT", "queues/shop.prod/bad", { arguments: { "x-max-length": "many" } }],
+      ["POST", "queues/shop.prod/carts/move", { to_exchange: "nope" }],
+    ] as const)
+      expect((await http.ask(method, path, body)).body.reason).toContain("in vhost 'shop.prod'");
+
+    const page = await browser.newPage();
+    const dialog = page.getByRole("dialog");
+    const submit = async (fields: Record<string, string>): Promise<void> => {
+      for (const [label, text] of Object.entries(fields)) await dialog.getByLabel(label, { exact: true }).fill(text);
+      await dialog.locator("[type=submit]").click();
+    };
+    await page.goto(own);
+    await logIn(page, "shop", "shop");
+    await page.getByRole("link", { name: "Queues" }).first().click();
+    await page.getByText("Virtual host shop.prod").waitFor();
+    await page.getByRole("link", { name: "carts" }).click();
+    await page.getByRole("button", { name: "Publish" }).click();
+    expect(await page.getByRole("link", { name: "Service Bus" }).count()).toBe(0);
+    await submit({ Headers: '{"id": 9007199254740993}' });
+    await dialog.getByText("9007199254740993 in the headers would be rounded").waitFor();
+    await submit({ Headers: '{"a": "9007199254740993"}', Properties: '{"headers": {"b": 2}}' });
+    await dialog.getByText("Enter headers in one field only").waitFor();
+    await page.keyboard.press("Escape");
+
+    await page.getByRole("button", { name: "Log out" }).click();
+    await logIn(page, "admin", "secret-1");
+    await page.goto(`${own}/#/policies/%2F`);
+    await page.getByRole("button", { name: "New policy" }).click();
+    await submit({ Name: "ttl", Pattern: "^b", Definition: '{"message-ttl": 2}' });
+    await dialog.getByText("The policy ttl already exists").waitFor();
+    await page.keyboard.press("Escape");
+    await page.getByRole("link", { name: "Admin" }).click();
+    await page.getByRole("button", { name: "New user" }).click();
+    await submit({ Name: "shop", Password: "other" });
+    await dialog.getByText("The user shop already exists").waitFor();
+    await page.close();
+  });
+
   it("is used by keyboard", async () => {
     const page = await open();
     await page.getByRole("link", { name: "Queues" }).press("Enter");

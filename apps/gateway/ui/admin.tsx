@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { Action } from "./action.tsx";
-import { get, pathOf, send } from "./api.ts";
+import { checkIsNew, get, pathOf, send } from "./api.ts";
 import { useCapabilities } from "./capabilities.ts";
 import { Field } from "./fields.tsx";
 import { useLive } from "./live.ts";
@@ -104,6 +104,7 @@ function EditUser({ user }: { readonly user?: User }): JSX.Element {
       title={title}
       verb="Save"
       run={async (form) => {
+        if (user === undefined) await checkIsNew("users?columns=name", "user", form.text("name"));
         const password = form.text("password") === "" ? {} : { password: form.text("password") };
         await send("PUT", pathOf("users", form.text("name")), { tags: form.text("tags"), ...password });
         return `Saved the user ${form.text("name")}.`;

@@ -61,6 +61,12 @@ export function send(method: "PUT" | "POST" | "DELETE", path: string, body: obje
   return request(path, { method, body: body instanceof Blob ? body : JSON.stringify(body) });
 }
 
+/** A PUT replaces what has the same name, so a dialog that creates something checks the list first. @throws Error */
+export async function checkIsNew(list: string, noun: string, name: string): Promise<void> {
+  if ((await get<readonly { readonly name: string }[]>(list)).some((item) => item.name === name))
+    throw new Error(`The ${noun} ${name} already exists: edit it, or choose another name.`);
+}
+
 /** Reads an answer of JSON lines, and resolves to the one whose phase is `done`. */
 export async function postWithProgress<T extends { readonly phase: string }>(
   path: string,

@@ -27,6 +27,8 @@ export class Form {
   }
 }
 
+const STRINGS_AND_NUMBERS = /"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*/g;
+
 /** @throws Error */
 function parseObject(text: string, what: string): Record<string, unknown> {
   let value: unknown;
@@ -35,6 +37,11 @@ function parseObject(text: string, what: string): Record<string, unknown> {
   } catch (error) {
     throw new Error(`Invalid JSON in the ${what}: ${(error as Error).message}`);
   }
+  const rounded = text
+    .match(STRINGS_AND_NUMBERS)
+    ?.find((token) => /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token)));
+  if (rounded !== undefined)
+    throw new Error(`${rounded} in the ${what} would be rounded: put it in quotes, or use a smaller number.`);
   if (typeof value === "object" && value !== null && !Array.isArray(value)) return { ...value };
   throw new Error(`The ${what} must be a JSON object, such as {"name": "value"}.`);
 }

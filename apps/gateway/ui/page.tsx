@@ -100,8 +100,9 @@ function Shell({ leave }: { readonly leave: () => void }): JSX.Element {
   const capabilities = known ?? NO_CAPABILITIES;
   const { data: vhosts, error } = useLive<readonly { readonly name: string }[]>("vhosts?columns=name", 0);
   const [last, setLast] = useState<string>();
-  const vhost = chosen ?? last ?? vhosts?.[0]?.name ?? "/";
-  useEffect(() => setLast(vhost), [vhost]);
+  // Undefined until the user's virtual hosts are known.
+  const vhost = chosen ?? last ?? vhosts?.[0]?.name ?? ((vhosts ?? error) === undefined ? undefined : "/");
+  useEffect(() => setLast((before) => chosen ?? before), [chosen]);
 
   const title = name === undefined ? all : `${one} ${name}`;
   const heading = useRef<HTMLHeadingElement>(null);
@@ -125,7 +126,7 @@ function Shell({ leave }: { readonly leave: () => void }): JSX.Element {
             ({ path, title: text, ...entry }) => (
               <a
                 key={path}
-                href={entry.hasVhost ? linkTo(path, vhost) : linkTo(path)}
+                href={entry.hasVhost && vhost !== undefined ? linkTo(path, vhost) : linkTo(path)}
                 aria-current={path === view ? "page" : undefined}
               >
                 {text}
@@ -148,6 +149,7 @@ function Shell({ leave }: { readonly leave: () => void }): JSX.Element {
             </select>
           </label>
         )}
+        {vhosts?.length === 1 && vhost !== "/" && hasVhost && <span>Virtual host {vhost}</span>}
         {known?.read_only === true && <span class="badge">read-only</span>}
         <button type="button" onClick={leave}>
           Log out
@@ -158,7 +160,15 @@ function Shell({ leave }: { readonly leave: () => void }): JSX.Element {
           {title}
         </h1>
         <Trouble error={error} />
-        <View key={place} route={route} vhost={vhost} vhosts={vhosts?.map((each) => each.name) ?? []} name={name} />
+        {(vhost !== undefined || !hasVhost) && (
+          <View
+            key={place}
+            route={route}
+            vhost={vhost ?? "/"}
+            vhosts={vhosts?.map((each) => each.name) ?? []}
+            name={name}
+          />
+        )}
         <Dialogs />
       </main>
     </CapabilitiesContext.Provider>

@@ -1,7 +1,7 @@
 /** The policies and operator policies of a virtual host. */
 import type { JSX } from "preact";
 import { Action } from "./action.tsx";
-import { pathOf, send } from "./api.ts";
+import { checkIsNew, pathOf, send } from "./api.ts";
 import { Field } from "./fields.tsx";
 import { useLive } from "./live.ts";
 import { type Column, Table, Trouble } from "./table.tsx";
@@ -88,6 +88,7 @@ function EditPolicy({ kind, policy }: { readonly kind: Kind; readonly policy?: P
       verb="Save"
       tag={tag}
       run={async (form) => {
+        if (policy === undefined) await checkIsNew(path, noun, form.text("name"));
         await send("PUT", `${path}/${pathOf(form.text("name"))}`, {
           pattern: form.text("pattern"),
           "apply-to": form.text("target"),

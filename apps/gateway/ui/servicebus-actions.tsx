@@ -1,7 +1,7 @@
 /** The dialogs that create and edit Service Bus entities and rules, and send messages. */
 import type { JSX } from "preact";
 import { Action } from "./action.tsx";
-import { type Entity, pathOf, type Rule, send } from "./api.ts";
+import { type Entity, get, pathOf, type Rule, send } from "./api.ts";
 import { Check, Field } from "./fields.tsx";
 
 export const PROPERTIES_HINT = 'JSON, such as {"subject": "paid", "session_id": "a", "headers": {"amount": 120}}';
@@ -61,6 +61,9 @@ export function EditRule({ subscription, rule }: { readonly subscription: string
       verb="Save"
       tag="administrator"
       run={async (form) => {
+        const { rules } = await get<Entity>(pathOf("servicebus", subscription));
+        if (rule === undefined && rules.some(({ name }) => name === form.text("name")))
+          throw new Error(`The rule ${form.text("name")} already exists: edit it, or choose another name.`);
         const body = { filter: form.text("filter"), action: form.text("action") };
         await send("PUT", pathOf("servicebus", subscription, "rules", form.text("name")), body);
         return `Saved the rule ${form.text("name")}.`;

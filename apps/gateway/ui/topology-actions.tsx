@@ -113,14 +113,13 @@ export function Publish({ vhost, exchange, queue }: { vhost: string; exchange: s
       title={`Publish to ${queue ?? exchange}`}
       verb="Publish"
       run={async (form) => {
-        const headers = form.object("headers");
+        const [headers, properties] = [form.object("headers"), form.object("properties")];
+        const hasHeaders = Object.keys(headers).length > 0;
+        if (hasHeaders && "headers" in properties)
+          throw new Error("Enter headers in one field only: Headers or Properties.");
         const response = await send("POST", pathOf("exchanges", vhost, exchange, "publish"), {
           routing_key: queue ?? form.text("key"),
-          properties: {
-            delivery_mode: 2,
-            ...(Object.keys(headers).length > 0 && { headers }),
-            ...form.object("properties"),
-          },
+          properties: { delivery_mode: 2, ...(hasHeaders && { headers }), ...properties },
           payload: form.text("payload"),
           payload_encoding: form.flag("base64") ? "base64" : "string",
         });

@@ -18,7 +18,7 @@ import type { Logger } from "../log.ts";
 import type { Ports } from "../ports.ts";
 import { authorize } from "../users/access.ts";
 import { readVersion } from "../version.ts";
-import { type Answer, badRequest, Failure, ok } from "./answer.ts";
+import { type Answer, badRequest, Failure, inVhost, ok } from "./answer.ts";
 import { parseBody } from "./body.ts";
 import { findFile } from "./page.ts";
 import { Rates } from "./rates.ts";
@@ -37,6 +37,8 @@ const AWAY = "NATS is disconnected: try again when it is back; a change may stil
 const READ_ONLY = "the management API is read-only: unset AMQP_MANAGEMENT_READ_ONLY, or use the command line";
 const LINES_TYPE = "application/x-ndjson";
 const COMMON_HEADERS = { "cache-control": "no-store", "x-content-type-options": "nosniff" } as const;
+/** Routes whose first name is a virtual host. */
+const VHOST_ROUTES = /^\w+ (queues|exchanges|bindings|policies|operator-policies|definitions)\/\*/;
 const FAILURES = {
   "not-found": [404, "Object Not Found"],
   invalid: [400, "bad_request"],
@@ -165,7 +167,13 @@ export class ManagementListener {
       if (this.#api.isReadOnly && !route.startsWith("GET ")) throw new Failure(403, "read_only", READ_ONLY);
       const body =
         method === "GET" || method === "HEAD" ? {} : parseBody(await bodyOf(request), path.startsWith("definitions"));
-      return await handler({ session, names, query, body, peer, signal: ended.signal, progress }, this.#api);
+      try {
+        return await handler({ session, names, query, body, peer, signal: ended.signal, progress }, this.#api);
+      } catch (error) {
+        if ((error instanceof Failure || error instanceof ExplorerError) && VHOST_ROUTES.test(route))
+          error.message = inVhost(error.message, names[0] ?? "/");
+        throw error;
+      }
     });
     return await this.#unlessAway(answering);
   }

@@ -12,7 +12,7 @@ import * as operations from "./operations.ts";
 import { exchangeNamed } from "./operations.ts";
 import * as reports from "./reports.ts";
 import type { ApiRequest, Handler } from "./request.ts";
-import { SERVICE_BUS_ROUTES } from "./servicebus.ts";
+import { SERVICE_BUS_ROUTES, serviceBusDenial } from "./servicebus.ts";
 import type { Session } from "./sessions.ts";
 import { SETTINGS_ROUTES } from "./settings.ts";
 import { maySeeStorage, showStorage } from "./storage.ts";
@@ -207,7 +207,10 @@ const ROUTES: Readonly<Record<string, Handler>> = {
       users: api.broker.users !== undefined,
       policies: management?.settings !== undefined,
       storage: maySeeStorage(request, api),
-      servicebus: api.broker.serviceBus !== undefined,
+      // Without stored users the view stays, because its refusal says how to get access.
+      servicebus:
+        api.broker.serviceBus !== undefined &&
+        (session.record === undefined || serviceBusDenial(request, api, true) === undefined),
     });
   },
 

@@ -12,7 +12,11 @@ import type { Api, ApiRequest, Handler } from "./request.ts";
  * Why a request may not use Service Bus. The management API bypasses its keys, so it needs an administrator, or a client that
  * could use the emulator's well-known key anyway. `isReport`: the request reads no message and changes nothing.
  */
-function serviceBusDenial({ session, peer }: ApiRequest, { broker }: Api, isReport: boolean): string | undefined {
+export function serviceBusDenial(
+  { session, peer }: ApiRequest,
+  { broker }: Api,
+  isReport: boolean,
+): string | undefined {
   const tags = session.record?.tags;
   if (tags === undefined)
     return broker.serviceBus?.isOpenTo(peer) === true
