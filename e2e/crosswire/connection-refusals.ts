@@ -289,7 +289,7 @@ export const ELSEWHERE: Partial<Record<RefusalName, string>> = {
   "queue-full": "the management API: e2e/profile/reject-publish.slow.test.ts",
   transaction: "the RabbitMQ profile: e2e/profile/transactions.slow.test.ts",
   "link-error": "takes AMQP 1.0: e2e/amqp10/limits.test.ts",
-  forced: "the gateway's own stop: e2e/durability/restart.test.ts",
+  forced: "the gateway's own stop: e2e/durability/restart.slow.test.ts",
   bug: "a bug; that one is answered so is tried in packages/broker",
   "stood-still":
     "a process that stands still in the middle of a turn: packages/broker/test/amqp091/write-guard.test.ts",

@@ -82,8 +82,8 @@ it("limits a quorum queue to 21 deliveries by default; a policy lifts that, and 
 });
 
 it.for([
-  [{ pattern: "(" }, /no valid JavaScript regular expression/],
-  [{ pattern: "\\Aorders" }, /no valid JavaScript regular expression/],
+  [{ pattern: "(" }, /not a valid JavaScript regular expression/],
+  [{ pattern: "\\Aorders" }, /not a valid JavaScript regular expression/],
   [{ pattern: "^(a+)+$" }, /takes too long/],
   [{ definition: { "federation-upstream": "x" } }, /'federation-upstream' is not supported/],
   [{ definition: { "message-ttl": "5" } }, /'message-ttl' cannot be "5"/],

@@ -110,7 +110,7 @@ describe("an entity", () => {
   it("tells what is wrong with a description", async () => {
     const create = (path: string, properties = {}, kind: "queue" | "subscription" = "queue"): Promise<string> =>
       failure(administration.create(kind, path, properties));
-    expect(await create("q?")).toMatch(/^invalid: "q\?" is no name of an entity/);
+    expect(await create("q?")).toMatch(/^invalid: "q\?" is not a valid entity name/);
     expect(await create("q", { LockDuration: "PT6M" })).toBe(
       "invalid: q: LockDuration is at least PT1S and at most PT5M",
     );
@@ -118,7 +118,7 @@ describe("an entity", () => {
     expect(await create("q", { DuplicateDetectionHistoryTimeWindow: "P8D" })).toContain("at most P7D");
     expect(await create("q", { MaxSizeInMegabytes: "-5" })).toContain("is a whole number from 1");
     expect(await create("q", { ForwardTo: "nowhere" })).toBe(
-      "invalid: q forwards to nowhere, which is no queue or topic",
+      "invalid: q forwards to nowhere, which is not a queue or topic",
     );
     expect(await create("none/Subscriptions/s", {}, "subscription")).toMatch(/^not-found/);
     expect(await failure(administration.delete("none"))).toMatch(/^not-found/);
@@ -130,7 +130,9 @@ describe("an entity", () => {
     await administration.create("topic", "ruled", {});
     await administration.create("subscription", "ruled/Subscriptions/s", {});
     const long = `ruled/Subscriptions/${"s".repeat(51)}`;
-    expect(await create(long, {}, "subscription")).toContain("is no name of a subscription: use up to 50 characters");
+    expect(await create(long, {}, "subscription")).toContain(
+      "is not a valid subscription name: use up to 50 characters",
+    );
     expect(await failure(administration.createRule("ruled/Subscriptions/s", bad))).toMatch(/^invalid/);
   });
 });
@@ -237,5 +239,5 @@ it("a rule has parameters with types, and is replaced", async () => {
 
 it("a token is checked for a path and a right", async () => {
   const remote = "127.0.0.1:1";
-  expect(await administration.authorize("", remote, "q", "Manage")).toBe("this is no shared access signature");
+  expect(await administration.authorize("", remote, "q", "Manage")).toBe("this is not a shared access signature");
 });

@@ -49,7 +49,7 @@ it("says what is wrong with the connection string or the key", async () => {
   const run = (connection: string) => start(["servicebus", "export"], { SERVICEBUS_CONNECTION: connection }).end;
   expect(await run("Endpoint=sb://x")).toMatchObject({
     code: 1,
-    err: expect.stringContaining("is no connection string"),
+    err: expect.stringContaining("is not a connection string"),
   });
   expect(await run(connectionString(port, "b3RoZXI="))).toMatchObject({ code: 1, err: expect.stringContaining("401") });
 });

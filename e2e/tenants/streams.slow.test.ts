@@ -9,6 +9,7 @@ import { AUDIENCE, ISSUER, KeyServer, signing, token } from "../../packages/brok
 import { start } from "../cli/run.ts";
 import { account, burst, consume, gateway, logOf, MIB, server } from "../environments/site.ts";
 import { type BootedGateway, bootGateway, refusalToBoot } from "../harness/booted.ts";
+import { freePort } from "../harness/free-ports.ts";
 import { temporaryFolder } from "../harness/owned.ts";
 import { PATIENCE, until } from "../harness/patience.ts";
 import { channelOf, drain, login, publish } from "../security/logins.ts";
@@ -181,7 +182,9 @@ describe("Service Bus namespaces", () => {
 
   it("refuses only the sends of a full namespace", async () => {
     const { env } = await site();
-    const booted = await gateway({ ...env, ...perVhost({ namespaces: { Small: { maxBytes: "1MiB" } } }) });
+    const ops = await freePort();
+    const limits = perVhost({ namespaces: { Small: { maxBytes: "1MiB" } } });
+    const booted = await gateway({ ...env, ...limits }, { args: ["--ops-port", `${ops}`] });
     const fill = async (namespace: string): Promise<void> => {
       const sender = connect(keyOf(booted, namespace)).createSender("jobs");
       for (let sent = 0; sent < 20; sent++) await sender.sendMessages({ body: Buffer.alloc(100_000) });
@@ -189,6 +192,8 @@ describe("Service Bus namespaces", () => {
     await expect(fill("small")).rejects.toMatchObject({ code: "QuotaExceeded" });
     await fill("large");
     await fill("RootManageSharedAccessKey");
+    const metrics = await (await fetch(`http://127.0.0.1:${ops}/metrics`)).text();
+    expect(metrics).toMatch(/^amqp_stream_max_bytes\{.*AMQP_SB_small.*\} 1048576$/m);
   });
 });
 

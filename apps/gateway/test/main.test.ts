@@ -95,7 +95,7 @@ describe("a gateway whose topology is gone", () => {
     expect(await program.ended).toBe(1);
     const fatal = program.lines.filter(({ level }) => level === "fatal");
     expect(fatal.map(({ msg }) => msg)).toEqual([
-      "the gateway can serve no more: the bucket's stream was deleted: start it again",
+      "the gateway cannot serve any more: the bucket's stream was deleted: start it again",
     ]);
     expect(await accepts(port)).toBe(false);
   });

@@ -77,7 +77,7 @@ describe("NATS_SERVER_BIN", () => {
   it("fails when it is missing, or no nats-server", async () => {
     const missing = join(folder, "missing");
     await expect(find({ env: { NATS_SERVER_BIN: missing } })).rejects.toThrow(`${missing} cannot be run (ENOENT)`);
-    await expect(find({ env: { NATS_SERVER_BIN: "/bin/true" } })).rejects.toThrow("/bin/true is no nats-server");
+    await expect(find({ env: { NATS_SERVER_BIN: "/bin/true" } })).rejects.toThrow("/bin/true is not a nats-server");
   });
 });
 

@@ -60,8 +60,8 @@ function spellingFault(code: Fault["code"], what: string, key: string): Fault | 
   const fault = textFault(code, what, key);
   if (fault !== undefined) return fault;
   if (/\s/u.test(key)) {
-    return refuse(code, what, key, ` holds whitespace, which no subject can; use - or _ instead${OR_ESCAPE}`);
+    return refuse(code, what, key, ` contains whitespace, which a subject cannot; use - or _ instead${OR_ESCAPE}`);
   }
   if (!key.split(".").includes("")) return undefined;
-  return refuse(code, what, key, ` has an empty word, which no subject can; leave out doubled dots${OR_ESCAPE}`);
+  return refuse(code, what, key, ` has an empty word, which a subject cannot have; leave out doubled dots${OR_ESCAPE}`);
 }

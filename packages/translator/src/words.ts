@@ -63,7 +63,7 @@ export function unescapeOctets(run: string, mark: "#" | "="): string {
 /** Why no subject can stand for this text, however it is spelled. */
 export function textFault(code: Fault["code"], what: string, text: string): Fault | undefined {
   if (CONTROL.test(text)) {
-    return refuse(code, what, text, " holds a control character, which no subject can; leave it out");
+    return refuse(code, what, text, " contains a control character, which a subject cannot; leave it out");
   }
   if (MALFORMED.test(text)) return refuse(code, what, text, " is not valid UTF-8; encode it as UTF-8");
   return undefined;

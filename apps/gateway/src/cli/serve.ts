@@ -54,7 +54,7 @@ export async function serve(config: Config): Promise<number> {
   if (config.profile === "rabbitmq") log.info("Server startup complete; the RabbitMQ profile is on");
   announce(gateway, log);
   const lost = gateway.lost.then((error) => {
-    log.fatal(`the gateway can serve no more: ${error.message}: start it again`);
+    log.fatal(`the gateway cannot serve any more: ${error.message}: start it again`);
     return 1;
   });
   const code = await Promise.race([asked, lost]);

@@ -437,8 +437,7 @@ export const SETTINGS: Readonly<Record<SettingName, Setting>> = {
     env: "AMQP_STREAM_MAX_BYTES",
     flag: "--stream-max-bytes",
     value: "BYTES",
-    about:
-      "maximum size of the message stream, and of the Service Bus stream; default: the account's storage, or the embedded server's disk",
+    about: "maximum size of each stream; default: the account's storage, or the embedded server's disk",
   },
   streamKeep: {
     env: "AMQP_STREAM_KEEP",

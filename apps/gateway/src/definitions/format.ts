@@ -96,12 +96,12 @@ export function parseDefinitions(text: string, vhost: string): Definitions {
     !isObject(file) ||
     !["queues", "exchanges", "bindings", "policies", "vhosts", "users", "permissions"].some((part) => part in file)
   ) {
-    throw new BadDefinitions(["this is no definitions file: it has neither exchanges nor queues nor bindings"]);
+    throw new BadDefinitions(["this is not a definitions file: it has no exchanges, queues or bindings"]);
   }
   const problems: string[] = [];
   const items = <T>(part: string, read: (item: Reader) => T, list: unknown = file[part] ?? []): T[] => {
     if (!Array.isArray(list)) {
-      problems.push(`${json.at(file, part)}${part} is no list`);
+      problems.push(`${json.at(file, part)}${part} is not a list`);
       return [];
     }
     return list.map((item: unknown, at) => read(new Reader(item, `${part}[${at}]`, { json, problems, ignored })));
@@ -253,7 +253,7 @@ class Reader {
   readonly #source: Source;
 
   constructor(item: unknown, place: string, source: Source) {
-    if (!isObject(item)) source.problems.push(`${place} is no object`);
+    if (!isObject(item)) source.problems.push(`${place} is not an object`);
     this.#item = isObject(item) ? item : {};
     this.#place = place;
     this.#source = source;

@@ -43,7 +43,7 @@ export function askVersion(path: string): Promise<Asked> {
         return;
       }
       const numbers = /nats-server/.test(stdout) ? parseVersion(stdout) : undefined;
-      if (numbers === undefined) resolve({ unusable: "is no nats-server" });
+      if (numbers === undefined) resolve({ unusable: "is not a nats-server" });
       else if (newEnough(numbers.join("."))) resolve({ version: numbers.join(".") });
       else resolve({ unusable: `is ${numbers.join(".")}, ${MINIMUM_VERSION} or newer is needed` });
     });

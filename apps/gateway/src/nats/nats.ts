@@ -326,7 +326,7 @@ async function readSeed(file: string, from: string): Promise<string> {
     return await readFile(file, "utf8");
   } catch (error) {
     // Omit the file name: it may be a mistyped seed.
-    throw new BootError(`${from} is no seed, and no file that can be read (${codeOf(error)})`, "correct it");
+    throw new BootError(`${from} is neither a seed nor a readable file (${codeOf(error)})`, "correct it");
   }
 }
 

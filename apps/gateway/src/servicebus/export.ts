@@ -81,7 +81,7 @@ function reader(connection: string): (path: string) => Promise<readonly Entry[]>
   const host = URL.parse((endpoint ?? "").replace(/^sb:/, "https:"))?.host;
   if (host === undefined || name === undefined || key === undefined) {
     const remedy = 'copy it from Azure: "Endpoint=sb://<host>/;SharedAccessKeyName=<name>;SharedAccessKey=<key>"';
-    throw new BootError("this is no connection string of a Service Bus namespace", remedy);
+    throw new BootError("this is not a connection string of a Service Bus namespace", remedy);
   }
   const base = `${fields.get("UseDevelopmentEmulator") === "true" ? "http" : "https"}://${host}`;
   const resource = encodeURIComponent(`${base}/`);

@@ -199,7 +199,8 @@ export class Monitor {
 
   async #ofEntities({ store }: EntityStream): Promise<StreamStatus> {
     const place = { vhost: "/", stream: store.stream, hasTopology: false };
-    const size = sizeOf(await store.state());
+    const state = await store.state();
+    const size = sizeOf({ ...state, maxBytes: Math.min(state.maxBytes, store.maxBytes ?? state.maxBytes) });
     // Its first message is nearly always the record of an entity.
     return { ...place, ...size, oldest: undefined, isLeader: this.#leadsRoot, heldBy: undefined };
   }

@@ -75,7 +75,7 @@ export class Tenants {
     const { root, broker } = this.#options;
     const invalid = names.find((name) => toNamespace(name, root.profile) === undefined);
     if (invalid !== undefined)
-      throw new BootError(`'${invalid}' is no name of a virtual host; use 1 to 63 of A-Z a-z 0-9 _ -`);
+      throw new BootError(`'${invalid}' is not a valid virtual host name; use 1 to 63 of A-Z a-z 0-9 _ -`);
     const { find, close } = this.any();
     const closed = new AbortController();
     const hosts: OtherVirtualHosts = {

@@ -69,5 +69,5 @@ function decode(part: string): string | undefined {
 }
 
 function invalid(address: string): ErrorInput {
-  return errorOf(ErrorCondition.INVALID_FIELD, `'${address.slice(0, 128)}' is no address here: ${FORMS}`);
+  return errorOf(ErrorCondition.INVALID_FIELD, `'${address.slice(0, 128)}' is not a valid address: ${FORMS}`);
 }

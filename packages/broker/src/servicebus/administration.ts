@@ -193,7 +193,7 @@ export class Administration implements ServiceBusAdministration {
 
   async subscriptions(topic: string, page: Page = {}): Promise<readonly AdministeredEntity[]> {
     const { kind } = await this.#find(topic);
-    if (kind !== "topic") throw new AdministrationError("not-found", `'${topic}' is no topic`);
+    if (kind !== "topic") throw new AdministrationError("not-found", `'${topic}' is not a topic`);
     const subscriptions = pageOf(this.#shared.records.subscriptions(this.#pathOf(topic)), page);
     return subscriptions.map((record) => this.#toAdministered(record));
   }
@@ -259,7 +259,7 @@ export class Administration implements ServiceBusAdministration {
       if (kind === "subscription") {
         checkSubscriptionName(name);
         if ((await this.#find(topic ?? "")).kind !== "topic") {
-          throw new AdministrationError("not-found", `'${topic}' is no topic`);
+          throw new AdministrationError("not-found", `'${topic}' is not a topic`);
         }
       }
       this.#checkLimits(record);
@@ -371,7 +371,7 @@ export class Administration implements ServiceBusAdministration {
   async #rulesOf(subscription: string): Promise<SubscriptionRules> {
     const { kind } = await this.#find(subscription);
     if (kind === "subscription") return new SubscriptionRules(this.#shared.records, this.#pathOf(subscription));
-    throw new AdministrationError("not-found", `'${subscription}' is no subscription`);
+    throw new AdministrationError("not-found", `'${subscription}' is not a subscription`);
   }
 
   #checkLimits(record: EntityRecord): void {

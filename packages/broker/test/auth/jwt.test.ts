@@ -49,7 +49,7 @@ describe("a token", () => {
     ["whose time is to come", { nbf: now() + 60 }, /"nbf"/],
     ["of nobody", { sub: undefined }, /"sub"/],
     ["of an empty subject", { sub: "" }, /sub/],
-    ["of a subject that is no text", { sub: 7 }, /sub/],
+    ["of a subject that is not a string", { sub: 7 }, /sub/],
     ["without an organisation", { org: undefined }, /org is missing/],
   ])("%s is refused", async (_, claims, why) => {
     expect(await refused(await token(key, claims))).toMatch(why);

@@ -64,7 +64,7 @@ export function checkSettingsChange(change: SettingsChange): Refusal | undefined
 function faultOf(policy: Policy, keys: ReadonlyMap<string, Validator>): string | undefined {
   if (policy.name === "") return "a policy needs a name";
   if (compilePattern(policy.pattern) === undefined)
-    return `the pattern is no valid JavaScript regular expression: ${policy.pattern}`;
+    return `the pattern is not a valid JavaScript regular expression: ${policy.pattern}`;
   if (!TARGETS.includes(policy["apply-to"])) return `apply-to must be one of ${TARGETS.join(", ")}`;
   if (!Number.isInteger(policy.priority)) return "priority must be an integer";
   const entries = Object.entries(policy.definition);

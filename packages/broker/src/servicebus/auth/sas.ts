@@ -72,7 +72,7 @@ export function authorize(
   const fields = new Map(text.split("&").map((field) => splitField(field)));
   const [sr, sig, se, skn] = ["sr", "sig", "se", "skn"].map((name) => fields.get(name));
   if (scheme !== "SharedAccessSignature" || sr === undefined || sig === undefined || se === undefined) {
-    return "this is no shared access signature";
+    return "this is not a shared access signature";
   }
   const keyName = decode(skn ?? "");
   const own = keys.find(({ name }) => name === keyName);

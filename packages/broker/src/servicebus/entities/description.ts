@@ -117,7 +117,7 @@ export function checkName(name: unknown): string {
   const isOne = typeof name === "string" && name.length <= LONGEST_NAME && NAME.test(name);
   if (isOne && splitSubscription(name) === undefined) return name;
   const form = "letters, digits, '.', '-', '_' and '/', with a letter or digit at both ends";
-  throw new DescriptionError(`${JSON.stringify(name)} is no name of an entity: use up to ${LONGEST_NAME} ${form}`);
+  throw new DescriptionError(`${JSON.stringify(name)} is not a valid entity name: use up to ${LONGEST_NAME} ${form}`);
 }
 
 /** @throws DescriptionError */
@@ -125,7 +125,7 @@ export function checkSubscriptionName(name: unknown): string {
   const checked = checkName(name);
   if (!checked.includes("/") && checked.length <= LONGEST_SUBSCRIPTION) return checked;
   const form = `use up to ${LONGEST_SUBSCRIPTION} characters, without a '/'`;
-  throw new DescriptionError(`${JSON.stringify(name)} is no name of a subscription: ${form}`);
+  throw new DescriptionError(`${JSON.stringify(name)} is not a valid subscription name: ${form}`);
 }
 
 /** @throws DescriptionError */

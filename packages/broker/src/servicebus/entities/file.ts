@@ -191,7 +191,7 @@ function toCorrelation(value: unknown, rule: string, source: Source): Correlatio
     return [[part, text] as const];
   });
   if (typeof properties !== "object" || properties === null)
-    throw new EntityFileError(`${place}: Properties is no object`);
+    throw new EntityFileError(`${place}: Properties is not an object`);
   for (const [name, each] of Object.entries(properties)) {
     if (["string", "number", "boolean"].includes(typeof each)) continue;
     throw new EntityFileError(`${place}: ${name} is a text, a number or a truth value`);

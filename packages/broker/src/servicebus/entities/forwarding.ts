@@ -16,7 +16,7 @@ export function checkForwarding(description: EntityDescription, entities: Descri
   for (const target of [forwardTo, forwardDeadLettersTo]) {
     if (target === undefined || (entities.get(target) ?? { kind: "subscription" }).kind !== "subscription") continue;
     const [from, to] = [path, target].map(withoutNamespace);
-    throw new DescriptionError(`${from} forwards to ${to}, which is no queue or topic`);
+    throw new DescriptionError(`${from} forwards to ${to}, which is not a queue or topic`);
   }
   if (forwardTo === undefined) return;
   const start = pathOf(splitSubscription(path)?.[0] ?? path);

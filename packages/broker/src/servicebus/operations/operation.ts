@@ -115,7 +115,7 @@ export class Arguments {
       if (typeof value === "object" && value !== null && "type" in value && value.type === "uuid") {
         return Buffer.from(value.value.replaceAll("-", ""), "hex");
       }
-      throw new BadArgument(`${name} holds what is no uuid`);
+      throw new BadArgument(`${name} contains a value that is not a UUID`);
     });
   }
 

@@ -98,7 +98,7 @@ function filterOf(description: Arguments): RuleDescription["filter"] {
   const given = description.arguments("correlation-filter");
   const parts = Object.entries(PARTS).flatMap(([name, part]) => {
     const text = given.text(name);
-    if (text === undefined && given.has(name)) throw new BadArgument(`${name} is no text`); // else it would take all messages
+    if (text === undefined && given.has(name)) throw new BadArgument(`${name} is not a string`); // else it would take all messages
     return text === undefined ? [] : [[part, text] as const];
   });
   const properties = given.map("properties").map(([key, value]) => [String(key), toProperty(value)] as const);

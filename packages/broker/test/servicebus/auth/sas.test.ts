@@ -32,9 +32,9 @@ describe("a shared access signature", () => {
     [sign("sb://host/q", { expiry: NOW / 1_000 }), "ExpiredToken: The token is expired. Expiration time:"],
     [sign("sb://host/q").replace("%2Fq", "%2Fother"), "did not sign"],
     [sign("sb://host/q").replace(/se=\d+/, "se=9999999999"), "did not sign"],
-    ["SharedAccessSignature", "no shared access signature"],
-    ["Bearer abc", "no shared access signature"],
-    ["", "no shared access signature"],
+    ["SharedAccessSignature", "not a shared access signature"],
+    ["Bearer abc", "not a shared access signature"],
+    ["", "not a shared access signature"],
   ])("%s is refused: %s", (token, why) => {
     expect(authorize(token, [KEY], NOW)).toContain(why);
   });
