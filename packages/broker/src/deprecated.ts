@@ -38,7 +38,7 @@ export const RETIRED_REFUSALS = {
   "bus-silent": {
     code: 320,
     scope: "connection",
-    text: "JetStream did not answer; whether the last command was done is unknown: connect again and repeat it",
+    text: "JetStream did not answer; the outcome of the last command is unknown: connect again and repeat it",
   },
   "direct-reply-to": {
     code: 540,

@@ -22,7 +22,7 @@ export function parseBody(bytes: Buffer, isFile: boolean): Body {
 export function text(body: Body, name: string, absent?: string): string {
   const value = body[name] ?? absent;
   if (typeof value === "string") return value;
-  throw badRequest(value === undefined ? `${name} is missing` : `${name} is no string`);
+  throw badRequest(value === undefined ? `${name} is missing` : `${name} is not a string`);
 }
 
 export function optionalText(body: Body, name: string): string | undefined {

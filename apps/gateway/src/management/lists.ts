@@ -77,7 +77,7 @@ async function filter(items: readonly Item[], query: URLSearchParams): Promise<r
   const matched = await matchNames([{ source: wanted, flags: "i" }], names);
   if (matched === undefined) throw badRequest(`name is ${JSON.stringify(wanted)}: it takes too long, write it simpler`);
   const [found] = matched;
-  if (found === undefined) throw badRequest(`name is ${JSON.stringify(wanted)}: it is no regular expression`);
+  if (found === undefined) throw badRequest(`name is ${JSON.stringify(wanted)}: it is not a regular expression`);
   return items.filter((_, place) => found.has(names[place] ?? ""));
 }
 

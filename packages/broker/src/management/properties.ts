@@ -26,7 +26,7 @@ export function propertiesFromJson({ headers, timestamp, ...others }: JsonObject
   const named = Object.entries(others).map(([name, value]) => {
     const property = name.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase());
     if (!PROPERTIES.some(([known]) => known === property))
-      throw new RangeError(`'${name}' is no property of a message`);
+      throw new RangeError(`'${name}' is not a message property`);
     return [property, value];
   });
   return encodeProperties({
