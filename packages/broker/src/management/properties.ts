@@ -25,8 +25,7 @@ export function typedHeadersOf(octets: Uint8Array): Uint8Array | undefined {
 export function propertiesFromJson({ headers, timestamp, ...others }: JsonObject, typedHeaders?: Uint8Array): Buffer {
   const named = Object.entries(others).map(([name, value]) => {
     const property = name.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase());
-    if (!PROPERTIES.some(([known]) => known === property))
-      throw new RangeError(`'${name}' is not a message property`);
+    if (!PROPERTIES.some(([known]) => known === property)) throw new RangeError(`'${name}' is not a message property`);
     return [property, value];
   });
   return encodeProperties({
