@@ -8,7 +8,6 @@
 import { toName } from "@amqp/translator";
 import type { PublishOutcome } from "../core/jetstream.ts";
 import { checkSize, type Delivery } from "../core/message.ts";
-import type { Load } from "../core/routing/admission.ts";
 import type { Client, CommitOutcome, RoutedMessage, VirtualHost } from "../core/virtual-host.ts";
 import { contentOf } from "../message/content.ts";
 import { asMoved } from "../message/dead-letter.ts";
@@ -34,6 +33,12 @@ const MAX_HELD_BYTES: number = 256 * 1024 * 1024;
 const HELD_OVERHEAD_BYTES = 1_024;
 /** Gateways remember this many released messages. Further ones would count as failed deliveries. */
 const MAX_HELD_WITH_DELIVERY_LIMIT = 10_000;
+
+/** The messages that a move adds to one queue, and their body bytes. */
+interface Load {
+  readonly messages: number;
+  readonly bytes: number;
+}
 
 /** What the count before a move has found. */
 interface Extent {
