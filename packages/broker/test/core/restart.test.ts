@@ -26,7 +26,10 @@ afterEach(async () => {
 });
 
 /** Delivers at one replica, whose client has no room for more; the last of it JetStream has forgotten after this. */
-async function deliverAndCrash(touched: boolean): Promise<[Taker, LocalVirtualHost, Client]> {
+async function deliverAndCrash(
+  touched: boolean,
+  whileAway?: () => Promise<void>,
+): Promise<[Taker, LocalVirtualHost, Client]> {
   const [, giver, other] = rigs.map(({ broker }) => broker) as [LocalVirtualHost, LocalVirtualHost, LocalVirtualHost];
   const [given, asking] = [giver.openClient(), other.openClient()];
   await giver.declareQueue(given, queueSpec("q"));
@@ -36,6 +39,8 @@ async function deliverAndCrash(touched: boolean): Promise<[Taker, LocalVirtualHo
     await publish(giver, "", "q", `${n}`);
     while (taker.deliveries.length < n) await new Promise((resolve) => setImmediate(resolve));
   }
+  await server.kill();
+  await whileAway?.();
   await server.restart();
   return [taker, other, asking];
 }
@@ -75,4 +80,18 @@ test.each([
   expect(await getAll(other, session)).toEqual([]);
   await publish(other, "", "q", "next");
   expect((await getAll(other, session)).map(({ body }) => Buffer.from(body).toString())).toEqual(["next"]);
+});
+
+test("a consumer that comes during the outage, to a replica that never used the queue, gets flagged messages only", async () => {
+  const other = (rigs[2] as Rig).broker;
+  let subscribing: Promise<Taker> | undefined;
+  const [taker] = await deliverAndCrash(false, async () => {
+    await expect.poll(() => other.isConnected).toBe(false);
+    subscribing = Taker.on(other, other.openClient(), "q");
+  });
+  await taker.subscription?.cancel();
+  const late = await (subscribing as Promise<Taker>);
+  for (const delivery of taker.deliveries) delivery.settle("requeue");
+  await expect.poll(() => late.deliveries.length).toBeGreaterThanOrEqual(MESSAGES);
+  expect([late.deliveries.length, unflagged(late.deliveries)]).toEqual([MESSAGES, 0]);
 });

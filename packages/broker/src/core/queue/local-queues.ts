@@ -33,7 +33,8 @@ export class LocalQueues {
     present?.localQueue.deleted();
     const localQueue = new LocalQueue(queue.name, this.#jetstream, this.#topology, this.#options);
     // What other replicas had delivered before the restart is not known here either; until it is, nothing is requested.
-    if (Date.now() - this.#restartedAt < UNCERTAIN) {
+    if (!this.#jetstream.isConnected) localQueue.disconnected();
+    else if (Date.now() - this.#restartedAt < UNCERTAIN) {
       localQueue.disconnected();
       localQueue.reconnected(true);
     }
