@@ -31,7 +31,7 @@ tests:
           - exp_labels: { severity: warning, instance: a, vhost: /, stream: AMQP_SB }
             exp_annotations:
               summary: The stream AMQP_SB is 90% full
-              description: "When it is full, messages are refused. Those of Azure Service Bus are lost: remove the limit of their stream."
+              description: "Publishers are refused before it is full. Consume or purge the largest queues, or raise the limit."
 
   - interval: 1m
     input_series:

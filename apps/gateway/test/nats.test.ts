@@ -117,7 +117,7 @@ describe("the bus is refused in one line with a remedy", () => {
       `the file ${file.path} of --nats-creds cannot be read (ENOENT)`,
     );
     const nkey = { kind: "nkey", seed: "hunter2", from: "--nats-nkey" } as const;
-    expect(await refusal("nats://127.0.0.1:1", nkey)).toContain("--nats-nkey is no seed, and no file");
+    expect(await refusal("nats://127.0.0.1:1", nkey)).toContain("--nats-nkey is neither a seed nor a readable file");
   });
 });
 

@@ -421,6 +421,8 @@ export function toBootError(what: string, error: unknown): Error {
   if (hasCode(error, Code.storageResources, Code.insufficientResources, Code.accountResources)) {
     return new BootError(`${what}: ${error.message}; give JetStream more storage or lower AMQP_STREAM_MAX_BYTES`);
   }
+  if (error.message.includes("tags not matched"))
+    return new BootError(`${what}: ${error.message}; correct its tags, or the server_tags of NATS`);
   const limit = limitIn(error.message);
   if (limit !== undefined) return new BootError(`${what}: raise ${limit}`);
   return new BootError(`${what}: ${error.message} (${error.code}); correct AMQP_STREAM_REPLICAS or JetStream's limits`);
