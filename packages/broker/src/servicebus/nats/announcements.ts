@@ -15,10 +15,18 @@ export interface LockRequest {
   readonly token: string;
 }
 
+/** Asks which of a queue's messages are held. */
+export interface HoldersQuery {
+  /** The queue's subject. */
+  readonly queue: string;
+  readonly sequences: readonly number[];
+}
+
 /** `here`, `gone`: a replica has come, or goes. `changed`: that entity, or any where none is named. `idle`: for how long it is. */
 interface Announcement {
   readonly from: string;
-  readonly says: "here" | "gone" | "changed" | "idle" | "lock";
+  readonly says: "here" | "gone" | "changed" | "idle" | "lock" | "holders";
+  readonly holders?: HoldersQuery;
   readonly lock?: LockRequest;
   readonly path?: string;
 }
@@ -29,6 +37,8 @@ interface Answer {
   readonly idle?: number;
   /** Whether it carried out a {@link LockRequest}. */
   readonly settled?: boolean | "failed" | undefined;
+  /** The answer to a {@link HoldersQuery}. */
+  readonly held?: readonly number[] | undefined;
 }
 
 interface Waiting {
@@ -44,6 +54,7 @@ export interface Follower {
   idle(path: string): number | undefined;
   /** False if the lock is not held here. */
   settle?(request: LockRequest): Promise<boolean>;
+  held?(query: HoldersQuery): readonly number[];
 }
 
 const SUBJECT = "amqp-sb-changed";
@@ -103,6 +114,13 @@ export class Announcements {
     return all === undefined || all.some(({ settled }) => settled === "failed") ? undefined : false;
   }
 
+  /** The sequences that other replicas hold, as far as they answer in time. */
+  async held(holders: HoldersQuery, timeoutMs: number): Promise<readonly number[]> {
+    const answers: Answer[] = [];
+    await atMost(timeoutMs, this.#ask({ from: this.#id, says: "holders", holders }, answers));
+    return answers.flatMap(({ held }) => held ?? []);
+  }
+
   close(): void {
     if (!this.#connection.isClosed()) this.#say({ from: this.#id, says: "gone" });
     for (const subscription of this.#subscriptions) subscription.unsubscribe();
@@ -126,7 +144,7 @@ export class Announcements {
   }
 
   async #heard(message: Msg): Promise<void> {
-    const { from, says, path, lock } = message.json<Announcement>();
+    const { from, says, path, lock, holders } = message.json<Announcement>();
     if (from === this.#id) return;
     if (says === "gone") {
       this.#others.delete(from);
@@ -149,7 +167,9 @@ export class Announcements {
       );
     }
     if (this.#connection.isClosed()) return;
-    message.respond(JSON.stringify({ from: this.#id, settled, ...(idle !== undefined && { idle }) } satisfies Answer));
+    const held = holders && this.#follower.held?.(holders);
+    const answer: Answer = { from: this.#id, settled, held, ...(idle !== undefined && { idle }) };
+    message.respond(JSON.stringify(answer));
   }
 
   #answered(message: Msg): void {

@@ -21,6 +21,7 @@ import { Batches, type NewMessage, type Terms } from "./batches.ts";
 import { browse, type StoredMessage } from "./browse.ts";
 import { EntityConsumers, REQUEST_TIMEOUT_MS } from "./consumers.ts";
 import { Deletions } from "./deletions.ts";
+import { Holders } from "./holders.ts";
 import { marksOf, withoutMarked, withoutRepeated } from "./marks.ts";
 import { Pings } from "./pings.ts";
 import { requireRoom } from "./quota.ts";
@@ -82,6 +83,9 @@ export class Store {
   readonly root: string;
   readonly consumers: EntityConsumers;
   readonly admission: SendAdmission;
+  readonly holders: Holders = new Holders(
+    async (query, timeoutMs) => (await this.#announcements?.held(query, timeoutMs)) ?? [],
+  );
   readonly #space: StreamSpace;
   /** Of admitted writes in the batches. */
   #pendingBytes = 0;
@@ -234,6 +238,11 @@ export class Store {
     return this.#connections.delivering.isUp;
   }
 
+  /** Also true for a leaf node whose replicated stream is elsewhere. */
+  get isClustered(): boolean {
+    return (this.#options.replicas ?? 1) > 1 || this.#connections.delivering.isClustered;
+  }
+
   // --- writing ---
 
   /** Stores messages in call order and reports each outcome to the sink. */
@@ -336,7 +345,7 @@ export class Store {
     };
     this.#announcements = new Announcements(
       this.#connections.publishing.client,
-      follower,
+      { ...follower, held: (query) => this.holders.heldHere(query) },
       this.#options.tenant?.announcements,
     );
   }

@@ -1,5 +1,6 @@
 // Delivers the messages of a queue, subscription, dead-letter queue or session under locks. All replicas share one JetStream
-// consumer, which delivers a message to one of them at a time; only that replica knows the lock's holder.
+// consumer, which delivers a message to one of them at a time; only that replica knows the lock's holder, so on a cluster
+// the others ask before they pass on a redelivery.
 import type { Message } from "@amqp/codec10";
 import type { Pull, PulledMessage, PullSink } from "../../core/jetstream.ts";
 import type { Log } from "../../logger.ts";
@@ -21,6 +22,8 @@ import { ACK_WAIT_MARGIN_MS, Settlement } from "./settlement.ts";
 
 /** How long a message may be in transit from NATS without shortening its lock. */
 const MAX_TRANSIT_MS: number = ACK_WAIT_MARGIN_MS / 2;
+/** How long a redelivery waits for other replicas to say whether they hold the message. */
+const HOLDERS_TIMEOUT_MS = 1_000;
 /** Effectively unlimited: the session lock decides when a message is redelivered. */
 const SESSION_ACK_WAIT_MS = 86_400_000;
 
@@ -73,6 +76,9 @@ export class Queue implements Target {
   readonly #removals: Removals;
   /** The messages delivered by this replica, by sequence, until their settlement is complete. */
   readonly #holders: Map<number, HeldMessage> = new Map<number, HeldMessage>();
+  /** The latest delivery of each message whose checks are in progress. */
+  readonly #checking: Map<number, PulledMessage> = new Map<number, PulledMessage>();
+  #unregister: (() => void) | undefined;
   #opening: Promise<void> | undefined;
   #tookForwarded: boolean = false;
 
@@ -197,6 +203,10 @@ export class Queue implements Target {
   }
 
   async #open(): Promise<void> {
+    if (!this.isSession) {
+      const holds = (sequence: number): boolean => this.settlement.holderOf(sequence) !== undefined;
+      this.#unregister ??= this.#store.holders.register(this.subject, holds);
+    }
     await this.records.list();
     await this.#openConsumer();
   }
@@ -248,6 +258,7 @@ export class Queue implements Target {
 
   /** Requeues all held messages: their clients are disconnected, and no other replica knows the locks. */
   close(): void {
+    this.#unregister?.();
     for (const { ackSubject } of this.#locks.close())
       if (ackSubject !== undefined) this.#store.consumers.nak(ackSubject);
     this.#holders.clear();
@@ -275,8 +286,14 @@ export class Queue implements Target {
     const now = performance.now();
     const since = this.isSession ? now : Math.min(now, this.#store.sentAfter + MAX_TRANSIT_MS);
     if (this.#isStale(since) || this.settlement.isHeld(message)) return undefined;
-    if (message.attempts === 1 && !this.records.has(message.sequence)) return this.#lock(message, undefined, since);
-    return this.#takeRecorded(message, since);
+    const { attempts, sequence } = message;
+    if (attempts === 1 && !this.records.has(sequence) && !this.#checking.has(sequence)) {
+      return this.#lock(message, undefined, since);
+    }
+    this.#checking.set(sequence, message);
+    return this.#takeRecorded(message, since).finally(() => {
+      if (this.#checking.get(sequence) === message) this.#checking.delete(sequence);
+    });
   }
 
   /** After a pause of the process or of NATS, another gateway may hold the message by now, or soon will. */
@@ -287,6 +304,8 @@ export class Queue implements Target {
   async #takeRecorded(message: PulledMessage, since: number): Promise<Taken | undefined> {
     const { sequence, ackSubject } = message;
     const { run } = this;
+    // First, because the reads must follow a holder's settlement, and must not fence one that is in progress.
+    if (await this.#isHeldElsewhere(sequence)) return undefined;
     const record = await this.records.readAndFence(sequence);
     if (record?.state === "moved") {
       await this.settlement.remove(sequence);
@@ -298,8 +317,16 @@ export class Queue implements Target {
     }
     // The previous holder may have deleted the message, and then its record, since JetStream sent this delivery.
     if ((await this.#store.get({ seq: sequence })) === undefined) return undefined;
+    // A later delivery takes over, and may have been settled since these reads.
+    if (this.#checking.get(sequence) !== message) return undefined;
     if (run !== this.run || this.#isStale(since) || this.settlement.isHeld(message)) return undefined;
     return this.#lock(message, record, since);
+  }
+
+  async #isHeldElsewhere(sequence: number): Promise<boolean> {
+    if (this.isSession || !this.#store.isClustered) return false;
+    const timeoutMs = Math.min(HOLDERS_TIMEOUT_MS, this.options.lockDuration / 4);
+    return await this.#store.holders.isHeldElsewhere(this.subject, sequence, timeoutMs);
   }
 
   #lock(pulled: PulledMessage, record: MessageRecord | undefined, since: number): Taken | undefined {

@@ -88,11 +88,17 @@ export class Settlement implements Settler {
 
   /** Detects the redelivery of a message that is still locked or being settled here, as happens after a server crash. */
   isHeld({ sequence, ackSubject }: PulledMessage): boolean {
-    const holder = this.#holders.get(sequence);
-    if (holder === undefined || (this.#locks.find(holder.token) !== holder && !this.#isExclusive(holder))) return false;
+    const holder = this.holderOf(sequence);
+    if (holder === undefined) return false;
     // The consumer tracks only the latest delivery.
     holder.ackSubject = ackSubject;
     return true;
+  }
+
+  /** Undefined unless the message is locked or being settled here. */
+  holderOf(sequence: number): HeldMessage | undefined {
+    const holder = this.#holders.get(sequence);
+    return holder && (this.#locks.find(holder.token) === holder || this.#isExclusive(holder)) ? holder : undefined;
   }
 
   /** Returns a pulled message to JetStream without changing its delivery count, unless a client holds it. */

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import type { PulledMessage } from "../../../src/core/jetstream.ts";
 import { readOptions } from "../../../src/servicebus/entities/description.ts";
 import { Store } from "../../../src/servicebus/nats/store.ts";
-import type { HeldMessage } from "../../../src/servicebus/queue/held-message.ts";
+import type { HeldMessage, Taken } from "../../../src/servicebus/queue/held-message.ts";
 import { Queue, type QueueContext } from "../../../src/servicebus/queue/queue.ts";
 import { Sessions } from "../../../src/servicebus/queue/sessions.ts";
 import { Lines, NatsServer, until } from "../../nats/harness.ts";
@@ -51,14 +51,17 @@ class Replica {
     );
   }
 
-  /** The next message, with its id. */
-  async receive(): Promise<{ readonly held: HeldMessage; readonly id: unknown }> {
-    const pulled = await new Promise<PulledMessage>((resolve) => {
+  pull(): Promise<PulledMessage> {
+    return new Promise<PulledMessage>((resolve) => {
       const ended = (): void => pull.request(1, true);
       const pull = this.queue.pull({ message: resolve, ended });
       pull.request(1, true);
     });
-    const taken = await this.queue.take(pulled);
+  }
+
+  /** The next message, with its id. */
+  async receive(): Promise<{ readonly held: HeldMessage; readonly id: unknown }> {
+    const taken = await this.queue.take(await this.pull());
     if (taken === undefined) return await this.receive();
     return { held: taken.held, id: new Message(Buffer.concat(taken.octets)).properties?.messageId };
   }
@@ -108,6 +111,28 @@ it("is not taken from its next client where the last one gave it up while the se
   expect(await abandoned).toBe(false);
   await a.send("next");
   expect((await a.receive()).id).toBe("next");
+});
+
+it("is not taken by a delivery whose checks end after another delivery has completed it", async () => {
+  const [replica] = replicas;
+  const { queue, store } = replica;
+  await replica.send("once");
+  store.consumers.nak((await replica.pull()).ackSubject);
+  const slow = await replica.pull();
+  store.consumers.nak(slow.ackSubject);
+  const fast = await replica.pull();
+  const get = store.get.bind(store);
+  // The answer that the message exists is overtaken by the other delivery.
+  const spy = vi.spyOn(store, "get").mockImplementation(async (query) => {
+    const stored = await get(query);
+    if (!("seq" in query)) return stored;
+    spy.mockRestore();
+    const { held } = (await queue.take(fast)) as Taken;
+    expect(await queue.settlement.complete(held)).toBe(true);
+    return stored;
+  });
+  expect(await queue.take(slow)).toBeUndefined();
+  expect(await store.browse(queue.all, 1, 1)).toEqual([]);
 });
 
 it("accepts no session whose lock has ended before its client could be told", async () => {
