@@ -115,11 +115,16 @@ export const receiveSessions: SdkWork = async (client, { gateway, ledger, stop }
     try {
       for (let left = randomInt(1, 20); left > 0; left--) {
         // The SDK closes the link, and so gives the session up, when its drain after the wait is not answered in time.
-        const closing = setTimeout(() => ledger.left(sessionId), SESSION_WAIT_MS + SDK_DRAIN_TIMEOUT_MS);
+        let isGivenUp = false;
+        const closing = setTimeout(() => {
+          isGivenUp = true;
+          ledger.left(sessionId);
+        }, SESSION_WAIT_MS + SDK_DRAIN_TIMEOUT_MS);
         const [message] = await receiver
           .receiveMessages(1, { maxWaitTimeInMs: SESSION_WAIT_MS })
           .finally(() => clearTimeout(closing));
-        if (message === undefined) break;
+        // It still returns a message that arrived meanwhile, which the session's next holder may have completed by now.
+        if (message === undefined || isGivenUp) break;
         await complete(receiver, message, ledger.received(message, gateway));
       }
       // Its lock expires.

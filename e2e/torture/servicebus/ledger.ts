@@ -45,6 +45,8 @@ export interface Entry {
   queue?: string;
   /** How often it has come. */
   deliveries: number;
+  /** Its latest delivery, as a violation describes it. */
+  latest?: string;
   deferred: NonNullable<ServiceBusReceivedMessage["sequenceNumber"]> | undefined;
   /** Where it lies, once it has come. */
   sequence: string | undefined;
@@ -110,7 +112,11 @@ export class Ledger {
     sent.sequence ??= `${sequenceNumber}`;
     const entry = sent.sequence === `${sequenceNumber}` ? sent : this.#again(sent, `${sequenceNumber}`, gateway);
     const now = Date.now();
-    const what = `${entry.id} (sequence ${sequenceNumber}, delivery ${deliveryCount}, at ${now - this.#begun} ms)`;
+    const delivery = `sequence ${sequenceNumber}, delivery ${deliveryCount}, gateway ${gateway}, at ${now - this.#begun} ms`;
+    const place = entry.session ?? entry.queue;
+    const before = entry.latest === undefined ? "" : `; before: ${entry.latest}`;
+    const what = `${entry.id}${place === undefined ? "" : ` of ${place}`} (${delivery}${before})`;
+    entry.latest = delivery;
     if (entry.isCompleted && !entry.mayRepeat) this.violations.push(`${what} came again after it was completed`);
     if (this.#isLocked(entry.lockedUntil, entry.lockedAt, now) && entry.session === undefined && !entry.mayRepeat) {
       this.violations.push(`${what} came ${entry.lockedUntil - now} ms before its lock ended`);
