@@ -36,8 +36,29 @@ export class Authority {
     openssl("req", "-x509", ...EC, "-nodes", "-days", "2", "-subj", `/CN=${name}`, ...constraints, ...to);
   }
 
-  /** A certificate of that name for `localhost` and 127.0.0.1, for servers and clients; negative days: it has ended. */
-  issue(name: string, days = 1): Pair {
+  /** A certificate of that name for `localhost` and 127.0.0.1, for servers and clients. */
+  issue(name: string): Pair {
+    return this.#issue(name, (request) => {
+      const signer = ["-CA", this.ca, "-CAkey", this.#key, "-set_serial", `${1000 + this.#issued}`];
+      return ["x509", "-req", "-in", request, ...signer, "-days", "1"];
+    });
+  }
+
+  /** The same, but expired. Only `openssl ca` sets past dates in both OpenSSL 3.0 and 3.6. */
+  issueExpired(name: string): Pair {
+    return this.#issue(name, (request) => {
+      const [config, database] = [`${request}.cnf`, `${request}.index`];
+      const settings = [`database=${database}`, `serial=${request}.serial`, "policy=names"];
+      writeFileSync(database, "");
+      writeFileSync(config, ["[authority]", ...settings, "[names]", "commonName=supplied", ""].join("\n"));
+      const setup = ["-config", config, "-name", "authority", "-outdir", this.folder, "-batch", "-notext"];
+      const signer = ["-cert", this.ca, "-keyfile", this.#key, "-md", "sha256", "-create_serial"];
+      return ["ca", ...setup, "-in", request, ...signer, "-startdate", "200101000000Z", "-enddate", "200102000000Z"];
+    });
+  }
+
+  /** `signing` returns the openssl command that signs a request file. */
+  #issue(name: string, signing: (request: string) => readonly string[]): Pair {
     const at = join(this.folder, `${++this.#issued}-${name}`);
     const [cert, key, request, extensions] = [`${at}.pem`, `${at}.key`, `${at}.csr`, `${at}.ext`];
     openssl("req", "-new", ...EC, "-nodes", "-subj", `/CN=${name}`, "-keyout", key, "-out", request);
@@ -45,8 +66,7 @@ export class Authority {
       extensions,
       "subjectAltName=DNS:localhost,IP:127.0.0.1\nbasicConstraints=CA:FALSE\nextendedKeyUsage=serverAuth,clientAuth\n",
     );
-    const signer = ["-CA", this.ca, "-CAkey", this.#key, "-set_serial", `${1000 + this.#issued}`];
-    openssl("x509", "-req", "-in", request, ...signer, "-days", `${days}`, "-extfile", extensions, "-out", cert);
+    openssl(...signing(request), "-extfile", extensions, "-out", cert);
     return { cert, key };
   }
 }

@@ -156,7 +156,7 @@ describe.skipIf(reason !== undefined)("clients over TLS", () => {
     const load = ({ cert, key }: Pair): object => ({ ca: [ca], cert: readFileSync(cert), key: readFileSync(key) });
     expect(await roundTrip(port, load(authority.issue("client")))).toBe("over TLS");
     const stranger = new Authority("another authority").issue("client");
-    const selfMade = authority.issue("ended", -1);
+    const selfMade = authority.issueExpired("ended");
     for (const [options, why] of [
       [{ ca }, /has no certificate/],
       [load(stranger), /certificate is refused: UNABLE_TO_VERIFY_LEAF_SIGNATURE/],
