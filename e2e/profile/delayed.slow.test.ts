@@ -1,6 +1,8 @@
 // Delayed exchanges, the delivery delay of JMS, and delayed retry, on two gateways.
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Entries, fields, typed } from "@amqp/codec10";
+import { jetstreamManager } from "@nats-io/jetstream";
+import { connect } from "@nats-io/transport-node";
 import type { ConfirmChannel, Message } from "amqplib";
 import { expect, it, onTestFinished } from "vitest";
 import { connectTo, openReceiver, openSender, send } from "../amqp10/rhea.ts";
@@ -95,6 +97,58 @@ it("keeps a due message until a full queue has room, without holding up the othe
     expect(`${(await until(() => channel.get("narrow", { noAck: true }))).content}`).toBe(body);
   await publishDelayed(channel, "crowded", "c", 1);
   await expect.poll(bodies).toEqual(["a", "b", "c"]);
+});
+
+it("delays a dead letter once, however often a full queue beside the delayed exchange rejects it", async () => {
+  const channel = await open();
+  await channel.assertExchange("fork", "fanout");
+  await declareDelayed(channel, "fork-later", "fanout");
+  await channel.bindExchange("fork-later", "fork", "");
+  const rejecting = { "x-overflow": "reject-publish" };
+  await channel.assertQueue("fork-full", { maxLength: 1, arguments: rejecting });
+  await channel.assertQueue("fork-behind");
+  await channel.assertQueue("fork-source", {
+    deadLetterExchange: "fork",
+    arguments: { ...rejecting, "x-queue-type": "quorum", "x-dead-letter-strategy": "at-least-once" },
+  });
+  await channel.bindQueue("fork-full", "fork", "");
+  await channel.bindQueue("fork-behind", "fork-later", "");
+  const { bodies } = await collect("fork-behind");
+  channel.sendToQueue("fork-full", Buffer.from("filler"));
+  channel.sendToQueue("fork-source", Buffer.from("m"), { headers: { "x-delay": 1 } });
+  await channel.waitForConfirms();
+  channel.reject(await until(() => channel.get("fork-source")), false);
+  await until(() => bodies().length > 0);
+  for (const body of ["filler", "m"])
+    expect(`${(await until(() => channel.get("fork-full", { noAck: true }))).content}`).toBe(body);
+  await publishDelayed(channel, "fork-later", "end", DELAY_MS);
+  await until(() => bodies().includes("end"));
+  expect(bodies()).toEqual(["m", "end"]);
+});
+
+it("gives a queue a dead letter once while its delayed copy is refused", async () => {
+  const nats = await startNats();
+  const bus = await connect({ servers: nats.url });
+  onTestFinished(() => bus.close());
+  const { streams } = await jetstreamManager(bus);
+  const { port, lines } = await startGateway({ env: { NATS_URL: nats.url, AMQP_PROFILE: "rabbitmq" } });
+  const channel = await channelOf(await login(port, GUEST));
+  await channel.assertExchange("fork", "fanout");
+  await declareDelayed(channel, "later", "fanout");
+  await channel.bindExchange("later", "fork", "");
+  await channel.assertQueue("source", { deadLetterExchange: "fork" });
+  await channel.bindQueue((await channel.assertQueue("beside")).queue, "fork", "");
+  await channel.bindQueue((await channel.assertQueue("behind")).queue, "later", "");
+  // The first delayed message corrects the settings of the stream.
+  await publishDelayed(channel, "later", "first", 1);
+  await until(() => channel.get("behind"));
+  await streams.update("AMQP_DELAY", { max_msg_size: 1 });
+  channel.sendToQueue("source", Buffer.from("m"), { headers: { "x-delay": 1 } });
+  channel.reject(await until(() => channel.get("source")), false);
+  await until(() => lines.some(({ msg }) => msg.startsWith("a dead letter was not stored")));
+  await streams.update("AMQP_DELAY", { max_msg_size: -1 });
+  await until(() => channel.get("behind"));
+  expect(await drain(channel, "beside")).toEqual(["m"]);
 });
 
 it("validates, compares, exports and imports a delayed exchange", async () => {

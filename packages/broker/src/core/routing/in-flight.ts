@@ -11,10 +11,13 @@ export class InFlight {
   #current: Generation = { unanswered: 0, drained: undefined };
   #earlier: Promise<void> = Promise.resolve();
 
-  /** Returns the sink for the copies of one message. `sink` receives the worst of their outcomes. */
-  track(sink: PublishSink, copies: number): PublishSink {
+  /**
+   * Returns the sink for the copies of one message, each of which is published with its index as the tag. `sink` receives `tag` and
+   * the worst of their outcomes; before that, `stored` receives the index of each copy that was stored.
+   */
+  track(sink: PublishSink, tag: number, copies: number, stored?: (copy: number) => void): PublishSink {
     this.#current.unanswered++;
-    return new AllStored(sink, copies, this.#current);
+    return new AllStored(sink, tag, copies, this.#current, stored);
   }
 
   /** Resolves when all messages that were tracked before this call are answered. */
@@ -32,13 +35,17 @@ export class InFlight {
 
 class AllStored implements PublishSink {
   readonly #sink: PublishSink;
+  readonly #tag: number;
   readonly #generation: Generation;
+  readonly #stored: ((copy: number) => void) | undefined;
   #left: number;
   #worst: PublishOutcome = "stored";
   #denied: string | undefined;
 
-  constructor(sink: PublishSink, copies: number, generation: Generation) {
+  constructor(sink: PublishSink, tag: number, copies: number, generation: Generation, stored?: (copy: number) => void) {
     this.#sink = sink;
+    this.#tag = tag;
+    this.#stored = stored;
     this.#left = copies;
     this.#generation = generation;
   }
@@ -47,11 +54,12 @@ class AllStored implements PublishSink {
     return this.#sink.blocksWhenFull;
   }
 
-  published(tag: number, outcome: PublishOutcome, subject?: string): void {
-    if (outcome !== "stored" && this.#worst !== "denied") this.#worst = outcome;
+  published(copy: number, outcome: PublishOutcome, subject?: string): void {
+    if (outcome === "stored") this.#stored?.(copy);
+    else if (this.#worst !== "denied") this.#worst = outcome;
     if (outcome === "denied") this.#denied = subject;
     if (--this.#left > 0) return;
     if (--this.#generation.unanswered === 0) this.#generation.drained?.();
-    this.#sink.published(tag, this.#worst, this.#denied);
+    this.#sink.published(this.#tag, this.#worst, this.#denied);
   }
 }

@@ -33,7 +33,7 @@ import { SideTargets, type StreamTarget } from "./side-targets.ts";
 interface Message extends MessageContent {
   /** The message was dead-lettered from a queue. */
   readonly isDeadLetter?: true;
-  /** Queues that must not receive it. */
+  /** Queues that must not receive it, and the {@link delayTarget} of each exchange that holds it already. */
   readonly excluded?: ReadonlySet<string>;
   /** Of a delayed message that is due. `hasWaited`: for its `x-delay`. The other fields are as in `Routed`. */
   readonly due?: { readonly origin: string; readonly hasWaited: boolean; readonly failures: number | undefined };
@@ -43,8 +43,11 @@ interface Message extends MessageContent {
 export interface Publish extends Message {
   readonly sink: PublishSink;
   readonly tag: number;
-  /** Called before an outcome other than `stored`, with queues that did take the message, and the full ones. */
-  readonly accepted?: (queues: readonly string[], full: readonly string[]) => void;
+  /**
+   * Called before the outcome, possibly several times, with the targets that have stored their copy and with the full queues. Copies
+   * succeed or fail independently, so a publisher that repeats the message adds these targets to `excluded`.
+   */
+  readonly accepted?: (targets: readonly string[], full: readonly string[]) => void;
 }
 
 export interface RoutingOptions {
@@ -78,6 +81,8 @@ interface Plan {
   readonly denied?: string;
   /** The queues that take it, where they had to be looked up. */
   readonly queues?: readonly string[];
+  /** Those of them that `subjects` reach: all by one subject, or each by the subject at its index. */
+  readonly subjectQueues?: readonly string[];
   /** The queues that reject it. */
   readonly full?: readonly Queue[];
 }
@@ -207,7 +212,7 @@ export class Routing {
         await planned;
         continue;
       }
-      const tracked = this.#inFlight.track({ published: () => undefined }, 1);
+      const tracked = this.#inFlight.track({ published: () => undefined }, 0, 1);
       return await store(planned).finally(() => tracked.published(0, "stored"));
     }
   }
@@ -266,47 +271,27 @@ export class Routing {
     }
     const { origin = routes[0].subject, failures } = publish.due ?? NOT_DUE;
     const isMarked = isDeadLetter || failures !== undefined;
-    const tracked = this.#inFlight.track(sink, copies);
-    const shared =
-      streams.length === 0
-        ? tracked
-        : this.#accepting(
-            publish,
-            tracked,
-            subjects.length,
-            queues?.filter((queue) => !this.#sides.byQueue.has(queue)),
-          );
+    const { accepted } = publish;
+    const stored = accepted && ((index: number): void => accepted(targetsOf(plan, index), NONE));
+    const tracked = this.#inFlight.track(sink, tag, copies, stored);
+    let copy = 0;
     for (const subject of subjects) {
       const routed = isMarked || subject !== origin ? { origin, isDeadLetter, failures } : undefined;
-      this.#jetstream.publish(subject, properties, body, shared, tag, format, routed);
+      this.#jetstream.publish(subject, properties, body, tracked, copy++, format, routed);
     }
-    for (const { queue, stream, directSubject } of streams) {
+    for (const { stream, directSubject } of streams) {
       const routed = isDeadLetter || directSubject !== origin ? { origin, isDeadLetter } : undefined;
-      const own = this.#accepting(publish, tracked, 1, [queue]);
-      stream.publish(publish, routed, this.#sides.inWindow(own, properties.length + bodySize(publish)), tag);
+      stream.publish(publish, routed, this.#sides.inWindow(tracked, properties.length + bodySize(publish)), copy++);
     }
     for (const address of delayed) {
       const content = { properties, body, format };
       this.#delays.store(
         { address, content },
         this.#sides.inWindow(tracked, properties.length + bodySize(publish)),
-        tag,
+        copy++,
       );
     }
     return undefined;
-  }
-
-  /** Streams store or refuse their copies independently, so a publisher that repeats a message must learn which queues have it. */
-  #accepting({ accepted }: Publish, sink: PublishSink, copies: number, queues: readonly string[] = NONE): PublishSink {
-    if (accepted === undefined) return sink;
-    let missing = copies;
-    return {
-      blocksWhenFull: sink.blocksWhenFull,
-      published: (tag, outcome, subject) => {
-        if (outcome === "stored" && --missing === 0) accepted(queues, NONE);
-        sink.published(tag, outcome, subject);
-      },
-    };
   }
 
   /** A client that cannot be told of a refusal waits while a side stream is full. */
@@ -318,16 +303,13 @@ export class Routing {
   }
 
   /** Returns the sink for the copies of a message that some queues reject. The publisher is answered after their dead letters. */
-  #reject(route: Route, publish: Publish, { full = [], queues = [] }: Plan): PublishSink {
+  #reject(route: Route, publish: Publish, { full = [] }: Plan): PublishSink {
     const lettering = full.filter(({ policy }) => policy?.overflow === "reject-publish-dlx");
     const letters = Promise.allSettled(lettering.map((queue) => this.#options.overflowed(queue, route, publish)));
+    const names = full.map(({ name }) => name);
+    publish.accepted?.(NONE, names);
     return {
       published: (tag, outcome, subject) => {
-        if (outcome === "stored")
-          publish.accepted?.(
-            queues,
-            full.map(({ name }) => name),
-          );
         void letters.then(() => publish.sink.published(tag, outcome === "stored" ? "rejected" : outcome, subject));
       },
     };
@@ -394,7 +376,7 @@ export class Routing {
     const shared = queues.length === reach.queues.length ? reach.subject : undefined;
     const subjects = streams.length > 0 && others.length === 0 ? NONE : this.#place(others, shared, message);
     if (subjects instanceof Promise) return subjects;
-    const plan = { subjects, streams, delayed: toDelayed(routes, message, reach), queues, full };
+    const plan = { subjects, streams, delayed: toDelayed(routes, message, reach), queues, subjectQueues: others, full };
     if (this.#rights === undefined || message.isDeadLetter === true) return plan;
     // A rejected message can become a dead letter, which the gateway's login stores.
     const unstored = full.map(({ name }) => reach.subject ?? this.#graph.queueSubject(name));
@@ -475,8 +457,24 @@ function toDelayed(routes: Routes, message: Message, { delays }: Reach): readonl
     excluded: message.excluded && [...message.excluded],
   };
   if (dueAt !== undefined) return [{ ...common, exchange, dueAt }];
+  const missing = (delays ?? NONE).filter(({ exchange }) => message.excluded?.has(delayTarget(exchange)) !== true);
   // The clock counts whole milliseconds, so one more keeps a message from being early.
-  return delays?.map((delay) => ({ ...common, ...delay, dueAt: Date.now() + delay.delayMs + 1 })) ?? NONE;
+  return missing.map((delay) => ({ ...common, ...delay, dueAt: Date.now() + delay.delayMs + 1 }));
+}
+
+/** Stands for a delayed exchange among queues, whose words contain no dot. */
+function delayTarget(exchange: string): string {
+  return `delayed.${exchange}`;
+}
+
+/** The targets of one copy. The copies are numbered through `subjects`, `streams` and `delayed`. */
+function targetsOf(
+  { subjects, subjectQueues = NONE, streams = NONE, delayed = NONE }: Plan,
+  copy: number,
+): readonly string[] {
+  if (copy < subjects.length) return subjects.length === 1 ? subjectQueues : subjectQueues.slice(copy, copy + 1);
+  const sides = [...streams.map(({ queue }) => queue), ...delayed.map(({ exchange }) => delayTarget(exchange))];
+  return sides.splice(copy - subjects.length, 1);
 }
 
 function bodySize({ body }: MessageContent): number {

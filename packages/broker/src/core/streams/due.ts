@@ -39,7 +39,7 @@ export interface DueParts {
 
 interface Due extends Delayed {
   readonly sequence: number;
-  /** The queues that must not receive it, or have it from an earlier attempt. */
+  /** The targets that must not receive it, or have it from an earlier attempt. */
   readonly excluded: Set<string>;
 }
 
