@@ -2,29 +2,16 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, expect, it } from "vitest";
 import { connectTo, openReceiver } from "../amqp10/rhea.ts";
-import { BIN, type Gateway, startGateway } from "../harness/gateway.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { PATIENCE, until } from "../harness/patience.ts";
+import { signal, startProbed } from "../harness/probed.ts";
 import { AmqpSocket } from "../harness/socket.ts";
 import { channelOf, login, publish } from "../security/logins.ts";
 
 const GUEST = { user: "guest", password: "guest" };
-const PROBE = new URL("../harness/probe.mjs", import.meta.url).href;
+const QUIET = { env: { LOG_LEVEL: "info" } };
 
 afterEach(releaseAll);
-
-function startProbed() {
-  return startGateway({
-    program: [process.execPath, "--expose-gc", "--import", PROBE, BIN],
-    env: { LOG_LEVEL: "info" },
-  });
-}
-
-async function signal(gateway: Gateway, name: NodeJS.Signals, answer: string) {
-  const seen = gateway.lines.length;
-  process.kill(gateway.pid, name);
-  return await until(() => gateway.lines.slice(seen).find(({ msg }) => msg === answer) ?? false);
-}
 
 it.for([
   ["0-9-1", false],
@@ -32,7 +19,7 @@ it.for([
   ["1.0", false],
   ["1.0", true],
 ] as const)("a lease that lapses during a delivery costs nothing: AMQP %s, no-ack %s", async ([protocol, noAck]) => {
-  const gateway = await startProbed();
+  const gateway = await startProbed(QUIET);
   const channel = await channelOf(await login(gateway.port, GUEST));
   await channel.assertQueue("q");
   let texts: readonly string[] = [];
@@ -60,7 +47,7 @@ it.for([
 });
 
 it("a no-ack consumer that closes during the stall gets its delivery before close-ok", async () => {
-  const gateway = await startProbed();
+  const gateway = await startProbed(QUIET);
   const channel = await channelOf(await login(gateway.port, GUEST));
   await channel.assertQueue("q");
   const socket = await AmqpSocket.open({ host: "127.0.0.1", port: gateway.port });
@@ -76,7 +63,7 @@ it("a no-ack consumer that closes during the stall gets its delivery before clos
 });
 
 it("RPC clients that come and go leave nothing on the heap", { timeout: 3 * PATIENCE }, async () => {
-  const gateway = await startProbed();
+  const gateway = await startProbed(QUIET);
   const server = await channelOf(await login(gateway.port, GUEST));
   await server.assertQueue("rpc");
   await server.consume("rpc", (request) => request && server.sendToQueue(request.properties.replyTo, request.content), {

@@ -4,9 +4,11 @@ import process from "node:process";
 
 /** Logs the live heap. Needs `--expose-gc`. */
 process.on("SIGUSR2", () => {
+  // The second collection waits until the buffers that the first one found are freed.
   globalThis.gc();
-  const { heapUsed, rss } = process.memoryUsage();
-  process.stdout.write(`${JSON.stringify({ msg: "live heap", heapUsed, rss })}\n`);
+  globalThis.gc();
+  const { heapUsed, external, rss } = process.memoryUsage();
+  process.stdout.write(`${JSON.stringify({ msg: "live heap", heapUsed, external, rss })}\n`);
 });
 
 /** Blocks the event loop for longer than a lease, between receiving the next delivery of "stall" and writing it to the client. */

@@ -13,15 +13,17 @@ import {
 } from "@amqp/codec";
 import * as fc from "fast-check";
 import { afterAll, expect, it } from "vitest";
-import { startGateway } from "../harness/gateway.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { PATIENCE } from "../harness/patience.ts";
+import { retainedBytes, startProbed } from "../harness/probed.ts";
 import { methodOf } from "../harness/socket.ts";
 import { startCanary } from "./canary.ts";
-import { residentMiB } from "./memory.ts";
 
 const SECONDS = Number(process.env.AMQP_FUZZ_SECONDS ?? 15);
 const SEED = Number(process.env.AMQP_FUZZ_SEED ?? 1326);
+/** The first rounds compile code and fill caches of fixed size. */
+const WARM_UP_ROUNDS = 25;
+const NOISE_BYTES = 3 * 1024 * 1024;
 
 afterAll(releaseAll);
 
@@ -161,16 +163,16 @@ async function run(port: number, octets: Buffer, piece: number, reset: boolean, 
 it(
   `survives ${SECONDS} s of damaged conversations`,
   async () => {
-    const gateway = await startGateway();
+    const gateway = await startProbed();
     const canary = await startCanary({ host: "127.0.0.1", port: gateway.port });
     const valid = conversation();
     // Undamaged it is answered to its end: what is damaged below is worth damaging.
     const answer = await run(gateway.port, valid, 1_000_000, false, PATIENCE);
     expect(answer.subarray(-12).equals(methodOf(0, "connection.close-ok", {}))).toBe(true);
-    const before = residentMiB(gateway.pid);
     const end = Date.now() + SECONDS * 1_000;
-    let attacks = 0;
-    for (let round = 0; Date.now() < end; round++) {
+    let before = 0;
+    for (let round = 0; round < 2 * WARM_UP_ROUNDS || Date.now() < end; round++) {
+      if (round === WARM_UP_ROUNDS) before = await retainedBytes(gateway);
       const drawn = fc.sample(attack, { seed: SEED + round, numRuns: 20 });
       await Promise.all(
         drawn.map(({ mutations, piece, reset }) =>
@@ -182,18 +184,18 @@ it(
           ),
         ),
       );
-      attacks += drawn.length;
     }
     await canary.sung(51);
     const { rounds, slowest } = await canary.end();
-    expect(attacks).toBeGreaterThan(100);
     expect(rounds).toBeGreaterThan(50);
     expect(slowest).toBeLessThan(5_000);
-    expect(residentMiB(gateway.pid) - before).toBeLessThan(200);
+    // The last connections may still be closing.
+    const growth = async (): Promise<number> => (await retainedBytes(gateway)) - before;
+    await expect.poll(growth, { interval: 500 }).toBeLessThan(NOISE_BYTES);
     // A bug is answered with 541 and logged: there must be none.
     const bugs = gateway.lines.filter(({ level }) => level === "error" || level === "fatal");
     expect(bugs).toEqual([]);
     await gateway.stop();
   },
-  SECONDS * 1_000 + 60_000,
+  SECONDS * 1_000 + 3 * PATIENCE,
 );
