@@ -17,15 +17,25 @@ export function withCreated(
   const open = async (name: string): Promise<Awaited<ReturnType<FindVirtualHost>>> =>
     await (configured.find(name) ?? onDemand.find(name));
   const held = new Map<string, ReturnType<typeof open>>();
-  const status = new TaskStatus({ name: "vhost-open", failure: "a virtual host could not be opened", log });
+  const statuses = new Map<string, TaskStatus>();
   const timer = setInterval(() => {
     const listed = new Set(root.settings.vhosts);
     for (const name of listed) {
       const failed = (err: unknown): undefined => {
-        if (held.delete(name)) status.failed(err);
+        if (!held.delete(name)) return;
+        const task = {
+          name: "vhost-open",
+          failure: "a virtual host could not be opened",
+          fields: { vhost: name },
+          log,
+        };
+        const status = statuses.get(name) ?? new TaskStatus(task);
+        statuses.set(name, status);
+        status.failed(err);
       };
       if (!held.has(name)) held.set(name, open(name).catch(failed));
     }
+    for (const name of statuses.keys()) if (!listed.has(name)) statuses.delete(name);
     for (const [name, opening] of held) {
       if (listed.has(name)) continue;
       held.delete(name);
