@@ -1,15 +1,18 @@
-/** Gateways that start in the middle of a backup or restore. e2e/cli tests the commands. */
+/** Which streams a backup has, and gateways that start in the middle of a backup or restore. e2e/cli tests the commands. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
 import { afterAll, expect, it, onTestFinished } from "vitest";
 import { failToStart, startGateway } from "../../../e2e/harness/gateway.ts";
 import { startNats } from "../../../e2e/harness/nats-server.ts";
 import { releaseAll, temporaryFolder } from "../../../e2e/harness/owned.ts";
+import { Http, managementUrl } from "../../../e2e/management/http.ts";
 import { backUp } from "../src/backup/backup.ts";
 import type { Job } from "../src/backup/job.ts";
 import { SnapshotApi } from "../src/backup/nats.ts";
-import { restore } from "../src/backup/restore.ts";
+import { checkTarget, restore } from "../src/backup/restore.ts";
+import { checkNats } from "../src/nats/check.ts";
 
 const folder = temporaryFolder("backup");
 afterAll(releaseAll);
@@ -50,4 +53,55 @@ it("discards a backup during which a gateway ran", async () => {
   };
   await expect(backUp(job)).rejects.toThrow("started during the backup");
   expect(existsSync(job.folder)).toBe(false);
+});
+
+it("agrees with the check and the storage report on the streams of a deployment", async () => {
+  const nats = await startNats();
+  await (await startGateway({ env: { NATS_URL: nats.url } })).stop();
+  const connection = await connect({ servers: nats.url });
+  onTestFinished(() => connection.close());
+  const { streams } = await jetstreamManager(connection);
+  const ownedBy = (stream: string, bucket: string) => ({ metadata: { "amqp-stream": stream, "amqp-bucket": bucket } });
+  const deployment = { stream: "AMQP", bucket: "amqp" };
+  const expectEverywhere = async (...others: string[]): Promise<void> => {
+    const expected = ["AMQP", "KV_amqp", ...others];
+    const manifest = await backUp(await jobOn(nats.url, join(folder, others.join())));
+    expect(manifest.streams.map(({ config }) => config.name)).toEqual(expected);
+    const gateway = await startGateway({ env: { NATS_URL: nats.url }, args: ["--management-port", "0"] });
+    const stored = await new Http(managementUrl(gateway)).get("storage");
+    expect(stored).toMatchObject(expected.toSorted().map((name) => ({ name })));
+    await gateway.stop();
+    const checked: string[] = [];
+    await checkNats(
+      connection,
+      { ...deployment, nats: { servers: [nats.url], domain: undefined } },
+      (_, what, text) => {
+        if (/^\d+ (messages|records)/.test(text)) checked.push(what === "amqp" ? "KV_amqp" : what);
+      },
+    );
+    expect(checked).toEqual(expected);
+  };
+  // More than a page, in front of the deployment's streams.
+  for (let n = 0; n < 260; n++) await streams.add({ name: `A${n}`, storage: "memory" });
+  await streams.add({ name: "AMQP_SB" });
+  await streams.add({ name: "AMQP_unowned" });
+  await streams.add({ name: "AMQP_other-bucket", ...ownedBy("AMQP", "other") });
+  await streams.add({ name: "AMQP_other-stream", ...ownedBy("OTHER", "amqp") });
+  await streams.add({ name: "RENAMED", ...ownedBy("AMQP", "amqp") });
+  await expectEverywhere("AMQP_SB", "RENAMED");
+  await streams.update("AMQP_SB", ownedBy("AMQP_SB", "other"));
+  await expectEverywhere("RENAMED");
+  await streams.update("KV_amqp", ownedBy("OTHER", "amqp"));
+  await expect(backUp(await jobOn(nats.url, join(folder, "foreign")))).rejects.toThrow("there is no deployment");
+});
+
+it("refuses a target with a stream of an unfinished restore that the backup does not have", async () => {
+  const [source, nats] = [await startNats(), await startNats()];
+  await (await startGateway({ env: { NATS_URL: source.url } })).stop();
+  const manifest = await backUp(await jobOn(source.url, join(folder, "second")));
+  const connection = await connect({ servers: nats.url });
+  onTestFinished(() => connection.close());
+  const metadata = { "amqp-stream": "AMQP", "amqp-bucket": "(unfinished restore)" };
+  await (await jetstreamManager(connection)).streams.add({ name: "AMQP_DELAY", metadata });
+  await expect(checkTarget(await jobOn(nats.url, folder), manifest)).rejects.toThrow(/AMQP_DELAY.*has not finished/);
 });

@@ -130,6 +130,7 @@ export {
 } from "./message/explorer.ts";
 export type { JsonObject } from "./message/json.ts";
 export type { NatsConnections } from "./nats/connection/connection.ts";
+export { listDeploymentStreams, type StreamList } from "./nats/deployment-streams.ts";
 export { WINDOW_OCTETS as UNCONFIRMED_OCTETS } from "./nats/in-flight.ts";
 export type { LatencyCounts } from "./nats/latency.ts";
 export { type InspectOptions, inspectStorage, type StorageReport } from "./nats/provision/deployment.ts";

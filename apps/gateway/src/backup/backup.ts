@@ -6,7 +6,7 @@ import { mkdir, rm } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { BootError } from "../boot-error.ts";
 import { type ArchivedStream, type Manifest, writeManifest, writeSnapshot } from "./archive.ts";
-import { type Job, OWNER_BUCKET, POLL_INTERVAL_MS, streamNames, tracked } from "./job.ts";
+import { type Job, POLL_INTERVAL_MS, tracked } from "./job.ts";
 
 /** The keys of leases, in the default virtual host and in the others. */
 const LEASE_KEYS: readonly string[] = ["r.*", "o.*.r.*"];
@@ -17,12 +17,8 @@ const LEASE_EXPIRY_TIMEOUT_MS = 30_000;
 /** Creates the job's folder, and removes it again after a failure. */
 export async function backUp(job: Job): Promise<Manifest> {
   const { api, folder, stream, bucket } = job;
-  const [messages, topology] = [await api.info(stream), await api.info(`KV_${bucket}`)];
-  if (
-    messages === undefined ||
-    topology === undefined ||
-    (messages.config.metadata?.[OWNER_BUCKET] ?? bucket) !== bucket
-  ) {
+  const [names, topology] = [await api.streamsOf(job), await api.info(`KV_${bucket}`)];
+  if (topology === undefined || !names.includes(stream) || !names.includes(`KV_${bucket}`)) {
     const remedy = "use the gateway's NATS login, AMQP_STREAM and AMQP_BUCKET";
     throw new BootError(`there is no deployment with the stream ${stream} and the bucket ${bucket}`, remedy);
   }
@@ -31,7 +27,8 @@ export async function backUp(job: Job): Promise<Manifest> {
   await mkdir(folder, { mode: 0o700 });
   try {
     const streams: ArchivedStream[] = [];
-    for (const name of await streamNames(job)) streams.push(await archiveStream(job, name));
+    // Listed again: a gateway may have created a stream before it stopped.
+    for (const name of await api.streamsOf(job)) streams.push(await archiveStream(job, name));
     // A gateway that has stopped again has left the marker of its deleted lease.
     for (const filter of LEASE_KEYS) {
       for await (const _ of api.entries(bucket, filter, revision))

@@ -15,18 +15,6 @@ export const OWNER_STREAM = "amqp-stream";
 export const OWNER_BUCKET = "amqp-bucket";
 export const POLL_INTERVAL_MS = 250;
 
-/** The deployment's streams that exist: the message stream, the bucket, and then the others. */
-export async function streamNames({ api, stream, bucket }: Job): Promise<readonly string[]> {
-  const all = await api.streams();
-  // Earlier releases recorded no owner in these.
-  const names = [stream, `KV_${bucket}`, `${stream}_SB`].filter((name) => all.includes(name));
-  for (const name of all) {
-    if (names.includes(name) || !name.startsWith(`${stream}_`)) continue;
-    if ((await api.info(name))?.config.metadata?.[OWNER_STREAM] === stream) names.push(name);
-  }
-  return names;
-}
-
 /** Reports the progress of a transfer, and ends it when the job is aborted. */
 export async function* tracked(job: Job, stream: string, chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
   let bytes = 0;

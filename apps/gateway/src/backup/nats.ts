@@ -1,4 +1,5 @@
 /** The JetStream requests of backup and restore. The NATS client has no API for snapshots. */
+import { listDeploymentStreams } from "@amqp/broker";
 import { createInbox, type Msg, type NatsConnection, type ServerInfo } from "@nats-io/nats-core";
 
 const REQUEST_TIMEOUT_MS = 10_000;
@@ -58,17 +59,13 @@ export class SnapshotApi {
     return ignoring(STREAM_NOT_FOUND, this.#request(`STREAM.INFO.${stream}`, {}));
   }
 
-  async streams(): Promise<readonly string[]> {
-    const names = new Set<string>();
-    for (let offset = 0; ; ) {
-      const { streams, total } = await this.#request<{ streams: string[] | null; total: number }>("STREAM.NAMES", {
-        offset,
-      });
-      for (const name of streams ?? []) names.add(name);
-      if (offset + (streams?.length ?? total) >= total) return [...names];
-      // Pages overlap, because another application may delete a stream meanwhile.
-      offset += Math.ceil((streams?.length ?? 0) / 2);
-    }
+  /** The names of a deployment's streams: the message stream, the bucket, and then the others. */
+  async streamsOf(deployment: { readonly stream: string; readonly bucket: string }): Promise<readonly string[]> {
+    const streams = await listDeploymentStreams<StreamDescription>(deployment, (offset) =>
+      this.#request("STREAM.LIST", { offset }),
+    );
+    const first = [deployment.stream, `KV_${deployment.bucket}`].filter((name) => streams.has(name));
+    return [...new Set([...first, ...streams.keys()])];
   }
 
   async streamsOn(subject: string): Promise<readonly string[]> {

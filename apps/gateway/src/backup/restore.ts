@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { BootError } from "../boot-error.ts";
 import { type ArchivedStream, type Manifest, readSnapshot } from "./archive.ts";
-import { type Job, OWNER_BUCKET, OWNER_STREAM, POLL_INTERVAL_MS, streamNames, tracked } from "./job.ts";
+import { type Job, OWNER_BUCKET, OWNER_STREAM, POLL_INTERVAL_MS, tracked } from "./job.ts";
 import type { Replicated, StreamConfig } from "./nats.ts";
 
 /** Owns the streams until all are complete, so that gateways refuse them even if this process is killed. */
@@ -16,7 +16,9 @@ const CONFIRMING_POLLS = 3;
 export async function checkTarget(job: Job, manifest: Manifest): Promise<void> {
   const present = new Set<string>();
   let remedy = "restore into an empty NATS account or data folder";
-  for (const name of new Set([...(await streamNames(job)), ...manifest.streams.map(({ config }) => config.name)])) {
+  const own = await job.api.streamsOf(job);
+  const unfinished = await job.api.streamsOf({ stream: job.stream, bucket: UNFINISHED });
+  for (const name of new Set([...own, ...unfinished, ...manifest.streams.map(({ config }) => config.name)])) {
     const info = await job.api.info(name);
     if (info !== undefined) present.add(name);
     if (info?.config.metadata?.[OWNER_BUCKET] === UNFINISHED)

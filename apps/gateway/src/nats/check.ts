@@ -2,10 +2,15 @@
  * Whether NATS can carry a broker: its version and limits, the permissions of the login, the stream and the bucket. It reads, and
  * tries permissions with requests that change nothing. Used by the command `check`.
  */
-import { hasSpareSubscriptions, type InspectOptions, inspectStorage } from "@amqp/broker";
+import {
+  hasSpareSubscriptions,
+  type InspectOptions,
+  inspectStorage,
+  listDeploymentStreams,
+  type StreamList,
+} from "@amqp/broker";
 import { jetstreamManager, type StreamInfo } from "@nats-io/jetstream";
 import { headers, type NatsConnection, PermissionViolationError } from "@nats-io/nats-core";
-import { OWNER_BUCKET } from "../backup/job.ts";
 import { compareVersions } from "../nats-server/version.ts";
 
 export interface Finding {
@@ -31,6 +36,8 @@ const RECOMMENDED = "2.15.1";
 const LEASE_BYTES = 1_024;
 const MIN_SUBSCRIPTIONS = 20;
 const AMPLE_SUBSCRIPTIONS = 500;
+/** A cluster waits four seconds for a stream without a leader before it answers a list. */
+const LIST_TIMEOUT_MS = 6_000;
 
 /** Notes what it finds; resolves to whether there is a broker already. */
 export async function checkNats(connection: NatsConnection, checked: Checked, note: Note): Promise<boolean> {
@@ -65,7 +72,7 @@ async function checkPermissions(
   // No subject ever has this sequence, so that nothing is stored.
   block.set("Nats-Expected-Last-Subject-Sequence", "18446744073709551615");
   const isClustered = connection.info?.cluster !== undefined;
-  const api = nats.domain === undefined ? "$JS.API" : `$JS.${nats.domain}.API`;
+  const api = apiPrefix(nats);
   const written = [
     "amqp.$check",
     `${api}.STREAM.INFO.${stream}`,
@@ -135,31 +142,53 @@ async function checkStreams(connection: NatsConnection, checked: Checked, note: 
     note(state, "JetStream", "the account's storage is nearly full: consume messages, or raise its max_file");
   }
   const reports = await inspectStorage(connection, { ...checked, domain: nats.domain });
+  const all = await listDeploymentStreams<StreamInfo>(checked, (offset) => listStreams(connection, nats, offset));
   for (const { stream: name, exists, refusal, warnings } of reports) {
     const isBucket = name === `KV_${bucket}`;
     const what = isBucket ? bucket : name;
     if (refusal !== undefined) note("failed", what, refusal);
-    else if (exists)
-      noteUsage(connection, await manager.streams.info(name), isBucket, (state, text) => note(state, what, text));
+    else if (exists) noteUsage(connection, all, name, isBucket, (state, text) => note(state, what, text));
     else if (!isBucket) note("ok", "stream", `there is no ${name} yet: the first gateway creates it`);
     else if (reports[0]?.exists && reports[0].refusal === undefined)
       note("warning", what, "there is no such bucket: the next gateway creates an empty one");
     for (const warning of warnings) note("warning", what, warning);
   }
-  for await (const other of manager.streams.list()) {
-    const { name, metadata } = other.config;
-    if (metadata?.[OWNER_BUCKET] === bucket && !reports.some(({ stream }) => stream === name))
-      noteUsage(connection, other, false, (state, text) => note(state, name, text));
+  for (const name of all.keys()) {
+    if (!reports.some(({ stream }) => stream === name))
+      noteUsage(connection, all, name, false, (state, text) => note(state, name, text));
   }
   return reports.slice(0, 2).every(({ exists }) => exists);
 }
 
+/** The NATS client's own list omits the streams that do not answer. */
+async function listStreams(
+  connection: NatsConnection,
+  nats: Checked["nats"],
+  offset: number,
+): Promise<StreamList<StreamInfo>> {
+  const options = { timeout: LIST_TIMEOUT_MS };
+  const reply = await connection.request(`${apiPrefix(nats)}.STREAM.LIST`, JSON.stringify({ offset }), options);
+  const page = reply.json<StreamList<StreamInfo> & { readonly error?: { readonly description: string } }>();
+  if (page.error !== undefined) throw new Error(page.error.description);
+  return page;
+}
+
+function apiPrefix({ domain }: Checked["nats"]): string {
+  return domain === undefined ? "$JS.API" : `$JS.${domain}.API`;
+}
+
 function noteUsage(
   connection: NatsConnection,
-  info: StreamInfo,
+  streams: ReadonlyMap<string, StreamInfo | undefined>,
+  name: string,
   isBucket: boolean,
   note: (state: Finding["state"], text: string) => void,
 ): void {
+  const info = streams.get(name);
+  if (info === undefined) {
+    if (streams.has(name)) note("warning", "does not answer: its servers are down, or it has no leader");
+    return;
+  }
   const { config, state } = info;
   const limit = config.max_bytes > 0 ? ` of ${size(config.max_bytes)}` : ", without a limit";
   note("ok", `${state.messages} ${isBucket ? "records" : `messages, ${size(state.bytes)}${limit}`}, ${copies(info)}`);

@@ -1,8 +1,8 @@
 /** Reports every stream of a deployment: its size, its limit, and the health of its replicas. */
 import { statfs } from "node:fs/promises";
-import { type AccountLimits, type Deployment, ownerOf, type StreamSettings } from "@amqp/topology";
+import type { AccountLimits, Deployment, StreamSettings } from "@amqp/topology";
 import type { NatsConnection } from "@nats-io/nats-core";
-import { readAllPages } from "./paging.ts";
+import { listDeploymentStreams } from "./deployment-streams.ts";
 import { accountUsage, orUnlimited } from "./room.ts";
 
 /** One copy of a stream on a NATS server. */
@@ -50,13 +50,6 @@ interface StreamInfo {
   };
 }
 
-interface StreamList {
-  readonly total: number;
-  readonly streams: readonly StreamInfo[] | null;
-  /** Streams whose servers did not answer. */
-  readonly missing?: readonly string[];
-}
-
 /** Stream queues and delayed messages have the size limit of their message stream, whose name theirs starts with. */
 const SIDE_STREAM = /^([^@]+)_(?:DELAY(?:@.+)?|Q(?:@.+)?_\d+)$/;
 /** A cluster waits four seconds for a stream without a leader before it answers a list. */
@@ -75,22 +68,10 @@ export async function readStorage(
     if (answer.error !== undefined) throw new Error(answer.error.description);
     return answer;
   };
-  const listed = await readAllPages<StreamInfo | undefined>(async (offset) => {
-    const { streams, missing = [], total } = await request<StreamList>("STREAM.LIST", { offset });
-    const known = (streams ?? []).map((info) => [info.config.name, info] as const);
-    return { entries: [...known, ...missing.map((name) => [name, undefined] as const)], total };
-  });
+  const listed = await listDeploymentStreams<StreamInfo>(deployment, (offset) => request("STREAM.LIST", { offset }));
   const account = await request<AccountLimits>("INFO");
   const disk = storeDir === undefined ? undefined : await statfs(storeDir);
-  const { stream, bucket } = deployment;
-  return [...listed].flatMap(([name, info]) => {
-    const owner = info && ownerOf(info.config);
-    // The owner of a stream that does not answer cannot be read, so its name decides.
-    const isOwn =
-      owner === undefined
-        ? [stream, `KV_${bucket}`].includes(name) || (info === undefined && name.startsWith(`${stream}_`))
-        : owner.stream === stream && owner.bucket === bucket;
-    if (!isOwn) return [];
+  return [...listed].map(([name, info]) => {
     const replicas = Number(info?.config.num_replicas ?? Number.NaN);
     const bytes = info?.state.bytes ?? Number.NaN;
     const { accountBytes, accountLimit } = accountUsage(account, replicas);
