@@ -19,6 +19,21 @@ beforeAll(async () => {
 });
 afterAll(releaseAll);
 
+it("keeps 64-bit integers in headers and arguments exact", async () => {
+  const table = '{"id": 9007199254740993, "more": [-9223372036854775808, 1e19, 10000000000000000000]}';
+  const reported = { id: "9007199254740993", more: ["-9223372036854775808", 1e19, 1e19] };
+  const bindings = "bindings/acme/e/amq.direct/q/exact";
+  await http.ask("PUT", "queues/acme/exact", {});
+  const { headers } = await http.ask("POST", bindings, `{"routing_key": "k", "arguments": ${table}}`);
+  expect(await http.get(bindings)).toMatchObject([{ arguments: reported }]);
+  const message = `{"routing_key": "k", "payload": "", "properties": {"headers": ${table}}}`;
+  expect((await http.ask("POST", "exchanges/acme/amq.direct/publish", message)).body).toEqual({ routed: true });
+  expect(await http.get("queues/acme/exact/peek")).toMatchObject([{ properties: { headers: reported } }]);
+  await http.ask("DELETE", `bindings/acme/e/amq.direct/q/${headers.get("location")}`);
+  expect(await http.get(bindings)).toEqual([]);
+  await http.ask("DELETE", "queues/acme/exact");
+});
+
 describe("queues", () => {
   it("are declared, filled, counted, read, purged and deleted", async () => {
     const queue = "queues/%2F/jobs";

@@ -155,6 +155,21 @@ it("refuses a move that would make its target drop messages", async () => {
   await expect.poll(() => peek("ten")).toEqual(["6", "7", "8"]);
 });
 
+it("checks the length limit of each queue behind an exchange, for the messages that it would get", async () => {
+  const { channel } = site;
+  await channel.assertQueue("mixed");
+  for (const size of ["s", "l", "l", "s", "l"]) channel.sendToQueue("mixed", Buffer.from(size), { headers: { size } });
+  await channel.waitForConfirms();
+  await channel.assertExchange("by-size", "headers");
+  for (const size of ["s", "l"]) {
+    await channel.assertQueue(`size.${size}`, { maxLength: 2 });
+    await channel.bindQueue(`size.${size}`, "by-size", "", { size });
+  }
+  expect((await move("mixed", { to_exchange: "by-size" })).body.reason).toMatch(/'size.l' would drop.*would get 3/);
+  expect((await move("mixed", { to_exchange: "by-size", count: 4 })).body.moved).toBe(4);
+  expect([await drain("size.s"), await drain("size.l")].map(String)).toEqual(["s,s", "l,l"]);
+});
+
 it("lets a moved dead letter pass the queues where it expired, and still ends a cycle", async () => {
   const { channel, http, gateway } = site;
   const expiring = (name: string, next: string): Promise<unknown> =>

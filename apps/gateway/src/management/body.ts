@@ -5,6 +5,9 @@ import { badRequest } from "./answer.ts";
 
 export type Body = Readonly<Record<string, unknown>>;
 
+/** 2^53 has 16 digits. */
+const LONG_NUMBER = /\d{16}/;
+
 /** An empty body is an empty object. `isFile`: the body is a user's file, which may have comments or be UTF-16. */
 export function parseBody(bytes: Buffer, isFile: boolean): Body {
   const text = bytes.toString("utf8");
@@ -16,7 +19,23 @@ export function parseBody(bytes: Buffer, isFile: boolean): Body {
     throw badRequest(`the body is no JSON: ${error instanceof Error ? error.message : error}`);
   }
   if (!isObject(body)) throw badRequest("the body is no JSON object");
-  return body;
+  return isFile || !LONG_NUMBER.test(text) ? body : withExactTables(body, text);
+}
+
+/** Integers beyond 2^53 in `arguments` and `properties.headers` become bigints, which field tables carry as 64-bit integers. */
+function withExactTables(body: Body, text: string): Body {
+  const exact: Body = JSON.parse(text, (_, value: unknown, { source = "" }: { readonly source?: string } = {}) => {
+    if (Number.isSafeInteger(value) || !/^-?\d{1,19}$/.test(source)) return value;
+    const integer = BigInt(source);
+    return BigInt.asIntN(64, integer) === integer ? integer : value;
+  });
+  const { properties } = body;
+  const headers = isObject(exact.properties) ? exact.properties.headers : undefined;
+  return {
+    ...body,
+    ...(isObject(exact.arguments) && { arguments: exact.arguments }),
+    ...(isObject(properties) && isObject(headers) && { properties: { ...properties, headers } }),
+  };
 }
 
 export function text(body: Body, name: string, absent?: string): string {

@@ -213,6 +213,8 @@ export function propertiesKey(key: string, args: object): string {
 
 /** Stored arguments are sorted, so the key must not depend on the order in a request. */
 function sortKeys(_: string, value: unknown): unknown {
+  // As stored arguments are reported.
+  if (typeof value === "bigint") return String(value);
   if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
   return Object.fromEntries(Object.entries(value).sort(([one], [other]) => (one < other ? -1 : 1)));
 }

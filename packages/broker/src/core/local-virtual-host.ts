@@ -412,6 +412,10 @@ export class LocalVirtualHost implements VirtualHost {
     return route.isReply === true || this.#replica.routing.takes(route, content, others);
   }
 
+  queuesReached(route: Route, content: MessageContent): readonly string[] {
+    return this.#replica.routing.queuesFor([route], content).map(toName);
+  }
+
   sync(): Promise<void> {
     return this.#replica.context.topology.sync();
   }

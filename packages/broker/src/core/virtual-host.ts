@@ -252,6 +252,8 @@ export interface VirtualHost {
    * the further routing keys of the message.
    */
   routable(route: Route, content?: MessageContent, others?: readonly Route[]): boolean;
+  /** The names of the queues that get the message without a delay. Provisional, as {@link routable}. */
+  queuesReached?(route: Route, content: MessageContent): readonly string[];
   /** Catches up with the topology as it is at this call. All calls of one tick share one request. */
   sync(): Promise<void>;
   /**

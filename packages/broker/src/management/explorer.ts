@@ -46,7 +46,7 @@ interface Extent {
   readonly span: number;
   readonly lastSequence: number;
   readonly largestBytes: number;
-  /** What each target queue would get. Empty for a move to an exchange. */
+  /** What each target queue would get. */
   readonly loads: ReadonlyMap<string, Load>;
 }
 
@@ -54,8 +54,6 @@ interface Extent {
 interface Step {
   readonly delivery: Delivery;
   readonly copy?: RoutedMessage;
-  /** The target, unless an exchange chooses it. */
-  readonly queue?: string | undefined;
 }
 
 /** Undefined for a message that is not selected, and the cause for one that cannot be moved. */
@@ -134,9 +132,9 @@ export class AmqpQueueExplorer implements QueueExplorer {
         continue;
       }
       [span, heldBytes, lastSequence] = [position, passedBytes, Math.max(lastSequence, delivery.sequence)];
-      if (step.queue !== undefined) {
-        const { messages = 0, bytes = 0 } = loads.get(step.queue) ?? {};
-        loads.set(step.queue, { messages: messages + 1, bytes: bytes + delivery.body.length });
+      for (const queue of (step.copy && this.#virtualHost.queuesReached?.(step.copy.route, step.copy)) ?? []) {
+        const { messages = 0, bytes = 0 } = loads.get(queue) ?? {};
+        loads.set(queue, { messages: messages + 1, bytes: bytes + delivery.body.length });
       }
       if (++tally.total === most) break;
     }
@@ -275,7 +273,7 @@ export class AmqpQueueExplorer implements QueueExplorer {
     const shown = target.kind === "exchange" ? route : this.#virtualHost.route(address.exchange, address.routingKey);
     // A dead letter stays marked as one: its x-death keeps counting, and its absolute expiry time stays void.
     const routed = { origin: (isRefusal(shown) ? route : shown).subject, isDeadLetter: delivery.isDeadLetter === true };
-    return { delivery, copy: { ...content, route, routed, mandatory: true }, queue: exchange === "" ? key : undefined };
+    return { delivery, copy: { ...content, route, routed, mandatory: true } };
   }
 }
 
