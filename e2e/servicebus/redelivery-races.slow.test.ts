@@ -116,6 +116,24 @@ it("drops a redelivery whose message is being completed", async () => {
   client.destroy();
 });
 
+it("applies a delayed completion although the next holder rolls back", async () => {
+  const { tap, tapped, direct, redeliver, next } = await start();
+  const held = await take(tapped.receiver);
+  tap.hold(/STREAM\.MSG\.DELETE/);
+  const completed = tapped.receiver.completeMessage(held);
+  await until(() => tap.heldCount > 0);
+  await redeliver();
+  const client = await direct.transactor();
+  const link = await client.receiver("in", 1);
+  const [taken, txnId] = [await client.take(link), await client.declare()];
+  client.accept(taken, txnId);
+  tap.release();
+  await completed;
+  await client.discharge(txnId, true);
+  expect([taken.text, await next(client, link)]).toEqual(["first", "second"]);
+  client.destroy();
+});
+
 it("drops a redelivery whose record is read across a restart of NATS", async () => {
   const { nats, tap, tapped, direct, redeliver, next } = await start();
   await take(direct.receiver);

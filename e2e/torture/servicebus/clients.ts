@@ -80,14 +80,20 @@ export const receive: SdkWork = async (client, { gateway, ledger, stop }) => {
     // All at once, since a lock may end while those before it are settled.
     const received = messages.map((message) => [message, ledger.received(message, gateway)] as const);
     // One by one: rhea writes outcomes of one turn as one range, in which the second takes the first one's.
-    for (const [message, entry] of received) await settle(receiver, message, entry);
+    for (const [message, entry] of received) await settle(receiver, message, entry, ledger);
   }
 };
 
-async function settle(receiver: ServiceBusReceiver, message: ServiceBusReceivedMessage, entry: Entry): Promise<void> {
+async function settle(
+  receiver: ServiceBusReceiver,
+  message: ServiceBusReceivedMessage,
+  entry: Entry,
+  ledger: Ledger,
+): Promise<void> {
   const chance = randomInt(10);
   if (chance === 0) return; // its lock expires
   if (chance >= 3) {
+    ledger.completing(entry);
     await complete(receiver, message, entry);
     return;
   }

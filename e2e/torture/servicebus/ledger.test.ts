@@ -124,4 +124,25 @@ describe("a transaction", () => {
     if (done === NOTHING) for (const entry of taken) ledger.received(message(entry), 0);
     expect(ledger.torn.length).toBe(isRight ? 0 : 1);
   });
+
+  it.each([
+    [true, true, 0],
+    [true, false, 1],
+    [false, true, 1],
+  ])("that is rolled back loses a message (partitions: %s, completed before: %s)", (hasPartitions, wasAsked, torn) => {
+    const ledger = new Ledger(never, hasPartitions);
+    const entry = stored(ledger);
+    if (wasAsked) ledger.completing(entry);
+    ledger.ended(ledger.committing([entry], [ledger.sending()]), "rolled back");
+    expect(ledger.torn.length).toBe(torn);
+  });
+
+  it("that is rolled back owes its messages again, unless they have come again", () => {
+    const ledger = new Ledger(never);
+    const [left, taken] = [stored(ledger), stored(ledger)];
+    const transaction = ledger.committing([left, taken], []);
+    ledger.committing([ledger.received(message(taken), 0)], []);
+    ledger.ended(transaction, "rolled back");
+    expect(ledger.owed).toEqual([left]);
+  });
 });

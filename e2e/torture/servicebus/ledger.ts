@@ -37,6 +37,8 @@ export interface Entry {
   isCompleted: boolean;
   /** A client has begun to complete it: that may have been done though nobody was told. */
   isAsked: boolean;
+  /** A partition may have delayed its deletion, which then removes it from a later holder. */
+  mayBeDeletedLate?: boolean;
   /** A storage fault may have undone its settlement. */
   mayRepeat?: boolean;
   /** A storage fault may have removed it, or it was in flight to a receive-and-delete client that lost its link. */
@@ -54,8 +56,8 @@ export interface Entry {
 
 /** Messages that are completed and sent at once. */
 export interface Transaction {
-  /** Each with the number of its deliveries when it was taken. */
-  readonly taken: readonly (readonly [Entry, number])[];
+  /** Each with the number of its deliveries, and its `isAsked`, when it was taken. */
+  readonly taken: readonly (readonly [entry: Entry, deliveries: number, wasAsked: boolean])[];
   readonly sent: readonly Entry[];
   outcome: "unknown" | "committed" | "rolled back";
 }
@@ -71,9 +73,11 @@ export class Ledger {
   readonly #begun: number = Date.now();
   /** Whether locks that a gateway gave then, on messages or sessions, have ended with a process that knew them. */
   readonly #isForgotten: (given: number, gateway: number, isSession: boolean) => boolean;
+  readonly #hasPartitions: boolean;
 
-  constructor(isForgotten: (given: number, gateway: number, isSession: boolean) => boolean) {
+  constructor(isForgotten: (given: number, gateway: number, isSession: boolean) => boolean, hasPartitions = false) {
     this.#isForgotten = isForgotten;
+    this.#hasPartitions = hasPartitions;
   }
 
   get size(): number {
@@ -170,14 +174,19 @@ export class Ledger {
     this.#held.delete(session);
   }
 
+  /** A client is about to complete a message outside a transaction. NATS cannot make that deletion conditional. */
+  completing(entry: Entry): void {
+    entry.mayBeDeletedLate = this.#hasPartitions;
+  }
+
   /** A client is about to commit: it completes what it has just received, and sends others. */
   committing(taken: readonly Entry[], sent: readonly Entry[]): Transaction {
+    const held = taken.map((entry) => [entry, entry.deliveries, entry.isAsked] as const);
     for (const entry of taken) {
       entry.isAsked = true;
       // A rollback gives it up, of which this client may never hear.
       entry.lockedUntil = 0;
     }
-    const held = taken.map((entry) => [entry, entry.deliveries] as const);
     const transaction: Transaction = { taken: held, sent, outcome: "unknown" };
     this.#transactions.push(transaction);
     return transaction;
@@ -186,7 +195,12 @@ export class Ledger {
   /** It was told what became of it. */
   ended(transaction: Transaction, outcome: "committed" | "rolled back"): void {
     transaction.outcome = outcome;
-    if (outcome === "rolled back") return;
+    if (outcome === "rolled back") {
+      // They are owed again, so the run waits for them.
+      for (const [entry, deliveries, wasAsked] of transaction.taken)
+        if (entry.deliveries === deliveries) entry.isAsked = wasAsked;
+      return;
+    }
     for (const [entry] of transaction.taken) entry.isCompleted = true;
     for (const entry of transaction.sent) entry.isStored = true;
   }
@@ -205,11 +219,12 @@ export class Ledger {
       const taken = all.filter(([{ mayRepeat }]) => !mayRepeat);
       const came = sent.filter(({ deliveries }) => deliveries > 0).length;
       const back = taken.filter(([entry, deliveries]) => entry.deliveries > deliveries).length;
+      const deleted = taken.filter(([entry, deliveries]) => entry.mayBeDeletedLate && entry.deliveries === deliveries);
       const isWhole = came === sent.length && back === 0;
-      const isNothing = came === 0 && back === taken.length;
+      const isNothing = came === 0 && back + deleted.length === taken.length;
       if ((isWhole && outcome !== "rolled back") || (isNothing && outcome !== "committed")) return [];
       const text = `${came} of its ${sent.length} messages came, and ${back} of the ${taken.length} that it completed`;
-      const ids = [...taken.map(([{ id }]) => id), ...sent.map(({ id }) => id)];
+      const ids = [...taken.map(([{ id, latest }]) => `${id} (${latest})`), ...sent.map(({ id }) => id)];
       return [`a transaction (${outcome}): ${text} came again (${ids.join(", ")})`];
     });
   }

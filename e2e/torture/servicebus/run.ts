@@ -51,7 +51,7 @@ export async function tortureServiceBus(options: RunOptions): Promise<Verdict> {
         (target === gateway && (kind === "gateway-restart" || (kind === "gateway-stop" && isSession)))
       );
     });
-  const ledger = new Ledger(isForgotten);
+  const ledger = new Ledger(isForgotten, servers === 3 && setup.serverFault === "partition");
   const Properties = { LockDuration: `PT${LOCK / 1_000}S`, MaxDeliveryCount: 2_000 };
   const entities = [
     ...[QUEUE, ...parked, ...deleting].map((Name) => ({ Name, Properties })),
