@@ -4,6 +4,7 @@ import { connect } from "@nats-io/transport-node";
 import type { ConfirmChannel, GetMessage } from "amqplib";
 import { expect, it, onTestFinished } from "vitest";
 import { burst, channelOn, gateway, server } from "../environments/site.ts";
+import { startGateway } from "../harness/gateway.ts";
 import { until } from "../harness/patience.ts";
 import { publish } from "../security/logins.ts";
 import { NatsTap } from "./nats-tap.ts";
@@ -27,7 +28,8 @@ async function twoGateways() {
     await subscription.drain();
     return subscription.getReceived();
   };
-  return { tap, leader, other, sentDuring, stored: async () => (await streams.info("AMQP")).state.messages };
+  const stored = async () => (await streams.info("AMQP")).state.messages;
+  return { nats, tap, leader, other, sentDuring, stored };
 }
 
 async function drain(channel: ConfirmChannel) {
@@ -67,6 +69,28 @@ it("a get counts without reading the consumer, and includes requeued messages", 
   expect(reads).toBeLessThan(100);
   other.nackAll();
   expect(await other.get("q")).toMatchObject({ fields: { messageCount: 299, redelivered: true } });
+});
+
+it("a get sends no probe to a single server, and the acks before it outlive the gateway", async () => {
+  const { nats, leader, sentDuring } = await twoGateways();
+  const doomed = await startGateway({ env: { NATS_URL: nats.url } });
+  onTestFinished(() => doomed.stop());
+  const other = await channelOn(doomed);
+  for (let sent = 0; sent < 200; sent++) leader.sendToQueue("q", Buffer.from(`${sent}`));
+  await leader.waitForConfirms();
+  const settlements = await sentDuring("$JS.ACK.AMQP.q.>", async () => {
+    for (let taken = 0; taken < 100; taken++) other.ack((await other.get("q")) as GetMessage);
+    await other.get("q");
+    await doomed.kill("SIGKILL");
+  });
+  expect(settlements).toBeLessThan(150);
+  // The message of the last get returns when the gateway's lease has ended.
+  const left: number[] = [];
+  await until(async () => {
+    left.push(...(await drain(leader)).map(Number));
+    return left.includes(100);
+  });
+  expect(left.sort((a, b) => a - b)).toEqual(Array.from({ length: 100 }, (_, at) => 100 + at));
 });
 
 it.for([1, 3])("a redeclare counts every confirmed message, with each %i. message in the queue", async (every) => {

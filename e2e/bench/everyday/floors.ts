@@ -54,24 +54,19 @@ type Step = () => Promise<unknown>;
 /** Prepares, and resolves to the steps of one operation. */
 type Preparation = (floor: Floor, count: number) => Promise<readonly Step[]>;
 
+const ackAndPull: Preparation = async (floor, count) => {
+  const pull = await floor.queue("q", count);
+  let held: Msg | undefined;
+  const next = async (): Promise<void> => {
+    held?.respond("+ACK");
+    held = await pull();
+  };
+  return [next];
+};
+
 export const FLOORS = {
-  async worker(floor, count) {
-    const pull = await floor.queue("q", count);
-    let held: Msg | undefined;
-    const next = async (): Promise<void> => {
-      held?.respond("+ACK");
-      held = await pull();
-    };
-    return [next];
-  },
-  async get(floor, count) {
-    const pull = await floor.queue("q", count);
-    let held: Msg | undefined;
-    const next = async (): Promise<void> => {
-      [, held] = await Promise.all([held?.reply && floor.nats.request(held.reply, "+ACK"), pull()]);
-    };
-    return [next];
-  },
+  worker: ackAndPull,
+  get: ackAndPull,
   async rpc(floor) {
     const pulls = { requests: await floor.queue("requests"), replies: await floor.queue("replies") };
     let held: Msg | undefined;

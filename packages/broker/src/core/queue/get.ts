@@ -6,7 +6,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { readConsumerState } from "../consumer-state.ts";
-import { Fetch } from "../fetch.ts";
+import { type Batch, Fetch } from "../fetch.ts";
 import { isTimeout, JetStreamUnavailable, type PulledMessage } from "../jetstream.ts";
 import {
   ATTEMPTS,
@@ -96,6 +96,7 @@ export class GetRequests {
     try {
       await this.#parts.sharedPull.drained();
       await this.#parts.settlements.requeued();
+      await this.#parts.settlements.written;
       const lag = new ConsumerLag(this.#parts.jetstream);
       const keepsOrder = performance.now() - forgottenAt < ORDERING_TIMEOUT_MS;
       let unsure = 0;
@@ -152,16 +153,10 @@ export class GetRequests {
       (stray) => settlements.requeue(stray),
     );
     const asked = Date.now();
-    // The pull and the proof of earlier acknowledgements share a round trip.
-    const [{ messages, reason }, [proof]] = await Promise.all([
-      this.#fetch.request(callers.length),
-      Promise.allSettled([settlements.settled()]),
-    ]);
-    if (proof.status === "rejected") {
-      if (invalidations === this.#invalidations)
-        for (const message of messages) if (!unacked.renew(message)) settlements.requeue(message);
-      throw proof.reason;
-    }
+    // A single server that answers the pull has received the acknowledgements before it.
+    const { messages, reason } = await (jetstream.isClustered
+      ? this.#fetchSettled(this.#fetch, callers.length)
+      : this.#fetch.request(callers.length));
     for (const message of messages) this.#parts.dispatcher.observe(message);
     const isChecked = reason !== "lost" && (keepsOrder || messages.length === 0);
     if (isChecked && (await this.#hasForgotten(messages.length).catch(() => true))) {
@@ -176,6 +171,7 @@ export class GetRequests {
     for (const message of messages) await this.#give(message, asked, invalidations, callers);
     if (reason === undefined) return "more";
     if (reason === "lost") return "lost";
+    await settlements.settled();
     const state = await readConsumerState(this.#parts, name);
     if (state === undefined) return "empty";
     // The consumer may be behind the stream.
@@ -185,6 +181,17 @@ export class GetRequests {
     // Other pulls wait too, so an empty answer says little: is there a message that no client has?
     const unackedElsewhere = (await options.unackedElsewhere(name)).size;
     return state.ackPending > unacked.size + unackedElsewhere ? "unsure" : "empty";
+  }
+
+  /** A cluster drops acknowledgements while it elects a leader. Their proof shares the round trip of the pull. */
+  async #fetchSettled(fetch: Fetch, count: number): Promise<Batch> {
+    const { unacked, settlements } = this.#parts;
+    const invalidations = this.#invalidations;
+    const [batch, [proof]] = await Promise.all([fetch.request(count), Promise.allSettled([settlements.settled()])]);
+    if (proof.status === "fulfilled") return batch;
+    if (invalidations === this.#invalidations)
+      for (const message of batch.messages) if (!unacked.renew(message)) settlements.requeue(message);
+    throw proof.reason;
   }
 
   async #give(message: PulledMessage, asked: number, invalidations: number, callers: Caller[]): Promise<void> {

@@ -329,7 +329,7 @@ export class LocalQueue {
     return browser;
   }
 
-  /** Takes one ready message, and resolves after what this process acknowledged is processed. Undefined: there was none. */
+  /** Takes one ready message, and resolves after what this process acknowledged has reached JetStream. Undefined: there was none. */
   get(): Promise<UnackedDelivery | undefined> {
     if (this.#isDeleted) return Promise.resolve(undefined);
     return this.#levels.length === 1 ? this.#getRequests.get() : this.#getHighest();
