@@ -71,10 +71,19 @@ export class Requests {
   }
 
   /** Repeats the request until the read timeout, which is safe. Throws {@link JetStreamError}. */
-  async read<T>(verb: string, body?: object, timeout: number = this.#options.readTimeout): Promise<T> {
+  read<T>(verb: string, body?: object, timeout: number = this.#options.readTimeout): Promise<T> {
+    return this.#read(verb, body, timeout, readReply<T>);
+  }
+
+  /** As {@link read}, of a stored message; undefined if there is none. Polling clients cause that too often for an exception. */
+  readMessage<T>(stream: string, query: object): Promise<T | undefined> {
+    return this.#read(`STREAM.MSG.GET.${stream}`, query, this.#options.readTimeout, readMessageReply<T>);
+  }
+
+  #read<T>(verb: string, body: object | undefined, timeout: number, parse: ReplyParser<T>): Promise<T> {
     const deadline = Date.now() + timeout;
     const attemptMs = (failures: number): number => Math.min(FIRST_ATTEMPT_MS * 2 ** failures, LONGEST_ATTEMPT_MS);
-    return await retry((failures) => this.#once<T>(verb, body, Math.min(deadline, Date.now() + attemptMs(failures))), {
+    return retry((failures) => this.#once(verb, body, Math.min(deadline, Date.now() + attemptMs(failures)), parse), {
       delayMs: RETRY_MS,
       timeoutMs: timeout,
       shouldRetry: (error) => error instanceof JetStreamError && (error.timeout || isTransient(error.code)),
@@ -92,7 +101,7 @@ export class Requests {
     timeout: number = this.#options.writeTimeout,
   ): Promise<T> {
     const deadline = Date.now() + timeout;
-    return await retry(() => this.#once<T>(verb, body, deadline, leaseCheck), {
+    return await retry(() => this.#once(verb, body, deadline, readReply<T>, leaseCheck), {
       delayMs: RETRY_MS,
       timeoutMs: timeout,
       shouldRetry: (error) => error instanceof JetStreamError && !error.timeout && isTransient(error.code),
@@ -144,14 +153,20 @@ export class Requests {
     }
   }
 
-  async #once<T>(verb: string, body: object | undefined, deadline: number, leaseCheck?: LeaseCheck): Promise<T> {
+  async #once<T>(
+    verb: string,
+    body: object | undefined,
+    deadline: number,
+    parse: ReplyParser<T>,
+    leaseCheck?: LeaseCheck,
+  ): Promise<T> {
     const payload = body === undefined ? "" : JSON.stringify(body);
     const send = (): Promise<string> => this.#send(this.subject(verb), payload, deadline, leaseCheck);
     const sendInTime = (): Promise<string> =>
       Date.now() <= deadline ? send() : Promise.reject(toBusError(verb, undefined));
     const reply = await (verb.startsWith("STREAM.MSG.GET.") ? this.#messageReads.run(sendInTime) : send());
     try {
-      return readReply<T>(verb, reply);
+      return parse(verb, JSON.parse(reply) as ApiReply);
     } catch (error) {
       if (hasCode(error, Code.streamNotFound)) this.#options.missing?.();
       throw error;
@@ -206,12 +221,17 @@ export class Requests {
 }
 
 /** Throws {@link JetStreamError} if the reply is an error. */
-function readReply<T>(what: string, text: string): T {
-  const reply = JSON.parse(text) as T & ApiReply;
+type ReplyParser<T> = (what: string, reply: ApiReply) => T;
+
+function readMessageReply<T>(what: string, reply: ApiReply): T | undefined {
+  return reply.error?.err_code === Code.noMessage ? undefined : readReply<{ message: T }>(what, reply).message;
+}
+
+function readReply<T>(what: string, reply: ApiReply): T {
   // Without a leader every member of the stream's group answers STREAM.INFO, each with its own outdated state.
   if (reply.cluster !== undefined && !reply.cluster.leader && what.startsWith("STREAM.INFO."))
     throw new JetStreamError(`${what}: the stream has no leader`, { code: Code.clusterNoLeader, timeout: false });
-  if (reply.error === undefined) return reply;
+  if (reply.error === undefined) return reply as T;
   throw new JetStreamError(`${what}: ${reply.error.description ?? "refused"}`, {
     code: reply.error.err_code ?? reply.error.code,
     timeout: false,

@@ -120,15 +120,8 @@ async function readInfo(requests: Requests, stream: string): Promise<StreamInfo 
 
 /** When that message was published; undefined if it was removed. */
 export async function publishedAt(requests: Requests, stream: string, sequence: number): Promise<number | undefined> {
-  try {
-    const { message } = await requests.read<{ message: { time: string } }>(`STREAM.MSG.GET.${stream}`, {
-      seq: sequence,
-    });
-    return Date.parse(message.time);
-  } catch (error) {
-    if (hasCode(error, Code.noMessage)) return undefined;
-    throw error;
-  }
+  const message = await requests.readMessage<RawMessage>(stream, { seq: sequence });
+  return message && Date.parse(message.time);
 }
 
 /** The sequence of the first message above `above` on this filter; undefined if there is none. */
@@ -166,19 +159,8 @@ interface RawMessage {
   readonly data?: string;
 }
 
-async function readAbove(
-  requests: Requests,
-  stream: string,
-  filter: string,
-  above: number,
-): Promise<RawMessage | undefined> {
-  try {
-    const next = { seq: above + 1, next_by_subj: filter };
-    return (await requests.read<{ message: RawMessage }>(`STREAM.MSG.GET.${stream}`, next)).message;
-  } catch (error) {
-    if (hasCode(error, Code.noMessage)) return undefined;
-    throw error;
-  }
+function readAbove(requests: Requests, stream: string, filter: string, above: number): Promise<RawMessage | undefined> {
+  return requests.readMessage<RawMessage>(stream, { seq: above + 1, next_by_subj: filter });
 }
 
 export class StreamInfoCache {
