@@ -39,16 +39,17 @@ async function countOnce(
   await dispatcher.dispatched();
   // First, since the other replicas wait until JetStream has processed what their clients acknowledged.
   const [unackedElsewhere] = await Promise.all([options.unackedElsewhere(name), settlements.settled()]);
+  const needsEnd = !quick && (hadMessages || topology.bindingsOf(name).length > 0);
   const [state, end] = await Promise.all([
     readConsumerState(parts, name),
-    hadMessages && !quick ? jetstream.lastSequence() : undefined,
+    needsEnd ? jetstream.lastSequence() : undefined,
   ]);
   if (state === undefined) return { messages: 0, segments: [] };
   const requeued = Math.max(0, state.ackPending - unacked.knownAt(state.deliveredSequence) - unackedElsewhere.size);
   const queue = topology.queue(name);
   if (queue === undefined) return { messages: state.pending + requeued, segments: [] };
   const segments = quick ? [] : segmentsAbove(state.delivered, intervalsOf(topology, queue));
-  if (!quick && state.pending === 0 && !(await anyWithin(jetstream, segments))) {
+  if (!quick && state.pending === 0 && !(await anyWithin(jetstream, segments, end))) {
     // The stream's leader says that nothing is pending: no counting consumer is needed, as for most counts.
     pendingCount.forget();
     emptyMark.set(state);
