@@ -6,6 +6,7 @@
  * a fan-out, pulls, an ack for each delivery (none with -N). One socket carries everything, as in the gateway.
  *
  * Modes (-m): pub, con (of what `pub -x` has left), flow and rate, as amqpload has them. -y quorum asks for three copies.
+ * topic is a Service Bus topic: a copy for each consumer, stored in atomic batches, and deleted by a purge instead of an ack.
  *
  * Build: cc -O2 -Wall -Wextra -o natsload natsload.c
  */
@@ -19,7 +20,8 @@ enum {
   WINDOW = 1000,            /* without -w: only JetStream's answer says that a message is stored */
   WINDOW_OCTETS = 32 << 20, /* as the gateway's: nats-server answers 429 to a client that is too far ahead of its file */
   PULL_OCTETS = 4 << 20,    /* most that a pull may bring; nats-server cuts off a client that is 64 MiB behind */
-  ANSWERS = 1, API = 2, QUEUE = 3, /* subscriptions; one for each consumer from QUEUE on */
+  ATOMIC_BATCH = 1000,      /* the server's limit of messages */
+  ANSWERS = 1, API = 2, PURGES = 3, QUEUE = 4, /* subscriptions; one for each consumer from QUEUE on */
 };
 
 static int fd, batch;
@@ -27,6 +29,7 @@ static buf in, out, run; /* what was read, small commands, prebuilt copies of on
 static size_t one, number_at, stamp_at, run_off, run_end;
 static long sent, settled, delivered, *expected; /* expected: of each consumer's pulls */
 static u64 *sent_at;                             /* a ring over the window */
+static long purged;                              /* copies of a topic that are deleted */
 static int answered, over;                       /* JetStream's API has answered; all is measured */
 
 static void putf(const char *format, ...) {
@@ -46,17 +49,50 @@ static void pull(int consumer) {
   expected[consumer] += batch;
 }
 
+/* Deletes a consumer's copies up to that delivery, once for each atomic batch. Its subject is $JS.ACK.stream.consumer.1.sequence */
+static void purge(int consumer, const char *ack_subject) {
+  static long received[ATOMIC_BATCH];
+  long each = ATOMIC_BATCH / o.cons, count = ++received[consumer];
+  if (count % each && count < o.n) return;
+  for (int dots = 0; dots < 5;) dots += *ack_subject++ == '.';
+  char body[80];
+  int n = snprintf(body, sizeof body, "{\"filter\":\"" SUBJECT ".q%d\",\"seq\":%ld}", consumer, atol(ack_subject) + 1);
+  putf("PUB $JS.API.STREAM.PURGE." STREAM " " INBOX "purge %d\r\n%s\r\n", n, body);
+}
+
+/* One at a time: a batch must not overtake one that is refused. */
+static void put_batch(void) {
+  long count = o.n - sent < ATOMIC_BATCH / o.cons ? o.n - sent : ATOMIC_BATCH / o.cons, copies = count * o.cons;
+  for (long at = 1; at <= copies; at++) {
+    char head[128];
+    int n = snprintf(head, sizeof head, "NATS/1.0\r\nNats-Batch-Id: b%ld\r\nNats-Batch-Sequence: %ld\r\n%s\r\n", sent, at,
+                     at == copies ? "Nats-Batch-Commit: 1\r\n" : "");
+    putf("HPUB " SUBJECT ".q%ld %s%d %ld\r\n%s", at % o.cons, at == copies ? INBOX "a.0 " : "", n, n + o.size, head);
+    memset(room(&out, (size_t)o.size), 'x', (size_t)o.size), out.len += (size_t)o.size;
+    put_bytes(&out, "\r\n", 2);
+  }
+  sent += count;
+}
+
 /* one message that came: its subject, the reply subject or none, headers and payload */
 static void take(int subscription, const char *subject, const char *reply, int reply_length, const u8 *body, size_t size, u64 now) {
   static const char error[] = "\"error\":";
   if (subscription == ANSWERS) {
     if (*body != '{' || memmem(body, size, error, sizeof error - 1)) die("not stored: %.*s", (int)size, body);
+    if (is("topic")) {
+      if (sent < o.n) put_batch();
+      return;
+    }
     u64 number = strtoul(subject + sizeof INBOX "a." - 1, NULL, 16);
     hist_add(&lat_confirm, now - sent_at[number % (u64)o.window]);
     settled++;
   } else if (subscription == API) {
     if (memmem(body, size, error, sizeof error - 1) && answered == 0) die("JetStream: %.*s", (int)size, body);
     answered = 1;
+  } else if (subscription == PURGES) {
+    const char *count = memmem(body, size, "\"purged\":", 9);
+    if (!count) die("not purged: %.*s", (int)size, body);
+    purged += atol(count + 9);
   } else {
     int consumer = subscription - QUEUE;
     if (!reply && over) return; /* its stream is deleted */
@@ -66,8 +102,9 @@ static void take(int subscription, const char *subject, const char *reply, int r
       return;
     }
     if (!reply) die("a pull has ended: %.*s", (int)size, body);
-    if (!o.noack) putf("PUB %.*s 4\r\n+ACK\r\n", reply_length, reply);
-    if (o.size >= 8) {
+    if (is("topic")) purge(consumer, reply);
+    else if (!o.noack) putf("PUB %.*s 4\r\n+ACK\r\n", reply_length, reply);
+    if (o.size >= 8 && !is("topic")) {
       u64 due;
       memcpy(&due, body + size - o.size, 8);
       hist_add(&lat_deliver, now - due);
@@ -129,7 +166,7 @@ static void open_connection(void) {
   if (fd < 0 || connect(fd, (void *)&a, sizeof a)) die("connect %s:%d: %s", o.host, o.port, strerror(errno));
   setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
   putf("CONNECT {\"verbose\":false,\"pedantic\":false,\"headers\":true,\"no_responders\":true,\"name\":\"natsload\"}\r\n");
-  putf("SUB " INBOX "a.* %d\r\nSUB " INBOX "api %d\r\n", ANSWERS, API);
+  putf("SUB " INBOX "a.* %d\r\nSUB " INBOX "api %d\r\nSUB " INBOX "purge %d\r\n", ANSWERS, API, PURGES);
   for (int i = 0; i < o.cons; i++) putf("SUB " INBOX "q%d %d\r\n", i, QUEUE + i);
 }
 
@@ -138,14 +175,16 @@ static void set_up(void) {
   if (!is("con")) {
     ask(1, "STREAM.DELETE." STREAM, "");
     snprintf(body, sizeof body, "{\"name\":\"" STREAM "\",\"subjects\":[\"natsload.>\"],\"storage\":\"file\",\"retention\":\"limits\","
-             "\"discard\":\"new\",\"num_replicas\":%d}", o.qtype && !strcmp(o.qtype, "quorum") ? 3 : 1);
+             "\"discard\":\"new\",\"allow_atomic\":%s,\"num_replicas\":%d}", is("topic") ? "true" : "false",
+             o.qtype && !strcmp(o.qtype, "quorum") ? 3 : 1);
     ask(0, "STREAM.CREATE." STREAM, body);
   }
   for (int i = 0; i < o.cons; i++) {
-    char verb[80];
+    char verb[80], own[16] = "";
+    if (is("topic")) snprintf(own, sizeof own, ".q%d", i);
     snprintf(verb, sizeof verb, "CONSUMER.DURABLE.CREATE." STREAM ".q%d", i);
     snprintf(body, sizeof body, "{\"stream_name\":\"" STREAM "\",\"config\":{\"durable_name\":\"q%d\",\"deliver_policy\":\"all\",\"ack_policy\":"
-             "\"%s\",\"max_ack_pending\":-1,\"filter_subject\":\"" SUBJECT "\"}}", i, o.noack ? "none" : "explicit");
+             "\"%s\",\"max_ack_pending\":-1,\"filter_subject\":\"" SUBJECT "%s\"}}", i, o.noack ? "none" : "explicit", own);
     ask(0, verb, body);
   }
   if (o.qtype) usleep(500000); /* the servers of a cluster tell each other which subjects are taken */
@@ -176,12 +215,14 @@ static void start_run(long k, u64 due) {
 
 static void traffic(void) {
   int con = is("con"), rate = is("rate");
-  long to_send = con ? 0 : o.n, to_take = o.n * o.cons, most = (long)(run.len / one);
+  int topic = is("topic");
+  long to_send = con || topic ? 0 : o.n, to_take = o.n * o.cons, most = (long)(run.len / one);
   meter_start();
   u64 t0 = now_ns(), deadline = t0 + (u64)(o.timeout * 1e9);
   for (int i = 0; i < o.cons; i++) pull(i), pull(i);
+  if (topic) put_batch();
   fcntl(fd, F_SETFL, O_NONBLOCK);
-  while (settled < to_send || delivered < to_take || out.len) {
+  while (settled < to_send || (topic ? purged : delivered) < to_take || out.len) {
     struct pollfd p = {.fd = fd, .events = POLLIN};
     u64 t = now_ns(), next = t + 200000000;
     if (t > deadline) die("timeout: sent %ld, stored %ld, delivered %ld", sent, settled, delivered);
@@ -212,14 +253,14 @@ static void traffic(void) {
 }
 
 static const char usage[] =
-    "natsload -m pub|con|flow|rate [-H host] [-p port] [-n messages] [-s size] [-w window of publishes] [-d (persistent)] [-N (no-ack)]\n"
+    "natsload -m pub|con|flow|rate|topic [-H host] [-p port] [-n messages] [-s size] [-w window of publishes] [-d (persistent)] [-N (no-ack)]\n"
     "  [-f prefetch] [-C consumers, each of which gets every message, as -F says too] [-y quorum (three copies)] [-r messages/s]\n"
     "  [-x (keep the stream)] [-L limit seconds] [-i pid,pid (of nats-server)] [-l label]; -e, -E, -Q and -q of a fan-out change nothing\n";
 
 int main(int argc, char **argv) {
   int good = parse(argc, argv);
   /* work that is shared, or routed, is the gateway's doing */
-  good &= is("pub") || is("con") || is("flow") || is("rate");
+  good &= is("pub") || is("con") || is("flow") || is("rate") || (is("topic") && o.cons <= ATOMIC_BATCH);
   good &= o.pubs == 1 && o.cons == o.fan && o.ackevery == 1 && !o.bindings && !o.key;
   if (!good) return fputs(usage, stderr), 2;
   if (is("pub")) o.cons = 0;

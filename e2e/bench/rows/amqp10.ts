@@ -121,7 +121,8 @@ function rows(frontEnd: FrontEnd, { send, receive }: Musts): readonly Row[] {
     measure: (_, target, scale) => flow(target, Math.round(messages * scale), size, frontEnd, copies),
     floor: (load, bus, scale) => {
       const what = `-s ${size} -n ${Math.round(messages * scale)} -C ${copies} -F ${copies}`;
-      return load.run(`-m flow -d -w 1000 -f 1000 ${what}`, bus);
+      const mode = frontEnd === "Service Bus" && copies > 1 ? "topic" : "flow";
+      return load.run(`-m ${mode} -d -w 1000 -f 1000 ${what}`, bus);
     },
   });
   return [
