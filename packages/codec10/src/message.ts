@@ -146,12 +146,13 @@ export class Message {
   /** The message with another header or other annotations; all the rest is this message's octets, by reference. */
   patched(patch: MessagePatch): readonly Uint8Array[] {
     const { header, deliveryAnnotations, messageAnnotations } = patch;
+    const capacity = PATCH_BYTES + encodedLength(deliveryAnnotations) + encodedLength(messageAnnotations);
     const head = written((out) => {
       if (header === undefined) out.copy(this.slice("header"));
       else if (header !== null) putFields(out, "header", header);
       this.#patch(out, "delivery-annotations", deliveryAnnotations);
       this.#patch(out, "message-annotations", messageAnnotations);
-    });
+    }, capacity);
     const rest = this.slice("properties", "footer");
     return head.length === 0 ? [rest] : [head, rest];
   }
@@ -180,6 +181,13 @@ export class Message {
     readDescriptor(reader);
     return read(reader);
   }
+}
+
+/** Room for a header and a few annotations. */
+const PATCH_BYTES = 128;
+
+function encodedLength(annotations: AnnotationsPatch | undefined): number {
+  return annotations instanceof Uint8Array ? annotations.length : 0;
 }
 
 /** Moves a message's footer to the end, where it belongs: rhea writes it before the body. Throws a CodecError for non-sections. */

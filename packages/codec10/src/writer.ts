@@ -23,8 +23,8 @@ export function encodeValue(value: Value): Buffer {
 }
 
 /** What `write` writes, in one piece. */
-export function written(write: (out: Octets) => void): Buffer {
-  const out = new Octets();
+export function written(write: (out: Octets) => void, capacity?: number): Buffer {
+  const out = new Octets(capacity);
   write(out);
   return out.buffer.subarray(0, out.end); // one item is never cut into pieces
 }

@@ -73,7 +73,8 @@ export function toPulledMessage(frame: Frame, log: Log): PulledMessage | undefin
   if (frame.hasHead(latest.block))
     return new Delivered(subject, latest.properties, latest.format, body, token, known, undefined);
   const { head } = frame;
-  if (head === undefined) return new Delivered(subject, NO_PROPERTIES, "amqp-0-9-1", body, token, known, undefined);
+  if (head === undefined || !mayHaveAmqpHeader(head))
+    return new Delivered(subject, NO_PROPERTIES, "amqp-0-9-1", body, token, known, undefined);
   const routed = readRouted(head);
   const format = formatOf(head);
   const spilled = readSpilled(head, body);
@@ -89,6 +90,13 @@ export function toPulledMessage(frame: Frame, log: Log): PulledMessage | undefin
   return new Delivered(subject, NO_PROPERTIES, "amqp-0-9-1", body, token, known, routed);
 }
 
+/** Spares the searches in the blocks of Service Bus messages, which only have the headers of their atomic batch. */
+function mayHaveAmqpHeader(block: Buffer): boolean {
+  for (let at = VERSION_LINE; at < block.length; at++) if (block[at] === LETTER_A) return true;
+  return false;
+}
+
+const LETTER_A = 0x41;
 const DOT = 46;
 const PREFIX: Buffer = Buffer.from("$JS.ACK.");
 

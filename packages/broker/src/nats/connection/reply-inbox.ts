@@ -69,7 +69,8 @@ export class ReplyInbox {
       try {
         requireSubject(subject);
         const octets = typeof payload === "string" ? Buffer.from(payload) : payload;
-        this.#wire.publish(subject, `${this.#inbox}${number}`, octets, headers && encodeHeaders(headers));
+        const head = headers === undefined || headers instanceof Uint8Array ? headers : encodeHeaders(headers);
+        this.#wire.publish(subject, `${this.#inbox}${number}`, octets, head);
         if (atOnce !== true) return;
         this.#wire.flush();
         this.#wire.flushClient();
@@ -109,9 +110,9 @@ export class ReplyInbox {
   }
 }
 
-/** A block of headers. */
-export function encodeHeaders(headers: Readonly<Record<string, string | number>> | Uint8Array): Uint8Array {
-  if (headers instanceof Uint8Array) return headers;
-  const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
-  return Buffer.from(`NATS/1.0\r\n${lines.join("")}\r\n`);
+/** A block of headers. `lines` are further ones, already formatted. */
+export function encodeHeaders(headers: Readonly<Record<string, string | number>>, lines: string = ""): Uint8Array {
+  let block = "NATS/1.0\r\n";
+  for (const name in headers) block += `${name}: ${headers[name]}\r\n`;
+  return Buffer.from(`${block}${lines}\r\n`);
 }

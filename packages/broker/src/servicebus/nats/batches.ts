@@ -83,6 +83,7 @@ const ENOUGH = 4_194_304;
 const LATE = 2_500;
 /** Milliseconds between two attempts. */
 const PAUSE = 100;
+const NO_HEADERS: Readonly<Record<string, string>> = {};
 
 export class Batches {
   maxMessages: number = BATCH_MAX;
@@ -240,14 +241,9 @@ export class Batches {
     const { wire, isUp, maxPayload, guard } = this.#connection;
     if (!isUp) throw disconnected();
     const id = randomBytes(12).toString("hex");
-    const encoded = messages.map((message, index) => {
-      const isLast = index + 1 === messages.length;
-      const batch = {
-        "Nats-Batch-Id": id,
-        "Nats-Batch-Sequence": index + 1,
-        ...(isLast && { "Nats-Batch-Commit": 1 }),
-      };
-      return { ...message, head: encodeHeaders({ ...message.headers, ...(messages.length > 1 && batch) }) };
+    const encoded = messages.map(({ subject, payload, headers }, index) => {
+      const batch = messages.length > 1 ? batchLines(id, index + 1, messages.length) : "";
+      return { subject, payload, head: encodeHeaders(headers ?? NO_HEADERS, batch) };
     });
     const largest = Math.max(...encoded.map(({ head, payload }) => head.length + payload.length));
     // Said before any is sent: the server would wait for the others.
@@ -285,6 +281,10 @@ export class Batches {
     }
     throw new JetStreamError(`${subject}: ${error.description ?? "refused"}`, { code, timeout: false });
   }
+}
+
+function batchLines(id: string, sequence: number, count: number): string {
+  return `Nats-Batch-Id: ${id}\r\nNats-Batch-Sequence: ${sequence}\r\n${sequence === count ? "Nats-Batch-Commit: 1\r\n" : ""}`;
 }
 
 function late(): JetStreamError {
