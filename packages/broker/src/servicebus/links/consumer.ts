@@ -256,7 +256,12 @@ export class Consumer implements OutgoingLink, PullSink {
     const deleted = this.#queue.settlement.complete(held);
     this.#deleted = Promise.allSettled([deleted, before]).then(async () => {
       try {
-        await deleted;
+        if (!(await deleted)) {
+          // The message stays in the queue, for the next receiver.
+          this.#link.cancelReservation();
+          this.#link.detach(errorOf(this.#session === undefined ? LOCK_LOST : SESSION_LOST, LOCK_LOST_TEXT));
+          return;
+        }
         this.#link.send(held.token, octets, undefined, { settled: true, isReserved: true });
         this.#count(held, "deliveredConsumeAutoAck");
       } catch (error) {

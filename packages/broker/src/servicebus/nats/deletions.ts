@@ -24,8 +24,8 @@ const REPEAT = 1_500;
 const INTERVAL = 250;
 /** How the answer ends that says that a message was deleted: `"success":true}`. */
 const DONE = Buffer.from("true}");
-/** JetStream's codes for a message that is not there. */
-const GONE: readonly number[] = [10037, 10043, 10057];
+/** `messageDeleteFailed` stands for any error of the store. These mean that the message is not there. */
+const GONE = /no message found|stream store EOF|deleted message/;
 
 export class Deletions {
   readonly #connection: Connection;
@@ -98,16 +98,17 @@ export class Deletions {
     const deletion = this.#waiting.get(number);
     if (deletion === undefined) return;
     const { body } = frame;
-    const code = DONE.equals(body.subarray(-DONE.length)) ? undefined : errorOf(body);
-    if (code === undefined) {
+    const failure = DONE.equals(body.subarray(-DONE.length)) ? undefined : errorOf(body);
+    if (failure === undefined) {
       this.#waiting.delete(number);
       deletion.resolve(true);
       return;
     }
+    const { code, description } = failure;
     if (code === Code.noResponders || isLeaderless(code)) return; // repeated soon
     this.#waiting.delete(number);
-    if (GONE.includes(code)) deletion.resolve(false);
-    else deletion.reject(new JetStreamError("a message was not deleted", { code, timeout: false }));
+    if (isGone(failure)) deletion.resolve(false);
+    else deletion.reject(new JetStreamError(`a message was not deleted: ${description}`, { code, timeout: false }));
   }
 
   #repeat(): void {
@@ -126,11 +127,21 @@ export function unanswered(): JetStreamError {
   return new JetStreamError("the deletion of a message was not answered", { code: 0, timeout: true });
 }
 
-/** The error code of an answer, undefined where it has none; one without a body says that nobody answers. */
-function errorOf(body: Uint8Array): number | undefined {
-  if (body.length === 0) return Code.noResponders;
+interface Failure {
+  readonly code: number;
+  readonly description: string;
+}
+
+function isGone({ code, description }: Failure): boolean {
+  if (code === Code.messageDeleteFailed) return GONE.test(description);
+  return code === Code.noMessage || code === Code.sequenceNotFound;
+}
+
+/** The error of an answer, undefined where it has none; one without a body says that nobody answers. */
+function errorOf(body: Uint8Array): Failure | undefined {
+  if (body.length === 0) return { code: Code.noResponders, description: "" };
   const { error } = JSON.parse(Buffer.from(body).toString()) as {
-    readonly error?: { readonly code: number; readonly err_code?: number };
+    readonly error?: { readonly code: number; readonly err_code?: number; readonly description?: string };
   };
-  return error?.err_code ?? error?.code;
+  return error && { code: error.err_code ?? error.code, description: error.description ?? "refused" };
 }

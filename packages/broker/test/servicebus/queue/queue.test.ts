@@ -1,9 +1,10 @@
 // Who has a message of a queue, where nobody was told what became of it, or the server has forgotten it.
 import { encodeMessage, Message, type Outcome } from "@amqp/codec10";
 import type { NatsConnection } from "@nats-io/nats-core";
-import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import type { PulledMessage } from "../../../src/core/jetstream.ts";
 import { readOptions } from "../../../src/servicebus/entities/description.ts";
+import { Consumer } from "../../../src/servicebus/links/consumer.ts";
 import { Store } from "../../../src/servicebus/nats/store.ts";
 import type { HeldMessage, Taken } from "../../../src/servicebus/queue/held-message.ts";
 import { Queue, type QueueContext } from "../../../src/servicebus/queue/queue.ts";
@@ -160,4 +161,31 @@ it("is forwarded by the next recovery after a forwarding pass has failed", async
   await source.recover();
   expect(await store.first(source.active)).toBeUndefined();
   expect((await other.receive()).id).toBe("stranded");
+});
+
+it("fails a completion if the stream's store refuses the deletion, but not if the message is gone", async () => {
+  const [replica] = replicas;
+  await replica.send("kept");
+  const { held } = await replica.receive();
+  expect(await replica.store.remove(held.sequence + 1, 5_000).then(() => "gone")).toBe("gone");
+  const operator = await server.connect();
+  onTestFinished(() => operator.close());
+  const { config } = (await operator.request("$JS.API.STREAM.INFO.SB")).json<{ config: object }>();
+  await operator.request("$JS.API.STREAM.UPDATE.SB", JSON.stringify({ ...config, deny_delete: true }));
+  await expect(replica.queue.settlement.complete(held)).rejects.toThrow("message delete not permitted");
+});
+
+it("sends nothing in receive-and-delete mode if the lock ends before the deletion", async () => {
+  const [replica] = replicas;
+  await replica.send("kept");
+  const calls = { send: vi.fn(), detach: vi.fn(), reserve: vi.fn(), cancelReservation: vi.fn() };
+  const link = { presettled: true, credit: 1, ...calls };
+  const connection = { ready: () => new Promise(() => undefined), traffic: {} };
+  const consumer = new Consumer(link as never, replica.queue, undefined as never, connection as never);
+  const pulled = await replica.pull();
+  replica.queue.lockedUntil = Date.now();
+  consumer.message(pulled);
+  await until(() => calls.send.mock.calls.length + calls.detach.mock.calls.length > 0);
+  expect(calls.send).not.toHaveBeenCalled();
+  expect(await replica.store.get({ seq: pulled.sequence })).toBeDefined();
 });
