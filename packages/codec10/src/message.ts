@@ -176,8 +176,9 @@ export class Message {
 
   /** The content of a section that may be absent. */
   #section<T>(part: MessagePart, read: (reader: Reader) => T): T | undefined {
+    const run = RUNS.indexOf(part);
+    if (this.#starts[run] === this.#starts[run + 1]) return undefined;
     const reader = this.#reader(part);
-    if (reader.position === reader.end) return undefined;
     readDescriptor(reader);
     return read(reader);
   }

@@ -141,8 +141,8 @@ function annotatedTime(message: Message): number | undefined {
 }
 
 /** Milliseconds after which a message expires; infinite where it does not. */
-export function timeToLive(message: Message): number {
-  const ttl = message.header?.ttl;
+export function timeToLive(message: Message, header: Message["header"] = message.header): number {
+  const ttl = header?.ttl;
   if (ttl === undefined) return Number.POSITIVE_INFINITY;
   if (ttl < LONGEST_TTL) return ttl;
   // A longer one does not fit there.
@@ -154,7 +154,7 @@ export function timeToLive(message: Message): number {
 /** A stored message as a client is given it. @throws CodecError */
 export function toDelivered(message: Message, facts: Facts): readonly Uint8Array[] {
   const { header } = message;
-  const ttl = Math.max(0, Math.min(timeToLive(message), facts.timeToLive));
+  const ttl = Math.max(0, Math.min(timeToLive(message, header), facts.timeToLive));
   const changed = facts.changed === undefined ? message : withProperties(message, facts.changed);
   const pieces = changed.patched({
     header: {

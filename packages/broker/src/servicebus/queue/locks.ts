@@ -47,10 +47,9 @@ export function uuidOf(token: Buffer): string {
 }
 
 function numberOf(token: Uint8Array): number {
-  return Buffer.from(token.buffer, token.byteOffset, token.length).readUIntBE(
-    COUNTER_OFFSET,
-    TOKEN_BYTES - COUNTER_OFFSET,
-  );
+  let number = 0;
+  for (let at = COUNTER_OFFSET; at < TOKEN_BYTES; at++) number = number * 256 + (token[at] ?? 0);
+  return number;
 }
 
 export class Locks<Held extends { readonly token: Uint8Array }> {

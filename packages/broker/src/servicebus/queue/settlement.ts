@@ -76,9 +76,9 @@ export class Settlement implements Settler {
   }
 
   /** Applies a client's outcome; false if the lock was lost. Callers must refuse `rejected` on a dead-letter queue. */
-  async settle(held: HeldMessage, outcome: Outcome): Promise<boolean> {
-    if (outcome.type === "accepted") return await this.complete(held);
-    return this.suspend(held) && (await this.#applyOutcome(held, outcome));
+  settle(held: HeldMessage, outcome: Outcome): Promise<boolean> {
+    if (outcome.type === "accepted") return this.complete(held);
+    return this.suspend(held) ? this.#applyOutcome(held, outcome) : Promise.resolve(false);
   }
 
   /** Abandons a message in the background. */
