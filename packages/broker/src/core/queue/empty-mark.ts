@@ -32,6 +32,10 @@ export class EmptyMark {
       this.#mark = { above: delivered, expiresAt: performance.now() + MAX_AGE_MS };
   }
 
+  get isSet(): boolean {
+    return this.#mark !== undefined;
+  }
+
   clear(): void {
     this.#mark = undefined;
   }

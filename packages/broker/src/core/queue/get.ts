@@ -12,6 +12,7 @@ import {
   ATTEMPTS,
   ConsumerLag,
   hasUndelivered,
+  isAvailable,
   type Mutex,
   type QueueParts,
   tellDiscounts,
@@ -74,13 +75,12 @@ export class GetRequests {
    * what was requeued.
    */
   async #begin(tries: number, forgottenAt?: number): Promise<void> {
-    const { name, options, sharedPull, settlements, requeueOrder } = this.#parts;
+    const { name, options, requeueOrder } = this.#parts;
     try {
-      await untilAvailable(this.#parts, this.#isCertain);
+      if (!isAvailable(this.#parts) || !this.#isCertain()) await untilAvailable(this.#parts, this.#isCertain);
       // What was lost in transit is requeued first, and fetched again.
       if (tries > 0 || forgottenAt !== undefined) await options.recover(name);
-      await sharedPull.drained();
-      await settlements.requeued();
+      if (this.#isRequeueing) await this.#untilRequeued();
       await requeueOrder.sorted();
       await this.#mutex.run(() => this.#serve(tries, forgottenAt));
     } catch (error) {
@@ -94,15 +94,14 @@ export class GetRequests {
     const callers = this.#callers;
     this.#callers = [];
     try {
-      await this.#parts.sharedPull.drained();
-      await this.#parts.settlements.requeued();
+      if (this.#isRequeueing) await this.#untilRequeued();
       await this.#parts.settlements.written;
       const lag = new ConsumerLag(this.#parts.jetstream);
       const keepsOrder = performance.now() - forgottenAt < ORDERING_TIMEOUT_MS;
       let unsure = 0;
       while (callers.length > 0 && unsure < LOOKS) {
-        const answer =
-          keepsOrder && (await this.#hasForgotten()) ? "forgotten" : await this.#round(callers, lag, keepsOrder);
+        const isForgotten = keepsOrder && this.#wasTrimmed && (await this.#hasForgotten());
+        const answer = isForgotten ? "forgotten" : await this.#round(callers, lag, keepsOrder);
         if (answer === "forgotten") {
           // After the mutex is released, since recovery needs it.
           this.#callers.unshift(...callers);
@@ -125,10 +124,23 @@ export class GetRequests {
     }
   }
 
-  /** Whether messages may be missing that were requeued before the latest trim. Asks nothing if there was none. */
+  get #isRequeueing(): boolean {
+    const { sharedPull, settlements } = this.#parts;
+    return sharedPull.isDraining || settlements.postponedNaks > 0 || !settlements.areNaksProcessed;
+  }
+
+  async #untilRequeued(): Promise<void> {
+    await this.#parts.sharedPull.drained();
+    await this.#parts.settlements.requeued();
+  }
+
+  get #wasTrimmed(): boolean {
+    return this.#seenTrims !== this.#parts.options.trims.begun;
+  }
+
+  /** Whether messages may be missing that were requeued before the latest trim. */
   async #hasForgotten(fetched = 0): Promise<boolean> {
     const { name, jetstream, unacked, options } = this.#parts;
-    if (this.#seenTrims === options.trims.begun) return false;
     await options.trims.over();
     this.#seenTrims = options.trims.begun;
     await this.#parts.settlements.settled();
@@ -147,7 +159,7 @@ export class GetRequests {
     if (!this.#isCertain())
       throw new JetStreamUnavailable(`queue '${name}' cannot be read: JetStream was restarted meanwhile`);
     const invalidations = this.#invalidations;
-    if (await this.#parts.emptyMark.holds()) return "empty";
+    if (this.#parts.emptyMark.isSet && (await this.#parts.emptyMark.holds())) return "empty";
     this.#fetch ??= new Fetch(
       (sink) => jetstream.openPull(name, sink),
       (stray) => settlements.requeue(stray),
@@ -158,7 +170,7 @@ export class GetRequests {
       ? this.#fetchSettled(this.#fetch, callers.length)
       : this.#fetch.request(callers.length));
     for (const message of messages) this.#parts.dispatcher.observe(message);
-    const isChecked = reason !== "lost" && (keepsOrder || messages.length === 0);
+    const isChecked = this.#wasTrimmed && reason !== "lost" && (keepsOrder || messages.length === 0);
     if (isChecked && (await this.#hasForgotten(messages.length).catch(() => true))) {
       // Something older may have been forgotten just before: the recovery requeues these too, in order.
       for (const message of messages)
@@ -197,7 +209,7 @@ export class GetRequests {
   async #give(message: PulledMessage, asked: number, invalidations: number, callers: Caller[]): Promise<void> {
     const { unacked, options, settlements, dispatcher } = this.#parts;
     if (invalidations === this.#invalidations && unacked.renew(message)) return;
-    const inside = await dispatcher.bindingFilter.decide(message);
+    const inside = dispatcher.bindingFilter.holds(message) || (await dispatcher.bindingFilter.decide(message));
     if (inside === undefined) {
       settlements.requeue(message);
       throw new JetStreamUnavailable(`queue '${this.#parts.name}' cannot be read: a binding of it is being undone`);

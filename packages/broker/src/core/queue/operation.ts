@@ -75,12 +75,16 @@ const PAUSE = 50;
 /** How often an operation is repeated after an election of NATS servers, a restart, or a lapsed lease. */
 export const ATTEMPTS = 4;
 
+export function isAvailable({ jetstream, options }: QueueParts): boolean {
+  return jetstream.isConnected && options.holdsLease();
+}
+
 /**
  * Resolves when this process may read the queue: connected, with its lease, and `ready`. Throws {@link
  * JetStreamUnavailable} if that takes too long.
  */
 export async function untilAvailable(parts: QueueParts, ready: () => boolean = () => true): Promise<void> {
-  const serves = (): boolean => parts.jetstream.isConnected && parts.options.holdsLease() && ready();
+  const serves = (): boolean => isAvailable(parts) && ready();
   for (const end = performance.now() + ELECTION_TIMEOUT; !serves(); await sleep(PAUSE)) {
     if (performance.now() > end)
       throw new JetStreamUnavailable(

@@ -219,6 +219,10 @@ export class SharedPull {
     this.wanted();
   }
 
+  get isDraining(): boolean {
+    return this.#draining !== undefined;
+  }
+
   /** Resolves when no pull is being ended. */
   async drained(): Promise<void> {
     while (this.#draining !== undefined) await this.#draining;
