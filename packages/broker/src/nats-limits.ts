@@ -7,13 +7,15 @@
 import { isJetStreamFailure } from "./core/jetstream.ts";
 import { type Refusal, refuse } from "./refusals.ts";
 
+export const UNMATCHED_TAGS: RegExp = /tags not matched/;
+
 const LIMITS: readonly (readonly [text: RegExp, setting: string])[] = [
   [/maximum consumers limit reached/, "max_consumers of the stream or account"],
   [/maximum number of streams reached/, "max_streams of the account"],
   [/resource limits exceeded for account/, "max_file of the account"],
   [/exceeds max_streams of the NATS account/, "max_streams of the account"],
   [/exceeds (max_file|disk_max_stream_bytes) of the NATS account/, "the storage of the account"],
-  [/tags not matched/, "server_tags of the servers"],
+  [UNMATCHED_TAGS, "server_tags of the servers"],
   [/insufficient storage resources/, "max_file_store of the server, or max_file of the account"],
   [/insufficient resources/, "max_file_store or limits.max_ha_assets of the server, or max_file of the account"],
   [/system limit reached/, "limits.max_ha_assets of the server"],

@@ -9,7 +9,7 @@ import type { LeaseCheck } from "@amqp/topology";
 import { errors, type Msg } from "@nats-io/nats-core";
 import { isJetStreamFailure, type JetStreamFailure } from "../core/jetstream.ts";
 import type { Log } from "../logger.ts";
-import { limitIn } from "../nats-limits.ts";
+import { limitIn, UNMATCHED_TAGS } from "../nats-limits.ts";
 import { retry } from "../util/retry.ts";
 import type { Connection, RequestConnection } from "./connection/connection.ts";
 import type { Latency } from "./latency.ts";
@@ -441,7 +441,7 @@ export function toBootError(what: string, error: unknown): Error {
   if (hasCode(error, Code.storageResources, Code.insufficientResources, Code.accountResources)) {
     return new BootError(`${what}: ${error.message}; give JetStream more storage or lower AMQP_STREAM_MAX_BYTES`);
   }
-  if (error.message.includes("tags not matched"))
+  if (UNMATCHED_TAGS.test(error.message))
     return new BootError(`${what}: ${error.message}; correct its tags, or the server_tags of NATS`);
   const limit = limitIn(error.message);
   if (limit !== undefined) return new BootError(`${what}: raise ${limit}`);
