@@ -73,9 +73,14 @@ export class Transactor {
     { user, password, virtualHost }: typeof GUEST & { readonly virtualHost?: string } = GUEST,
   ): Promise<Transactor> {
     const client = new Transactor(port, user, password, virtualHost);
-    await client.#until((event) => event.type === "open");
-    await prepare?.(client);
-    client.#coordinator = await client.#attach("sender", { target: { type: "coordinator" } });
+    try {
+      await client.#until((event) => event.type === "open");
+      await prepare?.(client);
+      client.#coordinator = await client.#attach("sender", { target: { type: "coordinator" } });
+    } catch (error) {
+      client.destroy();
+      throw error;
+    }
     return client;
   }
 

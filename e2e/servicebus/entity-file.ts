@@ -2,6 +2,7 @@
 import { createHmac } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { lookup, textOf } from "@amqp/codec10";
 import type { Transactor } from "../amqp10/transactor.ts";
 import { temporaryFolder } from "../harness/owned.ts";
 
@@ -38,11 +39,12 @@ export function tokenFor(
   return { audience, token: `SharedAccessSignature ${fields}` };
 }
 
-/** Has a client put it. */
+/** Puts that token and waits for the answer, as Microsoft's SDKs do: until then the gateway may refuse links. */
 export const putToken =
   (port: number, keyName?: string) =>
   async (client: Transactor): Promise<void> => {
     const { audience, token } = tokenFor(port, undefined, keyName);
+    const answers = await client.receiver("$cbs", 1);
     await client.request("$cbs", {
       applicationProperties: [
         ["operation", "put-token"],
@@ -51,4 +53,7 @@ export const putToken =
       ],
       body: { type: "amqp-value", value: token },
     });
+    const { applicationProperties: answer } = (await client.take(answers)).message;
+    if (lookup(answer, "status-code") !== 202)
+      throw new Error(`the token was refused: ${textOf(lookup(answer, "status-description"))}`);
   };

@@ -1,10 +1,13 @@
+import { encodeMessage } from "@amqp/codec10";
 import { ServiceBusClient } from "@azure/service-bus";
 import { expect, it, onTestFinished, vi } from "vitest";
+import { Transactor } from "../../amqp10/transactor.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { until } from "../../harness/patience.ts";
 import { startProxy } from "../../harness/proxy.ts";
-import { connect, connectionString, startNamespace } from "../../servicebus/namespace.ts";
-import { receiveSessions, SESSIONS } from "./clients.ts";
+import { connect, connectionString, putToken, startNamespace } from "../../servicebus/namespace.ts";
+import { TENANT } from "../namespaces.ts";
+import { move, QUEUE, receiveSessions, SESSIONS } from "./clients.ts";
 import { Ledger } from "./ledger.ts";
 
 it("does not count a message that the SDK returns after it has given up the session", async () => {
@@ -37,4 +40,22 @@ it("does not count a message that the SDK returns after it has given up the sess
   proxy.stall([]);
   await working;
   expect(ledger.violations).toEqual([]);
+});
+
+it("attaches links only after its token is accepted, which takes time in a new namespace", async () => {
+  const gateway = await startNamespace([{ Name: QUEUE }], { env: { AMQP_STREAM_PER_VHOST: "1" } });
+  onTestFinished(() => gateway.stop());
+  const client = await Transactor.connect(gateway.port, putToken(gateway.port, TENANT));
+  onTestFinished(() => client.destroy());
+  const link = await client.sender(QUEUE);
+  const sent = client.sendOctets(link, encodeMessage({ body: Buffer.from("first") }));
+  expect(await Promise.race([sent, client.ended(link)])).toEqual({ type: "accepted" });
+});
+
+it("fails instead of waiting when the gateway refuses the links for its transactions", async () => {
+  const gateway = await startNamespace([]);
+  onTestFinished(() => gateway.stop());
+  const ledger = new Ledger(() => false);
+  const place = { gateway: 0, port: gateway.port, keyName: undefined, ledger, stop: new AbortController().signal };
+  await expect(move(place)).rejects.toMatchObject({ condition: "amqp:not-found" });
 });

@@ -4,6 +4,7 @@
 import { randomInt } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { lookup, Message, type Typed } from "@amqp/codec10";
+import type { Receiver, Sender } from "@amqp/engine10";
 import { ServiceBusClient, type ServiceBusReceivedMessage, type ServiceBusReceiver } from "@azure/service-bus";
 import { type Taken, Transactor } from "../../amqp10/transactor.ts";
 import { connectionString, putToken } from "../../servicebus/entity-file.ts";
@@ -144,34 +145,44 @@ export const receiveSessions: SdkWork = async (client, { gateway, ledger, stop }
 };
 
 /** Completes messages and sends others in one transaction, and disconnects without a word now and then. */
-export const move: Work = async ({ gateway, port, keyName, ledger, stop }) => {
+export const move: Work = async (place) => {
+  const { port, keyName, stop } = place;
   const client = await Transactor.connect(port, putToken(port, keyName));
   const leave = (): void => client.destroy();
   stop.addEventListener("abort", leave);
   try {
     const [source, target] = [await client.receiver(QUEUE, 4), await client.sender(QUEUE)];
-    while (!stop.aborted) {
-      const ready = [await client.take(source), ...client.takeReady(source)];
-      const all = ready.filter((each) => ledger.isHeld(toReceived(each), gateway));
-      for (const each of ready) if (!all.includes(each)) client.release(each);
-      if (all.length === 0) continue;
-      const taken = all.map((each) => ledger.received(toReceived(each), gateway));
-      const sent = Array.from({ length: 1 + randomInt(4) }, () => ledger.sending());
-      const transaction = ledger.committing(taken, sent);
-      const txnId = await client.declare();
-      for (const each of all) client.accept(each, txnId);
-      for (const { id } of sent) await client.send(target, id, txnId, id); // its outcome is that of the transaction
-      // Often before the answer: then only the queue tells what became of it.
-      if (randomInt(10) === 0) setTimeout(leave, randomInt(30));
-      const fail = randomInt(4) === 0;
-      const { type } = await client.discharge(txnId, fail);
-      ledger.ended(transaction, !fail && type === "accepted" ? "committed" : "rolled back");
-    }
+    // On a link that was refused or detached, the client would wait for a message or for credit until the run ends.
+    const failures = [source, target].map(async (link) => {
+      throw (await client.ended(link)) ?? new Error("the gateway detached a link");
+    });
+    await Promise.race([transact(client, source, target, place), ...failures]);
   } finally {
     leave();
     stop.removeEventListener("abort", leave);
   }
 };
+
+async function transact(client: Transactor, source: Receiver, target: Sender, place: Place): Promise<void> {
+  const { gateway, ledger, stop } = place;
+  while (!stop.aborted) {
+    const ready = [await client.take(source), ...client.takeReady(source)];
+    const all = ready.filter((each) => ledger.isHeld(toReceived(each), gateway));
+    for (const each of ready) if (!all.includes(each)) client.release(each);
+    if (all.length === 0) continue;
+    const taken = all.map((each) => ledger.received(toReceived(each), gateway));
+    const sent = Array.from({ length: 1 + randomInt(4) }, () => ledger.sending());
+    const transaction = ledger.committing(taken, sent);
+    const txnId = await client.declare();
+    for (const each of all) client.accept(each, txnId);
+    for (const { id } of sent) await client.send(target, id, txnId, id); // its outcome is that of the transaction
+    // Often before the answer: then only the queue tells what became of it.
+    if (randomInt(10) === 0) setTimeout(() => client.destroy(), randomInt(30));
+    const fail = randomInt(4) === 0;
+    const { type } = await client.discharge(txnId, fail);
+    ledger.ended(transaction, !fail && type === "accepted" ? "committed" : "rolled back");
+  }
+}
 
 function toReceived({ deliveryCount, delivery }: Taken): Received {
   const { properties, messageAnnotations } = new Message(delivery.message);

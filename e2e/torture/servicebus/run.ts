@@ -1,6 +1,7 @@
 // One run of the Service Bus torture: gateways on one nats-server or three, clients, faults, drain, verdict. Separate from the
 // torture of AMQP because its clients have locks instead of deliveries, and its laws are about these.
 import { setTimeout as sleep } from "node:timers/promises";
+import type { ErrorInput } from "@amqp/engine10";
 import { ServiceBusClient } from "@azure/service-bus";
 import { PATIENCE, until } from "../../harness/patience.ts";
 import { connectionString, entityFile } from "../../servicebus/entity-file.ts";
@@ -73,12 +74,14 @@ export async function tortureServiceBus(options: RunOptions): Promise<Verdict> {
     return dealt.some(({ target, until }) => (target === gateway || target < 0) && until >= since);
   };
   const deleters = deleting.map((queue) => onSdk(receiveAndDelete(queue, randomOf(seed, queue), wasDisturbed)));
+  const moveErrors = new Map<string, number>();
+  const mover = countingErrors(move, moveErrors);
   try {
     await park(placeAt(0), parked);
     const peers = Array.from({ length: GATEWAYS }, (_, gateway) =>
       [
         ...[send, receive, receive, sendToSessions(`g${gateway}`), receiveSessions, receiveSessions].map(onSdk),
-        move,
+        mover,
         ...deleters.slice(gateway, gateway + 1),
       ].map((work) => persist(processes, work, { gateway, keyName, ledger, stop: stopping.signal })),
     );
@@ -112,12 +115,24 @@ export async function tortureServiceBus(options: RunOptions): Promise<Verdict> {
     counts.join(", ") || "no faults",
   ].join("; ");
   // A run in which nothing happened says nothing.
-  const idle = transactions.committed === 0 ? ["no transaction was committed"] : [];
+  const errors = [...moveErrors].map(([text, count]) => `${text} (${count}x)`).join("; ") || "none";
+  const idle = transactions.committed === 0 ? [`no transaction was committed; errors of its clients: ${errors}`] : [];
   const log = processes
     .logs()
     .map(({ gateway, text }) => `${gateway} ${text}`)
     .join("\n");
   return { log, violations: [...ledger.violations, ...torn, ...missing, ...idle], summary };
+}
+
+/** Counts the errors of the work by their text, except those caused by the end of the run. */
+function countingErrors(work: Work, counts: Map<string, number>): Work {
+  return (place) =>
+    work(place).catch((error: unknown) => {
+      const { condition, description } = (error ?? {}) as Partial<ErrorInput>;
+      const text = condition === undefined ? String(error) : `${condition}: ${description}`;
+      if (!place.stop.aborted) counts.set(text, (counts.get(text) ?? 0) + 1);
+      throw error;
+    });
 }
 
 /** Does the work until it fails, then again. */
