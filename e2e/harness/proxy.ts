@@ -47,7 +47,11 @@ export async function startProxy(host: string, port: number, hello?: string): Pr
   server.listen(0, "127.0.0.1");
   await once(server, "listening");
   const cut = (): void => {
-    for (const socket of sockets.keys()) socket.resetAndDestroy();
+    for (const socket of sockets.keys()) {
+      // A reset during a shutdown fails with EINVAL. Node.js then never closes the handle, and spins at exit waiting for it.
+      if (socket.writableEnded && !socket.writableFinished) socket.destroy();
+      else socket.resetAndDestroy();
+    }
   };
   return {
     host: "127.0.0.1",
