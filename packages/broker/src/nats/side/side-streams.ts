@@ -180,17 +180,7 @@ export class NatsSideStreams implements SideStreams {
       state: () => readStreamState(this.#requests, stream),
       nextAbove: async (above) => {
         const start = typeof above === "number" ? { seq: above + 1 } : { start_time: above.toISOString() };
-        try {
-          const verb = `STREAM.MSG.GET.${stream}`;
-          const { message } = await this.#requests.read<{ message: { seq: number } }>(verb, {
-            ...start,
-            next_by_subj: subject,
-          });
-          return message.seq;
-        } catch (error) {
-          if (hasCode(error, Code.noMessage)) return undefined;
-          throw error;
-        }
+        return (await this.#requests.readMessage<{ seq: number }>(stream, { ...start, next_by_subj: subject }))?.seq;
       },
       openCursor: async (above) => {
         const consumers = this.#consumersOf(stream);

@@ -64,18 +64,13 @@ const EMPTY_HEADER_BLOCK = Buffer.from("NATS/1.0\r\n\r\n");
 /** Makes a write conditional on the last sequence of its subject. */
 const EXPECTED_SEQUENCE_HEADER = "Nats-Expected-Last-Subject-Sequence";
 
-/** JetStream's `err_code`: there is no such message. */
-const NO_MESSAGE = 10037;
-
 type MessageQuery = { readonly seq: number; readonly next_by_subj?: string } | { readonly last_by_subj: string };
 
 interface RawMessage {
-  readonly message: {
-    readonly subject: string;
-    readonly seq: number;
-    readonly time: string;
-    readonly data?: string;
-  };
+  readonly subject: string;
+  readonly seq: number;
+  readonly time: string;
+  readonly data?: string;
 }
 
 export class Store {
@@ -384,15 +379,11 @@ export class Store {
 
   /** Reads one message from the stream's leader. */
   async get(which: MessageQuery): Promise<StoredMessage | undefined> {
-    try {
-      const { message } = await this.#requests.read<RawMessage>(`STREAM.MSG.GET.${this.#options.stream}`, which);
-      this.#rollback?.sawSequence(message.seq);
-      const payload = Buffer.from(message.data ?? "", "base64");
-      return { subject: message.subject, sequence: message.seq, time: Date.parse(message.time), payload };
-    } catch (error) {
-      if (hasCode(error, NO_MESSAGE)) return undefined;
-      throw error;
-    }
+    const message = await this.#requests.readMessage<RawMessage>(this.#options.stream, which);
+    if (message === undefined) return undefined;
+    this.#rollback?.sawSequence(message.seq);
+    const payload = Buffer.from(message.data ?? "", "base64");
+    return { subject: message.subject, sequence: message.seq, time: Date.parse(message.time), payload };
   }
 
   /** Up to `count` messages on a filter, from a sequence on. Empty only if the stream's leader has none. */
