@@ -175,6 +175,13 @@ export interface ReplicaRecord {
   readonly value: Readonly<Record<string, unknown>>;
 }
 
+/** No client has seen the first delivery of the queue's messages above `above`, up to `upTo`. */
+export interface UnseenMessages {
+  readonly queue: string;
+  readonly above: number;
+  readonly upTo: number;
+}
+
 /** What concerns all replicas, as stored under `fleet`. */
 export interface Fleet {
   /** True after a graceful stop of its last replica; false while it serves, and after a crash. */
@@ -184,6 +191,8 @@ export interface Fleet {
    * lease at one of them still holds may have been given to others.
    */
   readonly requeued: readonly number[];
+  /** As the last replica knew them at its graceful stop. */
+  readonly unseen?: readonly UnseenMessages[];
   /** 0 where nothing is stored yet. */
   readonly revision: number;
 }

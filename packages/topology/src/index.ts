@@ -30,6 +30,7 @@ export type {
   ReplicaRecord,
   ServerRun,
   Stored,
+  UnseenMessages,
 } from "./entities.ts";
 export { hasClosing, hasOpen, isClosing, living, openInterval } from "./intervals.ts";
 export {

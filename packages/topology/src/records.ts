@@ -9,6 +9,7 @@ import type {
   AppliedPolicies,
   BindingRecord,
   ExchangeRecord,
+  Fleet,
   Interval,
   QueuePolicy,
   QueueRecord,
@@ -85,6 +86,18 @@ export function toQueue(raw: RawRecord): QueueRecord | undefined {
   const { replica, connection } = exclusive;
   if (typeof replica !== "string" || typeof connection !== "string") return undefined;
   return { ...rest, exclusive: { replica, connection } };
+}
+
+export function toUnseen(raw: unknown): Pick<Fleet, "unseen"> {
+  if (!Array.isArray(raw)) return {};
+  const unseen = raw
+    .filter(isObject)
+    .flatMap(({ queue, above, upTo }) =>
+      typeof queue === "string" && typeof above === "number" && typeof upTo === "number"
+        ? [{ queue, above, upTo }]
+        : [],
+    );
+  return { unseen };
 }
 
 const POLICY_NUMBERS = [

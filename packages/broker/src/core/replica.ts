@@ -4,7 +4,7 @@
  * It boots and stops them in order, answers the other replicas, and replaces its lease after it lapsed.
  */
 
-import { type Bucket, isClosing, Topology } from "@amqp/topology";
+import { type Bucket, type Fleet, isClosing, Topology, type UnseenMessages } from "@amqp/topology";
 import type { NameRule } from "@amqp/translator";
 import type { Log } from "../logger.ts";
 import { atMostUntil } from "../util/at-most.ts";
@@ -81,6 +81,7 @@ export interface ReplicaOptions {
 const LONGEST_PAUSE = 15_000;
 /** How long a requeue or a start waits for another replica to take or give amendments. */
 const AMENDMENT_TIMEOUT_MS = 2_000;
+const JOIN_TIMEOUT_MS = 2_000;
 
 interface Pause {
   /** The replica that asked for it; earlier versions do not say. */
@@ -184,7 +185,8 @@ export class Replica {
       // Another one may have started at the same time.
       lease.requireSameNames();
       replica.#actingId = lease.id;
-      if (starting) await replica.#markFleet(false);
+      if (starting) await replica.#markFleet({ clean: false });
+      await replica.#join();
       if (!visits) {
         await replica.#election.campaign();
         await replica.leaderClient.call("ready", null);
@@ -324,6 +326,8 @@ export class Replica {
       replicaChanged: (id, alive, isReleased) => {
         if (alive) {
           replicas.replicaAppeared(id);
+          // A replica of an earlier version does not announce itself.
+          if (id !== lease.id && replicas.others.length === 1) void localQueues.endReadAhead();
         } else {
           // Without its lease it requeues nothing more, and may never call `resume`.
           for (const [queue, { leader }] of this.#paused) if (leader === id) this.#resume(queue);
@@ -357,13 +361,24 @@ export class Replica {
    */
   async close(): Promise<void> {
     const { replicas, topology, jetstream } = this.context;
-    await this.#end(async () => {
+    await this.#end(async (unseen) => {
       // Unacknowledged messages could not be requeued, so this stop is not a clean one.
       if (!jetstream.isConnected) return;
       // Of several that stop at once, the last one to release its lease sees that it is the last.
       await topology.sync();
-      if (!this.#visits && replicas.serving.length === 0) await this.#markFleet(true);
+      if (!this.#visits && replicas.serving.length === 0) await this.#markFleet({ clean: true, unseen });
     });
+  }
+
+  /** Ends the read-ahead of a replica that was alone, and learns which requeued messages no client has seen. */
+  async #join(): Promise<void> {
+    const { replicas, localQueues, topology, jetstream } = this.context;
+    localQueues.addUnseen(topology.fleet().unseen ?? []);
+    if (jetstream.isClustered) return;
+    const { revision } = topology;
+    const ask = (other: string): Promise<readonly UnseenMessages[] | undefined> =>
+      replicas.ask(other, "joined", { revision }, JOIN_TIMEOUT_MS);
+    for (const unseen of await Promise.all(replicas.serving.map(ask))) localQueues.addUnseen(unseen ?? []);
   }
 
   async #loadAmendments(): Promise<void> {
@@ -375,17 +390,20 @@ export class Replica {
   }
 
   /** `last` runs when this replica has released its leases. */
-  async #end(last: () => Promise<void>): Promise<void> {
+  async #end(last: (unseen: readonly UnseenMessages[]) => Promise<void>): Promise<void> {
     const { localQueues, topology, log } = this.context;
+    let unseen: readonly UnseenMessages[] = [];
     // A step that fails because JetStream is unavailable must not keep the others from running, and none is waited for while
     // nobody answers: leases expire by themselves.
     for (const step of [
       () => this.leader.close(),
       async () => this.context.streamQueues.close(),
-      () => localQueues.close(),
+      async () => {
+        unseen = await localQueues.close();
+      },
       () => this.#election.close(),
       () => this.#lease.release(),
-      last,
+      () => last(unseen),
       async () => this.#rpc.close(),
       () => topology.close(),
       async () => this.health.detach(),
@@ -403,9 +421,9 @@ export class Replica {
   /**
    * Records whether all replicas were stopped gracefully, for the next boot. On a conflict another replica has written.
    */
-  async #markFleet(clean: boolean): Promise<void> {
+  async #markFleet(change: Pick<Fleet, "clean" | "unseen">): Promise<void> {
     const { topology, replicas } = this.context;
-    while ((await topology.writeFleet({ clean })) === "conflict") if (clean && replicas.serving.length > 0) return;
+    while ((await topology.writeFleet(change)) === "conflict") if (change.clean && replicas.serving.length > 0) return;
   }
 
   /**
@@ -462,6 +480,7 @@ export class Replica {
       if (this.holdsLease) this.health.leaseHeld();
     }
     this.context.replicas.leaseChanged();
+    void this.#join().catch(() => undefined);
     await this.#election.campaign();
     // If the new lease lapses too, this replica needs another one first: if all do, none of them can lead.
     const mayWait = (): boolean => this.#lease.held();
@@ -483,6 +502,9 @@ export class Replica {
     switch (question) {
       case "applied":
         return this.context.replicas.applied(revision);
+      case "joined":
+        await this.context.topology.applied(revision);
+        return this.context.localQueues.endReadAhead();
       case "consuming":
         return this.context.localQueues.subscribed();
       case "holding":

@@ -126,7 +126,7 @@ export class QueueBrowser implements Browser {
   async #ready(messages: readonly PulledMessage[]): Promise<Delivery[]> {
     const ready: Delivery[] = [];
     if (messages.length === 0) return ready;
-    const { name, topology, dispatcher, options, redelivered } = this.#parts;
+    const { name, topology, dispatcher, options, redelivered, readAhead } = this.#parts;
     const state = await readConsumerState(this.#parts, name);
     if (state === undefined) return ready;
     const ttl = topology.queue(name)?.policy?.ttl;
@@ -144,7 +144,8 @@ export class QueueBrowser implements Browser {
       const address = fromSubject(message.routed?.origin ?? message.subject, topology.root);
       if (address === undefined) continue;
       const amended = options.amendments.apply(name, message);
-      ready.push(new UnackedDelivery(name, amended, address.exchange, address.routingKey, wasDelivered, 0, undefined));
+      const wasSeen = wasDelivered && !readAhead.holds(sequence) && !redelivered.isInUnseenRange(sequence);
+      ready.push(new UnackedDelivery(name, amended, address.exchange, address.routingKey, wasSeen, 0, undefined));
     }
     return ready;
   }

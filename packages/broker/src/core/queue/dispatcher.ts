@@ -64,6 +64,8 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
   requeueing: () => void = () => undefined;
   /** Called for every message of the shared pull or of a get, in the order of arrival. */
   observe: (message: PulledMessage) => void = () => undefined;
+  /** See `ReadAhead.isOvertaking`. */
+  isOvertaking: (message: PulledMessage) => boolean = () => false;
   /** Expired messages among them. */
   readonly #expired: Set<UnackedDelivery> = new Set<UnackedDelivery>();
   readonly #unacked: UnackedDeliveries;
@@ -140,6 +142,10 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
   /** A message of the shared pull. */
   arrived(message: PulledMessage, pull: PullGeneration): void {
     this.observe(message);
+    this.dispatch(message, pull);
+  }
+
+  dispatch(message: PulledMessage, pull: PullGeneration): void {
     if (message.attempts === 1 && message.sequence > this.#highestNew) this.#highestNew = message.sequence;
     if (this.#ended || this.#unacked.renew(message) || pull.isVoid) return;
     this.bindingFilter.pass(message, pull);
@@ -197,7 +203,8 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
       return;
     }
     // While naks are postponed, it must not overtake the messages that they requeue.
-    const isRefused = pull.refusesAll || pull.refused.length > 0 || this.#settlements.holdsNaksBack;
+    const isRefused =
+      pull.refusesAll || pull.refused.length > 0 || this.#settlements.holdsNaksBack || this.isOvertaking(message);
     const subscription = isRefused || this.#unacked.memory.isExhausted ? undefined : this.owner.subscriptions.next();
     if (subscription === undefined) {
       pull.refuse(message);
@@ -396,7 +403,7 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
       deliveryCount,
       acknowledge ? this : undefined,
     );
-    this.#redelivered.delivered(message.sequence);
+    this.#redelivered.delivered(sequence, attempts);
     if (acknowledge) this.#unacked.add(unacked);
     return unacked;
   }

@@ -80,7 +80,7 @@ export class GetRequests {
       if (!isAvailable(this.#parts) || !this.#isCertain()) await untilAvailable(this.#parts, this.#isCertain);
       // What was lost in transit is requeued first, and fetched again.
       if (tries > 0 || forgottenAt !== undefined) await options.recover(name);
-      if (this.#isRequeueing) await this.#untilRequeued();
+      await this.#requeued();
       await requeueOrder.sorted();
       await this.#mutex.run(() => this.#serve(tries, forgottenAt));
     } catch (error) {
@@ -94,7 +94,7 @@ export class GetRequests {
     const callers = this.#callers;
     this.#callers = [];
     try {
-      if (this.#isRequeueing) await this.#untilRequeued();
+      await this.#requeued();
       await this.#parts.settlements.written;
       const lag = new ConsumerLag(this.#parts.jetstream);
       const keepsOrder = performance.now() - forgottenAt < ORDERING_TIMEOUT_MS;
@@ -124,14 +124,10 @@ export class GetRequests {
     }
   }
 
-  get #isRequeueing(): boolean {
+  /** Resolves when what was requeued is back in the queue; undefined if it is. */
+  #requeued(): Promise<void> | undefined {
     const { sharedPull, settlements } = this.#parts;
-    return sharedPull.isDraining || settlements.postponedNaks > 0 || !settlements.areNaksProcessed;
-  }
-
-  async #untilRequeued(): Promise<void> {
-    await this.#parts.sharedPull.drained();
-    await this.#parts.settlements.requeued();
+    return sharedPull.isDraining ? sharedPull.drained().then(() => settlements.requeued()) : settlements.requeued();
   }
 
   get #wasTrimmed(): boolean {
@@ -155,11 +151,18 @@ export class GetRequests {
     lag: ConsumerLag,
     keepsOrder: boolean,
   ): Promise<"more" | "empty" | "unsure" | "lost" | "forgotten"> {
-    const { name, jetstream, unacked, options, settlements, redelivered } = this.#parts;
+    const { name, jetstream, unacked, options, settlements, redelivered, readAhead } = this.#parts;
     if (!this.#isCertain())
       throw new JetStreamUnavailable(`queue '${name}' cannot be read: JetStream was restarted meanwhile`);
     const invalidations = this.#invalidations;
     if (this.#parts.emptyMark.isSet && (await this.#parts.emptyMark.holds())) return "empty";
+    if (readAhead.isRecovering && keepsOrder) return "forgotten";
+    const ahead = readAhead.take(callers.length);
+    if (ahead !== undefined) {
+      if (ahead instanceof Promise) await ahead.then(() => this.#requeued());
+      else for (const message of ahead) await this.#give(message, Date.now(), invalidations, callers);
+      return "more";
+    }
     this.#fetch ??= new Fetch(
       (sink) => jetstream.openPull(name, sink),
       (stray) => settlements.requeue(stray),
@@ -189,6 +192,7 @@ export class GetRequests {
     // The consumer may be behind the stream.
     if (await lag.isBehindOrFail(name, (until) => hasUndelivered(this.#parts, state, until))) return "more";
     this.#parts.emptyMark.set(state);
+    if (readAhead.isActive) return "more";
     if (reason === "empty") return "empty";
     // Other pulls wait too, so an empty answer says little: is there a message that no client has?
     const unackedElsewhere = (await options.unackedElsewhere(name)).size;

@@ -1,5 +1,5 @@
 /** The LocalQueue of each queue that this replica has used. Follows the queues' records, the connection and the lease. */
-import type { Queue, Topology } from "@amqp/topology";
+import type { Queue, Topology, UnseenMessages } from "@amqp/topology";
 import type { JetStream } from "../jetstream.ts";
 import type { QueueCounters } from "../monitoring/reports.ts";
 import type { Subscribed } from "../replicas/rpc.ts";
@@ -7,6 +7,9 @@ import { LocalQueue, type QueueOptions } from "./queue.ts";
 
 /** How long after a restart of JetStream a queue's record may lack what its replicas had delivered, milliseconds. */
 const UNCERTAIN = 30_000;
+
+/** Keeps the list small enough for one NATS message. Beyond it, messages are flagged as redelivered. */
+const MAX_UNSEEN_RANGES = 500;
 
 interface Entry {
   readonly queueId: number;
@@ -111,8 +114,30 @@ export class LocalQueues {
     for (const { localQueue } of this.#queues.values()) localQueue.leaseRegained(swept);
   }
 
-  async close(): Promise<void> {
+  /** Another replica is about to read the queues. Resolves when all that was read ahead is ready for it. */
+  async endReadAhead(): Promise<readonly UnseenMessages[]> {
+    await Promise.all([...this.#queues.values()].map(({ localQueue }) => localQueue.endReadAhead()));
+    return this.#unseen();
+  }
+
+  addUnseen(ranges: readonly UnseenMessages[]): void {
+    for (const { queue: name, above, upTo } of ranges) {
+      const queue = this.#topology.queue(name);
+      if (queue?.state === "ready" && upTo > queue.from) this.of(queue).addUnseenRange({ above, upTo });
+    }
+  }
+
+  #unseen(): readonly UnseenMessages[] {
+    return [...this.#queues]
+      .flatMap(([queue, { localQueue }]) => localQueue.unseenRanges.map((range) => ({ queue, ...range })))
+      .sort((a, b) => b.upTo - a.upTo)
+      .slice(0, MAX_UNSEEN_RANGES);
+  }
+
+  async close(): Promise<readonly UnseenMessages[]> {
     await Promise.all([...this.#queues.values()].map(({ localQueue }) => localQueue.close()));
+    const unseen = this.#unseen();
     this.#queues.clear();
+    return unseen;
   }
 }

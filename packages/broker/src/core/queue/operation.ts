@@ -16,6 +16,7 @@ import type { Dispatcher, QueueOptions } from "./dispatcher.ts";
 import type { EmptyMark } from "./empty-mark.ts";
 import type { PendingCount } from "./pending-count.ts";
 import type { SharedPull } from "./pull.ts";
+import type { ReadAhead } from "./read-ahead.ts";
 import type { RedeliveredFlag } from "./redelivered.ts";
 import type { RequeueOrder } from "./requeue-order.ts";
 import type { Settlements } from "./settlements.ts";
@@ -34,6 +35,7 @@ export interface QueueParts {
   readonly requeueOrder: RequeueOrder;
   readonly pendingCount: PendingCount;
   readonly emptyMark: EmptyMark;
+  readonly readAhead: ReadAhead;
 }
 
 export class Mutex {

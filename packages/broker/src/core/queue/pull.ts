@@ -24,6 +24,8 @@ export interface PullHandler {
   credited?(): void;
   /** A message arrived: it is delivered, acknowledged or refused ({@link PullGeneration.refuse}). */
   arrived(message: PulledMessage, pull: PullGeneration): void;
+  /** The same for a message that was read ahead. */
+  dispatch(message: PulledMessage, pull: PullGeneration): void;
   /** Resolves when everything that arrived is delivered, acknowledged or refused. */
   dispatched(): Promise<void>;
   /** A pull is about to end: nothing is requeued before {@link drained}. */
@@ -127,12 +129,21 @@ export interface PullScheduler {
   arrived(): void;
 }
 
+/** See `read-ahead.ts`. */
+interface ReadAhead {
+  take(count: number): readonly PulledMessage[] | Promise<void> | undefined;
+  giveBack(): Promise<void> | undefined;
+  drop(): void;
+  close(): Promise<void>;
+}
+
 export class SharedPull {
   readonly #queue: string;
   readonly #jetstream: JetStream;
   readonly #handler: PullHandler;
   readonly #batchSize: BatchSize = new BatchSize();
   readonly #sorted: () => Promise<void> | undefined;
+  readonly #readAhead: ReadAhead;
   readonly #pump: () => void;
   #pull: PullGeneration | undefined;
   /** The one that is being ended: it may still fetch what was on its way. */
@@ -147,7 +158,14 @@ export class SharedPull {
   #retry: NodeJS.Timeout | undefined;
 
   /** `sorted`: see `RequeueOrder.sorted`. */
-  constructor(queue: string, jetstream: JetStream, handler: PullHandler, sorted: () => Promise<void> | undefined) {
+  constructor(
+    queue: string,
+    jetstream: JetStream,
+    handler: PullHandler,
+    sorted: () => Promise<void> | undefined,
+    readAhead: ReadAhead,
+  ) {
+    this.#readAhead = readAhead;
     this.#sorted = sorted;
     this.#queue = queue;
     this.#jetstream = jetstream;
@@ -231,6 +249,10 @@ export class SharedPull {
   /** Ends the pull and requests nothing until {@link resume}. Resolves when nothing more can arrive. */
   async pause(): Promise<void> {
     this.#pauses++;
+    await Promise.all([this.#readAhead.giveBack(), this.#endPull()]);
+  }
+
+  async #endPull(): Promise<void> {
     if (this.#pull !== undefined) this.#begin(this.#pull);
     await this.drained();
   }
@@ -259,6 +281,7 @@ export class SharedPull {
   }
 
   #void(): void {
+    this.#readAhead.drop();
     for (const pull of [this.#pull, this.#ending]) if (pull !== undefined) pull.isVoid = true;
   }
 
@@ -272,8 +295,7 @@ export class SharedPull {
   async end(): Promise<void> {
     this.#isDeleted = true;
     clearTimeout(this.#retry);
-    if (this.#pull !== undefined) this.#begin(this.#pull);
-    await this.drained();
+    await Promise.all([this.#readAhead.close(), this.#endPull()]);
   }
 
   /** Of {@link PullGeneration} only. */
@@ -327,7 +349,16 @@ export class SharedPull {
     this.#hadCapacity = capacity > 0 || (this.#hadCapacity && this.#handler.hasCredit === true);
     if (this.#pauses > 0) return;
     const more = this.#batchSize.more(capacity, this.#pull?.outstanding ?? 0);
-    if (more > 0) this.#openInOrder()?.request(more);
+    const pull = more > 0 ? this.#openInOrder() : undefined;
+    if (pull === undefined) return;
+    const ahead = this.#readAhead.take(more);
+    if (ahead === undefined) pull.request(more);
+    else if (ahead instanceof Promise) void ahead.then(() => this.wanted());
+    else {
+      pull.waitingSince = Date.now();
+      for (const message of ahead) this.#handler.dispatch(message, pull);
+      this.wanted();
+    }
   }
 
   /** Undefined until requeued messages are back in their places. */

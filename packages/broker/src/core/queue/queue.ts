@@ -27,8 +27,9 @@ import { Mutex, type QueueParts, tellDiscounts } from "./operation.ts";
 import { PendingCount } from "./pending-count.ts";
 import { type PullState, SharedPull } from "./pull.ts";
 import { purge } from "./purge.ts";
+import { allowsReadAhead, ReadAhead } from "./read-ahead.ts";
 import { recover } from "./recover.ts";
-import { RedeliveredFlag, type Unseen } from "./redelivered.ts";
+import { RedeliveredFlag, type Unseen, type UnseenRange } from "./redelivered.ts";
 import { RequeueOrder } from "./requeue-order.ts";
 import { Settlements } from "./settlements.ts";
 import { SingleActive } from "./single-active.ts";
@@ -94,13 +95,23 @@ export class LocalQueue {
     this.#unacked = new UnackedDeliveries(jetstream, holdsLease);
     this.#redelivered = new RedeliveredFlag(Math.max(options.flaggedUpTo, topology.queue(name)?.suspect ?? 0));
     const requeueOrder = new RequeueOrder(() => this.#parts);
+    const readAhead = new ReadAhead(
+      () => this.#parts,
+      () => {
+        this.consumerLeaderChanged();
+        return this.#recovered;
+      },
+    );
     const pendingCount = new PendingCount(name, jetstream, topology);
     this.#settlements = new Settlements(
       name,
       jetstream,
       holdsLease,
       () => tellDiscounts(this.#parts),
-      (naks) => requeueOrder.requeued(naks),
+      (naks) => {
+        requeueOrder.requeued(naks);
+        void readAhead.giveBack();
+      },
     );
     const lost = (): void => this.consumerLeaderChanged();
     this.#dispatcher = new Dispatcher(
@@ -113,8 +124,10 @@ export class LocalQueue {
       this.#redelivered,
       lost,
     );
-    this.#sharedPull = new SharedPull(name, jetstream, this.#dispatcher, () => requeueOrder.sorted());
+    this.#sharedPull = new SharedPull(name, jetstream, this.#dispatcher, () => requeueOrder.sorted(), readAhead);
+    this.#dispatcher.isOvertaking = (message) => readAhead.isOvertaking(message);
     this.#dispatcher.observe = (message) => {
+      readAhead.observe(message);
       requeueOrder.arrived(message);
       pendingCount.arrived(message);
       this.#parts.emptyMark.clear();
@@ -145,6 +158,7 @@ export class LocalQueue {
       dispatcher: this.#dispatcher,
       requeueOrder,
       pendingCount,
+      readAhead,
       emptyMark: new EmptyMark(name, jetstream, topology, () => options.isAlone() && options.holdsLease()),
     };
     this.#lengthLimit = new LengthLimit(this.#parts, this.#mutex, () => this.#isDeleted);
@@ -256,6 +270,20 @@ export class LocalQueue {
     for (const sequence of sequences) this.#redelivered.discountedElsewhere(sequence);
   }
 
+  get unseenRanges(): readonly UnseenRange[] {
+    return this.#redelivered.unseenRanges;
+  }
+
+  addUnseenRange(range: UnseenRange): void {
+    this.#redelivered.addUnseenRange(range);
+  }
+
+  /** Resolves when the messages that were read ahead are ready for every replica. */
+  async endReadAhead(): Promise<void> {
+    await this.#parts.readAhead.giveBack();
+    await this.#settlements.requeued();
+  }
+
   /** See {@link Settlements.acknowledgedAbove}. */
   acknowledgedAbove(floor: number): readonly number[] {
     return this.#settlements.acknowledgedAbove(floor);
@@ -268,6 +296,7 @@ export class LocalQueue {
 
   policyChanged(policy: Queue["policy"]): void {
     this.#dispatcher.policy = policy;
+    if (!allowsReadAhead(this.#parts.topology.queue(this.name))) void this.#parts.readAhead.giveBack();
   }
 
   /** A binding of the queue changed. */
@@ -509,6 +538,7 @@ export class LocalQueue {
     if (this.#isDeleted) return;
     this.#isDeleted = true;
     this.#dispatcher.end();
+    this.#parts.readAhead.drop();
     void this.#sharedPull.end();
     void this.#mutex.run(() => this.#getRequests.close());
     this.#parts.jetstream.forgetQueue(this.name);

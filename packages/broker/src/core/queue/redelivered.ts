@@ -11,14 +11,20 @@ const REMEMBERED_STRAYS = 16;
 /** A sequence, and the delivery count up to which no client has seen its message. */
 export type Unseen = readonly [sequence: number, attempts: number];
 
+/** No client has seen the first delivery of the queue's messages above `above`, up to `upTo`. */
+export interface UnseenRange {
+  readonly above: number;
+  readonly upTo: number;
+}
+
 export class RedeliveredFlag {
   /** Requeued before any client saw them: sequence → delivery count at that time, in order. */
   readonly #undelivered: Map<number, number> = new Map<number, number>();
   /** Sequence → deliveries that do not count as failed, the present one included; 1 if it is not listed. */
   readonly #discounts: Map<number, number> = new Map<number, number>();
   #untold: number[] = [];
-  /** Delivered by JetStream and never received here: sequences above `above`, up to `upTo`. */
-  readonly #lostRanges: { readonly above: number; readonly upTo: number }[] = [];
+  /** Lost in transit, or read ahead and given back. */
+  readonly #lostRanges: UnseenRange[] = [];
   #flaggedUpTo: number;
   #highestDelivered = 0;
 
@@ -81,15 +87,34 @@ export class RedeliveredFlag {
    */
   lostInTransit(above: number, upTo: number): void {
     const from = Math.max(above, this.#highestDelivered);
-    if (upTo <= from) return;
-    this.#lostRanges.push({ above: from, upTo });
+    if (upTo > from) this.addUnseenRange({ above: from, upTo });
+  }
+
+  addUnseenRange(range: UnseenRange): void {
+    if (this.#lostRanges.some(({ above, upTo }) => above <= range.above && range.upTo <= upTo)) return;
+    this.#lostRanges.push(range);
     if (this.#lostRanges.length > REMEMBERED_STRAYS) this.#lostRanges.shift();
   }
 
+  isInUnseenRange(sequence: number): boolean {
+    return sequence > Math.max(this.#highestDelivered, this.#flaggedUpTo) && this.#isLost(sequence);
+  }
+
+  /** The ranges whose messages are still to be delivered, for other replicas. */
+  get unseenRanges(): UnseenRange[] {
+    return this.#lostRanges
+      .map(({ above, upTo }) => ({ above: Math.max(above, this.#highestDelivered), upTo }))
+      .filter(({ above, upTo }) => above < upTo);
+  }
+
   /** It is delivered to a client now. */
-  delivered(sequence: number): void {
+  delivered(sequence: number, attempts?: number): void {
     if (sequence > this.#highestDelivered) this.#highestDelivered = sequence;
     if (this.#undelivered.size > 0) this.#undelivered.delete(sequence);
+    if (attempts !== 1 || !this.#isLost(sequence)) return;
+    // JetStream has not counted the unseen delivery.
+    this.markUnseen([sequence, 0]);
+    this.restartCount(sequence, 1);
   }
 
   /**

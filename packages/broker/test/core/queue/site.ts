@@ -67,6 +67,10 @@ export class Site {
     this.#topologyField = await Topology.open(await openBucket(delivering), { root: "amqp", lost: () => {} });
   }
 
+  connect(): ReturnType<NatsServer["connect"]> {
+    return this.#server.connect();
+  }
+
   get bus(): NatsJetStream {
     if (this.#busField === undefined) throw new Error("not open");
     return this.#busField;

@@ -1,0 +1,223 @@
+/**
+ * Fetches messages ahead for a client that takes a backlog quickly, one at a time, so that it does not wait for NATS.
+ *
+ * JetStream counts them as delivered; for clients they are still ready. Only a single replica on a single server reads ahead: while
+ * it does, the shared pull and gets take their messages from here, and everything else first has them given back.
+ */
+import type { Queue, Topology } from "@amqp/topology";
+import { Fetch } from "../fetch.ts";
+import type { JetStream, PulledMessage } from "../jetstream.ts";
+import type { Dispatcher, QueueOptions } from "./dispatcher.ts";
+import type { SharedPull } from "./pull.ts";
+import type { RedeliveredFlag, UnseenRange } from "./redelivered.ts";
+import type { Settlements } from "./settlements.ts";
+import type { UnackedDeliveries } from "./unacked.ts";
+
+const BATCH_MESSAGES = 32;
+const REFILL_AT_MESSAGES = 16;
+const MAX_BODY_BYTES: number = 32 * 1024;
+/** Reading ahead begins after this many small requests in quick succession. */
+const MIN_STREAK = 32;
+const SMALL_REQUEST_MESSAGES = 4;
+const MAX_INTERVAL_MS = 10;
+const IDLE_MS = 1_000;
+
+interface Parts {
+  readonly name: string;
+  readonly jetstream: JetStream;
+  readonly topology: Topology;
+  readonly options: QueueOptions;
+  readonly dispatcher: Dispatcher;
+  readonly sharedPull: SharedPull;
+  readonly settlements: Settlements;
+  readonly redelivered: RedeliveredFlag;
+  readonly unacked: UnackedDeliveries;
+}
+
+export class ReadAhead {
+  readonly #parts: () => Parts;
+  readonly #recover: () => Promise<void>;
+  #fetch: Fetch | undefined;
+  #held: PulledMessage[] = [];
+  #fetching: Promise<void> | undefined;
+  #returning: Promise<void> | undefined;
+  /** Rises when fetched messages stop being this replica's. */
+  #generation = 0;
+  #streak = 0;
+  #askedAt = 0;
+  #deliverySequence = 0;
+  #timer: NodeJS.Timeout | undefined;
+  /** Given back and not arrived again, ascending. */
+  #returned: readonly number[] = [];
+  /** The number of trims before the latest recovery that put them in order. */
+  #orderedAfterTrims: number | undefined;
+  #isRecovering: boolean = false;
+
+  /** @param recover resolves when the queue is recovered */
+  constructor(parts: () => Parts, recover: () => Promise<void>) {
+    this.#parts = parts;
+    this.#recover = recover;
+  }
+
+  get isActive(): boolean {
+    return this.#held.length > 0 || this.#fetching !== undefined || this.#returning !== undefined;
+  }
+
+  /** Earlier messages are missing from the queue until a recovery ends. */
+  get isRecovering(): boolean {
+    return this.#isRecovering;
+  }
+
+  holds(sequence: number): boolean {
+    return this.#held.some((message) => message.sequence === sequence);
+  }
+
+  /** Called for every message that arrives from the queue's consumer. */
+  observe({ sequence, deliverySequence, attempts, pending = 0, body }: PulledMessage): void {
+    // A gap is a delivery to a NATS application that shares the consumer.
+    const isNext = deliverySequence === this.#deliverySequence + 1;
+    if (!isNext || attempts > 1 || pending < BATCH_MESSAGES || body.length > MAX_BODY_BYTES) this.#streak = 0;
+    this.#deliverySequence = deliverySequence;
+    if (this.#returned.length > 0) this.#returned = this.#returned.filter((each) => each !== sequence);
+  }
+
+  /**
+   * Up to `count` messages from the head of the queue, or a promise after which to ask again. Undefined: JetStream has to be
+   * asked.
+   */
+  take(count: number): readonly PulledMessage[] | Promise<void> | undefined {
+    if (this.#returning !== undefined) return this.#returning;
+    const now = performance.now();
+    this.#streak = count <= SMALL_REQUEST_MESSAGES && now - this.#askedAt < MAX_INTERVAL_MS ? this.#streak + 1 : 0;
+    this.#askedAt = now;
+    const taken = this.#held.length > 0 ? this.#held.splice(0, count) : undefined;
+    const isLow = this.#held.length <= REFILL_AT_MESSAGES && this.#fetching === undefined;
+    if (this.#streak >= MIN_STREAK && isLow && this.#mayFetch) this.#fetching = this.#refill();
+    return taken ?? this.#fetching;
+  }
+
+  /** Requeues all messages. Resolves when `Settlements` has them; undefined if it has. */
+  giveBack(): Promise<void> | undefined {
+    this.#streak = 0;
+    if (this.#fetching === undefined) this.#requeue();
+    else
+      this.#returning ??= this.#fetching.then(() => {
+        this.#returning = undefined;
+        this.#requeue();
+      });
+    return this.#returning;
+  }
+
+  /** The lease or the connection was lost: the next recovery requeues the messages. */
+  drop(): void {
+    this.#generation++;
+    this.#streak = 0;
+    this.#markUnseen(this.#held.splice(0));
+  }
+
+  async close(): Promise<void> {
+    await this.giveBack();
+    clearTimeout(this.#timer);
+    await this.#fetch?.close().catch(() => undefined);
+  }
+
+  /**
+   * Whether this message came before earlier ones that were given back, as after a trim, which makes JetStream forget them. Then
+   * the queue is recovered, and the message must not be delivered yet.
+   */
+  isOvertaking({ sequence }: PulledMessage): boolean {
+    if (this.#isRecovering) return true;
+    if (sequence <= (this.#returned[0] ?? sequence)) return false;
+    if (this.#orderedAfterTrims !== this.#parts().options.trims.begun) {
+      void this.#restoreOrder();
+      return true;
+    }
+    // They were purged, or taken elsewhere.
+    this.#returned = [];
+    return false;
+  }
+
+  get #mayFetch(): boolean {
+    const { name, jetstream, topology, options, sharedPull, unacked } = this.#parts();
+    const isIdle = sharedPull.state === "idle" && !unacked.memory.isExhausted;
+    return isIdle && !jetstream.isClustered && options.isAlone() && allowsReadAhead(topology.queue(name));
+  }
+
+  async #refill(): Promise<void> {
+    const { name, jetstream, settlements, dispatcher, unacked } = this.#parts();
+    this.#fetch ??= new Fetch(
+      (sink) => jetstream.openPull(name, sink),
+      (stray) => settlements.requeue(stray),
+    );
+    const generation = this.#generation;
+    const { messages, reason } = await this.#fetch.request(BATCH_MESSAGES);
+    this.#fetching = undefined;
+    if (generation !== this.#generation) return this.#markUnseen(messages);
+    for (const message of messages) {
+      dispatcher.observe(message);
+      if (!unacked.renew(message)) this.#held.push(message);
+    }
+    if (reason !== undefined) this.#streak = 0;
+    if (reason === "lost") void this.#restoreOrder();
+    this.#giveBackWhenIdle();
+  }
+
+  #giveBackWhenIdle(): void {
+    if (this.#timer !== undefined || this.#held.length === 0) return;
+    this.#timer = setTimeout(() => {
+      this.#timer = undefined;
+      if (performance.now() - this.#askedAt < IDLE_MS) this.#giveBackWhenIdle();
+      else void this.giveBack();
+    }, IDLE_MS).unref();
+  }
+
+  #requeue(): void {
+    if (this.#held.length === 0) return;
+    const messages = this.#held.splice(0);
+    this.#markUnseen(messages);
+    this.#returned = messages.map(({ sequence }) => sequence).sort((a, b) => a - b);
+    this.#orderedAfterTrims = undefined;
+    for (const message of messages) this.#parts().settlements.requeue(message);
+  }
+
+  #markUnseen(messages: readonly PulledMessage[]): void {
+    const { redelivered } = this.#parts();
+    for (const range of firstDeliveries(messages)) redelivered.addUnseenRange(range);
+    for (const { sequence, attempts } of messages) if (attempts > 1) redelivered.returned(sequence, attempts);
+  }
+
+  async #restoreOrder(): Promise<void> {
+    const { sharedPull, options } = this.#parts();
+    this.#isRecovering = true;
+    sharedPull.hold();
+    await options.trims.over();
+    const { begun } = options.trims;
+    await this.#recover();
+    this.#orderedAfterTrims = begun;
+    this.#isRecovering = false;
+    sharedPull.resume();
+  }
+}
+
+/** The other queues decide at their head by length, priority, delivery count or active consumer. */
+export function allowsReadAhead(queue: Queue | undefined): boolean {
+  if (queue === undefined || queue.level !== undefined) return false;
+  const { maxLength, maxBytes, maxPriority, deliveryLimit, isSingleActive } = queue.policy ?? {};
+  return (maxLength ?? maxBytes ?? maxPriority ?? deliveryLimit) === undefined && isSingleActive !== true;
+}
+
+/** Sequence ranges that contain no first delivery of the queue but those among `messages`. */
+export function firstDeliveries(
+  messages: readonly Pick<PulledMessage, "sequence" | "deliverySequence" | "attempts">[],
+): UnseenRange[] {
+  const ranges: { readonly above: number; upTo: number }[] = [];
+  let next: number | undefined;
+  for (const { sequence, deliverySequence, attempts } of messages) {
+    if (attempts > 1) continue;
+    const last = ranges.at(-1);
+    if (last !== undefined && deliverySequence === next && sequence > last.upTo) last.upTo = sequence;
+    else ranges.push({ above: sequence - 1, upTo: sequence });
+    next = deliverySequence + 1;
+  }
+  return ranges;
+}

@@ -1,0 +1,191 @@
+// Messages that are read ahead stay ready for clients: in order, counted, and not flagged.
+import fc from "fast-check";
+import { describe, expect, it } from "vitest";
+import type { Delivery } from "../../../src/core/message.ts";
+import { allowsReadAhead, firstDeliveries } from "../../../src/core/queue/read-ahead.ts";
+import { Client, numberOf, numbers } from "./client.ts";
+import { until } from "./site.ts";
+import { setStage } from "./stage.ts";
+
+const BACKLOG = 1_000;
+const stage = setStage("ahead");
+
+async function deliveredByJetStream() {
+  await stage.site.bus.settled(stage.name);
+  return (await stage.site.bus.consumerState(stage.name))?.deliveredSequence ?? 0;
+}
+
+/** Gets and acknowledges until messages are read ahead. Resolves to the number of the next one. */
+async function startReadAhead() {
+  await stage.publish(BACKLOG);
+  for (let next = 0; ; ) {
+    for (const end = next + 40; next < end; next++) {
+      const delivery = await stage.take();
+      expect(numberOf(delivery)).toBe(next);
+      delivery.settle("complete");
+    }
+    if ((await deliveredByJetStream()) > next) return next;
+  }
+}
+
+async function work(count: number, prefetch = 1) {
+  const client = new Client(prefetch);
+  client.onDeliver = (delivery) => setImmediate(() => client.ack(delivery));
+  stage.subscribe(client);
+  await until(() => client.got.length >= count && client.unsettled.size === 0);
+  return client.got;
+}
+
+function expectFirstDeliveries(got: readonly Delivery[], first: number) {
+  expect(got.map(numberOf)).toEqual(numbers(BACKLOG - first, first));
+  expect(got.filter(({ redelivered, deliveryCount }) => redelivered || deliveryCount > 0).map(numberOf)).toEqual([]);
+}
+
+describe("while messages are read ahead", () => {
+  it("a worker gets them with few pulls, within its prefetch", async () => {
+    let pulls = 0;
+    const observer = await stage.site.connect();
+    observer.subscribe(`$JS.API.CONSUMER.MSG.NEXT.AMQP.${stage.name}`, { callback: () => void pulls++ });
+    await observer.flush();
+    await stage.publish(BACKLOG);
+    const client = new Client(1);
+    client.onDeliver = (delivery) => setImmediate(() => client.ack(delivery));
+    stage.subscribe(client);
+    await until(() => client.got.length === BACKLOG && client.unsettled.size === 0);
+    await observer.drain();
+    expectFirstDeliveries(client.got, 0);
+    expect(client.most).toBe(1);
+    expect(pulls).toBeLessThan(BACKLOG * 0.8);
+    await stage.expectEmpty();
+  });
+
+  it.for([1, 100])("a consumer with prefetch %i continues where gets stopped", async (prefetch) => {
+    const next = await startReadAhead();
+    expectFirstDeliveries(await work(BACKLOG - next, prefetch), next);
+    await stage.expectEmpty();
+  });
+
+  it("they are counted and browsed as ready", async () => {
+    const next = await startReadAhead();
+    expect(await stage.cursor.ready()).toBe(BACKLOG - next);
+    expect(await stage.cursor.ready(true)).toBe(BACKLOG - next);
+    const browser = stage.cursor.browse();
+    expectFirstDeliveries(await browser.read(BACKLOG), next);
+    browser.close();
+  });
+
+  it("a purge removes and counts them", async () => {
+    const next = await startReadAhead();
+    expect(await stage.cursor.purge()).toBe(BACKLOG - next);
+    await stage.publish(1, { first: BACKLOG });
+    expect(await work(1)).toMatchObject([{ body: Buffer.from(`${BACKLOG}`), redelivered: false }]);
+    await stage.expectEmpty();
+  });
+
+  it("a requeued message comes next, and only it is flagged", async () => {
+    const next = await startReadAhead();
+    (await stage.take()).settle("requeue");
+    const [again, ...others] = await work(BACKLOG - next);
+    expect(again).toMatchObject({ body: Buffer.from(`${next}`), redelivered: true, deliveryCount: 1 });
+    expectFirstDeliveries(others, next + 1);
+  });
+
+  it("an idle client's messages return to JetStream, and are flagged after their first real delivery", async () => {
+    const next = await startReadAhead();
+    const other = await stage.site.connect();
+    const naks: string[] = [];
+    other.subscribe(`$JS.ACK.AMQP.${stage.name}.>`, { callback: (_, { subject }) => void naks.push(subject) });
+    await until(() => naks.length > 0);
+    await other.close();
+    const first = await stage.take();
+    expect(first).toMatchObject({ body: Buffer.from(`${next}`), redelivered: false, deliveryCount: 0 });
+    first.settle("requeue");
+    expect(await stage.take()).toMatchObject({ body: Buffer.from(`${next}`), redelivered: true, deliveryCount: 1 });
+  });
+
+  it("nothing overtakes them after a trim has made JetStream forget that they were given back", async () => {
+    const next = await startReadAhead();
+    await stage.cursor.endReadAhead();
+    const ackFloor = (await stage.site.bus.consumerState(stage.name))?.ackFloor ?? 0;
+    const other = await stage.site.connect();
+    const purged = await other.request("$JS.API.STREAM.PURGE.AMQP", JSON.stringify({ seq: ackFloor + 1 }));
+    expect(purged.json()).toMatchObject({ success: true });
+    await other.close();
+    expectFirstDeliveries(await work(BACKLOG - next), next);
+    await stage.expectEmpty();
+  });
+
+  it.for([false, true])("none is delivered without the lease (others recovered the queue: %s)", async (swept) => {
+    const next = await startReadAhead();
+    stage.site.lease = false;
+    stage.cursor.leaseLost();
+    const client = new Client(1);
+    const subscription = stage.subscribe(client);
+    await deliveredByJetStream();
+    expect(client.got).toEqual([]);
+    subscription.cancel();
+    stage.site.lease = true;
+    stage.cursor.leaseRegained(swept);
+    expectFirstDeliveries(await work(BACKLOG - next), next);
+  });
+
+  it("a crash of NATS loses none of them", async () => {
+    const next = await startReadAhead();
+    await stage.site.crash();
+    const got = (await work(BACKLOG - next)).map(numberOf);
+    await stage.expectEmpty();
+    expect(got.filter((number) => number >= next)).toEqual(numbers(BACKLOG - next, next));
+  });
+});
+
+it("gets, requeues, counts and recoveries in any order behave as one queue", async () => {
+  const step = fc.oneof(fc.integer({ min: 1, max: 90 }), fc.constantFrom("requeue", "count", "recover", "together"));
+  await stage.publish(6_000);
+  let next = 0;
+  let seen = -1;
+  const take = async () => {
+    const delivery = await stage.take();
+    expect([numberOf(delivery), delivery.redelivered]).toEqual([next, next <= seen]);
+    seen = next++;
+    return delivery;
+  };
+  for (const each of fc.sample(step, { seed: 35, numRuns: 60 })) {
+    if (each === "count") expect(await stage.cursor.ready()).toBe(6_000 - next);
+    else if (each === "recover") await stage.cursor.recover();
+    else if (each === "together") for (const got of await Promise.all([take(), take(), take()])) got.settle("complete");
+    else if (each === "requeue") {
+      (await take()).settle("requeue");
+      next--;
+    } else for (let left = each; left > 0; left--) (await take()).settle("complete");
+  }
+});
+
+it("queues that decide at their head are not read ahead", () => {
+  const queue = stage.site.topology.queue(stage.name);
+  if (queue === undefined) throw new Error("no queue");
+  expect(allowsReadAhead({ ...queue, policy: { ttl: 1_000, deadLetter: { exchange: "dead" } } })).toBe(true);
+  const policies = [
+    { maxLength: 0 },
+    { maxBytes: 9 },
+    { maxPriority: 3 },
+    { deliveryLimit: 0 },
+    { isSingleActive: true },
+  ];
+  for (const policy of policies) expect(allowsReadAhead({ ...queue, policy })).toBe(false);
+  expect(allowsReadAhead({ ...queue, level: { queue: "q", queueId: 1, priority: 1 } })).toBe(false);
+});
+
+it("the unseen ranges cover our first deliveries and nobody else's", () => {
+  const delivery = fc.record({ gap: fc.integer({ min: 1, max: 5 }), isOurs: fc.boolean(), isFirst: fc.boolean() });
+  const property = fc.property(fc.array(delivery), (steps) => {
+    let sequence = 0;
+    const all = steps.map(({ gap, isOurs, isFirst }, at) => {
+      if (isFirst) sequence += gap;
+      return { sequence: isFirst ? sequence : 0, deliverySequence: at + 1, attempts: isFirst ? 1 : 2, isOurs };
+    });
+    const ranges = firstDeliveries(all.filter(({ isOurs }) => isOurs));
+    for (const each of all.filter(({ attempts }) => attempts === 1))
+      expect(ranges.some(({ above, upTo }) => each.sequence > above && each.sequence <= upTo)).toBe(each.isOurs);
+  });
+  fc.assert(property, { seed: 35 });
+});
