@@ -36,6 +36,7 @@ const HPUB: Buffer = Buffer.from("HPUB ");
 
 export class RawWire implements Wire, SplitterListener {
   mayWrite: () => boolean = () => true;
+  yieldAfterBytes: number = Number.POSITIVE_INFINITY;
   readonly #connection: NatsConnection;
   readonly #protocol: ClientProtocol;
   readonly #slab: Slab = new Slab();
@@ -44,6 +45,7 @@ export class RawWire implements Wire, SplitterListener {
   /** `HPUB <subject> <inbox>`, by subject. */
   readonly #lines: Map<string, Buffer> = new Map<string, Buffer>();
   #linesInbox = "";
+  #bytesSinceYield = 0;
   #parser: ClientParser;
   #splitter: Splitter = new Splitter(this);
   #scheduled: boolean = false;
@@ -178,6 +180,7 @@ export class RawWire implements Wire, SplitterListener {
     const before: ClientParser = {
       state: -1,
       parse: (chunk) => {
+        this.#countRead(chunk.length);
         if (between) this.#splitter.push(asBuffer(chunk));
         else {
           this.#parser.parse(chunk);
@@ -195,6 +198,15 @@ export class RawWire implements Wire, SplitterListener {
         between = true;
       },
     });
+  }
+
+  #countRead(bytes: number): void {
+    this.#bytesSinceYield += bytes;
+    if (this.#bytesSinceYield < this.yieldAfterBytes) return;
+    this.#bytesSinceYield = 0;
+    const { socket } = this.#protocol.transport;
+    socket?.pause();
+    setImmediate(() => socket?.resume());
   }
 
   #line(subject: string, inbox: string): Buffer {
@@ -262,6 +274,8 @@ export interface ClientParser {
 interface ClientSocket extends ByteSink {
   readonly writable: boolean;
   readonly bytesRead: number;
+  pause(): void;
+  resume(): void;
   destroy(): void;
 }
 
@@ -290,6 +304,7 @@ export function clientInternals(connection: NatsConnection): ClientProtocol | un
     typeof protocol.connected === "boolean" &&
     typeof transport?.socket?.write === "function" &&
     typeof transport.socket.cork === "function" &&
+    typeof transport.socket.pause === "function" &&
     typeof transport.socket.destroy === "function" &&
     connection.info?.headers === true;
   return isKnown ? (protocol as ClientProtocol) : undefined;

@@ -28,6 +28,8 @@ export interface Wire {
    * dropped, and the connection is opened again. Not asked for the client's own calls.
    */
   mayWrite: () => boolean;
+  /** After so many received bytes, other sockets get a turn. Node.js would read up to 2 MiB first. `ClientWire` cannot yield. */
+  yieldAfterBytes?: number;
   /** `failed` is called if the server does not permit the subscription. */
   subscribe(subject: string, handler: FrameHandler, failed: (error: Error) => void): WireSubscription;
   /**

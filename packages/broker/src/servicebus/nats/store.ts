@@ -59,6 +59,8 @@ export type { StoredMessage };
 /** The part of the maximum payload that is reserved for JetStream's headers. */
 const RESERVED_HEADER_BYTES = 1_024;
 const MAX_BATCH_HEADER_BYTES = 200;
+/** The PubAck of an atomic batch must not wait behind its deliveries, because NATS is idle until it gets the next batch. */
+const DELIVERY_TURN_BYTES: number = 256 * 1024;
 const SIZE_SAMPLE_MESSAGES = 100;
 const EMPTY_HEADER_BLOCK = Buffer.from("NATS/1.0\r\n\r\n");
 /** Makes a write conditional on the last sequence of its subject. */
@@ -136,6 +138,7 @@ export class Store {
     this.#serverId = connection.serverId;
     // Writes queued before the process was paused are void: other gateways may hold the messages by now.
     connection.wire.mayWrite = () => false;
+    connection.wire.yieldAfterBytes = DELIVERY_TURN_BYTES;
     this.#requests = new Requests(connection, { domain, writeTimeout: REQUEST_TIMEOUT_MS, readTimeout: natsTimeout });
     const listener = { writable: nothing, leaderless: nothing, full: nothing };
     this.#publisher = new Publisher({ link, listener, inboxPrefix: "_INBOX", timeout: natsTimeout, log });
