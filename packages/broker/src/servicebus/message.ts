@@ -46,13 +46,27 @@ export const LONGEST_TTL = 0xffff_ffff;
 /** The end of the year 9999, the latest time that .NET can represent. */
 export const MAX_EXPIRY_MS = 253_402_300_799_999;
 
+/** Decodes two sections only once: each subscription's rules read the properties, and each step of a delivery the header. */
+class DecodedMessage extends Message {
+  readonly #header: Message["header"] = super.header;
+  readonly #properties: Message["properties"] = super.properties;
+
+  override get header(): Message["header"] {
+    return this.#header;
+  }
+
+  override get properties(): Message["properties"] {
+    return this.#properties;
+  }
+}
+
 /** Accepts the JavaScript client's footer before the body. @throws CodecError */
 function readSections(octets: Uint8Array): Message {
   try {
-    return new Message(octets);
+    return new DecodedMessage(octets);
   } catch (error) {
     if (!(error instanceof CodecError)) throw error;
-    return new Message(withFooterLast(octets));
+    return new DecodedMessage(withFooterLast(octets));
   }
 }
 
@@ -66,13 +80,7 @@ export function messagesOf(octets: Uint8Array, format: number): readonly Uint8Ar
 /** A message all of whose sections are read later on, when nobody can be told that one is malformed. @throws CodecError */
 export function readWhole(octets: Uint8Array): Message {
   const message = readSections(octets);
-  void [
-    message.header,
-    message.deliveryAnnotations,
-    message.messageAnnotations,
-    message.properties,
-    message.applicationProperties,
-  ];
+  void [message.deliveryAnnotations, message.messageAnnotations, message.applicationProperties];
   return message;
 }
 
@@ -141,8 +149,8 @@ function annotatedTime(message: Message): number | undefined {
 }
 
 /** Milliseconds after which a message expires; infinite where it does not. */
-export function timeToLive(message: Message, header: Message["header"] = message.header): number {
-  const ttl = header?.ttl;
+export function timeToLive(message: Message): number {
+  const ttl = message.header?.ttl;
   if (ttl === undefined) return Number.POSITIVE_INFINITY;
   if (ttl < LONGEST_TTL) return ttl;
   // A longer one does not fit there.
@@ -154,7 +162,7 @@ export function timeToLive(message: Message, header: Message["header"] = message
 /** A stored message as a client is given it. @throws CodecError */
 export function toDelivered(message: Message, facts: Facts): readonly Uint8Array[] {
   const { header } = message;
-  const ttl = Math.max(0, Math.min(timeToLive(message, header), facts.timeToLive));
+  const ttl = Math.max(0, Math.min(timeToLive(message), facts.timeToLive));
   const changed = facts.changed === undefined ? message : withProperties(message, facts.changed);
   const pieces = changed.patched({
     header: {
@@ -231,7 +239,7 @@ type Sections = Omit<MessageInput, "body">;
 export function withSections(message: Message, sections: Sections): Message {
   const given = encodeSections(sections);
   const parts = PARTS.map((part) => (part !== "body" && given.slice(part).length > 0 ? given : message).slice(part));
-  return new Message(Buffer.concat(parts));
+  return new DecodedMessage(Buffer.concat(parts));
 }
 
 function encodeSections(sections: Sections): Message {

@@ -347,8 +347,17 @@ export class Queue implements Target {
     this.#locks.add(held, since);
     const state =
       this.deadLetters !== undefined && wasScheduled(message) ? MessageState.SCHEDULED : MessageState.ACTIVE;
-    const facts = { sequence, time, deliveryCount, lockedUntil: held.until, lockToken: held.token, state };
-    return { held, octets: toDelivered(message, { ...facts, timeToLive: longest, changed: record?.changed }) };
+    const octets = toDelivered(message, {
+      sequence,
+      time,
+      deliveryCount,
+      lockedUntil: held.until,
+      lockToken: held.token,
+      state,
+      timeToLive: longest,
+      changed: record?.changed,
+    });
+    return { held, octets };
   }
 
   /**

@@ -62,10 +62,8 @@ export class Settlement implements Settler {
   }
 
   /** Deletes a message; false if its lock was lost. */
-  async complete(held: HeldMessage): Promise<boolean> {
-    if (!this.suspend(held)) return false;
-    await this.remove(held.sequence, held);
-    return true;
+  complete(held: HeldMessage): Promise<boolean> {
+    return this.suspend(held) ? this.remove(held.sequence, held).then(() => true) : Promise.resolve(false);
   }
 
   /** Unlocks a message without counting the delivery. False if the lock was lost. */
