@@ -99,9 +99,10 @@ async function flow(target: Target, count: number, size: number, frontEnd: Front
 interface Musts {
   readonly send: Bounds;
   readonly receive: Bounds;
+  readonly fanOut?: Bounds;
 }
 
-function rows(frontEnd: FrontEnd, { send, receive }: Musts): readonly Row[] {
+function rows(frontEnd: FrontEnd, { send, receive, fanOut }: Musts): readonly Row[] {
   const part = (name: string, which: "sent" | "received", size: number, messages: number, must: Bounds): Row => ({
     name: `${frontEnd}: ${name}`,
     must,
@@ -114,10 +115,10 @@ function rows(frontEnd: FrontEnd, { send, receive }: Musts): readonly Row[] {
       return load.run(which === "sent" ? publish : [`${publish} -x`, `-m con -f 1000 ${what}`], bus);
     },
   });
-  const both = (name: string, size: number, messages: number, copies = 1): Row => ({
+  const both = (name: string, size: number, messages: number, copies = 1, must: Bounds = {}): Row => ({
     name: `${frontEnd}: ${name}`,
-    must: {},
-    aim: {},
+    must,
+    aim: must,
     measure: (_, target, scale) => flow(target, Math.round(messages * scale), size, frontEnd, copies),
     floor: (load, bus, scale) => {
       const what = `-s ${size} -n ${Math.round(messages * scale)} -C ${copies} -F ${copies}`;
@@ -131,7 +132,7 @@ function rows(frontEnd: FrontEnd, { send, receive }: Musts): readonly Row[] {
     part("send, 1 KiB", "sent", KIB, 45_000, {}),
     part("receive, 1 KiB", "received", KIB, 45_000, {}),
     both("send + receive, 1 KiB", KIB, 45_000),
-    both("fan-out 1 to 10, 1 KiB", KIB, 2_000, COPIES),
+    both("fan-out 1 to 10, 1 KiB", KIB, 2_000, COPIES, fanOut),
     both("send + receive, 1 MiB", MIB, 300),
   ];
 }
@@ -140,4 +141,8 @@ export const AMQP10: readonly Row[] = rows("AMQP 1.0", {
   send: { throughput: 1.5, cpu: 0.7 },
   receive: { throughput: 1.2, cpu: 0.7 },
 });
-export const SERVICE_BUS_ROWS: readonly Row[] = rows("Service Bus", { send: {}, receive: {} });
+export const SERVICE_BUS_ROWS: readonly Row[] = rows("Service Bus", {
+  send: {},
+  receive: {},
+  fanOut: { throughput: 1.2 },
+});

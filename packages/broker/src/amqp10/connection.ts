@@ -153,6 +153,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
 
   receive(chunk: Buffer): void {
     if (this.#isClosed) return;
+    this.#pauses.received(chunk.length);
     this.#engine.feed(chunk);
     this.#handleEvents();
     this.#watchUnsent();

@@ -9,14 +9,18 @@ import type { Transport } from "./transport.ts";
 
 /**
  * `login`: the authenticator is asked; `commands`: too many commands wait; `capacity`: the window of publishes to JetStream
- * is full; `unsent`: the peer does not read; `stopping`: the gateway stops.
+ * is full; `unsent`: the peer does not read; `stopping`: the gateway stops; `turn`: other sockets are read first.
  */
-export type PauseReason = "login" | "commands" | "capacity" | "unsent" | "stopping";
+export type PauseReason = "login" | "commands" | "capacity" | "unsent" | "stopping" | "turn";
+
+/** Node.js would read up to 2 MiB from one socket, while PubAcks and other clients wait. */
+const TURN_BYTES: number = 256 * 1024;
 
 /** Several parts may want a socket paused at a time: it is read again when the last of them resumes it. */
 export class ReadPauses {
   readonly #transport: Transport;
   readonly #reasons: Set<PauseReason> = new Set<PauseReason>();
+  #bytesSinceTurn = 0;
 
   constructor(transport: Transport) {
     this.#transport = transport;
@@ -38,6 +42,15 @@ export class ReadPauses {
 
   resume(reason: PauseReason): void {
     if (this.#reasons.delete(reason) && this.#reasons.size === 0) this.#transport.resume();
+  }
+
+  /** Counts received bytes, and pauses for one turn of the event loop after many. */
+  received(bytes: number): void {
+    this.#bytesSinceTurn += bytes;
+    if (this.#bytesSinceTurn < TURN_BYTES) return;
+    this.#bytesSinceTurn = 0;
+    this.pause("turn");
+    setImmediate(() => this.resume("turn"));
   }
 
   /** Ends every pause at once. */

@@ -1,7 +1,24 @@
 // The credit of a socket: how many deliveries may be under way, whatever the order of what happens.
+import { setImmediate as nextTurn } from "node:timers/promises";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { SocketCredit } from "../../src/server/flow-control.ts";
+import { ReadPauses, SocketCredit } from "../../src/server/flow-control.ts";
+import type { Transport } from "../../src/server/transport.ts";
+
+it("a burst pauses reading for one turn, and ends no other pause", async () => {
+  const calls: string[] = [];
+  const transport = { pause: () => calls.push("pause"), resume: () => calls.push("resume") };
+  const pauses = new ReadPauses(transport as unknown as Transport);
+  pauses.received(200 * 1024);
+  expect(calls).toEqual([]);
+  pauses.received(64 * 1024);
+  await nextTurn();
+  expect(calls).toEqual(["pause", "resume"]);
+  pauses.received(1024 * 1024);
+  pauses.pause("capacity");
+  await nextTurn();
+  expect(calls).toEqual(["pause", "resume", "pause"]);
+});
 
 describe("SocketCredit", () => {
   it("law: credit left, owed and parked add up to the window; nothing is asked for above the mark, nothing dealt far above it", () => {

@@ -192,6 +192,24 @@ describe("both wires", () => {
     await subscription.drain();
   });
 
+  it("the raw one yields during a burst, and loses nothing", async () => {
+    const { wire } = await start(wireOf);
+    wire.yieldAfterBytes = 64 * 1024;
+    const turns: number[] = [];
+    let inTurn = 0;
+    const count = () => {
+      if (inTurn++ > 0) return;
+      setImmediate(() => {
+        turns.push(inTurn);
+        inTurn = 0;
+      });
+    };
+    wire.subscribe("there", count, () => {});
+    for (let sent = 0; sent < 4_000; sent++) wire.publish("there", "", Buffer.alloc(1024));
+    await until(() => turns.reduce((sum, each) => sum + each, 0) === 4_000);
+    expect(Math.max(...turns)).toBeLessThan(400);
+  });
+
   it.each(kinds)("hand on what is under way before a drain is over, and nothing after it: %s", async (_, make) => {
     const { wire } = await start(make);
     let came = 0;
