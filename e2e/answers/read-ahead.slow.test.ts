@@ -63,6 +63,16 @@ it("they are not flagged after graceful restarts", async () => {
   expect(await drain(channel)).toEqual({ numbers: from(next), flagged: [next] });
 });
 
+it.for(["first", "joined"] as const)("a joined gateway's requeue keeps its place for the %s one", async (reader) => {
+  const nats = await server("");
+  const first = await channelOn(await gateway({ NATS_URL: nats.url }));
+  const next = await startReadAhead(first, nats.port);
+  const joined = await channelOn(await gateway({ NATS_URL: nats.url }));
+  joined.nack((await joined.get("q")) as GetMessage);
+  await joined.checkQueue("q");
+  expect(await drain({ first, joined }[reader])).toEqual({ numbers: from(next), flagged: [next] });
+});
+
 it("they keep their order after the gateway is killed", async () => {
   const nats = await server("");
   const doomed = await startGateway({ env: { NATS_URL: nats.url } });

@@ -174,7 +174,8 @@ export class GetRequests {
       : this.#fetch.request(callers.length));
     for (const message of messages) this.#parts.dispatcher.observe(message);
     const isChecked = this.#wasTrimmed && reason !== "lost" && (keepsOrder || messages.length === 0);
-    if (isChecked && (await this.#hasForgotten(messages.length).catch(() => true))) {
+    const isOvertaking = keepsOrder && messages.some((message) => readAhead.isOvertaking(message));
+    if (isOvertaking || (isChecked && (await this.#hasForgotten(messages.length).catch(() => true)))) {
       // Something older may have been forgotten just before: the recovery requeues these too, in order.
       for (const message of messages)
         if (!unacked.renew(message)) redelivered.returned(message.sequence, message.attempts);

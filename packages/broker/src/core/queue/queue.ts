@@ -27,7 +27,7 @@ import { Mutex, type QueueParts, tellDiscounts } from "./operation.ts";
 import { PendingCount } from "./pending-count.ts";
 import { type PullState, SharedPull } from "./pull.ts";
 import { purge } from "./purge.ts";
-import { allowsReadAhead, ReadAhead } from "./read-ahead.ts";
+import { allowsReadAhead, MAX_HELD_MESSAGES, ReadAhead } from "./read-ahead.ts";
 import { recover } from "./recover.ts";
 import { RedeliveredFlag, type Unseen, type UnseenRange } from "./redelivered.ts";
 import { RequeueOrder } from "./requeue-order.ts";
@@ -276,6 +276,7 @@ export class LocalQueue {
 
   addUnseenRange(range: UnseenRange): void {
     this.#redelivered.addUnseenRange(range);
+    this.#parts.requeueOrder.waitingElsewhere(MAX_HELD_MESSAGES, range.upTo);
   }
 
   /** Resolves when the messages that were read ahead are ready for every replica. */

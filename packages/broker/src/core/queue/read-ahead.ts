@@ -15,6 +15,7 @@ import type { UnackedDeliveries } from "./unacked.ts";
 
 const BATCH_MESSAGES = 32;
 const REFILL_AT_MESSAGES = 16;
+export const MAX_HELD_MESSAGES: number = BATCH_MESSAGES + REFILL_AT_MESSAGES;
 const MAX_BODY_BYTES: number = 32 * 1024;
 /** Reading ahead begins after this many small requests in quick succession. */
 const MIN_STREAK = 32;
@@ -99,6 +100,7 @@ export class ReadAhead {
   /** Requeues all messages. Resolves when `Settlements` has them; undefined if it has. */
   giveBack(): Promise<void> | undefined {
     this.#streak = 0;
+    this.#orderedAfterTrims = undefined;
     if (this.#fetching === undefined) this.#requeue();
     else
       this.#returning ??= this.#fetching.then(() => {
@@ -122,8 +124,8 @@ export class ReadAhead {
   }
 
   /**
-   * Whether this message came before earlier ones that were given back, as after a trim, which makes JetStream forget them. Then
-   * the queue is recovered, and the message must not be delivered yet.
+   * Whether this message came before earlier ones that were given back: a trim makes JetStream forget them, and another replica
+   * requeues them at the end. Then the queue is recovered, and the message must not be delivered yet.
    */
   isOvertaking({ sequence }: PulledMessage): boolean {
     if (this.#isRecovering) return true;
@@ -176,7 +178,6 @@ export class ReadAhead {
     const messages = this.#held.splice(0);
     this.#markUnseen(messages);
     this.#returned = messages.map(({ sequence }) => sequence).sort((a, b) => a - b);
-    this.#orderedAfterTrims = undefined;
     for (const message of messages) this.#parts().settlements.requeue(message);
   }
 
@@ -199,11 +200,14 @@ export class ReadAhead {
   }
 }
 
-/** The other queues decide at their head by length, priority, delivery count or active consumer. */
+/** The other queues decide at their head by age, length, priority, delivery count or active consumer. */
 export function allowsReadAhead(queue: Queue | undefined): boolean {
   if (queue === undefined || queue.level !== undefined) return false;
-  const { maxLength, maxBytes, maxPriority, deliveryLimit, isSingleActive } = queue.policy ?? {};
-  return (maxLength ?? maxBytes ?? maxPriority ?? deliveryLimit) === undefined && isSingleActive !== true;
+  const { ttl, deadLetter, maxLength, maxBytes, maxPriority, deliveryLimit, isSingleActive } = queue.policy ?? {};
+  return (
+    (ttl ?? deadLetter ?? maxLength ?? maxBytes ?? maxPriority ?? deliveryLimit) === undefined &&
+    isSingleActive !== true
+  );
 }
 
 /** Sequence ranges that contain no first delivery of the queue but those among `messages`. */

@@ -60,6 +60,13 @@ export class RequeueOrder {
     this.#misplaced = 0;
   }
 
+  /** Another replica has requeued at most `count` messages up to that sequence. */
+  waitingElsewhere(count: number, highest: number): void {
+    this.#waiting += count;
+    this.#highestWaiting = Math.max(this.#highestWaiting, highest);
+    this.#isBacklog = true;
+  }
+
   arrived({ attempts }: PulledMessage): void {
     if (this.#waiting === 0) return;
     // JetStream delivers a new message only when no requeued one is waiting.

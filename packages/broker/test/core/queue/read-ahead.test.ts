@@ -70,7 +70,7 @@ describe("while messages are read ahead", () => {
     expect(await stage.cursor.ready()).toBe(BACKLOG - next);
     expect(await stage.cursor.ready(true)).toBe(BACKLOG - next);
     const browser = stage.cursor.browse();
-    expectFirstDeliveries(await browser.read(BACKLOG), next);
+    expectFirstDeliveries((await browser.read(BACKLOG)) ?? [], next);
     browser.close();
   });
 
@@ -163,13 +163,15 @@ it("gets, requeues, counts and recoveries in any order behave as one queue", asy
 it("queues that decide at their head are not read ahead", () => {
   const queue = stage.site.topology.queue(stage.name);
   if (queue === undefined) throw new Error("no queue");
-  expect(allowsReadAhead({ ...queue, policy: { ttl: 1_000, deadLetter: { exchange: "dead" } } })).toBe(true);
+  expect(allowsReadAhead({ ...queue, policy: { expires: 1_000 } })).toBe(true);
   const policies = [
+    { ttl: 0 },
+    { deadLetter: { exchange: "dead" } },
     { maxLength: 0 },
     { maxBytes: 9 },
     { maxPriority: 3 },
     { deliveryLimit: 0 },
-    { isSingleActive: true },
+    { isSingleActive: true as const },
   ];
   for (const policy of policies) expect(allowsReadAhead({ ...queue, policy })).toBe(false);
   expect(allowsReadAhead({ ...queue, level: { queue: "q", queueId: 1, priority: 1 } })).toBe(false);
