@@ -200,9 +200,9 @@ export class ReadAhead {
   }
 }
 
-/** The other queues decide at their head by age, length, priority, delivery count or active consumer. */
+/** Other queues decide at their head by age, length, priority or active consumer, or show a count that a crash would raise. */
 export function allowsReadAhead(queue: Queue | undefined): boolean {
-  if (queue === undefined || queue.level !== undefined) return false;
+  if (queue?.type !== "classic" || queue.level !== undefined) return false;
   const { ttl, deadLetter, maxLength, maxBytes, maxPriority, deliveryLimit, isSingleActive } = queue.policy ?? {};
   return (
     (ttl ?? deadLetter ?? maxLength ?? maxBytes ?? maxPriority ?? deliveryLimit) === undefined &&

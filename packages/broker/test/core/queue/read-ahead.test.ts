@@ -174,6 +174,7 @@ it("queues that decide at their head are not read ahead", () => {
     { isSingleActive: true as const },
   ];
   for (const policy of policies) expect(allowsReadAhead({ ...queue, policy })).toBe(false);
+  expect(allowsReadAhead({ ...queue, type: "quorum" })).toBe(false);
   expect(allowsReadAhead({ ...queue, level: { queue: "q", queueId: 1, priority: 1 } })).toBe(false);
 });
 
