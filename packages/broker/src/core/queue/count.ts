@@ -35,6 +35,7 @@ async function countOnce(
   // Unbinds that were confirmed before this count must be in the cache.
   if (topology.bindingsOf(name).some(isClosing)) await topology.sync();
   await sharedPull.drained();
+  await parts.readAhead.fetched;
   // A message that waits for a sync is delivered, but nobody has it yet.
   await dispatcher.dispatched();
   // First, since the other replicas wait until JetStream has processed what their clients acknowledged.

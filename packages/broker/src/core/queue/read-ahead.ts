@@ -64,6 +64,11 @@ export class ReadAhead {
     return this.#held.length > 0 || this.#fetching !== undefined || this.#returning !== undefined;
   }
 
+  /** Resolves when the messages under way are held, or removed if they are outside the queue. */
+  get fetched(): Promise<void> | undefined {
+    return this.#fetching;
+  }
+
   /** Earlier messages are missing from the queue until a recovery ends. */
   get isRecovering(): boolean {
     return this.#isRecovering;
@@ -146,18 +151,25 @@ export class ReadAhead {
   }
 
   async #refill(): Promise<void> {
-    const { name, jetstream, settlements, dispatcher, unacked } = this.#parts();
+    const { name, jetstream, topology, settlements, dispatcher, unacked } = this.#parts();
     this.#fetch ??= new Fetch(
       (sink) => jetstream.openPull(name, sink),
       (stray) => settlements.requeue(stray),
     );
     const generation = this.#generation;
     const { messages, reason } = await this.#fetch.request(BATCH_MESSAGES);
+    // As in `BindingFilter`, only a synced cache can tell that a message is outside the queue.
+    const { bindingFilter } = dispatcher;
+    const isSynced =
+      messages.some((message) => !bindingFilter.holds(message)) &&
+      (await Promise.allSettled([topology.sync()]))[0].status === "fulfilled";
     this.#fetching = undefined;
     if (generation !== this.#generation) return this.#markUnseen(messages);
     for (const message of messages) {
       dispatcher.observe(message);
-      if (!unacked.renew(message)) this.#held.push(message);
+      if (unacked.renew(message)) continue;
+      if (isSynced && !bindingFilter.holds(message) && !bindingFilter.isUndecided(message)) settlements.ack(message);
+      else this.#held.push(message);
     }
     if (reason !== undefined) this.#streak = 0;
     if (reason === "lost") void this.#restoreOrder();

@@ -138,6 +138,22 @@ describe("while messages are read ahead", () => {
   });
 });
 
+it("messages from before a binding are neither counted nor delivered", async () => {
+  const early = `amqp.ahead.${stage.name}`;
+  await stage.site.widen(stage.name, "ahead", stage.name);
+  for (let first = 0; first < 300; first += 3) {
+    await stage.publish(3, { first });
+    await stage.site.publish(early, 1, { first: -1 });
+  }
+  await stage.site.bind(stage.name, "ahead", stage.name);
+  for (let next = 0; next < 300; next++) {
+    const delivery = await stage.take();
+    expect(numberOf(delivery)).toBe(next);
+    delivery.settle("complete");
+    if (next % 10 === 9) expect(await stage.cursor.ready()).toBe(299 - next);
+  }
+});
+
 it("gets, requeues, counts and recoveries in any order behave as one queue", async () => {
   const step = fc.oneof(fc.integer({ min: 1, max: 90 }), fc.constantFrom("requeue", "count", "recover", "together"));
   await stage.publish(6_000);
