@@ -6,6 +6,7 @@ import { NatsCluster } from "../cluster/servers.ts";
 import { type Gateway, startGateway } from "../harness/gateway.ts";
 import { startNats } from "../harness/nats-server.ts";
 import { releaseAll } from "../harness/owned.ts";
+import { until } from "../harness/patience.ts";
 import { login } from "../security/logins.ts";
 import { Transactor } from "./transactor.ts";
 
@@ -13,9 +14,17 @@ afterAll(releaseAll);
 
 const MESSAGES = 3_000;
 const AT_ONCE = 5;
+/** Messages that may be moved for each kill, so that some are left for the last one on any machine. */
+const PER_KILL = 300;
+
+interface Progress {
+  /** Without the commits whose answer was lost. */
+  moved: number;
+  limit: number;
+}
 
 /** Moves messages, as many as there are in one transaction, until it is told to stop; begins anew where it is interrupted. */
-async function move(portOf: () => number, stop: AbortSignal, moved: (count: number) => void): Promise<void> {
+async function move(portOf: () => number, stop: AbortSignal, progress: Progress): Promise<void> {
   while (!stop.aborted) {
     let client: Transactor | undefined;
     const leave = (): void => client?.destroy();
@@ -24,13 +33,14 @@ async function move(portOf: () => number, stop: AbortSignal, moved: (count: numb
       client = await Transactor.connect(portOf());
       const [source, target] = [await client.receiver("from", AT_ONCE), await client.sender("to")];
       for (;;) {
+        await until(() => progress.moved < progress.limit);
         const all = [await client.take(source), ...client.takeReady(source)];
         const txn = await client.declare();
         for (const taken of all) {
           client.accept(taken, txn);
           await client.send(target, taken.text, txn);
         }
-        if ((await client.discharge(txn)).type === "accepted") moved(all.length);
+        if ((await client.discharge(txn)).type === "accepted") progress.moved += all.length;
       }
     } catch {
       await sleep(100);
@@ -103,16 +113,15 @@ it.each([
   await channel.waitForConfirms();
 
   const stop = new AbortController();
-  let moves = 0;
-  const moved = (count: number): void => {
-    moves += count;
-  };
-  const movers = [0, 1, 0, 1].map((place) => move(portOf(place), stop.signal, moved));
+  const progress: Progress = { moved: 0, limit: 0 };
+  const movers = [0, 1, 0, 1].map((place) => move(portOf(place), stop.signal, progress));
   for (let round = 0; round < kills; round++) {
-    const before = moves;
-    await expect.poll(() => moves).toBeGreaterThan(before);
+    const before = progress.moved;
+    progress.limit = before + PER_KILL;
+    await until(() => progress.moved > before);
     await kill(gateways, round);
   }
+  progress.limit = Number.POSITIVE_INFINITY;
   const reader = await open();
   await expect.poll(async () => (await reader.checkQueue("to")).messageCount).toBeGreaterThanOrEqual(MESSAGES);
   stop.abort();
