@@ -39,10 +39,11 @@ export class Network {
     return this.#routes.filter(({ from }) => from === server).map(({ proxy }) => proxy.port);
   }
 
-  isolate(server: number, partition: Partition): void {
+  /** `except`: a server whose routes to it stay intact. */
+  isolate(server: number, partition: Partition, except?: number): void {
     if (partition === "black-hole") this.#clients[server]?.stall(BOTH);
     for (const { from, to, proxy } of this.#routes) {
-      if (from !== server && to !== server) continue;
+      if ((from !== server && to !== server) || from === except || to === except) continue;
       proxy.stall(partition === "one-way" ? [from === server ? "to-server" : "to-client"] : BOTH);
       if (partition === "reset") proxy.cut();
     }

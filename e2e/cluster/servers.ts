@@ -119,10 +119,10 @@ export class NatsCluster {
     return (this.#network?.clientPorts ?? this.servers.map(({ port }) => port)).map(toUrl).join(",");
   }
 
-  /** Cuts a server off until {@link heal}. */
-  isolate(server: ClusterServer, partition: Partition): void {
+  /** Cuts a server off from all peers but `except`, until {@link heal}. */
+  isolate(server: ClusterServer, partition: Partition, except?: ClusterServer): void {
     if (this.#network === undefined) throw new Error("start the cluster with `partitionable`");
-    this.#network.isolate(this.servers.indexOf(server), partition);
+    this.#network.isolate(this.servers.indexOf(server), partition, except && this.servers.indexOf(except));
   }
 
   heal(): void {

@@ -37,12 +37,11 @@ export async function commit(
   if (!holdsLease() || !settlements.every(({ delivery }) => delivery.isPending)) return "lost";
   // One that is discarded may be dead-lettered first: if that is interrupted, it comes again.
   const removed = settlements.filter(({ outcome, delivery }) => outcome === "complete" && !delivery.isRetained);
-  const records = removed.map(({ delivery: { queue, sequence } }) => ({
-    subject: `${root}.${RECORDS}.${queue}.${sequence}`,
-    properties: NOTHING,
-    body: [],
-    first: true,
-  }));
+  // A client may state a delivery's outcome more than once.
+  const subjects = new Set(
+    removed.map(({ delivery: { queue, sequence } }) => `${root}.${RECORDS}.${queue}.${sequence}`),
+  );
+  const records = [...subjects].map((subject) => ({ subject, properties: NOTHING, body: [], first: true }));
   if (publications.length + records.length > BATCH_MAX) return "too-many";
   if (publications.length + records.length > 0) {
     const outcome = await jetstream.publishAll([...publications, ...records]);

@@ -258,6 +258,11 @@ export function batchLimitOf(description: string): number {
   return Number(/batch is too large: (\d+)/.exec(description)?.[1] ?? Number.POSITIVE_INFINITY);
 }
 
+/** Whether a server was stopped while it wrote a batch. It completes the batch at its next start, or its peers have it. */
+export function wasInterrupted(code: number, description: string): boolean {
+  return code === Code.storeFailed && description === "store is closed";
+}
+
 /** Not done, and it may work in a moment. */
 export function isTransient(code: number): boolean {
   return code === Code.noResponders || isLeaderless(code);

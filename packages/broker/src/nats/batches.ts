@@ -9,7 +9,7 @@ import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Publication, PublishOutcome } from "../core/jetstream.ts";
 import type { Log } from "../logger.ts";
-import { batchLimitOf, Code, isLeaderless, JetStreamError } from "./api.ts";
+import { batchLimitOf, Code, isLeaderless, JetStreamError, wasInterrupted } from "./api.ts";
 import type { Connection } from "./connection/connection.ts";
 import { PropsHeader, toPayload } from "./message.ts";
 import { isFull } from "./publisher.ts";
@@ -117,7 +117,9 @@ export class Batches {
     if (messages.some(({ subject }) => this.#denied.has(subject))) return "denied";
     // By an attempt that was not answered: nobody else has its message id.
     if (cause === Code.batchDuplicate) return "stored";
-    if (cause === Code.wrongSequence || cause === Code.wrongSequenceNow) return "late";
+    if (cause === Code.wrongSequence) return "late";
+    // A deposed leader reports its own pending writes as conflicts, while its successor stores the batch.
+    if (cause === Code.wrongSequenceNow || wasInterrupted(cause, description)) return "silent";
     if (isLeaderless(cause) || AGAIN.has(cause) || description.includes(TOO_MANY)) return "again";
     if (Number.isFinite(batchLimitOf(description)))
       throw new JetStreamError(description, { code: cause, timeout: false });

@@ -107,7 +107,7 @@ export class DueMessages implements PullSink {
   async #storeOnce(sequence: number, copies: readonly NewMessage[], record: MessageRecord | undefined): Promise<void> {
     const intent = await this.#records.writeIntent(sequence, 0, record, {});
     if (intent === undefined) throw new Error(CONTESTED);
-    if ((await this.#store.get({ seq: sequence })) === undefined) return;
+    if ((await this.#store.getOrProveGone(sequence)) === undefined) return;
     const all = [...copies, this.#records.toMoved(sequence, intent)];
     // Nearly always one batch.
     for (let from = 0, size = this.#store.maxBatchMessages; from < all.length; from += size) {

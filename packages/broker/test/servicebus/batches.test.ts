@@ -161,3 +161,11 @@ it("keeps nothing out for what is wrong with others", async () => {
   ]);
   expect(await stored()).toBe("taken a b c d e f g h");
 });
+
+it("the outcome is unknown if the server stopped while it wrote the batch", async () => {
+  const error = { code: 503, err_code: 10077, description: "store is closed" };
+  connections[0]?.subscribe("stopping", { callback: (_, request) => void request.respond(JSON.stringify({ error })) });
+  await connections[0]?.flush();
+  const message = { subject: "stopping", payload: bytes("") };
+  await expect(store.append([message, message])).rejects.toSatisfy(isUnanswered);
+});

@@ -24,6 +24,11 @@ export interface RequestOptions {
   readonly headers?: Readonly<Record<string, string | number>> | Uint8Array | undefined;
   /** It is written in this tick, with all that was published before; otherwise at its end. */
   readonly atOnce?: boolean;
+  /**
+   * For a subject that several servers may answer. Called with the first answer; if it returns a promise, that decides the
+   * answer, and further ones are appended to `later` meanwhile.
+   */
+  readonly choose?: ((first: string, later: readonly string[]) => Promise<string> | undefined) | undefined;
 }
 
 export class ReplyInbox {
@@ -44,7 +49,7 @@ export class ReplyInbox {
   request(
     subject: string,
     payload: string | Uint8Array,
-    { timeout, headers, atOnce }: RequestOptions,
+    { timeout, headers, atOnce, choose }: RequestOptions,
   ): Promise<string> {
     return new Promise((resolve, reject) => {
       this.#listen();
@@ -54,11 +59,18 @@ export class ReplyInbox {
         deadline.cancel();
         this.#waiting.delete(number);
       };
+      const succeed = (text: string): void => {
+        end();
+        resolve(text);
+      };
       const waiting: Waiting = {
         subject,
-        answered: (text) => {
-          end();
-          resolve(text);
+        answered: (first) => {
+          const later: string[] = [];
+          const choosing = choose?.(first, later);
+          if (choosing === undefined) return succeed(first);
+          waiting.answered = (text): void => void later.push(text);
+          choosing.then(succeed, waiting.failed);
         },
         failed: (error) => {
           end();

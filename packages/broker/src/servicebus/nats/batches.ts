@@ -4,11 +4,12 @@
 // send waits until NATS is there again. All else was decided by somebody who holds a lock, which others may have by then.
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { batchLimitOf, Code, isTransient, JetStreamError, toBusError } from "../../nats/api.ts";
+import { batchLimitOf, Code, isTransient, JetStreamError, toBusError, wasInterrupted } from "../../nats/api.ts";
 import type { Connection } from "../../nats/connection/connection.ts";
-import { encodeHeaders } from "../../nats/connection/reply-inbox.ts";
+import { encodeHeaders, type RequestOptions } from "../../nats/connection/reply-inbox.ts";
 import { LAST_ANSWER_MS } from "../../nats/publisher.ts";
 import { atMost } from "../../util/at-most.ts";
+import { type Barrier, type Conflict, confirmRefusal, DEPOSED_LEADER_MS, readPubAck } from "./refusals.ts";
 
 /** A message to be stored. */
 export interface NewMessage {
@@ -42,6 +43,18 @@ export interface Limits {
   admit(messages: readonly NewMessage[], isSend: boolean): Promise<number>;
 }
 
+export interface BatchesOptions {
+  readonly connection: Connection;
+  /** How long NATS may be silent, milliseconds. */
+  readonly timeout: number;
+  /** False while the server may have been started again, so that others may have what is locked here. */
+  knowsLocks(): boolean;
+  isClustered(): boolean;
+  /** A subject of the stream that nothing reads: see refusals.ts. */
+  readonly barrierSubject: string;
+  readonly limits: Limits;
+}
+
 /** Messages that are stored all or none. */
 interface Unit {
   readonly messages: readonly NewMessage[];
@@ -55,15 +68,7 @@ interface Unit {
   readonly reject: (error: unknown) => void;
 }
 
-/** A message expected another last sequence; `found` is the actual one, or 0 if NATS does not name it. */
-interface Conflict {
-  readonly found: number;
-}
-
-interface PubAck {
-  readonly seq: number;
-  readonly error?: { readonly code: number; readonly err_code?: number; readonly description?: string };
-}
+type Write = Pick<Unit, "messages" | "before" | "isSend">;
 
 /** It can never be stored: its message is a sentence for whoever has sent it. */
 export class TooLargeError extends JetStreamError {
@@ -90,19 +95,20 @@ export class Batches {
   readonly #connection: Connection;
   readonly #timeout: number;
   readonly #knowsLocks: () => boolean;
+  readonly #isClustered: () => boolean;
+  readonly #barrierMessage: NewMessage;
   readonly #limits: Limits;
   #waiting: Unit[] = [];
   #isStoring: boolean = false;
+  #oneLeaderFrom = 0;
   /** How many units may share the next batch: fewer after a refusal, so that what is wrong with one keeps no others out. */
   #most = BATCH_MAX;
   /** Each ends the wait for an answer. */
   readonly #unanswered: Set<() => void> = new Set<() => void>();
 
-  /**
-   * @param timeout how long NATS may be silent, milliseconds
-   * @param knowsLocks false while the server may have been started again, so that others may have what is locked here
-   */
-  constructor(connection: Connection, timeout: number, knowsLocks: () => boolean, limits: Limits) {
+  constructor({ connection, timeout, knowsLocks, isClustered, barrierSubject, limits }: BatchesOptions) {
+    this.#isClustered = isClustered;
+    this.#barrierMessage = { subject: barrierSubject, headers: { "Nats-TTL": "1s" }, payload: new Uint8Array(0) };
     this.#limits = limits;
     this.#connection = connection;
     this.#timeout = timeout;
@@ -144,6 +150,7 @@ export class Batches {
 
   /** The stream has a new leader: what the former one does not answer soon has an unknown outcome. */
   elected(): void {
+    this.#oneLeaderFrom = performance.now() + DEPOSED_LEADER_MS;
     for (const end of this.#unanswered) setTimeout(end, LAST_ANSWER_MS).unref();
   }
 
@@ -183,9 +190,7 @@ export class Batches {
     let again = units;
     try {
       if (!this.#knowsLocks() && units.some(({ deadline }) => deadline === 0)) throw disconnected();
-      const answer = await (this.#limits.mayDrop()
-        ? this.#commitAdmitted(units)
-        : this.#commit(units.flatMap(({ messages }) => messages)));
+      const answer = await this.#write(units, this.#isClustered() ? this.#barrier : undefined);
       let last = typeof answer === "number" ? answer : undefined;
       if (last !== undefined || units.length === 1) {
         this.#most = Math.min(BATCH_MAX, Math.max(this.#most, 2 * units.length));
@@ -217,8 +222,19 @@ export class Batches {
     return units.filter(({ deadline }) => deadline > now);
   }
 
+  #write(units: readonly Write[], barrier: Barrier | undefined): Promise<number | Conflict> {
+    if (this.#limits.mayDrop()) return this.#commitAdmitted(units, barrier);
+    const messages = units.flatMap((unit) => unit.messages);
+    return this.#commit(messages, barrier && confirmRefusal(barrier));
+  }
+
+  readonly #barrier: Barrier = async () => {
+    const write = { messages: [this.#barrierMessage], before: Number.POSITIVE_INFINITY, isSend: false };
+    return typeof (await this.#write([write], undefined)) === "number";
+  };
+
   /** Commits only onto the state of the stream that had room, and tries again if another write came in between. */
-  async #commitAdmitted(units: readonly Unit[]): Promise<number | Conflict> {
+  async #commitAdmitted(units: readonly Write[], barrier: Barrier | undefined): Promise<number | Conflict> {
     const messages = units.flatMap((unit) => unit.messages);
     const [first, ...others] = messages as [NewMessage, ...NewMessage[]];
     const isSend = units.some((unit) => unit.isSend);
@@ -228,8 +244,13 @@ export class Batches {
       const sequence = await this.#limits.admit(messages, isSend);
       if (units.some(({ before }) => before <= Date.now())) throw late();
       if (serverId !== this.#connection.serverId) throw disconnected();
+      // Barriers would multiply the conflicts between gateways, so they follow these only after an election.
+      const trustedAbove = performance.now() > this.#oneLeaderFrom ? sequence : undefined;
       const headers = { ...first.headers, "Nats-Expected-Last-Sequence": String(sequence) };
-      const answer = await this.#commit([{ ...first, headers }, ...others]);
+      const answer = await this.#commit(
+        [{ ...first, headers }, ...others],
+        barrier && confirmRefusal(barrier, trustedAbove),
+      );
       // NATS has one error for a wrong sequence of the stream and of a subject. Only the stream's can be above the expected one.
       if (typeof answer === "number" || answer.found <= sequence) return answer;
     }
@@ -237,7 +258,7 @@ export class Batches {
   }
 
   /** @throws JetStreamError */
-  async #commit(messages: readonly NewMessage[]): Promise<number | Conflict> {
+  async #commit(messages: readonly NewMessage[], choose: RequestOptions["choose"]): Promise<number | Conflict> {
     const { wire, isUp, maxPayload, guard } = this.#connection;
     if (!isUp) throw disconnected();
     const id = randomBytes(12).toString("hex");
@@ -251,13 +272,18 @@ export class Batches {
     const last = encoded.pop() as (typeof encoded)[number];
     for (const { subject, payload, head } of encoded) wire.publish(subject, "", payload, head);
     const known = guard?.highest ?? 0;
-    const stored = await this.#request(last.subject, last.payload, last.head);
+    const stored = await this.#request(last.subject, last.payload, last.head, choose);
     if (typeof stored === "number" && guard?.mayConfirm(stored, messages.length, known) === false)
       throw new JetStreamError("NATS has lost data; send again", { code: 0, timeout: true });
     return stored;
   }
 
-  async #request(subject: string, payload: Uint8Array, headers: Uint8Array): Promise<number | Conflict> {
+  async #request(
+    subject: string,
+    payload: Uint8Array,
+    headers: Uint8Array,
+    choose: RequestOptions["choose"],
+  ): Promise<number | Conflict> {
     let end = (): void => undefined;
     const lost = new Promise<never>((_, reject) => {
       end = (): void => reject(new Error("the connection to NATS was lost"));
@@ -265,21 +291,19 @@ export class Batches {
     this.#unanswered.add(end);
     let answer: string;
     try {
-      const options = { headers, timeout: this.#timeout, atOnce: true };
+      const options = { headers, timeout: this.#timeout, atOnce: true, choose };
       answer = await Promise.race([lost, this.#connection.request(subject, payload, options)]);
     } catch (error) {
       throw toBusError(subject, error);
     } finally {
       this.#unanswered.delete(end);
     }
-    const { seq, error } = JSON.parse(answer) as PubAck;
-    if (error === undefined) return seq;
+    const { seq, refusal } = readPubAck(answer);
+    if (refusal === undefined) return seq;
     this.maxMessages = Math.min(this.maxMessages, batchLimitOf(answer));
-    const code = error.err_code ?? error.code;
-    if (code === Code.wrongSequence || code === Code.wrongSequenceNow) {
-      return { found: Number(/\d+$/.exec(error.description ?? "")?.[0] ?? 0) };
-    }
-    throw new JetStreamError(`${subject}: ${error.description ?? "refused"}`, { code, timeout: false });
+    const { code, description, conflict } = refusal;
+    if (conflict !== undefined) return conflict;
+    throw new JetStreamError(`${subject}: ${description}`, { code, timeout: wasInterrupted(code, description) });
   }
 }
 

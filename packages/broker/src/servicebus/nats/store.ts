@@ -146,9 +146,16 @@ export class Store {
     this.#space = new StreamSpace({ requests: this.#requests, stream, maxBytes, storeDir, log });
     this.admission = new SendAdmission(this.#space, () => this.#pendingBytes + this.#publisher.pendingBytes, this.root);
     this.#spec = serviceBusSpec(stream, options.owner, options.replicas, options.tenant);
-    this.#batches = new Batches(link, natsTimeout, () => this.#connections.isUp, {
-      mayDrop: () => this.#guard?.mayDrop === true,
-      admit: (messages, isSend) => this.#admit(messages, isSend),
+    this.#batches = new Batches({
+      connection: link,
+      timeout: natsTimeout,
+      knowsLocks: () => this.#connections.isUp,
+      isClustered: () => this.isClustered,
+      barrierSubject: `${this.root}.$barrier`,
+      limits: {
+        mayDrop: () => this.#guard?.mayDrop === true,
+        admit: (messages, isSend) => this.#admit(messages, isSend),
+      },
     });
     this.#deletions = new Deletions(connection, stream, (verb) => this.#requests.subject(verb), log);
     const logElected = (): void => {
@@ -387,6 +394,17 @@ export class Store {
     this.#rollback?.sawSequence(message.seq);
     const payload = Buffer.from(message.data ?? "", "base64");
     return { subject: message.subject, sequence: message.seq, time: Date.parse(message.time), payload };
+  }
+
+  /**
+   * Reads a message that the caller deletes if it is missing, after storing a record for it. A deposed leader also misses recent
+   * messages, so in a cluster only a later message proves that it is gone.
+   */
+  async getOrProveGone(sequence: number): Promise<StoredMessage | undefined> {
+    const next = await this.get({ seq: sequence, next_by_subj: `${this.root}.>` });
+    if (next !== undefined || !this.isClustered) return next?.sequence === sequence ? next : undefined;
+    const text = `the stream's leader does not know message ${sequence}`;
+    throw new JetStreamError(text, { code: Code.clusterNoLeader, timeout: false });
   }
 
   /** Up to `count` messages on a filter, from a sequence on. Empty only if the stream's leader has none. */

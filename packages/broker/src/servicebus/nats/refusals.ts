@@ -1,0 +1,61 @@
+// Reads JetStream's refusal of a batch, and decides whether it is final.
+//
+// A leader that has lost its quorum answers for a while, from outdated state. A batch that reaches both it and its
+// successor can be refused by one and stored by the other, and the refusal arrives first because it needs no quorum. So a write
+// that only the real leader can confirm, the barrier, follows the batch: that leader answers the two in order.
+import { Code, JetStreamError } from "../../nats/api.ts";
+import type { RequestOptions } from "../../nats/connection/reply-inbox.ts";
+
+/** nats-server checks every 10 s whether a leader has heard its quorum within 10 s. */
+export const DEPOSED_LEADER_MS = 20_000;
+
+/** A message expected another last sequence; `found` is the actual one, or 0 if NATS does not name it. */
+export interface Conflict {
+  readonly found: number;
+}
+
+interface Refusal {
+  readonly code: number;
+  readonly description: string;
+  readonly conflict: Conflict | undefined;
+}
+
+interface PubAck {
+  readonly seq: number;
+  readonly error?: { readonly code: number; readonly err_code?: number; readonly description?: string };
+}
+
+/** Writes a barrier on the batch's connection; true if it was stored. */
+export type Barrier = () => Promise<boolean>;
+
+export function readPubAck(answer: string): { readonly seq: number; readonly refusal?: Refusal } {
+  const { seq, error } = JSON.parse(answer) as PubAck;
+  if (error === undefined) return { seq };
+  const { err_code: code = error.code, description = "refused" } = error;
+  const isConflict = code === Code.wrongSequence || code === Code.wrongSequenceNow;
+  const conflict = isConflict ? { found: Number(/\d+$/.exec(description)?.[0] ?? 0) } : undefined;
+  return { seq, refusal: { code, description, conflict } };
+}
+
+/**
+ * Chooses the answer to a batch in a cluster. The outcome is unknown if the barrier fails.
+ *
+ * @param trustedAbove a conflict that names a higher sequence needs no barrier
+ */
+export function confirmRefusal(
+  barrier: Barrier,
+  trustedAbove: number = Number.POSITIVE_INFINITY,
+): RequestOptions["choose"] {
+  return (first, later) => {
+    const { code, conflict } = readPubAck(first).refusal ?? {};
+    const isDoubtful = conflict === undefined ? code === Code.batchIncomplete : conflict.found <= trustedAbove;
+    return isDoubtful ? chooseAfter(barrier, first, later) : undefined;
+  };
+}
+
+async function chooseAfter(barrier: Barrier, first: string, later: readonly string[]): Promise<string> {
+  const isPassed = await barrier().catch(() => false);
+  const stored = later.find((answer) => readPubAck(answer).refusal === undefined);
+  if (stored !== undefined || isPassed) return stored ?? first;
+  throw new JetStreamError("no leader confirmed the refusal of a batch", { code: 0, timeout: true });
+}

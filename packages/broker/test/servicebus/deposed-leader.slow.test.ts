@@ -1,0 +1,83 @@
+// The stream's leader loses its peers but still reaches the gateway's server, so it answers beside its successor.
+import { connect } from "@nats-io/transport-node";
+import { expect, it, onTestFinished } from "vitest";
+import { NatsCluster } from "../../../../e2e/cluster/servers.ts";
+import { until } from "../../../../e2e/harness/patience.ts";
+import { isUnanswered } from "../../src/core/jetstream.ts";
+import { SERVICE_BUS_ROOT as ROOT } from "../../src/nats/provision/specs.ts";
+import { Store } from "../../src/servicebus/nats/store.ts";
+import { bytes, Lines } from "../nats/harness.ts";
+
+const ROUNDS = 60;
+
+interface Info {
+  readonly config: object;
+  readonly cluster: { readonly leader: string; readonly replicas: readonly { readonly name: string }[] };
+}
+
+async function openStore(url: string): Promise<Store> {
+  const [publishing, delivering] = [await connect({ servers: url }), await connect({ servers: url })];
+  const store = new Store({ publishing, delivering, stream: "SB", replicas: 3, natsTimeout: 30_000, log: new Lines() });
+  onTestFinished(async () => {
+    await store.close();
+    await Promise.all([publishing.close(), delivering.close()]);
+  });
+  await store.open();
+  return store;
+}
+
+/** Resolves when the successor stores messages. */
+async function deposeLeader(limits: object) {
+  const cluster = await NatsCluster.start({ size: 4, partitionable: true });
+  onTestFinished(() => cluster.stop());
+  await openStore(cluster.server("n1").url);
+  const readInfo = () => until(async () => (await cluster.ask<Info>("STREAM.INFO.SB")) ?? false);
+  const update = JSON.stringify({ ...(await readInfo()).config, ...limits });
+  await until(async () => (await cluster.ask("STREAM.UPDATE.SB", update)) !== undefined);
+  const { leader, replicas } = (await readInfo()).cluster;
+  const members = [leader, ...replicas.map(({ name }) => name)];
+  const outsider = cluster.server(cluster.servers.find(({ name }) => !members.includes(name))?.name ?? "");
+  const store = await openStore(outsider.url);
+  const probe = await connect({ servers: outsider.url });
+  onTestFinished(() => probe.close());
+  cluster.isolate(cluster.server(leader), "routes", outsider);
+  await until(() => probe.request(`${ROOT}.probe`, "", { timeout: 200 }).catch(() => false));
+  return { cluster, store };
+}
+
+it.for([
+  ["an unlimited", {}],
+  ["a limited", { max_bytes: 100_000_000 }],
+] as const)("a batch that is reported as refused is not stored in %s stream", async ([, limits]) => {
+  const { cluster, store } = await deposeLeader(limits);
+  const outcomes = new Map<string, "stored" | "refused" | "unknown">();
+  const missed: number[] = [];
+  const hasSeen = (outcome: string) => [...outcomes.values()].some((each) => each === outcome);
+  for (let round = 0; round < ROUNDS || !hasSeen("stored") || !hasSeen("refused"); round++) {
+    const record = { subject: `${ROOT}.record.${round}`, payload: bytes("") };
+    const version = await store.append([record]).catch(() => undefined);
+    if (version === undefined) continue;
+    // Only the successor knows the record. Every third batch really conflicts.
+    const headers = { "Nats-Expected-Last-Subject-Sequence": `${round % 3 === 2 ? version - 1 : version}` };
+    const subject = `${ROOT}.message.${round}`;
+    const outcome = await store
+      .append([
+        { ...record, headers },
+        { subject, payload: bytes("") },
+      ])
+      .then(
+        (last) => (last === undefined ? "refused" : "stored"),
+        (error) => (isUnanswered(error) ? "unknown" : "refused"),
+      );
+    outcomes.set(subject, outcome);
+    if ((await store.getOrProveGone(version).catch(() => "unknown")) === undefined) missed.push(version);
+  }
+  cluster.heal();
+  await cluster.whole(["SB"]);
+  const copies = await store.subjects(`${ROOT}.message.*`);
+  const allowed = { stored: [1], refused: [0], unknown: [0, 1] };
+  expect([...outcomes].filter(([subject, outcome]) => !allowed[outcome].includes(copies.get(subject) ?? 0))).toEqual(
+    [],
+  );
+  expect(missed).toEqual([]);
+});
