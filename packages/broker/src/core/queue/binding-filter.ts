@@ -71,6 +71,15 @@ export class BindingFilter {
     return true;
   }
 
+  /** The messages that one sync proves to be outside the queue; none if it fails. */
+  findOutside(messages: readonly PulledMessage[]): Promise<readonly PulledMessage[]> {
+    const isOutside = (message: PulledMessage): boolean => !this.holds(message) && !this.isUndecided(message);
+    return this.#topology.sync().then(
+      () => messages.filter(isOutside),
+      () => [],
+    );
+  }
+
   /** From now on nothing waits for the end of a closing binding. */
   end(): void {
     this.#ending = true;

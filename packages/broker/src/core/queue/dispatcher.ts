@@ -64,7 +64,7 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
   requeueing: () => void = () => undefined;
   /** Called for every message of the shared pull or of a get, in the order of arrival. */
   observe: (message: PulledMessage) => void = () => undefined;
-  /** See `ReadAhead.isOvertaking`. */
+  /** See `GivenBack.isOvertaking`. */
   isOvertaking: (message: PulledMessage) => boolean = () => false;
   /** Expired messages among them. */
   readonly #expired: Set<UnackedDelivery> = new Set<UnackedDelivery>();

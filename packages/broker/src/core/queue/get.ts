@@ -151,12 +151,12 @@ export class GetRequests {
     lag: ConsumerLag,
     keepsOrder: boolean,
   ): Promise<"more" | "empty" | "unsure" | "lost" | "forgotten"> {
-    const { name, jetstream, unacked, options, settlements, redelivered, readAhead } = this.#parts;
+    const { name, jetstream, unacked, options, settlements, redelivered, readAhead, givenBack } = this.#parts;
     if (!this.#isCertain())
       throw new JetStreamUnavailable(`queue '${name}' cannot be read: JetStream was restarted meanwhile`);
     const invalidations = this.#invalidations;
     if (this.#parts.emptyMark.isSet && (await this.#parts.emptyMark.holds())) return "empty";
-    if (readAhead.isRecovering && keepsOrder) return "forgotten";
+    if (givenBack.isRecovering && keepsOrder) return "forgotten";
     const ahead = readAhead.take(callers.length);
     if (ahead !== undefined) {
       if (ahead instanceof Promise) await ahead.then(() => this.#requeued());
@@ -174,7 +174,7 @@ export class GetRequests {
       : this.#fetch.request(callers.length));
     for (const message of messages) this.#parts.dispatcher.observe(message);
     const isChecked = this.#wasTrimmed && reason !== "lost" && (keepsOrder || messages.length === 0);
-    const isOvertaking = keepsOrder && messages.some((message) => readAhead.isOvertaking(message));
+    const isOvertaking = keepsOrder && messages.some((message) => givenBack.isOvertaking(message));
     if (isOvertaking || (isChecked && (await this.#hasForgotten(messages.length).catch(() => true)))) {
       // Something older may have been forgotten just before: the recovery requeues these too, in order.
       for (const message of messages)

@@ -14,6 +14,7 @@ import {
 import { anyAbove, anyWithin, intervalsOf, segmentsAbove } from "../stream-search.ts";
 import type { Dispatcher, QueueOptions } from "./dispatcher.ts";
 import type { EmptyMark } from "./empty-mark.ts";
+import type { GivenBack } from "./given-back.ts";
 import type { PendingCount } from "./pending-count.ts";
 import type { SharedPull } from "./pull.ts";
 import type { ReadAhead } from "./read-ahead.ts";
@@ -36,6 +37,7 @@ export interface QueueParts {
   readonly pendingCount: PendingCount;
   readonly emptyMark: EmptyMark;
   readonly readAhead: ReadAhead;
+  readonly givenBack: GivenBack;
 }
 
 export class Mutex {

@@ -21,6 +21,7 @@ import { Dispatcher, LocalSubscription, type QueueOptions } from "./dispatcher.t
 import { EmptyMark } from "./empty-mark.ts";
 import { type Expired, expire } from "./expire.ts";
 import { GetRequests } from "./get.ts";
+import { GivenBack } from "./given-back.ts";
 import { LengthLimit } from "./length-limit.ts";
 import { LevelScheduler } from "./level-scheduler.ts";
 import { Mutex, type QueueParts, tellDiscounts } from "./operation.ts";
@@ -95,7 +96,8 @@ export class LocalQueue {
     this.#unacked = new UnackedDeliveries(jetstream, holdsLease);
     this.#redelivered = new RedeliveredFlag(Math.max(options.flaggedUpTo, topology.queue(name)?.suspect ?? 0));
     const requeueOrder = new RequeueOrder(() => this.#parts);
-    const readAhead = new ReadAhead(
+    const readAhead = new ReadAhead(() => this.#parts);
+    const givenBack = new GivenBack(
       () => this.#parts,
       () => {
         this.consumerLeaderChanged();
@@ -125,9 +127,10 @@ export class LocalQueue {
       lost,
     );
     this.#sharedPull = new SharedPull(name, jetstream, this.#dispatcher, () => requeueOrder.sorted(), readAhead);
-    this.#dispatcher.isOvertaking = (message) => readAhead.isOvertaking(message);
+    this.#dispatcher.isOvertaking = (message) => givenBack.isOvertaking(message);
     this.#dispatcher.observe = (message) => {
       readAhead.observe(message);
+      givenBack.arrived(message);
       requeueOrder.arrived(message);
       pendingCount.arrived(message);
       this.#parts.emptyMark.clear();
@@ -159,6 +162,7 @@ export class LocalQueue {
       requeueOrder,
       pendingCount,
       readAhead,
+      givenBack,
       emptyMark: new EmptyMark(name, jetstream, topology, () => options.isAlone() && options.holdsLease()),
     };
     this.#lengthLimit = new LengthLimit(this.#parts, this.#mutex, () => this.#isDeleted);

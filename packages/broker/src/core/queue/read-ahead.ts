@@ -8,6 +8,7 @@ import type { Queue, Topology } from "@amqp/topology";
 import { Fetch } from "../fetch.ts";
 import type { JetStream, PulledMessage } from "../jetstream.ts";
 import type { Dispatcher, QueueOptions } from "./dispatcher.ts";
+import type { GivenBack } from "./given-back.ts";
 import type { SharedPull } from "./pull.ts";
 import type { RedeliveredFlag, UnseenRange } from "./redelivered.ts";
 import type { Settlements } from "./settlements.ts";
@@ -33,11 +34,11 @@ interface Parts {
   readonly settlements: Settlements;
   readonly redelivered: RedeliveredFlag;
   readonly unacked: UnackedDeliveries;
+  readonly givenBack: GivenBack;
 }
 
 export class ReadAhead {
   readonly #parts: () => Parts;
-  readonly #recover: () => Promise<void>;
   #fetch: Fetch | undefined;
   #held: PulledMessage[] = [];
   #fetching: Promise<void> | undefined;
@@ -48,16 +49,9 @@ export class ReadAhead {
   #askedAt = 0;
   #deliverySequence = 0;
   #timer: NodeJS.Timeout | undefined;
-  /** Given back and not arrived again, ascending. */
-  #returned: readonly number[] = [];
-  /** The number of trims before the latest recovery that put them in order. */
-  #orderedAfterTrims: number | undefined;
-  #isRecovering: boolean = false;
 
-  /** @param recover resolves when the queue is recovered */
-  constructor(parts: () => Parts, recover: () => Promise<void>) {
+  constructor(parts: () => Parts) {
     this.#parts = parts;
-    this.#recover = recover;
   }
 
   get isActive(): boolean {
@@ -69,22 +63,16 @@ export class ReadAhead {
     return this.#fetching;
   }
 
-  /** Earlier messages are missing from the queue until a recovery ends. */
-  get isRecovering(): boolean {
-    return this.#isRecovering;
-  }
-
   holds(sequence: number): boolean {
     return this.#held.some((message) => message.sequence === sequence);
   }
 
   /** Called for every message that arrives from the queue's consumer. */
-  observe({ sequence, deliverySequence, attempts, pending = 0, body }: PulledMessage): void {
+  observe({ deliverySequence, attempts, pending = 0, body }: PulledMessage): void {
     // A gap is a delivery to a NATS application that shares the consumer.
     const isNext = deliverySequence === this.#deliverySequence + 1;
     if (!isNext || attempts > 1 || pending < BATCH_MESSAGES || body.length > MAX_BODY_BYTES) this.#streak = 0;
     this.#deliverySequence = deliverySequence;
-    if (this.#returned.length > 0) this.#returned = this.#returned.filter((each) => each !== sequence);
   }
 
   /**
@@ -105,7 +93,7 @@ export class ReadAhead {
   /** Requeues all messages. Resolves when `Settlements` has them; undefined if it has. */
   giveBack(): Promise<void> | undefined {
     this.#streak = 0;
-    this.#orderedAfterTrims = undefined;
+    this.#parts().givenBack.invalidateOrder();
     if (this.#fetching === undefined) this.#requeue();
     else
       this.#returning ??= this.#fetching.then(() => {
@@ -128,22 +116,6 @@ export class ReadAhead {
     await this.#fetch?.close().catch(() => undefined);
   }
 
-  /**
-   * Whether this message came before earlier ones that were given back: a trim makes JetStream forget them, and another replica
-   * requeues them at the end. Then the queue is recovered, and the message must not be delivered yet.
-   */
-  isOvertaking({ sequence }: PulledMessage): boolean {
-    if (this.#isRecovering) return true;
-    if (sequence <= (this.#returned[0] ?? sequence)) return false;
-    if (this.#orderedAfterTrims !== this.#parts().options.trims.begun) {
-      void this.#restoreOrder();
-      return true;
-    }
-    // They were purged, or taken elsewhere.
-    this.#returned = [];
-    return false;
-  }
-
   get #mayFetch(): boolean {
     const { name, jetstream, topology, options, sharedPull, unacked } = this.#parts();
     const isIdle = sharedPull.state === "idle" && !unacked.memory.isExhausted;
@@ -151,28 +123,26 @@ export class ReadAhead {
   }
 
   async #refill(): Promise<void> {
-    const { name, jetstream, topology, settlements, dispatcher, unacked } = this.#parts();
+    const { name, jetstream, settlements, dispatcher, unacked, givenBack } = this.#parts();
     this.#fetch ??= new Fetch(
       (sink) => jetstream.openPull(name, sink),
       (stray) => settlements.requeue(stray),
     );
     const generation = this.#generation;
     const { messages, reason } = await this.#fetch.request(BATCH_MESSAGES);
-    // As in `BindingFilter`, only a synced cache can tell that a message is outside the queue.
     const { bindingFilter } = dispatcher;
-    const isSynced =
-      messages.some((message) => !bindingFilter.holds(message)) &&
-      (await Promise.allSettled([topology.sync()]))[0].status === "fulfilled";
+    const isInside = messages.every((message) => bindingFilter.holds(message));
+    const outside = isInside ? [] : await bindingFilter.findOutside(messages);
     this.#fetching = undefined;
     if (generation !== this.#generation) return this.#markUnseen(messages);
     for (const message of messages) {
       dispatcher.observe(message);
       if (unacked.renew(message)) continue;
-      if (isSynced && !bindingFilter.holds(message) && !bindingFilter.isUndecided(message)) settlements.ack(message);
+      if (outside.includes(message)) settlements.ack(message);
       else this.#held.push(message);
     }
     if (reason !== undefined) this.#streak = 0;
-    if (reason === "lost") void this.#restoreOrder();
+    if (reason === "lost") void givenBack.restoreOrder();
     this.#giveBackWhenIdle();
   }
 
@@ -189,7 +159,7 @@ export class ReadAhead {
     if (this.#held.length === 0) return;
     const messages = this.#held.splice(0);
     this.#markUnseen(messages);
-    this.#returned = messages.map(({ sequence }) => sequence).sort((a, b) => a - b);
+    this.#parts().givenBack.expect(messages);
     for (const message of messages) this.#parts().settlements.requeue(message);
   }
 
@@ -197,18 +167,6 @@ export class ReadAhead {
     const { redelivered } = this.#parts();
     for (const range of firstDeliveries(messages)) redelivered.addUnseenRange(range);
     for (const { sequence, attempts } of messages) if (attempts > 1) redelivered.returned(sequence, attempts);
-  }
-
-  async #restoreOrder(): Promise<void> {
-    const { sharedPull, options } = this.#parts();
-    this.#isRecovering = true;
-    sharedPull.hold();
-    await options.trims.over();
-    const { begun } = options.trims;
-    await this.#recover();
-    this.#orderedAfterTrims = begun;
-    this.#isRecovering = false;
-    sharedPull.resume();
   }
 }
 

@@ -327,25 +327,16 @@ export class Consumer implements OutgoingLink, PullSink {
     this.#requested = 0;
   }
 
-  /** Applies an outcome and replies. Other states are ignored. */
   async #settle(delivery: OutgoingDelivery, state: DeliveryState, settled: boolean): Promise<void> {
-    if (!isOutcome(state)) return;
     const held = delivery.context as HeldMessage;
-    const refusal = this.#refuses(state);
-    let answer: StateInput = refusal === undefined ? LOST : { type: "rejected", error: refusal };
-    if (refusal === undefined) {
-      if (this.#session !== undefined && this.#willRedeliver(held, state)) this.#returned.add(held.sequence);
-      try {
-        if (await this.#queue.settlement.settle(held, state)) {
-          answer = answerTo(state);
-          if (state.type === "accepted") this.#connection.traffic.acknowledged++;
-        } else this.#returned.delete(held.sequence);
-      } catch (error) {
-        this.#returned.delete(held.sequence);
-        answer = { type: "rejected", error: toError(this.#connection.broke(error)) };
-      }
+    let answer: StateInput | undefined;
+    try {
+      answer = await this.#apply(held, state);
+    } catch (error) {
+      this.#returned.delete(held.sequence);
+      answer = { type: "rejected", error: toError(this.#connection.broke(error)) };
     }
-    if (!settled) delivery.settle(answer);
+    if (answer !== undefined && !settled) delivery.settle(answer);
   }
 
   #settleInTransaction(deliveries: readonly OutgoingDelivery[], state: TransactionalState, settled: boolean): void {
@@ -363,6 +354,20 @@ export class Consumer implements OutgoingLink, PullSink {
       // Clients wait for this disposition before they discharge. It is unsettled, so that they can settle again after a rollback.
       if (!settled) delivery.update({ type: "transactional-state", txnId: state.txnId, outcome: answerTo(outcome) });
     }
+  }
+
+  /** Applies an outcome and resolves to the reply; undefined for a state that is not an outcome. */
+  async #apply(held: HeldMessage, state: DeliveryState): Promise<StateInput | undefined> {
+    if (!isOutcome(state)) return undefined;
+    const error = this.#refuses(state);
+    if (error !== undefined) return { type: "rejected", error };
+    if (this.#session !== undefined && this.#willRedeliver(held, state)) this.#returned.add(held.sequence);
+    if (!(await this.#queue.settlement.settle(held, state))) {
+      this.#returned.delete(held.sequence);
+      return LOST;
+    }
+    if (state.type === "accepted") this.#connection.traffic.acknowledged++;
+    return answerTo(state);
   }
 
   #willRedeliver({ deliveryCount }: HeldMessage, state: Outcome): boolean {
