@@ -1,6 +1,6 @@
 // Messages that are read ahead stay ready for clients: in order, counted, and not flagged.
 import fc from "fast-check";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import type { Delivery } from "../../../src/core/message.ts";
 import { allowsReadAhead, firstDeliveries } from "../../../src/core/queue/read-ahead.ts";
 import { Client, numberOf, numbers } from "./client.ts";
@@ -15,17 +15,27 @@ async function deliveredByJetStream() {
   return (await stage.site.bus.consumerState(stage.name))?.deliveredSequence ?? 0;
 }
 
+/** Makes every client look fast, whatever the machine's load. Returns the function that ends this. */
+function stopClock() {
+  const clock = vi.spyOn(performance, "now").mockReturnValue(performance.now());
+  const restore = () => clock.mockRestore();
+  onTestFinished(restore);
+  return restore;
+}
+
 /** Gets and acknowledges until messages are read ahead. Resolves to the number of the next one. */
 async function startReadAhead() {
   await stage.publish(BACKLOG);
-  for (let next = 0; ; ) {
-    for (const end = next + 40; next < end; next++) {
-      const delivery = await stage.take();
-      expect(numberOf(delivery)).toBe(next);
-      delivery.settle("complete");
-    }
-    if ((await deliveredByJetStream()) > next) return next;
+  const restoreClock = stopClock();
+  const next = 40;
+  for (const number of numbers(next)) {
+    const delivery = await stage.take();
+    expect(numberOf(delivery)).toBe(number);
+    delivery.settle("complete");
   }
+  expect(await deliveredByJetStream()).toBeGreaterThan(next);
+  restoreClock();
+  return next;
 }
 
 async function work(count: number, prefetch = 1) {
@@ -48,6 +58,7 @@ describe("while messages are read ahead", () => {
     observer.subscribe(`$JS.API.CONSUMER.MSG.NEXT.AMQP.${stage.name}`, { callback: () => void pulls++ });
     await observer.flush();
     await stage.publish(BACKLOG);
+    stopClock();
     const client = new Client(1);
     client.onDeliver = (delivery) => setImmediate(() => client.ack(delivery));
     stage.subscribe(client);
@@ -55,7 +66,7 @@ describe("while messages are read ahead", () => {
     await observer.drain();
     expectFirstDeliveries(client.got, 0);
     expect(client.most).toBe(1);
-    expect(pulls).toBeLessThan(BACKLOG * 0.8);
+    expect(pulls).toBeLessThan(BACKLOG / 5);
     await stage.expectEmpty();
   });
 
@@ -91,11 +102,12 @@ describe("while messages are read ahead", () => {
   });
 
   it("an idle client's messages return to JetStream, and are flagged after their first real delivery", async () => {
-    const next = await startReadAhead();
     const other = await stage.site.connect();
-    const naks: string[] = [];
-    other.subscribe(`$JS.ACK.AMQP.${stage.name}.>`, { callback: (_, { subject }) => void naks.push(subject) });
-    await until(() => naks.length > 0);
+    const acks: string[] = [];
+    other.subscribe(`$JS.ACK.AMQP.${stage.name}.>`, { callback: (_, ack) => void acks.push(ack.string()) });
+    await other.flush();
+    const next = await startReadAhead();
+    await until(() => acks.some((ack) => ack.startsWith("-NAK")));
     await other.close();
     const first = await stage.take();
     expect(first).toMatchObject({ body: Buffer.from(`${next}`), redelivered: false, deliveryCount: 0 });
@@ -132,9 +144,10 @@ describe("while messages are read ahead", () => {
   it("a crash of NATS loses none of them", async () => {
     const next = await startReadAhead();
     await stage.site.crash();
-    const got = (await work(BACKLOG - next)).map(numberOf);
+    // Acknowledged ones can come again, and count here.
+    const got = await work(BACKLOG - next);
     await stage.expectEmpty();
-    expect(got.filter((number) => number >= next)).toEqual(numbers(BACKLOG - next, next));
+    expect(got.map(numberOf).filter((number) => number >= next)).toEqual(numbers(BACKLOG - next, next));
   });
 });
 
