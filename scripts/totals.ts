@@ -1,6 +1,6 @@
 /**
  * A vitest reporter that closes the run with one plain line, `N passed, N failed, N skipped`, for CI's log and for who
- * greps it; before it stand the slowest files, and a line for each test that passed only when it was run again. A run that found no test, or a
+ * greps it; before it stand the slowest files, and a line for each test that failed or passed only when it was run again. A run that found no test, or a
  * file that could not even be loaded, counts as failed. Used by run.mjs.
  */
 import type { Reporter, TestCase, TestModule } from "vitest/node";
@@ -12,10 +12,14 @@ export default class Totals implements Reporter {
   onTestRunEnd(modules: readonly TestModule[], unhandled: readonly unknown[]): void {
     const count = { passed: 0, failed: unhandled.length, skipped: 0, pending: 0 };
     const lines = slowest(modules);
+    for (const { message } of unhandled as readonly Partial<Error>[])
+      lines.push(`failed: outside any test: ${message}`);
     for (const module of modules) {
       count.failed += module.errors().length;
+      if (module.errors().length > 0) lines.push(`failed: ${module.relativeModuleId}`);
       for (const test of module.children.allTests()) {
         count[test.result().state] += 1;
+        if (test.result().state === "failed") lines.push(`failed: ${nameOf(test)}`);
         if (test.diagnostic()?.flaky === true) lines.push(`passed only when run again: ${nameOf(test)}`);
       }
     }

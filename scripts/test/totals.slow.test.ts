@@ -12,6 +12,7 @@ let folder: string;
 
 interface Ended {
   readonly last: string | undefined;
+  readonly failed: readonly string[];
   readonly again: readonly string[];
   readonly slowest: readonly string[];
   readonly status: number | null;
@@ -29,6 +30,7 @@ function run(files: Readonly<Record<string, string>>, ...more: readonly string[]
   const lines = stdout.trim().split("\n");
   return {
     last: lines.at(-1),
+    failed: lines.filter((line) => line.startsWith("failed: ")).sort(),
     again: lines.filter((line) => line.startsWith("passed only when run again")),
     slowest: lines.filter((line) => /^ +\d+ s /.test(line)),
     status,
@@ -49,7 +51,11 @@ it("counts a file that cannot be loaded, and an error outside of any test, as fa
     "c.test.js":
       "test('c', async () => { void Promise.reject(new Error('nobody')); await new Promise(setImmediate); });",
   };
-  expect(run(files)).toMatchObject({ last: "2 passed, 3 failed, 0 skipped", status: 1 });
+  expect(run(files)).toMatchObject({
+    last: "2 passed, 3 failed, 0 skipped",
+    failed: ["failed: a.test.js > b", "failed: b.test.js", "failed: outside any test: nobody"],
+    status: 1,
+  });
 });
 
 it("fails where there is no test", () => {
@@ -61,6 +67,7 @@ it("names what passed only when it was run again", () => {
     "let runs = 0; describe('a', () => test('b', () => { if (++runs === 1) throw new Error('not yet'); }));";
   expect(run({ "a.test.js": `${flaky} test('c', () => {});` }, "--retry=1")).toEqual({
     last: "2 passed, 0 failed, 0 skipped",
+    failed: [],
     again: ["passed only when run again: a.test.js > a > b"],
     slowest: [],
     status: 0,
