@@ -1,9 +1,12 @@
 // What every test file leaves as it found it, for the next one in the same process: vitest runs this before each file
 // (`setupFiles`). Helpers say with `afterTest` what they close; what the harness has started ends with the file.
+import fc from "fast-check";
 import { afterAll, afterEach } from "vitest";
 import { endTest, releaseAll } from "./owned.ts";
 
 const environment = { ...process.env };
+
+fc.configureGlobal({ seed: Number(process.env.AMQP_PROPERTY_SEED ?? 1326) });
 
 afterEach(endTest);
 afterAll(async () => {
