@@ -20,7 +20,7 @@ enum {
   WINDOW = 1000,            /* without -w: only JetStream's answer says that a message is stored */
   WINDOW_OCTETS = 32 << 20, /* as the gateway's: nats-server answers 429 to a client that is too far ahead of its file */
   PULL_OCTETS = 4 << 20,    /* most that a pull may bring; nats-server cuts off a client that is 64 MiB behind */
-  ATOMIC_BATCH = 1000,      /* the server's limit of messages */
+  ATOMIC_BATCH = 2000,      /* as the gateway's on its embedded server */
   ANSWERS = 1, API = 2, PURGES = 3, QUEUE = 4, /* subscriptions; one for each consumer from QUEUE on */
 };
 

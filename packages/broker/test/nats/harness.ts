@@ -44,10 +44,10 @@ export class NatsServer {
   }
 
   /** JetStream is off where `domain` is null; the empty one is none. */
-  static async start(extra = "", domain: string | null = ""): Promise<NatsServer> {
+  static async start(extra = "", domain: string | null = "", limits = ""): Promise<NatsServer> {
     const directory = await mkdtemp(join(tmpdir(), "bus-"));
     const named = domain === "" ? "" : `domain: ${domain}`;
-    const jetstream = domain === null ? "" : `jetstream { store_dir: "${join(directory, "js")}", ${named} }`;
+    const jetstream = domain === null ? "" : `jetstream { store_dir: "${join(directory, "js")}"\n${named}\n${limits} }`;
     const server = new NatsServer(directory, `max_payload: ${8 * MIB}\n${jetstream}\n${extra}\n`);
     server.port = await freePort();
     await server.run();

@@ -4,6 +4,7 @@ import { afterEach, beforeEach, expect, it } from "vitest";
 import { isUnanswered } from "../../src/core/jetstream.ts";
 import { SERVICE_BUS_ROOT as ROOT } from "../../src/nats/provision/specs.ts";
 import type { NewMessage } from "../../src/servicebus/nats/batches.ts";
+import { confirmRefusal, readPubAck } from "../../src/servicebus/nats/refusals.ts";
 import { Store } from "../../src/servicebus/nats/store.ts";
 import { bytes, Lines, NatsServer, Outcomes, text, until } from "../nats/harness.ts";
 
@@ -12,15 +13,17 @@ let connections: readonly NatsConnection[];
 let store: Store;
 let log: Lines;
 
-beforeEach(async () => {
-  server = await NatsServer.start();
+beforeEach(() => open());
+
+async function open(limits = ""): Promise<void> {
+  server = await NatsServer.start("", "", limits);
   const [publishing, delivering] = [await server.connect(), await server.connect()];
   connections = [publishing, delivering];
   log = new Lines();
   // Longer than any test waits: nothing here may need it.
   store = new Store({ publishing, delivering, stream: "SB", natsTimeout: 600_000, log });
   await store.open();
-});
+}
 
 afterEach(async () => {
   await close();
@@ -168,4 +171,27 @@ it("the outcome is unknown if the server stopped while it wrote the batch", asyn
   await connections[0]?.flush();
   const message = { subject: "stopping", payload: bytes("") };
   await expect(store.append([message, message])).rejects.toSatisfy(isUnanswered);
+});
+
+it("an answer without a body is a refusal that needs no barrier", () => {
+  expect(readPubAck("").refusal).toBeDefined();
+  expect(confirmRefusal(async () => true)?.("", [])).toBeUndefined();
+});
+
+it.for([
+  [1_000, 4],
+  [1_999, 4],
+  [2_000, 2],
+])("callers share batches within a server's limit of %i messages", async ([limit, batches]) => {
+  await close();
+  await server.stop();
+  await open(`limits { batch { max_msgs: ${limit} } }`);
+  const replies = new Set<string | undefined>();
+  connections[0]?.subscribe(`${ROOT}.shared`, { callback: (_, { reply }) => void (reply && replies.add(reply)) });
+  await connections[0]?.flush();
+  const sequences = await Promise.all(Array.from({ length: 40 }, () => append(...Array(100).fill("shared"))));
+  await connections[0]?.flush();
+  expect(sequences).toEqual(Array.from({ length: 40 }, (_, n) => 100 * (n + 1)));
+  await expect.poll(() => replies.size).toBe(batches);
+  expect(store.maxBatchMessages).toBe(1_000);
 });

@@ -77,8 +77,10 @@ export class TooLargeError extends JetStreamError {
   }
 }
 
-/** Messages that one atomic batch takes. */
+/** Messages of one caller that an atomic batch takes: nats-server's default limit. */
 export const BATCH_MAX = 1_000;
+/** Messages of several callers, where the server allows it. More would delay deliveries by as much as it saves. */
+const SHARED_BATCH_MAX = 2_000;
 /** Octets from which on nothing more is joined to a batch: the server keeps other messages waiting while it stores one. */
 const ENOUGH = 4_194_304;
 /**
@@ -91,7 +93,7 @@ const PAUSE = 100;
 const NO_HEADERS: Readonly<Record<string, string>> = {};
 
 export class Batches {
-  maxMessages: number = BATCH_MAX;
+  #maxSharedMessages: number = BATCH_MAX;
   readonly #connection: Connection;
   readonly #timeout: number;
   readonly #knowsLocks: () => boolean;
@@ -115,12 +117,18 @@ export class Batches {
     this.#knowsLocks = knowsLocks;
   }
 
+  /** The most that one caller may append. */
+  get maxMessages(): number {
+    return Math.min(BATCH_MAX, this.#maxSharedMessages);
+  }
+
   /** Asks for the server's limit with the last message of a batch that was never begun, which NATS always refuses. */
   async readLimit(subject: string): Promise<void> {
-    const headers = { "Nats-Batch-Id": randomBytes(12).toString("hex"), "Nats-Batch-Sequence": BATCH_MAX };
+    const headers = { "Nats-Batch-Id": randomBytes(12).toString("hex"), "Nats-Batch-Sequence": SHARED_BATCH_MAX };
     // Without an answer, the first batch that is too large shows the limit.
     const answer = await this.#connection.request(subject, "", { headers, timeout: LATE }).catch(() => "");
-    this.maxMessages = Math.min(BATCH_MAX, batchLimitOf(answer));
+    const isWithinLimit = readPubAck(answer).refusal?.code === Code.batchIncomplete;
+    this.#maxSharedMessages = isWithinLimit ? SHARED_BATCH_MAX : Math.min(BATCH_MAX, batchLimitOf(answer));
   }
 
   /** See {@link Store.append}. */
@@ -173,7 +181,8 @@ export class Batches {
   #next(): readonly Unit[] {
     let [units, count, octets] = [0, 0, 0];
     for (const { messages } of this.#waiting) {
-      if (units === this.#most || octets >= ENOUGH || (units > 0 && count + messages.length > this.maxMessages)) break;
+      if (units === this.#most || octets >= ENOUGH || (units > 0 && count + messages.length > this.#maxSharedMessages))
+        break;
       units++;
       count += messages.length;
       for (const { payload } of messages) octets += payload.length;
@@ -300,7 +309,7 @@ export class Batches {
     }
     const { seq, refusal } = readPubAck(answer);
     if (refusal === undefined) return seq;
-    this.maxMessages = Math.min(this.maxMessages, batchLimitOf(answer));
+    this.#maxSharedMessages = Math.min(this.#maxSharedMessages, batchLimitOf(answer));
     const { code, description, conflict } = refusal;
     if (conflict !== undefined) return conflict;
     throw new JetStreamError(`${subject}: ${description}`, { code, timeout: wasInterrupted(code, description) });

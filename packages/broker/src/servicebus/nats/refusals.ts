@@ -29,12 +29,21 @@ interface PubAck {
 export type Barrier = () => Promise<boolean>;
 
 export function readPubAck(answer: string): { readonly seq: number; readonly refusal?: Refusal } {
-  const { seq, error } = JSON.parse(answer) as PubAck;
+  const { seq, error } = parse(answer);
   if (error === undefined) return { seq };
   const { err_code: code = error.code, description = "refused" } = error;
   const isConflict = code === Code.wrongSequence || code === Code.wrongSequenceNow;
   const conflict = isConflict ? { found: Number(/\d+$/.exec(description)?.[0] ?? 0) } : undefined;
   return { seq, refusal: { code, description, conflict } };
+}
+
+/** A status, such as 429 from an overloaded server, has no body. */
+function parse(answer: string): PubAck {
+  try {
+    return JSON.parse(answer) as PubAck;
+  } catch {
+    return { seq: 0, error: { code: 0, description: "the answer is no PubAck" } };
+  }
 }
 
 /**
