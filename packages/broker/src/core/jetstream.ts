@@ -148,11 +148,6 @@ export interface CreatedConsumer {
   readonly from?: number | undefined;
 }
 
-export interface UpdatedConsumer {
-  /** If known: a sequence that the consumer had not passed, and above which no message matched its new filters. */
-  readonly emptyAbove?: number | undefined;
-}
-
 /** Told of JetStream's state. */
 export interface JetStreamListener {
   /** The connection was lost: publishes in flight are answered `unknown`, pulls end as `lost`. */
@@ -308,7 +303,7 @@ export interface QueueConsumers {
    */
   createConsumer(spec: ConsumerSpec, leaseCheck?: LeaseCheck): Promise<CreatedConsumer>;
   /** Changes an existing consumer only; `false` if there is none: it never brings a deleted one back. */
-  updateConsumer(spec: ConsumerSpec, leaseCheck?: LeaseCheck): Promise<UpdatedConsumer | false>;
+  updateConsumer(spec: ConsumerSpec, leaseCheck?: LeaseCheck): Promise<boolean>;
   /** Whether `max_subscriptions` of NATS leaves room to read another queue. */
   mayOpenPull?(): Promise<boolean>;
   /** Makes a consumer with `deliversAll` forget its deliveries, and continue above that sequence. */

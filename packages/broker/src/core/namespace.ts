@@ -23,7 +23,6 @@ import type {
   SideStreams,
   StreamCursor,
   StreamState,
-  UpdatedConsumer,
 } from "./jetstream.ts";
 import type { MessageFormat, Properties } from "./message.ts";
 import type { Profile } from "./profile.ts";
@@ -169,7 +168,7 @@ export class NamespacedJetStream implements JetStream {
     return this.#jetstream.createConsumer(this.#outer(spec), leaseCheck);
   }
 
-  updateConsumer(spec: ConsumerSpec, leaseCheck?: LeaseCheck): Promise<UpdatedConsumer | false> {
+  updateConsumer(spec: ConsumerSpec, leaseCheck?: LeaseCheck): Promise<boolean> {
     return this.#jetstream.updateConsumer(this.#outer(spec), leaseCheck);
   }
 

@@ -5,13 +5,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { LeaseCheck } from "@amqp/topology";
 import { nuid } from "@nats-io/nats-core";
-import type {
-  ConsumerSpec,
-  ConsumerState,
-  CreatedConsumer,
-  StoredMessage,
-  UpdatedConsumer,
-} from "../core/jetstream.ts";
+import type { ConsumerSpec, ConsumerState, CreatedConsumer, StoredMessage } from "../core/jetstream.ts";
 import { Code, hasCode, isTransient, JetStreamError, type Requests } from "./api.ts";
 import { type RaftGroup, untilCaughtUp, untilCreated } from "./cluster.ts";
 import { createOverLeftovers } from "./consumer-files.ts";
@@ -114,13 +108,12 @@ export class Consumers {
     return {};
   }
 
-  async update(spec: ConsumerSpec, leaseCheck?: LeaseCheck): Promise<UpdatedConsumer | false> {
+  async update(spec: ConsumerSpec, leaseCheck?: LeaseCheck): Promise<boolean> {
     // Create-or-update would bring a deleted queue back.
     const request = { stream_name: this.#stream, config: toConfig(spec), action: "update" };
     try {
-      const info = await this.#requests.write<ConsumerInfo>(this.#verb("CREATE", spec.queue), request, leaseCheck);
-      // In a cluster the consumer's server can be behind the stream.
-      return info.num_pending === 0 && !this.#isClustered() ? { emptyAbove: info.delivered.stream_seq } : {};
+      await this.#requests.write(this.#verb("CREATE", spec.queue), request, leaseCheck);
+      return true;
     } catch (error) {
       if (hasCode(error, Code.consumerDoesNotExist, Code.consumerNotFound)) return false;
       // An update must repeat the consumer's deliver policy, and a rebuilt consumer has another one.

@@ -28,7 +28,6 @@ import type {
   StreamCursor,
   StreamState,
   TrimmedStream,
-  UpdatedConsumer,
 } from "../core/jetstream.ts";
 import { isLevelSubject, namesLevel } from "../core/jetstream.ts";
 import type { MessageFormat, Properties } from "../core/message.ts";
@@ -480,12 +479,8 @@ export class NatsJetStream implements JetStream, TrimmedStream {
     return await this.#consumers.create({ ...spec, isSingleCopy }, leaseCheck);
   }
 
-  async updateConsumer(spec: ConsumerSpec, leaseCheck?: LeaseCheck): Promise<UpdatedConsumer | false> {
-    const updated = await this.#consumers.update(spec, leaseCheck);
-    const known = this.#connections.delivering.guard?.highest;
-    if (updated === false || updated.emptyAbove === undefined) return updated;
-    // Not below an end that the trim has read: a power cut can bring back the messages that it removed.
-    return known === undefined ? {} : { emptyAbove: Math.max(updated.emptyAbove, known) };
+  async updateConsumer(spec: ConsumerSpec, leaseCheck?: LeaseCheck): Promise<boolean> {
+    return await this.#consumers.update(spec, leaseCheck);
   }
 
   async resetConsumer(queue: string, above: number, leaseCheck?: LeaseCheck): Promise<void> {

@@ -67,7 +67,7 @@ describe("cursors", () => {
       name: "BusError",
       timeout: false,
     });
-    expect(await bus.updateConsumer({ ...spec, filters: ["amqp._.exclusive", "amqp.x"], revision: 2 })).not.toBe(false);
+    expect(await bus.updateConsumer({ ...spec, filters: ["amqp._.exclusive", "amqp.x"], revision: 2 })).toBe(true);
     expect(await bus.consumerState("exclusive")).toMatchObject({
       filters: ["amqp._.exclusive", "amqp.x"],
       revision: 2,

@@ -90,14 +90,3 @@ test("the sequence of a PubAck is read whatever the stream and domain are called
     { seed: 1 },
   );
 });
-
-test("a filter change names a start only if nothing is pending, and none below an end that was read", async () => {
-  const { bus, single, connection } = await open();
-  const spec = { queue: "q", filters: ["amqp.q"], revision: 1, queueId: 1 };
-  await bus.createConsumer(spec);
-  await single();
-  await connection.client.request("amqp.other");
-  expect(await bus.updateConsumer({ ...spec, filters: ["amqp.q", "amqp.x"] })).toEqual({});
-  await bus.streamState();
-  expect(await bus.updateConsumer({ ...spec, filters: ["amqp.q", "amqp.y"] })).toEqual({ emptyAbove: 2 });
-});

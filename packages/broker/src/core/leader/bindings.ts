@@ -1,8 +1,8 @@
 /**
  * Binding and unbinding: intervals of the stream on a filter.
  *
- * A bind updates the consumer's filters, then reads the stream's last sequence, then writes the record. If the filters match
- * no waiting message, the latest known sequence is as good. An unbind has two steps:
+ * A bind updates the consumer's filters, then reads the stream's last sequence, then writes the record. An unbind has two
+ * steps:
  *
  *   open → closing → closed
  *
@@ -20,7 +20,7 @@ import { hasClosing, hasOpen, living, openInterval } from "@amqp/topology";
 import { antichain, checkBindingKey, type ExchangeKind, isFault, isSubset, toFilters, toName } from "@amqp/translator";
 import { isRefusal, type Refusal, refuse, refuseFault } from "../../refusals.ts";
 import { isForeign, queueLock, type ReplicaContext, readyQueue, retryConflicts, usableQueue } from "../context.ts";
-import { isTimeout, type JetStream, type UpdatedConsumer } from "../jetstream.ts";
+import { isTimeout, type JetStream } from "../jetstream.ts";
 import type { LeaderElection } from "../replicas/leader-election.ts";
 import { bindingError } from "../routing/matchers.ts";
 import { type ExchangeBindingSpec, toRoutedPlace } from "../specs.ts";
@@ -187,9 +187,9 @@ export class Bindings {
     }
     if (fresh.size > 0) {
       // First the filters, then the sequence: the consumer cannot pass any message above it.
-      const widened = await this.#widenOrRestore(queue, [...fresh.values()]);
-      if (widened === false) return binds.map(() => refuse("no-queue", { queue: name }));
-      const from = widened.emptyAbove ?? (await jetstream.lastSequence());
+      if (!(await this.#widenOrRestore(queue, [...fresh.values()])))
+        return binds.map(() => refuse("no-queue", { queue: name }));
+      const from = await jetstream.lastSequence();
       await Promise.all([...fresh.values()].map((bind) => this.#write(queue, bind, from)));
     }
     return Promise.all(binds.map((bind) => this.#stillThere(queue, bind)));
@@ -199,18 +199,18 @@ export class Bindings {
    * As {@link #widen}; a missing consumer is created again first. False where it was the only copy: such a queue ends with its
    * server.
    */
-  async #widenOrRestore(queue: Queue, binds: readonly Bind[]): Promise<UpdatedConsumer | false> {
-    const widened = await this.#widen(queue, binds);
-    if (widened !== false || queue.server !== undefined) return widened;
+  async #widenOrRestore(queue: Queue, binds: readonly Bind[]): Promise<boolean> {
+    if (await this.#widen(queue, binds)) return true;
+    if (queue.server !== undefined) return false;
     await this.#restorer.restoreConsumer(queue);
     return await this.#widen(queue, binds);
   }
 
   /** Has the consumer get what these bindings bring; false where it is gone. */
-  async #widen(queue: Queue, binds: readonly Bind[]): Promise<UpdatedConsumer | false> {
+  async #widen(queue: Queue, binds: readonly Bind[]): Promise<boolean> {
     const { topology } = this.#context;
     const added = binds.flatMap(({ filters }) => filters);
-    if (this.#filters.cover(queue, added)) return {};
+    if (this.#filters.cover(queue, added)) return true;
     const own = antichain([...topology.filters(queue.name), ...added]);
     if (own.length <= MANY || !this.#filters.haveJustChanged(queue))
       return await this.#filters.write(queue, own, topology.revision);
@@ -415,18 +415,18 @@ export class ConsumerFilters {
    * Sets the consumer's filters to exactly these (an antichain). `false`: there is no such consumer (any more).
    * Messages that no filter matches are lost to the queue: the caller has checked that none is needed.
    */
-  async write(queue: Queue, filters: readonly string[], revision: number): Promise<UpdatedConsumer | false> {
+  async write(queue: Queue, filters: readonly string[], revision: number): Promise<boolean> {
     const wanted = spell(queue.id, filters);
-    if (this.#written.get(queue.name)?.spelt === wanted) return {};
+    if (this.#written.get(queue.name)?.spelt === wanted) return true;
     this.#written.delete(queue.name);
     const { leaseCheck } = this.#election;
     const isSingleCopy = queue.server !== undefined;
-    const update = (): Promise<UpdatedConsumer | false> =>
+    const update = (): Promise<boolean> =>
       this.#jetstream.updateConsumer(
         { queue: queue.name, filters, revision, queueId: queue.id, isSingleCopy },
         leaseCheck,
       );
-    let updated: UpdatedConsumer | false;
+    let updated: boolean;
     try {
       updated = await update();
     } catch (error) {
@@ -434,9 +434,9 @@ export class ConsumerFilters {
       // No answer: the outcome is unknown, so read before going on.
       const state = await this.#jetstream.consumerState(queue.name, isSingleCopy);
       if (state === undefined) return false;
-      updated = spell(state.queueId, state.filters) === wanted ? {} : await update();
+      updated = spell(state.queueId, state.filters) === wanted || (await update());
     }
-    if (updated !== false) this.note(queue.name, queue.id, filters);
+    if (updated) this.note(queue.name, queue.id, filters);
     return updated;
   }
 }
