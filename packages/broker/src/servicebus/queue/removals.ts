@@ -5,6 +5,7 @@
 //   - all of them are to be deleted.
 // A purge also makes the server forget pending redeliveries until their ack wait ends. So there is no purge between a NAK
 // and the deletion of that message, and none while other replicas run, because their NAKs are unknown here.
+// The server also requeues a message that it could not send to a pull, and presents it as a first delivery again.
 import type { PulledMessage } from "../../core/jetstream.ts";
 import { unanswered } from "../nats/deletions.ts";
 import type { Store } from "../nats/store.ts";
@@ -37,11 +38,14 @@ export class Removals {
   /** The stream has no message of the queue before the run. */
   #isRunAtHead: boolean = false;
   #headCheckedAt = Number.NEGATIVE_INFINITY;
-  #isPurging: boolean = false;
+  #purging: Promise<void> | undefined;
+  #suspensions = 0;
   #delayedNaks: (() => void)[] = [];
-  /** The last delivery sequence, and the stream sequence of the latest first delivery. */
+  /** The last delivery sequence, and the highest stream sequence of a first delivery. */
   #delivery = 0;
   #latest = 0;
+  /** How many of the next first deliveries may be requeued ones: one for each delivery that was not received here. */
+  #doubtful = 0;
   /** The server's restart count at the last delivery. After a crash the consumer may skip messages. */
   #restarts = 0;
 
@@ -51,24 +55,39 @@ export class Removals {
     this.#subject = subject;
   }
 
-  /** Must be called for each delivery, in order. A gap counts as a delivery to another replica. */
+  /** Must be called for each delivery, in order. A gap is a delivery to another replica, or one that the server took back. */
   delivered({ sequence, deliverySequence, attempts }: PulledMessage): void {
-    const isNew = attempts === 1;
     const { restarts } = this.#store;
-    const isNext = deliverySequence === this.#delivery + 1 && restarts === this.#restarts;
-    if (!isNext || (isNew && sequence <= this.#latest) || this.#run.size >= MAX_RUN_MESSAGES) this.#resetRun();
+    const gap = deliverySequence - this.#delivery - 1;
+    if (gap !== 0 || restarts !== this.#restarts || this.#run.size >= MAX_RUN_MESSAGES) this.#resetRun();
+    if (gap > 0) this.#doubtful = Math.min(this.#doubtful + gap, MAX_RUN_MESSAGES);
     this.#delivery = deliverySequence;
     this.#restarts = restarts;
-    if (!isNew) return;
-    this.#latest = sequence;
-    this.#run.set(sequence, false);
+    if (attempts !== 1) return;
+    // A requeued message says nothing about the messages between it and the next one, which a client may hold.
+    if (this.#doubtful > 0 || sequence <= this.#latest) this.#resetRun();
+    else this.#run.set(sequence, false);
+    if (this.#doubtful > 0) this.#doubtful--;
+    this.#latest = Math.max(this.#latest, sequence);
   }
 
   /** Sends a NAK, after the purge in progress if there is one. */
   requeue(nak: () => void): void {
     this.#resetRun();
-    if (this.#isPurging) this.#delayedNaks.push(nak);
-    else nak();
+    if (this.#purging === undefined) nak();
+    else this.#delayedNaks.push(nak);
+  }
+
+  /** Runs `work`, during which the server may requeue messages, after the purge in progress and before any other. */
+  async suspendPurges(work: () => Promise<void>): Promise<void> {
+    this.#suspensions++;
+    try {
+      if (this.#purging !== undefined) await this.#purging;
+      await work();
+    } finally {
+      this.#suspensions--;
+      this.#resetRun();
+    }
   }
 
   /** Rejects if the server does not answer in time. */
@@ -97,7 +116,8 @@ export class Removals {
       const last = this.#purgeable(waiting);
       const purged = waiting.filter(({ sequence }) => sequence <= last);
       const others = waiting.filter(({ sequence }) => sequence > last);
-      await Promise.all([this.#purge(purged, last), ...others.map((removal) => this.#removeOne(removal))]);
+      if (purged.length > 0) this.#purging = this.#purge(purged, last);
+      await Promise.all([this.#purging, ...others.map((removal) => this.#removeOne(removal))]);
     }
     this.#isRemoving = false;
   }
@@ -112,6 +132,7 @@ export class Removals {
   /** The sequence up to which the queue can be purged; 0 if that is uncertain or not worthwhile. */
   #purgeable(waiting: readonly Removal[]): number {
     if (waiting.length < MIN_PURGE_MESSAGES || !this.#isRunAtHead || !this.#store.isAlone) return 0;
+    if (this.#suspensions > 0) return 0;
     const wanted = new Set(waiting.map(({ sequence }) => sequence));
     let [last, count] = [0, 0];
     for (const [sequence, isGone] of this.#run) {
@@ -134,11 +155,9 @@ export class Removals {
   }
 
   async #purge(removals: readonly Removal[], last: number): Promise<void> {
-    if (removals.length === 0) return;
     const run = this.#run;
     const since = performance.now();
     const timeoutMs = Math.min(...removals.map(({ deadline }) => deadline)) - since;
-    this.#isPurging = true;
     try {
       await this.#store.removeUpTo(this.#subject, last, timeoutMs);
       forget(run, last + 1);
@@ -146,7 +165,7 @@ export class Removals {
     } catch (error) {
       for (const { reject } of removals) reject(error);
     }
-    this.#isPurging = false;
+    this.#purging = undefined;
     const delayedNaks = this.#delayedNaks;
     this.#delayedNaks = [];
     if (performance.now() - since < MAX_NAK_DELAY_MS) for (const nak of delayedNaks) nak();
