@@ -22,7 +22,7 @@ const NAK_LATER = encoder.encode('-NAK {"delay":1000000000}');
 /**
  * A sequence that no stream reaches: in-progress on it changes nothing. (The server does not answer it for sequence 0.)
  */
-const NEVER_PENDING: number = Number.MAX_SAFE_INTEGER;
+export const NEVER_PENDING: number = Number.MAX_SAFE_INTEGER;
 
 const ATTEMPT_MS = 1_000;
 const FIRST_PROBE_TIMEOUT_MS = 10_000;

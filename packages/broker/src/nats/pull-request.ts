@@ -49,6 +49,8 @@ export class PullRequest {
   /** Octets that it was given. */
   width = 0;
   wait: boolean = true;
+  /** How long JetStream keeps it, milliseconds. */
+  expiry = 0;
   /** Its octets come from the reserve: it never waits, so that no idle queue occupies the reserve. */
   large: boolean = false;
   isProbe: boolean = false;
@@ -75,7 +77,7 @@ export class PullRequest {
     return this.outstanding > 0;
   }
 
-  send(subject: string, count: number, wait: boolean, octets: number, large: boolean): void {
+  send(subject: string, count: number, wait: boolean, octets: number, large: boolean, maxExpiry?: number): void {
     this.outstanding = count;
     this.came = 0;
     this.width = octets;
@@ -89,7 +91,8 @@ export class PullRequest {
     this.#deadline = now + expires + SLACK_MS;
     const isWaiting = wait && !large;
     this.#began = isWaiting ? 0 : now;
-    const until = isWaiting ? `"expires":${expires}000000` : '"no_wait":true';
+    this.expiry = isWaiting ? Math.min(expires, maxExpiry ?? expires) : 0;
+    const until = isWaiting ? `"expires":${this.expiry}000000` : '"no_wait":true';
     // A single message of any size needs no byte limit, and may exceed that of the consumer.
     const bytes = large && octets > maxBytes ? 0 : Math.min(octets, maxBytes);
     this.#surplus = bytes === 0 ? 0 : octets - bytes;

@@ -78,11 +78,13 @@ export class Pulls {
     this.#tick.unref();
   }
 
-  open(queue: string, sink: PullSink): Pull {
-    const pull = new NatsPull(this.#context, queue, sink, (closed) => {
-      this.#pulls.delete(closed);
+  /** `isBrief`: for a pull that may end at any moment, see {@link NatsPull.expire}. */
+  open(queue: string, sink: PullSink, isBrief = false): NatsPull {
+    const closed = (ended: NatsPull): void => {
+      this.#pulls.delete(ended);
       this.#context.budget.pulls = this.#pulls.size;
-    });
+    };
+    const pull = new NatsPull(this.#context, queue, sink, closed, isBrief);
     this.#pulls.add(pull);
     this.#context.budget.pulls = this.#pulls.size;
     return pull;
@@ -135,6 +137,11 @@ export class Pulls {
 /** A lost or failed request is reported after a pause, so that it is not repeated in a tight loop. */
 const LOST_DELAY_MS = 250;
 const QUIET_MS = 25;
+/** The expiry of a brief pull's requests while messages are likely: at its start, and for `BUSY_MS` after each message. */
+const BRIEF_MS = 50;
+const BUSY_MS = 250;
+/** A consumer that has lost its leader never reports the expiry. */
+const MAX_EXPIRY_WAIT_MS = 1_000;
 
 export class NatsPull implements Pull, RequestOwner, BudgetWaiter {
   readonly #context: PullContext;
@@ -157,12 +164,15 @@ export class NatsPull implements Pull, RequestOwner, BudgetWaiter {
   #needLargest: boolean = false;
   readonly #sizes: MessageSizes;
   #lastActivity = 0;
+  readonly #isBrief: boolean;
+  #busyUntil: number = performance.now() + BRIEF_MS;
   /** Whether the consumer is deleted, while that is being asked. */
   #deleted: Promise<boolean> | undefined;
   readonly #largeWaiter: BudgetWaiter = { wanted: 0, granted: (octets) => this.#grantedLargest(octets) };
 
-  constructor(context: PullContext, queue: string, sink: PullSink, closed: (pull: NatsPull) => void) {
+  constructor(context: PullContext, queue: string, sink: PullSink, closed: (pull: NatsPull) => void, isBrief = false) {
     this.#context = context;
+    this.#isBrief = isBrief;
     this.queue = queue;
     this.#subject = context.nextSubject(queue);
     this.#sizes = context.sizes(queue);
@@ -191,13 +201,33 @@ export class NatsPull implements Pull, RequestOwner, BudgetWaiter {
     if (!this.#isDrained) this.#idleRequest().probe(this.#subject);
   }
 
-  async drain(): Promise<void> {
+  /** Whether JetStream may still send a message, which a drain would cut off. */
+  get isActive(): boolean {
+    return this.#requests.some(({ active }) => active);
+  }
+
+  /**
+   * Requests nothing more, and waits until the brief requests have expired. JetStream cannot cancel a request, and a message
+   * that it sends to a closed inbox is reordered or, in a cluster, missing until the ack wait ends. What remains for the
+   * drain to cut off is a request for one message from a quiet queue.
+   */
+  async expire(): Promise<void> {
+    await this.#stop(MAX_EXPIRY_WAIT_MS, () =>
+      this.#requests.some(({ active, expiry }) => active && expiry <= BRIEF_MS),
+    );
+  }
+
+  async #stop(timeoutMs: number, mustWait: () => boolean): Promise<void> {
     if (!this.#isDrained) {
       this.#isDrained = true;
       this.#closed(this);
     }
-    const until = performance.now() + this.#context.flowing();
-    while (this.#flows() && performance.now() < until) await new Promise((resolve) => setTimeout(resolve, 5));
+    const until = performance.now() + timeoutMs;
+    while (mustWait() && performance.now() < until) await new Promise((resolve) => setTimeout(resolve, 5));
+  }
+
+  async drain(): Promise<void> {
+    await this.#stop(this.#isDrained ? 0 : this.#context.flowing(), () => this.#flows());
     const requests = this.#requests;
     this.#requests = [];
     await Promise.all(requests.map((request) => request.drain()));
@@ -218,6 +248,7 @@ export class NatsPull implements Pull, RequestOwner, BudgetWaiter {
   arrived(message: PulledMessage, octets: number): void {
     this.#idle = false;
     this.#lastActivity = performance.now();
+    this.#busyUntil = this.#lastActivity + BUSY_MS;
     this.#sizes.saw(octets);
     this.#context.connection.guard?.sawMessage(message);
     this.#sink.message(message);
@@ -312,12 +343,20 @@ export class NatsPull implements Pull, RequestOwner, BudgetWaiter {
       return false;
     }
     const wait = this.#wantNow === 0;
-    const count = Math.min(wait ? this.#want : this.#wantNow, this.#sizes.fitting(octets));
+    const isQuiet = this.#isBrief && wait && this.#idle && performance.now() > this.#busyUntil;
+    const count = Math.min(wait ? this.#want : this.#wantNow, isQuiet ? 1 : this.#sizes.fitting(octets));
     if (count === 0 || !this.#due()) return false;
     if (wait) this.#want -= count;
     else this.#wantNow -= count;
     this.#lastActivity = performance.now();
-    this.#idleRequest().send(this.#subject, count, wait, octets, false);
+    this.#idleRequest().send(
+      this.#subject,
+      count,
+      wait,
+      octets,
+      false,
+      this.#isBrief && !isQuiet ? BRIEF_MS : undefined,
+    );
     return true;
   }
 

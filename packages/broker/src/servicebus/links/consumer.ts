@@ -15,10 +15,11 @@ import { toError } from "../../amqp10/errors.ts";
 import type { OutgoingLink } from "../../amqp10/link-connection.ts";
 import type { NodeConnection } from "../../amqp10/nodes.ts";
 import type { TransactionalState } from "../../amqp10/transactions.ts";
-import type { Pull, PulledMessage, PullSink } from "../../core/jetstream.ts";
+import type { PulledMessage, PullSink } from "../../core/jetstream.ts";
 import { refuse } from "../../refusals.ts";
 import type { HeldMessage, Taken } from "../queue/held-message.ts";
 import type { Queue } from "../queue/queue.ts";
+import type { QueuePull } from "../queue/queue-pull.ts";
 import type { Session } from "../queue/sessions.ts";
 import type { EntityTransactions } from "./transactions.ts";
 
@@ -45,7 +46,7 @@ export class Consumer implements OutgoingLink, PullSink {
   readonly #queue: Queue;
   readonly #connection: NodeConnection;
   readonly #transactions: EntityTransactions;
-  #pull: Pull | undefined;
+  #pull: QueuePull | undefined;
   /** Messages requested from JetStream and not yet received. */
   #requested = 0;
   /** Pending decisions on whether to deliver a pulled message, with its sequence. */
@@ -62,6 +63,8 @@ export class Consumer implements OutgoingLink, PullSink {
   /** Waiting for the client to read enough to take more messages. */
   #awaitsWritable: boolean = false;
   #isDraining: boolean = false;
+  /** The client has sent another flow during the current drain, which therefore does not answer for it. */
+  #hasNewFlow: boolean = false;
   /** A pull request failed during the current drain. */
   #hasDrainFailed: boolean = false;
   #hasDeliveredSinceDrain: boolean = false;
@@ -93,6 +96,7 @@ export class Consumer implements OutgoingLink, PullSink {
   }
 
   credited(): void {
+    this.#hasNewFlow = this.#isDraining;
     if (this.#isDetached || this.#isDraining || this.#isRecalling) return;
     this.#flushBuffered();
     if (this.#link.draining) this.#connection.finish(this.#drain());
@@ -185,7 +189,7 @@ export class Consumer implements OutgoingLink, PullSink {
   }
 
   #request(count: number, wait: boolean): void {
-    this.#pull ??= this.#queue.pull(this);
+    this.#pull ??= this.#queue.pull(this, this.#session === undefined);
     this.#requested += count;
     this.#pull.request(count, wait);
   }
@@ -285,9 +289,9 @@ export class Consumer implements OutgoingLink, PullSink {
     try {
       // A waiting pull has already received all available messages.
       const hadWaited = this.#requested > 0;
+      if (!hadWaited) await this.#fetchAvailable();
       // A session's pull stays open, because late messages are buffered for its client.
       if (this.#session === undefined && !this.#hasDrainFailed) await this.#stopPull();
-      if (!hadWaited) await this.#fetchAvailable();
       await Promise.all(this.#deciding.keys());
       await this.#deleted;
     } finally {
@@ -299,8 +303,10 @@ export class Consumer implements OutgoingLink, PullSink {
       this.#link.detach(errorOf("amqp:internal-error", refuse("jetstream-silent").text));
       return;
     }
-    this.#hasDeliveredSinceDrain = false;
-    this.#link.drained();
+    if (!this.#hasNewFlow) {
+      this.#hasDeliveredSinceDrain = false;
+      this.#link.drained();
+    }
     this.credited();
   }
 
@@ -323,7 +329,7 @@ export class Consumer implements OutgoingLink, PullSink {
   async #stopPull(): Promise<void> {
     const pull = this.#pull;
     this.#pull = undefined;
-    await pull?.drain();
+    await pull?.finish();
     this.#requested = 0;
   }
 

@@ -2,14 +2,15 @@
 // acknowledgements. A consumer's ack wait is the lock of last resort, for messages held by a replica that died.
 import { createHash } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Pull, PullSink, StreamState } from "../../core/jetstream.ts";
+import type { PullSink, StreamState } from "../../core/jetstream.ts";
 import type { Log } from "../../logger.ts";
+import { NEVER_PENDING } from "../../nats/acks.ts";
 import { Code, hasCode, type Requests } from "../../nats/api.ts";
 import type { Connections } from "../../nats/connection/connection.ts";
 import { createOverLeftovers } from "../../nats/consumer-files.ts";
 import { Consumers } from "../../nats/consumers.ts";
 import { toAckSubject } from "../../nats/message.ts";
-import { Pulls } from "../../nats/pull.ts";
+import { type NatsPull, Pulls } from "../../nats/pull.ts";
 import type { RollbackGuard } from "../../nats/rollback.ts";
 import { type NewMessage, ttlHeader } from "./batches.ts";
 import type { StoredMessage } from "./browse.ts";
@@ -18,6 +19,7 @@ import type { StoredMessage } from "./browse.ts";
 export const REQUEST_TIMEOUT_MS = 2_500;
 /** How long a draining pull keeps accepting an unbroken flow of messages. Clients wait only 200 ms for a drain. */
 const DRAIN_FLOW_MS = 100;
+const FLUSH_TIMEOUT_MS = 500;
 /** Per consumer; each receiving link has one waiting pull. */
 const MAX_WAITING_PULLS = 65_536;
 const CATCH_UP_POLL_MS = 100;
@@ -205,8 +207,18 @@ export class EntityConsumers {
     }
   }
 
-  pull(token: string, sink: PullSink): Pull {
-    return this.#pulls.open(consumerName(token), sink);
+  pull(token: string, sink: PullSink, isBrief = false): NatsPull {
+    return this.#pulls.open(consumerName(token), sink, isBrief);
+  }
+
+  /**
+   * Waits until a standalone server has taken back what it had queued for a pull that has ended, so that the next pull does not
+   * overtake it. The reply to an acknowledgement leaves through the same queue.
+   */
+  async flush(token: string): Promise<void> {
+    if (this.#connection.isClustered || !this.#connection.isUp) return;
+    const subject = toAckSubject(this.#options.stream, consumerName(token), NEVER_PENDING, 1);
+    await this.#requests.answered(subject, "+WPI", FLUSH_TIMEOUT_MS).catch(() => false);
   }
 
   /** Requests redelivery after a delay. Not buffered while disconnected: the ack wait redelivers the message anyway. */

@@ -2,7 +2,7 @@
 // consumer, which delivers a message to one of them at a time; only that replica knows the lock's holder, so on a cluster
 // the others ask before they pass on a redelivery.
 import type { Message } from "@amqp/codec10";
-import type { Pull, PulledMessage, PullSink } from "../../core/jetstream.ts";
+import type { PulledMessage, PullSink } from "../../core/jetstream.ts";
 import type { Log } from "../../logger.ts";
 import { MessageState } from "../annotations.ts";
 import type { QueueOptions } from "../entities/description.ts";
@@ -16,6 +16,7 @@ import { Forwarding } from "./forwarding.ts";
 import { HeldMessage, type Taken } from "./held-message.ts";
 import { Leases } from "./leases.ts";
 import { Locks } from "./locks.ts";
+import { QueuePull } from "./queue-pull.ts";
 import { type MessageRecord, Records } from "./records.ts";
 import { Removals } from "./removals.ts";
 import { ACK_WAIT_MARGIN_MS, Settlement } from "./settlement.ts";
@@ -241,8 +242,11 @@ export class Queue implements Target {
     return this.#store.isConnected;
   }
 
-  pull(sink: PullSink): Pull {
-    return this.#store.consumers.pull(this.#consumer, sink);
+  /** `isBrief`: the caller ends the pull with `finish`, at any moment. */
+  pull(sink: PullSink, isBrief = false): QueuePull {
+    const { consumers } = this.#store;
+    const pull = consumers.pull(this.#consumer, sink, isBrief);
+    return new QueuePull(pull, this.#removals, () => consumers.flush(this.#consumer));
   }
 
   /**

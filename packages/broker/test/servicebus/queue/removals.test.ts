@@ -141,6 +141,82 @@ it("leaves what another replica was given in between", async () => {
   for (const receiver of [one, other]) await receiver.close();
 });
 
+/** Receives `count` messages unknown to any `Removals`, so that a test can present them as after a cut-off pull. */
+async function pulled(store: Store, consumer: string, count: number): Promise<PulledMessage[]> {
+  const messages: PulledMessage[] = [];
+  const pull = store.consumers.pull(consumer, { message: (message) => void messages.push(message), ended() {} });
+  pull.request(count, true);
+  await until(() => messages.length === count);
+  await pull.drain();
+  return messages;
+}
+
+// The server takes back the first message, sends the second, and then the first again as a first delivery.
+it.each([
+  ["this replica", true],
+  ["a replica that has stopped since", false],
+])("keeps a message that overtook one which the server took back, and went to %s", async (_, isHere) => {
+  const { subject, consumer, store } = await open();
+  await publish(store, subject, 20);
+  const [first, second, ...rest] = (await pulled(store, consumer, 20)) as [PulledMessage, PulledMessage];
+  const removals = new Removals(store, subject);
+  for (const [index, message] of [second, first, ...rest].entries()) {
+    if (isHere || message !== second) removals.delivered({ ...message, deliverySequence: index + 2 });
+  }
+  await Promise.all([first, ...rest].map(({ sequence }) => removals.remove(sequence, 60_000)));
+  expect(await sequencesOn(store, subject)).toEqual([second.sequence]);
+});
+
+it("purges nothing while messages that the server took back may still wait for redelivery", async () => {
+  const { subject, consumer, store } = await open();
+  await publish(store, subject, 20);
+  const messages = await pulled(store, consumer, 20);
+  for (const { ackSubject } of messages.slice(10)) store.consumers.nak(ackSubject);
+  await store.consumers.flush(consumer);
+  const removals = new Removals(store, subject);
+  const redelivered = messages.slice(0, 10);
+  for (const message of redelivered)
+    removals.delivered({ ...message, deliverySequence: message.deliverySequence + 20 });
+  await Promise.all(redelivered.map(({ sequence }) => removals.remove(sequence, 60_000)));
+  expect(await pulled(store, consumer, 10)).toHaveLength(10);
+});
+
+it("purges nothing during and after the end of a pull that the server may be answering", async () => {
+  const { subject, consumer, store } = await open();
+  await publish(store, subject, 21);
+  const messages = await pulled(store, consumer, 21);
+  const takenBack = messages.pop() as PulledMessage;
+  const removals = new Removals(store, subject);
+  for (const message of messages) removals.delivered(message);
+  const remove = (count: number) =>
+    Promise.all(messages.splice(0, count).map(({ sequence }) => removals.remove(sequence, 60_000)));
+  await removals.suspendPurges(async () => {
+    store.consumers.nak(takenBack.ackSubject);
+    await store.consumers.flush(consumer);
+    await remove(10);
+  });
+  await remove(10);
+  expect(await pulled(store, consumer, 1)).toMatchObject([{ sequence: takenBack.sequence }]);
+});
+
+it("asks a quiet queue for one message at a time, and a busy one briefly for many", async () => {
+  const { subject, consumer, store } = await open();
+  const requests: { batch: number; expires: number }[] = [];
+  const tap = watcher.subscribe(`$JS.API.CONSUMER.MSG.NEXT.SB.${consumer}`, {
+    callback: (_, request) => void requests.push(request.json()),
+  });
+  await watcher.flush();
+  const pull: Pull = store.consumers.pull(consumer, { message() {}, ended: (n) => pull.request(n, true) }, true);
+  pull.request(10, true);
+  await until(() => requests.at(-1)?.batch === 1);
+  expect(requests.at(-1)).toMatchObject({ expires: 2_500_000_000 });
+  await publish(store, subject, 1);
+  await until(() => requests.some(({ batch }) => batch === 9));
+  for (const request of requests) if (request.batch > 1) expect(request.expires).toBe(50_000_000);
+  await pull.drain();
+  tap.unsubscribe();
+});
+
 const step = fc.record({
   receiver: fc.nat(1),
   does: fc.constantFrom("publish", "request", "remove", "remove", "hand back"),

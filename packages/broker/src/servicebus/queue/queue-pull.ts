@@ -1,0 +1,40 @@
+// A pull on a queue's consumer. When a pull ends while the server is sending to it, the server requeues those messages by
+// itself, so the end needs the same care as a NAK.
+import type { Pull } from "../../core/jetstream.ts";
+import type { NatsPull } from "../../nats/pull.ts";
+import type { Removals } from "./removals.ts";
+
+export class QueuePull implements Pull {
+  readonly #pull: NatsPull;
+  readonly #removals: Removals;
+  readonly #flush: () => Promise<void>;
+
+  /** @param flush resolves when the server has requeued what it could not send */
+  constructor(pull: NatsPull, removals: Removals, flush: () => Promise<void>) {
+    this.#pull = pull;
+    this.#removals = removals;
+    this.#flush = flush;
+  }
+
+  request(count: number, wait: boolean): void {
+    this.#pull.request(count, wait);
+  }
+
+  probe(): void {
+    this.#pull.probe();
+  }
+
+  /** Drains after the requests have had a moment to expire. For a sink that can still deliver what arrives meanwhile. */
+  async finish(): Promise<void> {
+    await this.#pull.expire();
+    await this.drain();
+  }
+
+  drain(): Promise<void> {
+    if (!this.#pull.isActive) return this.#pull.drain();
+    return this.#removals.suspendPurges(async () => {
+      await this.#pull.drain();
+      await this.#flush();
+    });
+  }
+}
