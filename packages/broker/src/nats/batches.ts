@@ -12,6 +12,7 @@ import type { Log } from "../logger.ts";
 import { batchLimitOf, Code, isLeaderless, JetStreamError, wasInterrupted } from "./api.ts";
 import type { Connection } from "./connection/connection.ts";
 import { PropsHeader, toPayload } from "./message.ts";
+import { NO_PUB_ACK, type PubAck, parsePubAck } from "./pub-ack.ts";
 import { isFull } from "./publisher.ts";
 
 export interface BatchesOptions {
@@ -39,12 +40,6 @@ interface EncodedMessage {
   readonly subject: string;
   readonly head: Uint8Array;
   readonly payload: Uint8Array;
-}
-
-interface PubAck {
-  readonly seq: number;
-  readonly duplicate?: boolean;
-  readonly error?: { readonly code: number; readonly err_code?: number; readonly description?: string };
 }
 
 export class Batches {
@@ -99,8 +94,9 @@ export class Batches {
       for (const { subject, head, payload } of encoded) connection.wire.publish(subject, "", payload, head);
       const options = { headers: last.head, timeout: ATTEMPT, atOnce: true };
       const answer = await connection.request(last.subject, last.payload, options);
-      const ack = JSON.parse(answer) as PubAck;
-      const isNew = ack.error === undefined && ack.duplicate !== true;
+      const ack = parsePubAck(answer);
+      if (ack === undefined) throw new Error(NO_PUB_ACK.description);
+      const isNew = ack.error === undefined && !ack.isDuplicate;
       if (isNew && connection.guard?.mayConfirm(ack.seq, messages.length, known) === false) return "unknown";
       return this.#read(ack, messages);
     } catch (error) {
@@ -113,7 +109,7 @@ export class Batches {
 
   #read({ error }: PubAck, messages: readonly Publication[]): Answer {
     if (error === undefined) return "stored";
-    const { code, err_code: cause = code, description = "" } = error;
+    const { code: cause, description } = error;
     if (messages.some(({ subject }) => this.#denied.has(subject))) return "denied";
     // By an attempt that was not answered: nobody else has its message id.
     if (cause === Code.batchDuplicate) return "stored";

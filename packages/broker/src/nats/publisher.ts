@@ -25,6 +25,7 @@ import { GroupCommit } from "./group-commit.ts";
 import { InFlight, type Publish } from "./in-flight.ts";
 import type { Latency } from "./latency.ts";
 import { PropsHeader, toPayload } from "./message.ts";
+import { NO_PUB_ACK, type PubAckError, parsePubAck } from "./pub-ack.ts";
 import { RECORD_BYTES, type StreamSpace } from "./space.ts";
 
 /** There is capacity again below this part of the window. */
@@ -267,7 +268,7 @@ export class Publisher {
   }
 
   #batchFailed(batch: readonly Publish[], message: Frame): void {
-    const { code, text } = readError(message);
+    const { code, description: text } = readError(message);
     this.#options.log.debug({}, `a batch of ${batch.length} publishes failed: ${readRefusal(message).text}`);
     this.#groups?.limitTo(batchLimitOf(text));
     // The server checks the stream's limits before it writes a batch, but can run out of storage at its last message.
@@ -422,10 +423,6 @@ export class Publisher {
   }
 }
 
-interface ErrorAnswer {
-  readonly error?: { readonly err_code?: number; readonly code?: number; readonly description?: string };
-}
-
 /** `again`: not stored, and it may work in a moment. */
 export interface PublishRefusal {
   readonly kind: "again" | "full" | "refused";
@@ -457,18 +454,13 @@ export function readRefusal(message: Frame): PublishRefusal {
     const text = status === 0 ? "an answer without status" : `${status} ${description}`;
     return { kind: status === Code.noResponders || status === 429 ? "again" : "refused", text };
   }
-  const { code, text } = readError(message);
+  const { code, description: text } = readError(message);
   if (isLeaderless(code)) return { kind: "again", text };
   return { kind: isFull(code, text) ? "full" : "refused", text: `${code} ${text}` };
 }
 
-function readError(message: Frame): { readonly code: number; readonly text: string } {
-  try {
-    const { error } = JSON.parse(Buffer.from(message.body).toString()) as ErrorAnswer;
-    return { code: error?.err_code ?? error?.code ?? 0, text: error?.description ?? "refused" };
-  } catch {
-    return { code: 0, text: "an answer that is no PubAck" };
-  }
+function readError(message: Frame): PubAckError {
+  return parsePubAck(Buffer.from(message.body).toString())?.error ?? NO_PUB_ACK;
 }
 
 /** Whether that error means that there is no room for the message. */

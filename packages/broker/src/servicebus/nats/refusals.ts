@@ -5,6 +5,7 @@
 // that only the real leader can confirm, the barrier, follows the batch: that leader answers the two in order.
 import { Code, JetStreamError } from "../../nats/api.ts";
 import type { RequestOptions } from "../../nats/connection/reply-inbox.ts";
+import { NO_PUB_ACK, parsePubAck } from "../../nats/pub-ack.ts";
 
 /** nats-server checks every 10 s whether a leader has heard its quorum within 10 s. */
 export const DEPOSED_LEADER_MS = 20_000;
@@ -20,30 +21,16 @@ interface Refusal {
   readonly conflict: Conflict | undefined;
 }
 
-interface PubAck {
-  readonly seq: number;
-  readonly error?: { readonly code: number; readonly err_code?: number; readonly description?: string };
-}
-
 /** Writes a barrier on the batch's connection; true if it was stored. */
 export type Barrier = () => Promise<boolean>;
 
 export function readPubAck(answer: string): { readonly seq: number; readonly refusal?: Refusal } {
-  const { seq, error } = parse(answer);
+  const { seq, error } = parsePubAck(answer) ?? { seq: 0, error: NO_PUB_ACK };
   if (error === undefined) return { seq };
-  const { err_code: code = error.code, description = "refused" } = error;
+  const { code, description } = error;
   const isConflict = code === Code.wrongSequence || code === Code.wrongSequenceNow;
   const conflict = isConflict ? { found: Number(/\d+$/.exec(description)?.[0] ?? 0) } : undefined;
   return { seq, refusal: { code, description, conflict } };
-}
-
-/** A status, such as 429 from an overloaded server, has no body. */
-function parse(answer: string): PubAck {
-  try {
-    return JSON.parse(answer) as PubAck;
-  } catch {
-    return { seq: 0, error: { code: 0, description: "the answer is no PubAck" } };
-  }
 }
 
 /**
