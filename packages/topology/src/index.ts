@@ -48,6 +48,7 @@ export {
 } from "./keys.ts";
 export { Lease, type LeaseOptions } from "./lease.ts";
 export { type SendRequest, type StreamApi, streamApi } from "./nats/api.ts";
+export { DEPOSED_LEADER_MS, hasQuorum, mayHaveDeposedLeader, type StreamLeadership } from "./nats/quorum.ts";
 export { type BucketOptions, openBucket } from "./nats.ts";
 export { bucketSpec } from "./provision/bucket-spec.ts";
 export { Provisioner, StreamRefused, type StreamSurvey } from "./provision/provisioner.ts";

@@ -5,7 +5,7 @@
  * holds a lease yet, so everything is repeated (`BootRequests`, `retryUnanswered`).
  */
 
-import type { LeaseCheck } from "@amqp/topology";
+import { hasQuorum, type LeaseCheck, type StreamLeadership } from "@amqp/topology";
 import { errors, type Msg } from "@nats-io/nats-core";
 import { isJetStreamFailure, type JetStreamFailure } from "../core/jetstream.ts";
 import type { Log } from "../logger.ts";
@@ -16,8 +16,7 @@ import type { Latency } from "./latency.ts";
 import { isBehindLeaf, requestWithinPayload } from "./leaf.ts";
 import { ReplyWindow } from "./reply-window.ts";
 
-interface ApiReply {
-  readonly cluster?: { readonly leader?: string };
+interface ApiReply extends StreamLeadership {
   readonly error?: { readonly code: number; readonly err_code?: number; readonly description?: string };
 }
 
@@ -229,7 +228,8 @@ function readMessageReply<T>(what: string, reply: ApiReply): T | undefined {
 
 function readReply<T>(what: string, reply: ApiReply): T {
   // Without a leader every member of the stream's group answers STREAM.INFO, each with its own outdated state.
-  if (reply.cluster !== undefined && !reply.cluster.leader && what.startsWith("STREAM.INFO."))
+  // So does a deposed leader.
+  if (reply.cluster !== undefined && what.startsWith("STREAM.INFO.") && !(reply.cluster.leader && hasQuorum(reply)))
     throw new JetStreamError(`${what}: the stream has no leader`, { code: Code.clusterNoLeader, timeout: false });
   if (reply.error === undefined) return reply as T;
   throw new JetStreamError(`${what}: ${reply.error.description ?? "refused"}`, {

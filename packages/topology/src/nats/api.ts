@@ -12,6 +12,7 @@ import {
   TimeoutError,
 } from "@nats-io/nats-core";
 import { BucketSilent, type LeaseCheck } from "../bucket.ts";
+import { hasQuorum, type StreamLeadership } from "./quorum.ts";
 
 /** Server errors that are told apart (nats-server's errors.json). */
 export const ERROR = {
@@ -39,8 +40,7 @@ export class ApiError extends Error {
   }
 }
 
-interface Answer {
-  readonly cluster?: { readonly leader?: string };
+interface Answer extends StreamLeadership {
   readonly error?: { readonly err_code?: number; readonly description?: string };
 }
 
@@ -121,7 +121,8 @@ export async function request<T>(
       };
       const answer = JSON.parse(await send(subject, payload, options)) as T & Answer;
       // Without a leader every member of the stream's group answers STREAM.INFO, each with its own outdated state.
-      if (answer.cluster !== undefined && !answer.cluster.leader)
+      // So does a deposed leader.
+      if (answer.cluster !== undefined && (!answer.cluster.leader || (isRead && !hasQuorum(answer))))
         throw new ApiError(ERROR.clusterNoLeader, "no leader");
       if (answer.error === undefined) return answer;
       throw new ApiError(answer.error.err_code ?? 0, answer.error.description ?? "refused by JetStream");
