@@ -17,6 +17,7 @@ import {
   sendBy,
   streamApi,
 } from "./nats/api.ts";
+import { mayHaveDeposedLeader, type StreamLeadership } from "./nats/quorum.ts";
 import { BucketWatch } from "./nats/watch.ts";
 import { Window } from "./nats/window.ts";
 import { bucketSpec, MARKER_TTL_MS } from "./provision/bucket-spec.ts";
@@ -154,9 +155,19 @@ class KvBucket implements Bucket {
     return (await this.#info()).state.last_seq;
   }
 
-  async #info(): Promise<StreamInfo> {
+  async #holdsAbove(revision: number): Promise<boolean> {
+    // Read before the search: a deposed leader may step down right after it has answered.
+    const info = await this.#info();
+    const found = await this.#message({ seq: revision + 1, next_by_subj: `${this.#prefix}>` });
+    return found !== undefined || (info.state.last_seq > revision && mayHaveDeposedLeader(info));
+  }
+
+  async #info(): Promise<StreamInfo & StreamLeadership> {
     const subject = `${this.#api}.STREAM.INFO.${this.#stream}`;
-    return await request<StreamInfo>(this.#options.send, subject, "", { ...this.#options, isRead: true });
+    return await request<StreamInfo & StreamLeadership>(this.#options.send, subject, "", {
+      ...this.#options,
+      isRead: true,
+    });
   }
 
   watch(listener: BucketListener): Promise<Watch> {
@@ -167,8 +178,7 @@ class KvBucket implements Bucket {
       prefix: this.#prefix,
       created: async () => (await this.#info()).created,
       lastRevision: () => this.lastRevision(),
-      holdsAbove: async (revision: number) =>
-        (await this.#message({ seq: revision + 1, next_by_subj: `${this.#prefix}>` })) !== undefined,
+      holdsAbove: (revision: number) => this.#holdsAbove(revision),
     };
     return new BucketWatch(watched, listener).start();
   }

@@ -190,6 +190,8 @@ export interface StreamState {
   readonly maxBytes: number;
   /** When its first message was stored, milliseconds since the epoch; undefined while it is empty. */
   readonly oldest?: number | undefined;
+  /** The previous leader may still answer searches and miss the latest messages, so an empty result justifies no deletion. */
+  readonly mayHaveDeposedLeader?: boolean;
 }
 
 /** Thrown by the operations below. `timeout`: there was no answer, and the outcome is unknown. */
@@ -476,7 +478,10 @@ export interface Permissions {
  */
 export const ELECTION_TIMEOUT = 18_000;
 
-/** How long a cluster must report a lower sequence before data counts as lost: a deposed leader can still answer briefly. */
+/**
+ * How long a cluster must report a lower sequence before data counts as lost. The state of a leader without a quorum is never
+ * used, but one that still reaches its peers learns of its successor only from their next answer.
+ */
 export const STALE_LEADER_MS = 3_000;
 
 /** Learns what a replica relies on, to detect that NATS has lost it. Implemented by nats/rollback.ts. */

@@ -169,13 +169,16 @@ export class RollbackGuard implements StorageWitness, ConnectionGuard {
     if (revision === 0) return undefined;
     const { bucket, keyPrefix = "" } = this.#options;
     const loss = `the bucket ${bucket} went back from revision ${revision}; the latest declarations may be missing`;
-    if ((await readStreamState(requests, `KV_${bucket}`)).lastSequence < revision) return loss;
+    const { lastSequence, mayHaveDeposedLeader } = await readStreamState(requests, `KV_${bucket}`);
+    if (lastSequence < revision) return loss;
     // Leases soon raise the revision again, so the latest record is checked too.
     if (lastChange === undefined) return undefined;
     const stored = await nextAbove(requests, `KV_${bucket}`, `$KV.${bucket}.${keyPrefix}${lastChange.key}`, 0);
     // The marker of a deletion expires.
     const isIntact = stored === undefined ? lastChange.value === undefined : stored >= lastChange.revision;
-    return isIntact ? undefined : loss;
+    if (isIntact) return undefined;
+    if (mayHaveDeposedLeader === true) throw new Error(`a deposed leader of the bucket ${bucket} may have answered`);
+    return loss;
   }
 
   #lostTail(from: number, to: number): string {

@@ -1,14 +1,14 @@
 /**
  * The stream: read, searched and purged. provision/ creates and updates it.
  */
-import type { LeaseCheck, StreamSettings } from "@amqp/topology";
+import { type LeaseCheck, mayHaveDeposedLeader, type StreamLeadership, type StreamSettings } from "@amqp/topology";
 import type { ReadMessage, StreamState } from "../core/jetstream.ts";
 import { Code, hasCode, type Requests } from "./api.ts";
 import { formatOf, NO_PROPERTIES, readProps, readRouted, readSpilled } from "./message.ts";
 import { readAllPages } from "./paging.ts";
 import { canPurge } from "./servers.ts";
 
-interface StreamInfo {
+interface StreamInfo extends StreamLeadership {
   readonly created: string;
   readonly config: StreamSettings;
   readonly state: {
@@ -31,7 +31,8 @@ export async function streamExists(requests: Requests, stream: string): Promise<
 }
 
 export async function readStreamState(requests: Requests, stream: string): Promise<StreamState> {
-  const { state, config, created } = await requests.read<StreamInfo>(`STREAM.INFO.${stream}`);
+  const info = await requests.read<StreamInfo>(`STREAM.INFO.${stream}`);
+  const { state, config, created } = info;
   const maxBytes = Number(config.max_bytes ?? -1);
   return {
     messages: state.messages,
@@ -43,6 +44,7 @@ export async function readStreamState(requests: Requests, stream: string): Promi
     canPurge: canPurge(config.metadata),
     maxBytes: maxBytes <= 0 ? Number.POSITIVE_INFINITY : maxBytes,
     oldest: state.messages === 0 ? undefined : Date.parse(state.first_ts),
+    mayHaveDeposedLeader: mayHaveDeposedLeader(info),
   };
 }
 

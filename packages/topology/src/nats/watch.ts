@@ -31,7 +31,7 @@ export interface Watched {
   /** When it was made: tells it from a later one of that name. */
   created(): Promise<string>;
   lastRevision(): Promise<number>;
-  /** Whether the stream still holds anything above this revision, asked of its leader. */
+  /** Whether the stream may still hold anything above this revision, asked of its leader. */
   holdsAbove(revision: number): Promise<boolean>;
 }
 

@@ -197,7 +197,9 @@ export class Cleanup {
     if (state.delivered >= until) return true;
     const { jetstream, topology } = this.#context;
     const filters = toFilters(kind, toName(exchange), key, topology.root);
-    return isFault(filters) || !(await anyAbove(jetstream, filters, Math.max(from, state.delivered), until));
+    if (isFault(filters)) return true;
+    if (jetstream.isClustered && (await jetstream.streamState()).mayHaveDeposedLeader === true) return false;
+    return !(await anyAbove(jetstream, filters, Math.max(from, state.delivered), until));
   }
 }
 

@@ -146,6 +146,8 @@ export class Trim {
     }
     const limit = this.#kept?.limit(stream, began) ?? stream.lastSequence;
     if (limit < stream.firstSequence) return this.#pace.isQuiet;
+    // A deposed leader would report that no consumer needs the latest messages.
+    if (stream.mayHaveDeposedLeader === true) return false;
     if (!(isHeld || isScanning || this.#pace.mayRead(began)) || this.#hasOlderReplicas()) return false;
     let view: RetentionView;
     let floor: Floor;
