@@ -4,12 +4,13 @@
 // send waits until NATS is there again. All else was decided by somebody who holds a lock, which others may have by then.
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
+import { DEPOSED_LEADER_MS } from "@amqp/topology";
 import { batchLimitOf, Code, isTransient, JetStreamError, toBusError, wasInterrupted } from "../../nats/api.ts";
 import type { Connection } from "../../nats/connection/connection.ts";
 import { encodeHeaders, type RequestOptions } from "../../nats/connection/reply-inbox.ts";
 import { LAST_ANSWER_MS } from "../../nats/publisher.ts";
 import { atMost } from "../../util/at-most.ts";
-import { type Barrier, type Conflict, confirmRefusal, DEPOSED_LEADER_MS, readPubAck } from "./refusals.ts";
+import { type Barrier, type Conflict, confirmRefusal, readPubAck } from "./refusals.ts";
 
 /** A message to be stored. */
 export interface NewMessage {

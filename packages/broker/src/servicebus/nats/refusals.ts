@@ -7,9 +7,6 @@ import { Code, JetStreamError } from "../../nats/api.ts";
 import type { RequestOptions } from "../../nats/connection/reply-inbox.ts";
 import { NO_PUB_ACK, parsePubAck } from "../../nats/pub-ack.ts";
 
-/** nats-server checks every 10 s whether a leader has heard its quorum within 10 s. */
-export const DEPOSED_LEADER_MS = 20_000;
-
 /** A message expected another last sequence; `found` is the actual one, or 0 if NATS does not name it. */
 export interface Conflict {
   readonly found: number;
