@@ -75,11 +75,13 @@ export class GetRequests {
    * what was requeued.
    */
   async #begin(tries: number, forgottenAt?: number): Promise<void> {
-    const { name, options, requeueOrder } = this.#parts;
+    const { name, options, requeueOrder, givenBack } = this.#parts;
     try {
       if (!isAvailable(this.#parts) || !this.#isCertain()) await untilAvailable(this.#parts, this.#isCertain);
       // What was lost in transit is requeued first, and fetched again.
-      if (tries > 0 || forgottenAt !== undefined) await options.recover(name);
+      if (tries > 0) await options.recover(name);
+      // A second recovery would void the result of the first, and the next fetch would begin another.
+      else if (forgottenAt !== undefined) await (givenBack.restoring ?? options.recover(name));
       await this.#requeued();
       await requeueOrder.sorted();
       await this.#mutex.run(() => this.#serve(tries, forgottenAt));
@@ -156,7 +158,7 @@ export class GetRequests {
       throw new JetStreamUnavailable(`queue '${name}' cannot be read: JetStream was restarted meanwhile`);
     const invalidations = this.#invalidations;
     if (this.#parts.emptyMark.isSet && (await this.#parts.emptyMark.holds())) return "empty";
-    if (givenBack.isRecovering && keepsOrder) return "forgotten";
+    if (givenBack.restoring !== undefined && keepsOrder) return "forgotten";
     const ahead = readAhead.take(callers.length);
     if (ahead !== undefined) {
       if (ahead instanceof Promise) await ahead.then(() => this.#requeued());

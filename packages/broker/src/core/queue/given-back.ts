@@ -20,7 +20,7 @@ export class GivenBack {
   #sequences: readonly number[] = [];
   /** The number of trims before the latest recovery that put them in order. */
   #orderedAfterTrims: number | undefined;
-  #isRecovering: boolean = false;
+  #restoring: Promise<void> | undefined;
 
   /** @param recover resolves when the queue is recovered */
   constructor(parts: () => Parts, recover: () => Promise<void>) {
@@ -28,9 +28,9 @@ export class GivenBack {
     this.#recover = recover;
   }
 
-  /** Earlier messages are missing from the queue until a recovery ends. */
-  get isRecovering(): boolean {
-    return this.#isRecovering;
+  /** Earlier messages are missing from the queue until this recovery ends. */
+  get restoring(): Promise<void> | undefined {
+    return this.#restoring;
   }
 
   expect(messages: readonly PulledMessage[]): void {
@@ -48,7 +48,7 @@ export class GivenBack {
 
   /** If true, the message must not be delivered yet, and the queue is being recovered. */
   isOvertaking({ sequence }: PulledMessage): boolean {
-    if (this.#isRecovering) return true;
+    if (this.#restoring !== undefined) return true;
     if (sequence <= (this.#sequences[0] ?? sequence)) return false;
     if (this.#orderedAfterTrims !== this.#parts().options.trims.begun) {
       void this.restoreOrder();
@@ -59,15 +59,19 @@ export class GivenBack {
     return false;
   }
 
-  async restoreOrder(): Promise<void> {
+  restoreOrder(): Promise<void> {
+    this.#restoring = this.#restore();
+    return this.#restoring;
+  }
+
+  async #restore(): Promise<void> {
     const { sharedPull, options } = this.#parts();
-    this.#isRecovering = true;
     sharedPull.hold();
     await options.trims.over();
     const { begun } = options.trims;
     await this.#recover();
     this.#orderedAfterTrims = begun;
-    this.#isRecovering = false;
+    this.#restoring = undefined;
     sharedPull.resume();
   }
 }

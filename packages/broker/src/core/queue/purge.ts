@@ -119,6 +119,7 @@ async function takeAll(parts: QueueParts, last: number): Promise<Purged> {
         // Without the lease this process may acknowledge nothing.
         if (!options.holdsLease()) return { messages: purged, lost: true };
         settlements.ack(message);
+        parts.givenBack.arrived(message);
         // An undecided message is removed for good: it was in the queue.
         const wasInside = dispatcher.bindingFilter.holds(message) || dispatcher.bindingFilter.isUndecided(message);
         if (wasInside && !isExpired(message, options, redelivered, 0, ttl)) purged++;

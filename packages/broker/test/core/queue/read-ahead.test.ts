@@ -1,4 +1,5 @@
 // Messages that are read ahead stay ready for clients: in order, counted, and not flagged.
+import { createInbox } from "@nats-io/nats-core";
 import fc from "fast-check";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import type { Delivery } from "../../../src/core/message.ts";
@@ -91,6 +92,26 @@ describe("while messages are read ahead", () => {
     await stage.publish(1, { first: BACKLOG });
     expect(await work(1)).toMatchObject([{ body: Buffer.from(`${BACKLOG}`), redelivered: false }]);
     await stage.expectEmpty();
+  });
+
+  it.for(["a purge", "a NATS application"])("a get needs one recovery at most after %s took them", async (who) => {
+    await startReadAhead();
+    if (who === "a purge") await stage.cursor.purge();
+    else {
+      await stage.cursor.endReadAhead();
+      const other = await stage.site.connect();
+      const next = `$JS.API.CONSUMER.MSG.NEXT.AMQP.${stage.name}`;
+      for (let number = 0; number < BACKLOG - 1; ) {
+        const message = await other.request(next, "", { noMux: true, reply: createInbox(), timeout: 5_000 });
+        await other.request(message.reply as string, "+ACK");
+        number = Number(message.string());
+      }
+      await other.close();
+    }
+    await stage.publish(1, { first: BACKLOG });
+    const recover = vi.spyOn(stage.cursor, "recover");
+    expect(numberOf(await stage.take())).toBe(BACKLOG);
+    expect(recover.mock.calls.length).toBeLessThanOrEqual(1);
   });
 
   it("a requeued message comes next, and only it is flagged", async () => {
