@@ -17,6 +17,7 @@ import type { NodeConnection } from "../../amqp10/nodes.ts";
 import type { TransactionalState } from "../../amqp10/transactions.ts";
 import type { PulledMessage, PullSink } from "../../core/jetstream.ts";
 import { refuse } from "../../refusals.ts";
+import { atMost } from "../../util/at-most.ts";
 import type { HeldMessage, Taken } from "../queue/held-message.ts";
 import type { Queue } from "../queue/queue.ts";
 import type { QueuePull } from "../queue/queue-pull.ts";
@@ -25,6 +26,8 @@ import type { EntityTransactions } from "./transactions.ts";
 
 /** Bounds the memory of messages in transit, whatever the link's credit. */
 const MAX_PULL_MESSAGES = 1_000;
+/** How long the answer to a detach waits for NATS. */
+const DETACH_TIMEOUT_MS = 2_000;
 
 export const LOCK_LOST = "com.microsoft:message-lock-lost";
 export const SESSION_LOST = "com.microsoft:session-lock-lost";
@@ -47,6 +50,10 @@ export class Consumer implements OutgoingLink, PullSink {
   readonly #connection: NodeConnection;
   readonly #transactions: EntityTransactions;
   #pull: QueuePull | undefined;
+  /** Resolves when no earlier pull can bring a message. */
+  #stopped: Promise<void> = Promise.resolve();
+  /** Messages that arrived after the detach. Requeued earlier, they would return to the same pull, out of order. */
+  readonly #strays: PulledMessage[] = [];
   /** Messages requested from JetStream and not yet received. */
   #requested = 0;
   /** Pending decisions on whether to deliver a pulled message, with its sequence. */
@@ -83,6 +90,7 @@ export class Consumer implements OutgoingLink, PullSink {
   ) {
     this.#link = link;
     link.awaitsReserved = link.presettled;
+    link.answersDetach = true;
     this.#transactions = transactions;
     this.#queue = queue;
     this.#connection = connection;
@@ -108,7 +116,7 @@ export class Consumer implements OutgoingLink, PullSink {
     if (this.#requested === 0) this.#fetched?.(false);
     this.#returned.delete(message.sequence);
     if (this.#isDetached) {
-      this.#queue.settlement.requeue(message);
+      this.#strays.push(message);
       return;
     }
     // The process was paused beyond the session lock, so another client may hold the session.
@@ -141,15 +149,21 @@ export class Consumer implements OutgoingLink, PullSink {
   }
 
   /** Held messages stay locked until they expire: the client may still settle them through $management. */
-  detached({ by }: Pick<DetachEvent, "by">): void {
+  detached({ by, closed = true }: Pick<DetachEvent, "by"> & Partial<DetachEvent>): void {
     if (this.#isDetached) return;
     this.#isDetached = true;
     this.#releaseBuffered();
-    this.#connection.finish(this.#end(by !== "peer"));
+    this.#fetched?.(true);
+    const ended = this.#end(by !== "peer");
+    this.#connection.finish(ended);
+    // Once the client has the answer, any gateway can serve the session and the link's requeued messages.
+    if (by === "peer") void atMost(DETACH_TIMEOUT_MS, ended).then(() => this.#link.detach(undefined, closed));
   }
 
   async #end(isLost: boolean): Promise<void> {
-    const drained = this.#pull?.drain() ?? Promise.resolve();
+    const drained = this.#stopPull().then(() => {
+      for (const message of this.#strays.splice(0)) this.#queue.settlement.requeue(message);
+    });
     // Start ending the session now, so that a client that asks for it before the pull has drained waits.
     await Promise.all([drained, this.#session?.end(isLost, drained)]);
   }
@@ -298,6 +312,7 @@ export class Consumer implements OutgoingLink, PullSink {
       this.#fetched = undefined;
       this.#isDraining = false;
     }
+    if (this.#isDetached) return;
     // After a delivery the next drain reports the failure: on an error, clients discard the batch that they have collected.
     if (this.#hasDrainFailed && !this.#hasDeliveredSinceDrain) {
       this.#link.detach(errorOf("amqp:internal-error", refuse("jetstream-silent").text));
@@ -326,11 +341,13 @@ export class Consumer implements OutgoingLink, PullSink {
     }
   }
 
-  async #stopPull(): Promise<void> {
+  #stopPull(): Promise<void> {
     const pull = this.#pull;
     this.#pull = undefined;
-    await pull?.finish();
-    this.#requested = 0;
+    this.#stopped = Promise.all([this.#stopped, pull?.finish()]).then(() => {
+      this.#requested = 0;
+    });
+    return this.#stopped;
   }
 
   async #settle(delivery: OutgoingDelivery, state: DeliveryState, settled: boolean): Promise<void> {

@@ -24,7 +24,7 @@ export class QueuePull implements Pull {
     this.#pull.probe();
   }
 
-  /** Drains after the requests have had a moment to expire. For a sink that can still deliver what arrives meanwhile. */
+  /** Drains after the requests have had a moment to expire. */
   async finish(): Promise<void> {
     await this.#pull.expire();
     await this.drain();
