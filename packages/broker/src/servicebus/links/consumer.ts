@@ -326,6 +326,8 @@ export class Consumer implements OutgoingLink, PullSink {
   }
 
   async #fetchAvailable(): Promise<void> {
+    // These use up credit too. A message without credit would be requeued, and overtaken.
+    await Promise.all(this.#deciding.keys());
     // A client that already has messages drains to end its batch, and waits only briefly: it gets one more pull at most.
     const isEndingBatch = this.#hasDeliveredSinceDrain;
     while (!this.#hasDrainFailed && this.#link.credit > 0) {
