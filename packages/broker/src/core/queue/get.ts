@@ -154,8 +154,9 @@ export class GetRequests {
     keepsOrder: boolean,
   ): Promise<"more" | "empty" | "unsure" | "lost" | "forgotten"> {
     const { name, jetstream, unacked, options, settlements, redelivered, readAhead, givenBack } = this.#parts;
-    if (!this.#isCertain())
-      throw new JetStreamUnavailable(`queue '${name}' cannot be read: JetStream was restarted meanwhile`);
+    // A fetch that begins while disconnected could be answered before the restart is known, with messages that lack their flag.
+    if (!this.#isCertain() || !jetstream.isConnected)
+      throw new JetStreamUnavailable(`queue '${name}' cannot be read: JetStream was disconnected meanwhile`);
     const invalidations = this.#invalidations;
     if (this.#parts.emptyMark.isSet && (await this.#parts.emptyMark.holds())) return "empty";
     if (givenBack.restoring !== undefined && keepsOrder) return "forgotten";
