@@ -1,10 +1,19 @@
 // Frames that have crashed, hung or filled other AMQP 1.0 servers: each costs its peer the connection at most, and this
 // side next to nothing.
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { encodeFrame, type PerformativeInput } from "@amqp/codec10";
 import { expect, test } from "vitest";
 import { type Event, LinkRegistry } from "../src/index.ts";
 import { Side, welcome } from "./pair.ts";
 import { ATTACH_RECEIVER, ATTACH_SENDER, BEGIN, framesOf, HEADER, OPEN, octetsOf, Server } from "./wire.ts";
+
+/** The size of the heap without garbage, whose amount depends on when V8 last collected. */
+function retainedBytes(): number {
+  setFlagsFromString("--expose-gc");
+  runInNewContext("gc")();
+  return process.memoryUsage().heapUsed;
+}
 
 /** An open whose offered-capabilities are an array of 2^32 - 1 elements without width. */
 function bomb(): Buffer {
@@ -17,13 +26,13 @@ function bomb(): Buffer {
 
 test("an open with an array of four billion elements is refused", () => {
   const server = new Side({ containerId: "server", server: { mechanisms: [], saslOptional: true } });
-  const before = process.memoryUsage().heapUsed;
+  const before = retainedBytes();
   for (let n = 0; n < 100; n++) {
     const one = new Side({ containerId: "server", server: { mechanisms: [], saslOptional: true } });
     one.feed(Buffer.concat([HEADER.amqp, bomb()]));
     expect(one.told.at(-1)).toMatch(/^close by engine/);
   }
-  expect(process.memoryUsage().heapUsed - before).toBeLessThan(50_000_000);
+  expect(retainedBytes() - before).toBeLessThan(50_000_000);
   server.feed(octetsOf([HEADER.amqp, OPEN]));
   expect(server.told).toEqual(["open peer undefined"]);
 });
