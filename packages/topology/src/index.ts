@@ -59,6 +59,7 @@ export {
   foreignOwner,
   ownerOf,
   planStream,
+  quotaOf,
   type StreamChange,
   type StreamPlan,
   type StreamSettings,

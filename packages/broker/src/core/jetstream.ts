@@ -384,6 +384,8 @@ export interface DelayStream extends SideStream {
   /** `dueAt` is in milliseconds since the epoch. */
   schedule(dueAt: number, payload: readonly Uint8Array[], sink: PublishSink, tag: number): void;
   remove(sequences: readonly number[], leaseCheck: LeaseCheck): Promise<void>;
+  /** Until it is closed, makes the messages due that NATS has failed to. */
+  watchSchedules(): { close(): void };
   /** Deletes all delayed messages. */
   purge(): Promise<void>;
 }

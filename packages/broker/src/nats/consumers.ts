@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { LeaseCheck } from "@amqp/topology";
-import { nuid } from "@nats-io/nats-core";
+import { type MsgHdrs, nuid } from "@nats-io/nats-core";
 import type { ConsumerSpec, ConsumerState, CreatedConsumer, StoredMessage } from "../core/jetstream.ts";
 import { Code, hasCode, isTransient, JetStreamError, type Requests } from "./api.ts";
 import { type RaftGroup, untilCaughtUp, untilCreated } from "./cluster.ts";
@@ -47,6 +47,10 @@ interface ConsumerInfo extends RaftGroup {
     readonly filter_subjects?: readonly string[];
     readonly metadata?: Readonly<Record<string, string>>;
   };
+}
+
+interface ListedMessage extends StoredMessage {
+  readonly headers: MsgHdrs | undefined;
 }
 
 interface ConsumerPage {
@@ -239,14 +243,19 @@ export class Consumers {
 
   /** The first `count` messages above `above` on these filters, without their contents. */
   async list(filters: readonly string[], above: number, count: number): Promise<readonly StoredMessage[]> {
+    return (await this.listHeaders(filters, above, count)).map(({ subject, sequence }) => ({ subject, sequence }));
+  }
+
+  /** As {@link list}, with their headers. */
+  async listHeaders(filters: readonly string[], above: number, count: number): Promise<readonly ListedMessage[]> {
     const { name } = await this.#throwaway(LISTING, filters, above);
     const messages = await this.#requests.pull(this.#verb("MSG.NEXT", name), count);
     void this.delete(name).catch(() => false);
-    const listed: StoredMessage[] = [];
-    for (const { subject, reply = "" } of messages) {
+    const listed: ListedMessage[] = [];
+    for (const { subject, reply = "", headers } of messages) {
       const octets = Buffer.from(reply);
       const facts = readAckSubject(octets, 0, octets.length);
-      if (facts !== undefined) listed.push({ subject, sequence: facts.sequence });
+      if (facts !== undefined) listed.push({ subject, sequence: facts.sequence, headers });
     }
     return listed;
   }

@@ -19,6 +19,11 @@ const MIN_DISK_RESERVE_BYTES: number = 32 * MIB;
 export interface Usage {
   readonly streamBytes: number;
   readonly streamLimit: number;
+  /**
+   * Of a stream that drops its oldest messages at `max_bytes`: its size above which nothing is admitted. The rest is for NATS,
+   * which stores the copy of a due schedule before it deletes the schedule.
+   */
+  readonly quotaBytes?: number | undefined;
   readonly accountBytes: number;
   readonly accountLimit: number;
   readonly diskFree: number;
@@ -37,7 +42,15 @@ export interface Room {
   readonly limit: string;
 }
 
-export function roomOf({ streamBytes, streamLimit, accountBytes, accountLimit, diskFree }: Usage): Room {
+export function roomOf(usage: Usage): Room {
+  const {
+    streamBytes,
+    streamLimit,
+    quotaBytes = Number.POSITIVE_INFINITY,
+    accountBytes,
+    accountLimit,
+    diskFree,
+  } = usage;
   const below = (limit: string, free: number, reserve: number, brokerRatio: number): Room => {
     const reserveBytes = Math.min(Math.floor(reserve), MAX_RESERVE_BYTES);
     const clientBytes = free - reserveBytes;
@@ -45,6 +58,7 @@ export function roomOf({ streamBytes, streamLimit, accountBytes, accountLimit, d
     return { limit, reserveBytes, clientBytes, brokerBytes, fullAtBytes: Math.max(1, streamBytes + clientBytes) };
   };
   const diskReserve = Math.max((diskFree + accountBytes) * SHARED_RESERVE_RATIO, MIN_DISK_RESERVE_BYTES);
+  const quotaReserve = Math.min(quotaBytes * STREAM_RESERVE_RATIO, MAX_RESERVE_BYTES);
   const rooms = [
     below("AMQP_STREAM_MAX_BYTES or max_bytes", streamLimit - streamBytes, streamLimit * STREAM_RESERVE_RATIO, 1),
     below(
@@ -54,6 +68,7 @@ export function roomOf({ streamBytes, streamLimit, accountBytes, accountLimit, d
       DEAD_LETTER_RATIO,
     ),
     below("free disk space", diskFree, diskReserve, DEAD_LETTER_RATIO),
+    { ...below("max_bytes", quotaBytes - streamBytes, 0, 0), reserveBytes: quotaReserve },
   ];
   const nearest = rooms.reduce((least, room) => (room.clientBytes < least.clientBytes ? room : least));
   return { ...nearest, brokerBytes: Math.min(...rooms.map(({ brokerBytes }) => brokerBytes)) };

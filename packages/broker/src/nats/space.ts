@@ -6,7 +6,7 @@
  */
 import { statfs } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { AccountLimits, StreamSnapshot } from "@amqp/topology";
+import { type AccountLimits, quotaOf, type StreamSnapshot } from "@amqp/topology";
 import type { Log } from "../logger.ts";
 import type { Requests } from "./api.ts";
 import { accountUsage, orUnlimited, type Room, roomOf } from "./room.ts";
@@ -211,6 +211,7 @@ export class StreamSpace {
       streamLimit: this.#options.isRetention?.()
         ? UNLIMITED
         : Math.min(orUnlimited(config.max_bytes), orUnlimited(maxBytes)),
+      quotaBytes: config.allow_msg_schedules === true ? quotaOf(config)?.bytes : undefined,
       accountBytes: Math.max(accountBytes, this.#otherStreamsBytes + state.bytes),
       accountLimit,
       diskFree: disk === undefined ? UNLIMITED : disk.bavail * disk.bsize,

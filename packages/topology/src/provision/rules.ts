@@ -247,7 +247,8 @@ function recreate({ name }: StreamSpec, setting: string): string {
   return `NATS cannot unset it; stop the gateways, back up ${name} with its consumers, and restore it with ${setting}: false`;
 }
 
-function quotaOf({ discard, max_bytes, max_msgs }: StreamSettings): StreamPlan["quota"] {
+/** The size up to which clients may fill a stream whose limits drop the oldest messages. Undefined: it has none. */
+export function quotaOf({ discard, max_bytes, max_msgs }: StreamSettings): StreamPlan["quota"] {
   const [bytes, messages] = [limitOf(max_bytes), limitOf(max_msgs)];
   if (discard === "new" || !Number.isFinite(Math.min(bytes, messages))) return undefined;
   return { bytes: belowReserve(bytes, RESERVE_BYTES), messages: belowReserve(messages, RESERVE_MESSAGES) };

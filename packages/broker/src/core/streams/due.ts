@@ -2,7 +2,7 @@
  * On the topology leader: routes delayed messages that are due, by the bindings of that moment.
  *
  * JetStream copies a message to the subject `due` at its time. It is deleted there only after its queues have it, so a crash in between
- * delivers it twice and never loses it.
+ * delivers it twice and never loses it. A message that a full queue rejects stays there, which takes no room, and is read again later.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Topology } from "@amqp/topology";
@@ -37,16 +37,32 @@ export interface DueParts {
   readonly log: Log;
 }
 
-interface Due extends Delayed {
-  readonly sequence: number;
+type Outcome = PublishOutcome | "postponed";
+
+interface Postponed {
+  /** When it was stored. A stream that was replaced has another message at its sequence. */
+  readonly time: number;
   /** The targets that must not receive it, or have it from an earlier attempt. */
   readonly excluded: Set<string>;
+}
+
+interface Due extends Delayed, Postponed {
+  readonly sequence: number;
+}
+
+/** One more attempt at all postponed messages. */
+interface Pass {
+  readonly tail: Tail;
+  /** The sequences that it has not read yet, highest first. */
+  readonly unread: number[];
 }
 
 export class DueMessages {
   readonly #parts: DueParts;
   readonly #stream: DelayStream;
-  readonly #postponed: TaskStatus;
+  readonly #postponing: TaskStatus;
+  /** By sequence. */
+  readonly #postponed: Map<number, Postponed> = new Map();
   /** Ends with the leadership in which it began. */
   #run: object | undefined;
   #batch: Promise<unknown> = Promise.resolve();
@@ -55,7 +71,7 @@ export class DueMessages {
 
   constructor(parts: DueParts) {
     this.#parts = parts;
-    this.#postponed = new TaskStatus({
+    this.#postponing = new TaskStatus({
       name: "delayed-postponed",
       failure: "a delayed message is postponed",
       log: parts.log,
@@ -103,13 +119,30 @@ export class DueMessages {
     this.#run = run;
     const isCurrent = (): boolean => this.#run === run && this.#mayWork;
     const open = (): Tail => new Tail(this.#stream, 0, () => this.#wake(), this.#parts.log);
+    const schedules = this.#stream.watchSchedules();
     let tail = open();
+    let pass: Pass | undefined;
     let checkedAt = performance.now();
+    let passedAt = checkedAt;
+    this.#postponed.clear();
     while (isCurrent()) {
-      const batch = this.#take(tail);
+      if (pass === undefined && this.#postponed.size === 0) passedAt = performance.now();
+      else if (performance.now() - passedAt > POSTPONE_MS) {
+        // Also replaces a pass that waits for a message which was purged.
+        pass?.tail.close();
+        pass = this.#beginPass();
+        passedAt = performance.now();
+      }
+      const again = pass === undefined ? [] : this.#takeAgain(pass);
+      if (pass?.unread.length === 0) {
+        pass.tail.close();
+        pass = undefined;
+      }
+      const batch = [...again, ...this.#take(tail)].sort(byDueTime);
       if (batch.length > 0) {
         this.#batch = this.#release(batch, isCurrent);
         await this.#batch;
+        if (again.length > 0) passedAt = performance.now();
         continue;
       }
       if (performance.now() - checkedAt > RESTART_CHECK_MS) {
@@ -126,13 +159,19 @@ export class DueMessages {
       await atMost(IDLE_CHECK_MS, arrival);
     }
     tail.close();
+    pass?.tail.close();
+    schedules.close();
     if (this.#run === run) this.#run = undefined;
   }
 
   /** With nothing left to route, a due message is one below the reader's position: the stream was replaced, or lost its end. */
   async #hasUnread(): Promise<boolean> {
     try {
-      return (await this.#stream.nextAbove(0)) !== undefined;
+      const { firstSequence, lastSequence } = await this.#stream.state();
+      for (const sequence of this.#postponed.keys())
+        if (sequence < firstSequence || sequence > lastSequence) this.#postponed.delete(sequence);
+      const first = await this.#stream.nextAbove(0);
+      return first !== undefined && !this.#postponed.has(first);
     } catch (err) {
       const { election, log } = this.#parts;
       const isCreated = isRejection(err) && (await this.#stream.provision(election.leaseCheck).catch(() => false));
@@ -146,12 +185,35 @@ export class DueMessages {
     while (batch.length < BATCH_MESSAGES) {
       const message = tail.take();
       if (message === undefined) break;
-      const { sequence, body } = message;
+      const { sequence, time, body } = message;
+      if (this.#postponed.get(sequence)?.time === time) continue;
+      this.#postponed.delete(sequence);
       const delayed = decodeDelayed(body);
       if (delayed === undefined) this.#parts.log.warn({ sequence }, "a delayed message is malformed, and is kept");
-      else batch.push({ ...delayed, sequence, excluded: new Set(delayed.address.excluded) });
+      else batch.push({ ...delayed, sequence, time, excluded: new Set(delayed.address.excluded) });
     }
-    return batch.sort(({ address: a }, { address: b }) => a.dueAt - b.dueAt || (a.order ?? 0) - (b.order ?? 0));
+    return batch;
+  }
+
+  #beginPass(): Pass {
+    const unread = [...this.#postponed.keys()].sort((a, b) => b - a);
+    return { tail: new Tail(this.#stream, (unread.at(-1) ?? 1) - 1, () => this.#wake(), this.#parts.log), unread };
+  }
+
+  #takeAgain({ tail, unread }: Pass): Due[] {
+    const batch: Due[] = [];
+    while (batch.length < BATCH_MESSAGES && unread.length > 0) {
+      const message = tail.take();
+      if (message === undefined) break;
+      for (let next = unread.at(-1); next !== undefined && next <= message.sequence; next = unread.at(-1)) {
+        unread.pop();
+        const known = this.#postponed.get(next);
+        const delayed = next === message.sequence && known?.time === message.time && decodeDelayed(message.body);
+        if (delayed) batch.push({ ...delayed, ...known, sequence: next });
+        else this.#postponed.delete(next);
+      }
+    }
+    return batch;
   }
 
   async #release(batch: readonly Due[], isCurrent: () => boolean): Promise<void> {
@@ -163,16 +225,18 @@ export class DueMessages {
     await untilDone(this.#task(isCurrent), async () => {
       const outcomes = await Promise.all(left.map((due) => this.#route(due)));
       const stored = left.filter((_, index) => outcomes[index] === "stored").map(({ sequence }) => sequence);
-      left = left.filter((_, index) => outcomes[index] !== "stored");
+      const isDone = (outcome: Outcome | undefined): boolean => outcome === "stored" || outcome === "postponed";
+      left = left.filter((_, index) => !isDone(outcomes[index]));
+      for (const sequence of stored) this.#postponed.delete(sequence);
       await untilDone(
         this.#task(() => election.mayWrite),
         () => this.#stream.remove(stored, election.leaseCheck),
       );
-      if (left.length > 0) throw new Error(`a publish was answered "${outcomes.find((each) => each !== "stored")}"`);
+      if (left.length > 0) throw new Error(`a publish was answered "${outcomes.find((each) => !isDone(each))}"`);
     });
   }
 
-  async #route({ address, content, excluded }: Due): Promise<PublishOutcome> {
+  async #route({ address, content, sequence, time, excluded }: Due): Promise<Outcome> {
     const { topology, routing, codec } = this.#parts;
     const [first, ...others] = this.#routesOf(address);
     if (first === undefined) return "stored";
@@ -197,10 +261,14 @@ export class DueMessages {
     });
     const isQueueFull = outcome === "full" && this.#parts.jetstream.isFull !== true;
     if (outcome !== "rejected" && outcome !== "refused" && !isQueueFull) return outcome;
-    this.#postponed.failed(`a queue of the exchange '${toName(address.exchange)}' answered "${outcome}"`);
-    // Its publisher cannot be told any more, and it must not hold up the others.
-    const later = { ...address, dueAt: Date.now() + POSTPONE_MS, excluded: [...excluded] };
-    return await routing.delay({ address: later, content });
+    this.#postponing.failed(`a queue of the exchange '${toName(address.exchange)}' answered "${outcome}"`);
+    // Its publisher cannot be told any more, and it must not hold up the others. If there is room, a copy that names the queues
+    // which have it takes its place, so that the next leader does not give it to them again.
+    const hasNewTargets = excluded.size > (address.excluded?.length ?? 0);
+    const copy = { address: { ...address, excluded: [...excluded] }, content };
+    if (hasNewTargets && (await routing.delay(copy)) === "stored") return "stored";
+    this.#postponed.set(sequence, { time, excluded });
+    return "postponed";
   }
 
   /** None if the exchange was deleted, or the queue of a retry. */
@@ -213,4 +281,8 @@ export class DueMessages {
     }
     return keys.map((key) => routing.toRoute(exchange, key)).flatMap((route) => (isFault(route) ? [] : [route]));
   }
+}
+
+function byDueTime({ address: a }: Due, { address: b }: Due): number {
+  return a.dueAt - b.dueAt || (a.order ?? 0) - (b.order ?? 0);
 }

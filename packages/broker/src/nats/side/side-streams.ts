@@ -16,6 +16,7 @@ import { Code, hasCode, Requests, type RequestsOptions } from "../api.ts";
 import type { Connection, ConnectionUse } from "../connection/connection.ts";
 import { Consumers } from "../consumers.ts";
 import { PropsHeader, toPayload } from "../message.ts";
+import { OverdueSchedules } from "../overdue.ts";
 import { readAllPages } from "../paging.ts";
 import { Pulls, type PullsOptions } from "../pull.ts";
 import { RECORD_BYTES } from "../space.ts";
@@ -140,6 +141,11 @@ export class NatsSideStreams implements SideStreams {
           this.#openWriter(name, toSpec, { maxBytes, full }, { ...this.#options, groupCommit: false });
         // A subject holds one schedule.
         writer.publisher.publishBlock(`${prefix}at.${nuid.next()}`, head, payload, writer.track(sink), tag);
+      },
+      watchSchedules: () => {
+        const { publishing, log } = this.#options;
+        const [requests, consumers] = [this.#requests, this.#consumersOf(name)];
+        return new OverdueSchedules({ stream: name, filter: `${prefix}at.*`, requests, consumers, publishing, log });
       },
       purge: async () => {
         if (await streamExists(this.#requests, name)) await this.#requests.write(`STREAM.PURGE.${name}`);

@@ -8,6 +8,8 @@ import type { Log } from "../../logger.ts";
 import { BootError, BootRequests, Code, hasCode, JetStreamError, Requests, toBootError } from "../../nats/api.ts";
 import { Elections } from "../../nats/cluster.ts";
 import { Connections, type ConnectionUse, unguarded } from "../../nats/connection/connection.ts";
+import { Consumers } from "../../nats/consumers.ts";
+import { OverdueSchedules } from "../../nats/overdue.ts";
 import { provisionStream, provisionTenantStream } from "../../nats/provision/deployment.ts";
 import { StreamGuard } from "../../nats/provision/guard.ts";
 import { SERVICE_BUS_ROOT, serviceBusSpec } from "../../nats/provision/specs.ts";
@@ -97,6 +99,7 @@ export class Store {
   readonly #elections: Elections;
   readonly #spec: StreamSpec;
   #guard: StreamGuard | undefined;
+  #schedules: OverdueSchedules | undefined;
   /** Calls of {@link publish} that wait in the batches; later ones must not overtake them. */
   #batchedPublishes = 0;
   /** Called after a standalone server has restarted, and so has forgotten which messages are held. */
@@ -185,11 +188,26 @@ export class Store {
     const connection = this.#connections.delivering.client;
     this.#guard = new StreamGuard(this.#spec, present, { connection, requests: this.#requests, visits, log });
     await Promise.all([this.#space.read(), this.#batches.readLimit(`${this.root}.$probe`)]);
+    if (visits === true) return;
+    this.#schedules = new OverdueSchedules({
+      stream,
+      filter: `${this.root}.*.m.scheduled.*`,
+      requests: this.#requests,
+      consumers: new Consumers(
+        this.#requests,
+        stream,
+        () => this.isClustered,
+        async () => false,
+      ),
+      publishing: this.#connections.publishing,
+      log,
+    });
   }
 
   async close(): Promise<void> {
     this.#announcements?.close();
     this.#guard?.close();
+    this.#schedules?.close();
     this.#space.close();
     this.#pings.close();
     this.#elections.close();

@@ -2,6 +2,7 @@
 // Until then a client can cancel it by its sequence number.
 import { randomUUID } from "node:crypto";
 import type { Message } from "@amqp/codec10";
+import { replacing } from "../../nats/overdue.ts";
 import { MessageState } from "../annotations.ts";
 import type { Target } from "../entities/target.ts";
 import { withState } from "../message.ts";
@@ -49,13 +50,7 @@ export async function findScheduled(
 }
 
 /** A message that makes JetStream delete a schedule. Its batch is refused if the schedule has fired or was cancelled. */
-export function toCancellation(store: Store, { subject, sequence }: StoredMessage): NewMessage {
-  const headers = {
-    "Nats-Scheduler": subject,
-    "Nats-Schedule-Next": "purge",
-    "Nats-Expected-Last-Subject-Sequence": String(sequence),
-    "Nats-Expected-Last-Subject-Sequence-Subject": subject,
-    "Nats-TTL": "1s",
-  };
+export function toCancellation(store: Store, schedule: StoredMessage): NewMessage {
+  const headers = { ...replacing(schedule), "Nats-TTL": "1s" };
   return { subject: `${store.root}.$cancelled`, headers, payload: EMPTY };
 }
