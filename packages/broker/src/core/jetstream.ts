@@ -381,8 +381,14 @@ export interface QueueStream extends SideStream {
 /** A virtual host's delayed messages. Its reader sees only those that are due. */
 export interface DelayStream extends SideStream {
   exists(): Promise<boolean>;
-  /** `dueAt` is in milliseconds since the epoch. */
-  schedule(dueAt: number, payload: readonly Uint8Array[], sink: PublishSink, tag: number): void;
+  /** `dueAt` is in milliseconds since the epoch. `published`: the content, if it comes from a publisher and not from a queue. */
+  schedule(
+    dueAt: number,
+    payload: readonly Uint8Array[],
+    sink: PublishSink,
+    tag: number,
+    published?: MessageContent,
+  ): void;
   remove(sequences: readonly number[], leaseCheck: LeaseCheck): Promise<void>;
   /** Until it is closed, makes the messages due that NATS has failed to. */
   watchSchedules(): { close(): void };

@@ -22,6 +22,8 @@ export interface BatchesOptions {
   readonly timeout: number;
   /** So many octets were refused because the stream is full. */
   full(octets: number): void;
+  /** Resolves when the stream's messages are on the disk. */
+  readonly sync?: (() => Promise<void>) | undefined;
   readonly log: Log;
 }
 
@@ -63,6 +65,7 @@ export class Batches {
     try {
       for (;;) {
         const answer = await this.#attempt(messages, id);
+        if (answer === "stored") return (await this.#options.sync?.().catch(() => "unknown" as const)) ?? answer;
         if (answer !== "again" && answer !== "silent") return answer;
         if (answer === "silent") isCertain = false;
         if (Date.now() + PAUSE > end) return isCertain ? "refused" : "unknown";

@@ -8,6 +8,8 @@ export interface Publish extends Outgoing {
   readonly tag: number;
   /** A dead letter, which may use the reserve of a full stream. */
   readonly usesReserve?: boolean;
+  /** It is answered at its PubAck, without a disk sync. */
+  readonly isTransient?: boolean;
   /** Of the last time it was sent. */
   number: number;
   /** The highest stream sequence known when it was sent: it must be stored above that. */

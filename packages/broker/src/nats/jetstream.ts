@@ -45,6 +45,7 @@ import { BATCH_HEADER_BYTES } from "./group-commit.ts";
 import type { Latencies } from "./latency.ts";
 import { requestWithinPayload } from "./leaf.ts";
 import { base64Length, HEADER_LIMIT, HEADER_OVERHEAD } from "./message.ts";
+import { type SyncStream, syncOf } from "./persistence.ts";
 import { provisionDeployment, provisionTenantStream } from "./provision/deployment.ts";
 import { StreamGuard } from "./provision/guard.ts";
 import { type DeploymentOptions, messageSpec, topologySpec } from "./provision/specs.ts";
@@ -94,6 +95,8 @@ export interface JetStreamOptions extends NatsConnections {
   readonly allowsLargeProperties?: boolean;
   /** Sends waiting publishes as atomic batches. */
   readonly groupCommit?: boolean | undefined;
+  /** Persistent messages and transactions are answered after it. */
+  readonly syncStream?: SyncStream | undefined;
   /** JetStream domain. */
   readonly domain?: string | undefined;
   readonly listener: JetStreamListener;
@@ -213,6 +216,7 @@ export class NatsJetStream implements JetStream, TrimmedStream {
       link: publishing,
       space: this.#space,
       groupCommit: options.groupCommit,
+      sync: syncOf(options),
       refuses: () => this.refusesPublishes,
       listener: {
         writable: () => listener.writable(),
@@ -229,6 +233,7 @@ export class NatsJetStream implements JetStream, TrimmedStream {
       latency: latencies?.publish,
     });
     this.#batches = new Batches({
+      sync: syncOf(options),
       connection: publishing,
       timeout,
       full: (octets) => this.#space.refused(octets),

@@ -8,7 +8,7 @@
  *      └──(connection lost)──► away ──(connection back)──► flowing      (stalled likewise goes away)
  *
  * When the connection is lost, everything in flight is answered `unknown`. 503 (no leader) and 429 (too many requests) mean
- * "not stored": those are sent again in their order, one first as a probe.
+ * "not stored": those are sent again in their order, one first as a probe. A publish that awaits a disk sync stays in the window.
  */
 
 import { Buffer } from "node:buffer";
@@ -25,6 +25,7 @@ import { GroupCommit } from "./group-commit.ts";
 import { InFlight, type Publish } from "./in-flight.ts";
 import type { Latency } from "./latency.ts";
 import { PropsHeader, toPayload } from "./message.ts";
+import { isTransient } from "./persistence.ts";
 import { NO_PUB_ACK, type PubAckError, parsePubAck } from "./pub-ack.ts";
 import { RECORD_BYTES, type StreamSpace } from "./space.ts";
 
@@ -53,6 +54,8 @@ export interface PublisherOptions {
   readonly windowOctets?: number | undefined;
   /** Sends waiting publishes as atomic batches: see group-commit.ts. */
   readonly groupCommit?: boolean | undefined;
+  /** Resolves when the stream's messages are on the disk. Persistent messages are answered only then. */
+  readonly sync?: (() => Promise<void>) | undefined;
   /** Asked before each publish is sent; true: it is answered `refused` instead. */
   readonly refuses?: () => boolean;
   /** Admits each publish. Its readings must be followed by {@link Publisher.retry}. */
@@ -85,6 +88,8 @@ export class Publisher {
   /** The publish whose answer is timed, and when it was sent; 0: the next one is. */
   #timed = 0;
   #timedAt = 0;
+  /** The stored publishes that wait for the latest sync. */
+  #unsynced: { readonly synced: Promise<void>; readonly publishes: Publish[] } | undefined;
 
   constructor(options: PublisherOptions) {
     this.#options = options;
@@ -140,6 +145,7 @@ export class Publisher {
       sink,
       tag,
       routed?.isDeadLetter,
+      this.#options.sync !== undefined && isTransient({ properties, format }, routed),
     );
   }
 
@@ -151,10 +157,11 @@ export class Publisher {
     sink: PublishSink,
     tag: number,
     usesReserve: boolean = false,
+    isTransient: boolean = false,
   ): void {
     let size = head.length;
     for (const piece of body) size += piece.length;
-    const publish: Publish = { subject, head, body, size, sink, tag, usesReserve, number: 0, floor: 0 };
+    const publish: Publish = { subject, head, body, size, sink, tag, usesReserve, isTransient, number: 0, floor: 0 };
     if (this.#held.length > 0 || !this.#maySend() || !this.#admit(publish)) {
       this.#held.push(publish);
       this.#hasCapacity = false;
@@ -259,12 +266,38 @@ export class Publisher {
         publish.floor,
       );
       const outcome = isSafe === false ? "unknown" : "stored";
-      if (batch === undefined) this.#answer(publish, outcome);
-      else for (const each of batch) this.#answer(each, outcome);
-      if (this.#state === "stalled") this.#resume();
-      if (!this.#hasCapacity || this.#held.length > 0) this.#flush();
+      if (batch === undefined) this.#stored(publish, outcome);
+      else for (const each of batch) this.#stored(each, outcome);
+      this.#proceed();
     } else if (batch === undefined) this.#failed(publish, number, message);
     else this.#batchFailed(batch, message);
+  }
+
+  #stored(publish: Publish, outcome: "stored" | "unknown"): void {
+    const synced = outcome === "stored" && publish.isTransient !== true ? this.#options.sync?.() : undefined;
+    if (synced === undefined) this.#answer(publish, outcome);
+    else if (synced === this.#unsynced?.synced) this.#unsynced.publishes.push(publish);
+    else {
+      const publishes = [publish];
+      this.#unsynced = { synced, publishes };
+      synced.then(
+        () => this.#synced(publishes, "stored"),
+        () => this.#synced(publishes, "unknown"),
+      );
+    }
+  }
+
+  #synced(publishes: readonly Publish[], outcome: PublishOutcome): void {
+    if (this.#unsynced?.publishes === publishes) this.#unsynced = undefined;
+    // Some may have been given up meanwhile.
+    for (const publish of publishes)
+      if (this.#inFlight.find(publish.number) === publish) this.#answer(publish, outcome);
+    this.#proceed();
+  }
+
+  #proceed(): void {
+    if (this.#state === "stalled") this.#resume();
+    if (!this.#hasCapacity || this.#held.length > 0) this.#flush();
   }
 
   #batchFailed(batch: readonly Publish[], message: Frame): void {

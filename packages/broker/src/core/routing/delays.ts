@@ -34,7 +34,14 @@ export class Delays {
     const dueAt = Math.min(address.dueAt, LATEST_DUE_AT);
     const payload = encodeDelayed({ address: { ...address, dueAt, order: ++this.#order }, content });
     if (this.#opened === undefined) queueMicrotask(() => sink.published(tag, "refused"));
-    else this.#opened.schedule(dueAt, payload, sink, tag);
+    else
+      this.#opened.schedule(
+        dueAt,
+        payload,
+        sink,
+        tag,
+        address.isDeadLetter === true || address.retry !== undefined ? undefined : content,
+      );
   }
 
   get #opened(): DelayStream | undefined {

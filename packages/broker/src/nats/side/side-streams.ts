@@ -18,6 +18,7 @@ import { Consumers } from "../consumers.ts";
 import { PropsHeader, toPayload } from "../message.ts";
 import { OverdueSchedules } from "../overdue.ts";
 import { readAllPages } from "../paging.ts";
+import { isTransient } from "../persistence.ts";
 import { Pulls, type PullsOptions } from "../pull.ts";
 import { RECORD_BYTES } from "../space.ts";
 import { readStreamState, removeMessages, streamExists } from "../stream.ts";
@@ -86,7 +87,15 @@ export class NatsSideStreams implements SideStreams {
         // NATS would confirm the message, and then drop it with all others.
         if (bytes > retainedBytes) return queueMicrotask(() => sink.published(tag, "rejected"));
         const writer = writers.get(name) ?? this.#openWriter(name, toSpec, limits, this.#options);
-        writer.publisher.publishBlock(subject, head, payload, writer.track(sink), tag, routed?.isDeadLetter);
+        writer.publisher.publishBlock(
+          subject,
+          head,
+          payload,
+          writer.track(sink),
+          tag,
+          routed?.isDeadLetter,
+          isTransient({ properties, format }, routed),
+        );
       },
     };
   }
@@ -133,14 +142,22 @@ export class NatsSideStreams implements SideStreams {
       },
       provision: (leaseCheck) => this.#provision(name, toSpec, leaseCheck),
       exists: () => streamExists(this.#requests, name),
-      schedule: (dueAt, payload, sink, tag) => {
+      schedule: (dueAt, payload, sink, tag, content) => {
         const at = new Date(dueAt).toISOString();
         const head = Buffer.from(`NATS/1.0\r\nNats-Schedule: @at ${at}\r\nNats-Schedule-Target: ${due}\r\n\r\n`);
         const writer =
           writers.get(name) ??
           this.#openWriter(name, toSpec, { maxBytes, full }, { ...this.#options, groupCommit: false });
         // A subject holds one schedule.
-        writer.publisher.publishBlock(`${prefix}at.${nuid.next()}`, head, payload, writer.track(sink), tag);
+        writer.publisher.publishBlock(
+          `${prefix}at.${nuid.next()}`,
+          head,
+          payload,
+          writer.track(sink),
+          tag,
+          false,
+          content !== undefined && isTransient(content),
+        );
       },
       watchSchedules: () => {
         const { publishing, log } = this.#options;

@@ -5,6 +5,7 @@ import type { Log } from "../../logger.ts";
 import type { Requests } from "../api.ts";
 import { Elections } from "../cluster.ts";
 import type { Connection } from "../connection/connection.ts";
+import { type SyncStream, syncOf } from "../persistence.ts";
 import { StreamGuard } from "../provision/guard.ts";
 import { Publisher } from "../publisher.ts";
 import { StreamSpace } from "../space.ts";
@@ -15,6 +16,7 @@ export interface WriterOptions {
   readonly requests: Requests;
   readonly storeDir?: string | undefined;
   readonly groupCommit?: boolean | undefined;
+  readonly syncStream?: SyncStream | undefined;
   readonly visits?: boolean | undefined;
   readonly inboxPrefix: string;
   readonly timeoutMs: number;
@@ -52,6 +54,7 @@ export class SideWriter {
         admitOverflow: (bytes) => space.admitOverflow(bytes),
       },
       groupCommit,
+      sync: syncOf({ ...options, stream }),
       refuses: () => this.#guard?.refusesPublishes === true,
       listener: { writable: () => undefined, leaderless: () => undefined, full: (bytes) => space.refused(bytes) },
       inboxPrefix,
