@@ -35,6 +35,8 @@ export interface EntityOptions {
   readonly maxBytes: number;
   /** For how long the ids of messages are remembered, so that none is taken twice; undefined: they are not. */
   readonly duplicateWindow?: number;
+  /** Duplicate detection then compares the partition key too. */
+  readonly isPartitioned?: boolean;
   /** The entity is deleted when nobody has used it for so long; infinite: never. */
   readonly idleLimit: number;
 }
@@ -172,6 +174,7 @@ export function readOptions(description: Pick<EntityDescription, "kind" | "path"
   return {
     status,
     idleLimit,
+    isPartitioned: properties.EnablePartitioning?.toLowerCase() === "true",
     lockDuration,
     maxDeliveryCount,
     maxMessageSize: kilobytes === undefined ? Number.POSITIVE_INFINITY : Number(kilobytes) * 1_024,

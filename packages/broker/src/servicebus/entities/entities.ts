@@ -240,9 +240,8 @@ export class Entities {
     const settings = { options: readOptions(record) };
     const subject = `${this.#context.store.root}.${tokenOf(path)}`;
     const { store } = this.#context;
-    const window = (): number => settings.options.duplicateWindow ?? 0;
     const duplicates =
-      settings.options.duplicateWindow === undefined ? undefined : new Duplicates(`${subject}.d`, window);
+      settings.options.duplicateWindow === undefined ? undefined : new Duplicates(`${subject}.d`, settings);
     const limit = (): number => Math.min(store.maxMessageSize, settings.options.maxMessageSize);
     const target = new Topic(withoutNamespace(record.path), subject, duplicates, this.#of(path), limit);
     const links = new EntityLinks();

@@ -122,8 +122,8 @@ export class Consumer implements OutgoingLink, PullSink {
     // The process was paused beyond the session lock, so another client may hold the session.
     if (this.#session !== undefined && Date.now() >= this.#session.until) return;
     const taken = this.#queue.take(message);
-    // In a session, a message with a pending decision must not be overtaken.
-    const before = this.#session === undefined ? undefined : this.#lastDecision;
+    // A redelivery, whose decision needs reads, must not be overtaken.
+    const before = this.#lastDecision;
     if (taken instanceof Promise || before !== undefined) this.#decide(message.sequence, taken, before);
     else this.#dispatch(taken);
     // Credit beyond one pull: the client sends no further flow for it.

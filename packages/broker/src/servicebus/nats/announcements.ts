@@ -20,6 +20,16 @@ export interface HoldersQuery {
   /** The queue's subject. */
   readonly queue: string;
   readonly sequences: readonly number[];
+  /** For each sequence, the consumer sequence of the delivery that the asking replica has received. */
+  readonly deliveries?: readonly number[];
+  /** The asking replica will requeue the messages that nobody holds. */
+  readonly isRecovery?: boolean;
+}
+
+export interface HeldSequences {
+  readonly held: readonly number[];
+  /** Whether every replica has answered. */
+  readonly isComplete: boolean;
 }
 
 /** `here`, `gone`: a replica has come, or goes. `changed`: that entity, or any where none is named. `idle`: for how long it is. */
@@ -54,7 +64,7 @@ export interface Follower {
   idle(path: string): number | undefined;
   /** False if the lock is not held here. */
   settle?(request: LockRequest): Promise<boolean>;
-  held?(query: HoldersQuery): readonly number[];
+  held?(query: HoldersQuery): Promise<readonly number[]>;
 }
 
 const SUBJECT = "amqp-sb-changed";
@@ -115,10 +125,11 @@ export class Announcements {
   }
 
   /** The sequences that other replicas hold, as far as they answer in time. */
-  async held(holders: HoldersQuery, timeoutMs: number): Promise<readonly number[]> {
+  async held(holders: HoldersQuery, timeoutMs: number): Promise<HeldSequences> {
     const answers: Answer[] = [];
+    const asked = this.#others.size;
     await atMost(timeoutMs, this.#ask({ from: this.#id, says: "holders", holders }, answers));
-    return answers.flatMap(({ held }) => held ?? []);
+    return { held: answers.flatMap(({ held }) => held ?? []), isComplete: answers.length >= asked };
   }
 
   close(): void {
@@ -166,8 +177,8 @@ export class Announcements {
         settling.then(note, () => undefined),
       );
     }
+    const held = holders && (await this.#follower.held?.(holders));
     if (this.#connection.isClosed()) return;
-    const held = holders && this.#follower.held?.(holders);
     const answer: Answer = { from: this.#id, settled, held, ...(idle !== undefined && { idle }) };
     message.respond(JSON.stringify(answer));
   }

@@ -29,6 +29,8 @@ const NEW_CONSUMER_MS = 250;
 const MAX_NAME_CHARS = 255;
 /** The readable start of a hashed name. */
 const HASHED_NAME_PREFIX_CHARS = 64;
+/** A settlement is decided at least this long before JetStream can give its message to another replica. */
+const MIN_SETTLEMENT_MARGIN_MS = 500;
 const NAK = Buffer.from("-NAK");
 const TERM = Buffer.from("+TERM");
 
@@ -42,6 +44,13 @@ interface ConsumerInfo {
   readonly num_ack_pending: number;
   /** Messages not yet delivered, as far as the consumer's leader knows the stream. */
   readonly num_pending: number;
+}
+
+/** The sequences between which a consumer's unsettled messages lie. */
+export interface PendingRange {
+  readonly first: number;
+  readonly last: number;
+  ackSubjectOf(sequence: number): string;
 }
 
 /** The stream operations that consumers need. */
@@ -76,6 +85,10 @@ export class EntityConsumers {
   readonly #connection: Connections["delivering"];
   readonly #requests: Requests;
   readonly #pulls: Pulls;
+  /** Called when both connections are back, unless the server was restarted. */
+  readonly reconnectListeners: Set<() => void> = new Set();
+  /** The earliest end of a lock whose settlement was queued in this turn, in milliseconds since the epoch. */
+  #writeBefore: number | undefined;
 
   constructor(store: StreamAccess, options: EntityConsumersOptions) {
     const { stream, connection, requests, log } = options;
@@ -83,6 +96,8 @@ export class EntityConsumers {
     this.#options = options;
     this.#connection = connection;
     this.#requests = requests;
+    // After a long pause of the process, a queued NAK would take the message from its next holder.
+    connection.wire.mayWrite = () => Date.now() < (this.#writeBefore ?? 0);
     this.#pulls = new Pulls({
       connection,
       log,
@@ -221,9 +236,23 @@ export class EntityConsumers {
     await this.#requests.answered(subject, "+WPI", FLUSH_TIMEOUT_MS).catch(() => false);
   }
 
-  /** Requests redelivery after a delay. Not buffered while disconnected: the ack wait redelivers the message anyway. */
-  nak(ackSubject: string, delayMs = 0): void {
-    this.#settle(ackSubject, delayMs === 0 ? NAK : Buffer.from(`-NAK {"delay":${delayMs * 1_000_000}}`));
+  /**
+   * Requests redelivery after a delay. Not buffered while disconnected: see lost-deliveries.ts.
+   * @param exclusiveUntil until when no other replica can get the message, in milliseconds since the epoch
+   */
+  nak(ackSubject: string, delayMs = 0, exclusiveUntil?: number): void {
+    const payload = delayMs === 0 ? NAK : Buffer.from(`-NAK {"delay":${delayMs * 1_000_000}}`);
+    this.#settle(ackSubject, payload, exclusiveUntil);
+  }
+
+  async pendingRange(token: string): Promise<PendingRange> {
+    const consumer = consumerName(token);
+    const { ack_floor: floor, delivered, num_ack_pending: unsettled } = await this.#info(consumer);
+    return {
+      first: floor.stream_seq + 1,
+      last: unsettled === 0 ? 0 : delivered.stream_seq,
+      ackSubjectOf: (sequence) => toAckSubject(this.#options.stream, consumer, sequence, delivered.consumer_seq),
+    };
   }
 
   /**
@@ -235,19 +264,16 @@ export class EntityConsumers {
     filter: string,
     isLost: (sequence: number) => Promise<boolean>,
   ): Promise<readonly number[]> {
-    const consumer = consumerName(token);
-    const { ack_floor: floor, delivered, num_ack_pending: unsettled } = await this.#info(consumer);
+    const { first, last, ackSubjectOf } = await this.pendingRange(token);
     const lost: number[] = [];
-    if (unsettled === 0) return lost;
-    for (let next = floor.stream_seq + 1; next <= delivered.stream_seq; next++) {
+    for (let next = first; next <= last; next++) {
       const message = await this.#store.get({ seq: next, next_by_subj: filter });
-      if (message === undefined || message.sequence > delivered.stream_seq) break;
+      if (message === undefined || message.sequence > last) break;
       next = message.sequence;
       if (!(await isLost(next))) continue;
-      const ackSubject = toAckSubject(this.#options.stream, consumer, next, delivered.consumer_seq);
       // The consumer's leader has changed, and the new one may not know the earlier NAKs.
-      if (!(await this.#requests.answered(ackSubject, "-NAK", REQUEST_TIMEOUT_MS))) {
-        return await this.recall(consumer, filter, isLost);
+      if (!(await this.#requests.answered(ackSubjectOf(next), "-NAK", REQUEST_TIMEOUT_MS))) {
+        return await this.recall(token, filter, isLost);
       }
       lost.push(next);
     }
@@ -255,8 +281,8 @@ export class EntityConsumers {
   }
 
   /** Stops the redelivery of a message, which stays in the stream. */
-  terminate(ackSubject: string): void {
-    this.#settle(ackSubject, TERM);
+  terminate(ackSubject: string, exclusiveUntil?: number): void {
+    this.#settle(ackSubject, TERM, exclusiveUntil);
   }
 
   /** Restarts the ack wait; false if JetStream did not confirm in time. */
@@ -278,7 +304,16 @@ export class EntityConsumers {
     }
   }
 
-  #settle(ackSubject: string, how: Uint8Array): void {
-    if (this.#connection.isUp) this.#connection.wire.settle(ackSubject, how);
+  #settle(ackSubject: string, how: Uint8Array, exclusiveUntil: number = Date.now() + MIN_SETTLEMENT_MARGIN_MS): void {
+    if (!this.#connection.isUp) return;
+    const isFirst = this.#writeBefore === undefined;
+    this.#writeBefore = Math.min(this.#writeBefore ?? exclusiveUntil, exclusiveUntil);
+    this.#connection.wire.settle(ackSubject, how);
+    if (isFirst) setImmediate(() => this.#forgetSettlements());
+  }
+
+  #forgetSettlements(): void {
+    this.#connection.wire.flush();
+    this.#writeBefore = undefined;
   }
 }

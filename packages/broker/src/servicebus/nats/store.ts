@@ -10,6 +10,7 @@ import { Elections } from "../../nats/cluster.ts";
 import { Connections, type ConnectionUse, unguarded } from "../../nats/connection/connection.ts";
 import { Consumers } from "../../nats/consumers.ts";
 import { OverdueSchedules } from "../../nats/overdue.ts";
+import { type SyncStream, syncOf } from "../../nats/persistence.ts";
 import { provisionStream, provisionTenantStream } from "../../nats/provision/deployment.ts";
 import { StreamGuard } from "../../nats/provision/guard.ts";
 import { SERVICE_BUS_ROOT, serviceBusSpec } from "../../nats/provision/specs.ts";
@@ -41,6 +42,8 @@ export interface StoreOptions {
   readonly visits?: boolean | undefined;
   /** Single messages share atomic batches too, and with them the server's disk syncs. */
   readonly groupCommit?: boolean | undefined;
+  /** Sends, and the copies of moved messages, are answered after it. */
+  readonly syncStream?: SyncStream | undefined;
   /** Sends are refused near this size of the stream. */
   readonly maxBytes?: number | undefined;
   /** The store directory of a NATS server on this machine. */
@@ -82,9 +85,11 @@ export class Store {
   readonly root: string;
   readonly consumers: EntityConsumers;
   readonly admission: SendAdmission;
-  readonly holders: Holders = new Holders(
-    async (query, timeoutMs) => (await this.#announcements?.held(query, timeoutMs)) ?? [],
-  );
+  readonly holders: Holders = new Holders({
+    ask: async (query, timeoutMs) =>
+      (await this.#announcements?.held(query, timeoutMs)) ?? { held: [], isComplete: true },
+    flush: () => this.#options.delivering.flush().catch(() => undefined),
+  });
   readonly #space: StreamSpace;
   /** Of admitted writes in the batches. */
   #pendingBytes = 0;
@@ -124,9 +129,10 @@ export class Store {
       { publishing, delivering },
       {
         disconnected: nothing,
-        reconnected: () => {
+        reconnected: (isRestarted) => {
           void this.#guard?.check();
           this.#follow();
+          if (!isRestarted || this.isClustered) for (const listener of this.consumers.reconnectListeners) listener();
         },
         down: (use) => this.#connectionChanged(use, false),
         up: (use) => this.#connectionChanged(use, true),
@@ -139,12 +145,17 @@ export class Store {
     );
     const { publishing: link, delivering: connection } = this.#connections;
     this.#serverId = connection.serverId;
-    // Writes queued before the process was paused are void: other gateways may hold the messages by now.
-    connection.wire.mayWrite = () => false;
     connection.wire.yieldAfterBytes = DELIVERY_TURN_BYTES;
     this.#requests = new Requests(connection, { domain, writeTimeout: REQUEST_TIMEOUT_MS, readTimeout: natsTimeout });
     const listener = { writable: nothing, leaderless: nothing, full: nothing };
-    this.#publisher = new Publisher({ link, listener, inboxPrefix: "_INBOX", timeout: natsTimeout, log });
+    this.#publisher = new Publisher({
+      link,
+      listener,
+      sync: syncOf(options),
+      inboxPrefix: "_INBOX",
+      timeout: natsTimeout,
+      log,
+    });
     const { maxBytes, storeDir } = options;
     this.#space = new StreamSpace({ requests: this.#requests, stream, maxBytes, storeDir, log });
     this.admission = new SendAdmission(this.#space, () => this.#pendingBytes + this.#publisher.pendingBytes, this.root);
@@ -324,7 +335,16 @@ export class Store {
     }
   }
 
+  /** Also syncs if nothing was written: the caller then relies on an earlier write, which may not be synced yet. */
   async #append(messages: readonly NewMessage[], terms: Terms): Promise<number | undefined> {
+    const last = await this.#appendUnmarked(messages, terms);
+    await this.#options.syncStream?.(this.stream).catch((cause: unknown) => {
+      throw new JetStreamError("the stream was not synced to disk", { code: 0, timeout: true, cause });
+    });
+    return last;
+  }
+
+  async #appendUnmarked(messages: readonly NewMessage[], terms: Terms): Promise<number | undefined> {
     let left = withoutRepeated(messages);
     for (let marks = marksOf(left); marks.length > 0; marks = marksOf(left)) {
       const last = await this.#batches.append([...marks, ...left], terms);

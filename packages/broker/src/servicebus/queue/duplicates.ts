@@ -2,17 +2,19 @@
 // stored as a mark that expires after the detection period. The mark is written in one atomic batch with the message, and
 // only if absent, so two replicas can neither store the message twice nor lose it.
 import { createHash } from "node:crypto";
-import type { Message } from "@amqp/codec10";
+import { lookup, type Message, textOf } from "@amqp/codec10";
+import type { EntityOptions } from "../entities/description.ts";
 import type { NewMessage } from "../nats/batches.ts";
 import { toMark } from "../nats/marks.ts";
 
 export class Duplicates {
   readonly #subject: string;
-  readonly #windowMs: () => number;
+  readonly #settings: { readonly options: EntityOptions };
 
-  constructor(subject: string, windowMs: () => number) {
+  /** The options in `settings` may be replaced at any time. */
+  constructor(subject: string, settings: { readonly options: EntityOptions }) {
     this.#subject = subject;
-    this.#windowMs = windowMs;
+    this.#settings = settings;
   }
 
   /** The mark to store with the copies of a message. */
@@ -20,6 +22,17 @@ export class Duplicates {
     const id = message.properties?.messageId;
     const text = typeof id === "object" && "type" in id ? `${id.type}:${id.value}` : id;
     const hash = createHash("sha256").update(text ?? "");
-    return toMark(`${this.#subject}.${hash.digest("base64url").slice(0, 22)}`, this.#windowMs());
+    const { duplicateWindow = 0, isPartitioned } = this.#settings.options;
+    const partition = isPartitioned === true ? partitionKeyOf(message) : undefined;
+    // A digest has a fixed length, so no other id and key give the same input.
+    const digest = (
+      partition === undefined ? hash : createHash("sha256").update(hash.digest()).update(partition)
+    ).digest("base64url");
+    return toMark(`${this.#subject}.${digest.slice(0, 22)}`, duplicateWindow);
   }
+}
+
+/** As in Azure, a session id is the partition key. */
+function partitionKeyOf({ properties, messageAnnotations }: Message): string | undefined {
+  return properties?.groupId ?? textOf(lookup(messageAnnotations, "x-opt-partition-key"));
 }

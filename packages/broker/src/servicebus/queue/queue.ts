@@ -16,6 +16,7 @@ import { Forwarding } from "./forwarding.ts";
 import { HeldMessage, type Taken } from "./held-message.ts";
 import { Leases } from "./leases.ts";
 import { Locks } from "./locks.ts";
+import { requeueLostDeliveries } from "./lost-deliveries.ts";
 import { QueuePull } from "./queue-pull.ts";
 import { type MessageRecord, Records } from "./records.ts";
 import { Removals } from "./removals.ts";
@@ -106,9 +107,8 @@ export class Queue implements Target {
     this.records = session?.queue.records ?? new Records(store, `${this.subject}.r`);
     this.leases = session?.queue.leases ?? new Leases(store, `${this.subject}.l`, () => this.options.lockDuration);
     const { duplicateWindow, lockDuration } = settings.options;
-    const window = (): number => this.options.duplicateWindow ?? 0;
     const detects = duplicateWindow !== undefined && deadLetters !== undefined;
-    this.duplicates = detects ? new Duplicates(`${this.subject}.d`, window) : undefined;
+    this.duplicates = detects ? new Duplicates(`${this.subject}.d`, settings) : undefined;
     // The session lock covers the session's messages.
     const duration = this.isSession ? Number.POSITIVE_INFINITY : lockDuration;
     this.#locks = new Locks(duration, (held, lateMs) => this.settlement.lockExpired(held, lateMs));
@@ -205,12 +205,26 @@ export class Queue implements Target {
 
   async #open(): Promise<void> {
     if (!this.isSession) {
-      const holds = (sequence: number): boolean => this.settlement.holderOf(sequence) !== undefined;
-      this.#unregister ??= this.#store.holders.register(this.subject, holds);
+      const { holders, consumers } = this.#store;
+      this.#unregister ??= holders.register(this.subject, (sequence, delivery) => this.#holds(sequence, delivery));
+      consumers.reconnectListeners.add(this.#reconnected);
     }
     await this.records.list();
     await this.#openConsumer();
   }
+
+  /** Of two replicas that are checking the same message, the one with the later delivery gets it. */
+  #holds(sequence: number, otherDelivery: number): boolean {
+    if ((this.#checking.get(sequence)?.deliverySequence ?? 0) < otherDelivery) this.#checking.delete(sequence);
+    return this.#checking.has(sequence) || this.settlement.holderOf(sequence) !== undefined;
+  }
+
+  readonly #reconnected = (): void => {
+    const { subject, active } = this;
+    const hasHere = (sequence: number): boolean => this.#holds(sequence, 0);
+    const queue = { subject, active, consumer: this.#consumer, removals: this.#removals, hasHere };
+    this.runInBackground(requeueLostDeliveries(this.#store, queue));
+  };
 
   async #openConsumer(): Promise<void> {
     if (this.isSession) {
@@ -263,6 +277,7 @@ export class Queue implements Target {
   /** Requeues all held messages: their clients are disconnected, and no other replica knows the locks. */
   close(): void {
     this.#unregister?.();
+    this.#store.consumers.reconnectListeners.delete(this.#reconnected);
     for (const { ackSubject } of this.#locks.close())
       if (ackSubject !== undefined) this.#store.consumers.nak(ackSubject);
     this.#holders.clear();
@@ -309,7 +324,7 @@ export class Queue implements Target {
     const { sequence, ackSubject } = message;
     const { run } = this;
     // First, because the reads must follow a holder's settlement, and must not fence one that is in progress.
-    if (await this.#isHeldElsewhere(sequence)) return undefined;
+    if (await this.#isHeldElsewhere(message)) return undefined;
     const record = await this.records.readAndFence(sequence);
     if (record?.state === "moved") {
       await this.settlement.remove(sequence);
@@ -327,10 +342,11 @@ export class Queue implements Target {
     return this.#lock(message, record, since);
   }
 
-  async #isHeldElsewhere(sequence: number): Promise<boolean> {
-    if (this.isSession || !this.#store.isClustered) return false;
+  async #isHeldElsewhere({ sequence, deliverySequence }: PulledMessage): Promise<boolean> {
+    const { holders, isClustered, isAlone } = this.#store;
+    if (this.isSession || !(isClustered || (holders.sawRecovery && !isAlone))) return false;
     const timeoutMs = Math.min(HOLDERS_TIMEOUT_MS, this.options.lockDuration / 4);
-    return await this.#store.holders.isHeldElsewhere(this.subject, sequence, timeoutMs);
+    return await holders.isHeldElsewhere(this.subject, sequence, deliverySequence, timeoutMs);
   }
 
   #lock(pulled: PulledMessage, record: MessageRecord | undefined, since: number): Taken | undefined {

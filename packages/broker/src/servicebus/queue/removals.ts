@@ -41,7 +41,7 @@ export class Removals {
   #purging: Promise<void> | undefined;
   #suspensions = 0;
   #delayedNaks: (() => void)[] = [];
-  /** The last delivery sequence, and the highest stream sequence of a first delivery. */
+  /** The last delivery sequence, and the highest stream sequence of a first delivery or a NAK. */
   #delivery = 0;
   #latest = 0;
   /** How many of the next first deliveries may be requeued ones: one for each delivery that was not received here. */
@@ -71,9 +71,10 @@ export class Removals {
     this.#latest = Math.max(this.#latest, sequence);
   }
 
-  /** Sends a NAK, after the purge in progress if there is one. */
-  requeue(nak: () => void): void {
+  /** Sends a NAK, after the purge in progress if there is one. No run begins below the message, so no purge precedes its deletion. */
+  requeue(sequence: number, nak: () => void): void {
     this.#resetRun();
+    this.#latest = Math.max(this.#latest, sequence);
     if (this.#purging === undefined) nak();
     else this.#delayedNaks.push(nak);
   }

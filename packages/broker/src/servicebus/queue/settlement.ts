@@ -104,9 +104,9 @@ export class Settlement implements Settler {
     if (!this.isHeld(message)) this.#requeue(message.sequence, message.ackSubject);
   }
 
-  #requeue(sequence: number, ackSubject: string): void {
+  #requeue(sequence: number, ackSubject: string, exclusiveUntil?: number): void {
     this.#holders.delete(sequence);
-    this.#removals.requeue(() => this.#store.consumers.nak(ackSubject));
+    this.#removals.requeue(sequence, () => this.#store.consumers.nak(ackSubject, 0, exclusiveUntil));
   }
 
   /** The time until which no other client can get the message, in milliseconds since the epoch: shortly after the lock ends. */
@@ -262,12 +262,13 @@ export class Settlement implements Settler {
     const { ackSubject, sequence } = held;
     if (ackSubject === undefined) this.#queue.runInBackground(this.#queue.leases.end(sequence));
     // Once JetStream may have redelivered the message, a NAK would take it from its new holder.
-    else if (this.#isExclusive(held)) this.#requeue(sequence, ackSubject);
+    else if (this.#isExclusive(held)) this.#requeue(sequence, ackSubject, this.exclusiveUntil(held));
   }
 
-  async #defer({ sequence, ackSubject }: HeldMessage): Promise<void> {
+  async #defer(held: HeldMessage): Promise<void> {
+    const { sequence, ackSubject } = held;
     this.#holders.delete(sequence);
-    if (ackSubject !== undefined) this.#store.consumers.terminate(ackSubject);
+    if (ackSubject !== undefined) this.#store.consumers.terminate(ackSubject, this.exclusiveUntil(held));
     else await this.#queue.leases.end(sequence);
   }
 

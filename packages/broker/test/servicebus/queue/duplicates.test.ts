@@ -23,7 +23,7 @@ beforeEach(async () => {
 });
 
 it("takes no message again that comes with another id, or after its id was forgotten", async () => {
-  const duplicates = new Duplicates(`${ROOT}.topic.d`, () => 60_000);
+  const duplicates = new Duplicates(`${ROOT}.topic.d`, { options: { duplicateWindow: 60_000 } as never });
   const sent = (messageId: string): readonly NewMessage[] => {
     const message = new Message(encodeMessage({ properties: { messageId }, body: Buffer.from("x") }));
     const copies = [{ subject: `${ROOT}.topic.m.active`, payload: message.octets }];

@@ -77,8 +77,8 @@ class Receiver implements PullSink {
   }
 
   handBack(at: number): void {
-    for (const { ackSubject } of this.held.splice(at, 1)) {
-      this.#removals.requeue(() => this.#store.consumers.nak(ackSubject));
+    for (const { ackSubject, sequence } of this.held.splice(at, 1)) {
+      this.#removals.requeue(sequence, () => this.#store.consumers.nak(ackSubject));
     }
   }
 
