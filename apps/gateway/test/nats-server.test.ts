@@ -58,15 +58,16 @@ function find(options: FindOptions): ReturnType<typeof findNatsServer> {
 
 describe("NATS_SERVER_BIN", () => {
   it("is taken before anything else", async () => {
-    const path = server("mine", "2.12.5");
+    const path = server("mine", "2.16.0");
     server("bin/nats-server", "2.15.1");
     const found = await find({ env: { NATS_SERVER_BIN: path, PATH: join(folder, "bin") } });
-    expect(found).toEqual({ path, version: "2.12.5", from: "NATS_SERVER_BIN" });
+    expect(found).toEqual({ path, version: "2.16.0", from: "NATS_SERVER_BIN" });
   });
 
   it.each([
-    ["2.9.10", "is 2.9.10, 2.12.5 or newer is needed"],
-    ["2.12.4", "is 2.12.4, 2.12.5 or newer is needed"],
+    ["2.9.10", "is 2.9.10, 2.15.1 or newer is needed"],
+    ["2.12.5", "is 2.12.5, 2.15.1 or newer is needed"],
+    ["2.14.5", "is 2.14.5, 2.15.1 or newer is needed"],
   ])("fails when it is %s, although another would do", async (version, why) => {
     const path = server("mine", version);
     server("bin/nats-server", "2.15.1");
@@ -83,12 +84,12 @@ describe("NATS_SERVER_BIN", () => {
 
 describe("the order", () => {
   it("PATH comes before the cache, its first good one wins, and an old one is named and skipped", async () => {
-    const old = server("old/nats-server", "2.9.10");
-    const good = server("good/nats-server", "2.14.0");
+    const old = server("old/nats-server", "2.12.5");
+    const good = server("good/nats-server", "2.15.2");
     server("cache/2.15.1/nats-server", "2.15.1");
     const path = [join(folder, "none"), join(folder, "old"), join(folder, "good")].join(":");
-    expect(await find({ env: { PATH: path } })).toEqual({ path: good, version: "2.14.0", from: "PATH" });
-    expect(told).toEqual([`${old} is 2.9.10, 2.12.5 or newer is needed: skipped`]);
+    expect(await find({ env: { PATH: path } })).toEqual({ path: good, version: "2.15.2", from: "PATH" });
+    expect(told).toEqual([`${old} is 2.12.5, 2.15.1 or newer is needed: skipped`]);
   });
 
   it("the cache's newest comes before a fetch", async () => {
@@ -99,12 +100,12 @@ describe("the order", () => {
     expect(found).toEqual({ path: newest, version: "2.15.1", from: "an earlier fetch" });
   });
 
-  it("a server older than the tested one is replaced if a source has that, and used otherwise", async () => {
+  it("a server older than the tested one is replaced if a source has that, and never used", async () => {
     server("cache/2.14.0/nats-server", "2.14.0");
     const env = { PATH: "" };
-    expect(await find({ env, fetchers: [gives("apt", "2.12.5"), fails("archive")] })).toMatchObject({
-      version: "2.14.0",
-    });
+    await expect(find({ env, fetchers: [gives("apt", "2.12.5"), fails("archive")] })).rejects.toThrow(
+      "no nats-server 2.15.1 or newer was found",
+    );
     const fetchers = [gives("apt", "2.14.5"), gives("archive", RELEASE.version)];
     expect(await find({ env, fetchers })).toMatchObject({ version: "2.15.1", from: "archive" });
   });

@@ -13,7 +13,7 @@ import { makeFolder } from "../make-folder.ts";
 import { command } from "./command.ts";
 import { fetchFromApt } from "./debian.ts";
 import { fetchRelease, RELEASE } from "./release.ts";
-import { askVersion, compareVersions, MINIMUM_VERSION, TESTED_VERSION } from "./version.ts";
+import { askVersion, compareVersions, TESTED_VERSION } from "./version.ts";
 
 export { MINIMUM_VERSION } from "./version.ts";
 
@@ -68,14 +68,9 @@ export async function findNatsServer(options: FindOptions = {}): Promise<FoundNa
   const tried: string[] = [];
   const installed = await fromPath(env.PATH ?? "", tell, tried);
   if (installed !== undefined) return installed;
-  // A server older than the tested one is used only if no source has a newer one.
-  let best = await fromCache(cache, tried);
-  for (const fetcher of fetchers) {
-    if (best !== undefined && compareVersions(best.version, TESTED_VERSION) >= 0) break;
-    const found = await fromFetch(fetcher, cache, tell, tried);
-    if (found !== undefined && compareVersions(found.version, best?.version ?? "") > 0) best = found;
-  }
-  return best ?? fail(tried);
+  let found = await fromCache(cache, tried);
+  for (const fetcher of fetchers) found ??= await fromFetch(fetcher, cache, tell, tried);
+  return found ?? fail(tried);
 }
 
 /** An explicit path has no fallback: using another server would hide the mistake. */
@@ -163,5 +158,5 @@ async function findInHomebrew(): Promise<string> {
 }
 
 function fail(tried: readonly string[]): never {
-  throw new BootError(`no nats-server ${MINIMUM_VERSION} or newer was found (${tried.join("; ")})`, REMEDY);
+  throw new BootError(`no nats-server ${TESTED_VERSION} or newer was found (${tried.join("; ")})`, REMEDY);
 }

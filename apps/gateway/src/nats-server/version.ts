@@ -5,11 +5,11 @@
 import { execFile } from "node:child_process";
 
 /**
- * The oldest nats-server that serves: consumers with several filters came with 2.10, and filters that overlap in part
+ * The oldest external nats-server that serves: consumers with several filters came with 2.10, and filters that overlap in part
  * deliver a message once from 2.12.5 on.
  */
 export const MINIMUM_VERSION = "2.12.5";
-/** The version that is tested and downloaded. */
+/** The version that is tested and downloaded, and the oldest one to embed: earlier ones have faults that strand messages or leak. */
 export const TESTED_VERSION = "2.15.1";
 
 /** A version's three numbers, or undefined where `text` holds none. A pre-release counts as its release. */
@@ -44,8 +44,8 @@ export function askVersion(path: string): Promise<Asked> {
       }
       const numbers = /nats-server/.test(stdout) ? parseVersion(stdout) : undefined;
       if (numbers === undefined) resolve({ unusable: "is not a nats-server" });
-      else if (newEnough(numbers.join("."))) resolve({ version: numbers.join(".") });
-      else resolve({ unusable: `is ${numbers.join(".")}, ${MINIMUM_VERSION} or newer is needed` });
+      else if (compareVersions(numbers.join("."), TESTED_VERSION) >= 0) resolve({ version: numbers.join(".") });
+      else resolve({ unusable: `is ${numbers.join(".")}, ${TESTED_VERSION} or newer is needed` });
     });
   });
 }

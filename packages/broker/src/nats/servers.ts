@@ -41,6 +41,22 @@ const MINIMUM = [2, 12, 5] as const;
  * need; 2.14.3 does (nats-server #8571).
  */
 const EXACT_PURGE = [2, 15, 1] as const;
+/** Faults of supported versions. */
+const KNOWN_FAULTS: readonly { readonly fixedIn: readonly number[]; readonly risk: string }[] = [
+  // nats-server #7939
+  { fixedIn: [2, 12, 6], risk: "can lose the consumers of a replicated stream at a restart, which strands its queues" },
+  // nats-server #8085
+  { fixedIn: [2, 12, 9], risk: "can strand delayed and scheduled messages after a crash" },
+  // nats-server #8594
+  {
+    fixedIn: [2, 15, 1],
+    risk: "can keep a timer for every released Service Bus session lock, so its CPU time and memory grow",
+  },
+  {
+    fixedIn: EXACT_PURGE,
+    risk: "cannot compact the stream: one waiting message keeps all later ones on disk, even after they are consumed",
+  },
+];
 /**
  * Together with the pulls' 40 MiB, more than this may exceed the 64 MiB at which a server closes a connection as too
  * slow.
@@ -58,12 +74,7 @@ export async function checkServer(connection: NatsConnection, requests: Requests
       `nats-server ${version} is too old: 2.12.5 is the least; upgrade it or set NATS_URL to another`,
     );
   }
-  if (!isAtLeast(version, EXACT_PURGE)) {
-    log.warn(
-      {},
-      `nats-server ${version} cannot compact the stream: one waiting message keeps all later ones on disk, even after they are consumed. Upgrade to ${EXACT_PURGE.join(".")} or newer`,
-    );
-  }
+  for (const risk of versionRisks(version)) log.warn({}, risk);
   if (info?.headers !== true) {
     throw new BootError("nats-server refuses headers: remove `no_header_support` from its configuration");
   }
@@ -85,6 +96,13 @@ export async function checkServer(connection: NatsConnection, requests: Requests
     }
     throw toBootError("JetStream", error);
   }
+}
+
+/** The known faults of that version of nats-server, each as a sentence with its remedy. */
+export function versionRisks(version: string): readonly string[] {
+  return KNOWN_FAULTS.filter(({ fixedIn }) => !isAtLeast(version, fixedIn)).map(
+    ({ risk }) => `nats-server ${version} ${risk}. Upgrade to ${EXACT_PURGE.join(".")} or newer`,
+  );
 }
 
 /** Whether the server that answered with this metadata purges as {@link StreamState.canPurge} says. */

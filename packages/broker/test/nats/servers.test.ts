@@ -12,3 +12,15 @@ it.for([
   await checkServer(connection as never, { read: async () => ({}) } as never, { warn } as never);
   expect(warn.mock.calls.filter(([, text]) => /cannot compact.*2\.15\.1/.test(text))).toHaveLength(count);
 });
+
+it.for([
+  ["2.12.5", [/strands its queues/, /strand delayed/, /session lock/, /cannot compact/]],
+  ["2.12.8", [/strand delayed/, /session lock/, /cannot compact/]],
+  ["2.14.5", [/session lock/, /cannot compact/]],
+  ["2.15.1", []],
+] as const)("names the risks of nats-server %s at boot", async ([version, risks]) => {
+  const warn = vi.fn();
+  const connection = { info: { version, headers: true, max_payload: 1_048_576 } };
+  await checkServer(connection as never, { read: async () => ({}) } as never, { warn } as never);
+  expect(warn.mock.calls.map(([, text]) => text)).toEqual(risks.map((risk) => expect.stringMatching(risk)));
+});
