@@ -1,107 +1,97 @@
 /**
- * The claim on a data folder: two nats-servers on one store destroy it, and nats-server itself does not look. A gateway
- * claims its folder by a file that names its process, gone when it stops and void when that process is. A second file
- * names the nats-server, which goes on running when its gateway is killed: the next gateway stops it before it starts
- * its own. Used by embedded.ts alone.
+ * The claim on a data folder: two nats-servers on one store destroy it, and nats-server does not lock its store.
+ *
+ * The gateway holds one lock. Its nats-server inherits a second one, because it outlives a killed gateway: the next gateway stops
+ * it, and is refused if it cannot. The PID files name the holders, and keep out earlier releases, which take no lock.
  */
-import { linkSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { closeSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { BootError } from "../boot-error.ts";
 import type { Logger } from "../log.ts";
 import { makeFolder } from "../make-folder.ts";
 import { identityOf, type ProcessIdentity, stillRuns } from "./identity.ts";
+import { tryLock } from "./lock.ts";
 
 /** A data folder that belongs to this process until it is released. */
 export interface Claim {
-  /** Remembers the nats-server that runs on this folder. */
+  /** The descriptor of the lock that nats-server must inherit. */
+  readonly serverLock: number;
+  /** Records the nats-server that runs on this folder. */
   remember(pid: number): void;
-  /** Gives the folder free. */
   release(): void;
 }
 
-/** How long a nats-server left behind may take to stop by itself, in milliseconds. */
-const PATIENCE = 10_000;
+/** How long an orphaned nats-server may take to shut down gracefully. */
+const STOP_TIMEOUT_MS = 10_000;
+/** A process counts as ended before its last thread has closed its files. */
+const LOCK_TIMEOUT_MS = 1_000;
+const POLL_MS = 50;
 
-/** Claims `folder`, made where it is missing, and stops a nats-server that an earlier gateway left on it. */
+/** Claims `folder`, creating it if necessary, and stops a nats-server that an earlier gateway left on it. @throws BootError */
 export async function claimFolder(folder: string, log: Logger): Promise<Claim> {
-  const holderFile = join(folder, "gateway.pid");
+  const gatewayFile = join(folder, "gateway.pid");
   const serverFile = join(folder, "nats-server.pid");
-  const remedy = "set --data-dir (AMQP_DATA_DIR) to a writable folder";
+  const descriptors: number[] = [];
+  const unlock = (): void => {
+    for (const fd of descriptors.splice(0)) closeSync(fd);
+  };
   try {
     makeFolder(folder, 0o700);
-    take(holderFile, folder);
+    const lock = tryLock(join(folder, "gateway.lock"));
+    if (lock !== undefined) descriptors.push(lock.fd);
+    const holder = read(gatewayFile);
+    if (holder !== undefined && stillRuns(holder)) throw inUse(folder, `the gateway with process id ${holder.pid}`);
+    if (lock === undefined) throw inUse(folder, "another gateway, perhaps in another container");
+    if (lock.unavailable !== undefined) {
+      const risk = "a gateway in another container would not be kept out; install flock, or use a local file system";
+      log.warn(`the data folder ${folder} cannot be locked (${lock.unavailable}): ${risk}`);
+    }
+    await stopOrphan(serverFile, log);
+    const serverLock = await lockForServer(folder);
+    descriptors.push(serverLock);
+    write(gatewayFile, identityOf(process.pid));
+    return {
+      serverLock,
+      remember: (pid) => write(serverFile, identityOf(pid)),
+      release: () => {
+        rmSync(serverFile, { force: true });
+        rmSync(gatewayFile, { force: true });
+        unlock();
+      },
+    };
   } catch (error) {
+    unlock();
     if (error instanceof BootError) throw error;
+    const remedy = "set --data-dir (AMQP_DATA_DIR) to a writable folder";
     throw new BootError(`the data folder ${folder} cannot be used (${String(error)})`, remedy);
   }
-  await stopLeftBehind(serverFile, log);
-  return {
-    remember: (pid) => write(serverFile, identityOf(pid)),
-    release: () => {
-      rmSync(serverFile, { force: true });
-      rmSync(holderFile, { force: true });
-    },
-  };
 }
 
-/** A link is made by one process or by none; the name of a holder that is gone is moved away first. */
-function take(file: string, folder: string): void {
-  const mine = `${file}.${process.pid}`;
-  write(mine, identityOf(process.pid));
-  try {
-    for (let attempt = 0; attempt < 10; attempt += 1) {
-      try {
-        linkSync(mine, file);
-        return;
-      } catch (error) {
-        if (!(error instanceof Error && "code" in error && error.code === "EEXIST")) throw error;
-      }
-      const holder = read(file);
-      if (holder !== undefined && stillRuns(holder)) {
-        throw new BootError(
-          `the data folder ${folder} is in use by the gateway with process id ${holder.pid}`,
-          "stop that gateway, or set --data-dir (AMQP_DATA_DIR) to another folder, or NATS_URL to the server it runs",
-        );
-      }
-      void setAside(file, holder);
-    }
-    throw new Error("another process keeps claiming it");
-  } finally {
-    rmSync(mine, { force: true });
+async function lockForServer(folder: string): Promise<number> {
+  for (const deadline = performance.now() + LOCK_TIMEOUT_MS; performance.now() < deadline; await sleep(POLL_MS)) {
+    const lock = tryLock(join(folder, "nats-server.lock"));
+    if (lock !== undefined) return lock.fd;
   }
+  throw inUse(folder, "the nats-server of a killed gateway, perhaps in another container");
 }
 
-/** Moves a void claim away; what another process claimed in the meantime is put back. */
-function setAside(file: string, holder: ProcessIdentity | undefined): void {
-  const aside = `${file}.void.${process.pid}`;
-  try {
-    renameSync(file, aside);
-  } catch {
-    return;
-  }
-  const moved = read(aside);
-  if (moved?.pid !== holder?.pid || moved?.started !== holder?.started) {
-    try {
-      linkSync(aside, file);
-    } catch {
-      // A third process claimed it: that claim stands.
-    }
-  }
-  rmSync(aside, { force: true });
+function inUse(folder: string, holder: string): BootError {
+  return new BootError(
+    `the data folder ${folder} is in use by ${holder}`,
+    "stop it, or set --data-dir (AMQP_DATA_DIR) to another folder, or NATS_URL to the server that runs there",
+  );
 }
 
-async function stopLeftBehind(file: string, log: Logger): Promise<void> {
+async function stopOrphan(file: string, log: Logger): Promise<void> {
   const server = read(file);
-  // Without a start to tell it by, the number may by now be anybody's: leave it alone.
-  if (server !== undefined && server.started !== "" && stillRuns(server)) {
-    log.warn({ pid: server.pid }, "stopping the nats-server that an earlier gateway left behind");
-    process.kill(server.pid, "SIGTERM");
-    for (let waited = 0; waited < PATIENCE && stillRuns(server); waited += 50) await sleep(50);
-    if (stillRuns(server)) process.kill(server.pid, "SIGKILL");
-    while (stillRuns(server)) await sleep(50);
-  }
-  rmSync(file, { force: true });
+  // Without a start time, the id may belong to any process by now.
+  if (server === undefined || server.started === "" || !stillRuns(server)) return;
+  log.warn({ pid: server.pid }, "stopping the nats-server that an earlier gateway left behind");
+  process.kill(server.pid, "SIGTERM");
+  for (let waited = 0; waited < STOP_TIMEOUT_MS && stillRuns(server); waited += POLL_MS) await sleep(POLL_MS);
+  if (stillRuns(server)) process.kill(server.pid, "SIGKILL");
+  while (stillRuns(server)) await sleep(POLL_MS);
 }
 
 function write(file: string, identity: ProcessIdentity | undefined): void {

@@ -15,9 +15,18 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Profile } from "@amqp/broker";
 import { BootError } from "../boot-error.ts";
 import type { Logger } from "../log.ts";
-import { authorization } from "../nats/embedded-logins.ts";
+import { authorization, embeddedLogin } from "../nats/embedded-logins.ts";
+import { connectNats } from "../nats/nats.ts";
 import { type Claim, claimFolder } from "./claim.ts";
+import { findSyncObstacle } from "./disk/probe.ts";
+import { SyncedStore } from "./disk/synced-store.ts";
 import { NeverReady, type Serving, serveNats } from "./process.ts";
+
+/**
+ * When the store is synced to disk. `confirm`: by the gateway, before it confirms a persistent message. `always`: by nats-server, at
+ * every write. `interval`: by nats-server, every two minutes.
+ */
+export type SyncMode = "confirm" | "interval" | "always";
 
 /** What an embedded server is started with. */
 export interface EmbeddedOptions {
@@ -26,8 +35,8 @@ export interface EmbeddedOptions {
   /** 0 takes any free one, and keeps it through restarts. */
   readonly port: number;
   readonly dataDir: string;
-  /** `always`: every write is synced to disk before it is confirmed. `interval` by default. */
-  readonly sync?: "interval" | "always" | undefined;
+  /** `interval` by default. With `confirm` the store is prepared for a broker that syncs it, as the gateway's does. */
+  readonly sync?: SyncMode | undefined;
   /** `rabbitmq` raises the size limit of messages. */
   readonly profile?: Profile | undefined;
   /** Set if the gateway has users: the server then requires a login. */
@@ -44,6 +53,11 @@ const MAX_PAYLOAD_BYTES = 8 * 1024 * 1024;
 const PROFILE_MAX_PAYLOAD_BYTES = (16 * 1024 + 256) * 1024;
 /** How often the store is synced to disk. What was confirmed since survives a killed process, not a power cut. */
 const SYNC_INTERVAL = "2m";
+const DURABILITY: Readonly<Record<SyncMode, string>> = {
+  confirm: "before each confirm of a persistent message (AMQP_SYNC=confirm): those survive a power cut",
+  always: "before each confirm (AMQP_SYNC=always): confirmed messages survive a power cut",
+  interval: `every ${SYNC_INTERVAL} (sync_interval): confirmed messages survive a process crash, but not a power cut before the next sync`,
+};
 /** A run of this length resets the restart backoff. */
 const STABLE_RUN_MS = 30_000;
 /** How long the server may take to shut down gracefully. */
@@ -58,16 +72,16 @@ const DISK_GROWTH_FACTOR = 100;
 export class EmbeddedServer {
   readonly #options: EmbeddedOptions;
   readonly #claim: Claim;
-  readonly #configFile: string;
+  readonly #store: SyncedStore;
   readonly #stopping = new AbortController();
   #serving: Serving;
   #stopped: Promise<void> | undefined;
   readonly #kept: Promise<void>;
 
-  private constructor(options: EmbeddedOptions, claim: Claim, configFile: string, serving: Serving) {
+  private constructor(options: EmbeddedOptions, claim: Claim, store: SyncedStore, serving: Serving) {
     this.#options = options;
     this.#claim = claim;
-    this.#configFile = configFile;
+    this.#store = store;
     this.#serving = serving;
     this.#kept = this.#supervise();
   }
@@ -77,24 +91,50 @@ export class EmbeddedServer {
    * @throws BootError where the folder or the port is another's, or the server does not start
    */
   static async start(options: EmbeddedOptions): Promise<EmbeddedServer> {
+    const server = await EmbeddedServer.#launch(options);
+    const { dataDir, log } = options;
+    const obstacle = options.sync === "confirm" ? await server.#findSyncObstacle() : undefined;
+    if (obstacle !== undefined) {
+      log.warn(`the gateway cannot sync the store itself, and falls back to the slower AMQP_SYNC=always: ${obstacle}`);
+      await server.stop();
+      return await EmbeddedServer.start({ ...options, sync: "always" });
+    }
+    const { port, pid, sync } = server;
+    log.info(
+      { port, pid, dataDir, syncInterval: syncInterval(options) },
+      `embedded nats-server runs on ${HOST}:${port}, store ${dataDir}, synced to disk ${DURABILITY[sync]}`,
+    );
+    return server;
+  }
+
+  static async #launch(options: EmbeddedOptions): Promise<EmbeddedServer> {
     const { port, dataDir, log, binary } = options;
     const claim = await claimFolder(dataDir, log);
+    const store = new SyncedStore(dataDir, log);
     try {
-      const configFile = configure(options, port);
-      const serving = await serveNats(binary, configFile, dataDir, log, claim.remember);
-      const durability =
-        options.sync === "always"
-          ? "before each confirm (AMQP_SYNC=always): confirmed messages survive a power cut"
-          : `every ${SYNC_INTERVAL} (sync_interval): confirmed messages survive a process crash, but not a power cut before the next sync`;
-      log.info(
-        { port: serving.port, pid: serving.pid, dataDir, syncInterval: syncInterval(options) },
-        `embedded nats-server runs on ${HOST}:${serving.port}, store ${dataDir}, synced to disk ${durability}`,
-      );
-      return new EmbeddedServer(options, claim, configFile, serving);
+      await prepareStore(store, options);
+      const serving = await serveNats(binary, configure(options, port), dataDir, log, claim);
+      return new EmbeddedServer(options, claim, store, serving);
     } catch (error) {
+      await store.close();
       claim.release();
       throw error instanceof NeverReady ? refusal(error, port, dataDir) : error;
     }
+  }
+
+  async #findSyncObstacle(): Promise<string | undefined> {
+    const { dataDir, log } = this.#options;
+    const address = { servers: [this.url], tls: undefined, login: embeddedLogin(dataDir), domain: undefined };
+    const connections = await connectNats(address, log).catch(async (error: unknown) => {
+      await this.stop();
+      throw error;
+    });
+    return await findSyncObstacle(connections.publishing, dataDir).finally(() => connections.close());
+  }
+
+  /** The mode in force: `always` if `confirm` was requested and is not possible. */
+  get sync(): SyncMode {
+    return this.#options.sync ?? "interval";
   }
 
   /** The server's address, `nats://127.0.0.1:4222`. */
@@ -124,6 +164,7 @@ export class EmbeddedServer {
     const late = setTimeout(() => this.#serving.signal("SIGKILL"), STOP_TIMEOUT_MS);
     await this.#kept;
     clearTimeout(late);
+    await this.#store.close();
     this.#claim.release();
   }
 
@@ -173,14 +214,23 @@ export class EmbeddedServer {
   async #restart(): Promise<boolean> {
     const { log, binary, dataDir } = this.#options;
     try {
-      configure(this.#options, this.port);
-      this.#serving = await serveNats(binary, this.#configFile, dataDir, log, this.#claim.remember);
+      this.#serving = await serveNats(binary, configure(this.#options, this.port), dataDir, log, this.#claim);
       log.info({ port: this.port, pid: this.pid }, `embedded nats-server runs again on ${HOST}:${this.port}`);
       return true;
     } catch (error) {
       log.error(`embedded nats-server failed to restart: ${error instanceof Error ? error.message : String(error)}`);
       return false;
     }
+  }
+}
+
+async function prepareStore(store: SyncedStore, { sync, dataDir }: EmbeddedOptions): Promise<void> {
+  try {
+    await store.recover();
+    if (sync === "confirm") await store.protect();
+  } catch (cause) {
+    const what = `the store in ${dataDir} cannot be synced to disk (${String(cause)})`;
+    throw new BootError(what, "repair the disk, or free space on it", { cause });
   }
 }
 

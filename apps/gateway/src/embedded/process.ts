@@ -10,6 +10,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Logger } from "../log.ts";
+import type { Claim } from "./claim.ts";
 
 /** How a run ended. */
 export interface Ended {
@@ -61,7 +62,7 @@ export function environmentOf(own: NodeJS.ProcessEnv, cores: number): NodeJS.Pro
 /**
  * Starts `binary` with the configuration `configFile` and waits until it takes connections.
  * @param portsFolder where it writes the port it took
- * @param started told the process number at once, before it is ready
+ * @param claim is told the process id at once, and its lock is inherited
  * @throws NeverReady
  */
 export async function serveNats(
@@ -69,14 +70,14 @@ export async function serveNats(
   configFile: string,
   portsFolder: string,
   log: Logger,
-  started: (pid: number) => void,
+  claim: Claim,
 ): Promise<Serving> {
   removePorts(portsFolder);
   const child = spawn(binary, ["-c", configFile, "--ports_file_dir", portsFolder], {
     detached: true,
     windowsHide: true,
     env: environmentOf(process.env, availableParallelism()),
-    stdio: ["ignore", "ignore", "pipe"],
+    stdio: ["ignore", "ignore", "pipe", claim.serverLock],
   });
   const complaints: string[] = [];
   let onDiskFull = (): void => undefined;
@@ -89,7 +90,7 @@ export async function serveNats(
   let isStarting = true;
   void diskFull.then(() => isStarting && child.kill("SIGKILL"));
   try {
-    if (child.pid !== undefined) started(child.pid);
+    if (child.pid !== undefined) claim.remember(child.pid);
   } catch (error) {
     child.kill("SIGKILL");
     throw error;
