@@ -1,0 +1,75 @@
+// Which writes wait for the sync of their stream, and what a failed sync means for them.
+import { encodeProperties } from "@amqp/codec";
+import { encodeMessage, Message } from "@amqp/codec10";
+import { openBucket } from "@amqp/topology";
+import fc from "fast-check";
+import { expect, it, onTestFinished } from "vitest";
+import { toStored } from "../../src/message/stored-message.ts";
+import { isTransient, withSyncedWrites } from "../../src/nats/persistence.ts";
+import { bytes, NatsServer, NONE, Outcomes, open, until } from "./harness.ts";
+
+const SUBJECT = "amqp._.q";
+const PERSISTENT = encodeProperties({ deliveryMode: 2 });
+
+async function start() {
+  const server = await NatsServer.start();
+  const syncs: { resolve(): void; reject(error: Error): void }[] = [];
+  const syncStream = (): Promise<void> => new Promise((resolve, reject) => syncs.push({ resolve, reject }));
+  const opened = await open(server, { syncStream });
+  onTestFinished(async () => {
+    await opened.close();
+    await server.stop();
+  });
+  return { ...opened, syncs };
+}
+
+it("answers a persistent message after the sync, and a transient one at once", async () => {
+  const { bus, syncs } = await start();
+  const outcomes = new Outcomes();
+  for (const [tag, properties] of [PERSISTENT, PERSISTENT, NONE].entries())
+    bus.publish(SUBJECT, properties, [bytes("x")], outcomes, tag);
+  await until(() => outcomes.of.has(2));
+  expect([...outcomes.of]).toEqual([[2, "stored"]]);
+  syncs[0]?.resolve();
+  syncs[1]?.reject(new Error("EIO"));
+  await until(() => outcomes.of.size === 3);
+  expect([outcomes.of.get(0), outcomes.of.get(1)]).toEqual(["stored", "unknown"]);
+});
+
+it("does not report a transaction as stored if its sync fails", async () => {
+  const { bus, syncs } = await start();
+  const committed = bus.publishAll([{ subject: SUBJECT, properties: PERSISTENT, body: [bytes("x")] }]);
+  await until(() => syncs.length === 1);
+  syncs[0]?.reject(new Error("EIO"));
+  expect(await committed).toBe("unknown");
+});
+
+it("syncs the records of durable queues and their bindings, but no leases and no transient queues", async () => {
+  const { delivering } = await start();
+  let syncs = 0;
+  const bucket = withSyncedWrites(await openBucket(delivering, { provision: false }), async () => void syncs++);
+  const isSynced = async (write: () => Promise<unknown>): Promise<boolean> => {
+    const before = syncs;
+    await write();
+    return syncs > before;
+  };
+  const create = (key: string, record: object) => isSynced(() => bucket.create(key, bytes(JSON.stringify(record))));
+  expect(await create("q.kept", { durable: true, exclusive: null })).toBe(true);
+  expect(await create("b.kept.x.k", {})).toBe(true);
+  expect(await create("q.brief", { durable: false, exclusive: null })).toBe(false);
+  expect(await create("b.brief.x.k", {})).toBe(false);
+  expect(await create("x.brief", {})).toBe(true);
+  expect(await isSynced(() => bucket.refresh("r.one", bytes("{}"), 0, 3_000))).toBe(false);
+  expect(await isSynced(async () => bucket.remove("q.brief", (await bucket.read("q.brief")).revision))).toBe(false);
+  expect(await create("q.brief", { durable: true, exclusive: null })).toBe(true);
+});
+
+it("reads the durability of any AMQP 1.0 header", () => {
+  const header = fc.record({ durable: fc.boolean(), priority: fc.nat(9), ttl: fc.nat() }, { requiredKeys: [] });
+  fc.assert(
+    fc.property(fc.option(header, { nil: undefined }), (fields) => {
+      const { head } = toStored(new Message(encodeMessage({ ...(fields && { header: fields }), body: bytes("x") })));
+      expect(isTransient({ properties: head, format: "amqp-1.0" })).toBe(fields?.durable !== true);
+    }),
+  );
+});
