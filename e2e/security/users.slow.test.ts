@@ -89,14 +89,14 @@ it("the documented commands manage a user on every worker", async () => {
   await gateway.stop();
 });
 
-it("messages and users stay when a password is set, unset and set again", async () => {
+it("messages and users stay when a password is set, turned off and set again", async () => {
   const dataDir = temporaryFolder("amqp-users");
-  const starts = [[], WITH_EXAMPLE, [], ["--auth", "users"]];
+  const starts = [[], WITH_EXAMPLE, ["--auth", "none"], ["--auth", "users"]];
   for (const [at, args] of starts.entries()) {
     const gateway = await bootGateway({ dataDir, args });
     if (at < 3) {
       const channel = await channelOf(
-        await login(gateway.port, args.length > 0 ? admin : { user: "any", password: "any" }),
+        await login(gateway.port, at === 1 ? admin : { user: "any", password: "any" }),
       );
       expect((await channel.assertQueue("invoices")).messageCount).toBe(at);
       await publish(channel, "", "invoices", `start ${at}`);
@@ -116,6 +116,29 @@ it("messages and users stay when a password is set, unset and set again", async 
     );
     expect(JSON.stringify(gateway.lines)).not.toMatch(/change-me|amqp-ticket/);
   }
+});
+
+it("stored users keep logins on, and the NATS port closed, until they are gone", async () => {
+  const dataDir = temporaryFolder("amqp-users");
+  await (await bootGateway({ dataDir, args: WITH_EXAMPLE })).stop();
+  const anybody = { user: "any", password: "any" };
+  for (const args of [["--management-port", "0"], []]) {
+    const gateway = await bootGateway({ dataDir, args });
+    await expect(login(gateway.port, anybody)).rejects.toThrow("403");
+    await expect(connect({ servers: gateway.natsUrl })).rejects.toThrow("Authorization Violation");
+    await login(gateway.port, admin);
+    await expect((await channelOf(await login(gateway.port, reader))).deleteQueue("invoices")).rejects.toThrow("403");
+    if (args.length > 0) expect(await new Http(managementUrl(gateway)).get("auth")).toEqual({ mode: "users" });
+    expect(gateway.lines.map(({ msg }) => msg)).toContainEqual(expect.stringContaining("AMQP_AUTH=none"));
+    await gateway.stop();
+  }
+  const last = await bootGateway({ dataDir, args: ["--auth", "users"] });
+  expect(await start(["user", "delete", "reader", "--data-dir", dataDir]).end).toMatchObject({ code: 0 });
+  await last.stop();
+  const { port, natsUrl, stop } = await bootGateway({ dataDir });
+  await login(port, anybody);
+  await (await connect({ servers: natsUrl })).close();
+  await stop();
 });
 
 it("the documented settings file confines its user to one virtual host", async () => {

@@ -15,7 +15,7 @@ import { loadDefinitions } from "./definitions/load.ts";
 import { type LegacyConfig, upgradeConfig } from "./deprecated.ts";
 import { EmbeddedServer } from "./embedded/embedded.ts";
 import type { Logger } from "./log.ts";
-import { createIssuerSeed, embeddedLogin } from "./nats/embedded-logins.ts";
+import { createIssuerSeed, embeddedLogin, hasStoredUsers } from "./nats/embedded-logins.ts";
 import { checkLogins, connectNats, dialer, explain, type NatsAddress, type NatsConnections } from "./nats/nats.ts";
 import { findNatsServer } from "./nats-server/nats-server.ts";
 import type { Reporting } from "./ops/listener.ts";
@@ -132,7 +132,7 @@ async function openAndListen(config: ConfigOnNats, told: Told, steps: Steps): Pr
   if (management !== undefined) {
     const { ManagementListener } = await import("./management/listener.ts");
     await steps.take(
-      () => ManagementListener.open(management, config.auth.kind, broker, log, ports),
+      () => ManagementListener.open(management, broker.users ? "users" : config.auth.kind, broker, log, ports),
       (opened) => opened.close(),
     );
   }
@@ -159,7 +159,7 @@ async function overOne({ auth, nats, ...config }: ConfigOnNats, told: Told, conn
     ...tenants,
     publishing,
     delivering,
-    auth,
+    auth: auth.kind === "none" ? { ...auth, unlessUsers: config.ignoresStoredUsers !== true } : auth,
     callout,
     ...told,
   };
@@ -203,11 +203,33 @@ async function startNats(config: Config, log: Logger, steps: Steps): Promise<Con
   await steps.take(() => probePorts(config));
   const found = await steps.take(() => findNatsServer({ tell: (line) => log.info(line) }));
   log.debug({ ...found }, `nats-server ${found.version} from ${found.from}`);
-  const issuerSeed = config.auth.kind === "users" ? createIssuerSeed() : undefined;
+  const start = (isClosed: boolean, within: Steps): Promise<ConfigOnNats["nats"]> =>
+    startEmbedded({ ...config, nats }, found.path, isClosed, log, within);
+  // Only a folder with the gateway's key has had users. Its port stays closed unless they are gone.
+  const mayHaveUsers =
+    config.auth.kind === "none" && !config.ignoresStoredUsers && embeddedLogin(nats.dataDir).kind !== "none";
+  if (!mayHaveUsers) return await start(config.auth.kind === "users", steps);
+  const trial = steps.nested();
+  const closed = await start(true, trial);
+  if (await steps.take(() => hasStoredUsers(closed, config.bucket, log))) return closed;
+  await trial.undo();
+  return await start(false, steps);
+}
+
+/** `isClosed`: its port admits only the gateway and its commands. */
+async function startEmbedded(
+  config: Config & { readonly nats: { readonly kind: "embedded" } },
+  binary: string,
+  isClosed: boolean,
+  log: Logger,
+  steps: Steps,
+): Promise<ConfigOnNats["nats"]> {
+  const { nats } = config;
+  const issuerSeed = isClosed ? createIssuerSeed() : undefined;
   const { url } = await steps.take(
     () =>
       EmbeddedServer.start({
-        binary: found.path,
+        binary,
         port: nats.port,
         dataDir: nats.dataDir,
         sync: config.sync,

@@ -1,8 +1,8 @@
 /**
- * Reopens the broker and its ports inside the running process after NATS has lost data. Opening repairs the storage, and clients
+ * Reopens the broker and its ports inside the running process after NATS has lost data, or when logins become required. Opening repairs the storage, and clients
  * reconnect as after a restart of the broker.
  */
-import { StorageRolledBack } from "@amqp/broker";
+import { LoginsRequired, StorageRolledBack } from "@amqp/broker";
 import type { ConfigOnNats } from "./config/config.ts";
 import type { Logger } from "./log.ts";
 import type { Served } from "./ports.ts";
@@ -10,7 +10,7 @@ import type { Steps } from "./steps.ts";
 
 type Open = (config: ConfigOnNats, steps: Steps, afterRollback: boolean) => Promise<Served>;
 
-const REOPENING = "the broker is reopening because NATS has lost data";
+const REOPENING = "the broker is reopening because";
 
 export async function serveReopening(config: ConfigOnNats, open: Open, log: Logger, outer: Steps): Promise<Served> {
   let steps = outer.nested();
@@ -18,16 +18,19 @@ export async function serveReopening(config: ConfigOnNats, open: Open, log: Logg
   const { port, tlsPort = 0 } = first;
   const samePorts = { ...config, port, tls: config.tls && { ...config.tls, port: tlsPort } };
   let current: Served | undefined = first;
+  let problem = "";
 
   async function untilLost(served: Served): Promise<Error> {
     const error = await served.lost;
-    if (!(error instanceof StorageRolledBack)) return error;
-    log.warn(REOPENING);
+    const afterRollback = error instanceof StorageRolledBack;
+    if (!(afterRollback || error instanceof LoginsRequired)) return error;
+    problem = `${REOPENING} ${afterRollback ? "NATS has lost data" : error.message}`;
+    log.warn(problem);
     current = undefined;
     await steps.undo();
     steps = outer.nested();
     try {
-      current = await open(samePorts, steps, true);
+      current = await open(samePorts, steps, afterRollback);
     } catch (failure) {
       // A stop was requested, which is no loss.
       if (steps.isAborted) return await new Promise(() => undefined);
@@ -43,7 +46,7 @@ export async function serveReopening(config: ConfigOnNats, open: Open, log: Logg
     reload: async () => await current?.reload(),
     reporting: {
       ...first.reporting,
-      reports: async (detail) => (await current?.reporting.reports(detail)) ?? { reports: [], problems: [REOPENING] },
+      reports: async (detail) => (await current?.reporting.reports(detail)) ?? { reports: [], problems: [problem] },
     },
   };
 }

@@ -12,6 +12,8 @@ const users = (fields: object): string[] => [
 it.each([
   [[...LAN, "--user", "a:hunter2"], "users"],
   [[...LAN, ...users({})], "users"],
+  [["--user", "a:hunter2", "--nats-url", "localhost"], "users"],
+  [[...users({ permissions: { "/": { read: "^a-.*" } } }), "--profile", "rabbitmq"], "users"],
   [[...LAN, ...KEYS], "keys"],
   [[...LAN, ...KEYS, "--user", "a:hunter2"], "users"],
   [[...LAN, ...KEYS, "--allow-anonymous"], "none"],
@@ -25,7 +27,8 @@ it.each([
   [["--user", "hunter2"], "NAME:PASSWORD"],
   [["--user", "a:"], "NAME:PASSWORD"],
   [["--user", "a:hunter2", "--auth", "none"], "AMQP_AUTH=none"],
-  [["--user", "a:hunter2", "--nats-url", "localhost"], "embedded"],
+  [[...users({ permissions: { "/": { read: ".*" } } }), "--nats-url", "localhost"], "AMQP_PROFILE=rabbitmq"],
+  [[...users({ permissions: { "/": { read: "(" } } }), "--profile", "rabbitmq"], "not a regular expression"],
   [["--user", "a:b", ...users({})], "twice"],
   [["--users", "hunter2"], "not a list"],
   [users({ tag: "x" }), "unknown key tag"],

@@ -16,6 +16,7 @@ export {
   type LoginRefused,
 } from "./auth/authenticator.ts";
 export { ALGORITHMS as TOKEN_ALGORITHMS, type TokenRules } from "./auth/jwt.ts";
+export { checkEnforceable, type Enforcer } from "./auth/users/enforcement.ts";
 export { matchesPassword } from "./auth/users/passwords.ts";
 export type { Users } from "./auth/users/store.ts";
 export {
@@ -23,9 +24,12 @@ export {
   InvalidUser,
   permissionIn,
   readUser,
+  type TopicPermission,
   type User,
   type UserPermission,
+  withoutTopicPermissions,
   withPermission,
+  withTopicPermission,
 } from "./auth/users/user.ts";
 export type { BrokerStatistics, StreamStatus, StreamStorage, VirtualHostStatus } from "./boot/monitor.ts";
 export {
@@ -45,6 +49,7 @@ export {
   visitServiceBus,
 } from "./boot/open-management.ts";
 export type { CalloutOptions } from "./boot/options.ts";
+export { LoginsRequired } from "./boot/stored-users.ts";
 export type { Credit, CreditWaiter } from "./core/credit.ts";
 export type { PublishOutcome, PublishSink } from "./core/jetstream.ts";
 export type { Delivery, MessageFormat, Outcome, Properties as EncodedProperties } from "./core/message.ts";

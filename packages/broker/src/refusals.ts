@@ -39,6 +39,21 @@ export const REFUSALS = {
     scope: "channel",
     text: "NATS does not permit this login to publish to '{text:120}'; extend its permissions, or use another login",
   },
+  "access-refused": {
+    code: 403,
+    scope: "channel",
+    text: "{argument:9} access to {present:8} '{wanted:86}' in vhost '{vhost:40}' refused for user '{user:40}'",
+  },
+  "topic-refused": {
+    code: 403,
+    scope: "channel",
+    text: "{argument:5} access to topic '{key:48}' in exchange '{wanted:46}' in vhost '{vhost:30}' refused for user '{user:36}'",
+  },
+  "nats-refused": {
+    code: 403,
+    scope: "channel",
+    text: "{argument:9} access to {present:8} '{wanted:36}' in vhost '{vhost:16}' refused for user '{user:20}': NATS does not permit '{text:68}'",
+  },
   "reserved-name": {
     code: 403,
     scope: "channel",
@@ -284,6 +299,7 @@ export const REFUSALS = {
     scope: "connection",
     text: "vhost {wanted} not found; use / or one that AMQP_VHOSTS names, and that this user may access",
   },
+  "rights-unenforced": { code: 530, scope: "connection", text: "{text}" },
   "handshake-late": {
     code: 320,
     scope: "connection",
@@ -365,6 +381,8 @@ export interface Detail {
   readonly wanted?: string;
   readonly present?: string;
   readonly text?: string;
+  readonly user?: string;
+  readonly vhost?: string;
 }
 
 /** The name of a refusal: a key of {@link REFUSALS}. */

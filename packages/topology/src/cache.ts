@@ -71,6 +71,8 @@ export class TopologyCache {
   /** {@link Topology.lastChange}. */
   lastChange: Entry | undefined;
   hasOwnStream: boolean = false;
+  /** {@link Topology.users}. */
+  readonly users: { readonly entries: Map<string, Entry>; changed?: () => void } = { entries: new Map() };
   readonly root: string;
   readonly routed: RoutedIndex = new RoutedIndex();
   /** Derived, never stored, like the default exchange: they are there before anything is declared, and cannot be deleted. */
@@ -230,6 +232,12 @@ export class TopologyCache {
   /** Applies one entry of the bucket's log; entries come in the stream's order. */
   apply(entry: Entry): void {
     if (entry.revision > this.#revision) this.#revision = entry.revision;
+    if (entry.key.startsWith("u.")) {
+      if (entry.value === undefined) this.users.entries.delete(entry.key);
+      else this.users.entries.set(entry.key, entry);
+      this.users.changed?.();
+      return;
+    }
     const [, tenant, key] = RECORD_KEY.exec(entry.key) ?? [];
     if (key !== undefined) this.lastChange = entry;
     if (key !== undefined && tenant !== undefined) this.#applyToTenant(tenant, { ...entry, key });

@@ -179,6 +179,11 @@ export class Topology {
     return this.#cache.tenants();
   }
 
+  /** The undecoded records of the broker's users, by key. `changed` is called after each change, before it counts as applied. */
+  get users(): { readonly entries: ReadonlyMap<string, Entry>; changed?: () => void } {
+    return this.#cache.users;
+  }
+
   /** The latest write of an exchange, a queue or a binding that the cache has seen, tenants included. */
   get lastChange(): Entry | undefined {
     return this.#cache.lastChange;

@@ -78,7 +78,7 @@ async function runRestore(place: Place, folder: string, wantedReplicas: number |
   print(`restored the backup of ${manifest.created} with ${replicas} ${replicas === 1 ? "replica" : "replicas"}`);
   if (manifest.hasUsers && place.dataDir === undefined)
     warn(
-      "the restored users apply only on the embedded server: set AMQP_AUTH for these gateways (docs/operators/security.md)",
+      `the bucket ${place.bucket} now holds the users' password hashes: let only the gateways read and write it (docs/operators/security.md)`,
     );
 }
 

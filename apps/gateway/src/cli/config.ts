@@ -5,13 +5,14 @@
 import { stringify } from "smol-toml";
 import { fileKey, type Gathered, type Given } from "../config/gather.ts";
 import { SETTING_NAMES, SETTINGS, type SettingName } from "../config/settings.ts";
+import { readAuthMode } from "../users/settings.ts";
 
 const MASK = "***";
 
 /** The settings that have a value, one a line. */
 export function showConfig(gathered: Gathered): string {
   const rows = SETTING_NAMES.flatMap((name) => {
-    const given = gathered[name];
+    const given = name === "auth" ? readAuthMode(gathered) : gathered[name];
     // The file cannot name itself.
     if (given === undefined || name === "config") return [];
     const origin = given.isDefault ? "default" : given.from;

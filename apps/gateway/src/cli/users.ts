@@ -1,4 +1,4 @@
-/** `amqp-gateway user`: the users of the embedded server. Access to the data folder makes the caller an administrator. */
+/** `amqp-gateway user`: the stored users. Access to the data folder or to the bucket makes the caller an administrator. */
 import process from "node:process";
 import { text } from "node:stream/consumers";
 import { InvalidUser, permissionIn, readUser, type User, type Users, withPermission } from "@amqp/broker";
@@ -8,10 +8,10 @@ import type { Machine } from "../config/folders.ts";
 import { printJson } from "./output.ts";
 import { addPlace, readPlace, visit } from "./visit.ts";
 
-const TAGS: readonly string[] = ["management", "policymaker", "monitoring", "administrator"];
+const TAGS: readonly string[] = ["management", "policymaker", "monitoring", "administrator", "impersonator"];
 
 export function addUsers(line: Command, machine: Machine, examples: (line: string) => string): void {
-  const group = line.command("user").description("manage the users of the embedded server and their permissions");
+  const group = line.command("user").description("manage the stored users and their permissions");
   const add = (usage: string, description: string, example: string): Command =>
     group
       .command(usage)
@@ -19,11 +19,7 @@ export function addUsers(line: Command, machine: Machine, examples: (line: strin
       .addHelpText("after", examples(`amqp-gateway user ${example}`));
   const withUsers = (command: Command, use: (users: Users) => Promise<unknown>): Promise<void> =>
     visit(readPlace(command, machine), async ({ users }) => {
-      if (users === undefined)
-        throw new BootError(
-          "this broker has no users",
-          "start it with AMQP_USER=NAME:PASSWORD on the embedded nats-server",
-        );
+      if (users === undefined) throw new BootError("this broker has no users", "start it with AMQP_USER=NAME:PASSWORD");
       await use(users).catch((error: unknown) => {
         throw error instanceof InvalidUser ? new BootError(error.message) : error;
       });
@@ -38,7 +34,14 @@ export function addUsers(line: Command, machine: Machine, examples: (line: strin
 
   addPlace(add("list", "print the users and their permissions as JSON", "list")).action((_, command: Command) =>
     withUsers(command, async (users) =>
-      printJson((await users.list()).map(({ name, tags, permissions }) => ({ name, tags, permissions }))),
+      printJson(
+        (await users.list()).map(({ name, tags, permissions, topicPermissions }) => ({
+          name,
+          tags,
+          permissions,
+          topicPermissions,
+        })),
+      ),
     ),
   );
 
@@ -48,7 +51,7 @@ export function addUsers(line: Command, machine: Machine, examples: (line: strin
     "set reader --password - < password.txt",
   )
     .option("--password <text>", "the password; - reads it from standard input")
-    .option("--tags <tag,...>", `for the management API: ${TAGS.join(", ")}`);
+    .option("--tags <tag,...>", TAGS.join(", "));
   addPlace(set).action(async (name: string, options: { password?: string; tags?: string }) => {
     const password = options.password === "-" ? (await text(process.stdin)).replace(/\r?\n$/, "") : options.password;
     if (password === "") throw new BootError("the password is empty");

@@ -77,6 +77,8 @@ export interface Place {
   readonly dataDir?: string;
   /** With `AMQP_AUTH=nats`: the gateway's logins, and the account that `--vhost` names (`/`: none). */
   readonly accounts?: { readonly file: NamedFile; readonly selected: string };
+  /** `AMQP_AUTH=users`: the first user can be created on external servers. */
+  readonly hasUsers?: boolean;
   readonly logLevel: LogLevel;
 }
 
@@ -93,7 +95,7 @@ export function readPlace(command: Command, machine: Machine): Place {
     const accounts = { file: readNats(gathered).accountsFile, selected: command.opts<{ vhost: string }>().vhost };
     return { nats, stream, bucket, logLevel, accounts };
   }
-  if (nats.kind === "servers") return { nats, stream, bucket, logLevel };
+  if (nats.kind === "servers") return { nats, stream, bucket, logLevel, hasUsers: gathered.auth?.text === "users" };
   const { dataDir, port } = nats;
   const servers = [`nats://127.0.0.1:${portServedFrom(dataDir) ?? port}`];
   const embedded = {
@@ -146,8 +148,12 @@ export async function visit<T>(place: Place, use: (broker: RunningBroker) => Pro
   return await withNats(place, async ({ publishing, delivering }) => {
     const connect = (): Promise<NatsConnections> => connectNats(nats, createErrorLog(logLevel), PATIENCE);
     const options = { stream, bucket, natsTimeout: PATIENCE, ...(nats.domain && { domain: nats.domain }) };
-    const hasUsers = place.dataDir !== undefined && publishing.info?.auth_required === true;
-    const auth = { kind: hasUsers ? "users" : "none", vhosts: "*" } as const;
+    const isEmbedded = place.dataDir !== undefined;
+    const hasUsers = isEmbedded ? publishing.info?.auth_required === true : place.hasUsers === true;
+    const unlessUsers = !isEmbedded && place.accounts === undefined;
+    const auth = hasUsers
+      ? ({ kind: "users", vhosts: "*" } as const)
+      : ({ kind: "none", vhosts: "*", unlessUsers } as const);
     const told = (error: unknown): never => {
       throw explain(error, nats.servers, `the stream ${stream} and the bucket ${bucket}`);
     };
@@ -157,6 +163,7 @@ export async function visit<T>(place: Place, use: (broker: RunningBroker) => Pro
       delivering,
       connect,
       auth,
+      lacksCallout: !isEmbedded,
       visits: true,
       log: createErrorLog(logLevel),
     }).catch(told);

@@ -139,6 +139,8 @@ export interface Config {
   readonly bus?: BusConfig;
   /** Who may connect. */
   readonly auth: AuthConfig;
+  /** The operator has asked for the mode `none`. Otherwise stored users keep logins on. */
+  readonly ignoresStoredUsers?: boolean;
   /** Undefined: no clients of Azure Service Bus are served. */
   readonly serviceBus: ServiceBusConfig | undefined;
   /** Undefined: not served. */
@@ -214,6 +216,7 @@ export function readConfig(gathered: Gathered, machine: Machine): Config {
     management,
     nats,
     auth,
+    ...(given.auth?.text === "none" && given.auth.isDefault !== true && { ignoresStoredUsers: true }),
     serviceBus: readServiceBusFiles(given, auth),
     webSocket: readWebSocket(given),
     stream: word(required(given, "stream")),

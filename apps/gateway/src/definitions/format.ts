@@ -53,7 +53,7 @@ export interface Definitions {
   readonly vhosts: readonly (JsonObject & { readonly name: string })[];
   readonly users: readonly (JsonObject & { readonly name: string })[];
   readonly permissions: readonly (JsonObject & { readonly user: string; readonly vhost: string })[];
-  readonly topic_permissions: readonly (JsonObject & { readonly user: string })[];
+  readonly topic_permissions: readonly (JsonObject & { readonly user: string; readonly vhost: string })[];
   /** How many there are of what is no part of this broker: shovels, … */
   readonly others: ReadonlyMap<string, number>;
 }
@@ -147,7 +147,11 @@ export function parseDefinitions(text: string, vhost: string): Definitions {
       user: item.text("user", ""),
       vhost: item.text("vhost", vhost),
     })),
-    topic_permissions: items("topic_permissions", (item) => ({ ...item.fields, user: item.text("user", "") })),
+    topic_permissions: items("topic_permissions", (item) => ({
+      ...item.fields,
+      user: item.text("user", ""),
+      vhost: item.text("vhost", vhost),
+    })),
     policies: items("policies", readPolicy),
     operatorPolicies: items(
       "operator policies",

@@ -2,11 +2,15 @@
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { nkeys } from "@nats-io/nats-core";
+import { SnapshotApi } from "../backup/nats.ts";
 import { BootError } from "../boot-error.ts";
 import type { Login } from "../config/config.ts";
+import type { Logger } from "../log.ts";
+import { connectNats, type NatsAddress } from "./nats.ts";
 
 const SEED_FILE = "gateway.nk";
 const CALLOUT_TIMEOUT_S = 5;
+const CONNECT_TIMEOUT_MS = 30_000;
 
 /** The key that signs users' permissions. It is never stored. */
 export function createIssuerSeed(): string {
@@ -17,6 +21,19 @@ export function createIssuerSeed(): string {
 export function embeddedLogin(dataDir: string): Login {
   const file = join(dataDir, SEED_FILE);
   return existsSync(file) ? { kind: "nkey", seed: file, from: file } : { kind: "none" };
+}
+
+/** Whether the bucket on the embedded server holds a user. */
+export async function hasStoredUsers(server: NatsAddress, bucket: string, log: Logger): Promise<boolean> {
+  const connections = await connectNats(server, log, CONNECT_TIMEOUT_MS);
+  try {
+    const api = new SnapshotApi(connections.publishing, undefined);
+    if ((await api.info(`KV_${bucket}`)) === undefined) return false;
+    for await (const { hasValue } of api.entries(bucket, "u.*", 0)) if (hasValue) return true;
+    return false;
+  } finally {
+    await connections.close();
+  }
 }
 
 /** Lines of the server's configuration. Creates the gateway's key at the first start. @throws BootError */

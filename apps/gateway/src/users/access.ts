@@ -6,7 +6,7 @@ import type { Session } from "../management/sessions.ts";
 const MANAGEMENT_TAGS = ["management", "policymaker", "monitoring", "administrator"];
 
 /** Routes that reveal password hashes or permissions. */
-const SECRETS = /^GET (users|permissions|definitions|vhosts\/\*\/permissions)/;
+const SECRETS = /^GET (users|(vhosts\/\*\/)?(topic-)?permissions|definitions)/;
 /** Routes that run with the user's own permissions, whatever its tags. */
 const OWN_RIGHTS =
   /^(PUT|POST|DELETE) (queues|exchanges|bindings|connections)\/|^GET queues\/\*\/\*\/(?!bindings$|history$)/;

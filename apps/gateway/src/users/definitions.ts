@@ -6,10 +6,12 @@ import {
   matchesPassword,
   permissionIn,
   readUser,
+  type TopicPermission,
   type User,
   type UserPermission,
   type Users,
   withPermission,
+  withTopicPermission,
 } from "@amqp/broker";
 import type { Definitions } from "../definitions/format.ts";
 import type { Step } from "../definitions/step.ts";
@@ -52,6 +54,7 @@ export async function planUsers(definitions: Definitions, store: Users | undefin
     const step = { name: `user ${name}`, details: existing === undefined ? "" : ", changed", run };
     try {
       const user = update(existing);
+      store.check?.(user, existing);
       steps.push({ ...step, state: isDeepStrictEqual(user, existing) ? "present" : "new" });
       if (user.passwordHash === "") notes.push(`user ${name} has no password and cannot log in`);
       if (name === "guest" && matchesPassword(user.passwordHash, "guest"))
@@ -72,14 +75,8 @@ function imported(definitions: Definitions, name: string, existing: User | undef
   if (user === undefined) throw new InvalidUser("the file has permissions for this user, which does not exist");
   for (const permission of definitions.permissions)
     if (permission.user === name) user = withPermission(user, permission.vhost, permission);
-  // Leaving one out would widen the user's rights.
-  const topic = definitions.topic_permissions.find(
-    ({ user, write, read }) => user === name && (write !== ".*" || read !== ".*"),
-  );
-  if (topic !== undefined)
-    throw new InvalidUser(
-      `the topic permission on exchange '${String(topic.exchange)}' is not supported: remove it, and grant whole exchanges`,
-    );
+  for (const topic of definitions.topic_permissions)
+    if (topic.user === name) user = withTopicPermission(user, topic.vhost, topic);
   return user;
 }
 
@@ -100,7 +97,24 @@ export function listPermissions(
   );
 }
 
+/** The topic permissions in these virtual hosts, or in all, as RabbitMQ lists them. */
+export function listTopicPermissions(
+  users: readonly User[],
+  vhosts?: readonly string[],
+): readonly (TopicPermission & { readonly user: string })[] {
+  return users.flatMap(({ name, topicPermissions = [] }) =>
+    topicPermissions
+      .filter(({ vhost }) => vhosts?.includes(vhost) !== false)
+      .map((topic) => ({ user: name, ...topic })),
+  );
+}
+
 export async function exportUsers(store: Users | undefined, vhosts: readonly string[]): Promise<object> {
   const users = (await store?.list()) ?? [];
-  return { users: users.map(describeUser), permissions: listPermissions(users, vhosts) };
+  const topics = listTopicPermissions(users, vhosts);
+  return {
+    users: users.map(describeUser),
+    permissions: listPermissions(users, vhosts),
+    ...(topics.length > 0 && { topic_permissions: topics }),
+  };
 }

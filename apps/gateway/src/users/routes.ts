@@ -1,4 +1,5 @@
 /** The routes of the management API for users and permissions. `access.ts` reserves them for administrators. */
+import { isDeepStrictEqual } from "node:util";
 import {
   type BrokerManagement,
   describeUser,
@@ -6,13 +7,15 @@ import {
   readUser,
   type User,
   type Users,
+  withoutTopicPermissions,
   withPermission,
+  withTopicPermission,
 } from "@amqp/broker";
 import { type Answer, badRequest, NO_CONTENT, notFound, ok } from "../management/answer.ts";
 import type { Body } from "../management/body.ts";
 import { toList } from "../management/lists.ts";
 import type { Session } from "../management/sessions.ts";
-import { listPermissions } from "./definitions.ts";
+import { listPermissions, listTopicPermissions } from "./definitions.ts";
 
 interface UsersRequest {
   readonly session: Session;
@@ -62,7 +65,40 @@ export const USER_ROUTES: Readonly<Record<string, (request: UsersRequest, api: U
     found(permissionIn(found(before), vhost));
     return NO_CONTENT;
   },
+
+  "GET topic-permissions": async (_, api) => ok(listTopicPermissions(await all(api))),
+  "GET users/*/topic-permissions": async ({ names: [name = ""] }, { broker }) =>
+    ok(listTopicPermissions([found(await broker.users?.find(name))])),
+  "GET vhosts/*/topic-permissions": async ({ session, names: [vhost = ""] }, api) => {
+    await session.manage(vhost);
+    return ok(listTopicPermissions(await all(api), [vhost]));
+  },
+  "GET topic-permissions/*/*": async ({ names: [vhost = "", name = ""] }, { broker }) => {
+    const topics = listTopicPermissions([found(await broker.users?.find(name))], [vhost]);
+    found(topics[0]);
+    return ok(topics);
+  },
+  "PUT topic-permissions/*/*": async ({ session, names: [vhost = "", name = ""], body }, api) => {
+    const store = storeOf(api);
+    await session.manage(vhost);
+    const before = await store.change(name, (user) => {
+      if (user === undefined) throw badRequest(`there is no user ${name}`);
+      return withTopicPermission(user, vhost, body);
+    });
+    return listTopicPermissions([found(before)], [vhost]).length === 0 ? CREATED : NO_CONTENT;
+  },
+  "DELETE topic-permissions/*/*": deleteTopicPermissions,
+  "DELETE topic-permissions/*/*/*": deleteTopicPermissions,
 };
+
+async function deleteTopicPermissions(
+  { names: [vhost = "", name = "", exchange] }: UsersRequest,
+  api: UsersApi,
+): Promise<Answer> {
+  const before = await storeOf(api).change(name, (user) => withoutTopicPermissions(found(user), vhost, exchange));
+  found(listTopicPermissions([found(before)], [vhost])[0]);
+  return NO_CONTENT;
+}
 
 /** The creator of a virtual host gets every right in it. */
 export async function grantCreator(api: UsersApi, { record }: Session, vhost: string): Promise<void> {
@@ -75,8 +111,11 @@ export async function grantCreator(api: UsersApi, { record }: Session, vhost: st
 
 /** A later virtual host of the same name must not inherit permissions. */
 export async function revokeAll(api: UsersApi, vhost: string): Promise<void> {
-  for (const { name, isConfigured } of await all(api))
-    if (!isConfigured) await storeOf(api).change(name, (user) => user && withPermission(user, vhost, undefined));
+  const revoked = (user: User): User =>
+    withoutTopicPermissions(user.isConfigured ? user : withPermission(user, vhost, undefined), vhost);
+  for (const user of await all(api))
+    if (!isDeepStrictEqual(revoked(user), user))
+      await storeOf(api).change(user.name, (current) => current && revoked(current));
 }
 
 /** Includes virtual hosts that are named by a permission and do not exist yet. */
@@ -92,9 +131,7 @@ async function all({ broker }: UsersApi): Promise<readonly User[]> {
 
 function storeOf({ broker }: UsersApi): Users {
   if (broker.users !== undefined) return broker.users;
-  throw badRequest(
-    "users are those of the token issuer or of NATS (AMQP_AUTH): change them there, or set AMQP_USER on the embedded server",
-  );
+  throw badRequest("users are those of the token issuer or of NATS (AMQP_AUTH): change them there, or set AMQP_USER");
 }
 
 function found<T>(value: T | undefined): T {

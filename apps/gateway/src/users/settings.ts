@@ -1,5 +1,5 @@
 /** Reads the users of the settings, and the auth mode that users or Service Bus keys imply. */
-import { InvalidUser, readUser, type User, withPermission } from "@amqp/broker";
+import { checkEnforceable, type Enforcer, InvalidUser, readUser, type User, withPermission } from "@amqp/broker";
 import { BadSetting, type Gathered, type Given } from "../config/gather.ts";
 import { isObject } from "../config/named-file.ts";
 import { bad, isLoopback, required, toggle } from "../config/values.ts";
@@ -24,27 +24,25 @@ export function readAuthMode(given: Gathered): Given {
   const users = given.users ?? (isClientVariable(given.user) ? undefined : given.user);
   if (users !== undefined && !auth.isDefault && auth.text !== "users")
     throw bad(users, `cannot be used with AMQP_AUTH=${auth.text}`, { instead: "unset one of them" });
-  if (users !== undefined || auth.text === "users") {
-    if (given.natsUrl === undefined) return { ...auth, text: "users" };
-    throw bad(users ?? auth, "needs the embedded nats-server", {
-      instead: "unset NATS_URL, or use that server's users with AMQP_AUTH=nats",
-    });
-  }
+  if (auth.text === "users") return auth;
+  if (users !== undefined) return { text: "users", from: users.from };
   const needsLogins = !isLoopback(required(given, "host").text) && !toggle(required(given, "allowAnonymous"));
   const hasKeys = given.serviceBusKeys !== undefined;
   if (auth.text !== "keys" && !(auth.text === "none" && needsLogins && hasKeys)) return auth;
-  if (!hasKeys) throw bad(auth, "is keys, but there are none", { instead: "set AMQP_SERVICEBUS_KEYS" });
+  if (given.serviceBusKeys === undefined)
+    throw bad(auth, "is keys, but there are none", { instead: "set AMQP_SERVICEBUS_KEYS" });
   const management = required(given, "managementPort");
   if (management.text !== "none")
     throw bad(management, "needs a login, but only Service Bus keys are accepted", { instead: "set AMQP_USER too" });
-  return { ...auth, text: "keys" };
+  return auth.text === "keys" ? auth : { text: "keys", from: given.serviceBusKeys.from };
 }
 
 /** @throws BadSetting */
-export function readUsers({ user, users }: Gathered): readonly User[] {
+export function readUsers({ user, users, profile, natsUrl }: Gathered): readonly User[] {
+  const enforcer = profile?.text === "rabbitmq" ? "gateway" : natsUrl === undefined ? "callout" : "none";
   const all = [
     ...(user === undefined || isClientVariable(user) ? [] : [readAdministrator(user)]),
-    ...(users === undefined ? [] : readList(users)),
+    ...(users === undefined ? [] : readList(users, enforcer)),
   ];
   const twice = all.find(({ name }, at) => all.findIndex((other) => other.name === name) < at);
   if (twice !== undefined) throw new BadSetting(`the settings define the user ${twice.name} twice: remove one`);
@@ -60,7 +58,7 @@ function readAdministrator(given: Given): User {
   }));
 }
 
-function readList(given: Given): readonly User[] {
+function readList(given: Given, enforcer: Enforcer): readonly User[] {
   let list: unknown;
   try {
     list = JSON.parse(given.text);
@@ -80,6 +78,7 @@ function readList(given: Given): readonly User[] {
           ...NO_RIGHTS,
           ...table(rights, `permissions.${vhost}`, Object.keys(NO_RIGHTS)),
         });
+      checkEnforceable(user, enforcer);
       return user;
     }),
   );

@@ -171,7 +171,7 @@ export class Handshake {
   }
 
   #entered(virtualHost: string, isThere: boolean): Refusal | undefined {
-    if (!isThere) return refuse("no-vhost", { wanted: virtualHost });
+    if (!isThere) return this.#connection.login.refusalOf(virtualHost);
     const refusal = this.#connection.login.open();
     if (refusal !== undefined) return refusal;
     this.end();

@@ -66,6 +66,8 @@ async function attachPublisher(link: Receiver, connection: LinkConnection): Prom
     if (!isAddress(address)) return address;
     if (address.type === "management") return attachRequests(link, connection);
     const found = await find(address, connection, target.capabilities);
+    const denied = checkTarget(isRefusal(found) ? address : found, connection);
+    if (denied !== undefined) return denied;
     if (isRefusal(found)) return found;
     node = found;
   }
@@ -80,6 +82,12 @@ async function attachPublisher(link: Receiver, connection: LinkConnection): Prom
   if (link.detached) publisher.detached();
   else publisher.start();
   return undefined;
+}
+
+/** Sending to a queue needs write on the default exchange. Routing keys are checked with each message. */
+function checkTarget(target: NodeAddress, { virtualHost }: LinkConnection): Refusal | undefined {
+  if (target.type === "name") return undefined;
+  return virtualHost.rights?.check("write", "exchange", target.type === "exchange" ? target.exchange : "");
 }
 
 /** The client wants to receive: from a queue, or what is published to an exchange. */
@@ -102,7 +110,13 @@ async function attachConsumer(link: Sender, connection: LinkConnection): Promise
   const [key, sought] =
     address.type === "exchange" ? [address.key, { ...address, key: undefined }] : [undefined, address];
   const node = connection.quota.forConsumer() ?? (await find(sought, connection, source.capabilities));
-  if (isRefusal(node)) return node;
+  if (isRefusal(node)) {
+    // As in RabbitMQ, a missing right is reported before a missing queue.
+    return (
+      (address.type === "queue" ? connection.virtualHost.rights?.check("read", "queue", address.queue) : undefined) ??
+      node
+    );
+  }
   if (node.type === "exchange") {
     return await attachSubscription(
       link,

@@ -439,7 +439,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     const vhost = hostname.startsWith("vhost:") ? hostname.slice("vhost:".length) : "/";
     const isThere = await this.#login.enter(vhost);
     if (this.#engine.closed) return;
-    const refusal = isThere ? this.#login.open() : refuse("no-vhost", { wanted: vhost });
+    const refusal = isThere ? this.#login.open() : this.#login.refusalOf(vhost);
     if (refusal !== undefined) {
       this.fail(refusal);
       return;

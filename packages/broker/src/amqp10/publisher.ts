@@ -4,7 +4,7 @@
 import { CodecError, ErrorCondition, lookup, Message, type Typed } from "@amqp/codec10";
 import { type ErrorInput, errorOf, type IncomingDelivery, type Receiver } from "@amqp/engine10";
 import { checkSize } from "../core/message.ts";
-import type { Route } from "../core/virtual-host.ts";
+import { checkUserId, permittedRoute, type Route } from "../core/virtual-host.ts";
 import { Freeing, LEAST_FREED } from "../free.ts";
 import { type Address, isAddress, parseAddress, queueNamed } from "../message/addresses.ts";
 import { type StoredMessage, toStored } from "../message/stored-message.ts";
@@ -79,12 +79,13 @@ export class Publisher implements IncomingLink {
       message = new Message(delivery.message);
       const properties = message.properties;
       const user = properties?.userId;
-      if (user !== undefined && Buffer.from(user).toString() !== this.#connection.user) {
-        const detail = { wanted: Buffer.from(user).toString(), present: this.#connection.user };
-        this.#refuse(delivery, refuse("foreign-user", detail));
+      const foreign = user && checkUserId(virtualHost, Buffer.from(user).toString(), this.#connection.user);
+      if (foreign !== undefined) {
+        this.#refuse(delivery, foreign);
         return true;
       }
       route = this.#routeOf(message, properties?.to, properties?.subject);
+      if (isRoute(route)) route = virtualHost.rights?.checkRoute(route) ?? route;
       stored = toStored(message, this.#connection.isMarking ? this.#connection.clientMark : undefined);
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
@@ -177,7 +178,7 @@ export class Publisher implements IncomingLink {
         return refuse("no-queue", { queue: address.queue });
       }
       case "exchange":
-        return virtualHost.route(address.exchange, address.key ?? subject ?? "");
+        return permittedRoute(virtualHost, address.exchange, address.key ?? subject ?? "");
       case "name":
         return this.#routeToName(address.name, subject, isForTopic(this.#link, message));
       case "management":

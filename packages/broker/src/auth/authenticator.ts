@@ -35,7 +35,10 @@ export interface AuthenticatedUser {
   readonly record?: User;
   /** Resolves to the reason when the user's rights are withdrawn. */
   readonly revoked?: Promise<string>;
-  /** The same user in another virtual host, which is left separately; undefined: it may use none of that name. */
+  /**
+   * The same user in another virtual host, which is left separately; undefined: it may use none of that name. Rejects with
+   * `InvalidUser` if its rights there cannot be enforced.
+   */
   enter?(vhost: string): AuthenticatedUser | undefined | Promise<AuthenticatedUser | undefined>;
   /** When the login expires, milliseconds since the epoch; absent: never. {@link renew} may put it off. */
   readonly expiresAt?: number;

@@ -1,15 +1,18 @@
 /**
- * Composes logins by username and password. A user with every right in a virtual host shares the gateway's replica of it. Any other
- * user gets a replica on NATS connections that have only that user's permissions.
+ * Composes logins by username and password. Under the RabbitMQ profile all users share the gateway's replica of a virtual host,
+ * behind a guard. Without it, only a user with every right does; any other user gets a replica on NATS connections that have only
+ * that user's permissions.
  */
 import type { Authenticator } from "../auth/authenticator.ts";
 import { keysOnly } from "../auth/keys.ts";
 import type { LoginVirtualHost } from "../auth/nats.ts";
 import { RefCounted } from "../auth/ref-counted.ts";
-import { UsersAuthenticator } from "../auth/users/authenticator.ts";
+import { type OpenPermitted, UsersAuthenticator } from "../auth/users/authenticator.ts";
+import { GuardedVirtualHost } from "../auth/users/guarded-virtual-host.ts";
+import { Rights } from "../auth/users/rights.ts";
 import { UserStore, type Users } from "../auth/users/store.ts";
-import { isUnrestricted, permittedSubjects, userPermissions } from "../auth/users/subjects.ts";
-import type { User, UserPermission } from "../auth/users/user.ts";
+import { permittedSubjects, userPermissions } from "../auth/users/subjects.ts";
+import { InvalidUser, isUnrestricted, type User, type UserPermission } from "../auth/users/user.ts";
 import { JetStreamUnavailable } from "../core/jetstream.ts";
 import type { LocalVirtualHost } from "../core/local-virtual-host.ts";
 import { toNamespace } from "../core/namespace.ts";
@@ -20,14 +23,14 @@ import { openLogin } from "./open-login.ts";
 import type { VirtualHosts } from "./open-management.ts";
 import type { OpenTenant } from "./open-tenants.ts";
 import { closeOnFailure, type Storage } from "./open-virtual-host.ts";
-import type { CalloutOptions } from "./options.ts";
+import type { AuthOptions, CalloutOptions, OpenOptions } from "./options.ts";
 
 export interface UsersOptions {
   readonly storage: Storage;
   readonly root: LocalVirtualHost;
   readonly virtualHosts: VirtualHosts;
-  readonly callout: CalloutOptions | undefined;
-  readonly configured: readonly User[];
+  readonly broker: Pick<OpenOptions, "callout" | "lacksCallout">;
+  readonly auth: AuthOptions & { readonly kind: "users" };
 }
 
 export interface OpenUsers {
@@ -40,28 +43,75 @@ export interface OpenUsers {
 const LOGIN_LINGER_MS = 5_000;
 
 export async function openUsers(options: UsersOptions): Promise<OpenUsers> {
-  const { storage: sharedStorage, root, virtualHosts, callout, configured } = options;
-  const { bucket, lost, log, visits } = sharedStorage.virtualHost;
-  if (callout === undefined && visits !== true)
-    throw new BootError("users need the option callout, or the embedded nats-server");
-  const store = await UserStore.open(bucket, lost);
-  if (callout === undefined || visits === true)
-    return { authenticator: keysOnly(root), users: store, close: () => store.close() };
-  await closeOnFailure(store.configure(configured), store);
+  const { storage, root, virtualHosts, broker } = options;
+  const { bucket, visits, natsTimeout } = storage.virtualHost;
+  const { callout } = broker;
+  const hasCallout = visits === true ? broker.lacksCallout !== true : callout !== undefined;
+  const enforcer = root.profile === "rabbitmq" ? "gateway" : hasCallout ? "callout" : "none";
+  const users = new UserStore(bucket, root, enforcer);
+  const close = async (): Promise<void> => undefined;
+  if (visits === true) return { authenticator: keysOnly(root), users, close };
+  await configure(users, options);
+
+  const openGuarded: OpenPermitted = async (user, { vhost }) => {
+    const rights = Rights.of(user, vhost);
+    const shared = rights && (await virtualHosts.find(vhost));
+    if (rights === undefined || shared === undefined) return undefined;
+    const guarded = { host: shared.resource.virtualHost as LocalVirtualHost, root, leaseTimeoutMs: natsTimeout };
+    return { resource: { virtualHost: new GuardedVirtualHost(guarded, rights) }, leave: () => shared.leave() };
+  };
+  const openShared: OpenPermitted = async (_, { vhost }) => await virtualHosts.find(vhost);
+  const logins =
+    enforcer === "gateway"
+      ? { open: openGuarded, close }
+      : callout
+        ? overCallout(options, callout)
+        : { open: openShared, close };
+  // The embedded server asks about every connection without the gateway's key, and waits for an answer.
+  const refusing =
+    enforcer === "gateway" && callout
+      ? new AuthCallout(storage.api, callout.issuerSeed, storage.virtualHost.log)
+      : undefined;
+  return {
+    authenticator: new UsersAuthenticator(root, users, logins.open),
+    users,
+    close: () => logins.close().finally(() => refusing?.close()),
+  };
+}
+
+/** A gateway whose settings define no user leaves those of the other running gateways alone. */
+async function configure(store: UserStore, { auth, root, broker }: UsersOptions): Promise<void> {
+  const { users = [], keepsConfigured } = auth;
+  const isJoining = users.length === 0 && broker.callout === undefined && root.isServedElsewhere;
+  if (keepsConfigured === true || isJoining) return;
+  await store.configure(users).catch((error: unknown) => {
+    throw error instanceof InvalidUser ? new BootError(error.message) : error;
+  });
+}
+
+/** Opens virtual hosts on NATS connections that the callout restricts. */
+function overCallout(
+  { storage: sharedStorage, root, virtualHosts }: UsersOptions,
+  callout: CalloutOptions,
+): { readonly open: OpenPermitted; close(): Promise<void> } {
+  const { log } = sharedStorage.virtualHost;
   const tickets = new AuthCallout(sharedStorage.api, callout.issuerSeed, log);
   const logins = new RefCounted<LoginVirtualHost>(LOGIN_LINGER_MS);
 
   const openRestricted = async (
-    user: string,
+    user: User,
     permission: UserPermission,
     storage: Storage,
     invalid: () => void,
   ): Promise<LoginVirtualHost> => {
     const { stream, domain } = storage.streamOptions;
     const onSharedStream =
-      permission.vhost === "/" || storage !== sharedStorage ? undefined : toNamespace(permission.vhost, root.profile);
+      permission.vhost === "/" || storage !== sharedStorage ? undefined : toNamespace(permission.vhost);
     const namespace = storage.namespace ?? onSharedStream;
-    const { token, revoke } = tickets.issue(user, permittedSubjects(permission, stream, storage.bucketName, namespace));
+    const { token, revoke } = tickets.issue(
+      user.name,
+      permittedSubjects(permission, stream, storage.bucketName, namespace),
+    );
     const pair = await callout.dial({ kind: "token", token }).catch((error: unknown) => {
       revoke();
       throw new JetStreamUnavailable(`a user's connection to NATS failed: ${String(error)}`);
@@ -75,11 +125,11 @@ export async function openUsers(options: UsersOptions): Promise<OpenUsers> {
     return { ...login, close: () => login.close().finally(close) };
   };
 
-  const authenticator = new UsersAuthenticator(root, store, async (user, permission) => {
+  const open: OpenPermitted = async (user, permission) => {
     // A restricted replica never leads, so the gateway's own stays open beside it.
     const shared = await virtualHosts.find(permission.vhost);
     if (shared === undefined || isUnrestricted(permission)) return shared;
-    const key = JSON.stringify([user, permission]);
+    const key = JSON.stringify([user.name, permission]);
     const { storage = sharedStorage } = shared.resource as Partial<OpenTenant>;
     const opening = logins.use(key, () => openRestricted(user, permission, storage, () => logins.drop(key)));
     const own = await closeOnFailure(opening, { close: async () => shared.leave() });
@@ -88,11 +138,10 @@ export async function openUsers(options: UsersOptions): Promise<OpenUsers> {
       shared.leave();
     };
     return { resource: own.resource, leave };
-  });
+  };
   const close = async (): Promise<void> => {
     await logins.close();
     tickets.close();
-    await store.close();
   };
-  return { authenticator, users: store, close };
+  return { open, close };
 }

@@ -40,6 +40,7 @@ import { Tenants } from "./open-tenants.ts";
 import { openUsers } from "./open-users.ts";
 import { closeOnFailure, openVirtualHost } from "./open-virtual-host.ts";
 import type { AuthOptions, BrokerOptions, OpenOptions, ServiceBusSettings, ServiceBusTokens } from "./options.ts";
+import { authInForce } from "./stored-users.ts";
 
 export type { AuthOptions, BrokerOptions, OpenOptions, ServiceBusSettings, ServiceBusTokens };
 
@@ -82,8 +83,8 @@ export interface RunningBroker extends BrokerManagement {
   /** Entities of Azure Service Bus; undefined where it is not served. */
   readonly serviceBus?: ServiceBusAdministration;
   /**
-   * Resolves when the stream or the topology's bucket was deleted, or with a `StorageRolledBack` when NATS has lost data.
-   * Close it, and open another one.
+   * Resolves when the stream or the topology's bucket was deleted, or with a `StorageRolledBack` when NATS has lost data,
+   * or with `LoginsRequired`. Close it, and open another one.
    * Never with NATS accounts: each is opened again by itself.
    */
   readonly lost: Promise<Error>;
@@ -92,11 +93,11 @@ export interface RunningBroker extends BrokerManagement {
 /** Opens a broker on a NATS server. Resolves when it can serve; no port is open before {@link RunningBroker.listen}. */
 export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
   const options = upgradeOptions(given);
-  const { log, auth = { kind: "none" } } = options;
-  checkKeys(auth, options.serviceBus?.keys, log);
+  const { log, auth: wanted = { kind: "none" } } = options;
+  checkKeys(wanted, options.serviceBus?.keys, log);
   if (options.tenantStreams !== undefined && options.connect === undefined)
     throw new BootError("the option tenantStreams needs the option connect");
-  const tokens = auth.kind === "jwt" ? new Tokens(await openKeys(auth.keys, { log }), auth) : undefined;
+  const tokens = wanted.kind === "jwt" ? new Tokens(await openKeys(wanted.keys, { log }), wanted) : undefined;
   const { lost, lose } = losing();
   const monitored = new Monitored();
   const storage = await openStorage(options, options, log, lose, { vhost: "/", monitored });
@@ -110,8 +111,9 @@ export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
       await opened.close();
       await jetstream.close();
     };
+    const auth = authInForce(options, opened.virtualHost, lose);
     const serviceBus = await closeOnFailure(
-      openServiceBus(options, opened.virtualHost, { placement, bucket: virtualHost.bucket }, lose),
+      openServiceBus({ ...options, auth }, opened.virtualHost, { placement, bucket: virtualHost.bucket }, lose),
       { close },
     );
     const closeAll = async (): Promise<void> => {
@@ -139,10 +141,10 @@ export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
       find: (name) => (name === "/" ? whole : others.find(name)),
     };
     const root = opened.virtualHost;
-    const parts = { storage: named, root, virtualHosts, callout: options.callout };
+    const parts = { storage: named, root, virtualHosts, broker: options };
     const logins =
       auth.kind === "users"
-        ? await closeOnFailure(withBootError(openUsers({ ...parts, configured: auth.users ?? [] })), { close: end })
+        ? await closeOnFailure(withBootError(openUsers({ ...parts, auth })), { close: end })
         : undefined;
     const authenticator =
       auth.kind === "none" ? new AnonymousAuthenticator(root, others.find) : (logins?.authenticator ?? keysOnly(root));

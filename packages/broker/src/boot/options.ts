@@ -73,8 +73,10 @@ export interface OpenOptions extends BrokerOptions {
   readonly connect?: (() => Promise<NatsPair>) | undefined;
   /** Who may connect; by default any client. */
   readonly auth?: AuthOptions;
-  /** Required by the auth kind `users`, unless the broker only visits. */
+  /** With the auth kind `users` and without the RabbitMQ profile, only a NATS server with a callout can restrict a user. */
   readonly callout?: CalloutOptions | undefined;
+  /** For a broker that visits: the gateways have no {@link callout}, so users that would need one are refused. */
+  readonly lacksCallout?: boolean;
   /** Serves clients of Azure Service Bus too; not with the auth kind `jwt`. */
   readonly serviceBus?: ServiceBusSettings;
 }
@@ -112,9 +114,16 @@ export interface ServiceBusTokens extends Omit<TokenRules, "orgClaim"> {
  * Who may connect. `none`: any client, to one flat namespace, and to `vhosts`, each a namespace of its own; `*` is every
  * name that is allowed. `jwt`: clients with a token of an issuer, to the namespace of the token's organisation; `keys` is the issuer's key set, a URL or a file's path. For logins of NATS itself see
  * `openAccounts`. `users`: the stored users, of which `users` replaces those of the previous start. `keys`: only Service Bus clients.
+ *
+ * With `unlessUsers`, `none` applies only while no user is stored; otherwise `users` does, with `keepsConfigured`, which replaces no user.
  */
 export type AuthOptions =
-  | { readonly kind: "none"; readonly vhosts?: readonly string[] | "*" }
-  | { readonly kind: "users"; readonly vhosts?: readonly string[] | "*"; readonly users?: readonly User[] }
+  | { readonly kind: "none"; readonly vhosts?: readonly string[] | "*"; readonly unlessUsers?: boolean }
+  | {
+      readonly kind: "users";
+      readonly vhosts?: readonly string[] | "*";
+      readonly users?: readonly User[];
+      readonly keepsConfigured?: boolean;
+    }
   | { readonly kind: "keys"; readonly vhosts?: readonly string[] | "*" }
   | ({ readonly kind: "jwt"; readonly keys: string } & TokenRules);

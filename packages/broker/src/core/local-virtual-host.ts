@@ -8,7 +8,15 @@
  */
 
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { type NamespaceRecords, type Owner, type Queue, routedKey, SETTINGS_KEY, type Settings } from "@amqp/topology";
+import {
+  type NamespaceRecords,
+  type Owner,
+  type Queue,
+  routedKey,
+  SETTINGS_KEY,
+  type Settings,
+  type Topology,
+} from "@amqp/topology";
 import {
   checkRoutingKey,
   type ExchangeKind,
@@ -32,7 +40,7 @@ import type { DescribedConnection, Inspector } from "./monitoring/reports.ts";
 import type { Tracer } from "./monitoring/tracer.ts";
 import { Names } from "./names.ts";
 import type { SettingsChange } from "./policies/changes.ts";
-import type { Profile } from "./profile.ts";
+import { declaredKind, type Profile } from "./profile.ts";
 import type { QueueSubscription } from "./queue/queue.ts";
 import { Replica, type ReplicaOptions } from "./replica.ts";
 import { uniqueId } from "./replicas/replica-lease.ts";
@@ -154,6 +162,27 @@ export class LocalVirtualHost implements VirtualHost {
   /** The records of the namespaces inside this one. */
   get tenants(): ReadonlyMap<string, NamespaceRecords> {
     return this.#replica.context.topology.tenants();
+  }
+
+  /** See {@link Topology.users}. */
+  get users(): Topology["users"] {
+    return this.#replica.context.topology.users;
+  }
+
+  /** Resolves when every replica has applied a revision of the bucket, by default this replica's latest, or has lost its lease. */
+  appliedEverywhere(revision: number = this.#replica.context.topology.revision): Promise<void> {
+    return this.#replica.context.replicas.barrier(revision);
+  }
+
+  /** The type as clients declare it; undefined if this replica knows no such exchange. */
+  exchangeType(name: string): string | undefined {
+    const exchange = this.#replica.context.topology.exchange(toWord("exchange", name));
+    return exchange?.state === "ready" ? declaredKind(exchange) : undefined;
+  }
+
+  /** The exchange and routing key of a publish's subject. */
+  addressOf(subject: string): { readonly exchange: string; readonly routingKey: string } | undefined {
+    return fromSubject(subject, this.#replica.context.topology.root);
   }
 
   get defaultQueueType(): VirtualHost["defaultQueueType"] {

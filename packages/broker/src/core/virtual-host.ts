@@ -7,7 +7,7 @@
 
 import type { Settings } from "@amqp/topology";
 import type { ExchangeKind, Named } from "@amqp/translator";
-import { type Refusal, refuse } from "../refusals.ts";
+import { isRefusal, type Refusal, refuse } from "../refusals.ts";
 import type { Credit } from "./credit.ts";
 import type { PublishSink } from "./jetstream.ts";
 import type { Delivery, MessageContent, MessageFormat, Properties } from "./message.ts";
@@ -177,10 +177,26 @@ export interface Browser {
   close(): void;
 }
 
+/**
+ * The rights of a connection's user, where the gateway enforces them. Every operation checks them itself; a front end asks first
+ * where it must refuse earlier or name the cause. A refusal is provisional, as that of {@link VirtualHost.route}.
+ */
+export interface UserRights {
+  check(right: "configure" | "write" | "read", kind: Named, name: string): Refusal | undefined;
+  /** For a publish: write on the exchange, and on the routing key of a topic exchange. */
+  checkRoute(route: Route): Refusal | undefined;
+  /** For a message's user-id, which only the tag `impersonator` may set to another name. */
+  checkUserId(userId: string): Refusal | undefined;
+}
+
 /** The operations on a virtual host, independent of the client's protocol. */
 export interface VirtualHost {
   /** `hip` if absent. */
   readonly profile?: Profile;
+  /** Absent where NATS enforces the rights, or everything is permitted. */
+  readonly rights?: UserRights;
+  /** Names the missing right of a publish whose outcome was `denied` on that subject. */
+  refusalOf?(subject: string): Refusal;
   /** The type of a durable queue that is declared without one; `classic` if absent. */
   readonly defaultQueueType?: "classic" | "quorum" | undefined;
   /** Policies and metadata, as of the last {@link sync}. */
@@ -234,7 +250,7 @@ export interface VirtualHost {
   isStreamQueue?(name: string): boolean;
   /** How many queues and bindings there are, without the bindings of the default exchange. */
   readonly size: { readonly queues: number; readonly bindings: number };
-  /** Rises with every change of the topology that this replica has seen. */
+  /** Rises with every change of the topology, or of the user's rights, that this replica has seen. */
   readonly topologyVersion: number;
   /** A refusal is provisional: call {@link sync}, then ask again. */
   route(exchange: string, routingKey: string): Route | Refusal;
@@ -362,4 +378,22 @@ export async function changeExchangeBinding(
 ): Promise<Refusal | undefined> {
   if (virtualHost.changeExchangeBinding === undefined) return refuse("exchange-binding");
   return await virtualHost.changeExchangeBinding(change, binding);
+}
+
+/** The route of a publish. As in RabbitMQ, a missing write right is reported before a missing exchange. */
+export function permittedRoute(virtualHost: VirtualHost, exchange: string, routingKey: string): Route | Refusal {
+  const { rights } = virtualHost;
+  const route = virtualHost.route(exchange, routingKey);
+  return (isRefusal(route) ? rights?.check("write", "exchange", exchange) : rights?.checkRoute(route)) ?? route;
+}
+
+/** Whether the logged-in `user` may publish a message with that user-id. */
+export function checkUserId({ rights }: VirtualHost, userId: string, user: string): Refusal | undefined {
+  if (rights !== undefined) return rights.checkUserId(userId);
+  return userId === user ? undefined : refuse("foreign-user", { wanted: userId, present: user });
+}
+
+/** The refusal for a publish whose outcome was `denied` on that subject. */
+export function refuseDenied(virtualHost: VirtualHost, subject: string): Refusal {
+  return virtualHost.refusalOf?.(subject) ?? refuse("not-permitted", { text: subject });
 }

@@ -8,7 +8,13 @@
 import { toName } from "@amqp/translator";
 import type { PublishOutcome } from "../core/jetstream.ts";
 import { checkSize, type Delivery } from "../core/message.ts";
-import type { Client, CommitOutcome, RoutedMessage, VirtualHost } from "../core/virtual-host.ts";
+import {
+  type Client,
+  type CommitOutcome,
+  permittedRoute,
+  type RoutedMessage,
+  type VirtualHost,
+} from "../core/virtual-host.ts";
 import { contentOf } from "../message/content.ts";
 import { asMoved } from "../message/dead-letter.ts";
 import {
@@ -78,6 +84,9 @@ export class AmqpQueueExplorer implements QueueExplorer {
     await this.#virtualHost.sync();
     if (this.#virtualHost.isStreamQueue?.(this.#queue) === true)
       throw new ExplorerError("invalid", `'${this.#queue}' is a stream queue: only its retention removes messages`);
+    // A move to a queue, or back to the origin, publishes through the default exchange.
+    if (target.kind !== "discard")
+      granted(this.#virtualHost.rights?.check("write", "exchange", target.kind === "exchange" ? target.name : ""));
     if (target.kind === "exchange") granted(this.#virtualHost.route(target.name, target.routingKey ?? ""));
     if (target.kind === "queue" && this.#virtualHost.describeQueue(target.name) === undefined)
       throw new ExplorerError("not-found", `there is no queue '${target.name}' to move messages to`);
@@ -258,7 +267,7 @@ export class AmqpQueueExplorer implements QueueExplorer {
     const [exchange, key] =
       target.kind === "exchange" ? [target.name, target.routingKey ?? address.routingKey] : ["", queue];
     if (key === undefined) return "no x-death header names a queue to go back to";
-    const route = this.#virtualHost.route(exchange, key);
+    const route = permittedRoute(this.#virtualHost, exchange, key);
     if (isRefusal(route)) return route.text;
     const { body, format = "amqp-0-9-1" } = delivery;
     const mayCycle =
@@ -278,7 +287,8 @@ export class AmqpQueueExplorer implements QueueExplorer {
 }
 
 const NOT_COMMITTED: Readonly<Record<Exclude<CommitOutcome, "stored" | "not-atomic">, string>> = {
-  denied: "this user may not publish to the target, or may not use transactions on the queue",
+  denied:
+    "this user lacks write on the target exchange, which is amq.default for a queue, or may not use transactions on the queue",
   rejected: "the target queue is full",
   full: "the stream is full: consume some of it, or raise its limit",
   refused: "JetStream refused the copies; the log says why",

@@ -21,7 +21,7 @@ import type {
   Subscriber,
   VirtualHost,
 } from "../core/virtual-host.ts";
-import { changeExchangeBinding, type ExchangeBindingSpec } from "../core/virtual-host.ts";
+import { changeExchangeBinding, type ExchangeBindingSpec, permittedRoute, refuseDenied } from "../core/virtual-host.ts";
 import { contentOf } from "../message/content.ts";
 import { checkExpiration } from "../message/expiration.ts";
 import type { QueueExplorer } from "../message/explorer.ts";
@@ -225,8 +225,11 @@ export class Management {
   async publish(message: MessageToPublish): Promise<Refusal | { readonly routed: boolean }> {
     const { exchange = "", routingKey, properties = {}, body } = message;
     await this.#virtualHost.sync();
-    const route = this.#virtualHost.route(exchange, routingKey);
+    const route = permittedRoute(this.#virtualHost, exchange, routingKey);
     if (isRefusal(route)) return route;
+    const { user_id: userId } = properties;
+    const foreign = typeof userId === "string" ? this.#virtualHost.rights?.checkUserId(userId) : undefined;
+    if (foreign !== undefined) return foreign;
     const encoded = propertiesFromJson(properties, message.typedHeaders);
     const invalid = typeof properties.expiration === "string" ? checkExpiration(properties.expiration) : undefined;
     if (invalid !== undefined) return invalid;
@@ -238,7 +241,7 @@ export class Management {
       const sink = { published: (_: number, told: PublishOutcome, where = "") => resolve([told, where]) };
       this.#virtualHost.publish(route, encoded, [body], sink, 0);
     });
-    if (outcome === "denied") return refuse("not-permitted", { text: subject });
+    if (outcome === "denied") return refuseDenied(this.#virtualHost, subject);
     if (outcome === "rejected") return refuse("queue-full");
     if (outcome !== "stored") throw new NotStored(`the message was not stored: ${NOT_STORED[outcome]}`);
     return { routed };

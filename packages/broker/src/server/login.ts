@@ -11,6 +11,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { type AuthenticatedUser, type Credentials, isLoginRefused, type LoginRefused } from "../auth/authenticator.ts";
+import { InvalidUser } from "../auth/users/user.ts";
 import type { FrontEnd, VirtualHost } from "../core/virtual-host.ts";
 import { type Refusal, refuse } from "../refusals.ts";
 import type { Services } from "./protocol.ts";
@@ -49,6 +50,7 @@ export class Login implements FrontEnd {
   #user: AuthenticatedUser | undefined;
   #timer: NodeJS.Timeout | undefined;
   #left: boolean = false;
+  #unenforced: Refusal | undefined;
   /** Why publishers should pause, while they should. */
   blockedReason: string | undefined;
 
@@ -78,7 +80,23 @@ export class Login implements FrontEnd {
     const name = vhost || "/";
     if ((name === "/" && user?.record === undefined) || user?.vhosts.includes(name) === true) return true;
     const entered = user?.enter?.(name);
-    return entered instanceof Promise ? entered.then((late) => this.#move(late)) : this.#move(entered);
+    return entered instanceof Promise
+      ? entered.then(
+          (late) => this.#move(late),
+          (error: unknown) => this.#notEntered(error),
+        )
+      : this.#move(entered);
+  }
+
+  /** Why {@link enter} has failed. */
+  refusalOf(vhost: string): Refusal {
+    return this.#unenforced ?? refuse("no-vhost", { wanted: vhost });
+  }
+
+  #notEntered(error: unknown): false {
+    if (!(error instanceof InvalidUser)) throw error;
+    this.#unenforced = refuse("rights-unenforced", { text: error.message });
+    return false;
   }
 
   #move(entered: AuthenticatedUser | undefined): boolean {

@@ -19,7 +19,7 @@ import {
 } from "@amqp/codec";
 import type { PublishOutcome } from "../../core/jetstream.ts";
 import { checkSize } from "../../core/message.ts";
-import { REPLY_TO, type Route, type VirtualHost } from "../../core/virtual-host.ts";
+import { checkUserId, permittedRoute, REPLY_TO, type Route, type VirtualHost } from "../../core/virtual-host.ts";
 import { Freeing, LEAST_FREED } from "../../free.ts";
 import { checkExpiration } from "../../message/expiration.ts";
 import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
@@ -117,7 +117,9 @@ export class ChannelPublisher {
   /** Why {@link publish} would refuse the message, by the cached topology. */
   check(fields: Publish, content: Content): Refusal | undefined {
     if (fields.immediate) return refuse("immediate");
-    return [this.#route(fields.exchange, fields.routingKey), this.#read(content.properties)].find(isRefusal);
+    const asked = this.#read(content.properties);
+    const keys = [fields.routingKey, ...(isRefusal(asked) ? [] : (asked?.keys ?? []))];
+    return [...keys.map((key) => this.#route(fields.exchange, key)), asked].find(isRefusal);
   }
 
   publish(fields: Publish, content: Content): Outcome {
@@ -202,11 +204,11 @@ export class ChannelPublisher {
   ): Promise<Refusal | undefined> {
     await this.#virtualHost.sync();
     if (!this.#channel.isOpen) return undefined;
-    const first = this.#virtualHost.route(fields.exchange, fields.routingKey);
+    const first = permittedRoute(this.#virtualHost, fields.exchange, fields.routingKey);
     if (isRefusal(first)) return first;
     const routes: [Route, ...Route[]] = [first];
     for (const key of keys) {
-      const route = this.#virtualHost.route(fields.exchange, key);
+      const route = permittedRoute(this.#virtualHost, fields.exchange, key);
       if (isRefusal(route)) return route;
       routes.push(route);
     }
@@ -242,7 +244,7 @@ export class ChannelPublisher {
     let routes = this.#routes.get(exchange);
     const cached = routes?.get(routingKey);
     if (cached !== undefined) return cached;
-    const route = this.#virtualHost.route(exchange, routingKey);
+    const route = permittedRoute(this.#virtualHost, exchange, routingKey);
     if (isRefusal(route)) return route;
     if (!this.#isPublisher && this.#channel.isOpen) {
       this.#isPublisher = true;
@@ -264,8 +266,8 @@ export class ChannelPublisher {
     if ((flags & CHECKED) === 0) return undefined;
     if ((flags & USER_ID) !== 0) {
       const user = peekProperty(properties, "userId") ?? "";
-      const present = this.#connection.user;
-      if (user !== present) return refuse("foreign-user", { wanted: user, present });
+      const refusal = checkUserId(this.#virtualHost, user, this.#connection.user);
+      if (refusal !== undefined) return refusal;
     }
     if ((flags & EXPIRATION) !== 0) {
       const refusal = checkExpiration(peekProperty(properties, "expiration") ?? "");

@@ -1,30 +1,36 @@
-/** Logins by username and password. Establishes the identity and the virtual host; NATS enforces the rights within it. */
+/** Logins by username and password. Establishes the identity and the virtual host, and applies changes of a user to its logins. */
 import { isDeepStrictEqual } from "node:util";
+import type { LocalVirtualHost } from "../../core/local-virtual-host.ts";
 import type { FrontEnd, VirtualHost } from "../../core/virtual-host.ts";
 import type { AuthenticatedUser, Authenticator, Credentials, LoginRefused } from "../authenticator.ts";
 import type { Reference } from "../ref-counted.ts";
+import { unenforceable } from "./enforcement.ts";
+import { GuardedVirtualHost } from "./guarded-virtual-host.ts";
 import { matchesPassword } from "./passwords.ts";
+import { Rights } from "./rights.ts";
 import type { UserStore } from "./store.ts";
-import { permissionIn, type UserPermission } from "./user.ts";
+import { InvalidUser, permissionIn, type User, type UserPermission } from "./user.ts";
 
 /** Opens the permission's virtual host with these rights; undefined if it does not exist. */
 export type OpenPermitted = (
-  user: string,
+  user: User,
   permission: UserPermission,
 ) => Promise<Reference<{ readonly virtualHost: VirtualHost }> | undefined>;
+
+const PERMISSIONS_CHANGED = "the user's permissions have changed; connect again";
 
 export class UsersAuthenticator implements Authenticator {
   readonly serviceBusHost: VirtualHost;
   readonly #store: UserStore;
   readonly #open: OpenPermitted;
-  /** One for each login in a virtual host: revokes it if its rights have changed. */
+  /** One for each login in a virtual host: applies the user's current record. */
   readonly #checks: Set<() => void> = new Set();
 
-  constructor(root: VirtualHost, store: UserStore, open: OpenPermitted) {
+  constructor(root: LocalVirtualHost, store: UserStore, open: OpenPermitted) {
     this.serviceBusHost = root;
     this.#store = store;
     this.#open = open;
-    store.changed = () => {
+    root.users.changed = () => {
       for (const check of this.#checks) check();
     };
   }
@@ -38,7 +44,7 @@ export class UsersAuthenticator implements Authenticator {
       user,
       record,
       vhosts: [],
-      enter: (vhost) => this.#enter(user, permissionIn(record, vhost)),
+      enter: (vhost) => this.#enter(record, vhost),
       leave: () => undefined,
     };
   }
@@ -51,25 +57,43 @@ export class UsersAuthenticator implements Authenticator {
     this.serviceBusHost.leave(frontEnd);
   }
 
-  async #enter(user: string, permission: UserPermission | undefined): Promise<AuthenticatedUser | undefined> {
+  async #enter(record: User, vhost: string): Promise<AuthenticatedUser | undefined> {
+    const permission = permissionIn(record, vhost);
     if (permission === undefined) return undefined;
-    const opened = await this.#open(user, permission);
+    const reason = unenforceable(record, vhost, this.#store.enforcer);
+    if (reason !== undefined) throw new InvalidUser(reason);
+    const opened = await this.#open(record, permission);
     if (opened === undefined) return undefined;
+    const { virtualHost } = opened.resource;
     let check = (): void => undefined;
     const revoked = new Promise<string>((resolve) => {
       check = () => {
-        const current = this.#store.cached(user);
-        if (current === undefined) resolve("the user was deleted");
-        else if (!isDeepStrictEqual(permissionIn(current, permission.vhost), permission))
-          resolve("the user's permissions have changed; connect again");
+        const current = this.#store.cached(record.name);
+        const cause = current === undefined ? "the user was deleted" : apply(current, permission, virtualHost);
+        if (cause === undefined) return;
+        // An HTTP request that is under way has no connection to close.
+        const none = { ...record, tags: [], permissions: [{ vhost, configure: "(?!)", write: "(?!)", read: "(?!)" }] };
+        apply(none, permission, virtualHost);
+        this.#checks.delete(check);
+        resolve(cause);
       };
     });
-    check();
     this.#checks.add(check);
+    check();
     const leave = (): void => {
       this.#checks.delete(check);
       opened.leave();
     };
-    return { virtualHost: opened.resource.virtualHost, user, vhosts: [permission.vhost], revoked, leave };
+    return { virtualHost, user: record.name, vhosts: [vhost], revoked, leave };
   }
+}
+
+/** Returns the reason if the login must end. NATS keeps the permissions that a connection started with. */
+function apply(current: User, granted: UserPermission, virtualHost: VirtualHost): string | undefined {
+  if (!(virtualHost instanceof GuardedVirtualHost))
+    return isDeepStrictEqual(permissionIn(current, granted.vhost), granted) ? undefined : PERMISSIONS_CHANGED;
+  const rights = Rights.of(current, granted.vhost);
+  if (rights === undefined) return PERMISSIONS_CHANGED;
+  const refusal = virtualHost.update(rights);
+  return refusal && `the user's permissions have changed: ${refusal.text}`;
 }

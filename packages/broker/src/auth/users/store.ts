@@ -1,6 +1,11 @@
-/** Stores users in the topology's bucket, under `u.<name in base64url>`, and follows the changes of other processes. */
+/**
+ * Stores users in the topology's bucket, under `u.<name in base64url>`. It reads them from the topology's cache, so a gateway that
+ * holds its lease knows every change that was answered.
+ */
 import { isDeepStrictEqual } from "node:util";
-import type { Bucket, Watch } from "@amqp/topology";
+import type { Bucket, Entry } from "@amqp/topology";
+import type { LocalVirtualHost } from "../../core/local-virtual-host.ts";
+import { checkEnforceable, type Enforcer } from "./enforcement.ts";
 import { InvalidUser, type User } from "./user.ts";
 
 /** The users of a broker. Every read includes the changes that any process has completed. */
@@ -10,93 +15,117 @@ export interface Users {
   find(name: string): Promise<User | undefined>;
   /**
    * Stores the result of `update`, which may be called again after a concurrent change; undefined deletes the user.
-   * Resolves to the previous record.
+   * Resolves to the previous record, when every gateway has applied the change or lost its lease.
    * @throws InvalidUser
    */
   change(name: string, update: (existing: User | undefined) => User | undefined): Promise<User | undefined>;
+  /** Throws if {@link change} would refuse the record because the broker cannot enforce its rights. @throws InvalidUser */
+  check?(user: User, existing: User | undefined): void;
 }
 
 export class UserStore implements Users {
-  /** Called after each change of {@link cached}. */
-  changed: () => void = () => undefined;
+  readonly enforcer: Enforcer;
   readonly #bucket: Bucket;
-  readonly #records: Map<string, { readonly user: User; readonly revision: number }> = new Map();
-  #watch: Watch | undefined;
+  readonly #root: LocalVirtualHost;
+  readonly #parsed: WeakMap<Entry, User> = new WeakMap();
 
-  private constructor(bucket: Bucket) {
+  constructor(bucket: Bucket, root: LocalVirtualHost, enforcer: Enforcer) {
     this.#bucket = bucket;
+    this.#root = root;
+    this.enforcer = enforcer;
   }
 
-  static async open(bucket: Bucket, lost: (error: Error) => void): Promise<UserStore> {
-    const store = new UserStore(bucket.within("u."));
-    store.#watch = await store.#bucket.watch({
-      entry: ({ key, value, revision }) => {
-        if (value === undefined) store.#records.delete(key);
-        else store.#records.set(key, { user: JSON.parse(Buffer.from(value).toString()), revision });
-        store.changed();
-      },
-      lost,
-    });
-    return store;
-  }
-
-  async close(): Promise<void> {
-    await this.#watch?.stop();
-  }
-
+  /** The same object until the user changes. */
   cached(name: string): User | undefined {
-    return this.#records.get(keyOf(name))?.user;
+    const entry = this.#root.users.entries.get(keyOf(name));
+    return entry && this.#parse(entry);
   }
 
   async list(): Promise<readonly User[]> {
-    await this.#sync();
-    return [...this.#records.values()].map(({ user }) => user).sort((a, b) => (a.name < b.name ? -1 : 1));
+    await this.#root.sync();
+    const users = [...this.#root.users.entries.values()].map((entry) => this.#parse(entry));
+    return users.sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
   async find(name: string): Promise<User | undefined> {
-    await this.#sync();
+    await this.#root.sync();
     return this.cached(name);
+  }
+
+  check(user: User, existing: User | undefined): void {
+    checkEnforceable(user, this.enforcer, existing);
   }
 
   change(name: string, update: (existing: User | undefined) => User | undefined): Promise<User | undefined> {
     return this.#write(name, (existing) => {
-      if (existing?.isConfigured)
-        throw new InvalidUser(`the gateway's settings define the user ${name}: change it there`);
-      return update(existing);
+      const user = update(existing);
+      if (user !== undefined) this.check(user, existing);
+      return existing?.isConfigured ? keepConfigured(existing, user) : user;
     });
   }
 
-  /** Replaces the users that the settings of an earlier start defined. */
+  /** Replaces the users that the settings of an earlier start defined. What was added to them at run time stays. */
   async configure(users: readonly User[]): Promise<void> {
+    for (const user of users) this.check(user, undefined);
+    // Written first: a bucket without users would let a gateway without settings start without logins.
+    for (const user of users)
+      await this.#write(user.name, (existing) => {
+        const { addedTags, topicPermissions } = existing?.isConfigured ? existing : user;
+        const tags = [...new Set([...user.tags, ...(addedTags ?? [])])];
+        const added = addedTags?.filter((tag) => !user.tags.includes(tag));
+        return {
+          ...user,
+          tags,
+          ...(added && { addedTags: added }),
+          ...(topicPermissions && { topicPermissions }),
+          isConfigured: true,
+        };
+      });
     for (const { name, isConfigured } of await this.list())
       if (isConfigured && !users.some((user) => user.name === name)) await this.#write(name, () => undefined);
-    for (const user of users) await this.#write(user.name, () => ({ ...user, isConfigured: true }));
   }
 
   async #write(name: string, update: (existing: User | undefined) => User | undefined): Promise<User | undefined> {
     const key = keyOf(name);
     for (;;) {
-      await this.#sync();
-      const { user: existing, revision = 0 } = this.#records.get(key) ?? {};
+      await this.#root.sync();
+      const [existing, revision = 0] = [this.cached(name), this.#root.users.entries.get(key)?.revision];
       const user = update(existing);
-      if (isDeepStrictEqual(user, existing)) return existing;
       const value = user && Buffer.from(JSON.stringify(user));
-      const written = await (value === undefined
-        ? this.#bucket.remove(key, revision)
-        : existing === undefined
-          ? this.#bucket.create(key, value)
-          : this.#bucket.update(key, value, revision));
+      // A repeated request waits for the other gateways too: the first one may have failed before they answered.
+      const written = await (isDeepStrictEqual(user, existing)
+        ? undefined
+        : value === undefined
+          ? this.#bucket.remove(key, revision)
+          : existing === undefined
+            ? this.#bucket.create(key, value)
+            : this.#bucket.update(key, value, revision));
       if (written === "conflict") continue;
-      await this.#watch?.caughtUp(written);
+      await this.#root.appliedEverywhere(written);
       return existing;
     }
   }
 
-  async #sync(): Promise<void> {
-    await this.#watch?.caughtUp(await this.#bucket.lastRevision());
+  #parse(entry: Entry): User {
+    const user: User = this.#parsed.get(entry) ?? JSON.parse(Buffer.from(entry.value ?? []).toString());
+    this.#parsed.set(entry, user);
+    return user;
   }
 }
 
+/** The settings own a configured user's password, permissions and tags. Further tags and topic permissions can be changed. */
+function keepConfigured(existing: User, user: User | undefined): User {
+  const ownTags = existing.tags.filter((tag) => existing.addedTags?.includes(tag) !== true);
+  const isKept =
+    user?.passwordHash === existing.passwordHash &&
+    isDeepStrictEqual(user.permissions, existing.permissions) &&
+    ownTags.every((tag) => user.tags.includes(tag));
+  if (!isKept) throw new InvalidUser(`the gateway's settings define the user ${existing.name}: change it there`);
+  const { addedTags: _, ...rest } = user;
+  const addedTags = user.tags.filter((tag) => !ownTags.includes(tag));
+  return { ...rest, ...(addedTags.length > 0 && { addedTags }), isConfigured: true };
+}
+
 function keyOf(name: string): string {
-  return Buffer.from(name).toString("base64url");
+  return `u.${Buffer.from(name).toString("base64url")}`;
 }

@@ -8,10 +8,6 @@ import type { UserPermission } from "./user.ts";
 /** The default exchange's name in RabbitMQ's permissions. */
 const DEFAULT_EXCHANGE: string = toWord("exchange", "amq.default");
 
-export function isUnrestricted({ configure, write, read }: UserPermission): boolean {
-  return [configure, write, read].every((pattern) => namesMatching(pattern) === "all");
-}
-
 /**
  * The subjects that the user's connections may publish to. A wildcard can include other virtual hosts, because a consumer's name
  * is one token. The namespace separates them, as it does for a JWT, so only the gateway may hold these connections.

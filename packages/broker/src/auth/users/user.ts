@@ -1,6 +1,7 @@
 /** A user's record, and its conversion from and to the JSON of RabbitMQ's definitions and HTTP API. */
+import { Matcher } from "./matcher.ts";
 import { algorithmOf, hashPassword, matchesPassword } from "./passwords.ts";
-import { MAX_PATTERN_NAMES, namesMatching } from "./patterns.ts";
+import { namesMatching } from "./patterns.ts";
 
 /** A user's rights in one virtual host, as RabbitMQ's patterns. */
 export interface UserPermission {
@@ -10,7 +11,15 @@ export interface UserPermission {
   readonly read: string;
 }
 
-/** A user of the embedded server. */
+/** The routing keys that a user may publish and bind with on one topic exchange. `{username}` and `{vhost}` are expanded. */
+export interface TopicPermission {
+  readonly vhost: string;
+  readonly exchange: string;
+  readonly write: string;
+  readonly read: string;
+}
+
+/** A stored user. */
 export interface User {
   readonly name: string;
   /** In RabbitMQ's format. Empty: the user cannot log in. */
@@ -18,8 +27,11 @@ export interface User {
   readonly tags: readonly string[];
   /** `all`: every right in every virtual host. */
   readonly permissions: readonly UserPermission[] | "all";
-  /** Defined by the gateway's settings, and changed only there. */
+  readonly topicPermissions?: readonly TopicPermission[];
+  /** Its password, permissions and tags are defined by the gateway's settings, and changed only there. */
   readonly isConfigured?: true;
+  /** Those `tags` of a configured user that were added at run time. */
+  readonly addedTags?: readonly string[];
 }
 
 /** A user or permission is refused. The message names the cause and holds no secret. */
@@ -41,6 +53,7 @@ export function readUser(name: unknown, fields: Readonly<Record<string, unknown>
     passwordHash: readHash(fields, existing?.passwordHash),
     tags: tags.filter((tag) => tag !== ""),
     permissions: existing?.permissions ?? [],
+    ...(existing?.topicPermissions && { topicPermissions: existing.topicPermissions }),
   };
 }
 
@@ -79,16 +92,41 @@ export function withPermission(
 ): User {
   const others = user.permissions === "all" ? [] : user.permissions.filter((each) => each.vhost !== vhost);
   if (patterns === undefined) return { ...user, permissions: others };
-  const checked = (right: string): string => {
-    const pattern = patterns[right];
-    if (typeof pattern !== "string")
-      throw new InvalidUser(`the ${right} pattern in vhost ${vhost} must be set to a string`);
-    if (namesMatching(pattern) !== undefined) return pattern;
-    throw new InvalidUser(
-      `NATS permissions cannot express the ${right} pattern '${pattern}' in vhost ${vhost}: ` +
-        `use .* for all names, ^$ for none, or up to ${MAX_PATTERN_NAMES} whole names, such as ^(orders|eu\\.invoices)$`,
-    );
-  };
+  const checked = (right: string): string => readPattern(patterns, right, `in vhost ${vhost}`);
   const permission = { vhost, configure: checked("configure"), write: checked("write"), read: checked("read") };
+  if (user.permissions === "all" && isUnrestricted(permission)) return user;
   return { ...user, permissions: [...others, permission].sort((a, b) => (a.vhost < b.vhost ? -1 : 1)) };
+}
+
+/** Whether the patterns match every name. */
+export function isUnrestricted({ configure, write, read }: UserPermission): boolean {
+  return [configure, write, read].every((pattern) => namesMatching(pattern) === "all");
+}
+
+/** Sets the patterns `write` and `read` for the topic exchange that the field `exchange` names. @throws InvalidUser */
+export function withTopicPermission(user: User, vhost: string, fields: Readonly<Record<string, unknown>>): User {
+  const { exchange } = fields;
+  if (typeof exchange !== "string") throw new InvalidUser(`a topic permission in vhost ${vhost} must name an exchange`);
+  const checked = (right: string): string => readPattern(fields, right, `for exchange '${exchange}' in vhost ${vhost}`);
+  const { topicPermissions: others = [] } = withoutTopicPermissions(user, vhost, exchange);
+  const all = [...others, { vhost, exchange, write: checked("write"), read: checked("read") }];
+  const keyOf = (each: TopicPermission): string => `${each.vhost}\0${each.exchange}`;
+  return { ...user, topicPermissions: all.sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1)) };
+}
+
+/** Removes the topic permissions of a virtual host, or only that of one exchange. */
+export function withoutTopicPermissions({ topicPermissions, ...user }: User, vhost: string, exchange?: string): User {
+  const kept = topicPermissions?.filter(
+    (each) => each.vhost !== vhost || (exchange ?? each.exchange) !== each.exchange,
+  );
+  return kept?.length ? { ...user, topicPermissions: kept } : user;
+}
+
+function readPattern(patterns: Readonly<Record<string, unknown>>, right: string, place: string): string {
+  const pattern = patterns[right];
+  if (typeof pattern !== "string") throw new InvalidUser(`the ${right} pattern ${place} must be set to a string`);
+  if (Matcher.of(pattern) !== undefined) return pattern;
+  throw new InvalidUser(
+    `the ${right} pattern '${pattern.slice(0, MAX_NAME_BYTES)}' ${place} is not a regular expression, or uses syntax that only PCRE has, such as (?>…), *+ or \\p`,
+  );
 }
