@@ -138,3 +138,21 @@ it("follows OpenTelemetry's variables for sampling and resources", async () => {
   expect(text).not.toContain("unseen");
   collector.stop();
 });
+
+it("exports no argument of the process, and takes the service's name from the resource attributes", async () => {
+  const collector = await startCollector();
+  const gateway = await startGateway({
+    env: { OTEL_EXPORTER_OTLP_ENDPOINT: collector.url, OTEL_RESOURCE_ATTRIBUTES: "service.name=front-door" },
+    args: ["--user", "admin:hunter2"],
+  });
+  const connection = await connect(`amqp://admin:hunter2@127.0.0.1:${gateway.port}`);
+  const channel = await connection.createConfirmChannel();
+  channel.sendToQueue("orders", Buffer.from("m"));
+  await channel.waitForConfirms();
+  await connection.close();
+  await gateway.stop();
+  collector.stop();
+  const text = collector.received.map(({ body }) => body.toString("latin1")).join();
+  expect(text).not.toContain("hunter2");
+  for (const part of ["process.pid", "front-door"]) expect(text).toContain(part);
+});

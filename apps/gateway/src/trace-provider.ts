@@ -24,16 +24,25 @@ const EXPORTERS: Choices<LoadExporter> = {
   none: async () => undefined,
 };
 
+/** The process without its arguments, which can contain passwords. */
+const processDetector: resources.ResourceDetector = {
+  detect: () => {
+    const { "process.command_args": _, ...attributes } = resources.processDetector.detect().attributes ?? {};
+    return { attributes };
+  },
+};
+
 const DETECTORS: Choices<resources.ResourceDetector[]> = {
   serviceinstance: [resources.serviceInstanceIdDetector],
-  process: [resources.processDetector],
+  process: [processDetector],
   host: [resources.hostDetector],
   os: [resources.osDetector],
   env: [resources.envDetector],
   none: [],
 };
 
-export async function createProvider(serviceName: string): Promise<sdk.TracerProvider> {
+/** `serviceName` takes precedence over `OTEL_RESOURCE_ATTRIBUTES`. */
+export async function createProvider(serviceName: string | undefined): Promise<sdk.TracerProvider> {
   const exporters = await Promise.all(choose("OTEL_TRACES_EXPORTER", EXPORTERS).map((load) => load()));
   const detectors = choose("OTEL_NODE_RESOURCE_DETECTORS", {
     all: Object.values(DETECTORS).flat(),
@@ -55,8 +64,9 @@ export async function createProvider(serviceName: string): Promise<sdk.TracerPro
     ...(sampler && { sampler }),
     resource: resources
       .defaultResource()
+      .merge(resources.resourceFromAttributes({ "service.name": "amqp-gateway" }))
       .merge(resources.detectResources({ detectors }))
-      .merge(resources.resourceFromAttributes({ "service.name": serviceName })),
+      .merge(resources.resourceFromAttributes(serviceName ? { "service.name": serviceName } : {})),
     spanLimits: { ...limits("OTEL_ATTRIBUTE"), ...limits("OTEL_SPAN_ATTRIBUTE") },
     spanProcessors: exporters.flatMap((exporter) =>
       exporter ? new sdk.BatchSpanProcessor({ exporter, ...batching }) : [],

@@ -23,8 +23,7 @@ export async function startTracing(env: NodeJS.ProcessEnv, log: Logger): Promise
   const say = (text: string, ...more: readonly unknown[]): void => log.warn({ more }, `OpenTelemetry: ${text}`);
   const level = diagLogLevelFromString(env.OTEL_LOG_LEVEL || undefined) ?? DiagLogLevel.WARN;
   diag.setLogger({ error: say, warn: say, info: say, debug: say, verbose: say }, level);
-  const serviceName = env.OTEL_SERVICE_NAME || "amqp-gateway";
-  const provider = await createProvider(serviceName);
+  const provider = await createProvider(env.OTEL_SERVICE_NAME);
   const spans = provider.getTracer("amqp-gateway", readVersion());
   const within = (properties: Uint8Array): typeof ROOT_CONTEXT => {
     const parent = readContext(properties);
