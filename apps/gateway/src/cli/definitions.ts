@@ -1,5 +1,5 @@
 /** `amqp-gateway definitions`: exports and imports the definitions file of RabbitMQ. */
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import type { Management, RunningBroker, Users } from "@amqp/broker";
 import { BootError } from "../boot-error.ts";
 import { decodeText, jsonContent } from "../config/encoding.ts";
@@ -7,9 +7,11 @@ import { exportDefinitions } from "../definitions/export.ts";
 import { BadDefinitions, type Definitions, parseDefinitions } from "../definitions/format.ts";
 import { type Plan, planImport, runImport } from "../definitions/import.ts";
 import type { Step } from "../definitions/step.ts";
+import type { NamespaceLimits } from "../management/quota.ts";
 import { exportUsers } from "../users/definitions.ts";
 import { readVersion } from "../version.ts";
 import { print, withProgress } from "./output.ts";
+import { writePrivateFile } from "./private-file.ts";
 
 /** To a file, or standard output. */
 export async function writeDefinitions(
@@ -22,7 +24,7 @@ export async function writeDefinitions(
   const about = { product_name: "amqp-gateway", product_version: readVersion() };
   const text = JSON.stringify({ ...about, ...(await exportUsers(users, [vhost])), ...exported }, undefined, 2);
   if (file === undefined) print(text);
-  else writeFileSync(file, `${text}\n`);
+  else writePrivateFile(file, `${text}\n`);
 }
 
 /** Reads the file that the user names; `-` is standard input. @throws BootError */
@@ -49,6 +51,7 @@ export async function importDefinitions(
   broker: RunningBroker,
   definitions: Definitions,
   isDry: boolean,
+  limits: NamespaceLimits,
 ): Promise<void> {
   const opened = new Map<string, Management>();
   try {
@@ -62,6 +65,7 @@ export async function importDefinitions(
         },
         true,
         broker.users,
+        limits,
       ),
     );
     const all = [...plan.settings, ...plan.exchanges, ...plan.queues, ...plan.bindings, ...plan.users];
