@@ -1,13 +1,15 @@
 #!/bin/sh
 # Starts the gateway. Where a Config.json is mounted as for Microsoft's Service Bus emulator, its entities are served as there:
-# with the well-known key, to whoever reaches the port.
+# with the well-known key, to whoever reaches the port. These defaults end with the first login or key of your own.
 set -eu
 here=$(dirname "$0")
 emulator=${EMULATOR_CONFIG:-/ServiceBus_Emulator/ConfigFiles/Config.json}
 if [ -z "${AMQP_SERVICEBUS_CONFIG:-}" ] && [ -f "$emulator" ]; then
   export AMQP_SERVICEBUS_CONFIG="$emulator"
-  export AMQP_SERVICEBUS_KEYS="${AMQP_SERVICEBUS_KEYS:-$here/emulator-keys.json}"
-  export AMQP_ALLOW_ANONYMOUS="${AMQP_ALLOW_ANONYMOUS:-1}"
+  export AMQP_SERVICEBUS_EMULATOR_KEY="${AMQP_SERVICEBUS_EMULATOR_KEY:-remote}"
+  if [ -z "${AMQP_SERVICEBUS_KEYS:-}" ] || grep -qs '"SAS_KEY_VALUE"' "$AMQP_SERVICEBUS_KEYS"; then
+    export AMQP_ALLOW_ANONYMOUS="${AMQP_ALLOW_ANONYMOUS:-1}"
+  fi
 fi
 # Under the RabbitMQ profile, read the files that are mounted for RabbitMQ's image.
 etc=${ETC_RABBITMQ:-/etc/rabbitmq}
@@ -15,8 +17,15 @@ if [ "${AMQP_PROFILE:-}" = rabbitmq ]; then
   if [ -f "$etc/rabbitmq.conf" ]; then : "${RABBITMQ_CONFIG_FILE:=$etc/rabbitmq.conf}"; fi
   if [ -d "$etc/conf.d" ]; then export RABBITMQ_CONFIG_FILES="${RABBITMQ_CONFIG_FILES:-$etc/conf.d}"; fi
   export RABBITMQ_CONFIG_FILE="$here/rabbitmq-defaults.conf:${RABBITMQ_CONFIG_FILE:-}"
+  restricting='auth_backends|auth_mechanisms|default_(user|pass|permissions)|(tcp|ssl)_listeners|ssl_config|node_ip_address|config_file'
+  restricting="$restricting|loopback_users *, *\[ *<<"
   for name in rabbitmq.config advanced.config rabbitmq-env.conf enabled_plugins; do
-    if [ -f "$etc/$name" ]; then echo "warning: $etc/$name is not supported and has no effect" >&2; fi
+    if [ ! -f "$etc/$name" ]; then continue; fi
+    if [ "$name" != enabled_plugins ] && sed 's/[%#].*//' "$etc/$name" | grep -Eiq "$restricting"; then
+      echo "error: $etc/$name restricts access, and is not read: move those settings to rabbitmq.conf" >&2
+      exit 1
+    fi
+    echo "warning: $etc/$name is not supported and has no effect" >&2
   done
   if [ -d /var/lib/rabbitmq ]; then echo "warning: /var/lib/rabbitmq is not used: mount a volume at /data" >&2; fi
   if [ "${1:-}" = rabbitmq-server ]; then shift; fi

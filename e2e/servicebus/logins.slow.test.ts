@@ -16,11 +16,13 @@ const USERS = [
   ]),
 ];
 
-function start(args: readonly string[], key = KEY): Promise<BootedGateway> {
+function start(args: readonly string[], key = KEY, dataDir = temporaryFolder("amqp-keys")): Promise<BootedGateway> {
   const file = join(temporaryFolder("amqp-keys"), "keys.json");
   writeFileSync(file, JSON.stringify({ own: { key, rights: ["Send", "Listen"] } }));
   const env = { AMQP_SERVICEBUS_KEYS: file, AMQP_SERVICEBUS_ADMIN_PORT: "none" };
-  return startNamespace([{ Name: "orders" }], { args, env }, [{ Name: "events", Subscriptions: [{ Name: "all" }] }]);
+  return startNamespace([{ Name: "orders" }], { args, env, dataDir }, [
+    { Name: "events", Subscriptions: [{ Name: "all" }] },
+  ]);
 }
 
 const warnsOfTopics = ({ lines }: BootedGateway): boolean =>
@@ -50,7 +52,7 @@ it.each([
 });
 
 it.each([
-  ["a permitted user", USERS, false],
+  ["by a grant, a permitted user", [...USERS, "--servicebus-exchanges", "orders,events"], false],
   ["without logins, with a warning, anybody", [], true],
 ])("%s reaches a topic through its exchange", async (_, args, warns) => {
   const gateway = await start(args);
@@ -63,6 +65,32 @@ it.each([
       .receiveMessages(1),
   ).toHaveLength(1);
   expect(warnsOfTopics(gateway)).toBe(warns);
+});
+
+it.each([
+  ["was never granted", false],
+  ["is no longer granted", true],
+])("with logins, a topic reads no exchange that %s", async (_, wasGranted) => {
+  const dataDir = temporaryFolder("amqp-keys");
+  const admin = ["--user", "admin:secret"];
+  const open = async ({ port }: BootedGateway): ReturnType<typeof channelOf> => {
+    const channel = await channelOf(await login(port, { user: "admin", password: "secret" }));
+    await channel.assertExchange("events", "topic");
+    return channel;
+  };
+  if (wasGranted) {
+    const earlier = await start([...admin, "--servicebus-exchanges", "*"], KEY, dataDir);
+    await (await open(earlier)).checkQueue("servicebus-topics");
+    await earlier.stop();
+  }
+  const gateway = await start(wasGranted ? [...admin, "--servicebus-exchanges", "other"] : admin, KEY, dataDir);
+  const channel = await open(gateway);
+  const returned: unknown[] = [];
+  channel.on("return", (message) => returned.push(message));
+  channel.publish("events", "a", Buffer.from("private"), { mandatory: true });
+  await channel.waitForConfirms();
+  expect(returned).toHaveLength(1);
+  expect(gateway.lines.map(({ msg }) => msg).join()).toContain("list it in AMQP_SERVICEBUS_EXCHANGES");
 });
 
 it("the emulator's key is not accepted as the only login", async () => {

@@ -17,11 +17,15 @@ import { readAuthMode, readUsers, userWarnings } from "../users/settings.ts";
 import type { BusConfig } from "./bus-config.ts";
 import { dataFolder, type Machine } from "./folders.ts";
 import { BadSetting, type Gathered, type Given, unknownVariables } from "./gather.ts";
+import { type ManagementConfig, readManagement } from "./management.ts";
 import { type NamedFile, toFile } from "./named-file.ts";
 import { withRabbitMqSettings } from "./rabbitmq.ts";
 import { SETTINGS, type SettingName } from "./settings.ts";
 import { readTenantStreamsConfig, type TenantStreamsConfig } from "./tenant-streams.ts";
+import type { DevelopmentTls, TlsConfig } from "./tls-config.ts";
 import { amount, bad, bytes, integer, isLoopback, quoted, required, seconds, toggle, word } from "./values.ts";
+
+export type { DevelopmentTls, ManagementConfig, TlsConfig };
 
 /** The gateway's NATS credentials. `seed` is a seed or the path of its file, and `from` names the setting. */
 export type Login =
@@ -53,43 +57,12 @@ export interface NatsTls {
   readonly first: boolean;
 }
 
-/** AMQP over TLS. The files are PEM. */
-export interface TlsConfig {
-  /** 0 selects a free port. */
-  readonly port: number;
-  readonly cert: NamedFile;
-  readonly key: NamedFile;
-  readonly ca: NamedFile | undefined;
-  /** Clients must have a certificate that `ca` signed. */
-  readonly verify: boolean;
-  /** The gateway makes the certificate itself. */
-  readonly development?: DevelopmentTls;
-}
-
-/** A certificate that the gateway makes for itself. Paths of PEM files. */
-export interface DevelopmentTls {
-  /** The authority that clients trust. */
-  readonly ca: string;
-  /** The certificate, and its key. */
-  readonly server: string;
-  /** Host names in addition to localhost and the machine's own name. */
-  readonly names: readonly string[];
-}
-
 /** The listener of health checks and metrics. */
 export interface OpsConfig {
   readonly host: string;
   readonly port: number;
   /** The port was set, and is not merely the default. */
   readonly isNamed: boolean;
-}
-
-/** The listener of the management API. */
-export interface ManagementConfig {
-  readonly host: string;
-  readonly port: number;
-  /** The API refuses every change, and the page offers none. */
-  readonly isReadOnly?: boolean;
 }
 
 /** Who may connect. Of `nats` the file is not read yet. */
@@ -101,8 +74,12 @@ export interface ServiceBusConfig {
   readonly entitiesFile: NamedFile | undefined;
   /** The message size limit of the chosen tier, in bytes. */
   readonly messageSize?: number;
-  /** Undefined: the emulator's key, from this machine alone. */
+  /** Undefined: the emulator's key, as far as `emulatorKey` allows. */
   readonly keysFile: NamedFile | undefined;
+  /** Who may use the emulator's key. If absent, this machine while nobody has to log in. */
+  readonly emulatorKey?: "remote" | "always";
+  /** The exchanges that topics may read. If absent, all without logins, and none with them. */
+  readonly exchanges?: readonly string[] | "*";
   /** Of Microsoft Entra or another issuer; undefined: no tokens but those that a key signs. */
   readonly tokens: Omit<ServiceBusTokens, "identities"> | undefined;
   /** A port beside those of AMQP; undefined: the emulator's, where it is free. */
@@ -203,7 +180,7 @@ export function readConfig(gathered: Gathered, machine: Machine): Config {
   const tenantStreams = readTenantStreamsConfig(given);
   const tls = readTls(given, machine);
   const port = readPlainPort(given, tls);
-  const management = readManagement(given);
+  const management = readManagement(given, tls);
   const { host, warnings } = readHost(given, auth, port, management);
   const sync = readSync(required(given, "sync"));
   const syncWarnings = sync === "always" && nats.kind === "servers" ? [EXTERNAL_SYNC_WARNING] : [];
@@ -265,11 +242,15 @@ function readHost(
   }
   if (management !== undefined && !isLoopback(management.host)) {
     warnings.push(...exposed(given, required(given, "managementHost"), auth));
-    if (auth.kind !== "none")
+    if (auth.kind !== "none" && management.isTlsOnly !== true && management.url?.startsWith("https:") !== true)
       warnings.push(
         `the management API is served on ${management.host} without TLS: the ${what} of its users can be read on the network; ` +
-          "keep AMQP_MANAGEMENT_HOST on loopback, and put a TLS proxy in front of it",
+          "set AMQP_MANAGEMENT_TLS_PORT and AMQP_MANAGEMENT_PORT=none, or put a TLS proxy in front of it (AMQP_MANAGEMENT_URL)",
       );
+  }
+  if (management?.url !== undefined) {
+    const text = new URL(management.url).hostname.replace(/^\[|\]$/g, "");
+    warnings.push(...exposed(given, { ...required(given, "managementUrl"), text }, auth));
   }
   return { host: address.text, warnings: [...new Set(warnings)] };
 }
@@ -489,18 +470,6 @@ function readOps({ opsPort: port, ...given }: Gathered): OpsConfig | undefined {
   return { host, port: port === undefined ? OPS_PORT : integer(port, 0, 65_535), isNamed: port !== undefined };
 }
 
-/** @throws BadSetting */
-function readManagement(given: Gathered): ManagementConfig | undefined {
-  const [host, port] = [required(given, "managementHost"), required(given, "managementPort")];
-  if (port.isDefault && !host.isDefault)
-    throw bad(host, "is for the management API, which is off", {
-      instead: "set AMQP_MANAGEMENT_PORT too, 15672 for example",
-    });
-  if (port.text === "none") return undefined;
-  const isReadOnly = toggle(required(given, "managementReadOnly"));
-  return { host: host.text, port: integer(port, 0, 65_535), ...(isReadOnly && { isReadOnly }) };
-}
-
 /** Settings without a default, and the auth mode that each one implies. */
 const AUTH_MODE_OF_SETTING: readonly (readonly [SettingName, AuthConfig["kind"]])[] = [
   ["vhosts", "none"],
@@ -589,9 +558,10 @@ function readServiceBusFiles(given: Gathered, auth: AuthConfig): ServiceBusConfi
     serviceBusKeys: keys,
     serviceBusAdminPort: adminPort,
     serviceBusTier: tier,
+    serviceBusExchanges: exchanges,
   } = given;
   if (!hasServiceBus(given)) {
-    const alone = entities ?? keys ?? adminPort ?? tier;
+    const alone = entities ?? keys ?? adminPort ?? tier ?? exchanges;
     if (alone === undefined) return undefined;
     throw bad(alone, "is for Service Bus, which is off", {
       instead:
@@ -617,9 +587,20 @@ function readServiceBusFiles(given: Gathered, auth: AuthConfig): ServiceBusConfi
     entitiesFile: entities && toFile(entities),
     ...(tier && { messageSize: STANDARD_TIER_MESSAGE_BYTES }),
     keysFile: keys && toFile(keys),
+    ...readEmulatorKey(required(given, "serviceBusEmulatorKey"), keys),
+    ...(exchanges && { exchanges: exchanges.text === "*" ? "*" : list(exchanges) }),
     tokens: hasTokens ? readTokens(given, "accepting tokens for Service Bus") : undefined,
     adminPort: adminPort && (adminPort.text === "none" ? "none" : integer(adminPort, 0, 65_535)),
   };
+}
+
+function readEmulatorKey(given: Given, keys: Given | undefined): Pick<ServiceBusConfig, "emulatorKey"> {
+  if (given.text === "local") return {};
+  if (given.text !== "remote" && given.text !== "always")
+    throw bad(given, `cannot be ${quoted(given)}`, { instead: "use local, remote or always" });
+  if (given.text === "always" && keys !== undefined)
+    throw bad(given, `cannot be always with ${keys.from}`, { instead: "unset it, and add the key to that file" });
+  return { emulatorKey: given.text };
 }
 
 /** @throws BadSetting */
@@ -666,7 +647,7 @@ function algorithms(given: Given): string[] {
 }
 
 /** @throws BadSetting */
-function readLimits(given: Gathered): Partial<Limits> {
+export function readLimits(given: Gathered): Partial<Limits> {
   const count = (name: SettingName): number => integer(required(given, name), 1, 10_000_000);
   const octets = (name: SettingName): number => bytes(required(given, name), 1, Number.MAX_SAFE_INTEGER);
   // RabbitMQ's clients send a start-ok of several hundred octets.

@@ -25,7 +25,7 @@ const REMEDY = 'write { "<name>": { "key": "…", "rights": ["Listen", "Send"] }
 
 const IDENTITY = 'write { "<object id>": { "rights": ["Listen", "Send"] } } into its file, or unset AMQP_JWT_JWKS';
 
-export interface ServiceBusFiles {
+export interface ServiceBusFiles extends Pick<ServiceBusConfig, "emulatorKey" | "exchanges"> {
   readonly entities?: EntityFile;
   readonly keys?: readonly SharedAccessKey[];
   readonly tokens?: ServiceBusTokens;
@@ -34,7 +34,8 @@ export interface ServiceBusFiles {
 type Entry = SharedAccessKey | Identity;
 
 /** @throws BootError */
-export async function readServiceBus({ entitiesFile, keysFile, tokens }: ServiceBusConfig): Promise<ServiceBusFiles> {
+export async function readServiceBus(config: ServiceBusConfig): Promise<ServiceBusFiles> {
+  const { entitiesFile, keysFile, tokens, emulatorKey, exchanges } = config;
   const entities = entitiesFile && (await readEntities(entitiesFile));
   const entries = keysFile === undefined ? undefined : await readKeys(keysFile);
   const identities = entries?.filter((entry) => "id" in entry) ?? [];
@@ -46,6 +47,8 @@ export async function readServiceBus({ entitiesFile, keysFile, tokens }: Service
     throw new BootError(`AMQP_SERVICEBUS_KEYS has no key for ${identities.map(({ id }) => id).join(", ")}`, remedy);
   }
   return {
+    ...(emulatorKey && { emulatorKey }),
+    ...(exchanges && { exchanges }),
     ...(entities !== undefined && { entities }),
     ...(entries !== undefined && { keys: entries.filter((entry) => "key" in entry) }),
     ...(tokens !== undefined && { tokens: { ...tokens, identities } }),

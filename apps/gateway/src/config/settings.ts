@@ -39,6 +39,11 @@ export type SettingName =
   | "opsPort"
   | "managementHost"
   | "managementPort"
+  | "managementTlsPort"
+  | "managementTlsCert"
+  | "managementTlsKey"
+  | "managementTlsCa"
+  | "managementUrl"
   | "managementReadOnly"
   | "auth"
   | "user"
@@ -55,6 +60,8 @@ export type SettingName =
   | "serviceBusTier"
   | "serviceBusConfig"
   | "serviceBusKeys"
+  | "serviceBusEmulatorKey"
+  | "serviceBusExchanges"
   | "serviceBusAdminPort"
   | "webSocket"
   | "webSocketOrigins"
@@ -201,6 +208,36 @@ export const SETTINGS: Readonly<Record<SettingName, Setting>> = {
     fallback: "none",
     about: "port for the management API and its page, 15672 with RabbitMQ; 0 selects a free port, none disables them",
   },
+  managementTlsPort: {
+    env: "AMQP_MANAGEMENT_TLS_PORT",
+    flag: "--management-tls-port",
+    value: "PORT",
+    about: "port for the management API over HTTPS; default 15671 with AMQP_MANAGEMENT_TLS_CERT",
+  },
+  managementTlsCert: {
+    env: "AMQP_MANAGEMENT_TLS_CERT",
+    flag: "--management-tls-cert",
+    value: "FILE",
+    about: "certificate of that port (PEM); default: the AMQP port's",
+  },
+  managementTlsKey: {
+    env: "AMQP_MANAGEMENT_TLS_KEY",
+    flag: "--management-tls-key",
+    value: "FILE",
+    about: "private key of that certificate (PEM)",
+  },
+  managementTlsCa: {
+    env: "AMQP_MANAGEMENT_TLS_CA",
+    flag: "--management-tls-ca",
+    value: "FILE",
+    about: "requires client certificates from this CA on that port (PEM)",
+  },
+  managementUrl: {
+    env: "AMQP_MANAGEMENT_URL",
+    flag: "--management-url",
+    value: "URL",
+    about: "public address of the management API behind a proxy, such as https://mq.example",
+  },
   managementReadOnly: {
     env: "AMQP_MANAGEMENT_READ_ONLY",
     flag: "--management-read-only",
@@ -221,14 +258,14 @@ export const SETTINGS: Readonly<Record<SettingName, Setting>> = {
     flag: "--user",
     value: "NAME:PASSWORD",
     secret: true,
-    about: "requires logins on the embedded server, and defines an administrator of all virtual hosts",
+    about: "requires logins, and defines an administrator of all virtual hosts",
   },
   users: {
     env: "AMQP_USERS",
     flag: "--users",
     value: "JSON",
     secret: true,
-    about: "users of the embedded server with their permissions; [[users]] tables in the settings file",
+    about: "users with their permissions; [[users]] tables in the settings file",
   },
   allowAnonymous: {
     env: "AMQP_ALLOW_ANONYMOUS",
@@ -292,8 +329,21 @@ export const SETTINGS: Readonly<Record<SettingName, Setting>> = {
     env: "AMQP_SERVICEBUS_KEYS",
     flag: "--servicebus-keys",
     value: "FILE",
+    about: "JSON file with Service Bus shared access keys, which replace the emulator's well-known key",
+  },
+  serviceBusEmulatorKey: {
+    env: "AMQP_SERVICEBUS_EMULATOR_KEY",
+    flag: "--servicebus-emulator-key",
+    value: "WHO",
+    fallback: "local",
     about:
-      "JSON file with Service Bus shared access keys; default: the emulator's well-known key, from this machine only",
+      "who may use the emulator's key: local (this machine) or remote (every address), both only without logins; always (every address, also with logins)",
+  },
+  serviceBusExchanges: {
+    env: "AMQP_SERVICEBUS_EXCHANGES",
+    flag: "--servicebus-exchanges",
+    value: "NAME,...",
+    about: "exchanges that the Service Bus topics of their names may read; default: * (all) without logins, else none",
   },
   serviceBusTier: {
     env: "AMQP_SERVICEBUS_TIER",

@@ -222,6 +222,7 @@ async function openServiceBus(
     ...others,
     rolledBack,
     keys,
+    hasLogins: (options.auth?.kind ?? "none") !== "none",
     identify: tokens === undefined ? undefined : await openIdentities(tokens, log),
     virtualHost,
     namespaceStreams: { ...tenancy, connect: () => connectTenant(options) },

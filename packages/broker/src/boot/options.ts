@@ -97,8 +97,15 @@ export interface ServiceBusSettings {
   readonly messageSize?: number | undefined;
   /** Applied when the broker opens. Without a file, the existing entities are served. */
   readonly entities?: EntityFile;
-  /** The keys with which clients sign their tokens. By default the emulator's key, accepted only from this machine. */
+  /** The keys with which clients sign their tokens. By default the emulator's key, as far as `emulatorKey` allows. */
   readonly keys?: readonly SharedAccessKey[];
+  /**
+   * Who may use the emulator's key, unless there are `keys`. With the auth kind `none`, this machine (`local`, the default) or every
+   * address (`remote`); with `always`, every address and with any auth kind.
+   */
+  readonly emulatorKey?: "local" | "remote" | "always";
+  /** The exchanges that the topics of their names may read. By default all (`*`) with the auth kind `none`, and none otherwise. */
+  readonly exchanges?: readonly string[] | "*";
   /** An issuer whose tokens are also accepted, such as Microsoft Entra; none by default. */
   readonly tokens?: ServiceBusTokens;
 }

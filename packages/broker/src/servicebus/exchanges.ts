@@ -21,6 +21,8 @@ import type { Store } from "./nats/store.ts";
 export interface TopicExchangesOptions {
   /** Where the exchanges are. */
   readonly virtualHost: VirtualHost;
+  /** The exchanges that may be read. The queue is bound with the gateway's own rights, so only the operator can allow it. */
+  readonly granted: readonly string[] | "*";
   readonly entities: Entities;
   readonly records: EntityRecords;
   readonly store: Store;
@@ -53,7 +55,7 @@ export class TopicExchanges implements Subscriber {
   /** Undefined while no message waits. */
   #copying: Promise<void> | undefined;
   /** Exchanges of which the log has said that they cannot be bound. */
-  readonly #direct: Set<string> = new Set<string>();
+  readonly #reported: Set<string> = new Set<string>();
   #subscription: Subscription | undefined;
   #following: Promise<void> = Promise.resolve();
   /** What was there when it was looked last. */
@@ -70,7 +72,7 @@ export class TopicExchanges implements Subscriber {
     });
   }
 
-  /** Binds the exchanges that have the names of topics, and no others. */
+  /** Binds the granted exchanges that have the names of topics, and no others. */
   async follow(): Promise<void> {
     const following = this.#following.then(() => this.#follow());
     this.#following = following.catch(() => undefined);
@@ -210,17 +212,21 @@ export class TopicExchanges implements Subscriber {
 
   /** The bindings that there should be, by their exchanges. */
   #wanted(): ReadonlyMap<string, BindingSpec> {
-    const { virtualHost, records, entities, log } = this.#options;
+    const { virtualHost, granted, records, entities, log } = this.#options;
     const wanted = new Map<string, BindingSpec>();
     for (const { kind, path: exchange } of records.all) {
       const status = entities.find(pathOf(exchange))?.settings.options.status;
       if (kind !== "topic" || namespaceOf(exchange) !== "" || status === undefined || !allows(status, "Send")) continue;
       const route = virtualHost.route(exchange, ANY);
       if (isRefusal(route)) continue; // there is none
-      if (!["topic", "fanout", "headers"].includes(route.exchangeKind)) {
-        const text = `topic '${exchange}' gets nothing from the exchange of its name: delete it, and declare it as topic or fanout`;
-        if (!this.#direct.has(exchange)) log.warn({ exchange }, text);
-        this.#direct.add(exchange);
+      const isGranted = granted === "*" || granted.includes(exchange);
+      if (!isGranted || !["topic", "fanout", "headers"].includes(route.exchangeKind)) {
+        const remedy = isGranted
+          ? "delete it, and declare it as topic or fanout"
+          : "to allow that, list it in AMQP_SERVICEBUS_EXCHANGES";
+        const text = `topic '${exchange}' gets nothing from the exchange of its name: ${remedy}`;
+        if (!this.#reported.has(exchange)) log.warn({ exchange }, text);
+        this.#reported.add(exchange);
         continue;
       }
       const key = route.exchangeKind === "topic" ? "#" : "";

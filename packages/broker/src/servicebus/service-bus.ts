@@ -53,8 +53,13 @@ import type { StoreOptions } from "./nats/store.ts";
 export interface ServiceBusOptions extends StoreOptions {
   /** Applied when it starts; without it there are those that were made before. */
   readonly entities?: EntityFile | undefined;
-  /** The keys by which clients sign their tokens; undefined: the emulator's, from this machine alone. */
+  /** The keys by which clients sign their tokens; undefined: the emulator's, as far as `emulatorKey` allows. */
   readonly keys: readonly SharedAccessKey[] | undefined;
+  readonly emulatorKey?: "local" | "remote" | "always" | undefined;
+  /** The exchanges that topics may read. By default all without logins, and none with them. */
+  readonly exchanges?: readonly string[] | "*" | undefined;
+  /** The broker's other clients have to log in. */
+  readonly hasLogins: boolean;
   /** Checks tokens that are signed by no key; undefined: none are taken. */
   readonly identify: Authorize | undefined;
   /** Its exchanges feed the topics of their names. */
@@ -66,6 +71,8 @@ export interface ServiceBusOptions extends StoreOptions {
 const JWT = /^[\w-]+\.[\w-]+\.[\w-]*$/;
 const NO_IDENTITIES =
   "tokens of Microsoft Entra are not taken here: connect with a key, or set AMQP_JWT_JWKS, AMQP_JWT_ISSUER and AMQP_JWT_AUDIENCE";
+const NO_KEYS =
+  "clients must log in, so the Service Bus emulator's well-known key is refused: set AMQP_SERVICEBUS_KEYS, or AMQP_SERVICEBUS_EMULATOR_KEY=always";
 
 export class ServiceBus implements Nodes {
   /** .NET's clients know no other. */
@@ -85,7 +92,9 @@ export class ServiceBus implements Nodes {
 
   /** @throws BootError */
   static async open(options: ServiceBusOptions): Promise<ServiceBus> {
-    const { keys, log } = options;
+    const { emulatorKey = "local", hasLogins, log, exchanges: granted = hasLogins ? [] : "*" } = options;
+    const isEverywhere = emulatorKey === "always" || (emulatorKey === "remote" && !hasLogins);
+    const keys = options.keys ?? (isEverywhere ? EMULATOR_KEYS : hasLogins ? [] : undefined);
     const entityKeys = new EntityKeys();
     const first = await EntityStream.open({ ...options, entityKeys });
     const streams = new NamespaceStreams(first, { ...options, ...options.namespaceStreams, entityKeys });
@@ -98,6 +107,7 @@ export class ServiceBus implements Nodes {
       if (keys?.some(isEmulatorKey) === true) {
         log.warn({}, "the emulator's well-known key is accepted from everywhere: whoever reaches the port may use it");
       }
+      if (options.keys === undefined && keys?.length === 0) log.warn({}, NO_KEYS);
       const keysFor = (remote: string): readonly SharedAccessKey[] => keys ?? (isLocal(remote) ? EMULATOR_KEYS : []);
       const isOpenTo = (remote: string): boolean => keysFor(remote).some(isEmulatorKey);
       const exists = (path: string): boolean => {
@@ -115,7 +125,8 @@ export class ServiceBus implements Nodes {
           await (await streams.open(authorization.namespace)).namespaces.open(authorization.namespace);
         return authorization;
       };
-      const exchanges = new TopicExchanges({ virtualHost: options.virtualHost, entities, records, store, log });
+      const { virtualHost } = options;
+      const exchanges = new TopicExchanges({ virtualHost, granted, entities, records, store, log });
       await exchanges.follow();
       const common = { exchanges, log, authorize, isOpenTo, name: options.entities?.name };
       const of = (namespace: string): Shared => {

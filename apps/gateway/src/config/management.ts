@@ -1,0 +1,76 @@
+/** Reads the settings of the management API: its ports, its certificate and its public address. */
+
+import type { Gathered } from "./gather.ts";
+import { toFile } from "./named-file.ts";
+import type { TlsConfig } from "./tls-config.ts";
+import { bad, integer, required, toggle } from "./values.ts";
+
+/** The listener of the management API. */
+export interface ManagementConfig {
+  readonly host: string;
+  readonly port: number;
+  /** The API refuses every change, and the page offers none. */
+  readonly isReadOnly?: boolean;
+  /** HTTPS, on a port of its own. */
+  readonly tls?: TlsConfig;
+  /** There is no port without TLS, and `port` is unused. */
+  readonly isTlsOnly?: boolean;
+  /** The origin at which a proxy serves the API, such as `https://mq.example`. */
+  readonly url?: string;
+}
+
+/** Where RabbitMQ serves HTTPS. */
+const HTTPS_PORT = 15_671;
+
+/** `amqpTls` lends its certificate. @throws BadSetting */
+export function readManagement(given: Gathered, amqpTls: TlsConfig | undefined): ManagementConfig | undefined {
+  const [host, plain] = [required(given, "managementHost"), required(given, "managementPort")];
+  const tls = readHttps(given, amqpTls);
+  const port = plain.text === "none" ? tls?.port : integer(plain, 0, 65_535);
+  if (port === undefined) {
+    const alone = host.isDefault ? given.managementUrl : host;
+    if (!plain.isDefault || alone === undefined) return undefined;
+    throw bad(alone, "is for the management API, which is off", {
+      instead: "set AMQP_MANAGEMENT_PORT too, 15672 for example",
+    });
+  }
+  const isTlsOnly = plain.text === "none";
+  if (!isTlsOnly && port !== 0 && port === tls?.port)
+    throw bad(plain, "is also the port for HTTPS", { instead: "set it to none, or to another port" });
+  const isReadOnly = toggle(required(given, "managementReadOnly"));
+  const url = readUrl(given);
+  return {
+    host: host.text,
+    port,
+    ...(isReadOnly && { isReadOnly }),
+    ...(tls && { tls }),
+    ...(isTlsOnly && { isTlsOnly }),
+    ...(url && { url }),
+  };
+}
+
+function readHttps(given: Gathered, amqpTls: TlsConfig | undefined): TlsConfig | undefined {
+  const { managementTlsPort: port, managementTlsCert: cert, managementTlsKey: key, managementTlsCa: ca } = given;
+  const source = port ?? cert ?? key ?? ca;
+  if (source === undefined || port?.text === "none") return undefined;
+  const files = cert && key ? { cert: toFile(cert), key: toFile(key) } : (cert ?? key) ? undefined : amqpTls;
+  if (files === undefined)
+    throw bad(cert ?? key ?? source, "is for HTTPS, which needs a certificate and its key", {
+      instead: "set AMQP_MANAGEMENT_TLS_CERT and AMQP_MANAGEMENT_TLS_KEY",
+    });
+  return {
+    port: port === undefined ? HTTPS_PORT : integer(port, 0, 65_535),
+    cert: files.cert,
+    key: files.key,
+    ca: ca && toFile(ca),
+    verify: ca !== undefined,
+  };
+}
+
+function readUrl({ managementUrl: given }: Gathered): string | undefined {
+  if (given === undefined) return undefined;
+  const url = URL.parse(given.text);
+  if (url !== null && /^https?:$/.test(url.protocol) && url.href === `${url.origin}/`) return url.origin;
+  // The text itself is not shown: it may hold a password.
+  throw bad(given, "is not the address of a site", { instead: "write https://mq.example, without a path" });
+}
