@@ -4,7 +4,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "amqplib";
 import { expect, test } from "vitest";
-import { type Gateway, startGateway } from "../harness/gateway.ts";
+import { failToStart, type Gateway, startGateway } from "../harness/gateway.ts";
 import { temporaryFolder } from "../harness/owned.ts";
 import { opsPort } from "./ops.ts";
 
@@ -46,6 +46,36 @@ test("load_definitions brings the topology and the only users", async () => {
   await connection.close();
   await expect(connect(gateway.url)).rejects.toThrow("403");
   await gateway.stop();
+});
+
+test("a restricted default user with a password from a file is what the file says", async () => {
+  const secret = join(temporaryFolder("secrets"), "pass");
+  writeFileSync(secret, "hunter2\n");
+  const conf = ["default_user = app", `default_pass = $(<${secret})`, "default_user_tags.administrator = false"];
+  const gateway = await start({}, [...conf, "default_permissions.configure = ^jobs$"].join("\n"));
+  const connection = await connect(`amqp://app:hunter2@127.0.0.1:${gateway.port}`);
+  const channel = (await connection.createChannel()).on("error", () => undefined);
+  await channel.assertQueue("jobs");
+  await expect(channel.assertQueue("other")).rejects.toThrow("403");
+  await connection.close();
+  await expect(connect(gateway.url)).rejects.toThrow("403");
+  const port = gateway.lines.find((line) => line.managementPort)?.managementPort;
+  const headers = { authorization: `Basic ${btoa("app:hunter2")}` };
+  expect((await fetch(`http://127.0.0.1:${port}/api/users`, { headers })).status).toBe(401);
+  await gateway.stop();
+});
+
+test.each([
+  ["rabbitmq.conf", "auth_backends.1 = oauth2"],
+  ["advanced.config", "[{rabbit, [{auth_backends, [rabbit_auth_backend_ldap]}]}]."],
+  ["rabbitmq.config", '[{rabbit, [{loopback_users, [<<"guest">>]}]}].'],
+])("%s with %s stops the start", async (name, text) => {
+  const etc = temporaryFolder("etc-rabbitmq");
+  writeFileSync(join(etc, name), text);
+  const env = { AMQP_PROFILE: "rabbitmq", ETC_RABBITMQ: etc };
+  const { code, lines } = await failToStart({ program: ["sh", join(docker, "entrypoint.sh")], env });
+  expect(code).not.toBe(0);
+  expect(lines.map(({ msg }) => msg).join()).toContain("restricts access");
 });
 
 test("guest logs in by default, and the health checks follow readiness", async () => {

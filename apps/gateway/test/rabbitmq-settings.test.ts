@@ -1,5 +1,5 @@
 /** RabbitMQ's variables and rabbitmq.conf as settings. */
-import { writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { gatherSettings } from "../src/config/gather.ts";
@@ -64,10 +64,87 @@ it("only warns outside the profile", () => {
   });
 });
 
-it("refuses a broken file, and a login that it cannot enforce", () => {
+it("refuses a broken file, and keeps the login on an external NATS", () => {
   expect(error([], environment("\n[{rabbit, []}]."))).toContain("rabbitmq.conf: invalid setting at line 2");
   expect(error([], environment("default_pass = $(UNSET)"))).toContain("uses the variable UNSET");
-  expect(error([], environment("default_user = a", { NATS_URL: "nats://a" }))).toContain(
-    "needs the embedded nats-server",
-  );
+  expect(config([], environment("default_user = a", { NATS_URL: "nats://a" })).auth.kind).toBe("users");
+});
+
+const DEFAULTS = join(import.meta.dirname, "../../../deploy/docker/rabbitmq-defaults.conf");
+const TLS = "listeners.ssl.default = 5671\nssl_options.certfile = /c.pem\nssl_options.keyfile = /k.pem\n";
+const CLIENTS = `${TLS}ssl_options.verify = verify_peer\nssl_options.cacertfile = /ca.pem\n`;
+const HTTPS = "management.ssl.port = 15671\nmanagement.ssl.certfile = /m.pem\nmanagement.ssl.keyfile = /m.key\n";
+
+/** With the variables and the defaults of the image. */
+function inImage(conf: string, more: Env = {}): Env {
+  const env = environment(conf, { AMQP_HOST: "0.0.0.0", AMQP_OPS_HOST: "0.0.0.0", ...more });
+  return { ...env, RABBITMQ_CONFIG_FILE: `${DEFAULTS}:${env.RABBITMQ_CONFIG_FILE}` };
+}
+
+it.each<[string, object]>([
+  [`listeners.tcp = none\n${TLS}`, { port: undefined, tls: { port: 5671, cert: { path: "/c.pem" }, verify: false } }],
+  [CLIENTS, { tls: { verify: true, ca: { path: "/ca.pem" } } }],
+  [`${CLIENTS}ssl_options.fail_if_no_peer_cert = false\nssl_options.depth = 2`, { tls: { verify: false } }],
+  [`${TLS}ssl_options.versions.1 = tlsv1.3\nssl_options.versions.2 = tlsv1.2`, { tls: { port: 5671 } }],
+  ["listeners.tcp.local = 127.0.0.1:5673", { host: "127.0.0.1", port: 5673 }],
+  ["listeners.tcp.a = 127.0.0.1:5672\nlisteners.tcp.b = ::1:5672", { host: "localhost" }],
+  [
+    "management.listener.ip = 127.0.0.1\nmanagement.listener.port = 80",
+    { management: { host: "127.0.0.1", port: 80 } },
+  ],
+  [HTTPS, { management: { isTlsOnly: true, tls: { port: 15671, cert: { path: "/m.pem" } } } }],
+  [`${HTTPS}management.tcp.port = 15672`, { management: { port: 15672, tls: { port: 15671 } } }],
+  ["prometheus.tcp.ip = 127.0.0.1", { ops: { host: "127.0.0.1" } }],
+  ["auth_backends.1 = internal\nauth_mechanisms.1 = PLAIN\nproxy_protocol = false", { auth: { kind: "users" } }],
+  ["default_user = app\nloopback_users.guest = true", { auth: { users: [{ name: "app" }] } }],
+  [
+    "default_user_tags.management = true\ndefault_vhost = shop\ndefault_permissions.write = ^$",
+    { auth: { users: [{ tags: ["management"], permissions: [{ vhost: "shop", write: "^$", read: ".*" }] }] } },
+  ],
+  [
+    "heartbeat = 7\nconsumer_timeout = 1500\nmax_message_size = 4096\nchannel_max = 0\nconnection_max = 9",
+    { limits: { heartbeat: 7, ackTimeout: 2000, messageSize: 4096, channelMax: 65_535, connections: 9 } },
+  ],
+])("in the image, %j applies", (conf, expected) => {
+  expect(config([], inImage(conf))).toMatchObject(expected);
+});
+
+it.each<[string, string, Env?]>([
+  ["listeners.tcp = none", "no port would open"],
+  ["listeners.ssl.default = 5671", "needs a certificate"],
+  [`listeners.tcp.default = 10.0.0.1:1\n${TLS.replace("5671", "10.0.0.2:2")}`, "differs from the address"],
+  [`${TLS}ssl_options.verify = verify_peer`, "needs a CA"],
+  [`${TLS}ssl_options.versions.1 = tlsv1.3`, "restricts access"],
+  [`${CLIENTS}ssl_options.crl_check = true`, "restricts access"],
+  [`${HTTPS}management.ssl.ciphers.1 = ECDHE-RSA-AES256-GCM-SHA384`, "restricts access"],
+  ["auth_backends.1 = oauth2", "restricts access"],
+  ["auth_backends.1.authn = internal\nauth_backends.1.authz = ldap", "restricts access"],
+  ["auth_mechanisms.1 = EXTERNAL", "restricts access"],
+  ["default_pass = secret\nloopback_users.guest = true", "restricts access"],
+  ["default_user = app\nloopback_users.app = true", "restricts access"],
+  ["definitions.import_backend = https\ndefinitions.https.url = https://a.example", "restricts access"],
+  ["management.disable_basic_auth = true", "restricts access"],
+  ["prometheus.authentication.enabled = true", "restricts access"],
+  ["credential_validator.min_length = 20", "restricts access"],
+  ["proxy_protocol = true", "AMQP_TRUSTED_PROXIES"],
+  ["default_pass = encrypted:c2VjcmV0", "is encrypted"],
+  ["default_pass = $(<missing)", "cannot be read"],
+  ["include missing.conf", "cannot be read"],
+  ["include rabbitmq.conf", "include itself"],
+  ["", "restricts access", { RABBITMQ_PASSWORD: "secret" }],
+  ["", "restricts access", { RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: "-rabbit auth_backends [ldap]" }],
+])("in the image, %j stops the start", (conf, reason, more) => {
+  expect(error([], inImage(conf, more))).toContain(reason);
+});
+
+it("reads values from files, included files and patterns of files", () => {
+  mkdirSync(join(site.folder, "conf.d"), { recursive: true });
+  const secret = file("conf.d/pass", "$(FILE) #1\n");
+  file("conf.d/10.conf", "default_user = first");
+  file("conf.d/20.conf", "default_user = second\ndefault_pass = $(<pass)");
+  const loginOf = (env: Env): unknown => withRabbitMqSettings(gatherSettings({}, env), env).given.user?.text;
+  expect(loginOf(environment("include conf.d/*.conf # all\ninclude none/*.conf"))).toBe("second:$(FILE) #1");
+  expect(loginOf(environment("include conf.d/20.conf\ndefault_user = last"))).toBe("last:$(FILE) #1");
+  expect(loginOf(environment("", { RABBITMQ_CONFIG_FILES: `${site.folder}/conf.d/*.conf` }))).toBe("second:$(FILE) #1");
+  expect(loginOf(environment("", { RABBITMQ_DEFAULT_PASS_FILE: secret }))).toBe("guest:$(FILE) #1");
 });
