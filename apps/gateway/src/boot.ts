@@ -126,15 +126,25 @@ async function openAndListen(config: ConfigOnNats, told: Told, steps: Steps): Pr
   };
   const { definitions } = config;
   if (definitions !== undefined && !told.afterRollback)
-    await steps.take(() => loadDefinitions(definitions, broker, log));
+    await steps.take(() => loadDefinitions(definitions, broker, log, config.limits));
   const ports = await openPorts(config, broker, log, steps);
   const { management } = config;
   if (management !== undefined) {
     const { ManagementListener } = await import("./management/listener.ts");
-    await steps.take(
-      () => ManagementListener.open(management, broker.users ? "users" : config.auth.kind, broker, log, ports),
+    const listener = await steps.take(
+      () =>
+        ManagementListener.open(
+          management,
+          broker.users ? "users" : config.auth.kind,
+          broker,
+          log,
+          ports,
+          config.limits,
+        ),
       (opened) => opened.close(),
     );
+    const reload = async (): Promise<void> => void (await Promise.all([ports.reload(), listener.reload()]));
+    return { ...ports, reload, lost: broker.lost, reporting };
   }
   return { ...ports, lost: broker.lost, reporting };
 }

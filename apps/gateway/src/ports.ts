@@ -5,7 +5,7 @@
 import { findFreePort, type Listening, type ListenOptions, type RunningBroker, type TlsOptions } from "@amqp/broker";
 import { BootError } from "./boot-error.ts";
 import { CertificateWatch, readCertificate } from "./certificate/certificate.ts";
-import type { Config, ServiceBusConfig, TlsConfig } from "./config/config.ts";
+import type { Config, ManagementConfig, ServiceBusConfig, TlsConfig } from "./config/config.ts";
 import { codeOf, refuseListen } from "./listen-error.ts";
 import type { Logger } from "./log.ts";
 import type { Reporting } from "./ops/listener.ts";
@@ -47,10 +47,16 @@ export async function probePorts({ host, port, tls }: Config): Promise<void> {
 export async function fixPorts(config: Config): Promise<Pick<Ports, "port" | "tlsPort"> & Pick<Config, "management">> {
   const { host, port, tls, management } = config;
   return {
-    management: management?.port === 0 ? { ...management, port: await findFreePort(management.host) } : management,
+    management: management && (await fixManagementPorts(management)),
     port: port === 0 ? await free(host, port, PLAIN) : port,
     tlsPort: tls?.port === 0 ? await free(host, tls.port, SECURE) : tls?.port,
   };
+}
+
+async function fixManagementPorts(config: ManagementConfig): Promise<ManagementConfig> {
+  const fixed = async (port: number): Promise<number> => port || (await findFreePort(config.host));
+  const tls = config.tls && { ...config.tls, port: await fixed(config.tls.port) };
+  return { ...config, port: await fixed(config.port), ...(tls && { tls }) };
 }
 
 async function free(host: string, port: number, setting: string): Promise<number> {

@@ -18,6 +18,7 @@ export {
 export { ALGORITHMS as TOKEN_ALGORITHMS, type TokenRules } from "./auth/jwt.ts";
 export { checkEnforceable, type Enforcer } from "./auth/users/enforcement.ts";
 export { matchesPassword } from "./auth/users/passwords.ts";
+export { checkRight } from "./auth/users/rights.ts";
 export type { Users } from "./auth/users/store.ts";
 export {
   describeUser,

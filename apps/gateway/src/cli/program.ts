@@ -5,7 +5,7 @@ import type { Management } from "@amqp/broker";
 import completion from "@bomb.sh/tab/commander";
 import { Command, Option } from "commander";
 import { BootError } from "../boot-error.ts";
-import { readConfig } from "../config/config.ts";
+import { readConfig, readLimits } from "../config/config.ts";
 import type { Machine } from "../config/folders.ts";
 import { gatherSettings } from "../config/gather.ts";
 import { acceptSettingsFirst, addSettings, settingFlags } from "../config/options.ts";
@@ -132,7 +132,8 @@ function addDefinitions(line: Command): void {
     .action((file: string | undefined, { vhost }: Vhost, command: Command) =>
       manage(command, machine, (management, { users }) => writeDefinitions(vhost, management, file, users)),
     );
-  addPlace(group.command("import <file>").option("--dry-run", "show what would change, and change nothing"))
+  const importing = group.command("import <file>").option("--dry-run", "show what would change, and change nothing");
+  addPlace(addSettings(importing, ["maxNamespaceQueues", "maxNamespaceBindings"]))
     .description("create the missing items of the file; nothing changes if any item is refused")
     .addHelpText(
       "after",
@@ -143,7 +144,10 @@ function addDefinitions(line: Command): void {
     )
     .action(async (file: string, { vhost, dryRun }: Vhost & { readonly dryRun?: true }, command: Command) => {
       const definitions = readDefinitions(file, vhost);
-      await visit(readPlace(command, machine), (broker) => importDefinitions(broker, definitions, dryRun === true));
+      const limits = readLimits(gatherSettings(settingFlags(command), machine.env));
+      await visit(readPlace(command, machine), (broker) =>
+        importDefinitions(broker, definitions, dryRun === true, limits),
+      );
     });
 }
 

@@ -23,7 +23,7 @@ export async function serve(config: Config): Promise<number> {
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
       process.on(signal, () => {
         // With a certificate this is a daemon's SIGHUP; without one there is nothing to read again: a terminal went.
-        if (signal === "SIGHUP" && config.tls !== undefined) {
+        if (signal === "SIGHUP" && (config.tls ?? config.management?.tls) !== undefined) {
           log.info(`${signal}: reading the certificate again`);
           void gateway?.reload();
           return;

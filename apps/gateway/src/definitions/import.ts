@@ -3,6 +3,7 @@
  * declarations. Used by the command `definitions import`. It only needs `Management`, so that any front end can use it.
  */
 import { isPlacementKey, isRefusal, type JsonObject, type Management, type Preview, type Users } from "@amqp/broker";
+import { lackOfRoom, type NamespaceLimits } from "../management/quota.ts";
 import { planUsers } from "../users/definitions.ts";
 import type { BindingDefinition, Definitions, ExchangeDefinition, QueueDefinition } from "./format.ts";
 import { type Applied, Policies } from "./policies.ts";
@@ -34,6 +35,7 @@ export async function planImport(
   manage: (vhost: string) => Promise<Management | undefined>,
   createsVhosts = false,
   store?: Users,
+  limits: NamespaceLimits = {},
 ): Promise<Plan> {
   const problems: string[] = [];
   const steps: Record<"settings" | "exchanges" | "queues" | "bindings", Step[]> = {
@@ -70,6 +72,10 @@ export async function planImport(
       here(queues).map((queue) => (isLive ? withDefaultType(queue, definitions) : queue)),
       here(bindings),
     );
+    for (const kind of ["queues", "bindings"] as const) {
+      const lack = lackOfRoom(management, limits, kind, planned[kind].filter(({ state }) => state === "new").length);
+      if (lack !== undefined) problems.push(`vhost ${vhost}: ${lack}`);
+    }
     steps.exchanges.push(...planned.exchanges);
     steps.queues.push(...planned.queues);
     steps.bindings.push(...planned.bindings);
@@ -96,7 +102,10 @@ function withDefaultType(queue: QueueDefinition, definitions: Definitions): Queu
 }
 
 /** Declares what is new. Resolves to the refusals, which only changes since the plan can bring. */
-export async function runImport(plan: Plan, done: (steps: number) => void): Promise<readonly string[]> {
+export async function runImport(
+  plan: Plan,
+  done: (steps: number, made: Step | undefined) => void,
+): Promise<readonly string[]> {
   const refused: string[] = [];
   let finished = 0;
   for (const steps of [plan.settings, plan.exchanges, plan.queues, plan.bindings, plan.users]) {
@@ -106,7 +115,7 @@ export async function runImport(plan: Plan, done: (steps: number) => void): Prom
         const refusal = await step.run();
         if (refusal !== undefined) refused.push(`${step.name}: ${refusal.text}`);
         finished += 1;
-        done(finished);
+        done(finished, refusal === undefined ? step : undefined);
       }
     };
     await Promise.all(Array.from({ length: AT_ONCE }, worker));

@@ -4,6 +4,7 @@ import { BootError } from "../boot-error.ts";
 import { jsonContent } from "../config/encoding.ts";
 import { type NamedFile, readNamedFile } from "../config/named-file.ts";
 import type { Logger } from "../log.ts";
+import type { NamespaceLimits } from "../management/quota.ts";
 import { BadDefinitions, type Definitions, parseDefinitions } from "./format.ts";
 import { planImport, runImport, vhostsIn } from "./import.ts";
 
@@ -17,7 +18,12 @@ export async function readDefinitionsFile(file: NamedFile): Promise<Definitions>
 }
 
 /** Creates everything in the file that is missing, or nothing if any item is refused. @throws BootError */
-export async function loadDefinitions(file: NamedFile, broker: RunningBroker, log: Logger): Promise<void> {
+export async function loadDefinitions(
+  file: NamedFile,
+  broker: RunningBroker,
+  log: Logger,
+  limits: NamespaceLimits,
+): Promise<void> {
   const definitions = await readDefinitionsFile(file);
   const opened: Management[] = [];
   const manage = async (vhost: string): Promise<Management | undefined> => {
@@ -32,7 +38,7 @@ export async function loadDefinitions(file: NamedFile, broker: RunningBroker, lo
     const missing = vhostsIn(definitions, true).filter((name) => !present.includes(name));
     const created = root?.settings === undefined ? [] : missing;
     for (const add of created) await root?.changeSettings({ part: "vhosts", add });
-    const plan = await planImport(definitions, manage, false, broker.users);
+    const plan = await planImport(definitions, manage, false, broker.users, limits);
     if (plan.problems.length > 0) {
       for (const remove of created) await root?.changeSettings({ part: "vhosts", remove });
       throw refused(file, plan.problems);

@@ -1,6 +1,10 @@
-/** A port that serves nothing but HTTP. Used by the ops listener and the management listener. */
+/** A port that serves nothing but HTTP, or HTTPS. Used by the ops listener and the management listener. */
 import { once } from "node:events";
 import type { RequestListener, Server } from "node:http";
+import type { Server as SecureServer } from "node:https";
+import type { Socket } from "node:net";
+import type { SecureContextOptions } from "node:tls";
+import type { TlsOptions } from "@amqp/broker";
 import { createServer } from "./node-http.ts";
 
 export interface HttpPortLimits {
@@ -11,10 +15,23 @@ export interface HttpPortLimits {
 }
 
 export class HttpPort {
-  readonly #server: Server;
+  readonly #server: Server | SecureServer;
+  readonly #sockets: Set<Socket> = new Set<Socket>();
 
-  constructor({ connections, requestTimeout }: HttpPortLimits, answer: RequestListener) {
-    this.#server = createServer({ requestTimeout, headersTimeout: requestTimeout }, answer);
+  constructor({ connections, requestTimeout }: HttpPortLimits, answer: RequestListener, tls?: TlsOptions) {
+    const options = { requestTimeout, headersTimeout: requestTimeout };
+    const secured = tls && { ...toContext(tls), requestCert: tls.requireClientCertificate === true };
+    this.#server =
+      secured === undefined
+        ? createServer(options, answer)
+        : process
+            .getBuiltinModule("node:https")
+            .createServer({ ...options, ...secured, handshakeTimeout: requestTimeout }, answer);
+    // Unlike `closeAllConnections`, this includes those in their TLS handshake.
+    this.#server.on("connection", (socket: Socket) => {
+      this.#sockets.add(socket);
+      socket.once("close", () => this.#sockets.delete(socket));
+    });
     this.#server.maxConnections = connections;
   }
 
@@ -22,6 +39,11 @@ export class HttpPort {
   async open(host: string, port: number): Promise<void> {
     this.#server.listen({ host, port });
     await once(this.#server, "listening");
+  }
+
+  /** New connections get this certificate. */
+  renew(tls: TlsOptions): void {
+    if ("setSecureContext" in this.#server) this.#server.setSecureContext(toContext(tls));
   }
 
   get number(): number {
@@ -33,7 +55,11 @@ export class HttpPort {
   async close(): Promise<void> {
     const closed = once(this.#server, "close");
     this.#server.close();
-    this.#server.closeAllConnections();
+    for (const socket of this.#sockets) socket.destroy();
     await closed;
   }
+}
+
+function toContext({ cert, key, ca }: TlsOptions): SecureContextOptions {
+  return { cert, key, ca, minVersion: "TLSv1.2" };
 }

@@ -4,12 +4,12 @@ import type { Management } from "@amqp/broker";
 import { exportDefinitions } from "../definitions/export.ts";
 import { BadDefinitions, type Definitions, parseDefinitions } from "../definitions/format.ts";
 import { planImport, runImport, vhostsIn } from "../definitions/import.ts";
-import type { Logger } from "../log.ts";
 import { exportUsers } from "../users/definitions.ts";
 import type { UsersApi } from "../users/routes.ts";
 import { type Answer, badRequest, Failure, NO_CONTENT, ok } from "./answer.ts";
 import type { Body } from "./body.ts";
 import type { About } from "./reports.ts";
+import type { Api, ApiRequest } from "./request.ts";
 import type { Session } from "./sessions.ts";
 
 /** Proxies limit the size of headers; the log has all notes. */
@@ -39,12 +39,10 @@ export async function writeDefinitions(
   });
 }
 
-/** Changes nothing unless all of it can be done. `vhost`: that of items that name none. */
+/** Changes nothing unless all of it can be done. The path's virtual host is that of items that name none. */
 export async function readDefinitions(
-  session: Session,
-  { auth, log, broker }: UsersApi & { readonly auth: string; readonly log: Logger },
-  body: Body,
-  vhost = "/",
+  { session, body, audit, names: [vhost = "/"] }: ApiRequest,
+  { auth, log, broker, limits }: Api,
 ): Promise<Answer> {
   const definitions = parse(body, vhost);
   const root = await session.manage("/");
@@ -61,12 +59,13 @@ export async function readDefinitions(
       throw error;
     }
   };
-  const plan = await planImport(definitions, manage, false, broker.users);
+  const plan = await planImport(definitions, manage, false, broker.users, limits);
   if (plan.problems.length > 0) {
     for (const remove of created) await root.changeSettings({ part: "vhosts", remove });
     throw badRequest(`nothing was imported: ${plan.problems.join("; ")}`);
   }
-  const refusals = await runImport(plan, () => undefined);
+  for (const name of created) audit({ audit: "import", object: `vhost ${name}` });
+  const refusals = await runImport(plan, (_, made) => made && audit({ audit: "import", object: made.name }));
   if (refusals.length > 0) throw badRequest(`something changed meanwhile, import it again: ${refusals.join("; ")}`);
   const { notes } = plan;
   if (notes.length === 0) return NO_CONTENT;

@@ -7,10 +7,18 @@
  */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { AdministrationError, ExplorerError, InvalidUser, limitIn, NotStored, type RunningBroker } from "@amqp/broker";
+import {
+  AdministrationError,
+  ExplorerError,
+  InvalidUser,
+  limitIn,
+  NotStored,
+  type RunningBroker,
+  type TlsOptions,
+} from "@amqp/broker";
+import { CertificateWatch, readCertificate } from "../certificate/certificate.ts";
 import type { AuthConfig, ManagementConfig } from "../config/config.ts";
 import { isLoopback } from "../config/values.ts";
-import { readBytes } from "../http/body.ts";
 import { HttpPort } from "../http/port.ts";
 import { targetOf } from "../http/target.ts";
 import { refuseListen } from "../listen-error.ts";
@@ -18,9 +26,12 @@ import type { Logger } from "../log.ts";
 import type { Ports } from "../ports.ts";
 import { authorize } from "../users/access.ts";
 import { readVersion } from "../version.ts";
+import { admit, readJson } from "./admission.ts";
 import { type Answer, badRequest, Failure, inVhost, ok } from "./answer.ts";
-import { parseBody } from "./body.ts";
+import { describeChange, isAudited } from "./audit.ts";
+import type { Body } from "./body.ts";
 import { findFile } from "./page.ts";
+import type { NamespaceLimits } from "./quota.ts";
 import { Rates } from "./rates.ts";
 import type { Listener } from "./reports.ts";
 import type { Api } from "./request.ts";
@@ -29,8 +40,6 @@ import { Sampler } from "./sampler.ts";
 import { Sessions } from "./sessions.ts";
 
 const LIMITS = { connections: 1_000, requestTimeout: 30_000 };
-/** Octets of a body: a message of the largest size as base64, or many definitions. */
-const BODY_MAX = 32 * 1024 * 1024;
 /** How often it is looked whether NATS is away while an answer takes its time, milliseconds. */
 const LOOK = 100;
 const AWAY = "NATS is disconnected: try again when it is back; a change may still be made then";
@@ -50,25 +59,30 @@ const FAILURES = {
 } as const;
 
 export class ManagementListener {
-  readonly #port: HttpPort;
+  readonly #ports: HttpPort[] = [];
   readonly #host: string;
+  /** Where a proxy serves this port. */
+  readonly #publicUrl: URL | undefined;
   readonly #log: Logger;
   readonly #sessions: Sessions;
   readonly #api: Api;
+  #certificate: CertificateWatch | undefined;
 
   private constructor(
-    { host, isReadOnly = false }: ManagementConfig,
+    { host, url, isReadOnly = false }: ManagementConfig,
     auth: AuthConfig["kind"],
     broker: RunningBroker,
     log: Logger,
     listeners: Listener[],
+    limits: NamespaceLimits,
   ) {
     this.#host = host;
+    this.#publicUrl = url === undefined ? undefined : new URL(url);
     this.#log = log;
     this.#sessions = new Sessions(broker);
     const about = { version: readVersion(), clusterName: "amqp", listeners };
-    this.#api = { broker, auth, isReadOnly, about, rates: new Rates(), sampler: new Sampler(broker, auth, log), log };
-    this.#port = new HttpPort(LIMITS, (request, response) => void this.#serve(request, response));
+    const sampler = new Sampler(broker, auth, log);
+    this.#api = { broker, auth, isReadOnly, about, rates: new Rates(), sampler, log, limits };
   }
 
   /** `ports`: those of AMQP. @throws BootError */
@@ -78,33 +92,55 @@ export class ManagementListener {
     broker: RunningBroker,
     log: Logger,
     ports: Pick<Ports, "port" | "tlsPort">,
+    limits: NamespaceLimits,
   ): Promise<ManagementListener> {
     const listeners: Listener[] = [];
     if (ports.port !== undefined) listeners.push({ protocol: "amqp", port: ports.port });
     if (ports.tlsPort !== undefined) listeners.push({ protocol: "amqp/ssl", port: ports.tlsPort });
-    const listener = new ManagementListener(config, auth, broker, log, listeners);
-    const { host, port } = config;
+    const listener = new ManagementListener(config, auth, broker, log, listeners, limits);
+    const { tls } = config;
     try {
-      await listener.#port.open(host, port);
+      if (config.isTlsOnly !== true) await listener.#listen(config.port, listeners);
+      if (tls !== undefined) {
+        const certificate = await readCertificate(tls);
+        const port = await listener.#listen(tls.port, listeners, certificate);
+        listener.#certificate = await CertificateWatch.start(tls, certificate, log, (renewed) => port.renew(renewed));
+      }
     } catch (error) {
-      listener.#api.sampler.close();
-      const another = "set AMQP_MANAGEMENT_PORT to another port";
-      refuseListen(error, { host, port, hostSetting: "AMQP_MANAGEMENT_HOST", another });
+      await listener.close();
+      throw error;
     }
-    listeners.push({ protocol: "http", port: listener.port });
-    const shown = host.includes(":") ? `[${host}]` : host;
-    log.info({ managementPort: listener.port }, `serving the management API on http://${shown}:${listener.port}`);
     return listener;
   }
 
-  get port(): number {
-    return this.#port.number;
+  /** Reads the certificate again. */
+  async reload(): Promise<void> {
+    await this.#certificate?.reload();
   }
 
   async close(): Promise<void> {
+    this.#certificate?.stop();
     this.#api.sampler.close();
-    await this.#port.close();
+    await Promise.all(this.#ports.map((port) => port.close()));
     await this.#sessions.close();
+  }
+
+  /** @throws BootError */
+  async #listen(port: number, listeners: Listener[], tls?: TlsOptions): Promise<HttpPort> {
+    const host = this.#host;
+    const [protocol, field, setting] = tls
+      ? (["https", "managementTlsPort", "AMQP_MANAGEMENT_TLS_PORT"] as const)
+      : (["http", "managementPort", "AMQP_MANAGEMENT_PORT"] as const);
+    const opened = new HttpPort(LIMITS, (request, response) => void this.#serve(request, response), tls);
+    await opened.open(host, port).catch((error: unknown) => {
+      const another = `set ${setting} to another port`;
+      refuseListen(error, { host, port, hostSetting: "AMQP_MANAGEMENT_HOST", another });
+    });
+    this.#ports.push(opened);
+    listeners.push({ protocol, port: opened.number });
+    const shown = host.includes(":") ? `[${host}]` : host;
+    this.#log.info({ [field]: opened.number }, `serving the management API on ${protocol}://${shown}:${opened.number}`);
+    return opened;
   }
 
   async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -122,8 +158,7 @@ export class ManagementListener {
       this.#checkOrigin(request);
       respond(response, method, await this.#answer(request, response, pathname.slice("/api/".length), searchParams));
     } catch (error) {
-      if (error instanceof Failure) respond(response, method, error.answer);
-      else respond(response, method, this.#failed(error, method, url));
+      respond(response, method, this.#failed(error, method, url));
     }
   }
 
@@ -131,17 +166,25 @@ export class ManagementListener {
   #checkHost({ headers }: IncomingMessage): void {
     const host = URL.parse(`http://${headers.host}`)?.hostname ?? "";
     // A name that somebody else has made to mean this machine is that of a foreign page.
-    if (isLoopback(this.#host) && !isLoopback(host.replace(/^\[|\]$/g, "")))
-      throw new Failure(403, "forbidden", `this port is for this machine: ask for localhost, not for ${host}`);
+    if (!isLoopback(this.#host) || isLoopback(host.replace(/^\[|\]$/g, "")) || host === this.#publicUrl?.hostname)
+      return;
+    const remedy = `ask for localhost, not for ${host}, or name a proxy's address in AMQP_MANAGEMENT_URL`;
+    throw new Failure(403, "forbidden", `this port is for this machine: ${remedy}`);
   }
 
   /** @throws Failure */
   #checkOrigin({ headers }: IncomingMessage): void {
     // A browser adds the login that its user typed into its dialog to what other sites ask for too.
-    const isForeign = headers.origin !== undefined && URL.parse(headers.origin)?.host !== headers.host;
+    const { origin } = headers;
+    const isForeign =
+      origin !== undefined && origin !== this.#publicUrl?.origin && URL.parse(origin)?.host !== headers.host;
     const isSentByOthers = ["cross-site", "same-site"].includes(String(headers["sec-fetch-site"]));
     if (isForeign || isSentByOthers)
-      throw new Failure(403, "forbidden", "pages of other sites may ask for nothing here");
+      throw new Failure(
+        403,
+        "forbidden",
+        "pages of other sites may ask for nothing here; behind a proxy, set AMQP_MANAGEMENT_URL",
+      );
   }
 
   async #answer(
@@ -163,17 +206,28 @@ export class ManagementListener {
     };
     const answering = this.#sessions.run(headers.authorization, peer, async (login) => {
       const { handler, names, route } = findRoute(method, path);
-      const session = authorize(login, route, names);
-      if (this.#api.isReadOnly && !route.startsWith("GET ")) throw new Failure(403, "read_only", READ_ONLY);
-      const body =
-        method === "GET" || method === "HEAD" ? {} : parseBody(await bodyOf(request), path.startsWith("definitions"));
+      // The proxy's word, or the client's own: it is logged, and decides nothing.
+      const forwardedFor = this.#publicUrl && headers["x-forwarded-for"];
+      const audit = (change: object): void =>
+        this.#log.info({ user: login.user, peer, forwardedFor, ...change }, "audit");
+      let body: Body = {};
+      let answer: Answer;
       try {
-        return await handler({ session, names, query, body, peer, signal: ended.signal, progress }, this.#api);
+        const session = authorize(login, route, names);
+        const asked = { session, names, query, peer, signal: ended.signal, progress, audit };
+        if (!route.startsWith("GET ")) {
+          if (this.#api.isReadOnly) throw new Failure(403, "read_only", READ_ONLY);
+          await admit(route, asked, this.#api);
+          body = await readJson(route, request, LIMITS.requestTimeout);
+        }
+        answer = await handler({ ...asked, body }, this.#api);
       } catch (error) {
         if ((error instanceof Failure || error instanceof ExplorerError) && VHOST_ROUTES.test(route))
           error.message = inVhost(error.message, names[0] ?? "/");
-        throw error;
+        answer = this.#failed(error, method, request.url);
       }
+      if (isAudited(route)) audit(describeChange(route, names, body, answer));
+      return answer;
     });
     return await this.#unlessAway(answering);
   }
@@ -190,6 +244,7 @@ export class ManagementListener {
   }
 
   #failed(error: unknown, method: string, url: string | undefined): Answer {
+    if (error instanceof Failure) return error.answer;
     if (error instanceof InvalidUser) return badRequest(error.message).answer;
     if (error instanceof ExplorerError || error instanceof AdministrationError) {
       const [status, kind] = FAILURES[error.failure];
@@ -208,12 +263,6 @@ export class ManagementListener {
     const reason = isUnavailable ? "NATS does not answer: try again" : "an error of the gateway: see its log";
     return { status: isUnavailable ? 503 : 500, body: { error: "internal_server_error", reason } };
   }
-}
-
-async function bodyOf(request: IncomingMessage): Promise<Buffer> {
-  const body = await readBytes(request, BODY_MAX, LIMITS.requestTimeout);
-  if (body === undefined) throw new Failure(413, "payload_too_large", `a body has at most ${BODY_MAX} octets`);
-  return body;
 }
 
 function respond(response: ServerResponse, method: string, { status, body, headers }: Answer): void {

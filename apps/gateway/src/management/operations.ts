@@ -4,8 +4,9 @@
  * Used by routes.ts. Each is the operation of AMQP, with its refusals.
  */
 import { isRefusal, type ManagedMessage, type Management } from "@amqp/broker";
-import { type Answer, badRequest, NO_CONTENT, notFound, ok, refused, unlessRefused } from "./answer.ts";
+import { type Answer, badRequest, Failure, NO_CONTENT, notFound, ok, refused, unlessRefused } from "./answer.ts";
 import { type Body, count, flag, object, text } from "./body.ts";
+import { lackOfRoom, type NamespaceLimits } from "./quota.ts";
 import { DEFAULT_EXCHANGE, propertiesKey } from "./reports.ts";
 
 /** The name of an exchange, as a path has it. */
@@ -33,8 +34,14 @@ export async function deleteExchange(management: Management, name: string, query
   return NO_CONTENT;
 }
 
-export async function declareQueue(management: Management, name: string, body: Body): Promise<Answer> {
+export async function declareQueue(
+  management: Management,
+  name: string,
+  body: Body,
+  limits: NamespaceLimits,
+): Promise<Answer> {
   const isNew = (await management.queue(name)) === undefined;
+  checkRoom(management, limits, "queues", () => isNew);
   unlessRefused(
     await management.declareQueue(name, {
       durable: flag(body, "durable", true),
@@ -57,9 +64,16 @@ export async function purgeQueue(management: Management, name: string): Promise<
   return NO_CONTENT;
 }
 
-export async function bind(management: Management, exchange: string, queue: string, body: Body): Promise<Answer> {
+export async function bind(
+  management: Management,
+  exchange: string,
+  queue: string,
+  body: Body,
+  limits: NamespaceLimits,
+): Promise<Answer> {
   const key = text(body, "routing_key", "");
   const args = object(body, "arguments");
+  checkRoom(management, limits, "bindings", () => !findBinding(management, exchange, queue, propertiesKey(key, args)));
   const refusal = await management.bind({ exchange, queue, key, arguments: args });
   if (refusal !== undefined) throw refused(refusal);
   // Relative to the path of the request, whose last part is the queue.
@@ -73,9 +87,7 @@ export async function unbind(
   queue: string,
   properties: string,
 ): Promise<Answer> {
-  const found = management
-    .bindings(queue)
-    .find((binding) => binding.exchange === exchange && propertiesKey(binding.key, binding.arguments) === properties);
+  const found = findBinding(management, exchange, queue, properties);
   if (found === undefined) throw notFound();
   const refusal = await management.unbind(found);
   if (refusal !== undefined) throw refused(refusal);
@@ -87,11 +99,14 @@ export async function bindExchange(
   source: string,
   destination: string,
   body: Body,
+  limits: NamespaceLimits,
 ): Promise<Answer> {
   const binding = { source, destination, key: text(body, "routing_key", ""), arguments: object(body, "arguments") };
+  const properties = propertiesKey(binding.key, binding.arguments);
+  checkRoom(management, limits, "bindings", () => !findExchangeBinding(management, source, destination, properties));
   const refusal = await management.bindExchange(binding);
   if (refusal !== undefined) throw refused(refusal);
-  const location = [destination, propertiesKey(binding.key, binding.arguments)].map(encodeURIComponent).join("/");
+  const location = [destination, properties].map(encodeURIComponent).join("/");
   return { status: 201, headers: { location } };
 }
 
@@ -101,14 +116,45 @@ export async function unbindExchange(
   destination: string,
   properties: string,
 ): Promise<Answer> {
-  const found = management
-    .exchangeBindings()
-    .filter((binding) => binding.source === source && binding.destination === destination)
-    .find((binding) => propertiesKey(binding.key, binding.arguments) === properties);
+  const found = findExchangeBinding(management, source, destination, properties);
   if (found === undefined) throw notFound();
   const refusal = await management.unbindExchange(found);
   if (refusal !== undefined) throw refused(refusal);
   return NO_CONTENT;
+}
+
+function findBinding(
+  management: Management,
+  exchange: string,
+  queue: string,
+  properties: string,
+): ReturnType<Management["bindings"]>[number] | undefined {
+  return management
+    .bindings(queue)
+    .find((binding) => binding.exchange === exchange && propertiesKey(binding.key, binding.arguments) === properties);
+}
+
+function findExchangeBinding(
+  management: Management,
+  source: string,
+  destination: string,
+  properties: string,
+): ReturnType<Management["exchangeBindings"]>[number] | undefined {
+  return management
+    .exchangeBindings()
+    .filter((binding) => binding.source === source && binding.destination === destination)
+    .find((binding) => propertiesKey(binding.key, binding.arguments) === properties);
+}
+
+/** A full virtual host still accepts the declarations that it has. @throws Failure */
+function checkRoom(
+  management: Management,
+  limits: NamespaceLimits,
+  kind: "queues" | "bindings",
+  isNew: () => boolean,
+): void {
+  const lack = lackOfRoom(management, limits, kind, 1);
+  if (lack !== undefined && isNew()) throw new Failure(400, "resource_error", lack);
 }
 
 export function decodePayload(body: Body): Buffer {

@@ -12,7 +12,7 @@ import { PACKAGE } from "../version.ts";
 import { Failure, notFound } from "./answer.ts";
 
 /** By their paths. */
-const FILES: Readonly<Record<string, readonly [string, string]>> = {
+export const FILES: Readonly<Record<string, readonly [string, string]>> = {
   "/": ["index.html", "text/html; charset=utf-8"],
   "/page.js": ["page.js", "text/javascript; charset=utf-8"],
   "/page.css": ["page.css", "text/css; charset=utf-8"],

@@ -401,7 +401,7 @@ export interface About {
 /** A port of this gateway. */
 export interface Listener {
   /** As RabbitMQ calls it. */
-  readonly protocol: "amqp" | "amqp/ssl" | "http";
+  readonly protocol: "amqp" | "amqp/ssl" | "http" | "https";
   readonly port: number;
 }
 

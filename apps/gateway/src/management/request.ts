@@ -4,6 +4,7 @@ import type { AuthConfig } from "../config/config.ts";
 import type { Logger } from "../log.ts";
 import type { Answer } from "./answer.ts";
 import type { Body } from "./body.ts";
+import type { NamespaceLimits } from "./quota.ts";
 import type { Rates } from "./rates.ts";
 import type { About } from "./reports.ts";
 import type { Sampler } from "./sampler.ts";
@@ -21,12 +22,15 @@ export interface ApiRequest {
   readonly signal: AbortSignal;
   /** Sends a line ahead of the answer, if the client accepts `application/x-ndjson`. */
   readonly progress: (line: object) => void;
+  /** Logs one of several changes that the request makes, with the user. */
+  readonly audit: (change: object) => void;
 }
 
 export interface Api {
   readonly auth: AuthConfig["kind"];
   readonly isReadOnly: boolean;
   readonly broker: Pick<RunningBroker, "problems" | "isAway" | "users" | "serviceBus" | "storage">;
+  readonly limits: NamespaceLimits;
   readonly about: About;
   readonly rates: Rates;
   readonly sampler: Sampler;

@@ -120,8 +120,8 @@ const ROUTES: Readonly<Record<string, Handler>> = {
   "GET queues/*": listQueues,
   "GET queues/*/*": async ({ session, names: [vhost = "", name = ""], query }, { sampler }) =>
     ok(toItem(await reports.showQueue(session, sampler, vhost, name), query)),
-  "PUT queues/*/*": async ({ session, names: [vhost = "", name = ""], body }) =>
-    operations.declareQueue(await session.manage(vhost), name, body),
+  "PUT queues/*/*": async ({ session, names: [vhost = "", name = ""], body }, { limits }) =>
+    operations.declareQueue(await session.manage(vhost), name, body, limits),
   "DELETE queues/*/*": async ({ session, names: [vhost = "", name = ""], query }) =>
     operations.deleteQueue(await session.manage(vhost), name, query),
   "DELETE queues/*/*/contents": async ({ session, names: [vhost = "", name = ""] }) =>
@@ -164,8 +164,8 @@ const ROUTES: Readonly<Record<string, Handler>> = {
   "GET bindings": list((session) => reports.listBindings(session)),
   "GET bindings/*": list((session, vhost) => reports.listBindings(session, vhost)),
   "GET bindings/*/e/*/q/*": async (request) => ok(await toList(await bindingsBetween(request), request.query)),
-  "POST bindings/*/e/*/q/*": async ({ session, names: [vhost = "", exchange = "", queue = ""], body }) =>
-    operations.bind(await session.manage(vhost), exchangeNamed(exchange), queue, body),
+  "POST bindings/*/e/*/q/*": async ({ session, names: [vhost = "", exchange = "", queue = ""], body }, { limits }) =>
+    operations.bind(await session.manage(vhost), exchangeNamed(exchange), queue, body, limits),
   "GET bindings/*/e/*/q/*/*": async (request) => {
     const found = (await bindingsBetween(request)).find((each) => each.properties_key === request.names[3]);
     if (found === undefined) throw notFound();
@@ -174,8 +174,17 @@ const ROUTES: Readonly<Record<string, Handler>> = {
   "DELETE bindings/*/e/*/q/*/*": async ({ session, names: [vhost = "", exchange = "", queue = "", key = ""] }) =>
     operations.unbind(await session.manage(vhost), exchangeNamed(exchange), queue, key),
   "GET bindings/*/e/*/e/*": async (request) => ok(await toList(await exchangeBindingsBetween(request), request.query)),
-  "POST bindings/*/e/*/e/*": async ({ session, names: [vhost = "", source = "", destination = ""], body }) =>
-    operations.bindExchange(await session.manage(vhost), exchangeNamed(source), exchangeNamed(destination), body),
+  "POST bindings/*/e/*/e/*": async (
+    { session, names: [vhost = "", source = "", destination = ""], body },
+    { limits },
+  ) =>
+    operations.bindExchange(
+      await session.manage(vhost),
+      exchangeNamed(source),
+      exchangeNamed(destination),
+      body,
+      limits,
+    ),
   "GET bindings/*/e/*/e/*/*": async (request) => {
     const found = (await exchangeBindingsBetween(request)).find((each) => each.properties_key === request.names[3]);
     if (found === undefined) throw notFound();
@@ -186,8 +195,8 @@ const ROUTES: Readonly<Record<string, Handler>> = {
 
   "GET definitions": ({ session }, api) => writeDefinitions(session, api),
   "GET definitions/*": ({ session, names: [vhost] }, api) => writeDefinitions(session, api, vhost),
-  "POST definitions": ({ session, body }, api) => readDefinitions(session, api, body),
-  "POST definitions/*": ({ session, names: [vhost], body }, api) => readDefinitions(session, api, body, vhost),
+  "POST definitions": readDefinitions,
+  "POST definitions/*": readDefinitions,
 
   "GET vhosts": list((session) => reports.listVhosts(session)),
   "GET vhosts/*": one((session) => reports.listVhosts(session)),
@@ -230,6 +239,9 @@ const ROUTES: Readonly<Record<string, Handler>> = {
   "GET health/checks/protocol-listener/*": speaks,
   "GET health/checks/node-is-quorum-critical": healthy,
 };
+
+/** Every route, as `METHOD path`. */
+export const ROUTE_NAMES: readonly string[] = Object.keys(ROUTES);
 
 interface Route {
   readonly method: string;

@@ -13,7 +13,7 @@ import type { Api, ApiRequest, Handler } from "./request.ts";
  * could use the emulator's well-known key anyway. `isReport`: the request reads no message and changes nothing.
  */
 export function serviceBusDenial(
-  { session, peer }: ApiRequest,
+  { session, peer }: Pick<ApiRequest, "session" | "peer">,
   { broker }: Api,
   isReport: boolean,
 ): string | undefined {

@@ -53,6 +53,11 @@ class Refused extends Error {
   }
 }
 
+/** The audit line of a change, once its client is known. */
+interface Audit {
+  fields?: object;
+}
+
 /** A request, read so far. */
 interface Request {
   readonly resource: Resource;
@@ -82,7 +87,8 @@ export class AdministrationApi {
   }
 
   async answer(message: IncomingMessage, response: ServerResponse, client: HttpClient): Promise<void> {
-    const { status, type, body } = await this.#run(message, client).catch((error: unknown): Answer => {
+    const audit: Audit = {};
+    const { status, type, body } = await this.#run(message, client, audit).catch((error: unknown): Answer => {
       if (error instanceof Refused) return { status: error.status, body: writeError(error.status, error.message) };
       if (error instanceof AdministrationError) {
         const [failed, prefix] = STATUS[error.failure];
@@ -97,6 +103,7 @@ export class AdministrationApi {
       client.services.log.error({ peer: client.remote, url: message.url, err: error }, "administration failed");
       return { status: 503, body: writeError(503, "The server is busy: try again.") };
     });
+    if (audit.fields !== undefined) client.services.log.info({ ...audit.fields, status }, "audit");
     message.resume(); // what nobody wanted to read
     response.statusCode = status;
     if (body !== undefined) {
@@ -106,7 +113,7 @@ export class AdministrationApi {
     response.end(body);
   }
 
-  async #run(message: IncomingMessage, client: HttpClient): Promise<Answer> {
+  async #run(message: IncomingMessage, client: HttpClient, audit: Audit): Promise<Answer> {
     const { headers, method } = message;
     const { host = "localhost" } = headers;
     const base = `${client.encrypted ? "https" : "http"}://${host}`;
@@ -125,6 +132,10 @@ export class AdministrationApi {
     );
     if (refused !== undefined) throw new Refused(401, `SubCode=40100: Unauthorized : ${refused}.`);
     const entities = await this.#entities.of(token, remote, path);
+    if (method === "PUT" || method === "DELETE") {
+      const user = needsToken ? actorOf(token) : "";
+      audit.fields = { user, peer: remote, audit: method, object: `servicebus${url.pathname}` };
+    }
     const query = url.searchParams;
     const origin = { base, apiVersion: query.get("api-version") ?? "2021-05" };
     const denied = needsToken ? await entities.authorize(token, remote, path, "Manage") : undefined;
@@ -314,6 +325,14 @@ const FORWARDING = [
 /** The key that signed it, for the limit of connections that each user may have. */
 export function keyNameOf(token: string): string {
   return /(?:^|[ &])skn=([^&]*)/.exec(token)?.[1] ?? "";
+}
+
+/** The key or the identity of a token that was verified. */
+function actorOf(token: string): string {
+  const [, claims] = /^(?:Bearer )?[\w-]+\.([\w-]+)\.[\w-]*$/i.exec(token) ?? [];
+  if (claims === undefined) return keyNameOf(token);
+  const { oid, sub } = JSON.parse(Buffer.from(claims, "base64url").toString());
+  return String(oid ?? sub);
 }
 
 /** What the client wants to see, and a function that finds out by one more whether there is a next page. */

@@ -13,6 +13,7 @@ import { BATCH_MAX } from "../core/jetstream.ts";
 import type { Client, VirtualHost } from "../core/virtual-host.ts";
 import { toRefusal } from "../nats-limits.ts";
 import { type Refusal, refuse } from "../refusals.ts";
+import { deletionOf } from "../server/audit.ts";
 import { ReadPauses } from "../server/flow-control.ts";
 import { certificateUser, Login, type LoginOwner } from "../server/login.ts";
 import type { Protocol, ProtocolConnection, Services } from "../server/protocol.ts";
@@ -89,6 +90,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
   /** Nothing leaves before the close. */
   #isSettling: boolean = false;
   #reason = "the peer dropped the socket";
+  #vhost: string = "/";
   #container: string | undefined;
   #clientMark: string | undefined;
 
@@ -329,6 +331,10 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     this.#services.log.info({ ...this.#fields(), refusal: name }, `refused: ${text}`);
   }
 
+  auditDeletion(kind: "queues" | "exchanges", name: string, ...part: string[]): void {
+    this.#services.log.info({ ...this.#fields(), ...deletionOf(kind, this.#vhost, name, ...part) }, "audit");
+  }
+
   broke(error: unknown): Refusal {
     const refusal = toRefusal(error);
     this.#services.log.error({ ...this.#fields(), err: error }, `an operation failed: ${refusal.name}`);
@@ -437,6 +443,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     }
     // Whatever else a client says there is the host's name (AMQP 2.7.1).
     const vhost = hostname.startsWith("vhost:") ? hostname.slice("vhost:".length) : "/";
+    this.#vhost = vhost || "/";
     const isThere = await this.#login.enter(vhost);
     if (this.#engine.closed) return;
     const refusal = isThere ? this.#login.open() : this.#login.refusalOf(vhost);

@@ -47,6 +47,8 @@ export interface LinkConnection {
   ready(): Promise<void>;
   /** A publish was handed on: where JetStream's window is full, the connection is not read for a while. */
   published(): void;
+  /** Logs that the client has deleted a queue or an exchange, or the `contents` of a queue. */
+  auditDeletion(kind: "queues" | "exchanges", name: string, ...part: string[]): void;
   /** For the log and the statistics: a link was refused or detached with this error. */
   refused(refusal: Refusal): void;
   /** Something was thrown: JetStream did not answer, or a bug. Logged; returns what the client is told. */

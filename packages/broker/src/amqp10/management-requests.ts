@@ -140,15 +140,15 @@ async function deleteQueue(connection: LinkConnection, { names: [name = ""] }: R
   const deleted = await virtualHost.deleteQueue(client, name, { ifUnused: false, ifEmpty: false });
   if (isRefusal(deleted)) return deleted;
   quota.deleted(name);
+  connection.auditDeletion("queues", name);
   return { status: 200, body: messageCount(deleted.messages) };
 }
 
-async function purgeQueue(
-  { virtualHost, client }: LinkConnection,
-  { names: [name = ""] }: Request,
-): Promise<Answer | Refusal> {
-  const purged = await virtualHost.purgeQueue(client, name);
-  return isRefusal(purged) ? purged : { status: 200, body: messageCount(purged.messages) };
+async function purgeQueue(connection: LinkConnection, { names: [name = ""] }: Request): Promise<Answer | Refusal> {
+  const purged = await connection.virtualHost.purgeQueue(connection.client, name);
+  if (isRefusal(purged)) return purged;
+  connection.auditDeletion("queues", name, "contents");
+  return { status: 200, body: messageCount(purged.messages) };
 }
 
 function messageCount(messages: number): Value {
@@ -193,12 +193,11 @@ async function putExchange(
   return refusal ?? NO_CONTENT;
 }
 
-async function deleteExchange(
-  { virtualHost }: LinkConnection,
-  { names: [name = ""] }: Request,
-): Promise<Answer | Refusal> {
+async function deleteExchange(connection: LinkConnection, { names: [name = ""] }: Request): Promise<Answer | Refusal> {
   if (name === "") return refuse("default-exchange");
-  return (await virtualHost.deleteExchange(name, { ifUnused: false })) ?? NO_CONTENT;
+  const refusal = await connection.virtualHost.deleteExchange(name, { ifUnused: false });
+  if (refusal === undefined) connection.auditDeletion("exchanges", name);
+  return refusal ?? NO_CONTENT;
 }
 
 // --- bindings ---

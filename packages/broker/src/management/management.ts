@@ -119,6 +119,11 @@ export class Management {
     this.#leave();
   }
 
+  /** How many queues and bindings the virtual host has. */
+  get size(): { readonly queues: number; readonly bindings: number } {
+    return this.#virtualHost.size;
+  }
+
   /** Policies and metadata; undefined without the RabbitMQ profile. */
   get settings(): Settings | undefined {
     return this.#virtualHost.profile === "rabbitmq" ? this.#virtualHost.settings : undefined;

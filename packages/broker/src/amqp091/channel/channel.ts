@@ -47,6 +47,8 @@ export interface ChannelConnection extends PublisherConnection {
   readonly limits: Limits;
   /** Closes the connection for a refusal, for malformed octets, or for whatever was thrown. */
   fail(cause: unknown, method?: MethodName): void;
+  /** Logs a line with the connection and its user. */
+  info(fields: object, text: string): void;
   /** A refusal closes that channel. */
   channelRefused(channel: Channel, refusal: Refusal): void;
   /** The channel's number may be opened again. */

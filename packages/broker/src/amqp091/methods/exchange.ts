@@ -5,6 +5,7 @@ import { exchangeArguments } from "../../arguments/arguments.ts";
 import { canonical } from "../../arguments/canonical.ts";
 import { changeExchangeBinding } from "../../core/virtual-host.ts";
 import { isRefusal, type Refusal } from "../../refusals.ts";
+import { deletionOf } from "../../server/audit.ts";
 import type { Handlers } from "./handlers.ts";
 
 export const EXCHANGE: Handlers<"exchange"> = {
@@ -20,8 +21,10 @@ export const EXCHANGE: Handlers<"exchange"> = {
   "exchange.delete": async (channel, { exchange, ifUnused, nowait }) => {
     await channel.published();
     const refusal = await channel.virtualHost.deleteExchange(exchange, { ifUnused });
-    if (refusal === undefined && !nowait) channel.reply("exchange.delete-ok", {});
-    return refusal;
+    if (refusal !== undefined) return refusal;
+    channel.connection.info(deletionOf("exchanges", channel.connection.vhost, exchange), "audit");
+    if (!nowait) channel.reply("exchange.delete-ok", {});
+    return undefined;
   },
 
   "exchange.bind": (channel, fields) => changeBinding(channel, "bind", fields),

@@ -7,6 +7,7 @@ import { queueArguments, rulesFor } from "../../arguments/arguments.ts";
 import { canonical } from "../../arguments/canonical.ts";
 import { type BindingSpec, isReplyAddress, type QueueCounts, REPLY_TO } from "../../core/virtual-host.ts";
 import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
+import { deletionOf } from "../../server/audit.ts";
 import type { Channel } from "../channel/channel.ts";
 import type { Handlers } from "./handlers.ts";
 
@@ -67,6 +68,7 @@ export const QUEUE: Handlers<"queue"> = {
     await channel.published();
     const purged = await channel.virtualHost.purgeQueue(channel.connection.client, queue);
     if (isRefusal(purged)) return purged;
+    channel.connection.info(deletionOf("queues", channel.connection.vhost, queue, "contents"), "audit");
     if (!fields.nowait) channel.reply("queue.purge-ok", { messageCount: purged.messages });
     return undefined;
   },
@@ -78,6 +80,7 @@ export const QUEUE: Handlers<"queue"> = {
     const { ifUnused, ifEmpty } = fields;
     const deleted = await channel.virtualHost.deleteQueue(channel.connection.client, queue, { ifUnused, ifEmpty });
     if (isRefusal(deleted)) return deleted;
+    channel.connection.info(deletionOf("queues", channel.connection.vhost, queue), "audit");
     channel.connection.quota.deleted(queue);
     if (!fields.nowait) channel.reply("queue.delete-ok", { messageCount: deleted.messages });
     return undefined;

@@ -55,3 +55,14 @@ export class Rights {
     return refuse("topic-refused", { argument: right, key, wanted: exchange, vhost: this.vhost, user: this.user.name });
   }
 }
+
+/** The refusal that a stored user gets for lack of one right on a queue or exchange. Check its access to the virtual host first. */
+export function checkRight(
+  user: User,
+  vhost: string,
+  right: "configure" | "write" | "read",
+  kind: "queue" | "exchange",
+  name: string,
+): Refusal | undefined {
+  return Rights.of(user, vhost)?.check(right, kind, name);
+}

@@ -41,6 +41,13 @@ export class Authorizations {
     return `no token was put for '${path}', or it has expired: put one at $cbs`;
   }
 
+  /** The key or identity that gives the right. */
+  holderOf(path: string, right: Right): string | undefined {
+    return [...this.#granted.values()].find(
+      (each) => appliesTo(each, path) && (each.rights.includes(right) || each.rights.includes("Manage")),
+    )?.holder;
+  }
+
   /** Detaches the link when its authorization expires. */
   guard(link: Link, path: string, right: Right): void {
     this.#guarded = this.#guarded.filter((each) => !each.link.detached);

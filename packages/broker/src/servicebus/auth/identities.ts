@@ -29,6 +29,6 @@ export function identify(verify: Verify, identities: readonly Identity[]): Autho
     const allowed = typeof id === "string" ? rights.get(id) : undefined;
     if (allowed === undefined)
       return `the identity ${JSON.stringify(id)} has no rights here: give it some in AMQP_SERVICEBUS_KEYS`;
-    return { scope: "", rights: allowed, namespace: "", expiresAt };
+    return { holder: String(id), scope: "", rights: allowed, namespace: "", expiresAt };
   };
 }

@@ -32,6 +32,8 @@ export function isEmulatorKey({ key }: SharedAccessKey): boolean {
 
 /** The access that a token grants. */
 export interface Authorization {
+  /** The key's name or the identity, for the audit log. */
+  readonly holder?: string;
   /** An entity path, including the paths below it; empty for the whole namespace. */
   readonly scope: string;
   /** Set for the key of one queue or topic, which never applies to another, even if that one's name is below the scope. */
@@ -89,7 +91,14 @@ export function authorize(
   }
   const namespace = entityKey?.namespace ?? (own === undefined ? keyName.toLowerCase() : "");
   const scope = scopeOf(decode(sr), (path) => exists(inNamespace(namespace, path)));
-  return { scope, rights: key.rights, namespace, expiresAt, ...(entityKey && { entity: entityKey.entity }) };
+  return {
+    holder: keyName,
+    scope,
+    rights: key.rights,
+    namespace,
+    expiresAt,
+    ...(entityKey && { entity: entityKey.entity }),
+  };
 }
 
 /** Entity names can contain dots too, and a token for a deleted entity must not become one for the namespace. */

@@ -138,9 +138,12 @@ export class ServiceBusConnection implements ConnectionNodes {
 
   #attachTo(link: Receiver | Sender, node: Node, path: string, part: Part): void {
     if (part === "management") {
-      const { store, records } = this.#shared;
+      const { store, records, log } = this.#shared;
       const [authorizations, transactions, connection] = [this.#authorizations, this.#transactions, this.#connection];
-      this.#attachNode(link, openManagement({ path, node, store, records, authorizations, transactions, connection }));
+      this.#attachNode(
+        link,
+        openManagement({ path, node, store, records, authorizations, transactions, connection, log }),
+      );
       node.links.add(link, "Manage");
     } else this.#attachEntity(link, node, path);
   }

@@ -1,6 +1,7 @@
 // The node $management of an entity: its operations, by their names.
 import { CodecError, ErrorCondition } from "@amqp/codec10";
 import type { NodeConnection } from "../../amqp10/nodes.ts";
+import type { Log } from "../../logger.ts";
 import type { Authorizations } from "../auth/authorizations.ts";
 import { allows, DISABLED, disabled, type Node } from "../entities/entities.ts";
 import type { EntityRecords } from "../entities/records.ts";
@@ -36,7 +37,15 @@ const OPERATIONS: Readonly<Record<string, Operation | undefined>> = {
   "com.microsoft:enumerate-rules": enumerateRules,
 };
 
+/** The operations that are administration, with their names in the audit log. */
+const AUDITED: ReadonlyMap<Operation, readonly [action: string, part: string]> = new Map([
+  [batchDeleteMessages, ["DELETE", "messages"]],
+  [addRule, ["PUT", "rules/"]],
+  [removeRule, ["DELETE", "rules/"]],
+]);
+
 export interface ManagementOptions {
+  readonly log: Log;
   readonly path: string;
   readonly node: Node;
   readonly store: Store;
@@ -131,5 +140,12 @@ async function run({ operation: name, body, transaction }: Request, options: Man
       return node.queue;
     },
   };
-  return await operation.run(new Arguments(body), entity);
+  const args = new Arguments(body);
+  const [audit, part] = AUDITED.get(operation) ?? [];
+  if (audit === undefined) return await operation.run(args, entity);
+  const actor = { user: authorizations.holderOf(path, operation.right), peer: connection.remote };
+  const object = `servicebus/${path}/${part}${args.text("rule-name") ?? ""}`;
+  const answer = await operation.run(args, entity);
+  options.log.info({ ...actor, audit, object, status: answer.status }, "audit");
+  return answer;
 }

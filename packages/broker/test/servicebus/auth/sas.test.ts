@@ -15,6 +15,7 @@ function sign(resource: string, { key = KEY.key, name = KEY.name, expiry = NOW /
 describe("a shared access signature", () => {
   it("allows what its key may do, where it is for, and until it expires", () => {
     expect(authorize(sign("sb://host:5672/Orders"), [KEY], NOW)).toEqual({
+      holder: KEY.name,
       scope: "orders",
       rights: ["Send"],
       namespace: "",
