@@ -61,6 +61,25 @@ it("keeps a message that was nacked and looked at before a gateway started", asy
   expect(await drain(await channelOf(await login(port, { user: "guest", password: "guest" })), "kept")).toEqual(["m"]);
 });
 
+it("counts only the failures that follow a gateway's start, whatever was nacked before", async () => {
+  const channel = await open(1);
+  await channel.assertQueue("nacked", LIMITED);
+  await publish(channel, "", "nacked", "m");
+  for (let round = 0; round < 2; round++) {
+    channel.nack((await channel.get("nacked")) as GetMessage);
+    await channel.checkQueue("nacked");
+  }
+  const started = await startGateway({ env: { AMQP_PROFILE: "rabbitmq", NATS_URL: gateway(0).natsUrl } });
+  const late = await channelOf(await login(started.port, { user: "guest", password: "guest" }));
+  const counts: number[] = [];
+  for (let message = await late.get("nacked"); message && counts.length < 9; message = await late.get("nacked")) {
+    counts.push(message.properties.headers?.["x-delivery-count"] ?? 0);
+    late.reject(message);
+  }
+  expect(counts).toEqual([0, 1, 2]);
+  await started.stop();
+});
+
 it.for([
   ["quorum", 0],
   ["quorum", 1],

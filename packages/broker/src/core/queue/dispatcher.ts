@@ -242,9 +242,12 @@ export class Dispatcher implements PullHandler, BindingFilterSink, Settler {
       return true;
     }
     const limit = this.policy?.deliveryLimit;
-    if (limit === undefined || this.#redelivered.countOf(message.sequence, message.attempts) <= limit) return false;
-    if (this.#options.profile === "rabbitmq") {
-      // A client's last failure drops the message at once. So this count may include nacks from before this replica started.
+    if (limit === undefined) return false;
+    const { profile, startedAt = 0 } = this.#options;
+    if (profile === "rabbitmq") this.#redelivered.restartUnknownCount(message, message.time < startedAt);
+    if (this.#redelivered.countOf(message.sequence, message.attempts) <= limit) return false;
+    if (profile === "rabbitmq") {
+      // A client's last failure drops the message at once. So this count includes nacks that this replica has not heard of.
       this.#redelivered.restartCount(message.sequence, message.attempts);
       return false;
     }
@@ -497,6 +500,8 @@ export interface QueueOptions {
   readonly amendments: Amendments;
   /** Messages up to this sequence may have been delivered before a crash: they are flagged redelivered. */
   readonly flaggedUpTo: number;
+  /** Since when this replica hears of deliveries that do not count as failed, in milliseconds since the epoch. */
+  readonly startedAt?: number;
   /** This replica's present id. */
   self(): string;
   /** By this process's own clock, in this tick. */

@@ -22,6 +22,12 @@ export class RedeliveredFlag {
   readonly #undelivered: Map<number, number> = new Map<number, number>();
   /** Sequence → deliveries that do not count as failed, the present one included; 1 if it is not listed. */
   readonly #discounts: Map<number, number> = new Map<number, number>();
+  /** The keys of the discounts that were set by {@link restartCount}. */
+  readonly #restarted: Set<number> = new Set<number>();
+  /** The highest sequence whose discounts were forgotten. */
+  #forgottenUpTo = 0;
+  /** The lowest sequence that had its first delivery here. Those above it had theirs later. */
+  #firstNew: number = Number.POSITIVE_INFINITY;
   #untold: number[] = [];
   /** Lost in transit, or read ahead and given back. */
   readonly #lostRanges: UnseenRange[] = [];
@@ -64,14 +70,34 @@ export class RedeliveredFlag {
   discountedElsewhere(sequence: number): void {
     const discounts = this.#discountsOf(sequence) + 1;
     this.#discounts.delete(sequence);
-    this.#discounts.set(sequence, discounts);
-    dropOldest(this.#discounts);
+    this.#setDiscounts(sequence, discounts);
   }
 
   /** No delivery before this one counts as failed. */
   restartCount(sequence: number, attempts: number): void {
-    this.#discounts.set(sequence, attempts);
-    dropOldest(this.#discounts);
+    this.#restarted.add(sequence);
+    this.#setDiscounts(sequence, attempts);
+  }
+
+  /** Starts a count at zero if it may include deliveries that did not fail. `isOlder`: stored before this replica started. */
+  restartUnknownCount(
+    { sequence, attempts }: { readonly sequence: number; readonly attempts: number },
+    isOlder: boolean,
+  ): void {
+    if (attempts <= 1) {
+      if (sequence < this.#firstNew) this.#firstNew = sequence;
+      return;
+    }
+    const isUnknown = (isOlder && sequence < this.#firstNew) || sequence <= this.#forgottenUpTo;
+    if (isUnknown && !this.#restarted.has(sequence)) this.restartCount(sequence, attempts);
+  }
+
+  #setDiscounts(sequence: number, discounts: number): void {
+    this.#discounts.set(sequence, discounts);
+    const forgotten = dropOldest(this.#discounts);
+    if (forgotten === undefined) return;
+    this.#restarted.delete(forgotten);
+    this.#forgottenUpTo = Math.max(this.#forgottenUpTo, forgotten);
   }
 
   /** What was discounted here since the last call: other replicas count these deliveries too until they are told. */
@@ -156,11 +182,10 @@ export class RedeliveredFlag {
   }
 }
 
-/** Keeps the latest entries of a map, which are at its end. */
-function dropOldest(map: Map<number, number>): void {
-  if (map.size <= REMEMBERED) return;
-  for (const oldest of map.keys()) {
-    map.delete(oldest);
-    return;
-  }
+/** Keeps the latest entries of a map, which are at its end. Returns the key that it dropped. */
+function dropOldest(map: Map<number, number>): number | undefined {
+  if (map.size <= REMEMBERED) return undefined;
+  const [oldest = 0] = map.keys();
+  map.delete(oldest);
+  return oldest;
 }
