@@ -10,6 +10,7 @@ import { errors, type Msg } from "@nats-io/nats-core";
 import { isJetStreamFailure, type JetStreamFailure } from "../core/jetstream.ts";
 import type { Log } from "../logger.ts";
 import { limitIn, UNMATCHED_TAGS } from "../nats-limits.ts";
+import { atMostUntil } from "../util/at-most.ts";
 import { retry } from "../util/retry.ts";
 import type { Connection, RequestConnection } from "./connection/connection.ts";
 import type { Latency } from "./latency.ts";
@@ -35,6 +36,8 @@ const RETRY_MS = 100;
 /** The timeouts of a read's first attempt and of its longest one: a server that has just died is soon given up. */
 const FIRST_ATTEMPT_MS = 1_500;
 const LONGEST_ATTEMPT_MS = 5_000;
+/** How long a refusal by a server without a leader waits for the leader's answer. */
+const LEADER_ANSWER_MS = 1_000;
 
 export class Requests {
   readonly #connection: RequestConnection;
@@ -188,6 +191,7 @@ export class Requests {
       const answer = requestWithinPayload(this.#connection, subject, payload, {
         timeout,
         atOnce: leaseCheck !== undefined,
+        choose: (first, later) => (isUnavailable(first) ? preferLeader(first, later, deadline) : undefined),
       });
       const answered = await Promise.race([answer, lost]);
       this.#options.latency?.answered(began);
@@ -217,6 +221,17 @@ export class Requests {
       });
     }
   }
+}
+
+function isUnavailable(reply: string): boolean {
+  return reply.length < 500 && reply.includes(`"err_code":${Code.clusterNotAvailable}`);
+}
+
+/** A server that is cut off from the cluster's leader refuses every request that reaches it, sooner than the leader answers. */
+async function preferLeader(refusal: string, later: readonly string[], deadline: number): Promise<string> {
+  const answer = (): string | undefined => later.find((reply) => !isUnavailable(reply));
+  await atMostUntil(Math.min(LEADER_ANSWER_MS, deadline - Date.now() - RETRY_MS), () => answer() !== undefined);
+  return answer() ?? refusal;
 }
 
 /** Throws {@link JetStreamError} if the reply is an error. */
@@ -390,6 +405,8 @@ export class JetStreamError extends Error implements JetStreamFailure {
   /** JetStream's `err_code`; 503 if no server answers for the subject; 0 without an answer. */
   readonly code: number;
   readonly timeout: boolean;
+  /** The servers are electing a leader. */
+  readonly isElecting: boolean;
 
   constructor(
     message: string,
@@ -400,6 +417,7 @@ export class JetStreamError extends Error implements JetStreamFailure {
     this.name = limitIn(message) === undefined ? "BusError" : "LimitReached";
     this.code = details.code;
     this.timeout = details.timeout;
+    this.isElecting = details.code === Code.clusterNotAvailable || details.code === Code.clusterNoLeader;
   }
 }
 

@@ -45,6 +45,8 @@ const LAST_RETRY = 250;
 const PLACEMENT_TIMEOUT_MS = 500;
 /** Every so many attempts, the full timeout applies: the cluster may just be slow. */
 const PATIENT_ATTEMPT = 5;
+/** A member that is cut off from the stream's leader gets no entries, but its consumer still sends heartbeats. */
+const STALL_TIMEOUT_MS = 1_000;
 
 /** A running watch of every key. */
 export class BucketWatch implements Watch {
@@ -66,6 +68,9 @@ export class BucketWatch implements Watch {
   /** How many deliveries of this consumer arrived. */
   #delivered = 0;
   #heard = 0;
+  /** Since when the leader has had entries that do not arrive. */
+  #stalledAt: number | undefined;
+  #isOpening: boolean = false;
   #probing: boolean = false;
   #clock: NodeJS.Timeout | undefined;
 
@@ -124,6 +129,7 @@ export class BucketWatch implements Watch {
     const inbox = createInbox();
     this.#delivered = 0;
     this.#position = 0;
+    this.#stalledAt = undefined;
     this.#replayed = new Set();
     this.#consumer = `amqp-watch-${nuid.next()}`;
     this.#heard = performance.now();
@@ -144,13 +150,21 @@ export class BucketWatch implements Watch {
       mem_storage: true,
       num_replicas: 1,
     });
-    await (isHurried && connection.info?.cluster !== undefined ? Promise.race([adding, placementTimeout()]) : adding);
+    try {
+      await (isHurried && connection.info?.cluster !== undefined ? Promise.race([adding, placementTimeout()]) : adding);
+    } catch (error) {
+      if (codeOf(error) !== ERROR.clusterNotAvailable) throw error;
+      // A server that is cut off from the cluster's leader refuses what that leader does.
+      await elapsed(PLACEMENT_TIMEOUT_MS);
+      if (this.#delivered === 0) throw error;
+    }
   }
 
   /** What this consumer sent may not be all: another one replays. Goes on until there is one, or the bucket is gone. */
   #reopen(): void {
     if (this.#state === "ended") return;
     this.#state = "unsettled";
+    this.#isOpening = true;
     this.#inbox?.unsubscribe();
     void this.#retry(++this.#generation);
   }
@@ -160,6 +174,7 @@ export class BucketWatch implements Watch {
     for (let pause = FIRST_PAUSE; generation === this.#generation; pause = Math.min(pause * 2, LAST_RETRY)) {
       try {
         await this.#open(generation, ++attempts % PATIENT_ATTEMPT !== 0);
+        if (generation === this.#generation) this.#isOpening = false;
         return await this.#probe(0);
       } catch (error) {
         if (generation !== this.#generation) return;
@@ -183,6 +198,7 @@ export class BucketWatch implements Watch {
       return;
     }
     this.#delivered = delivery;
+    this.#stalledAt = undefined;
     if (revision !== this.#position + 1) {
       this.#gaps++;
       this.#state = "unsettled";
@@ -205,7 +221,8 @@ export class BucketWatch implements Watch {
   #tell(message: Msg, revision: number): void {
     const key = message.subject.slice(this.#bucket.prefix.length);
     this.#replayed?.add(key);
-    if (revision <= (this.#told.get(key) ?? 0)) return;
+    // A member that lags replays keys that were deleted since.
+    if (revision <= (this.#told.get(key) ?? this.#waiters.reached)) return;
     const gone = isGone(message.headers);
     if (gone) this.#told.delete(key);
     else this.#told.set(key, revision);
@@ -245,13 +262,29 @@ export class BucketWatch implements Watch {
       // Nothing is left behind what was told: the latest revision of every key has been.
       this.#settle(Math.max(position, last));
     } else if (isSame() && position === this.#position) {
-      // Something is left and does not come: is the consumer still there?
-      await this.#bucket.manager.consumers.info(this.#bucket.stream, this.#consumer);
+      this.#stalledAt ??= performance.now();
+      const isSending = await this.#isSending();
+      const stalledMs = performance.now() - (this.#stalledAt ?? Number.POSITIVE_INFINITY);
+      if (!isSending && isSame() && stalledMs > STALL_TIMEOUT_MS && !this.#isOpening) this.#reopen();
+    }
+  }
+
+  /** Whether the consumer has entries left to send. Rejects if it is gone. */
+  async #isSending(): Promise<boolean> {
+    const info = this.#bucket.manager.consumers.info(this.#bucket.stream, this.#consumer);
+    try {
+      const { num_pending: pending, delivered } = await Promise.race([info, placementTimeout()]);
+      return pending > 0 || delivered.consumer_seq > this.#delivered;
+    } catch (error) {
+      if (codeOf(error) === ERROR.consumerNotFound || codeOf(error) === ERROR.streamNotFound) throw error;
+      // A single server that does not answer is busy.
+      return this.#bucket.connection.info?.cluster === undefined;
     }
   }
 
   #settle(revision: number): void {
     this.#state = "settled";
+    this.#stalledAt = undefined;
     this.#position = revision;
     const replayed = this.#replayed;
     this.#replayed = undefined;

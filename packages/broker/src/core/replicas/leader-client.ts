@@ -149,5 +149,7 @@ export class LeaderClient {
 
 function isUnanswered(error: unknown): boolean {
   if (error instanceof RemoteError) return UNANSWERED.has(error.code);
-  return error instanceof Error && UNANSWERED.has(error.name) && (error as { timeout?: unknown }).timeout === true;
+  if (!(error instanceof Error && UNANSWERED.has(error.name))) return false;
+  const { timeout, isElecting } = error as { timeout?: unknown; isElecting?: unknown };
+  return timeout === true || isElecting === true;
 }
