@@ -6,7 +6,7 @@ import type { ConfirmChannel } from "amqplib";
 import { expect, it, onTestFinished } from "vitest";
 import { until } from "../harness/patience.ts";
 import { connect, connectionString } from "../servicebus/namespace.ts";
-import { account, channelOn, consume, gateway, logOf, MIB, server } from "./site.ts";
+import { account, burst, channelOn, consume, gateway, logOf, MIB, server } from "./site.ts";
 
 const PROFILE = { AMQP_PROFILE: "rabbitmq" };
 
@@ -83,6 +83,7 @@ it("routes due messages while those for a full queue fill their stream", async (
   await declareDelayed(channel, "other");
   await channel.assertQueue("both");
   await channel.bindQueue("both", "later", "full");
+  expect(await burst(channel, "full", 1, 1)).toBe(1);
   const dueAt = Date.now() + 3_000;
   expect(await delay(channel, "other", 10, 5_000)).toBe(true);
   let stored = 0;
@@ -91,6 +92,6 @@ it("routes due messages while those for a full queue fill their stream", async (
   let copies = 0;
   await channel.consume("both", () => copies++, { noAck: true });
   await expect.poll(() => countOf(channel, "other")).toBe(1);
-  await consume(channel, "full", stored);
+  await consume(channel, "full", stored + 1);
   expect(copies).toBe(stored);
 });

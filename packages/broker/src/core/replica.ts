@@ -4,7 +4,7 @@
  * It boots and stops them in order, answers the other replicas, and replaces its lease after it lapsed.
  */
 
-import { type Bucket, type Fleet, isClosing, Topology, type UnseenMessages } from "@amqp/topology";
+import { type Bucket, type Fleet, isClosing, type Queue, Topology, type UnseenMessages } from "@amqp/topology";
 import type { NameRule } from "@amqp/translator";
 import type { Log } from "../logger.ts";
 import { atMostUntil } from "../util/at-most.ts";
@@ -127,6 +127,8 @@ export class Replica {
   readonly inspector: ReplicaInspector;
   /** Ends the subscription of that name to that queue; resolves to whether there was one. Set by who makes them. */
   displace: (queue: string, name: string) => Promise<boolean> = async () => false;
+  /** Tells the leader if the queue has no subscription here any more. Set like {@link displace}. */
+  reportCancelled: (queue: Queue) => Promise<void> = async () => undefined;
   readonly #amendments: Amendments = new Amendments((amendment) =>
     this.context.replicas.callAll("amend", amendment, AMENDMENT_TIMEOUT_MS),
   );
@@ -252,6 +254,7 @@ export class Replica {
       tracer: options.tracer,
       deadLetters,
       flaggedUpTo: boot.flaggedUpTo,
+      startedAt: Date.now(),
       self: () => this.id,
       holdsLease: () => this.holdsLease,
       isAlone: () => this.context.replicas.others.length === 0,
@@ -492,6 +495,10 @@ export class Replica {
       const connection = topology.queue(queue)?.exclusive?.connection ?? "";
       const asker = { replica: this.#lease.id, connection };
       await this.leaderClient.call("consume", { asker, queue, ...subscribed }, mayWait);
+      const record = topology.queue(queue);
+      // Its cancellation may have reached the leader first. Not awaited: it waits for calls that may need another lease.
+      if (record !== undefined && localQueues.find(queue)?.subscriptionCount === 0)
+        void this.reportCancelled(record).catch(() => undefined);
     }
   }
 

@@ -130,7 +130,7 @@ test("a deposed leader's reads delete no confirmed message and report no rollbac
   const { broker, bus } = rig;
   const session = broker.openClient();
   const binding = { queue: "unbound", exchange: "amq.direct", key: "key", arguments: "" };
-  for (const name of ["unread", "unbound"]) await broker.declareQueue(session, queueSpec(name));
+  for (const name of ["unread", "unbound", "deleted"]) await broker.declareQueue(session, queueSpec(name));
   await broker.bind(session, [binding]);
   const bucket = await openBucket(client, { name: "other" });
   await cluster.whole(STREAMS);
@@ -140,7 +140,7 @@ test("a deposed leader's reads delete no confirmed message and report no rollbac
   const { leader: first } = await cluster.stream("AMQP");
   const leader = cluster.servers.find((server) => server !== outsider && server.name !== first) as ClusterServer;
   for (const stream of STREAMS) await moveLeader(cluster, leader.name, stream);
-  await moveLeader(cluster, leader.name, "AMQP", "unbound");
+  for (const queue of ["unbound", "deleted"]) await moveLeader(cluster, leader.name, "AMQP", queue);
   cluster.isolate(leader, "routes", outsider);
   const store = (subject: string) =>
     until(() =>
@@ -156,6 +156,8 @@ test("a deposed leader's reads delete no confirmed message and report no rollbac
   for (let key = 0; key < 40; key++) await publish(broker, "amq.direct", `${key}`, "for no queue");
   await publish(broker, "", "unread", "kept");
   await publish(broker, "amq.direct", "key", "kept");
+  await publish(broker, "", "deleted", "kept");
+  const deletion = broker.deleteQueue(session, "deleted", { ifUnused: false, ifEmpty: true });
   const connection = misleadGuard(unguarded(client));
   const options = { stream: "AMQP", bucket: "other", domain: undefined, log: new Lines() };
   const guard = new RollbackGuard({ ...options, connection, rolledBack: () => undefined });
@@ -178,6 +180,8 @@ test("a deposed leader's reads delete no confirmed message and report no rollbac
   expect.soft(lastRevision, "the end of the bucket").toBeGreaterThanOrEqual(revision);
   expect.soft(Math.min(...(await delivered)), "the watches").toBe(revision);
   expect.soft(await checked, "the storage is intact").toBe(true);
-  for (const queue of ["unread", "unbound"]) expect.soft(await drain(broker, session, queue), queue).toEqual(["kept"]);
+  expect.soft(await deletion, "the deletion if empty").toMatchObject({ name: "queue-not-empty" });
+  for (const queue of ["unread", "unbound", "deleted"])
+    expect.soft(await drain(broker, session, queue), queue).toEqual(["kept"]);
   await expect.poll(async () => (await bus.streamState()).messages).toBe(0);
 });

@@ -47,7 +47,7 @@ export class DeadReplicas {
       await replicas.untilReturned();
       if (replicas.owns(id)) return;
       await this.#flagAll();
-      await Promise.all([this.#queues.replicaExpired(id), this.#recoverAll()]);
+      await Promise.all([this.#queues.replicaExpired(), this.#recoverAll()]);
     });
   }
 

@@ -32,7 +32,7 @@ export class Leader {
   readonly #closer: IntervalCloser;
   readonly #cleanup: Cleanup;
   readonly #queues: Queues;
-  readonly #subscriptions: SubscriptionRegistry = new SubscriptionRegistry();
+  readonly #subscriptions: SubscriptionRegistry;
   readonly #expiry: Expiry;
   readonly #policies: Policies;
   readonly #repair: Repair;
@@ -43,6 +43,7 @@ export class Leader {
   /** `trim`: see `ReplicaOptions`. */
   constructor(context: ReplicaContext, trim: TrimOptions | undefined, codec: PropertyCodec) {
     this.#context = context;
+    this.#subscriptions = new SubscriptionRegistry((id) => context.replicas.presentId(id));
     this.#filters = new ConsumerFilters(context.jetstream, context.election);
     this.#singleCopies = new SingleCopyQueues(context, (queue) => this.#queues.remove(queue));
     this.#lifecycle = new QueueLifecycle(context, this.#filters, this.#singleCopies);
@@ -221,8 +222,8 @@ function toOperations(
       await queues.deleteOwned(asker.connection, names);
       return undefined;
     },
-    renamed: async ({ before, after }) => {
-      await queues.renamed(before, after);
+    renamed: async ({ after }) => {
+      await queues.renamed(after);
       return undefined;
     },
     bind: async ({ asker, bindings: specs }) => {

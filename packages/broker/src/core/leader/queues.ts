@@ -6,6 +6,7 @@
  * repeated after a crash.
  */
 
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Binding, Owner, Queue, QueueRecord, Topology } from "@amqp/topology";
 import { checkName, implicitFilter, isWord, toName } from "@amqp/translator";
 import { isRefusal, type Refusal, refuse, refuseFault } from "../../refusals.ts";
@@ -15,6 +16,7 @@ import { firstDifference } from "../difference.ts";
 import { type ConsumerSpec, type CreatedConsumer, ELECTION_TIMEOUT, isRejection, isUnanswered } from "../jetstream.ts";
 import { effectiveOfQueue } from "../policies/effective.ts";
 import { levelName, levelPolicy } from "../priorities.ts";
+import { NotLeading } from "../replicas/leader-election.ts";
 import type { Done, Subscribed } from "../replicas/rpc.ts";
 import { checkQuorum, type QueueSpec } from "../specs.ts";
 import type { ConsumerFilters, QueueCleanup } from "./bindings.ts";
@@ -24,6 +26,11 @@ import { autoDeleteSources, removeRouted } from "./routed-bindings.ts";
 import { endsWithServer, type SingleCopyQueues } from "./single-copy.ts";
 import { createStream } from "./stream-queues.ts";
 import type { SubscriptionRegistry } from "./subscriptions.ts";
+
+const DEPOSED_LEADER_POLL_MS = 500;
+
+/** The leader cannot decide yet. Callers of every version repeat a call that ends with the name of this error. */
+class AskAgain extends NotLeading {}
 
 export class Queues {
   readonly #context: ReplicaContext;
@@ -54,7 +61,7 @@ export class Queues {
     if (fault !== undefined) return refuseFault(fault);
     const unfit = checkQuorum(spec);
     if (unfit !== undefined) return unfit;
-    const { topology, mutex } = this.#context;
+    const { topology, mutex, replicas } = this.#context;
     return mutex.run(queueLock(name), () =>
       retryConflicts(this.#context, async () => {
         const present = topology.queue(name);
@@ -62,7 +69,8 @@ export class Queues {
         // `deleting`: since this runs under the queue's mutex, it was left by a crash or a lost connection.
         if (present !== undefined) await this.#finish(present);
         try {
-          const made = await this.#lifecycle.make(name, spec, spec.exclusive ? asker : null);
+          const owner = { ...asker, replica: replicas.presentId(asker.replica) ?? asker.replica };
+          const made = await this.#lifecycle.make(name, spec, spec.exclusive ? owner : null);
           return made === "conflict" || isRefusal(made) ? made : { made: true };
         } catch (error) {
           if (topology.queue(name) !== undefined) return "conflict";
@@ -109,8 +117,11 @@ export class Queues {
       if (queue === undefined || queue.level !== undefined) return { messages: 0, removed: undefined };
       if (isForeign(asker.connection, queue)) return refuse("queue-locked", { queue: name });
       if (options.ifUnused && (await this.#isInUse(queue))) return refuse("queue-in-use", { queue: name });
-      const { localQueues, streamQueues } = this.#context;
+      const { jetstream, localQueues, streamQueues } = this.#context;
       const isStream = queue.type === "stream";
+      // A deposed leader of the stream finds none of the messages that its successor has confirmed.
+      const mayMiss =
+        options.ifEmpty && !isStream && jetstream.isClustered && (await jetstream.streamState()).mayHaveDeposedLeader;
       const messages = await (isStream ? streamQueues.count(queue) : localQueues.of(queue).ready()).catch(
         (error: unknown) => {
           // A damaged queue can still be deleted, unless the client requires it to be empty.
@@ -119,8 +130,12 @@ export class Queues {
         },
       );
       if (options.ifEmpty && messages > 0) return refuse("queue-not-empty", { queue: name });
-      return { messages, removed: await this.#remove(queue) };
+      return mayMiss === true ? undefined : { messages, removed: await this.#remove(queue) };
     });
+    if (deleted === undefined) {
+      await sleep(DEPOSED_LEADER_POLL_MS);
+      throw new AskAgain("a deposed leader of the stream may have counted the queue's messages");
+    }
     if (isRefusal(deleted)) return deleted;
     await this.#finishRemoved(deleted.removed);
     return { messages: deleted.messages };
@@ -139,9 +154,9 @@ export class Queues {
   }
 
   /** A replica is gone: deletes its exclusive queues, and auto-delete queues of which it had the last consumer. */
-  async replicaExpired(replica: string): Promise<void> {
+  async replicaExpired(): Promise<void> {
     const { topology, replicas } = this.#context;
-    const orphaned = this.#subscriptions.removeReplica(replica);
+    const orphaned = this.#subscriptions.removeDead();
     // Also queues declared under an id from before a lapse, after the replica had reported its new one.
     const isOrphan = ({ exclusive }: Queue): boolean => exclusive !== null && !replicas.isAlive(exclusive);
     const owned = [...topology.queues()].filter(isOrphan);
@@ -162,17 +177,20 @@ export class Queues {
     await this.#context.mutex.run(queueLock(name), () => flagRedelivered(this.#context, name, upTo));
   }
 
-  /** What a replica owned under its old id belongs to its new one. */
-  async renamed(before: string, after: string): Promise<void> {
-    const { topology, mutex } = this.#context;
-    this.#subscriptions.renameReplica(before, after);
-    const owned = [...topology.queues()].filter(({ exclusive }) => exclusive?.replica === before);
+  /** What a replica owned under its former ids belongs to its new one. */
+  async renamed(after: string): Promise<void> {
+    const { topology, mutex, replicas } = this.#context;
+    await this.#requireLease(after);
+    this.#subscriptions.followRenames();
+    const isFormer = (owner: Owner | null): owner is Owner =>
+      owner !== null && owner.replica !== after && replicas.presentId(owner.replica) === after;
+    const owned = [...topology.queues()].filter(({ exclusive }) => isFormer(exclusive));
     await Promise.all(
       owned.map(({ name }) =>
         mutex.run(queueLock(name), () =>
           retryConflicts(this.#context, async () => {
             const queue = topology.queue(name);
-            if (queue?.state !== "ready" || queue.exclusive?.replica !== before) return undefined;
+            if (queue?.state !== "ready" || !isFormer(queue.exclusive)) return undefined;
             return topology.updateQueue(queue, { exclusive: { ...queue.exclusive, replica: after } });
           }),
         ),
@@ -181,13 +199,23 @@ export class Queues {
     await this.activateAll();
   }
 
+  /** Nothing would ever remove what is stored under an id without a lease. The replica's next lease names that id. */
+  async #requireLease(replica: string): Promise<void> {
+    const { replicas, topology } = this.#context;
+    if (!replicas.owns(replica)) await topology.sync();
+    if (!replicas.owns(replica)) throw new AskAgain(`replica ${replica} has no lease`);
+  }
+
   /** A replica's first consumer of the queue, or an exclusive one: is it allowed? */
   async subscribe(asker: Owner, { queue: name, exclusive, priority }: Subscribed): Promise<Done> {
     return this.#context.mutex.run(queueLock(name), async () => {
       const queue = await usableQueue(this.#context, asker.connection, name);
       if (isRefusal(queue)) return queue;
+      await this.#requireLease(asker.replica);
       if (!(await this.#maySubscribe(name, asker.replica, exclusive))) return refuse("exclusive-use", { queue: name });
       if (queue.autoDelete && !queue.consumed) await this.#markConsumed(queue);
+      // Also after the waits: the end of its lease may have been handled meanwhile.
+      await this.#requireLease(asker.replica);
       this.#subscriptions.add(name, asker.replica, exclusive, priority);
       await this.#activate(name);
       return undefined;
@@ -253,6 +281,7 @@ export class Queues {
    * not before it had one.
    */
   async unsubscribe(replica: string, name: string, queueId: number): Promise<void> {
+    await this.#requireLease(replica);
     const removed = await this.#locked(name, async () => {
       const queue = this.#context.topology.queue(name);
       if (queue?.id !== queueId) return undefined;

@@ -3,6 +3,9 @@
  *
  * It decides about exclusive consumers, if-unused and auto-delete. It is kept in memory only: a new leader asks the
  * replicas.
+ *
+ * A replica takes a new id when its lease lapses, and its calls under both ids arrive in any order. So every id, stored or given, is
+ * read as the replica's present one.
  */
 interface Subscriber {
   readonly isExclusive: boolean;
@@ -12,6 +15,12 @@ interface Subscriber {
 export class SubscriptionRegistry {
   /** Queue → replica → its consumers there. */
   readonly #queues: Map<string, Map<string, Subscriber>> = new Map<string, Map<string, Subscriber>>();
+  readonly #presentId: (id: string) => string | undefined;
+
+  /** @param presentId see `Replicas.presentId` */
+  constructor(presentId: (id: string) => string | undefined) {
+    this.#presentId = presentId;
+  }
 
   /**
    * Whether a consumer of this replica is allowed beside those of other replicas that count. The replica has checked its own.
@@ -22,58 +31,55 @@ export class SubscriptionRegistry {
     exclusive: boolean,
     counts: (replica: string) => boolean = () => true,
   ): boolean {
-    for (const [other, { isExclusive }] of this.#queues.get(queue) ?? [])
-      if (other !== replica && (exclusive || isExclusive) && counts(other)) return false;
+    for (const [other, { isExclusive }] of this.#subscribers(queue) ?? [])
+      if (other !== this.#idOf(replica) && (exclusive || isExclusive) && counts(other)) return false;
     return true;
   }
 
   add(queue: string, replica: string, isExclusive: boolean, priority = 0): void {
-    const replicas = this.#queues.get(queue) ?? new Map<string, Subscriber>();
-    this.#queues.set(queue, replicas.set(replica, { isExclusive, priority }));
+    const replicas = this.#subscribers(queue) ?? new Map<string, Subscriber>();
+    this.#queues.set(queue, replicas.set(this.#idOf(replica), { isExclusive, priority }));
   }
 
   /** The replica's last consumer of the queue was cancelled. */
   remove(queue: string, replica: string): void {
-    const replicas = this.#queues.get(queue);
-    replicas?.delete(replica);
+    const replicas = this.#subscribers(queue);
+    replicas?.delete(this.#idOf(replica));
     if (replicas?.size === 0) this.#queues.delete(queue);
   }
 
   /** The replica with the highest priority. Of equals it is `active`, or else the one that has been subscribed for the longest time. */
   first(queue: string, active?: string): string | undefined {
-    const ranked = [...(this.#queues.get(queue) ?? [])].sort(
-      ([a, one], [b, other]) => other.priority - one.priority || Number(b === active) - Number(a === active),
+    const current = active && this.#idOf(active);
+    const ranked = [...(this.#subscribers(queue) ?? [])].sort(
+      ([a, one], [b, other]) => other.priority - one.priority || Number(b === current) - Number(a === current),
     );
     return ranked[0]?.[0];
   }
 
   includes(queue: string, replica: string): boolean {
-    return this.#queues.get(queue)?.has(replica) === true;
+    return this.#subscribers(queue)?.has(replica) === true;
   }
 
   has(queue: string): boolean {
     return this.#queues.has(queue);
   }
 
-  /** The replica is gone; returns the queues that lost their last consumer with it. */
-  removeReplica(replica: string): readonly string[] {
+  /** Removes the replicas that are gone; returns the queues that lost their last consumer with them. */
+  removeDead(): readonly string[] {
     const orphaned: string[] = [];
     for (const [queue, replicas] of this.#queues) {
-      if (!replicas.delete(replica) || replicas.size > 0) continue;
+      for (const id of replicas.keys()) if (this.#presentId(id) === undefined) replicas.delete(id);
+      if (replicas.size > 0) continue;
       this.#queues.delete(queue);
       orphaned.push(queue);
     }
     return orphaned;
   }
 
-  /** The replica has another id. */
-  renameReplica(before: string, after: string): void {
-    for (const replicas of this.#queues.values()) {
-      const subscriber = replicas.get(before);
-      if (subscriber === undefined) continue;
-      replicas.delete(before);
-      replicas.set(after, subscriber);
-    }
+  /** Stores the present ids, because a lease names only its latest predecessors. */
+  followRenames(): void {
+    for (const queue of this.#queues.keys()) this.#subscribers(queue);
   }
 
   removeQueue(queue: string): void {
@@ -82,5 +88,17 @@ export class SubscriptionRegistry {
 
   clear(): void {
     this.#queues.clear();
+  }
+
+  #idOf(replica: string): string {
+    return this.#presentId(replica) ?? replica;
+  }
+
+  #subscribers(queue: string): Map<string, Subscriber> | undefined {
+    const stored = this.#queues.get(queue);
+    if (stored === undefined) return undefined;
+    const present = new Map([...stored].map(([id, subscriber]) => [this.#idOf(id), subscriber]));
+    this.#queues.set(queue, present);
+    return present;
   }
 }

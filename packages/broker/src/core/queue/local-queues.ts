@@ -22,6 +22,7 @@ export class LocalQueues {
   readonly #options: QueueOptions;
   readonly #queues: Map<string, Entry> = new Map<string, Entry>();
   #restartedAt = Number.NEGATIVE_INFINITY;
+  #subscribedReports = 0;
 
   constructor(jetstream: JetStream, topology: Topology, options: QueueOptions) {
     this.#jetstream = jetstream;
@@ -51,8 +52,14 @@ export class LocalQueues {
     return this.#queues.get(queue)?.localQueue;
   }
 
-  /** The queues that clients of this replica are subscribed to. */
+  /** Counts the calls of {@link subscribed}. A subscription that was being made during one is missing from its answer. */
+  get subscribedReports(): number {
+    return this.#subscribedReports;
+  }
+
+  /** The queues that clients of this replica are subscribed to, for a leader that does not know them. */
   subscribed(): Subscribed[] {
+    this.#subscribedReports++;
     const all: Subscribed[] = [];
     for (const [queue, { localQueue }] of this.#queues)
       if (localQueue.subscriptionCount > 0)

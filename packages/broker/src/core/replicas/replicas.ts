@@ -144,11 +144,16 @@ export class Replicas {
 
   /** Whether that id is, or was, a live replica's. */
   owns(id: string): boolean {
+    return this.presentId(id) !== undefined;
+  }
+
+  /** The id that the replica which had this one has now; undefined if it has no lease. */
+  presentId(id: string): string | undefined {
     const replicas = this.#topology.replicas();
-    if (id === this.#self() || replicas.has(id)) return true;
-    for (const { value } of replicas.values())
-      if (Array.isArray(value.former) && value.former.includes(id)) return true;
-    return false;
+    // A lapsed lease can stay in the bucket beside its successor.
+    for (const [next, { value }] of replicas)
+      if (Array.isArray(value.former) && value.former.includes(id)) return this.presentId(next);
+    return id === this.#self() || replicas.has(id) ? id : undefined;
   }
 
   /**
