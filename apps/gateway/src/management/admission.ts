@@ -15,11 +15,21 @@ const MAX_BODY_BYTES = 32 * 1024 * 1024;
 const MAX_DEFINITIONS_VALUES = 2_000_000;
 
 const MESSAGE_ROUTES = ["POST exchanges/*/*/publish", "POST servicebus/*/send"];
-/** The right on the named object, for the routes whose bodies are costly to convert. */
-const NEEDS: Readonly<Record<string, readonly ["configure" | "write", "queue" | "exchange"]>> = {
-  "PUT queues/*/*": ["configure", "queue"],
-  "PUT exchanges/*/*": ["configure", "exchange"],
-  "POST exchanges/*/*/publish": ["write", "exchange"],
+type Need = readonly [right: "configure" | "write" | "read", kind: "queue" | "exchange"];
+
+/** For the routes whose bodies are costly to convert: the right on each object that the path names after its virtual host. */
+const NEEDS: Readonly<Record<string, readonly Need[]>> = {
+  "PUT queues/*/*": [["configure", "queue"]],
+  "PUT exchanges/*/*": [["configure", "exchange"]],
+  "POST exchanges/*/*/publish": [["write", "exchange"]],
+  "POST bindings/*/e/*/q/*": [
+    ["read", "exchange"],
+    ["write", "queue"],
+  ],
+  "POST bindings/*/e/*/e/*": [
+    ["read", "exchange"],
+    ["write", "exchange"],
+  ],
 };
 const [QUOTE, BACKSLASH, COMMA, BRACKET, BRACE] = Buffer.from('"\\,[{');
 
@@ -29,11 +39,13 @@ export async function admit(route: string, request: Omit<ApiRequest, "body">, ap
   const denial = /^\w+ servicebus\//.test(route) && api.broker.serviceBus && serviceBusDenial(request, api, false);
   if (denial) throw new Failure(403, "not_authorised", denial);
   if (!/^\w+ (queues|exchanges|bindings|policies|operator-policies)\//.test(route)) return;
-  const [vhost = "", name = ""] = names;
+  const [vhost = "", ...objects] = names;
   await session.manage(vhost);
-  const need = NEEDS[route];
-  if (need !== undefined && session.record !== undefined)
-    unlessRefused(checkRight(session.record, vhost, ...need, name));
+  const { record } = session;
+  if (record === undefined) return;
+  // RabbitMQ names a binding's missing right on the destination first.
+  for (const [at, need] of [...(NEEDS[route] ?? []).entries()].reverse())
+    unlessRefused(checkRight(record, vhost, ...need, objects[at] ?? ""));
 }
 
 /** @throws Failure */
