@@ -15,27 +15,43 @@ import { connectionString, entityFile } from "../servicebus/entity-file.ts";
 const CUTS = Number(process.env.AMQP_POWER_CUTS ?? 3);
 const SERVICE_BUS_QUEUE = "invoices";
 const BATCH_MESSAGES = 25;
+/** Short, so that cuts fall before, during and after the move of a message. */
+const MOVE_DELAY_MS = 50;
+/** The method ids of `tx.select` and `tx.commit`, for which amqplib has no function. */
+const [TX_SELECT, TX_COMMIT] = [0x5a_000a, 0x5a_0014];
+
+interface Rpc {
+  rpc(method: number, fields: object, answer: number): Promise<unknown>;
+}
 
 afterEach(releaseAll);
 
 it.for([
-  { keeps: "messages confirmed after the restart", sync: undefined },
+  { keeps: "every confirmed message by default", sync: undefined },
+  { keeps: "messages confirmed after the restart with AMQP_SYNC=interval", sync: "interval" },
   { keeps: "every confirmed message with AMQP_SYNC=always", sync: "always" },
 ])("delivers $keeps", { timeout: (CUTS + 2) * PATIENCE }, async ({ sync }, { skip }) => {
   expect(CUTS, "AMQP_POWER_CUTS").toBeGreaterThan(0);
   const reason = await whyNoDisk();
   skip(reason !== undefined, reason);
-  const disk = await mountDisk();
-  const env = { AMQP_SYNC: sync, AMQP_SERVICEBUS_CONFIG: entityFile([{ Name: SERVICE_BUS_QUEUE }]) };
+  const disk = await mountDisk(sync === undefined ? ["noauto_da_alloc"] : []);
+  const env = {
+    AMQP_SYNC: sync,
+    AMQP_PROFILE: "rabbitmq",
+    AMQP_SERVICEBUS_CONFIG: entityFile([{ Name: SERVICE_BUS_QUEUE }]),
+  };
   let gateway = await startGateway({ dataDir: disk.path, env });
   // Each queue is created late in the stream, so its bindings begin at a sequence that a cut can undo.
   await pass(gateway, "warm-up", 10);
   for (let cut = 1; cut <= CUTS; cut++) {
     const queue = `orders-${cut}`;
-    await pass(gateway, queue, 1);
-    await disk.sync();
-    // A trim replaces the synced message block with one that is only in the page cache.
-    await pass(gateway, queue, 1);
+    // By default, a queue that was declared just before the cut survives too.
+    if (sync !== undefined || cut % 3 !== 0) {
+      await pass(gateway, queue, 1);
+      await disk.sync();
+      // A trim replaces the synced message block with one that is only in the page cache.
+      await pass(gateway, queue, 1);
+    }
     if (cut % 3 !== 0) await untilTrimmed(gateway);
 
     const before = await connect(gateway, queue);
@@ -52,7 +68,7 @@ it.for([
     gateway = await startGateway({ dataDir: disk.path, env });
     const after = await connect(gateway, queue);
     await after.publish();
-    await after.receive([...(sync === "always" ? before.confirmed : []), ...after.confirmed]);
+    await after.receive([...(sync === "interval" ? [] : before.confirmed), ...after.confirmed]);
     await after.close();
   }
   await gateway.stop();
@@ -90,6 +106,19 @@ async function connect({ url, port }: Gateway, queue: string): Promise<Clients> 
   const channel = await connection.createConfirmChannel();
   await channel.assertQueue(queue);
   await channel.bindQueue(queue, "amq.direct", queue);
+  await channel.bindQueue(queue, "amq.headers", "", { queue });
+  await channel.assertExchange("later", "x-delayed-message", { arguments: { "x-delayed-type": "direct" } });
+  await channel.bindQueue(queue, "later", queue);
+  const [expiring, stream] = [`${queue}-expiring`, `${queue}-stream`];
+  await channel.assertQueue(expiring, {
+    messageTtl: MOVE_DELAY_MS,
+    deadLetterExchange: "",
+    deadLetterRoutingKey: queue,
+  });
+  await channel.assertQueue(stream, { arguments: { "x-queue-type": "stream" } });
+  const transactional = await connection.createChannel();
+  const call = (id: number) => (transactional as unknown as Rpc).rpc(id, {}, id + 1);
+  await call(TX_SELECT);
   const connection10 = rhea.create_container().connect({ host: "127.0.0.1", port, reconnect: false });
   connection10.on("disconnected", () => undefined);
   const link = connection10.open_sender(`/queues/${queue}`);
@@ -99,20 +128,30 @@ async function connect({ url, port }: Gateway, queue: string): Promise<Clients> 
   const serviceBus = new ServiceBusClient(connectionString(port), { retryOptions: { maxRetries: 0 } });
   const sender = serviceBus.createSender(SERVICE_BUS_QUEUE);
 
-  const publishTo = (exchange: string, body: string): Promise<void> =>
+  const publishTo = (exchange: string, body: string, key = queue, headers = {}): Promise<void> =>
     new Promise((resolve, reject) => {
-      channel.publish(exchange, queue, Buffer.from(body), { persistent: true }, (error) =>
+      channel.publish(exchange, key, Buffer.from(body), { persistent: true, headers }, (error) =>
         error ? reject(error) : resolve(),
       );
     });
   const routes: Record<string, (body: string) => Promise<void>> = {
     binding: (body) => publishTo("amq.direct", body),
     "default exchange": (body) => publishTo("", body),
+    "headers exchange": (body) => publishTo("amq.headers", body, "", { queue }),
+    delayed: (body) => publishTo("later", body, queue, { "x-delay": MOVE_DELAY_MS }),
+    "dead-lettered": (body) => publishTo("", body, expiring),
+    stream: (body) => publishTo("", body, stream),
+    transaction: async (body) => {
+      transactional.sendToQueue(queue, Buffer.from(body), { persistent: true });
+      await call(TX_COMMIT);
+    },
     "AMQP 1.0": (body) =>
       new Promise((resolve) => {
         unsettled.set(link.send({ durable: true, body: rhea.message.data_section(Buffer.from(body)) }), resolve);
       }),
     "Service Bus": (body) => sender.sendMessages({ body }),
+    "Service Bus, scheduled": (body) =>
+      sender.sendMessages({ body, scheduledEnqueueTimeUtc: new Date(Date.now() + MOVE_DELAY_MS) }),
   };
   const confirmed: string[] = [];
   return {
@@ -129,14 +168,17 @@ async function connect({ url, port }: Gateway, queue: string): Promise<Clients> 
     },
     receive: async (expected) => {
       const missing = new Set(expected);
-      await channel.consume(queue, (message) => {
+      const take = (message: amqplib.ConsumeMessage | null): void => {
         if (message === null) return;
         missing.delete(message.content.toString());
         channel.ack(message);
-      });
+      };
+      await channel.prefetch(1_000);
+      await channel.consume(queue, take);
+      await channel.consume(stream, take, { arguments: { "x-stream-offset": "first" } });
       const receiver = serviceBus.createReceiver(SERVICE_BUS_QUEUE);
       for (const end = performance.now() + PATIENCE; missing.size > 0 && performance.now() < end; ) {
-        const messages = await receiver.receiveMessages(BATCH_MESSAGES, { maxWaitTimeInMs: 1_000 });
+        const messages = await receiver.receiveMessages(BATCH_MESSAGES, { maxWaitTimeInMs: 200 });
         await Promise.all(messages.map((message) => receiver.completeMessage(message)));
         for (const { body } of messages) missing.delete(body);
       }

@@ -37,7 +37,8 @@ export async function whyNoDisk(): Promise<string | undefined> {
   }
 }
 
-export async function mountDisk(): Promise<Disk> {
+/** `noauto_da_alloc` turns off ext4's own protection of a file that is renamed over another, which other file systems lack. */
+export async function mountDisk(options: readonly "noauto_da_alloc"[] = []): Promise<Disk> {
   const folder = mkdtempSync(join(tmpdir(), "disk-"));
   const [image, copy, mountPoint] = [join(folder, "image"), join(folder, "copy"), join(folder, "mount")];
   // The shell unmounts when its input closes, even if this process is killed. `mount -o loop` frees the device on unmount.
@@ -52,7 +53,7 @@ export async function mountDisk(): Promise<Disk> {
   ownStop(release);
   // The copy reads the image through the host's cache, so flushing to the host's disk would only make tests depend on its speed.
   const mount = (): Promise<unknown> =>
-    run("mount", ["-t", "ext4", "-o", "loop,noinit_itable,nobarrier", image, mountPoint]);
+    run("mount", ["-t", "ext4", "-o", ["loop,noinit_itable,nobarrier", ...options].join(","), image, mountPoint]);
   const sync = async (): Promise<void> => void (await run("sync", ["--file-system", mountPoint]));
   const path = join(mountPoint, "data");
   try {

@@ -13,6 +13,7 @@ import { readServiceBus } from "./config/service-bus.ts";
 import { readTenantStreams } from "./config/tenant-streams.ts";
 import { loadDefinitions } from "./definitions/load.ts";
 import { type LegacyConfig, upgradeConfig } from "./deprecated.ts";
+import { createStreamSync } from "./embedded/disk/confirm-sync.ts";
 import { EmbeddedServer } from "./embedded/embedded.ts";
 import type { Logger } from "./log.ts";
 import { createIssuerSeed, embeddedLogin, hasStoredUsers } from "./nats/embedded-logins.ts";
@@ -165,7 +166,7 @@ async function overOne({ auth, nats, ...config }: ConfigOnNats, told: Told, conn
     connect: () => connectNats(nats, told.log, config.natsTimeout),
   };
   const options = {
-    ...brokerOptions({ ...config, auth, nats }),
+    ...brokerOptions({ ...config, auth, nats }, told.log),
     ...tenants,
     publishing,
     delivering,
@@ -203,7 +204,7 @@ async function overAccounts(config: ConfigOnNats, { log, tracer }: Told): Promis
   };
   const names = [...(await readAccounts(accountsFile)).keys()];
   const accounts = new Map(names.map((name) => [name, () => connect(name)]));
-  return () => openAccounts({ ...brokerOptions(config), accounts, dial: dialer(nats, log), log, tracer });
+  return () => openAccounts({ ...brokerOptions(config, log), accounts, dial: dialer(nats, log), log, tracer });
 }
 
 /** NATS: the servers that were named, or a server of our own, which then is started. */
@@ -236,13 +237,13 @@ async function startEmbedded(
 ): Promise<ConfigOnNats["nats"]> {
   const { nats } = config;
   const issuerSeed = isClosed ? createIssuerSeed() : undefined;
-  const { url } = await steps.take(
+  const { url, sync } = await steps.take(
     () =>
       EmbeddedServer.start({
         binary,
         port: nats.port,
         dataDir: nats.dataDir,
-        sync: config.sync,
+        sync: config.sync ?? "confirm",
         issuerSeed,
         profile: config.profile,
         log,
@@ -257,10 +258,11 @@ async function startEmbedded(
     issuerSeed,
     domain: undefined,
     storeDir: nats.dataDir,
+    sync,
   };
 }
 
-function brokerOptions(config: ConfigOnNats): Omit<BrokerOptions, "log"> {
+function brokerOptions(config: ConfigOnNats, log: Logger): Omit<BrokerOptions, "log"> {
   const { stream, bucket, names, natsTimeout, unconfirmed, nats } = config;
   return {
     stream,
@@ -270,7 +272,9 @@ function brokerOptions(config: ConfigOnNats): Omit<BrokerOptions, "log"> {
     natsTimeout,
     unconfirmed,
     storeDir: nats.storeDir,
-    groupCommit: config.sync === "always",
+    groupCommit: (nats.sync ?? config.sync) === "always",
+    syncStream:
+      nats.sync === "confirm" && nats.storeDir !== undefined ? createStreamSync(nats.storeDir, log) : undefined,
     ...(config.streamReplicas === undefined ? {} : { replicas: config.streamReplicas }),
     ...(config.streamMaxBytes === undefined ? {} : { maxBytes: config.streamMaxBytes }),
     ...(config.streamKeep === undefined ? {} : { keep: config.streamKeep }),

@@ -24,6 +24,7 @@ export type { Machine } from "./config/folders.ts";
 export type { NamedFile } from "./config/named-file.ts";
 export { type Command, parseConfig } from "./config/parse.ts";
 export type { Setting, SettingName } from "./config/settings.ts";
+export type { SyncMode } from "./config/sync.ts";
 export type { TenantStreamsConfig } from "./config/tenant-streams.ts";
 export { type LegacyConfig, type ParsedConfig, SETTINGS } from "./deprecated.ts";
 export { type EmbeddedOptions, EmbeddedServer } from "./embedded/embedded.ts";

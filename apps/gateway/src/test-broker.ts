@@ -60,6 +60,7 @@ export async function startTestBroker({ args = [] }: TestBrokerOptions = {}): Pr
       AMQP_SERVICEBUS: "1",
       AMQP_SERVICEBUS_ADMIN_PORT: "none",
       AMQP_DATA_DIR: dataDir,
+      AMQP_SYNC: "interval",
       LOG_LEVEL: "warn",
     };
     const command = parseConfig(args, { env, platform: process.platform, home: homedir() });

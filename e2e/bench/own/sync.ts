@@ -1,49 +1,51 @@
-// What a confirm that survives a power cut costs: the default, AMQP_SYNC=always, and a quorum queue on one RabbitMQ node.
+// What a confirm that survives a power cut costs: each value of AMQP_SYNC, and a quorum queue on one RabbitMQ node.
 import { type Finding, median, type OwnRow } from "../row.ts";
 import { startOurs, startReference, type Target } from "../targets.ts";
 
-/** The first load is the one that is judged. */
+/** `target`: the default's rate as a multiple of RabbitMQ's. */
 const LOADS = [
-  { window: 1_000, messages: 45_000 },
-  { window: 100, messages: 15_000 },
-  { window: 1, messages: 1_000 },
+  { window: 1_000, messages: 45_000, target: 2 },
+  { window: 100, messages: 15_000, target: 1.2 },
+  { window: 1, messages: 1_000, target: 0.9 },
 ] as const;
-const MIN_RATIO = 0.3;
+const MODES = ["confirm", "interval", "always"] as const;
+/** A median this close to its target counts as met. */
+const TOLERANCE = 0.9;
 
 export function syncRow(withReference: boolean): OwnRow {
   return {
-    name: "AMQP_SYNC=always: confirmed publish, 1 KiB",
-    must: `at least ${MIN_RATIO} of the default's rate with a window of ${LOADS[0].window}`,
+    name: "AMQP_SYNC: confirmed persistent publish, 1 KiB",
+    must: `by default ${LOADS.map(({ window, target }) => `${target} of RabbitMQ's rate at window ${window}`).join(", ")}`,
     measure: async (load, { rounds, scale, warmUpMs }): Promise<Finding> => {
       const targets: Target[] = [];
       const lines = [
-        "| window | default | always | RabbitMQ quorum queue | always : default |",
-        "|---|---|---|---|---|",
+        `| window | ${MODES.join(" | ")} | RabbitMQ quorum queue | confirm : RabbitMQ |`,
+        "|---|---|---|---|---|---|",
       ];
-      const ratios: number[] = [];
+      let met = true;
       try {
-        for (const AMQP_SYNC of ["interval", "always"]) targets.push(await startOurs({ env: { AMQP_SYNC } }));
+        for (const AMQP_SYNC of MODES) targets.push(await startOurs({ env: { AMQP_SYNC } }));
         const reference = withReference ? startReference() : "--no-reference";
         if (typeof reference === "string") lines.unshift(`no reference: ${reference}`);
         else targets.push(reference);
-        for (const { window, messages } of LOADS) {
+        for (const { window, messages, target: wanted } of LOADS) {
           const call = `-m pub -y quorum -d -w ${window} -s 1024 -n ${Math.round(messages * scale)}`;
-          for (const target of ratios.length === 0 ? targets : []) {
+          for (const target of window === LOADS[0].window ? targets : []) {
             for (const end = performance.now() + warmUpMs; performance.now() < end; ) await load.run(call, target);
           }
-          const rates: [number[], number[], number[]] = [[], [], []];
+          const rates: [number[], number[], number[], number[]] = [[], [], [], []];
           for (let round = 0; round < rounds; round++) {
             for (const [i, target] of targets.entries()) rates[i]?.push((await load.run(call, target)).perSecond);
           }
-          const ratio = median(rates[1].map((rate, round) => rate / (rates[0][round] as number)));
+          const ratios = rates[3].map((rate, round) => (rates[0][round] as number) / rate);
           const cells = rates.map((each) => (each.length === 0 ? "-" : `${median(each).toFixed(0)}/s`));
-          ratios.push(ratio);
-          lines.push(`| ${window} | ${cells.join(" | ")} | ${ratio.toFixed(2)} |`);
+          met &&= ratios.length > 0 && median(ratios) >= wanted * TOLERANCE;
+          lines.push(`| ${window} | ${cells.join(" | ")} | ${ratios.length === 0 ? "-" : median(ratios).toFixed(2)} |`);
         }
       } finally {
         for (const target of targets) await target.stop();
       }
-      return { lines, met: (ratios[0] ?? 0) >= MIN_RATIO };
+      return { lines, met };
     },
   };
 }

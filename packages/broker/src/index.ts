@@ -208,5 +208,6 @@ export type { Profile } from "./core/profile.ts";
 export type { ExchangeBindingSpec } from "./core/specs.ts";
 export type { ExchangeBindingDeclaration } from "./management/declarations.ts";
 export { hasSpareSubscriptions } from "./nats/connection/subscription-limit.ts";
+export { versionRisks } from "./nats/servers.ts";
 export { limitIn } from "./nats-limits.ts";
 export { type JsonFile, parseJsonFile } from "./util/json-file.ts";

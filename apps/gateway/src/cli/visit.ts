@@ -26,6 +26,8 @@ import { nearest } from "../config/nearest.ts";
 import { addSettings, settingFlags } from "../config/options.ts";
 import type { SettingName } from "../config/settings.ts";
 import { required, word } from "../config/values.ts";
+import { createStreamSync } from "../embedded/disk/confirm-sync.ts";
+import { syncsBeforeConfirm } from "../embedded/disk/synced-store.ts";
 import { portServedFrom } from "../embedded/process.ts";
 import { createErrorLog } from "../log.ts";
 import { inVhost } from "../management/answer.ts";
@@ -142,6 +144,13 @@ export async function withNats<T>(place: Place, use: (connections: NatsConnectio
   }
 }
 
+/** A command syncs the messages that it publishes or moves if the gateway on that folder does. */
+function syncOf({ dataDir, logLevel }: Place): ((stream: string) => Promise<void>) | undefined {
+  return dataDir !== undefined && syncsBeforeConfirm(dataDir)
+    ? createStreamSync(dataDir, createErrorLog(logLevel))
+    : undefined;
+}
+
 /** Opens the broker while `use` runs. @throws BootError */
 export async function visit<T>(place: Place, use: (broker: RunningBroker) => Promise<T>): Promise<T> {
   const { nats, stream, bucket, logLevel } = place;
@@ -164,6 +173,7 @@ export async function visit<T>(place: Place, use: (broker: RunningBroker) => Pro
       connect,
       auth,
       lacksCallout: !isEmbedded,
+      syncStream: syncOf(place),
       visits: true,
       log: createErrorLog(logLevel),
     }).catch(told);
@@ -279,8 +289,9 @@ export async function visitEntities<T>(
     const options = { stream, bucket, domain: nats.domain, natsTimeout: PATIENCE, log: createErrorLog(logLevel) };
     const connect = (): Promise<NatsConnections> => connectNats(nats, options.log, PATIENCE);
     try {
-      return await visitServiceBus({ ...options, publishing, delivering, connect }, (explorer) =>
-        untilInterrupted(use(explorer)),
+      return await visitServiceBus(
+        { ...options, publishing, delivering, connect, syncStream: syncOf(place) },
+        (explorer) => untilInterrupted(use(explorer)),
       );
     } catch (error) {
       if (error instanceof Interrupted) throw error;

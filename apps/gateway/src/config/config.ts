@@ -2,6 +2,7 @@
  * Validates the gathered settings into one `Config`, or throws a one-line error that names the bad setting. Performs no
  * lookups and opens no file except RabbitMQ's configuration.
  */
+
 import { join, resolve } from "node:path";
 import type { Profile } from "@amqp/broker";
 import {
@@ -21,6 +22,7 @@ import { type ManagementConfig, readManagement } from "./management.ts";
 import { type NamedFile, toFile } from "./named-file.ts";
 import { withRabbitMqSettings } from "./rabbitmq.ts";
 import { SETTINGS, type SettingName } from "./settings.ts";
+import { EXTERNAL_SYNC_WARNING, readSync, type SyncMode } from "./sync.ts";
 import { readTenantStreamsConfig, type TenantStreamsConfig } from "./tenant-streams.ts";
 import type { DevelopmentTls, TlsConfig } from "./tls-config.ts";
 import { amount, bad, bytes, integer, isLoopback, quoted, required, seconds, toggle, word } from "./values.ts";
@@ -140,8 +142,8 @@ export interface Config {
   readonly streamKeep: Keep | undefined;
   /** Absent: new virtual hosts and Service Bus namespaces share the streams. */
   readonly tenantStreams?: TenantStreamsConfig | undefined;
-  /** `always`: messages are synced to disk before they are confirmed. `interval` by default. */
-  readonly sync?: "interval" | "always";
+  /** When the store is synced to disk. By default `confirm` on the embedded server, and `interval` otherwise. */
+  readonly sync?: SyncMode;
   /** Milliseconds that NATS may be away before clients are disconnected. */
   readonly natsTimeout: number;
   /** @deprecated Use `natsTimeout`. */
@@ -163,6 +165,8 @@ export interface ConfigOnNats extends Config {
   readonly nats: NatsConfig & {
     readonly kind: "servers";
     readonly storeDir?: string;
+    /** The mode in force on the embedded server. */
+    readonly sync?: SyncMode;
     readonly issuerSeed?: string | undefined;
   };
 }
@@ -182,7 +186,7 @@ export function readConfig(gathered: Gathered, machine: Machine): Config {
   const port = readPlainPort(given, tls);
   const management = readManagement(given, tls);
   const { host, warnings } = readHost(given, auth, port, management);
-  const sync = readSync(required(given, "sync"));
+  const sync = readSync(given.sync, nats.kind);
   const syncWarnings = sync === "always" && nats.kind === "servers" ? [EXTERNAL_SYNC_WARNING] : [];
   return {
     host,
@@ -277,16 +281,6 @@ export function readLogLevel(given: Gathered): LogLevel {
   const known = LOG_LEVELS.find((name) => name === level.text);
   if (known === undefined) throw bad(level, `cannot be ${quoted(level)}`, { instead: `use ${LOG_LEVELS.join(", ")}` });
   return known;
-}
-
-/** Only the system account can read a server's sync_interval. */
-const EXTERNAL_SYNC_WARNING: string =
-  "AMQP_SYNC=always cannot configure or verify the servers of NATS_URL: " +
-  "confirms survive a power cut only if each server has `jetstream { sync_interval: always }`";
-
-function readSync(given: Given): "interval" | "always" {
-  if (given.text === "interval" || given.text === "always") return given.text;
-  throw bad(given, `cannot be ${quoted(given)}`, { instead: "use interval or always" });
 }
 
 function readProfile(profile: Given, names: Given): Pick<Config, "profile" | "names"> {

@@ -431,9 +431,8 @@ export const SETTINGS: Readonly<Record<SettingName, Setting>> = {
     env: "AMQP_SYNC",
     flag: "--sync",
     value: "WHEN",
-    fallback: "interval",
     about:
-      "when the embedded nats-server syncs to disk: interval (every two minutes) or always (before each confirm, so that it survives a power cut); with NATS_URL, always only groups publishes, and the server needs sync_interval: always",
+      "when the embedded store is synced to disk: confirm (before a persistent message is confirmed; the default), always (at every write) or interval (every two minutes); with NATS_URL, always only groups publishes, and the server needs sync_interval: always",
   },
   stream: {
     env: "AMQP_STREAM",

@@ -14,6 +14,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Profile } from "@amqp/broker";
 import { BootError } from "../boot-error.ts";
+import type { SyncMode } from "../config/sync.ts";
 import type { Logger } from "../log.ts";
 import { authorization, embeddedLogin } from "../nats/embedded-logins.ts";
 import { connectNats } from "../nats/nats.ts";
@@ -21,12 +22,6 @@ import { type Claim, claimFolder } from "./claim.ts";
 import { findSyncObstacle } from "./disk/probe.ts";
 import { SyncedStore } from "./disk/synced-store.ts";
 import { NeverReady, type Serving, serveNats } from "./process.ts";
-
-/**
- * When the store is synced to disk. `confirm`: by the gateway, before it confirms a persistent message. `always`: by nats-server, at
- * every write. `interval`: by nats-server, every two minutes.
- */
-export type SyncMode = "confirm" | "interval" | "always";
 
 /** What an embedded server is started with. */
 export interface EmbeddedOptions {

@@ -8,10 +8,10 @@ import {
   inspectStorage,
   listDeploymentStreams,
   type StreamList,
+  versionRisks,
 } from "@amqp/broker";
 import { jetstreamManager, type StreamInfo } from "@nats-io/jetstream";
 import { headers, type NatsConnection, PermissionViolationError } from "@nats-io/nats-core";
-import { compareVersions } from "../nats-server/version.ts";
 
 export interface Finding {
   readonly state: "ok" | "warning" | "failed";
@@ -28,9 +28,6 @@ export interface Checked extends Omit<InspectOptions, "domain"> {
   readonly hasSideStreams?: boolean;
   readonly nats: { readonly servers: readonly string[]; readonly domain: string | undefined };
 }
-
-/** Since this version JetStream removes what was consumed without losing anything on the way. */
-const RECOMMENDED = "2.15.1";
 
 /** A gateway cannot start without room for its leases. */
 const LEASE_BYTES = 1_024;
@@ -50,12 +47,8 @@ export async function checkNats(connection: NatsConnection, checked: Checked, no
 function checkServer({ info }: NatsConnection, { nats }: Checked, note: Note): void {
   const { version = "unknown", cluster, max_payload: octets = 0, tls_required: isSecure = false } = info ?? {};
   const about = `nats-server ${version} at ${nats.servers.join(", ")}${cluster === undefined ? "" : `, cluster ${cluster}`}`;
-  const isOld = compareVersions(version, RECOMMENDED) < 0;
-  note(
-    isOld ? "warning" : "ok",
-    "NATS",
-    isOld ? `${about}: upgrade it to ${RECOMMENDED} or newer for production` : about,
-  );
+  note("ok", "NATS", about);
+  for (const risk of versionRisks(version)) note("warning", "NATS version", risk);
   const isLocal = nats.servers.every((server) => /\/\/(127\.|localhost|\[::1\])/.test(server));
   if (!isSecure && !isLocal)
     note("warning", "TLS", "the connection to NATS is not encrypted: see docs/operators/tls.md");

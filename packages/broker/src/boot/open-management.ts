@@ -94,6 +94,8 @@ export interface ServiceBusVisit extends Pick<NatsConnections, "publishing" | "d
   readonly domain?: string | undefined;
   /** How long NATS may be silent, in milliseconds. */
   readonly natsTimeout: number;
+  /** As the broker's option of that name. */
+  readonly syncStream?: ((stream: string) => Promise<void>) | undefined;
   readonly log: Log;
   /** Opens further connections, for a namespace that has its own stream. */
   connect(): Promise<NatsConnections & { close(): Promise<void> }>;

@@ -9,6 +9,7 @@ import type { Log } from "../logger.ts";
 import { BootError, retryUnanswered } from "../nats/api.ts";
 import { type NatsConnections, unguarded } from "../nats/connection/connection.ts";
 import { openJetStream } from "../nats/jetstream.ts";
+import { syncOf, withSyncedWrites } from "../nats/persistence.ts";
 import type { TenantStream } from "../nats/provision/placement.ts";
 import { NatsReplies } from "../nats/replies.ts";
 import { RollbackGuard } from "../nats/rollback.ts";
@@ -74,6 +75,7 @@ export async function openStorage(
     allowsLargeProperties: options.profile === "rabbitmq",
     hasServiceBus: options.serviceBus !== undefined,
     groupCommit: options.groupCommit,
+    syncStream: options.syncStream,
     latencies: monitored.latencies,
     log,
   };
@@ -91,7 +93,9 @@ export async function openStorage(
     natsTimeout,
     log,
   );
-  const bucket = await closeOnFailure(opening, jetstream);
+  const opened = await closeOnFailure(opening, jetstream);
+  const sync = syncOf({ ...options, stream: `KV_${bucketName}` });
+  const bucket = sync === undefined ? opened : withSyncedWrites(opened, sync);
   const rpc = (within: string = scope): NatsRpc => new NatsRpc(publishing, bucketName, within);
   const replies = (within: string = scope): NatsReplies => new NatsReplies(publishing, bucketName, within);
   const virtualHost = {

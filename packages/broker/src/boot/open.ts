@@ -230,6 +230,7 @@ async function openServiceBus(
     owner: { stream, bucket },
     maxBytes: options.maxBytes,
     storeDir: options.storeDir,
+    syncStream: options.syncStream,
     groupCommit,
     visits,
     natsTimeout,

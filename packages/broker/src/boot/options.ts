@@ -47,6 +47,11 @@ export interface BrokerOptions {
   /** For a NATS server with `sync_interval: always`: waiting publishes are stored together, and share a disk sync. */
   readonly groupCommit?: boolean;
   /**
+   * For a NATS server whose files this process can sync: resolves when everything that the stream has stored so far is on the disk.
+   * Persistent messages, transactions and durable declarations are answered only then.
+   */
+  readonly syncStream?: ((stream: string) => Promise<void>) | undefined;
+  /**
    * For a short-lived program that looks at a broker or works on it: it never leads and creates nothing, opens no port, and
    * is there whether a gateway runs or not. Only what changes exchanges, queues and bindings needs one.
    */
