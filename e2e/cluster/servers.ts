@@ -300,7 +300,7 @@ ${options.conf ?? ""}
   }
 
   async copy(stream: string): Promise<Copy> {
-    const answer = await fetch(`${this.#monitor}/jsz?streams=true&acc=$G`);
+    const answer = await fetch(`${this.#monitor}/jsz?streams=true&accounts=true`);
     const { account_details } = (await answer.json()) as {
       account_details?: { stream_detail?: { name: string; state: { messages: number; last_seq: number } }[] }[];
     };

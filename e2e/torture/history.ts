@@ -126,7 +126,14 @@ export interface Ownership {
 
 /** What was done to the processes, or what one of them said happened to it. */
 export interface Fault {
-  readonly kind: "gateway-kill" | "gateway-stop" | "gateway-restart" | "bus-kill" | "server-kill" | "lease-lapsed";
+  readonly kind:
+    | "gateway-kill"
+    | "gateway-stop"
+    | "gateway-restart"
+    | "bus-kill"
+    | "server-kill"
+    | "storage-full"
+    | "lease-lapsed";
   /** The gateway's number; -1 for the bus, also where it is one of three servers that died or was cut off (`server-kill`). */
   readonly target: number;
   readonly from: number;

@@ -93,9 +93,18 @@ export class Processes {
 
   /** SIGKILL for the bus, or for one of its servers, and started again after a while. */
   async strikeBus(away: number, draw: number): Promise<void> {
+    if (this.#bus.dataDir !== undefined) return await this.#cutPower(draw);
     const fault = this.#begin(this.#bus.faultKind, -1);
     await this.#bus.strike(away, draw);
     fault.until = now();
+  }
+
+  async #cutPower(draw: number): Promise<void> {
+    const faults = [this.#begin("bus-kill", -1), this.#begin("gateway-kill", 0)];
+    await this.#take(0)?.crash();
+    await this.#bus.strike(0, draw);
+    await this.#start(0);
+    for (const fault of faults) fault.until = now();
   }
 
   /** Kills nats-server, and all gateways too if `killsGateways`. Starts them again after `whileDead`. */
@@ -147,12 +156,13 @@ export class Processes {
     const env = {
       LOG_LEVEL: process.env.LOG_LEVEL === "debug" ? "debug" : "info",
       ...this.#env,
-      NATS_URL: this.#bus.urls,
+      NATS_URL: this.#bus.dataDir === undefined ? this.#bus.urls : undefined,
     };
     for (let tries = 1; ; tries++) {
       try {
         this.#gateways[number] = await startGateway({
           env,
+          ...(this.#bus.dataDir !== undefined && { dataDir: this.#bus.dataDir }),
           program: [process.execPath, this.#program],
           timeout: 40_000,
         });

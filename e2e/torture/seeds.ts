@@ -7,9 +7,10 @@ export const CI_SEEDS = {
   damagedFiles: [7852, 60, 1497, 471],
 } as const;
 
-/** Run on three servers, with partitions. */
+/** Run on four servers with three copies, with partitions. */
 export const PARTITION_SEED = 7;
-/** The same for a tenant with a stream of its own. */
+export const PARTITION_SETUP = "spareServers=1";
+/** Run on three servers, with partitions, for a tenant with a stream of its own. */
 export const OWN_STREAM_SEED = 53;
 export const SERVICE_BUS_PARTITION_SEED = 7;
 

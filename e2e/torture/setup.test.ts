@@ -4,6 +4,7 @@ import {
   CI_SEEDS,
   OWN_STREAM_SEED,
   PARTITION_SEED,
+  PARTITION_SETUP,
   SERVICE_BUS_CI_SEEDS,
   SERVICE_BUS_PARTITION_SEED,
 } from "./seeds.ts";
@@ -12,12 +13,15 @@ import { DIMENSIONS, describeSetup, drawSetup, SERVICE_BUS_DIMENSIONS, type Setu
 const setups = Object.values(CI_SEEDS)
   .flat()
   .map((seed) => drawSetup(DIMENSIONS, { seed }))
-  .concat([PARTITION_SEED, OWN_STREAM_SEED].map((seed) => drawSetup(DIMENSIONS, { seed, servers: 3 })));
+  .concat(
+    drawSetup(DIMENSIONS, { seed: PARTITION_SEED, servers: 3, set: PARTITION_SETUP }),
+    drawSetup(DIMENSIONS, { seed: OWN_STREAM_SEED, servers: 3 }),
+  );
 
 it.each(Object.keys(DIMENSIONS) as (keyof Setup)[])("CI covers the dimension %s", (name) => {
-  // Queue counts are covered by the page sizes that they exceed.
-  const kind = (value: unknown): unknown =>
-    name === "parkedQueues" ? [0, 256, 1_024].findLast((size) => Number(value) > size) : value;
+  // Counts are covered by the thresholds that they exceed: for queues, the page sizes.
+  const thresholds = { parkedQueues: [0, 256, 1_024], spareServers: [0] }[name as string];
+  const kind = (value: unknown): unknown => (thresholds ? thresholds.findLast((size) => Number(value) > size) : value);
   expect(new Set(setups.map((setup) => kind(setup[name])))).toEqual(new Set(DIMENSIONS[name].map(kind)));
 });
 

@@ -19,6 +19,8 @@ const STORAGE_DIMENSIONS = {
   outage: ["nats", "machine"],
   /** What happens to one of three servers. */
   serverFault: ["kill", "partition"],
+  /** Servers of a cluster beyond the three that hold the copies of a stream. */
+  spareServers: [0, 0, 1, 2],
   /** The tenant or Service Bus namespace has a stream of its own. */
   ownStream: [true, false],
 } as const;
@@ -52,13 +54,19 @@ export const SERVICE_BUS_DIMENSIONS = {
   ...STORAGE_DIMENSIONS,
 } as const;
 
+export const PROFILE_DIMENSIONS = {
+  /** What a `bus` fault does on one server. `power-cut` runs one gateway with two workers on the embedded server. */
+  singleServerFault: ["kill", "kill", "power-cut", "full"],
+  ...STORAGE_DIMENSIONS,
+} as const;
+
 export type Setup = Drawn<typeof DIMENSIONS>;
 export type ServiceBusSetup = Drawn<typeof SERVICE_BUS_DIMENSIONS>;
 export type StorageSetup = Drawn<typeof STORAGE_DIMENSIONS>;
 
 export interface SetupOptions {
   readonly seed: number;
-  /** nats-servers: one, or a cluster of three with three copies, which gets no storage faults. */
+  /** nats-servers: one, or a cluster of at least three with three copies, which gets no storage faults. */
   readonly servers?: 1 | 3;
   /** Values that replace drawn ones, as `name=value,name=value`. */
   readonly set?: string | undefined;
@@ -73,13 +81,16 @@ export function drawSetup<D extends Dimensions & typeof STORAGE_DIMENSIONS>(
   for (const [name, values] of Object.entries<Dimensions[string]>(dimensions)) {
     setup[name] = given.get(name) ?? randomOf(seed, `setup ${name}`).pick(values);
   }
-  const force = (name: string, value: string | boolean, reason: string): void => {
+  const force = (name: string, value: string | number | boolean, reason: string): void => {
     if ((given.get(name) ?? value) !== value) throw new Error(`${name}=${given.get(name)} is impossible ${reason}`);
     setup[name] = value;
   };
   const parts = ["stream", "consumers", "bucket"];
   if (servers === 3) force("storage", "none", "on three servers");
-  else force("serverFault", "kill", "on one server");
+  else {
+    force("serverFault", "kill", "on one server");
+    force("spareServers", 0, "on one server");
+  }
   if (setup.storage === "none") force("outage", "nats", "with storage=none");
   if (setup.storage !== "files") for (const part of parts) force(part, "intact", "without storage=files");
   else if (parts.every((part) => setup[part] === "intact")) force("stream", "truncated", "if no other file is damaged");

@@ -24,6 +24,9 @@ interface Session {
   isOpen: boolean;
 }
 
+/** Who empties a queue at the end of the round. */
+type Readers = "anybody" | "consumers" | "nobody";
+
 type Publish = Parameters<Ledger["publishing"]>[0] & { readonly key?: string; readonly options?: Options.Publish };
 
 export function bodyOf({ id }: Message): Buffer {
@@ -39,7 +42,7 @@ export class Client {
   readonly #gateways: () => readonly Gateway[];
   readonly #sessions: Map<Gateway, Session> = new Map();
   readonly #connections: ChannelModel[] = [];
-  readonly #queues: string[] = [];
+  readonly #queues: Map<string, Readers> = new Map();
   /** The round's stream queue, the number of its messages that were read, and the session that reads on. */
   #stream: { readonly queue: string; next: number; reader?: Session } | undefined;
   readonly #policies: Set<string> = new Set();
@@ -58,8 +61,8 @@ export class Client {
     await (await this.#session()).channel.assertExchange(this.name, type, { arguments: args });
   }
 
-  async declareQueue(queue: string, args: object = {}): Promise<void> {
-    this.#queues.push(queue);
+  async declareQueue(queue: string, args: object = {}, readers: Readers = "anybody"): Promise<void> {
+    this.#queues.set(queue, readers);
     await (await this.#session()).channel.assertQueue(this.fullName(queue), { arguments: args });
   }
 
@@ -122,10 +125,11 @@ export class Client {
   async drain(): Promise<void> {
     const deadline = performance.now() + PATIENCE;
     const isWaiting = (): boolean => this.ledger.owed.length > 0 && performance.now() < deadline;
-    if (this.#stream === undefined && this.#random.chance(0.5))
-      await this.attempt((session) => this.#consume(session, isWaiting));
+    const consume = (): Promise<boolean> => this.attempt((session) => this.#consume(session, isWaiting));
+    if (this.#readBy("consumers").length > 0) while (isWaiting()) await consume();
+    else if (this.#stream === undefined && this.#random.chance(0.5)) await consume();
     do {
-      for (const queue of this.#queues) await this.#getAll(queue, deadline);
+      for (const queue of this.#readBy("anybody")) await this.#getAll(queue, deadline);
       await this.#follow();
       await sleep(POLL_INTERVAL_MS);
     } while (isWaiting());
@@ -135,7 +139,7 @@ export class Client {
   /** A fault may leave some of the round's topology behind. */
   async close(): Promise<void> {
     await this.attempt(async ({ channel }) => {
-      for (const queue of this.#queues) await channel.deleteQueue(this.fullName(queue));
+      for (const queue of this.#queues.keys()) await channel.deleteQueue(this.fullName(queue));
       if (this.#stream !== undefined) await channel.deleteQueue(this.fullName(this.#stream.queue));
       await channel.deleteExchange(this.name);
       for (const route of this.#policies) await this.deletePolicy(route);
@@ -146,7 +150,9 @@ export class Client {
 
   async #publish(channel: ConfirmChannel, { key = "", options, ...expected }: Publish): Promise<void> {
     const message = this.ledger.publishing(expected);
-    const error = await new Promise((answered) => channel.publish(this.name, key, bodyOf(message), options, answered));
+    const error = await new Promise((answered) =>
+      channel.publish(this.name, key, bodyOf(message), { ...options, persistent: true }, answered),
+    );
     if (error !== null && !String(error).includes("nacked")) throw error;
     message.outcome = error === null ? "confirmed" : "nacked";
   }
@@ -154,12 +160,17 @@ export class Client {
   async #consume(session: Session, isWaiting: () => boolean): Promise<void> {
     const { channel } = session;
     await channel.prefetch(this.#random.integer(1, 5));
-    for (const queue of this.#queues) {
+    const queues = this.#readBy("anybody", "consumers");
+    for (const queue of queues) {
       const received = (message: Received | null) => message && this.acknowledge(channel, queue, message);
       await channel.consume(this.fullName(queue), received, { consumerTag: queue });
     }
     while (session.isOpen && isWaiting()) await sleep(POLL_INTERVAL_MS);
-    for (const queue of this.#queues) await channel.cancel(queue);
+    for (const queue of queues) await channel.cancel(queue);
+  }
+
+  #readBy(...readers: readonly Readers[]): string[] {
+    return [...this.#queues].flatMap(([queue, who]) => (readers.includes(who) ? queue : []));
   }
 
   /** A consumer is replaced only when its connection has ended: through other faults it must go on by itself. */

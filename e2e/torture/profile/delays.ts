@@ -1,4 +1,4 @@
-// The scenarios of delayed messages: an x-delayed-message exchange, and the delivery delay and delayed retry of AMQP 1.0.
+// The scenarios of delayed messages: an x-delayed-message exchange, expiry with dead-lettering, and the delivery delay and delayed retry of AMQP 1.0.
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Entries, encodeMessage, fields, typed } from "@amqp/codec10";
 import { Transactor } from "../../amqp10/transactor.ts";
@@ -22,6 +22,16 @@ export async function delayedExchange(client: Client, random: Random): Promise<v
   });
 }
 
+/** Messages wait in a queue that nobody reads, until they expire and are dead-lettered. */
+export async function expiry(client: Client, random: Random): Promise<void> {
+  const deadLetters = { "x-dead-letter-exchange": "", "x-dead-letter-routing-key": client.fullName(DUE) };
+  await client.declareExchange("fanout");
+  await client.declareQueue(DUE);
+  await client.declareQueue("waiting", { ...deadLetters, "x-message-ttl": random.integer(1, MAX_DELAY_MS) }, "nobody");
+  await client.bind("waiting");
+  await client.fill(() => ({ queues: [DUE], dueAt: Date.now() }));
+}
+
 export async function deliveryDelay(client: Client, random: Random): Promise<void> {
   await client.declareQueue(DUE);
   await over10(client, async (peer) => {
@@ -31,7 +41,7 @@ export async function deliveryDelay(client: Client, random: Random): Promise<voi
       const message = client.ledger.publishing({ queues: [DUE], dueAt: time });
       const { type } = await peer.sendOctets(
         link,
-        encodeMessage({ messageAnnotations: dueAt(time), body: bodyOf(message) }),
+        encodeMessage({ header: { durable: true }, messageAnnotations: dueAt(time), body: bodyOf(message) }),
       );
       message.outcome = type === "accepted" ? "confirmed" : "nacked";
     }

@@ -45,6 +45,8 @@ export class Ledger {
   /** What each consumer of the stream queue received, and the offset at which it started. */
   readonly reads: { readonly from: number; readonly entries: { readonly offset: number; readonly id: number }[] }[] =
     [];
+  /** Violations that a scenario has seen itself. */
+  readonly findings: string[] = [];
   /** Of the main queue. */
   limit: Limit | undefined;
 
@@ -66,6 +68,7 @@ export class Ledger {
   /** To be called when the queues are empty. */
   violations(disturbance: Disturbance): readonly string[] {
     return [
+      ...this.findings,
       ...this.owed.map(({ id }) => `${id} is lost`),
       ...this.#routing(),
       ...this.#duplicates(disturbance),

@@ -1,12 +1,13 @@
 // One run of the profile torture: all scenarios play rounds at the same time on two gateways, while processes are killed.
 import { startBus } from "../bus.ts";
 import type { Verdict } from "../command.ts";
+import { embeddedOnDisk, fillingAccount } from "../hard-faults.ts";
 import { type Fault, now } from "../history.ts";
 import { createNamespace } from "../namespaces.ts";
 import { Processes } from "../processes.ts";
 import { randomOf } from "../random.ts";
 import { playSchedule, type RunOptions } from "../schedule.ts";
-import { DIMENSIONS, drawSetup } from "../setup.ts";
+import { drawSetup, PROFILE_DIMENSIONS } from "../setup.ts";
 import { Client } from "./client.ts";
 import type { Disturbance, Ledger } from "./ledger.ts";
 import { SCENARIOS, type Scenario } from "./scenarios.ts";
@@ -27,10 +28,20 @@ interface Round {
 /** `only`: the names of the scenarios to play; all by default. */
 export async function tortureProfile(options: RunOptions, only?: readonly string[]): Promise<Verdict> {
   const { seed, servers = 1, set, program } = options;
-  if (set !== undefined && !/^serverFault=\w+$/.test(set)) throw new Error("only serverFault can be set");
-  const bus = await startBus(servers, drawSetup(DIMENSIONS, options), await createNamespace("root"), undefined);
+  const settable = servers === 1 ? ["singleServerFault"] : ["serverFault", "spareServers"];
+  if (set?.split(",").every((pair) => settable.includes(pair.split("=")[0] ?? "")) === false)
+    throw new Error(`only ${settable.join(" and ")} can be set`);
+  const setup = drawSetup(PROFILE_DIMENSIONS, options);
+  const fault = servers === 1 ? setup.singleServerFault : "kill";
+  const start = {
+    "power-cut": embeddedOnDisk,
+    full: fillingAccount,
+    kill: async () => startBus(servers, setup, await createNamespace("root"), undefined),
+  };
+  const bus = await start[fault]();
+  const isEmbedded = bus.dataDir !== undefined;
   const faults: Fault[] = [];
-  const processes = await Processes.start(GATEWAYS, bus, faults, ENV, program);
+  const processes = await Processes.start(isEmbedded ? 1 : GATEWAYS, bus, faults, ENV, program);
   const rounds: Round[] = [];
   const violations: string[] = [];
   let isOver = false;
@@ -47,7 +58,13 @@ export async function tortureProfile(options: RunOptions, only?: readonly string
     violations.push(`${feature} had no undisturbed round after the faults: ${rounds.at(-1)?.errors}`);
   };
   const noStorageFault = { failed: () => undefined, restarted: async () => undefined };
-  const schedule = playSchedule(options, processes, undefined, noStorageFault).finally(() => {
+  // The only gateway of an embedded server dies with each power cut.
+  const schedule = playSchedule(
+    isEmbedded ? { ...options, faults: ["bus"] } : options,
+    processes,
+    undefined,
+    noStorageFault,
+  ).finally(() => {
     isOver = true;
   });
   const scenarios = Object.entries(SCENARIOS).filter(([name]) => only?.includes(name) ?? true);
@@ -61,7 +78,11 @@ export async function tortureProfile(options: RunOptions, only?: readonly string
   }
   const filled = rounds.filter(({ ledger }) => ledger.messages.length > 0);
   const disturbed = filled.filter((round) => disturbanceOf(round, faults) !== "none");
-  const summary = `${filled.length} rounds, ${disturbed.length} disturbed by ${faults.length} faults`;
+  const where =
+    servers === 1
+      ? `singleServerFault=${fault}`
+      : `serverFault=${setup.serverFault},spareServers=${setup.spareServers}`;
+  const summary = `${where}: ${filled.length} rounds, ${disturbed.length} disturbed by ${faults.length} faults`;
   return { violations, summary, log: log.join("\n") };
 }
 

@@ -3,8 +3,9 @@
 import type { Channel } from "amqplib";
 import type { Random } from "../random.ts";
 import { BODY_BYTES, bodyOf, type Client } from "./client.ts";
-import { delayedExchange, delayedRetry, deliveryDelay } from "./delays.ts";
+import { delayedExchange, delayedRetry, deliveryDelay, expiry } from "./delays.ts";
 import { DEAD, type Limit, MAIN } from "./ledger.ts";
+import { autoDelete, singleActive } from "./subscribers.ts";
 
 export type Scenario = (client: Client, random: Random) => Promise<void>;
 
@@ -104,7 +105,7 @@ async function transact(client: Client, random: Random, channel: Channel): Promi
   const outputs = Array.from({ length: random.integer(1, 4) }, () => client.ledger.publishing({ queues: [OTHER] }));
   for (const output of outputs) output.outcome = "rolled back";
   client.acknowledge(channel, MAIN, taken, outputs);
-  for (const output of outputs) channel.sendToQueue(client.fullName(OTHER), bodyOf(output));
+  for (const output of outputs) channel.sendToQueue(client.fullName(OTHER), bodyOf(output), { persistent: true });
   if (random.chance(0.3)) return await tx(channel, "rollback");
   for (const output of outputs) output.outcome = "unknown";
   await tx(channel, "commit");
@@ -153,4 +154,7 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   "delayed-exchange": delayedExchange,
   "delivery-delay": deliveryDelay,
   "delayed-retry": delayedRetry,
+  expiry,
+  "single-active": singleActive,
+  "auto-delete": autoDelete,
 };

@@ -11,6 +11,8 @@ import { connectionString, putToken } from "../../servicebus/entity-file.ts";
 import type { Entry, Ledger, Received } from "./ledger.ts";
 
 export const QUEUE = "tortured";
+/** Only transactions read this queue, so they do not starve beside the other receivers. */
+export const TRANSACTED = "tortured-transactions";
 export const SESSIONS = "tortured-sessions";
 const SESSION_WAIT_MS = 200;
 const SDK_DRAIN_TIMEOUT_MS = 200;
@@ -56,6 +58,16 @@ export const send: SdkWork = async (client, { ledger, stop }) => {
     else await sender.scheduleMessages(messages, new Date(due));
     for (const entry of entries) entry.isStored = true;
     await sleep(20);
+  }
+};
+
+export const sendForTransactions: SdkWork = async (client, { ledger, stop }) => {
+  const sender = client.createSender(TRANSACTED);
+  while (!stop.aborted) {
+    const entry = ledger.sending();
+    await sender.sendMessages({ messageId: entry.id, body: entry.id });
+    entry.isStored = true;
+    await sleep(200);
   }
 };
 
@@ -145,13 +157,13 @@ export const receiveSessions: SdkWork = async (client, { gateway, ledger, stop }
 };
 
 /** Completes messages and sends others in one transaction, and disconnects without a word now and then. */
-export const move: Work = async (place) => {
+export async function move(place: Place, queue: string = QUEUE): Promise<void> {
   const { port, keyName, stop } = place;
   const client = await Transactor.connect(port, putToken(port, keyName));
   const leave = (): void => client.destroy();
   stop.addEventListener("abort", leave);
   try {
-    const [source, target] = [await client.receiver(QUEUE, 4), await client.sender(QUEUE)];
+    const [source, target] = [await client.receiver(queue, 4), await client.sender(queue)];
     // On a link that was refused or detached, the client would wait for a message or for credit until the run ends.
     const failures = [source, target].map(async (link) => {
       throw (await client.ended(link)) ?? new Error("the gateway detached a link");
@@ -161,7 +173,7 @@ export const move: Work = async (place) => {
     leave();
     stop.removeEventListener("abort", leave);
   }
-};
+}
 
 async function transact(client: Transactor, source: Receiver, target: Sender, place: Place): Promise<void> {
   const { gateway, ledger, stop } = place;
@@ -201,9 +213,9 @@ async function completeLate(...what: Parameters<typeof complete>): Promise<void>
 }
 
 /** Completes all that is left, the deferred ones by their numbers, until nothing is owed or the time is over. */
-export async function drain(client: ServiceBusClient, place: Place, end: number): Promise<void> {
+export async function drain(client: ServiceBusClient, place: Place, end: number, name: string): Promise<void> {
   const { gateway, ledger } = place;
-  const receiver = client.createReceiver(QUEUE, NO_RENEWAL);
+  const receiver = client.createReceiver(name, NO_RENEWAL);
   for (let isEmpty = false; (!isEmpty || ledger.owed.some(({ queue }) => queue === undefined)) && Date.now() < end; ) {
     // Longer than a lock of a killed gateway lasts.
     const messages = await receiver.receiveMessages(10, { maxWaitTimeInMs: 10_000 });
@@ -211,6 +223,7 @@ export async function drain(client: ServiceBusClient, place: Place, end: number)
     const held = messages.filter((message) => ledger.isHeld(message, gateway));
     const received = held.map((message) => [message, ledger.received(message, gateway)] as const);
     for (const [message, entry] of received) await completeLate(receiver, message, entry);
+    if (name !== QUEUE) continue;
     for (const entry of ledger.owed) {
       if (entry.deferred === undefined) continue;
       const [message] = await receiver.receiveDeferredMessages(entry.deferred).catch(() => []);

@@ -25,7 +25,9 @@ import {
   receiveSessions,
   SESSIONS,
   send,
+  sendForTransactions,
   sendToSessions,
+  TRANSACTED,
   type Work,
 } from "./clients.ts";
 import { Ledger, LOCK } from "./ledger.ts";
@@ -55,7 +57,7 @@ export async function tortureServiceBus(options: RunOptions): Promise<Verdict> {
   const ledger = new Ledger(isForgotten, servers === 3 && setup.serverFault === "partition");
   const Properties = { LockDuration: `PT${LOCK / 1_000}S`, MaxDeliveryCount: 2_000 };
   const entities = [
-    ...[QUEUE, ...parked, ...deleting].map((Name) => ({ Name, Properties })),
+    ...[QUEUE, TRANSACTED, ...parked, ...deleting].map((Name) => ({ Name, Properties })),
     { Name: SESSIONS, Properties: { ...Properties, RequiresSession: true } },
   ];
   const bus = await startBus(servers, setup, namespace, storage, ["AMQP", "KV_amqp", "AMQP_SB"]);
@@ -75,13 +77,14 @@ export async function tortureServiceBus(options: RunOptions): Promise<Verdict> {
   };
   const deleters = deleting.map((queue) => onSdk(receiveAndDelete(queue, randomOf(seed, queue), wasDisturbed)));
   const moveErrors = new Map<string, number>();
-  const mover = countingErrors(move, moveErrors);
+  const movers = [QUEUE, TRANSACTED].map((queue) => countingErrors((place) => move(place, queue), moveErrors));
   try {
     await park(placeAt(0), parked);
     const peers = Array.from({ length: GATEWAYS }, (_, gateway) =>
       [
         ...[send, receive, receive, sendToSessions(`g${gateway}`), receiveSessions, receiveSessions].map(onSdk),
-        mover,
+        onSdk(sendForTransactions),
+        ...movers,
         ...deleters.slice(gateway, gateway + 1),
       ].map((work) => persist(processes, work, { gateway, keyName, ledger, stop: stopping.signal })),
     );
@@ -94,9 +97,8 @@ export async function tortureServiceBus(options: RunOptions): Promise<Verdict> {
     await Promise.all(deleters.map((work, gateway) => until(() => work(placeAt(gateway)).catch(() => false))));
     const place = placeAt(0);
     const client = new ServiceBusClient(connectionString(place.port, undefined, place.keyName)); // tries again
-    await Promise.all([drain(client, place, Date.now() + PATIENCE), drainBacklogs(place)]).finally(() =>
-      client.close(),
-    );
+    const drains = [QUEUE, TRANSACTED].map((queue) => drain(client, place, Date.now() + PATIENCE, queue));
+    await Promise.all([...drains, drainBacklogs(place)]).finally(() => client.close());
   } catch (error) {
     ledger.violations.push(`the run ended early: ${error instanceof Error ? error.stack : error}`);
   } finally {
