@@ -82,15 +82,26 @@ describe.each([
     [{ configure: "^d$", write: "^x$", read: "^d$" }, "deadLetter alternate publish"],
   ])("%j permits only: %s", async (rights, expected) => {
     const connection = await login(port, await addUser(vhost, rights));
+    const admin = await asAdmin();
     const permitted: string[] = [];
+    const refusals: string[] = [];
     for (const [name, operation] of Object.entries(OPERATIONS)) {
+      // RabbitMQ checks a dead-letter or alternate exchange only when it creates the source.
+      if (name === "deadLetter") await Promise.all([admin.deleteQueue("d"), admin.deleteExchange("d")]);
       const channel = await channelOf(connection);
+      channel.on("error", ({ message }: Error) => refusals.push(message));
       await operation(channel).then(
         () => permitted.push(name),
         async () => await expect.poll(() => channel.codes).toEqual([403]),
       );
     }
     expect(permitted.join(" ")).toBe(expected);
+    await OPERATIONS.deadLetter?.(admin);
+    for (const refusal of refusals) {
+      const [, right = "", name = "", where] = /(\w+) access to \w+ '(.*?)' (in vhost .*)"$/.exec(refusal) ?? [];
+      expect(where, refusal).toBe(`in vhost '${vhost}' refused for user 'user${created}'`);
+      expect(name).not.toMatch(new RegExp((rights as Record<string, string>)[right] ?? "^$"));
+    }
   });
 
   it("a reader's rejected message is dead-lettered", async () => {
@@ -118,9 +129,15 @@ describe.each([
     client.accept(await client.take(await client.receiver("/queues/input", 1)), permitted);
     await client.send(await client.sender("/exchanges/x"), "permitted", permitted);
     expect((await client.discharge(permitted)).type).toBe("accepted");
+    // Under the profile a link to a forbidden target is refused, so the right is withdrawn after the attach.
+    const grant = (write: string): Promise<unknown> =>
+      api.ask("PUT", `permissions/${encodeURIComponent(vhost)}/${user.user}`, { ...NONE, read: "^input$", write });
+    if (profile === "rabbitmq") await grant(".*");
+    const toQueue = await client.sender("/queues/q");
     const denied = await client.declare();
     await client.send(await client.sender("/exchanges/x"), "rolled back", denied);
-    await client.send(await client.sender("/queues/q"), "denied", denied);
+    await client.send(toQueue, "denied", denied);
+    if (profile === "rabbitmq") await grant("^x$");
     expect((await client.discharge(denied)).type).toBe("rejected");
     client.destroy();
     expect(await drain(admin, "q")).toEqual(["permitted"]);
@@ -178,7 +195,7 @@ describe("management", () => {
   it.each([
     ["", []],
     ["management", ["GET overview"]],
-    ["monitoring", ["GET overview", "GET queues/%2F"]],
+    ["monitoring", ["GET overview", "GET nodes"]],
     ["policymaker", ["GET overview", "PUT policies/shop/p"]],
     ["administrator", undefined],
   ])("the tag '%s' opens only its routes", async (tag, expected) => {
@@ -186,7 +203,12 @@ describe("management", () => {
     await api.ask("PUT", "queues/shop/private", {});
     const routes = [
       "GET overview",
+      "GET nodes",
       "GET queues/%2F",
+      "GET policies/%2F",
+      "GET vhosts/shop",
+      "GET topic-permissions",
+      "GET vhosts/shop/topic-permissions",
       "PUT policies/shop/p",
       "PUT policies/%2F/p",
       "PUT operator-policies/shop/p",
@@ -219,8 +241,10 @@ describe("management", () => {
 
   it("changes apply to open connections and HTTP sessions", async () => {
     const user = await addUser("/", ALL, "management");
-    const first = closing(await login(port, user));
+    const connection = await login(port, user);
+    const first = closing(connection);
     expect((await user.http.ask("PUT", "queues/%2F/mine", {})).status).toBe(201);
+    await (await channelOf(connection)).consume("mine", () => undefined);
     expect((await api.ask("PUT", `permissions/%2F/${user.user}`, NONE)).status).toBe(204);
     expect((await first).message).toContain("permissions have changed");
     expect((await user.http.ask("DELETE", "queues/%2F/mine")).status).toBe(403);
@@ -232,10 +256,56 @@ describe("management", () => {
     expect((await api.ask("DELETE", "users/admin")).body.reason).toContain("settings define");
   });
 
-  it("definitions carry RabbitMQ's hashes, and are refused whole where a right would be widened", async () => {
+  it("only the tag monitoring shows other users' connections, channels and consumers", async () => {
+    const users = [await addUser("shop", ALL, "management"), await addUser("shop", ALL, "monitoring")];
+    await api.ask("PUT", "queues/shop/watched", {});
+    for (const user of users) await (await channelOf(await login(port, user))).consume("watched", () => undefined);
+    for (const [at, { http }] of users.entries()) {
+      const expected = users.slice(0, at + 1).map(({ user }) => user);
+      for (const path of ["connections", "vhosts/shop/connections", "channels", "consumers", "consumers/shop"]) {
+        type Item = { user?: string; channel_details?: Item };
+        const listed = async (): Promise<unknown> =>
+          (await http.get(path))
+            .map((item: Item) => (item.channel_details ?? item).user)
+            .sort((a: string, b: string) => a.localeCompare(b, "en", { numeric: true }));
+        await expect.poll(listed, { message: path }).toEqual(expected);
+      }
+    }
+  });
+
+  it("definitions create a virtual host with its permissions, which are deleted with it", async () => {
+    const permission = { user: "moved", vhost: "moved", ...ALL, write: "^app-.*" };
+    const topic = { user: "moved", vhost: "moved", exchange: "events", write: "^eu", read: "" };
+    const granted = { permissions: [permission], topic_permissions: [topic] };
+    const file = { users: [{ name: "moved", password: "secret" }], vhosts: [{ name: "moved" }], ...granted };
+    expect((await api.ask("POST", "definitions", file)).status).toBe(204);
+    const exported = await api.get("definitions");
+    expect(exported.permissions).toContainEqual(permission);
+    expect(exported.topic_permissions).toEqual([topic]);
+    expect((await api.ask("POST", "definitions", exported)).status).toBe(204);
+    await api.ask("DELETE", "vhosts/moved");
+    for (const kind of ["permissions", "topic-permissions"]) expect(await api.get(`users/moved/${kind}`)).toEqual([]);
+  });
+
+  it("the administrator of the settings can be granted a virtual host, and further tags", async () => {
+    await api.ask("PUT", "vhosts/granted");
+    expect((await api.ask("PUT", "permissions/granted/admin", ALL)).status).toBe(204);
+    expect((await api.ask("PUT", "permissions/granted/admin", NONE)).body.reason).toContain("settings define");
+    for (const tags of [["administrator", "impersonator"], ["administrator"]]) {
+      expect((await api.ask("PUT", "users/admin", { tags, password: "a:b" })).status).toBe(204);
+      expect(await api.get("whoami")).toMatchObject({ tags });
+    }
+    expect((await api.ask("PUT", "users/admin", { tags: "" })).body.reason).toContain("settings define");
+  });
+});
+
+describe("definitions without the profile", () => {
+  beforeAll(() => boot("hip"));
+
+  it("carry RabbitMQ's hashes, and are refused whole where a right would be widened", async () => {
     const users = [{ name: "moved", password_hash: "kI3GCqW5JLMJa4iX1lo7X4D6XbYqlLgxIs30+P6tENUV2POR", tags: "" }];
-    const permission = { user: "moved", vhost: "moved", ...ALL };
-    const file = { users, vhosts: [{ name: "moved" }], permissions: [permission] };
+    const permission = { user: "moved", vhost: "shop", ...ALL };
+    const file = { users, permissions: [permission] };
     for (const [change, reason] of [
       [
         { permissions: [{ ...permission, write: "^app-.*" }] },
@@ -249,11 +319,9 @@ describe("management", () => {
       expect((await api.ask("POST", "definitions", { ...file, ...change })).body.reason).toContain(reason);
     expect((await api.ask("GET", "users/moved")).status).toBe(404);
     expect((await api.ask("POST", "definitions", file)).status).toBe(204);
-    await login(port, { user: "moved", password: "test12", vhost: "moved" });
+    await login(port, { user: "moved", password: "test12", vhost: "shop" });
     const exported = await api.get("definitions");
     expect(exported.permissions).toContainEqual(permission);
     expect((await api.ask("POST", "definitions", exported)).status).toBe(204);
-    await api.ask("DELETE", "vhosts/moved");
-    expect(await api.get("users/moved/permissions")).toEqual([]);
   });
 });

@@ -2,6 +2,7 @@
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { GatewayNode, Overview as OverviewData, Refusal } from "./api.ts";
+import { useCapabilities } from "./capabilities.ts";
 import { Chart, type Series } from "./chart.tsx";
 import { useLive } from "./live.ts";
 import { type Column, Table, Totals, Trouble } from "./table.tsx";
@@ -33,7 +34,8 @@ let history: readonly (readonly number[])[] = [[], ...RATES.map(() => [])];
 
 export function Overview(): JSX.Element {
   const { data, error } = useLive<OverviewData>("overview", EVERY);
-  const nodes = useLive<readonly GatewayNode[]>("nodes", 2 * EVERY);
+  const isMonitor = useCapabilities().tags.some((tag) => tag === "monitoring" || tag === "administrator");
+  const nodes = useLive<readonly GatewayNode[]>(isMonitor ? "nodes" : undefined, 2 * EVERY);
   const [samples, setSamples] = useState(history);
   const answers = useRef(0);
   useEffect(() => {
@@ -81,11 +83,13 @@ export function Overview(): JSX.Element {
           none="No client was refused anything since the gateways started."
         />
       </section>
-      <section>
-        <h2>Gateways</h2>
-        <Trouble error={nodes.error} />
-        <Table caption="Gateways" columns={NODES} items={nodes.data ?? []} none="None answers." />
-      </section>
+      {isMonitor && (
+        <section>
+          <h2>Gateways</h2>
+          <Trouble error={nodes.error} />
+          <Table caption="Gateways" columns={NODES} items={nodes.data ?? []} none="None answers." />
+        </section>
+      )}
     </>
   );
 }

@@ -16,6 +16,7 @@ import {
 } from "@amqp/broker";
 import { listedBindings } from "../definitions/bindings.ts";
 import { fromMetadata } from "../definitions/settings.ts";
+import { maySeeUser } from "../users/access.ts";
 import { notFound } from "./answer.ts";
 import type { QueueHistory } from "./history.ts";
 import type { Costly } from "./lists.ts";
@@ -229,11 +230,11 @@ interface Connected {
   readonly nodes: ReadonlyMap<string, string>;
 }
 
-async function connectedTo(management: Management, vhost: string): Promise<Connected> {
+async function connectedTo(session: Session, management: Management, vhost: string): Promise<Connected> {
   const { inspector } = management;
   const [connections, gateways] = await Promise.all([inspector.connections(), inspector.gateways()]);
   const nodes = new Map(gateways.items.map((gateway) => [gateway.id, nodeName(gateway)]));
-  return { management, vhost, connections: connections.items, nodes };
+  return { management, vhost, connections: connections.items.filter(({ user }) => maySeeUser(session, user)), nodes };
 }
 
 function nodeName({ host, pid }: Pick<GatewayReport, "host" | "pid">): string {
@@ -251,7 +252,7 @@ function peerOf({ peer }: ConnectionReport): Item {
 
 export function listConnections(session: Session, vhost?: string): Promise<readonly Item[]> {
   return ofEach(session, vhost, async (management, name) => {
-    const connected = await connectedTo(management, name);
+    const connected = await connectedTo(session, management, name);
     return connected.connections.map((connection) => {
       const { user, protocol, clientProperties, frameMax, channelMax, heartbeat, channels, unacked } = connection;
       return {
@@ -280,7 +281,7 @@ export function listConnections(session: Session, vhost?: string): Promise<reado
 /** With its virtual host. */
 export async function findConnection(session: Session, name: string): Promise<readonly [Management, ConnectionReport]> {
   for (const [vhost, management] of await opened(session, undefined)) {
-    const connected = await connectedTo(management, vhost);
+    const connected = await connectedTo(session, management, vhost);
     const found = connected.connections.find((connection) => connectionName(connection, connected) === name);
     if (found !== undefined) return [management, found];
   }
@@ -289,7 +290,10 @@ export async function findConnection(session: Session, name: string): Promise<re
 
 export function listChannels(session: Session, vhost?: string): Promise<readonly Item[]> {
   return ofEach(session, vhost, async (management, name) => {
-    const [connected, { items }] = await Promise.all([connectedTo(management, name), management.inspector.channels()]);
+    const [connected, { items }] = await Promise.all([
+      connectedTo(session, management, name),
+      management.inspector.channels(),
+    ]);
     const byId = new Map(connected.connections.map((connection) => [connection.id, connection]));
     return items.flatMap((channel) => {
       const connection = byId.get(channel.connection);
@@ -320,7 +324,10 @@ function toChannel(channel: ChannelReport, connection: ConnectionReport, connect
 
 export function listConsumers(session: Session, vhost?: string): Promise<readonly Item[]> {
   return ofEach(session, vhost, async (management, name) => {
-    const [connected, { items }] = await Promise.all([connectedTo(management, name), management.inspector.consumers()]);
+    const [connected, { items }] = await Promise.all([
+      connectedTo(session, management, name),
+      management.inspector.consumers(),
+    ]);
     const byId = new Map(connected.connections.map((connection) => [connection.id, connection]));
     return items.flatMap((consumer) => {
       const connection = byId.get(consumer.connection);
@@ -438,6 +445,7 @@ export async function overview(session: Session, rates: Rates, { version, cluste
     },
     refusals: reports
       .flatMap(({ refusals }) => refusals)
+      .filter(({ user }) => maySeeUser(session, user))
       .sort((a, b) => b.time - a.time)
       .slice(0, 50),
   };

@@ -18,7 +18,10 @@ export const ACCEPTED: StateInput = { type: "accepted" };
 export const RELEASED: StateInput = { type: "released" };
 
 /** Why a message was not stored, but for `unknown`: then it may have been, and the client is to send it again. */
-export type NotStored = Readonly<Record<Exclude<PublishOutcome, "stored" | "unknown" | "rejected">, ErrorInput>>;
+export type NotStored = Readonly<Record<Exclude<PublishOutcome, "stored" | "unknown" | "rejected">, ErrorInput>> & {
+  /** Replaces `denied` by an error that names the missing right. */
+  readonly deniedOn?: (subject: string) => ErrorInput;
+};
 
 type ConfirmsConnection = Pick<LinkConnection, "traffic" | "failTransaction">;
 
@@ -50,7 +53,7 @@ export class Confirms implements PublishSink {
   }
 
   /** PublishSink. */
-  published(tag: number, outcome: PublishOutcome): void {
+  published(tag: number, outcome: PublishOutcome, subject: string = ""): void {
     const delivery = this.#unconfirmed.get(tag);
     this.#unconfirmed.delete(tag);
     if (delivery === undefined) return;
@@ -59,6 +62,7 @@ export class Confirms implements PublishSink {
     } else if (outcome === "unknown") this.settle(delivery, RELEASED);
     // A full queue drops a settled message without ending its link.
     else if (outcome === "rejected") this.settle(delivery, QUEUE_FULL);
+    else if (outcome === "denied") this.reject(delivery, this.#notStored.deniedOn?.(subject) ?? this.#notStored.denied);
     else this.reject(delivery, this.#notStored[outcome]);
   }
 

@@ -4,7 +4,7 @@
 import { CodecError, ErrorCondition, lookup, Message, type Typed } from "@amqp/codec10";
 import { type ErrorInput, errorOf, type IncomingDelivery, type Receiver } from "@amqp/engine10";
 import { checkSize } from "../core/message.ts";
-import { checkUserId, permittedRoute, type Route } from "../core/virtual-host.ts";
+import { checkUserId, permittedRoute, type Route, refuseDenied } from "../core/virtual-host.ts";
 import { Freeing, LEAST_FREED } from "../free.ts";
 import { type Address, isAddress, parseAddress, queueNamed } from "../message/addresses.ts";
 import { type StoredMessage, toStored } from "../message/stored-message.ts";
@@ -42,7 +42,8 @@ export class Publisher implements IncomingLink {
 
   constructor(link: Receiver, connection: LinkConnection, target: Address | undefined) {
     this.#link = link;
-    this.#confirms = new Confirms(link, NOT_STORED, connection);
+    const deniedOn = (subject: string): ErrorInput => toError(refuseDenied(connection.virtualHost, subject));
+    this.#confirms = new Confirms(link, { ...NOT_STORED, deniedOn }, connection);
     this.#connection = connection;
     this.#target = target;
   }

@@ -27,7 +27,8 @@ const FAILURES: Readonly<Record<Exclude<CommitOutcome, "stored" | "unknown">, st
   lost: "a message of the transaction was given back to its queue meanwhile; receive it again",
   unroutable: "no queue takes one of the messages any more; declare or bind one, and publish again",
   full: "the stream is full; consume some of it, or raise its limit",
-  denied: "this login may not publish there; grant it in NATS, with amqp.$txn.> for acknowledgements",
+  denied:
+    "write access to an exchange of the transaction is refused; a NATS user also needs amqp.$txn.> for acknowledgements",
   "too-many": "the copies of its messages and its acknowledgements exceed one JetStream batch; commit more often",
   "not-atomic": "a transaction cannot include a delayed message, or one for a stream queue; send it outside",
   rejected: "the messages would exceed the length limit of a queue",

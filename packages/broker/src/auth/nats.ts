@@ -14,6 +14,7 @@ import {
 } from "@nats-io/nats-core";
 import type { Health } from "../core/health.ts";
 import type { JetStreamFailure } from "../core/jetstream.ts";
+import type { Principal } from "../core/needs.ts";
 import type { FrontEnd, VirtualHost } from "../core/virtual-host.ts";
 import { PeerWatch } from "../nats/connection/peers.ts";
 import { violationOf } from "../nats/permissions.ts";
@@ -40,7 +41,7 @@ export interface Account {
   /** A connection of the gateway's own login. */
   readonly connection: NatsConnection;
   /** Opens the virtual host of one login in it; `invalid` is called when that login does not work any more. */
-  open(pair: NatsPair, invalid: () => void): Promise<LoginVirtualHost>;
+  open(pair: NatsPair, principal: Principal, invalid: () => void): Promise<LoginVirtualHost>;
 }
 
 /** An account that clients may log in to; `account` is undefined while the gateway cannot serve it. */
@@ -130,7 +131,9 @@ export class NatsAuthenticator implements Authenticator {
     try {
       await Promise.all([pair.publishing, pair.delivering].map(avoidCutOffServer));
       const account = await this.#accountOf(pair);
-      const opened = await account.open(pair, () => this.#logins.drop(key));
+      const opened = await account.open(pair, { user: userOf(login), vhost: account.name }, () =>
+        this.#logins.drop(key),
+      );
       return {
         account: account.name,
         virtualHost: opened.virtualHost,

@@ -123,9 +123,9 @@ async function openAccount(
   /** The functions that close each login's virtual host. */
   const logins = new Set<(reason: string) => void>();
 
-  const open: Account["open"] = async (pair, invalid) => {
+  const open: Account["open"] = async (pair, principal, invalid) => {
     const permissions = new NatsPermissions({ connection: pair.publishing, stream, bucket: bucketName, domain });
-    const login = await openLogin(storage, { pair, api: publishing, permissions, invalid });
+    const login = await openLogin(storage, { pair, api: publishing, permissions, principal, invalid });
     logins.add(login.end);
     return {
       ...login,

@@ -9,6 +9,7 @@ import { JetStreamListeners } from "../core/health.ts";
 import type { Permissions } from "../core/jetstream.ts";
 import type { LocalVirtualHost } from "../core/local-virtual-host.ts";
 import type { Namespace } from "../core/namespace.ts";
+import type { NatsPrincipal } from "../core/needs.ts";
 import { NatsJetStream } from "../nats/jetstream.ts";
 import { closeOnFailure, inNamespace, openVirtualHost, type Storage } from "./open-virtual-host.ts";
 
@@ -17,6 +18,7 @@ export interface LoginOptions {
   /** A connection of the gateway's own login. */
   readonly api: NatsPair["publishing"];
   readonly permissions: Permissions;
+  readonly principal: NatsPrincipal;
   readonly namespace?: Namespace | undefined;
   /** Called when the login no longer works. */
   invalid(): void;
@@ -30,7 +32,7 @@ export interface OpenLogin extends LoginVirtualHost {
 
 export async function openLogin(
   storage: Storage,
-  { pair, api, permissions, namespace, invalid }: LoginOptions,
+  { pair, api, permissions, principal, namespace, invalid }: LoginOptions,
 ): Promise<OpenLogin> {
   const listener = new JetStreamListeners();
   let end: (reason: string) => void = () => undefined;
@@ -43,7 +45,15 @@ export async function openLogin(
     listener,
     denied: (subject) => end(`NATS does not permit this login to publish to '${subject}' any more`),
   });
-  const virtualHost = { ...storage.virtualHost, jetstream, trim: undefined, listener, follows: true, permissions };
+  const virtualHost = {
+    ...storage.virtualHost,
+    jetstream,
+    trim: undefined,
+    listener,
+    follows: true,
+    permissions,
+    principal,
+  };
   const options =
     namespace === undefined
       ? { ...virtualHost, rpc: storage.rpc(), replies: storage.replies() }

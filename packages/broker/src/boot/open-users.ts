@@ -16,6 +16,7 @@ import { InvalidUser, isUnrestricted, type User, type UserPermission } from "../
 import { JetStreamUnavailable } from "../core/jetstream.ts";
 import type { LocalVirtualHost } from "../core/local-virtual-host.ts";
 import { toNamespace } from "../core/namespace.ts";
+import type { Need } from "../core/needs.ts";
 import { BootError } from "../nats/api.ts";
 import { AuthCallout } from "../nats/callout.ts";
 import { NatsPermissions } from "../nats/permissions.ts";
@@ -119,7 +120,16 @@ function overCallout(
     const close = (): Promise<void> => pair.close().finally(revoke);
     const checks = new NatsPermissions({ connection: pair.publishing, stream, bucket: storage.bucketName, domain });
     const permissions = await closeOnFailure(userPermissions(checks, namespace), { close });
-    const opening = openLogin(storage, { pair, api: storage.api, permissions, namespace: onSharedStream, invalid });
+    const { vhost } = permission;
+    const principal = { user: user.name, vhost, lacks: (need: Need) => Rights.of(user, vhost)?.has(need) !== true };
+    const opening = openLogin(storage, {
+      pair,
+      api: storage.api,
+      permissions,
+      principal,
+      namespace: onSharedStream,
+      invalid,
+    });
     const login = await closeOnFailure(opening, { close });
     if (namespace === undefined) login.virtualHost.declared = root.declared;
     return { ...login, close: () => login.close().finally(close) };

@@ -30,7 +30,7 @@ import {
 import { isRefusal, type Refusal, refuse, refuseFault } from "../refusals.ts";
 import { atMost } from "../util/at-most.ts";
 import { KeyedMutex } from "../util/keyed-mutex.ts";
-import { Access } from "./access.ts";
+import { Access, bindingNeeds } from "./access.ts";
 import { queueLock, usableQueue } from "./context.ts";
 import { ignoredArguments } from "./difference.ts";
 import type { PublishSink, StreamState } from "./jetstream.ts";
@@ -39,6 +39,7 @@ import type { Delivery, MessageContent, MessageFormat, Properties } from "./mess
 import type { DescribedConnection, Inspector } from "./monitoring/reports.ts";
 import type { Tracer } from "./monitoring/tracer.ts";
 import { Names } from "./names.ts";
+import type { NatsPrincipal } from "./needs.ts";
 import type { SettingsChange } from "./policies/changes.ts";
 import { declaredKind, type Profile } from "./profile.ts";
 import type { QueueSubscription } from "./queue/queue.ts";
@@ -83,6 +84,8 @@ export interface LocalVirtualHostOptions extends ReplicaOptions {
   readonly consumerPrefix?: string;
   /** Carries direct replies between gateways. */
   readonly replies: ReplyTransport;
+  /** Whose `permissions` they are. */
+  readonly principal?: NatsPrincipal;
 }
 
 interface NamedSubscription {
@@ -114,10 +117,13 @@ export class LocalVirtualHost implements VirtualHost {
     return new LocalVirtualHost(await Replica.open(options), options);
   }
 
-  private constructor(replica: Replica, { permissions, consumerPrefix, replies, tracer }: LocalVirtualHostOptions) {
+  private constructor(
+    replica: Replica,
+    { permissions, principal, consumerPrefix, replies, tracer }: LocalVirtualHostOptions,
+  ) {
     this.#tracer = tracer;
     this.#replica = replica;
-    this.#access = new Access(permissions, replica.routing);
+    this.#access = new Access(permissions, replica.routing, principal);
     this.#names = new Names(replica.context.names, consumerPrefix, replica.context.profile);
     this.#replies = new Replies(replies);
     replica.displace = (queue, name) => this.#displace(queue, name);
@@ -183,6 +189,13 @@ export class LocalVirtualHost implements VirtualHost {
   /** The exchange and routing key of a publish's subject. */
   addressOf(subject: string): { readonly exchange: string; readonly routingKey: string } | undefined {
     return fromSubject(subject, this.#replica.context.topology.root);
+  }
+
+  refusalOf(subject: string): Refusal {
+    const name = this.addressOf(subject)?.exchange;
+    const refusal =
+      name === undefined ? undefined : this.#access.toRefusal(subject, { right: "write", kind: "exchange", name });
+    return refusal ?? refuse("not-permitted", { text: subject });
   }
 
   get defaultQueueType(): VirtualHost["defaultQueueType"] {
@@ -258,7 +271,11 @@ export class LocalVirtualHost implements VirtualHost {
     const refused =
       refusal ??
       (await this.#access.mayConfigureExchange(name)) ??
-      (await this.#access.mayForward(name, forwardsTo === undefined ? undefined : { exchange: forwardsTo })) ??
+      (await this.#access.mayForward(
+        "exchange",
+        name,
+        forwardsTo === undefined ? undefined : { exchange: forwardsTo },
+      )) ??
       (await this.#replica.leaderClient.call("declareExchange", { ...spec, name, ...alternate }));
     if (refused !== undefined) return refused;
     this.#logIgnored("exchange", spec);
@@ -290,7 +307,7 @@ export class LocalVirtualHost implements VirtualHost {
     const denied =
       refusal ??
       (await this.#access.mayConfigureQueue(word)) ??
-      (await this.#access.mayForward(word, spec.policy?.deadLetter));
+      (await this.#access.mayForward("queue", word, spec.policy?.deadLetter));
     if (denied !== undefined) return denied;
     const question = { asker: this.#asker(client), spec: { ...spec, name: word } };
     try {
@@ -382,9 +399,12 @@ export class LocalVirtualHost implements VirtualHost {
       this.#names.check("exchange", spec.source) ??
       this.#names.check("exchange", spec.destination) ??
       checkKeyLength(spec.key) ??
-      (await this.#access.mayConfigure(routedKey(toRoutedPlace(binding)))) ??
+      (await this.#access.mayConfigure(
+        routedKey(toRoutedPlace(binding)),
+        ...bindingNeeds("exchange", binding.destination, binding.source),
+      )) ??
       (change === "bind"
-        ? await this.#access.mayForward(binding.source, { exchange: binding.destination })
+        ? await this.#access.mayForward("exchange", binding.source, { exchange: binding.destination })
         : undefined);
     return refusal ?? this.#replica.leaderClient.call(`${change}Exchange`, binding);
   }

@@ -14,6 +14,12 @@ export interface Principal {
   readonly vhost: string;
 }
 
+/** A login whose rights NATS enforces. */
+export interface NatsPrincipal extends Principal {
+  /** Set for a stored user, whose NATS permissions the gateway derives. It only selects the right that a refusal names. */
+  lacks?(need: Need): boolean;
+}
+
 /** Permissions call the default exchange `amq.default`. */
 export function permissionName(kind: Need["kind"], name: string): string {
   return kind === "exchange" && name === "" ? "amq.default" : name;

@@ -18,7 +18,7 @@ import {
   methodName,
 } from "@amqp/codec";
 import type { Delivery } from "../../core/message.ts";
-import type { Client, VirtualHost } from "../../core/virtual-host.ts";
+import { type Client, refuseDenied, type VirtualHost } from "../../core/virtual-host.ts";
 import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
 import type { Limits } from "../../server/limits.ts";
 import type { Quota } from "../../server/quota.ts";
@@ -143,8 +143,8 @@ export class Channel implements ConsumerChannel, PublisherChannel {
         if (this.transaction === undefined) connection.notStored(outcome);
         else this.transaction.failure = outcome;
       },
-      denied: (text) => {
-        if (this.isOpen) this.#refuse(refuse("not-permitted", { text }), "basic.publish");
+      denied: (subject) => {
+        if (this.isOpen) this.#refuse(refuseDenied(this.virtualHost, subject), "basic.publish");
       },
     });
     this.#commands = new CommandQueue(
