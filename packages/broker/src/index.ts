@@ -90,6 +90,7 @@ export type {
   SubscribeOptions,
   Subscriber,
   Subscription,
+  UserRights,
   VirtualHost,
   Watcher,
 } from "./core/virtual-host.ts";
