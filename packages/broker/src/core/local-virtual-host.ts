@@ -127,6 +127,7 @@ export class LocalVirtualHost implements VirtualHost {
     this.#names = new Names(replica.context.names, consumerPrefix, replica.context.profile);
     this.#replies = new Replies(replies);
     replica.displace = (queue, name) => this.#displace(queue, name);
+    replica.reportCancelled = (queue) => this.#mutex.run(queueLock(queue.name), () => this.#cancelled(queue));
   }
 
   /** As {@link Replica.close}. */
@@ -688,6 +689,7 @@ export class LocalVirtualHost implements VirtualHost {
     if (localQueue.hasExclusive || isDenied) return refuse("exclusive-use", { queue: name });
     // The leader is told of each replica's first and last subscription, and of a change of its highest priority.
     const priority = localQueue.rankOf(options);
+    const { subscribedReports } = context.localQueues;
     if (localQueue.subscriptionCount === 0 || priority > localQueue.candidatePriority) {
       const refusal = await leaderClient.call("consume", {
         asker: this.#asker(client),
@@ -703,6 +705,8 @@ export class LocalVirtualHost implements VirtualHost {
     const present = context.topology.queue(name);
     if (present?.state !== "ready") return refuse("no-queue", { queue: name });
     if (present.id !== queue.id) return "again";
+    // A new leader, or the leader after a lapse of the lease, was told of the subscriptions without this one.
+    if (subscribedReports !== context.localQueues.subscribedReports) return "again";
     const subscription = localQueue.subscribe(subscriber, options);
     const key = options.name === undefined ? undefined : nameKey(name, options.name);
     const named = { queue, subscriber, subscription };
