@@ -64,3 +64,33 @@ tests:
             exp_annotations:
               summary: a uses all of its CPU time
               description: "A process has one core: raise AMQP_WORKERS, or add gateways."
+
+  - interval: 1m
+    input_series:
+      - { series: 'amqp_queue_stalled{instance="a",vhost="/",queue="orders"}', values: "_x3 1x3" }
+      - { series: 'amqp_queue_stalled{instance="b",vhost="/",queue="orders"}', values: "_x3 1x3" }
+      - { series: 'amqp_due_message_late{instance="a",entity="jobs"}', values: "_x3 1x3" }
+      - { series: 'amqp_stream_unavailable{instance="a",stream="AMQP_DELAY"}', values: "_x3 1x3" }
+    alert_rule_test:
+      - { eval_time: 2m, alertname: AmqpQueueStalled, exp_alerts: [] }
+      - eval_time: 4m
+        alertname: AmqpQueueStalled
+        exp_alerts:
+          - exp_labels: { severity: critical, vhost: /, queue: orders }
+            exp_annotations:
+              summary: orders delivers nothing
+              description: It has had ready messages and a consumer with credit for 30 seconds.
+      - eval_time: 4m
+        alertname: AmqpDueMessageLate
+        exp_alerts:
+          - exp_labels: { severity: warning, entity: jobs }
+            exp_annotations:
+              summary: A message for jobs is more than 30 seconds late
+              description: Its queue or the storage is full, or NATS is unavailable.
+      - eval_time: 4m
+        alertname: AmqpStreamUnavailable
+        exp_alerts:
+          - exp_labels: { severity: critical, stream: AMQP_DELAY }
+            exp_annotations:
+              summary: The stream AMQP_DELAY does not answer
+              description: Most of its NATS servers are down, or cannot reach each other.

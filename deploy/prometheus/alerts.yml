@@ -18,6 +18,27 @@ groups:
           summary: "No gateway leads the topology of {{ $labels.stream }}"
           description: "Queues cannot be declared, deleted or bound, and the stream is not trimmed."
 
+      - alert: AmqpQueueStalled
+        expr: max by (vhost, queue, entity) (amqp_queue_stalled) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.queue }}{{ $labels.entity }} delivers nothing"
+          description: "It has had ready messages and a consumer with credit for 30 seconds."
+
+      - alert: AmqpDueMessageLate
+        expr: max by (vhost, queue, exchange, entity) (amqp_due_message_late) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "A message for {{ $labels.queue }}{{ $labels.exchange }}{{ $labels.entity }} is more than 30 seconds late"
+          description: "Its queue or the storage is full, or NATS is unavailable."
+
+      - alert: AmqpStreamUnavailable
+        expr: max by (stream) (amqp_stream_unavailable) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "The stream {{ $labels.stream }} does not answer"
+          description: "Most of its NATS servers are down, or cannot reach each other."
+
       - alert: AmqpStreamAlmostFull
         expr: amqp_stream_bytes / amqp_stream_max_bytes > 0.85
         for: 5m

@@ -1,6 +1,7 @@
 // NATS comes back with older or damaged files, under a running gateway or before its start. Every message that is confirmed
 // afterwards is delivered, and so is every earlier one that is still in the stream.
-import { existsSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { once } from "node:events";
+import { cpSync, existsSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ConfirmChannel } from "amqplib";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
@@ -8,6 +9,7 @@ import { startGateway } from "../harness/gateway.ts";
 import { startNats } from "../harness/nats-server.ts";
 import { PATIENCE } from "../harness/patience.ts";
 import { damageStore, snapshotStore } from "../harness/storage-faults.ts";
+import { readStream } from "../profile/read-stream.ts";
 import { app, DocumentedBus } from "../security/documented-bus.ts";
 import { channelOf, drain, login, publish } from "../security/logins.ts";
 import { connect, connectionString, entityFile } from "../servicebus/namespace.ts";
@@ -238,4 +240,34 @@ it("a restart of NATS without damage does not replace the consumer of a Service 
   await site.restart(() => writeFileSync(marker, ""));
   await receive();
   expect(existsSync(marker)).toBe(true);
+});
+
+it.each(["_Q_", "_DELAY"])("a running gateway notices that the stream AMQP%s has lost data", async (kind) => {
+  const site = await startSite("under a running gateway", "/", { AMQP_PROFILE: "rabbitmq" });
+  const channel = await site.channel();
+  await channel.assertQueue("log", { arguments: { "x-queue-type": "stream" } });
+  await channel.assertExchange("later", "x-delayed-message", { arguments: { "x-delayed-type": "fanout" } });
+  await channel.bindQueue("log", "later", "");
+  const read = await readStream(channel, "log");
+  const delay = async (count: number) => {
+    channel.publish("later", "", Buffer.from("old"), { headers: { "x-delay": 1 } });
+    await expect.poll(() => read.messages.length).toBe(count);
+  };
+  await delay(1);
+  const older = site.snapshot();
+  await delay(2);
+  const closed = once(channel.connection as unknown as NodeJS.EventEmitter, "close");
+  const name = readdirSync(site.streamFile("")).find((each) => each.includes(kind)) ?? "";
+  await site.restart(() => {
+    rmSync(site.streamFile(name), { recursive: true });
+    cpSync(join(older, "jetstream/$G/streams", name), site.streamFile(name), { recursive: true });
+  });
+  await expect.poll(site.log).toContain(`NATS has lost data: the stream ${name} went back`);
+  expect(await closed).toMatchObject([{ code: 320 }]);
+
+  const again = await site.publishAgain("", "log", "new");
+  const all = await readStream(again, "log", "first");
+  await expect.poll(() => all.entries().at(-1)).toMatch(/:new$/);
+  await readStream(again, "log", 100);
+  await expect.poll(site.log).toContain("a consumer starts beyond the end of a stream queue");
 });

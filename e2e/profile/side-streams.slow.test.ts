@@ -120,6 +120,7 @@ it("restores a setting that would drop messages, and streams that were deleted",
   await until(() => logOf(gateway).includes("the stream of delayed messages was missing"));
   channel.publish("later", "", Buffer.from("later"), { headers: { "x-delay": 1 } });
   await expect.poll(again.entries).toEqual(["0:again", "1:later"]);
+  await expect.poll(read.entries).toEqual(["0:m", "0:again", "1:later"]);
 });
 
 it("needs the documented permissions: the gateway's for the streams, and a client's for exchange and queue", async () => {

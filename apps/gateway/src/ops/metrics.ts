@@ -47,6 +47,12 @@ const ENTITIES: readonly (readonly [string, string, (entity: EntityStatus) => nu
   ["deadlettered", "Messages in the dead-letter queue of the entity", ({ deadLetter }) => deadLetter],
 ];
 
+const ALARMS = [
+  ["queue-stalled", "1 while a queue with ready messages and a consumer with credit has delivered nothing for 30 s"],
+  ["due-message-late", "1 while a delayed or scheduled message is more than 30 s late"],
+  ["stream-unavailable", "1 while a stream that this gateway uses does not answer"],
+] as const;
+
 function deliveredOf(traffic: TrafficCounts): number {
   const { deliveredConsumeManualAck, deliveredConsumeAutoAck, deliveredGetManualAck, deliveredGetAutoAck } = traffic;
   return deliveredConsumeManualAck + deliveredConsumeAutoAck + deliveredGetManualAck + deliveredGetAutoAck;
@@ -107,6 +113,7 @@ function toMetrics({ statistics, streams, virtualHosts, entities }: Report, pref
     ...ofTraffic(statistics.traffic, prefix),
     ...ofLatencies(statistics.latencies, prefix),
     ofBackground(statistics, prefix),
+    ...ofAlarms(statistics, prefix),
     ...ofStreams(streams, prefix),
     ...ofVirtualHosts(virtualHosts, prefix),
     ...ofEntities(entities, prefix),
@@ -116,6 +123,13 @@ function toMetrics({ statistics, streams, virtualHosts, entities }: Report, pref
 function ofBackground({ backgroundFailures = {} }: BrokerStatistics, prefix: string): Metric {
   const values = Object.entries(backgroundFailures).map(([task, value]) => ({ value, labels: { task } }));
   return many("counter", `${prefix}_background_failures_total`, "Repeated failures of background tasks", values);
+}
+
+function ofAlarms({ alarms = [] }: BrokerStatistics, prefix: string): readonly Metric[] {
+  return ALARMS.map(([kind, help]) => {
+    const values = alarms.filter((alarm) => alarm.kind === kind).map(({ labels }) => ({ value: 1, labels }));
+    return { ...many("gauge", `${prefix}_${kind.replaceAll("-", "_")}`, help, values), aggregator: "max" };
+  });
 }
 
 function ofConnections(statistics: BrokerStatistics, prefix: string): readonly Metric[] {

@@ -13,6 +13,7 @@ import type { EntityStatus } from "../servicebus/entities/counts.ts";
 import type { EntityStream } from "../servicebus/entity-stream.ts";
 import type { ServiceBus } from "../servicebus/service-bus.ts";
 import type { TrafficCounts } from "../traffic.ts";
+import { type Alarm, raisedAlarms } from "../util/alarms.ts";
 import { backgroundFailures } from "../util/background.ts";
 
 /** This process's counters, which are cheap to read. */
@@ -21,6 +22,8 @@ export interface BrokerStatistics extends ConnectionStatistics {
   readonly traffic: Readonly<Record<ProtocolName, TrafficCounts>>;
   /** Repeated failures of background tasks in this process, by task. */
   readonly backgroundFailures?: Readonly<Record<string, number>>;
+  /** The stalled queues, late messages and unavailable streams that this process has found. */
+  readonly alarms?: readonly Alarm[];
   readonly latencies: {
     /** Upper bounds of the buckets of all three histograms, in seconds. */
     readonly bounds: readonly number[];
@@ -124,6 +127,7 @@ export class Monitor {
       traffic: this.#server.traffic(),
       latencies,
       backgroundFailures: backgroundFailures(),
+      alarms: raisedAlarms(),
     };
   }
 

@@ -359,6 +359,8 @@ export interface PublishWatcher {
 
 /** Reads one subject of a side stream. */
 export interface SideReader {
+  /** Keeps the stream checked for a loss of data, until the returned function is called once. */
+  follow(): () => void;
   state(): Promise<StreamState>;
   /** The sequence of the first message above a sequence, or stored since a time; undefined if there is none. */
   nextAbove(above: number | Date): Promise<number | undefined>;
@@ -391,7 +393,12 @@ export interface DelayStream extends SideStream {
   ): void;
   remove(sequences: readonly number[], leaseCheck: LeaseCheck): Promise<void>;
   /** Until it is closed, makes the messages due that NATS has failed to. */
-  watchSchedules(): { close(): void };
+  watchSchedules(): {
+    readonly overdue: readonly { readonly sequence: number; readonly dueAt: number }[];
+    close(): void;
+  };
+  /** The payload at that sequence; undefined if it was removed. */
+  read(sequence: number): Promise<Uint8Array | undefined>;
   /** Deletes all delayed messages. */
   purge(): Promise<void>;
 }

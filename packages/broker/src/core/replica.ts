@@ -7,8 +7,10 @@
 import { type Bucket, type Fleet, isClosing, type Queue, Topology, type UnseenMessages } from "@amqp/topology";
 import type { NameRule } from "@amqp/translator";
 import type { Log } from "../logger.ts";
+import { AlarmWatch } from "../util/alarms.ts";
 import { atMostUntil } from "../util/at-most.ts";
 import { KeyedMutex } from "../util/keyed-mutex.ts";
+import { Stalls } from "../util/stalls.ts";
 import type { ReplicaContext } from "./context.ts";
 import type { Health } from "./health.ts";
 import type { Permissions } from "./jetstream.ts";
@@ -44,6 +46,8 @@ import { DueMessages } from "./streams/due.ts";
 import { StreamQueues } from "./streams/stream-queues.ts";
 
 export interface ReplicaOptions {
+  /** The virtual host's name in alarms; `/` by default. */
+  readonly vhost?: string;
   /** Of the one login that uses it; without it everything is permitted. */
   readonly permissions?: Permissions | undefined;
   /** The prefix of every subject: `amqp`, or a namespace's own. */
@@ -82,6 +86,7 @@ const LONGEST_PAUSE = 15_000;
 /** How long a requeue or a start waits for another replica to take or give amendments. */
 const AMENDMENT_TIMEOUT_MS = 2_000;
 const JOIN_TIMEOUT_MS = 2_000;
+const HOLDING_TIMEOUT_MS = 2_000;
 
 interface Pause {
   /** The replica that asked for it; earlier versions do not say. */
@@ -132,6 +137,7 @@ export class Replica {
   readonly #amendments: Amendments = new Amendments((amendment) =>
     this.context.replicas.callAll("amend", amendment, AMENDMENT_TIMEOUT_MS),
   );
+  readonly #stalls: AlarmWatch;
   readonly #rpc: ReplicaRpc;
   readonly #lease: ReplicaLease;
   readonly #election: LeaderElection;
@@ -213,7 +219,7 @@ export class Replica {
     lease: ReplicaLease,
     boot: { readonly starting: boolean; readonly flaggedUpTo: number },
   ) {
-    const { jetstream, bucket, health, log, rpc } = options;
+    const { jetstream, bucket, health, log, rpc, vhost = "/" } = options;
     this.#starting = boot.starting;
     this.#visits = options.visits === true;
     const { names = "strict", profile = "hip", codec, permissions } = options;
@@ -262,6 +268,11 @@ export class Replica {
       lostOneLately: () => this.context.replicas.lostOneLately,
       unackedElsewhere: (queue) => this.context.replicas.unackedElsewhere(queue),
       hasCreditElsewhere: (queue) => this.context.replicas.hasCreditElsewhere(queue),
+      isActiveElsewhere: async (queue) => {
+        const active = topology.queue(queue)?.active ?? "";
+        if (!replicas.others.includes(active)) return false;
+        return (await replicas.ask<Holding>(active, "holding", { queue }, HOLDING_TIMEOUT_MS))?.consumers !== 0;
+      },
       limitCheckedElsewhere: (queue) => this.context.replicas.limitCheckedElsewhere(queue),
       acknowledgedElsewhere: (queue, floor) => this.context.replicas.acknowledgedElsewhere(queue, floor),
       discountElsewhere: (...details) => this.context.replicas.discountElsewhere(...details),
@@ -275,7 +286,7 @@ export class Replica {
       recover: async (queue) => (await this.leaderClient.call("sweep", { queue })).written,
       flagRedelivered: async (queue, upTo) => void (await this.leaderClient.call("doubt", { queue, upTo })),
     });
-    const replicas = new Replicas(
+    const replicas: Replicas = new Replicas(
       topology,
       rpc,
       () => lease.id,
@@ -295,12 +306,18 @@ export class Replica {
       mutex: new KeyedMutex(),
       localQueues,
       streamQueues: new StreamQueues(jetstream, topology, codec, log),
-      dueMessages: new DueMessages({ jetstream, topology, routing: this.routing, election, codec, log }),
+      dueMessages: new DueMessages({ jetstream, topology, routing: this.routing, election, codec, log, vhost }),
       election,
       log,
       names,
       profile,
     };
+    const stalls = new Stalls();
+    this.#stalls = new AlarmWatch("queue-stalled", log, async () => {
+      // An outage of NATS is reported as such.
+      const receivers = jetstream.isConnected ? [...localQueues.receivers, ...this.context.streamQueues.receivers] : [];
+      return (await stalls.find(receivers)).map((labels) => ({ vhost, ...labels }));
+    });
     this.health = health;
     this.#rpc = rpc;
     this.#lease = lease;
@@ -396,6 +413,7 @@ export class Replica {
   async #end(last: (unseen: readonly UnseenMessages[]) => Promise<void>): Promise<void> {
     const { localQueues, topology, log } = this.context;
     let unseen: readonly UnseenMessages[] = [];
+    this.#stalls.close();
     // A step that fails because JetStream is unavailable must not keep the others from running, and none is waited for while
     // nobody answers: leases expire by themselves.
     for (const step of [

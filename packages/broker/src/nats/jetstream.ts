@@ -42,6 +42,7 @@ import type { RequestOptions } from "./connection/reply-inbox.ts";
 import { hasSpareSubscriptions } from "./connection/subscription-limit.ts";
 import { Consumers } from "./consumers.ts";
 import { BATCH_HEADER_BYTES } from "./group-commit.ts";
+import { GuardedStream } from "./guarded-stream.ts";
 import type { Latencies } from "./latency.ts";
 import { requestWithinPayload } from "./leaf.ts";
 import { base64Length, HEADER_LIMIT, HEADER_OVERHEAD } from "./message.ts";
@@ -55,14 +56,13 @@ import type { RollbackGuard } from "./rollback.ts";
 import { TrimCalls } from "./rpc.ts";
 import { askServers, checkServer } from "./servers.ts";
 import { NatsSideStreams } from "./side/side-streams.ts";
-import { RECORD_BYTES, type SpaceWriter, StreamSpace } from "./space.ts";
+import { RECORD_BYTES, type SpaceWriter, type StreamSpace } from "./space.ts";
 import {
   messageAbove,
   nextAbove,
   publishedAt,
   purgeBelow,
   purgeTo,
-  readStreamState,
   readSubjects,
   removeMessages,
   StreamInfoCache,
@@ -157,6 +157,8 @@ export class NatsJetStream implements JetStream, TrimmedStream {
   readonly #cursorPulls: Pulls;
   readonly #acks: Acks;
   readonly #consumers: Consumers;
+  /** Shared by all logins on the stream. */
+  readonly #stream: GuardedStream;
   readonly #space: StreamSpace;
   readonly #spaceWriter: SpaceWriter;
   #pendingBatchBytes = 0;
@@ -164,7 +166,6 @@ export class NatsJetStream implements JetStream, TrimmedStream {
   readonly #elections: Elections;
   readonly #infoCache: StreamInfoCache;
   #trimCalls: TrimCalls | undefined;
-  #streamGuard: StreamGuard | undefined;
   #bucketGuard: StreamGuard | undefined;
   #isReplicated: boolean = false;
   #isMissing: boolean = false;
@@ -177,7 +178,7 @@ export class NatsJetStream implements JetStream, TrimmedStream {
     const connectionsListener = {
       disconnected: () => listener.disconnected(),
       reconnected: (restarted: boolean) => {
-        void this.#streamGuard?.check();
+        if (options.guardedBy === undefined) this.#stream.reconnected();
         // The announcement of an election may have been missed.
         if (this.isClustered) this.#publisher.elected();
         listener.reconnected(restarted);
@@ -201,9 +202,10 @@ export class NatsJetStream implements JetStream, TrimmedStream {
     // On the connection of the acknowledgements, to be processed after them, whichever connection has the other
     // requests.
     this.#deliveryRequests = api === delivering ? this.#requests : new Requests(delivering, requesting);
-    const { guardedBy, storeDir } = options;
-    this.#space =
-      guardedBy === undefined ? new StreamSpace({ requests: this.#requests, stream, storeDir, log }) : guardedBy.#space;
+    const { guardedBy, storeDir, rollback, visits } = options;
+    const guarding = { requests: this.#requests, connection: api.client, stream, storeDir, rollback, visits, log };
+    this.#stream = guardedBy === undefined ? new GuardedStream(guarding) : guardedBy.#stream;
+    this.#space = this.#stream.space;
     this.#spaceWriter = {
       pendingBytes: () => this.#publisher.pendingBytes + this.#pendingBatchBytes,
       retry: () => this.#publisher.retry(),
@@ -260,9 +262,7 @@ export class NatsJetStream implements JetStream, TrimmedStream {
       sequence > (options.rollback?.highest ?? 0) && sequence > (await this.lastSequence());
     this.#consumers = new Consumers(this.#requests, stream, isClustered, isBeyondEnd);
     this.#infoCache = new StreamInfoCache(async () => {
-      const known = options.rollback?.highest ?? 0;
-      const state = await readStreamState(this.#requests, stream);
-      await options.rollback?.sawEnd(state.lastSequence, known);
+      const state = await this.#stream.state();
       return { ...state, maxBytes: this.#space.effectiveLimit(state) };
     });
     this.#elections = new Elections({
@@ -285,7 +285,7 @@ export class NatsJetStream implements JetStream, TrimmedStream {
         : { messages: await provisionTenantStream(this.#bootRequests, messageSpec(deployment), visits, log) };
     this.#isReplicated = (messages.config.num_replicas ?? 1) > 1;
     const guarding = { connection: this.#connections.api.client, requests: this.#requests, visits, log };
-    this.#streamGuard = new StreamGuard(messageSpec(deployment), messages, guarding);
+    this.#stream.enforce(messageSpec(deployment), messages);
     this.#bucketGuard = topology && new StreamGuard(topologySpec(deployment), topology, guarding);
     this.#trimCalls = new TrimCalls(this.#connections.api, bucket, tenant?.scope ?? "", listener);
     await this.#space.read();
@@ -294,8 +294,7 @@ export class NatsJetStream implements JetStream, TrimmedStream {
   /** Ends every pull. Does not wait for publishes in flight; the caller closes the connections. */
   async close(): Promise<void> {
     this.#space.writers.delete(this.#spaceWriter);
-    if (this.#options.guardedBy === undefined) this.#space.close();
-    this.#streamGuard?.close();
+    if (this.#options.guardedBy === undefined) this.#stream.close();
     this.#bucketGuard?.close();
     this.#elections.close();
     this.#trimCalls?.close();
@@ -321,7 +320,7 @@ export class NatsJetStream implements JetStream, TrimmedStream {
 
   /** The stream's present settings could drop messages. */
   get refusesPublishes(): boolean {
-    return (this.#streamGuard ?? this.#options.guardedBy)?.refusesPublishes === true;
+    return this.#stream.refusesPublishes;
   }
 
   get isFull(): boolean {

@@ -4,11 +4,15 @@
  * The stream then assigns sequences again, so every sequence in this process is void: an old acknowledgement would settle a new
  * message, and a binding would discard one. The guard takes the connections down for good, and the broker is opened again, which
  * repairs the stored records (core/leader/repair.ts).
+ *
+ * A side stream has a guard of its own, which trips that of its message stream. It may be deleted and created again, which is no
+ * rollback: no record names its sequences, and its readers start over (core/streams/tail.ts).
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Topology } from "@amqp/topology";
 import { type PulledMessage, STALE_LEADER_MS, type StorageWitness } from "../core/jetstream.ts";
 import type { Log } from "../logger.ts";
+import { atMost } from "../util/at-most.ts";
 import { TaskStatus } from "../util/background.ts";
 import { Code, hasCode, Requests } from "./api.ts";
 import type { ConnectionGuard, RequestConnection } from "./connection/connection.ts";
@@ -44,6 +48,8 @@ interface Known extends BucketPosition {
 
 const REQUEST_TIMEOUT_MS = 5_000;
 const RETRY_DELAY_MS = 100;
+/** A side stream without a leader holds up the others no longer. Its check goes on. */
+const SIDE_CHECK_WAIT_MS = 1_000;
 /** A delivery and a stream read round a message's timestamp differently. */
 const TIMESTAMP_TOLERANCE_MS = 1;
 
@@ -59,8 +65,39 @@ export class RollbackGuard implements StorageWitness, ConnectionGuard {
   #checks = 0;
   #isRolledBack: boolean = false;
 
-  constructor(options: RollbackGuardOptions) {
+  readonly #parent: RollbackGuard | undefined;
+  readonly #sides: Set<RollbackGuard> = new Set();
+  /** Of a side stream: when it was created, and {@link highest} of the stream that it has replaced. */
+  #created: string | undefined;
+  #replacedHighest = 0;
+  #isReleased: boolean = false;
+
+  constructor(options: RollbackGuardOptions, parent?: RollbackGuard) {
     this.#options = options;
+    this.#parent = parent;
+  }
+
+  /** The guard of a side stream, which is checked with this one until it is released. */
+  addSide(stream: string): RollbackGuard {
+    const side = new RollbackGuard({ ...this.#options, stream }, this);
+    this.#sides.add(side);
+    return side;
+  }
+
+  release(): void {
+    this.#isReleased = true;
+    if (this.#parent !== undefined) this.#parent.#sides.delete(this);
+  }
+
+  /** The stream reported when it was created. If a side stream is another one than before, all that was seen of it is forgotten. */
+  isReplaced(created: string): boolean {
+    const before = this.#created ?? created;
+    this.#created = created;
+    if (this.#parent === undefined || created === before) return false;
+    this.#replacedHighest = this.highest;
+    this.highest = 0;
+    this.#deliveredSequence = 0;
+    return true;
   }
 
   /** Whether a check is running, as it is after a NATS restart. */
@@ -69,7 +106,7 @@ export class RollbackGuard implements StorageWitness, ConnectionGuard {
   }
 
   get isRolledBack(): boolean {
-    return this.#isRolledBack;
+    return this.#parent?.isRolledBack ?? this.#isRolledBack;
   }
 
   follow(topology: BucketPosition): void {
@@ -94,14 +131,38 @@ export class RollbackGuard implements StorageWitness, ConnectionGuard {
   }
 
   mayConfirm(last: number, count: number, known: number): boolean {
-    if (last - count < known) this.trip(this.#lostTail(known, last - count));
+    if (last - count < known && known !== this.#replacedHighest) {
+      void this.#tripUnlessReplaced(this.#lostTail(known, last - count));
+      return false;
+    }
     this.sawSequence(last);
-    return !this.#isRolledBack;
+    return !this.isRolledBack;
+  }
+
+  async #tripUnlessReplaced(loss: string): Promise<void> {
+    const { connection, stream } = this.#options;
+    const before = this.#created;
+    if (this.#parent !== undefined) {
+      const state = await readStreamState(this.#requestsOn(connection), stream).catch(() => undefined);
+      // Without an answer, the next publish or check decides.
+      if (state === undefined || this.isReplaced(state.created) || (before ?? state.created) !== state.created) return;
+    }
+    this.trip(loss);
+  }
+
+  #requestsOn(connection: RequestConnection): Requests {
+    return new Requests(connection, { domain: this.#options.domain, writeTimeout: 0, readTimeout: REQUEST_TIMEOUT_MS });
   }
 
   async check(connection: RequestConnection): Promise<boolean> {
-    const { domain, log } = this.#options;
-    const requests = new Requests(connection, { domain, writeTimeout: 0, readTimeout: REQUEST_TIMEOUT_MS });
+    const sides = atMost(SIDE_CHECK_WAIT_MS, Promise.all([...this.#sides].map((side) => side.#checkOwn(connection))));
+    const [isIntact] = await Promise.all([this.#checkOwn(connection), sides]);
+    return isIntact && !this.isRolledBack;
+  }
+
+  async #checkOwn(connection: RequestConnection): Promise<boolean> {
+    const { log } = this.#options;
+    const requests = this.#requestsOn(connection);
     const { revision, lastChange } = this.#bucket;
     const delivered = { deliveredSequence: this.#deliveredSequence, deliveredTime: this.#deliveredTime };
     const known = { highest: this.highest, ...delivered, revision, lastChange };
@@ -109,10 +170,10 @@ export class RollbackGuard implements StorageWitness, ConnectionGuard {
     const status = new TaskStatus({ name: "storage-check", failure: "cannot check whether NATS has lost data", log });
     this.#checks++;
     try {
-      for (; !this.#isRolledBack && connection.isUp; await sleep(RETRY_DELAY_MS)) {
+      for (; !this.isRolledBack && !this.#isReleased && connection.isUp; await sleep(RETRY_DELAY_MS)) {
         try {
           const loss = await this.#findLoss(requests, known);
-          if (loss === undefined) return !this.#isRolledBack;
+          if (loss === undefined) return !this.isRolledBack;
           suspectedAt ??= performance.now();
           const isClustered = connection.client.info?.cluster !== undefined;
           if (!isClustered || performance.now() - suspectedAt > STALE_LEADER_MS) this.trip(loss);
@@ -128,7 +189,8 @@ export class RollbackGuard implements StorageWitness, ConnectionGuard {
 
   /** Reports a rollback, and takes the guarded connections down. */
   trip(loss: string): void {
-    if (this.#isRolledBack) return;
+    this.#parent?.trip(loss);
+    if (this.isRolledBack) return;
     this.#isRolledBack = true;
     this.#options.log.error({}, `NATS has lost data: ${loss}`);
     // Not inside the handling of a PubAck.
@@ -146,8 +208,8 @@ export class RollbackGuard implements StorageWitness, ConnectionGuard {
       ]);
       return inStream ?? inBucket;
     } catch (error) {
-      if (hasCode(error, Code.streamNotFound)) return (error as Error).message;
-      throw error;
+      if (!hasCode(error, Code.streamNotFound)) throw error;
+      return this.#parent === undefined ? (error as Error).message : undefined;
     }
   }
 
@@ -157,7 +219,9 @@ export class RollbackGuard implements StorageWitness, ConnectionGuard {
   ): Promise<string | undefined> {
     if (highest === 0) return undefined;
     const { stream } = this.#options;
-    const { firstSequence, lastSequence } = await readStreamState(requests, stream);
+    const { firstSequence, lastSequence, created } = await readStreamState(requests, stream);
+    // Another check may have noticed the replacement first.
+    if (this.isReplaced(created) || highest > this.highest) return undefined;
     if (lastSequence < highest) return this.#lostTail(highest, lastSequence);
     if (deliveredSequence === 0 || deliveredSequence < firstSequence) return undefined;
     const time = await publishedAt(requests, stream, deliveredSequence);

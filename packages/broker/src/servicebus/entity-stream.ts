@@ -1,8 +1,10 @@
 // One stream with the entities stored in it: the shared stream, or that of a namespace with its own.
 
+import { ALARM_AFTER_MS, type AlarmLabels, AlarmWatch } from "../util/alarms.ts";
+import { Stalls } from "../util/stalls.ts";
 import type { EntityKeys } from "./auth/entity-keys.ts";
 import { DueMessages } from "./due.ts";
-import { pathOf, TRANSFER_SUFFIX, tokenIn, tokenOf } from "./entities/addresses.ts";
+import { pathFromToken, pathOf, TRANSFER_SUFFIX, tokenIn, tokenOf } from "./entities/addresses.ts";
 import { applyFile } from "./entities/apply-file.ts";
 import { countsIn, type EntityStatus } from "./entities/counts.ts";
 import { finishDeletion } from "./entities/deletion.ts";
@@ -29,6 +31,7 @@ export class EntityStream {
   readonly namespaces: Namespaces;
   readonly isTenant: boolean;
   readonly #due: DueMessages;
+  readonly #alarms: readonly AlarmWatch[];
   #timers: readonly NodeJS.Timeout[] = [];
 
   /** @throws BootError */
@@ -61,6 +64,11 @@ export class EntityStream {
     this.namespaces = new Namespaces(records, options.entities);
     this.isTenant = options.tenant !== undefined;
     this.#due = new DueMessages(store, log, (subject) => entities.findDue(subject));
+    const stalls = new Stalls();
+    this.#alarms = [
+      new AlarmWatch("queue-stalled", log, () => stalls.find(store.isConnected ? store.receivers : [])),
+      new AlarmWatch("due-message-late", log, () => findLate(store)),
+    ];
     store.restarted = () => {
       for (const queue of entities.queues) queue.loseLocks();
     };
@@ -84,10 +92,20 @@ export class EntityStream {
 
   async close(): Promise<void> {
     for (const timer of this.#timers) clearInterval(timer);
+    for (const alarm of this.#alarms) alarm.close();
     await this.#due.close();
     this.entities.close();
     await this.store.close();
   }
+}
+
+/** The entities with a schedule that has not fired, and that of the first due message which is not sent on (due.ts). */
+async function findLate(store: Store): Promise<readonly AlarmLabels[]> {
+  const first = await store.get({ seq: 1, next_by_subj: `${store.root}.*.m.due` });
+  const due = [...store.overdue, ...(first === undefined ? [] : [{ ...first, dueAt: first.time }])];
+  const late = due.filter(({ dueAt }) => Date.now() - dueAt > ALARM_AFTER_MS);
+  const tokens = new Set(late.map(({ subject }) => tokenIn(store.root, subject)));
+  return [...tokens].map((token) => ({ entity: pathFromToken(token) }));
 }
 
 /** Reads the records and applies the file to them; from then on the entities follow them. */

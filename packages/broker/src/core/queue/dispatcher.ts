@@ -519,6 +519,8 @@ export interface QueueOptions {
   unackedElsewhere(queue: string): Promise<ReadonlySet<number>>;
   /** Whether a subscription of another replica can take a message now. */
   hasCreditElsewhere(queue: string): Promise<boolean>;
+  /** Whether the queue's single active consumer can be on another replica. */
+  isActiveElsewhere?(queue: string): Promise<boolean>;
   /** Resolves when the length limit checks that run on other replicas have ended. */
   limitCheckedElsewhere?(queue: string): Promise<void>;
   /** What clients of the other replicas have acknowledged lately, above `floor`. */

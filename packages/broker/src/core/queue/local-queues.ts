@@ -1,5 +1,6 @@
 /** The LocalQueue of each queue that this replica has used. Follows the queues' records, the connection and the lease. */
 import type { Queue, Topology, UnseenMessages } from "@amqp/topology";
+import type { Receiver } from "../../util/stalls.ts";
 import type { JetStream } from "../jetstream.ts";
 import type { QueueCounters } from "../monitoring/reports.ts";
 import type { Subscribed } from "../replicas/rpc.ts";
@@ -65,6 +66,12 @@ export class LocalQueues {
       if (localQueue.subscriptionCount > 0)
         all.push({ queue, exclusive: localQueue.hasExclusive, priority: localQueue.candidatePriority });
     return all;
+  }
+
+  get receivers(): readonly Receiver[] {
+    return [...this.#queues.values()].flatMap(({ localQueue }) =>
+      localQueue.subscriptionCount > 0 ? localQueue.receiver : [],
+    );
   }
 
   /** The queues that clients of this replica use now, and how. */

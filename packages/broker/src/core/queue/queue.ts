@@ -29,6 +29,7 @@ import { PendingCount } from "./pending-count.ts";
 import { type PullState, SharedPull } from "./pull.ts";
 import { purge } from "./purge.ts";
 import { allowsReadAhead, MAX_HELD_MESSAGES, ReadAhead } from "./read-ahead.ts";
+import { QueueReceiver } from "./receiver.ts";
 import { recover } from "./recover.ts";
 import { RedeliveredFlag, type Unseen, type UnseenRange } from "./redelivered.ts";
 import { RequeueOrder } from "./requeue-order.ts";
@@ -57,6 +58,7 @@ export interface QueueSubscription {
 
 export class LocalQueue {
   readonly name: string;
+  readonly receiver: QueueReceiver;
   readonly #options: QueueOptions;
   readonly #unacked: UnackedDeliveries;
   readonly #settlements: Settlements;
@@ -178,6 +180,8 @@ export class LocalQueue {
       this.#singleActive.activate(record.active === options.self());
     }
     this.#getRequests = new GetRequests(this.#parts, this.#mutex, () => !this.#restarted);
+    const levels = (): readonly QueueParts[] => this.#levels.map((level) => level.#parts);
+    this.receiver = new QueueReceiver(this.#parts, levels, () => this.#singleActive?.isActive === false);
   }
 
   addLevel(level: LocalQueue): void {

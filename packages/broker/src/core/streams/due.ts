@@ -8,6 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Topology } from "@amqp/topology";
 import { isFault, toName, toWord } from "@amqp/translator";
 import type { Log } from "../../logger.ts";
+import { ALARM_AFTER_MS, type AlarmLabels, AlarmWatch } from "../../util/alarms.ts";
 import { atMost } from "../../util/at-most.ts";
 import { type RetriedTask, TaskStatus, untilDone } from "../../util/background.ts";
 import { type Delayed, decodeDelayed } from "../delayed.ts";
@@ -35,18 +36,23 @@ export interface DueParts {
   readonly election: LeaderElection;
   readonly codec: PropertyCodec;
   readonly log: Log;
+  /** The virtual host's name, for alarms. */
+  readonly vhost: string;
 }
 
 type Outcome = PublishOutcome | "postponed";
 
 interface Postponed {
+  readonly dueAt: number;
+  /** The full queue, or else its address. */
+  readonly labels: AlarmLabels;
   /** When it was stored. A stream that was replaced has another message at its sequence. */
   readonly time: number;
   /** The targets that must not receive it, or have it from an earlier attempt. */
   readonly excluded: Set<string>;
 }
 
-interface Due extends Delayed, Postponed {
+interface Due extends Delayed, Pick<Postponed, "time" | "excluded"> {
   readonly sequence: number;
 }
 
@@ -120,6 +126,7 @@ export class DueMessages {
     const isCurrent = (): boolean => this.#run === run && this.#mayWork;
     const open = (): Tail => new Tail(this.#stream, 0, () => this.#wake(), this.#parts.log);
     const schedules = this.#stream.watchSchedules();
+    const lateness = new AlarmWatch("due-message-late", this.#parts.log, () => this.#findLate(schedules.overdue));
     let tail = open();
     let pass: Pass | undefined;
     let checkedAt = performance.now();
@@ -161,7 +168,21 @@ export class DueMessages {
     tail.close();
     pass?.tail.close();
     schedules.close();
+    lateness.close();
     if (this.#run === run) this.#run = undefined;
+  }
+
+  /** Of the messages that are not postponed, the first due one and the first overdue schedule stand for those behind them. */
+  async #findLate(overdue: readonly { readonly sequence: number; readonly dueAt: number }[]): Promise<AlarmLabels[]> {
+    const isLate = ({ dueAt }: { readonly dueAt: number }): boolean => Date.now() - dueAt > ALARM_AFTER_MS;
+    const late = [...this.#postponed.values()].filter(isLate).map(({ labels }) => labels);
+    for (const sequence of [await this.#stream.nextAbove(0), overdue.find(isLate)?.sequence]) {
+      const payload =
+        sequence === undefined || this.#postponed.has(sequence) ? undefined : await this.#stream.read(sequence);
+      const address = payload && decodeDelayed(payload)?.address;
+      if (address !== undefined && isLate(address)) late.push(labelsOf(address));
+    }
+    return late.map((labels) => ({ vhost: this.#parts.vhost, ...labels }));
   }
 
   /** With nothing left to route, a due message is one below the reader's position: the stream was replaced, or lost its end. */
@@ -243,6 +264,7 @@ export class DueMessages {
     const { origin, delayMs, retry, isDeadLetter } = address;
     const properties =
       (delayMs === undefined ? undefined : codec.withElapsedDelay?.(content, delayMs)) ?? content.properties;
+    let labels = labelsOf(address);
     const outcome = await new Promise<PublishOutcome>((resolve) => {
       routing.publishToAll([first, ...others], {
         ...content,
@@ -254,6 +276,7 @@ export class DueMessages {
         sink: { publisher: this, blocksWhenFull: true, published: (_, known) => resolve(known) },
         tag: 0,
         accepted: (queues, full) => {
+          if (full[0] !== undefined) labels = { queue: toName(full[0]) };
           const lettered = full.filter((name) => topology.queue(name)?.policy?.overflow === "reject-publish-dlx");
           for (const queue of [...queues, ...lettered]) excluded.add(queue);
         },
@@ -267,7 +290,7 @@ export class DueMessages {
     const hasNewTargets = excluded.size > (address.excluded?.length ?? 0);
     const copy = { address: { ...address, excluded: [...excluded] }, content };
     if (hasNewTargets && (await routing.delay(copy)) === "stored") return "stored";
-    this.#postponed.set(sequence, { time, excluded });
+    this.#postponed.set(sequence, { time, excluded, dueAt: address.dueAt, labels });
     return "postponed";
   }
 
@@ -281,6 +304,10 @@ export class DueMessages {
     }
     return keys.map((key) => routing.toRoute(exchange, key)).flatMap((route) => (isFault(route) ? [] : [route]));
   }
+}
+
+function labelsOf({ exchange, keys: [queue = ""] }: Delayed["address"]): AlarmLabels {
+  return exchange === "" ? { queue } : { exchange: toName(exchange) };
 }
 
 function byDueTime({ address: a }: Due, { address: b }: Due): number {

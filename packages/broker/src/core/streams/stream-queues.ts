@@ -5,7 +5,9 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Queue, Topology } from "@amqp/topology";
 import { fromSubject, toName } from "@amqp/translator";
-import type { Log } from "../../logger.ts";
+import { childLogger, type Log } from "../../logger.ts";
+import type { AlarmLabels } from "../../util/alarms.ts";
+import type { Receiver } from "../../util/stalls.ts";
 import type { Credit, CreditWaiter } from "../credit.ts";
 import type { JetStream, PulledMessage, QueueStream } from "../jetstream.ts";
 import type { Delivery, Properties, PropertyCodec } from "../message.ts";
@@ -43,6 +45,10 @@ export class StreamQueues {
     return this.#consumers.get(queue)?.size ?? 0;
   }
 
+  get receivers(): readonly Receiver[] {
+    return [...this.#consumers.values()].flatMap((all) => [...all]);
+  }
+
   uses(): { queue: string; consumers: number; unacked: number; counters: QueueCounters }[] {
     return [...this.#traffic].map(([queue, traffic]) => ({
       queue,
@@ -55,14 +61,15 @@ export class StreamQueues {
   /** Undefined if the queue was deleted meanwhile. */
   async subscribe(queue: Queue, subscriber: Subscriber, options: SubscribeOptions): Promise<Subscription | undefined> {
     const stream = this.streamOf(queue);
-    const above = await startOf(stream, options.offset ?? "next").catch((error: unknown) => {
+    const log = childLogger(this.#log, { queue: toName(queue.name) });
+    const above = await startOf(stream, options.offset ?? "next", log).catch((error: unknown) => {
       if (this.#exists(queue)) throw error;
     });
     if (above === undefined || !this.#exists(queue)) return undefined;
     const traffic = this.#traffic.get(queue.name) ?? new QueueTraffic();
     this.#traffic.set(queue.name, traffic);
     const consumer = new StreamConsumer(
-      queue.id,
+      queue,
       traffic,
       subscriber,
       options,
@@ -135,10 +142,17 @@ export class StreamQueues {
 }
 
 /** The sequence above which a consumer starts. */
-async function startOf(stream: QueueStream, offset: StreamOffset): Promise<number> {
+async function startOf(stream: QueueStream, offset: StreamOffset, log: Log): Promise<number> {
   if (offset === "first") return 0;
-  if (typeof offset === "number") return offset;
   const { lastSequence } = await stream.state();
+  if (typeof offset === "number") {
+    if (offset > lastSequence)
+      log.warn(
+        { offset, nextOffset: lastSequence },
+        "a consumer starts beyond the end of a stream queue, and skips the messages up to its offset: NATS may have lost data",
+      );
+    return offset;
+  }
   if (offset === "next") return lastSequence;
   if (offset === "last") return Math.max(0, lastSequence - 1);
   // A later message must not be taken for the start: those before it were stored after the consumer began.
@@ -147,8 +161,10 @@ async function startOf(stream: QueueStream, offset: StreamOffset): Promise<numbe
 
 type ToDelivery = (message: PulledMessage, settled: (() => void) | undefined) => StreamDelivery;
 
-class StreamConsumer implements CreditWaiter {
+class StreamConsumer implements CreditWaiter, Receiver {
   readonly queueId: number;
+  readonly labels: AlarmLabels;
+  progress = 0;
   readonly subscriber: Subscriber;
   unacked = 0;
   readonly #traffic: QueueTraffic;
@@ -162,14 +178,15 @@ class StreamConsumer implements CreditWaiter {
   #isClosed: boolean = false;
 
   constructor(
-    queueId: number,
+    queue: Queue,
     traffic: QueueTraffic,
     subscriber: Subscriber,
     options: SubscribeOptions,
     toDelivery: ToDelivery,
     openTail: (arrived: () => void) => Tail,
   ) {
-    this.queueId = queueId;
+    this.queueId = queue.id;
+    this.labels = { queue: toName(queue.name) };
     this.subscriber = subscriber;
     this.#options = options;
     this.#toDelivery = toDelivery;
@@ -181,6 +198,14 @@ class StreamConsumer implements CreditWaiter {
     this.#settled = options.acknowledge ? settled : undefined;
     this.#tail = openTail(() => this.credited());
     for (const credit of options.credits) credit.join(this);
+  }
+
+  get hasCredit(): boolean {
+    return this.#options.credits.every(({ wanted }) => wanted > 0);
+  }
+
+  async findReady(): Promise<number | undefined> {
+    return (await this.#tail.isBehind()) ? 0 : undefined;
   }
 
   /** Deliveries grant credit themselves, so they are not made within this call. */
@@ -220,6 +245,7 @@ class StreamConsumer implements CreditWaiter {
   #deliverNext(credits: readonly Credit[]): "sent" | "unsent" | "none" {
     for (let message = this.#unsent ?? this.#tail.take(); message !== undefined; message = this.#tail.take()) {
       this.#unsent = undefined;
+      this.progress++;
       const delivery = this.#toDelivery(message, this.#settled);
       if (this.#options.accepts?.(delivery) === false) continue;
       for (const credit of credits) credit.take();

@@ -2,7 +2,7 @@
  * Reads a side stream in order from a sequence on, a little ahead of its user, and follows its end.
  *
  * A cursor acknowledges nothing and has no replica. Whenever it may have lost a message, another one takes its place behind the last
- * message that arrived: so none is skipped or repeated.
+ * message that arrived: so none is skipped or repeated. A stream that was deleted and created again is read from its start.
  */
 import type { Log } from "../../logger.ts";
 import { untilDone } from "../../util/background.ts";
@@ -33,6 +33,10 @@ export class Tail {
   #averageBytes: number = READ_AHEAD_BYTES / FIRST_REQUEST_MESSAGES;
   /** The highest sequence that has arrived, or that was skipped at the start. */
   #last: number;
+  /** When that message was stored; 0 if none has arrived. */
+  #lastTime = 0;
+  #created: string | undefined;
+  readonly #unfollow: () => void;
   #reading: Reading | undefined;
   #isOpening: boolean = false;
   #isClosed: boolean = false;
@@ -44,7 +48,13 @@ export class Tail {
     this.#last = above;
     this.#arrived = arrived;
     this.#log = log;
+    this.#unfollow = reader.follow();
     this.#request();
+  }
+
+  /** Whether a message is left to take, here or in the stream. */
+  async isBehind(): Promise<boolean> {
+    return this.#buffer.length > 0 || (await this.#reader.nextAbove(this.#last)) !== undefined;
   }
 
   take(): PulledMessage | undefined {
@@ -75,6 +85,7 @@ export class Tail {
   }
 
   close(): void {
+    if (!this.#isClosed) this.#unfollow();
     this.#isClosed = true;
     this.#leave();
     this.#wake?.();
@@ -97,9 +108,14 @@ export class Tail {
   async #open(): Promise<void> {
     this.#isOpening = true;
     const task = { name: "side-reader", failure: "a stream cannot be read", log: this.#log, delayMs: RETRY_DELAY_MS };
-    const cursor = await untilDone({ ...task, isWanted: () => !this.#isClosed }, () =>
-      this.#reader.openCursor(this.#last),
-    );
+    const cursor = await untilDone({ ...task, isWanted: () => !this.#isClosed }, async () => {
+      const { created, lastSequence } = await this.#reader.state();
+      const isLater =
+        this.#lastTime > 0 ? Date.parse(created) >= Math.floor(this.#lastTime) : lastSequence < this.#last;
+      if (created !== (this.#created ?? created) && isLater) this.#last = 0;
+      this.#created = created;
+      return await this.#reader.openCursor(this.#last);
+    });
     this.#isOpening = false;
     if (cursor === undefined || this.#isClosed) return cursor?.close();
     const pull = cursor.openPull({
@@ -126,6 +142,7 @@ export class Tail {
     else if (message.sequence > this.#last) {
       const bytes = sizeOf(message);
       this.#last = message.sequence;
+      this.#lastTime = message.time;
       this.#averageBytes = reading.received === 1 ? bytes : (this.#averageBytes * 7 + bytes) / 8;
       this.#bufferedBytes += bytes;
       this.#buffer.push(message);

@@ -13,24 +13,26 @@ import { nuid } from "@nats-io/nats-core";
 import type { DelayStream, QueueStream, SideReader, SideStreams } from "../../core/jetstream.ts";
 import { untilDone } from "../../util/background.ts";
 import { Code, hasCode, Requests, type RequestsOptions } from "../api.ts";
-import type { Connection, ConnectionUse } from "../connection/connection.ts";
+import type { ConnectionUse } from "../connection/connection.ts";
 import { Consumers } from "../consumers.ts";
+import { GuardedStream } from "../guarded-stream.ts";
 import { PropsHeader, toPayload } from "../message.ts";
 import { OverdueSchedules } from "../overdue.ts";
 import { readAllPages } from "../paging.ts";
 import { isTransient } from "../persistence.ts";
 import { Pulls, type PullsOptions } from "../pull.ts";
+import type { RollbackGuard } from "../rollback.ts";
 import { RECORD_BYTES } from "../space.ts";
 import { readStreamState, removeMessages, streamExists } from "../stream.ts";
 import { delayAddress, delaySpec, queueAddress, queuePrefixes, queueSpec } from "./specs.ts";
-import { SideWriter, type WriterLimits, type WriterOptions } from "./writer.ts";
+import { type SideUse, SideWriter, type WriterOptions, withGuard } from "./writer.ts";
 
 const IDLE_WRITER_MS = 30_000;
 const GUARD_RETRY_MS = 2_000;
 /** A new stream answers after its first election. */
 const PROVISION_TIMEOUT_MS = 10_000;
 
-export interface SideStreamsOptions extends Omit<WriterOptions, "requests"> {
+export interface SideStreamsOptions extends WriterOptions {
   /** The message stream. */
   readonly stream: string;
   /** The size limit of each side stream. */
@@ -38,15 +40,25 @@ export interface SideStreamsOptions extends Omit<WriterOptions, "requests"> {
   readonly requesting: RequestsOptions;
   readonly pulling: Pick<PullsOptions, "log" | "inboxPrefix" | "expires" | "flowing">;
   isClustered(): boolean;
-  /** A side stream has no room. The message stream shares its account and disk, and may have none either. */
-  full(): void;
+  /** Of the message stream. */
+  readonly rollback?: RollbackGuard | undefined;
+  readonly storeDir?: string | undefined;
+  readonly visits?: boolean | undefined;
+}
+
+interface Side {
+  readonly name: string;
+  toSpec(parent: StreamSettings): StreamSpec;
+  /** Whether `max_bytes` is a queue's retention, at which the oldest messages make room. */
+  isRetention(): boolean;
 }
 
 export class NatsSideStreams implements SideStreams {
-  readonly #options: SideStreamsOptions & WriterOptions;
+  readonly #options: SideStreamsOptions;
   readonly #requests: Requests;
   readonly #header: PropsHeader = new PropsHeader();
   readonly #writers: Map<string, SideWriter> = new Map();
+  readonly #used: Map<string, { readonly guarded: GuardedStream; users: number }> = new Map();
   /** The streams whose `max_bytes` is a queue's retention. */
   readonly #retained: Set<string> = new Set();
   #pulls: Pulls | undefined;
@@ -56,14 +68,14 @@ export class NatsSideStreams implements SideStreams {
   constructor(options: SideStreamsOptions) {
     // A missing side stream does not mean that the message stream was deleted.
     this.#requests = new Requests(options.api, { ...options.requesting, missing: undefined });
-    const [publishing, api] = [withoutGuard(options.publishing), withoutGuard(options.api)];
-    this.#options = { ...options, publishing, api, requests: this.#requests };
+    // The pulls of all side streams share the connection, so each cursor tells its stream's guard itself.
+    this.#options = { ...options, api: withGuard(options.api, undefined) };
   }
 
   ofQueue(root: string, queue: Pick<Queue, "name" | "id" | "policy">): QueueStream {
     const address = queueAddress(this.#options.stream, root, queue);
     const { name, subject } = address;
-    const { maxBytes, full } = this.#options;
+    const { maxBytes } = this.#options;
     // A retention above the limit is never reached, and must not reserve the storage of other tenants.
     const { retainedBytes: wanted = Number.POSITIVE_INFINITY, ...policy } = queue.policy ?? {};
     const retainedBytes = wanted > (maxBytes ?? wanted) ? Number.POSITIVE_INFINITY : wanted;
@@ -71,10 +83,10 @@ export class NatsSideStreams implements SideStreams {
     else this.#retained.delete(name);
     const toSpec = (parent: StreamSettings, account?: AccountLimits): StreamSpec =>
       queueSpec(address, parent, Number.isFinite(retainedBytes) ? queue : { policy }, account);
-    const limits = { isRetention: () => this.#retained.has(name), maxBytes, full };
+    const side = { name, toSpec, isRetention: () => this.#retained.has(name) };
     const writers = this.#writers;
     return {
-      ...this.#reader(name, subject),
+      ...this.#reader(side, subject),
       get isFull() {
         return writers.get(name)?.isFull === true;
       },
@@ -86,7 +98,7 @@ export class NatsSideStreams implements SideStreams {
         for (const piece of payload) bytes += piece.length;
         // NATS would confirm the message, and then drop it with all others.
         if (bytes > retainedBytes) return queueMicrotask(() => sink.published(tag, "rejected"));
-        const writer = writers.get(name) ?? this.#openWriter(name, toSpec, limits, this.#options);
+        const writer = writers.get(name) ?? this.#openWriter(side, this.#options);
         writer.publisher.publishBlock(
           subject,
           head,
@@ -133,10 +145,10 @@ export class NatsSideStreams implements SideStreams {
     const { name, prefix } = address;
     const due = `${prefix}due`;
     const toSpec = (parent: StreamSettings): StreamSpec => delaySpec(address, parent);
-    const { maxBytes, full } = this.#options;
+    const side = { name, toSpec, isRetention: () => false };
     const writers = this.#writers;
     return {
-      ...this.#reader(name, due),
+      ...this.#reader(side, due),
       get isFull() {
         return writers.get(name)?.isFull === true;
       },
@@ -145,9 +157,7 @@ export class NatsSideStreams implements SideStreams {
       schedule: (dueAt, payload, sink, tag, content) => {
         const at = new Date(dueAt).toISOString();
         const head = Buffer.from(`NATS/1.0\r\nNats-Schedule: @at ${at}\r\nNats-Schedule-Target: ${due}\r\n\r\n`);
-        const writer =
-          writers.get(name) ??
-          this.#openWriter(name, toSpec, { maxBytes, full }, { ...this.#options, groupCommit: false });
+        const writer = writers.get(name) ?? this.#openWriter(side, { ...this.#options, groupCommit: false });
         // A subject holds one schedule.
         writer.publisher.publishBlock(
           `${prefix}at.${nuid.next()}`,
@@ -158,6 +168,10 @@ export class NatsSideStreams implements SideStreams {
           false,
           content !== undefined && isTransient(content),
         );
+      },
+      read: async (seq) => {
+        const message = await this.#requests.readMessage<{ data?: string }>(name, { seq });
+        return message && Buffer.from(message.data ?? "", "base64");
       },
       watchSchedules: () => {
         const { publishing, log } = this.#options;
@@ -175,6 +189,7 @@ export class NatsSideStreams implements SideStreams {
   changed(use: ConnectionUse, isUp: boolean): void {
     if (use !== "publishing") {
       this.#requests.changed();
+      if (isUp) for (const { guarded } of this.#used.values()) guarded.reconnected();
       if (isUp) this.#pulls?.up();
       else this.#pulls?.down();
       return;
@@ -195,12 +210,16 @@ export class NatsSideStreams implements SideStreams {
     clearInterval(this.#timer);
     for (const writer of this.#writers.values()) writer.close();
     this.#writers.clear();
+    for (const { guarded } of this.#used.values()) guarded.close();
     await this.#pulls?.close();
   }
 
-  #reader(stream: string, subject: string): SideReader {
+  #reader(side: Side, subject: string): SideReader {
+    const stream = side.name;
+    const guarded = (): GuardedStream | undefined => this.#used.get(stream)?.guarded;
     return {
-      state: () => readStreamState(this.#requests, stream),
+      follow: () => (this.#isClosed ? () => undefined : this.#use(side).release),
+      state: () => guarded()?.state() ?? readStreamState(this.#requests, stream),
       nextAbove: async (above) => {
         const start = typeof above === "number" ? { seq: above + 1 } : { start_time: above.toISOString() };
         return (await this.#requests.readMessage<{ seq: number }>(stream, { ...start, next_by_subj: subject }))?.seq;
@@ -211,7 +230,16 @@ export class NatsSideStreams implements SideStreams {
         if (this.#isClosed) throw new Error("the broker is closed");
         const pulls = this.#openPulls();
         return {
-          openPull: (sink) => pulls.open(`${stream}.${name}`, sink),
+          openPull: (sink) => {
+            const rollback = guarded()?.rollback;
+            return pulls.open(`${stream}.${name}`, {
+              message: (message) => {
+                rollback?.sawMessage(message);
+                sink.message(message);
+              },
+              ended: (...details) => sink.ended(...details),
+            });
+          },
           close: () => {
             pulls.forget(`${stream}.${name}`);
             // Not awaited: if this fails, the consumer expires by itself.
@@ -238,22 +266,42 @@ export class NatsSideStreams implements SideStreams {
     return this.#pulls;
   }
 
-  #openWriter(
-    name: string,
-    toSpec: (parent: StreamSettings) => StreamSpec,
-    limits: WriterLimits,
-    options: WriterOptions,
-  ): SideWriter {
-    const writer = new SideWriter(name, options, limits);
-    this.#writers.set(name, writer);
-    const task = { name: "side-stream", failure: `the settings of stream ${name} were not read`, log: options.log };
-    void untilDone(
-      { ...task, delayMs: GUARD_RETRY_MS, isWanted: () => this.#writers.get(name) === writer },
-      async () => {
-        const [parent, present] = await Promise.all([this.#read(this.#options.stream), this.#read(name)]);
-        writer.guard(toSpec(parent.config), present);
+  /** Guards the stream until the last of its users has released it. */
+  #use({ name, toSpec, isRetention }: Side): SideUse {
+    const { rollback, api, log } = this.#options;
+    let used = this.#used.get(name);
+    if (used === undefined) {
+      const own = { stream: name, requests: this.#requests, connection: api.client, rollback: rollback?.addSide(name) };
+      const guarded = new GuardedStream({ ...this.#options, ...own, isRetention });
+      used = { guarded, users: 0 };
+      this.#used.set(name, used);
+      const task = { name: "side-stream", failure: `the settings of stream ${name} were not read`, log };
+      void untilDone({ ...task, delayMs: GUARD_RETRY_MS, isWanted: () => !guarded.space.isClosed }, async () => {
+        const [parent, present] = await Promise.all([
+          this.#read(this.#options.stream),
+          this.#read(name),
+          guarded.state(),
+        ]);
+        guarded.enforce(toSpec(parent.config), present);
+      });
+    }
+    const entry = used;
+    entry.users++;
+    return {
+      guarded: entry.guarded,
+      release: () => {
+        if (--entry.users > 0) return;
+        this.#used.delete(name);
+        entry.guarded.rollback?.release();
+        entry.guarded.close();
       },
-    );
+    };
+  }
+
+  #openWriter(side: Side, options: WriterOptions): SideWriter {
+    const use = this.#use(side);
+    const writer = new SideWriter(side.name, use, options);
+    this.#writers.set(side.name, writer);
     this.#timer ??= setInterval(() => {
       for (const [each, open] of this.#writers) if (open.wasIdle() && this.#writers.delete(each)) open.close();
     }, IDLE_WRITER_MS).unref();
@@ -283,16 +331,8 @@ export class NatsSideStreams implements SideStreams {
     const provisioner = new Provisioner(api, (level, line) => log[level]({}, line));
     if (!exists) await provisioner.create(spec);
     await provisioner.update(spec);
+    // Its guard learns that this is another stream, before the first publish.
+    if (!exists) await this.#used.get(name)?.guarded.state();
     return !exists;
   }
-}
-
-/** The guard of a connection follows the sequences of the message stream, and must not see those of another one. */
-function withoutGuard(connection: Connection): Connection {
-  return new Proxy(connection, {
-    get: (target, key) => {
-      const value: unknown = key === "guard" ? undefined : Reflect.get(target, key);
-      return typeof value === "function" ? value.bind(target) : value;
-    },
-  });
 }

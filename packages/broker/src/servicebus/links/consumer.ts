@@ -45,6 +45,9 @@ const NO_DEAD_LETTERS = errorOf(
 );
 
 export class Consumer implements OutgoingLink, PullSink {
+  /** Counts the pulled messages. */
+  progress = 0;
+  readonly #unwatch: () => void;
   readonly #link: Sender;
   readonly #queue: Queue;
   readonly #connection: NodeConnection;
@@ -95,12 +98,17 @@ export class Consumer implements OutgoingLink, PullSink {
     this.#queue = queue;
     this.#connection = connection;
     this.#session = session;
+    this.#unwatch = queue.watch(this);
     if (session === undefined) return;
     const text = `the lock on the session '${session.id}' has expired: accept it again`;
     session.lost = () => {
       this.#releaseBuffered();
       link.detach(errorOf(SESSION_LOST, text));
     };
+  }
+
+  get hasCredit(): boolean {
+    return this.#link.credit > 0 && !this.#awaitsWritable;
   }
 
   credited(): void {
@@ -112,6 +120,7 @@ export class Consumer implements OutgoingLink, PullSink {
   }
 
   message(message: PulledMessage): void {
+    this.progress++;
     if (this.#requested > 0) this.#requested--;
     if (this.#requested === 0) this.#fetched?.(false);
     this.#returned.delete(message.sequence);
@@ -152,6 +161,7 @@ export class Consumer implements OutgoingLink, PullSink {
   detached({ by, closed = true }: Pick<DetachEvent, "by"> & Partial<DetachEvent>): void {
     if (this.#isDetached) return;
     this.#isDetached = true;
+    this.#unwatch();
     this.#releaseBuffered();
     this.#fetched?.(true);
     const ended = this.#end(by !== "peer");

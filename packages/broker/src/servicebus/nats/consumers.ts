@@ -207,6 +207,15 @@ export class EntityConsumers {
     await this.open(name, filter, ackWaitMs, ackWaitMs);
   }
 
+  /** See `Receiver.findReady`. Messages that were delivered before return by themselves, at the end of their ack wait. */
+  async findReady(token: string, filter: string): Promise<number | undefined> {
+    const { num_pending: pending, delivered } = await this.#info(consumerName(token));
+    // The count can still include deleted messages.
+    const next =
+      pending === 0 ? undefined : await this.#store.get({ seq: delivered.stream_seq + 1, next_by_subj: filter });
+    return next && delivered.consumer_seq;
+  }
+
   /** The sequence up to which the consumer considers every message settled. */
   async ackFloor(token: string): Promise<number> {
     return (await this.#info(consumerName(token))).ack_floor.stream_seq;

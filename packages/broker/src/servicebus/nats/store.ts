@@ -9,15 +9,15 @@ import { BootError, BootRequests, Code, hasCode, JetStreamError, Requests, toBoo
 import { Elections } from "../../nats/cluster.ts";
 import { Connections, type ConnectionUse, unguarded } from "../../nats/connection/connection.ts";
 import { Consumers } from "../../nats/consumers.ts";
-import { OverdueSchedules } from "../../nats/overdue.ts";
+import { GuardedStream } from "../../nats/guarded-stream.ts";
+import { OverdueSchedules, type Schedule } from "../../nats/overdue.ts";
 import { type SyncStream, syncOf } from "../../nats/persistence.ts";
 import { provisionStream, provisionTenantStream } from "../../nats/provision/deployment.ts";
-import { StreamGuard } from "../../nats/provision/guard.ts";
 import { SERVICE_BUS_ROOT, serviceBusSpec } from "../../nats/provision/specs.ts";
 import { isFull, Publisher } from "../../nats/publisher.ts";
 import { RollbackGuard } from "../../nats/rollback.ts";
-import { StreamSpace } from "../../nats/space.ts";
-import { readStreamState, readSubjects } from "../../nats/stream.ts";
+import { readSubjects } from "../../nats/stream.ts";
+import type { Receiver } from "../../util/stalls.ts";
 import { SendAdmission, storedBytes } from "./admission.ts";
 import { Announcements, type Follower, type LockRequest } from "./announcements.ts";
 import { Batches, type NewMessage, type Terms } from "./batches.ts";
@@ -90,12 +90,13 @@ export class Store {
       (await this.#announcements?.held(query, timeoutMs)) ?? { held: [], isComplete: true },
     flush: () => this.#options.delivering.flush().catch(() => undefined),
   });
-  readonly #space: StreamSpace;
+  /** The links on which clients of this process receive. */
+  readonly receivers: Set<Receiver> = new Set();
+  readonly #guarded: GuardedStream;
   /** Of admitted writes in the batches. */
   #pendingBytes = 0;
   readonly #options: StoreOptions;
   readonly #connections: Connections;
-  readonly #rollback: RollbackGuard | undefined;
   readonly #requests: Requests;
   readonly #publisher: Publisher;
   readonly #batches: Batches;
@@ -103,7 +104,6 @@ export class Store {
   readonly #pings: Pings;
   readonly #elections: Elections;
   readonly #spec: StreamSpec;
-  #guard: StreamGuard | undefined;
   #schedules: OverdueSchedules | undefined;
   /** Calls of {@link publish} that wait in the batches; later ones must not overtake them. */
   #batchedPublishes = 0;
@@ -124,13 +124,12 @@ export class Store {
     const { rolledBack } = options;
     const guard =
       rolledBack && new RollbackGuard({ connection: unguarded(delivering), stream, domain, rolledBack, log });
-    this.#rollback = guard;
     this.#connections = new Connections(
       { publishing, delivering },
       {
         disconnected: nothing,
         reconnected: (isRestarted) => {
-          void this.#guard?.check();
+          this.#guarded.reconnected();
           this.#follow();
           if (!isRestarted || this.isClustered) for (const listener of this.consumers.reconnectListeners) listener();
         },
@@ -156,9 +155,17 @@ export class Store {
       timeout: natsTimeout,
       log,
     });
-    const { maxBytes, storeDir } = options;
-    this.#space = new StreamSpace({ requests: this.#requests, stream, maxBytes, storeDir, log });
-    this.admission = new SendAdmission(this.#space, () => this.#pendingBytes + this.#publisher.pendingBytes, this.root);
+    this.#guarded = new GuardedStream({
+      ...options,
+      requests: this.#requests,
+      connection: delivering,
+      rollback: guard,
+    });
+    this.admission = new SendAdmission(
+      this.#guarded.space,
+      () => this.#pendingBytes + this.#publisher.pendingBytes,
+      this.root,
+    );
     this.#spec = serviceBusSpec(stream, options.owner, options.replicas, options.tenant);
     this.#batches = new Batches({
       connection: link,
@@ -167,7 +174,7 @@ export class Store {
       isClustered: () => this.isClustered,
       barrierSubject: `${this.root}.$barrier`,
       limits: {
-        mayDrop: () => this.#guard?.mayDrop === true,
+        mayDrop: () => this.#guarded.mayDrop,
         admit: (messages, isSend) => this.#admit(messages, isSend),
       },
     });
@@ -196,9 +203,8 @@ export class Store {
               );
             })
           : await provisionStream(requests, this.#spec, log);
-    const connection = this.#connections.delivering.client;
-    this.#guard = new StreamGuard(this.#spec, present, { connection, requests: this.#requests, visits, log });
-    await Promise.all([this.#space.read(), this.#batches.readLimit(`${this.root}.$probe`)]);
+    this.#guarded.enforce(this.#spec, present);
+    await Promise.all([this.#guarded.space.read(), this.#batches.readLimit(`${this.root}.$probe`)]);
     if (visits === true) return;
     this.#schedules = new OverdueSchedules({
       stream,
@@ -217,9 +223,8 @@ export class Store {
 
   async close(): Promise<void> {
     this.#announcements?.close();
-    this.#guard?.close();
+    this.#guarded.close();
     this.#schedules?.close();
-    this.#space.close();
     this.#pings.close();
     this.#elections.close();
     await this.consumers.close();
@@ -289,7 +294,7 @@ export class Store {
   }
 
   #publish(subject: string, payload: Uint8Array, sink: PublishSink, tag: number): void {
-    if (this.#options.groupCommit !== true && this.#guard?.mayDrop !== true && this.#batchedPublishes === 0) {
+    if (this.#options.groupCommit !== true && !this.#guarded.mayDrop && this.#batchedPublishes === 0) {
       this.#publisher.publishBlock(subject, EMPTY_HEADER_BLOCK, [payload], sink, tag);
       return;
     }
@@ -414,10 +419,12 @@ export class Store {
   }
 
   async state(): Promise<StreamState> {
-    const known = this.#rollback?.highest ?? 0;
-    const state = await readStreamState(this.#requests, this.#options.stream);
-    await this.#rollback?.sawEnd(state.lastSequence, known);
-    return state;
+    return await this.#guarded.state();
+  }
+
+  /** See {@link OverdueSchedules.overdue}. */
+  get overdue(): readonly Schedule[] {
+    return this.#schedules?.overdue ?? [];
   }
 
   /** The sequence of the first message on a subject; undefined where there is none. */
@@ -429,7 +436,7 @@ export class Store {
   async get(which: MessageQuery): Promise<StoredMessage | undefined> {
     const message = await this.#requests.readMessage<RawMessage>(this.#options.stream, which);
     if (message === undefined) return undefined;
-    this.#rollback?.sawSequence(message.seq);
+    this.#guarded.rollback?.sawSequence(message.seq);
     const payload = Buffer.from(message.data ?? "", "base64");
     return { subject: message.subject, sequence: message.seq, time: Date.parse(message.time), payload };
   }

@@ -4,6 +4,7 @@
 import type { Message } from "@amqp/codec10";
 import type { PulledMessage, PullSink } from "../../core/jetstream.ts";
 import type { Log } from "../../logger.ts";
+import type { Receiver } from "../../util/stalls.ts";
 import { MessageState } from "../annotations.ts";
 import type { QueueOptions } from "../entities/description.ts";
 import type { Target } from "../entities/target.ts";
@@ -254,6 +255,23 @@ export class Queue implements Target {
 
   get isReachable(): boolean {
     return this.#store.isConnected;
+  }
+
+  /** Watches a link for a stall, until the returned function is called. */
+  watch(link: Pick<Receiver, "hasCredit" | "progress">): () => void {
+    const { receivers, consumers } = this.#store;
+    const receiver: Receiver = {
+      labels: { entity: this.name },
+      get hasCredit() {
+        return link.hasCredit;
+      },
+      get progress() {
+        return link.progress;
+      },
+      findReady: () => consumers.findReady(this.#consumer, this.active),
+    };
+    receivers.add(receiver);
+    return () => receivers.delete(receiver);
   }
 
   /** `isBrief`: the caller ends the pull with `finish`, at any moment. */

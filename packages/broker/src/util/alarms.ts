@@ -1,0 +1,76 @@
+/** Lasting faults that no client is told of. Each is logged when it begins and ends, and is a metric in between. */
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Log } from "../logger.ts";
+
+/** A fault that lasts at this moment. */
+export interface Alarm {
+  readonly kind: "queue-stalled" | "due-message-late" | "stream-unavailable";
+  /** What it concerns: `vhost` with `queue` or `exchange`, a Service Bus `entity`, or a `stream`. */
+  readonly labels: Readonly<Record<string, string>>;
+}
+
+export type AlarmLabels = Alarm["labels"];
+
+/** How long a queue may be stalled, or a due message late, without an alarm. */
+export const ALARM_AFTER_MS = 30_000;
+export const ALARM_INTERVAL_MS = 5_000;
+
+const TEXTS: Readonly<Record<Alarm["kind"], readonly [begins: string, ends: string]>> = {
+  "queue-stalled": [
+    "a queue is stalled: it has ready messages and a consumer with credit, but has delivered nothing for 30 s",
+    "a queue is no longer stalled",
+  ],
+  "due-message-late": ["a due message is more than 30 s late", "due messages are no longer late"],
+  "stream-unavailable": ["a stream does not answer", "a stream answers again"],
+};
+
+const watches: Set<AlarmWatch> = new Set();
+
+/** The alarms of this process. */
+export function raisedAlarms(): readonly Alarm[] {
+  return [...new Map([...watches].flatMap((watch) => [...watch.raised])).values()];
+}
+
+export class AlarmWatch {
+  raised: ReadonlyMap<string, Alarm> = new Map();
+  readonly #kind: Alarm["kind"];
+  readonly #log: Log;
+  readonly #closed: AbortController = new AbortController();
+
+  /** Calls `find` at the interval for what has the fault. If it rejects, the alarms stay as they are. */
+  constructor(
+    kind: Alarm["kind"],
+    log: Log,
+    find: () => Promise<readonly AlarmLabels[]>,
+    intervalMs: number = ALARM_INTERVAL_MS,
+  ) {
+    this.#kind = kind;
+    this.#log = log;
+    watches.add(this);
+    void this.#run(find, intervalMs);
+  }
+
+  close(): void {
+    this.#closed.abort();
+    watches.delete(this);
+  }
+
+  async #run(find: () => Promise<readonly AlarmLabels[]>, intervalMs: number): Promise<void> {
+    const { signal } = this.#closed;
+    for (;;) {
+      await sleep(intervalMs, undefined, { signal, ref: false }).catch(() => undefined);
+      if (signal.aborted) return;
+      const found = await find().catch((err: unknown) => this.#log.debug({ err }, `${this.#kind} was not checked`));
+      if (found !== undefined && !signal.aborted) this.#set(found);
+    }
+  }
+
+  #set(found: readonly AlarmLabels[]): void {
+    const kind = this.#kind;
+    const raised = new Map(found.map((labels) => [JSON.stringify([kind, labels]), { kind, labels }]));
+    const [begins, ends] = TEXTS[kind];
+    for (const [key, { labels }] of raised) if (!this.raised.has(key)) this.#log.warn({ ...labels }, begins);
+    for (const [key, { labels }] of this.raised) if (!raised.has(key)) this.#log.info({ ...labels }, ends);
+    this.raised = raised;
+  }
+}
