@@ -2,6 +2,7 @@
 import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { request } from "node:http";
+import { hostname, userInfo } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { openManagement } from "../amqp10/management-links.ts";
@@ -168,6 +169,23 @@ describe("the audit log", () => {
     );
     const nested = `{"tags":${"[".repeat(60_000)}${"]".repeat(60_000)}}`;
     await audited(() => admin.ask("DELETE", "users/eve", nested), [{ object: "users/eve", status: 204 }]);
+    expect(JSON.stringify(gateway.lines)).not.toContain("hunter2");
+  });
+
+  it("has the changes of commands", async () => {
+    const commands = [
+      ["user", "set", "bob", "--password", "hunter2", "--tags", "monitoring"],
+      ["user", "list"],
+      ["queue", "purge", "missing"],
+    ];
+    const user = `${userInfo().username}@${hostname()}`;
+    await audited(
+      async () => commands.map((args) => command(...args)),
+      [
+        { user, audit: "command", object: "user set bob", request: { tags: "monitoring" }, status: "done" },
+        { user, audit: "command", object: "queue purge missing", request: { vhost: "/" }, status: "failed" },
+      ],
+    );
     expect(JSON.stringify(gateway.lines)).not.toContain("hunter2");
   });
 

@@ -16,6 +16,7 @@ import { type LegacyConfig, upgradeConfig } from "./deprecated.ts";
 import { createStreamSync } from "./embedded/disk/confirm-sync.ts";
 import { EmbeddedServer } from "./embedded/embedded.ts";
 import type { Logger } from "./log.ts";
+import { logCommands } from "./nats/command-audit.ts";
 import { createIssuerSeed, embeddedLogin, hasStoredUsers } from "./nats/embedded-logins.ts";
 import { checkLogins, connectNats, dialer, explain, type NatsAddress, type NatsConnections } from "./nats/nats.ts";
 import { findNatsServer } from "./nats-server/nats-server.ts";
@@ -158,7 +159,9 @@ type Told = Pick<BrokerOptions, "tracer" | "afterRollback"> & { readonly log: Lo
 /** One login to NATS, and whoever may connect by our own rules. */
 async function overOne({ auth, nats, ...config }: ConfigOnNats, told: Told, connect: Connect): Promise<Open> {
   if (auth.kind === "nats") throw new Error("in mode nats the gateway has no login of its own");
-  const { publishing, delivering } = await connect(nats);
+  const connections = await connect(nats);
+  logCommands(connections, config.bucket, told.log);
+  const { publishing, delivering } = connections;
   const { issuerSeed } = nats;
   const callout = issuerSeed === undefined ? undefined : { issuerSeed, dial: dialer(nats, told.log) };
   const tenants = {
@@ -200,6 +203,7 @@ async function overAccounts(config: ConfigOnNats, { log, tracer }: Told): Promis
       await connections.close();
       throw error;
     });
+    logCommands(connections, config.bucket, log);
     return connections;
   };
   const names = [...(await readAccounts(accountsFile)).keys()];

@@ -31,6 +31,7 @@ import { syncsBeforeConfirm } from "../embedded/disk/synced-store.ts";
 import { portServedFrom } from "../embedded/process.ts";
 import { createErrorLog } from "../log.ts";
 import { inVhost } from "../management/answer.ts";
+import { describeCommand, reporting } from "../nats/command-audit.ts";
 import { embeddedLogin } from "../nats/embedded-logins.ts";
 import { connectNats, explain, type NatsConnections } from "../nats/nats.ts";
 import { warn } from "./output.ts";
@@ -82,10 +83,16 @@ export interface Place {
   /** `AMQP_AUTH=users`: the first user can be created on external servers. */
   readonly hasUsers?: boolean;
   readonly logLevel: LogLevel;
+  /** What a command that changes something reports to the audit log. */
+  readonly audit?: object | undefined;
 }
 
 /** Warns of variables that are no settings. @throws BadSetting */
 export function readPlace(command: Command, machine: Machine): Place {
+  return { ...locate(command, machine), audit: describeCommand(command) };
+}
+
+function locate(command: Command, machine: Machine): Place {
   for (const warning of unknownVariables(machine.env)) warn(warning);
   const gathered = gatherSettings(settingFlags(command), machine.env);
   const [stream, bucket] = [word(required(gathered, "stream")), word(required(gathered, "bucket"))];
@@ -138,7 +145,8 @@ export async function withNats<T>(place: Place, use: (connections: NatsConnectio
     throw new BootError(what, remedy, { cause: error });
   });
   try {
-    return await use(connections);
+    const work = use(connections);
+    return await (place.audit === undefined ? work : reporting(connections, place.bucket, place.audit, work));
   } finally {
     await connections.close();
   }
