@@ -4,6 +4,7 @@ import { jetstream, jetstreamManager } from "@nats-io/jetstream";
 import { connect as connectNats } from "@nats-io/transport-node";
 import type { ConfirmChannel } from "amqplib";
 import { expect, it, onTestFinished } from "vitest";
+import { NatsTap } from "../answers/nats-tap.ts";
 import { until } from "../harness/patience.ts";
 import { connect, connectionString } from "../servicebus/namespace.ts";
 import { account, burst, channelOn, consume, gateway, logOf, MIB, server } from "./site.ts";
@@ -75,6 +76,22 @@ it("keeps room for the copy of a due message in a stream that drops its oldest o
   const confirms = [await delay(channel, "work", 900_000, 2_500), await delay(channel, "work", 900_000, 500)];
   expect(confirms[0]).toBe(true);
   await expect.poll(() => countOf(channel, "work")).toBe(confirms.filter(Boolean).length);
+});
+
+it("keeps that room when two gateways store a large message at the same time", async () => {
+  const tap = await NatsTap.start((await server(account("max_file: 100MB, max_bytes_required: true"))).port);
+  const env = { NATS_URL: tap.url, ...PROFILE, AMQP_SERVICEBUS_CONFIG: undefined };
+  const [first, second] = [await channelOn(await gateway(env)), await channelOn(await gateway(env))];
+  await declareDelayed(first, "work");
+  await declareDelayed(second, "work");
+  tap.hold(/^amqp-d\./);
+  const earlier = delay(first, "work", 900_000, 3_000);
+  await until(() => tap.heldCount === 1);
+  const later = delay(second, "work", 900_000, 1_500);
+  await until(() => tap.heldCount === 2);
+  tap.release();
+  expect((await Promise.all([earlier, later])).sort()).toEqual([false, true]);
+  await expect.poll(() => countOf(first, "work")).toBe(1);
 });
 
 it("routes due messages while those for a full queue fill their stream", async () => {

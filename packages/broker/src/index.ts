@@ -211,4 +211,5 @@ export type { ExchangeBindingDeclaration } from "./management/declarations.ts";
 export { hasSpareSubscriptions } from "./nats/connection/subscription-limit.ts";
 export { versionRisks } from "./nats/servers.ts";
 export { limitIn } from "./nats-limits.ts";
+export type { Alarm } from "./util/alarms.ts";
 export { type JsonFile, parseJsonFile } from "./util/json-file.ts";

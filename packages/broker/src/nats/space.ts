@@ -62,6 +62,7 @@ export class StreamSpace {
     accountLimit: UNLIMITED,
     diskFree: UNLIMITED,
   });
+  #quotaBytes: number = UNLIMITED;
   #reading: Promise<void> | undefined;
   #readAt = 0;
   #streamBytes = 0;
@@ -90,6 +91,11 @@ export class StreamSpace {
 
   get isFull(): boolean {
     return this.#refusedBytes > 0;
+  }
+
+  /** See `Usage.quotaBytes`, as of the last reading. */
+  get quotaBytes(): number {
+    return this.#quotaBytes;
   }
 
   /** Names the nearest limit. */
@@ -206,12 +212,13 @@ export class StreamSpace {
     const mayLag = cluster?.name !== undefined && performance.now() - this.#streamChangedAt < ACCOUNT_USAGE_LAG_MS;
     if (!mayLag || this.#otherStreamsBytes === undefined)
       this.#otherStreamsBytes = Math.max(0, accountBytes - state.bytes);
+    this.#quotaBytes = (config.allow_msg_schedules === true ? quotaOf(config)?.bytes : undefined) ?? UNLIMITED;
     return roomOf({
       streamBytes: state.bytes,
       streamLimit: this.#options.isRetention?.()
         ? UNLIMITED
         : Math.min(orUnlimited(config.max_bytes), orUnlimited(maxBytes)),
-      quotaBytes: config.allow_msg_schedules === true ? quotaOf(config)?.bytes : undefined,
+      quotaBytes: this.#quotaBytes,
       accountBytes: Math.max(accountBytes, this.#otherStreamsBytes + state.bytes),
       accountLimit,
       diskFree: disk === undefined ? UNLIMITED : disk.bavail * disk.bsize,

@@ -10,7 +10,7 @@ import {
   type StreamSpec,
 } from "@amqp/topology";
 import { nuid } from "@nats-io/nats-core";
-import type { DelayStream, QueueStream, SideReader, SideStreams } from "../../core/jetstream.ts";
+import type { DelayStream, PublishSink, QueueStream, SideReader, SideStreams } from "../../core/jetstream.ts";
 import { untilDone } from "../../util/background.ts";
 import { Code, hasCode, Requests, type RequestsOptions } from "../api.ts";
 import type { ConnectionUse } from "../connection/connection.ts";
@@ -156,18 +156,23 @@ export class NatsSideStreams implements SideStreams {
       exists: () => streamExists(this.#requests, name),
       schedule: (dueAt, payload, sink, tag, content) => {
         const at = new Date(dueAt).toISOString();
-        const head = Buffer.from(`NATS/1.0\r\nNats-Schedule: @at ${at}\r\nNats-Schedule-Target: ${due}\r\n\r\n`);
+        const head = `NATS/1.0\r\nNats-Schedule: @at ${at}\r\nNats-Schedule-Target: ${due}\r\n`;
         const writer = writers.get(name) ?? this.#openWriter(side, { ...this.#options, groupCommit: false });
         // A subject holds one schedule.
-        writer.publisher.publishBlock(
-          `${prefix}at.${nuid.next()}`,
-          head,
-          payload,
-          writer.track(sink),
-          tag,
-          false,
-          content !== undefined && isTransient(content),
-        );
+        const subject = `${prefix}at.${nuid.next()}`;
+        const bytes = payload.reduce((sum, piece) => sum + piece.length, RECORD_BYTES + subject.length + head.length);
+        const transient = content !== undefined && isTransient(content);
+        const publish = (lines: string, answered: PublishSink): void =>
+          writer.publisher.publishBlock(
+            subject,
+            Buffer.from(`${head}${lines}\r\n`),
+            payload,
+            answered,
+            tag,
+            false,
+            transient,
+          );
+        writer.schedules.store(bytes, publish, writer.track(sink), tag);
       },
       read: async (seq) => {
         const message = await this.#requests.readMessage<{ data?: string }>(name, { seq });

@@ -7,6 +7,7 @@ import type { GuardedStream } from "../guarded-stream.ts";
 import { type SyncStream, syncOf } from "../persistence.ts";
 import { Publisher } from "../publisher.ts";
 import type { SpaceWriter, StreamSpace } from "../space.ts";
+import { LargeSchedules } from "./large-schedules.ts";
 
 export interface WriterOptions {
   readonly publishing: Connection;
@@ -28,6 +29,7 @@ export interface SideUse {
 
 export class SideWriter {
   readonly publisher: Publisher;
+  readonly schedules: LargeSchedules;
   readonly #space: StreamSpace;
   readonly #elections: Elections;
   readonly #spaceWriter: SpaceWriter;
@@ -40,6 +42,7 @@ export class SideWriter {
     const { publishing, api, groupCommit, inboxPrefix, timeoutMs, log, full } = options;
     const { space } = guarded;
     this.#space = space;
+    this.schedules = new LargeSchedules(guarded);
     this.publisher = new Publisher({
       link: withGuard(publishing, guarded.rollback),
       space: {
