@@ -95,9 +95,7 @@ it("messages and users stay when a password is set, turned off and set again", a
   for (const [at, args] of starts.entries()) {
     const gateway = await bootGateway({ dataDir, args });
     if (at < 3) {
-      const channel = await channelOf(
-        await login(gateway.port, at === 1 ? admin : { user: "any", password: "any" }),
-      );
+      const channel = await channelOf(await login(gateway.port, at === 1 ? admin : { user: "any", password: "any" }));
       expect((await channel.assertQueue("invoices")).messageCount).toBe(at);
       await publish(channel, "", "invoices", `start ${at}`);
       if (at === 2) expect((await start(["user", "list", "--data-dir", dataDir]).end).err).toContain("has no users");

@@ -1,0 +1,67 @@
+// Every HTTP route of the gateway, with what it needs. doors.slow.test.ts compares these lists with the gateway's, and tries each row.
+import type { Resource } from "../../apps/gateway/src/servicebus/resource.ts";
+import type { RestRoute } from "../../apps/gateway/src/servicebus/rest.ts";
+
+/** Need no login. */
+export const OPS_ROUTES: readonly string[] = ["/healthz", "/readyz", "/metrics", "/metrics/per-object"];
+export const PAGE_FILES: readonly string[] = ["/", "/page.js", "/page.css", "/icon.svg", "/notices.txt"];
+
+const LOCK = "/orders/messages/1/00000000-0000-0000-0000-000000000000";
+
+/** Need a token. A new kind of route without a row does not compile. */
+export const SERVICE_BUS_ROUTES: Readonly<Record<Resource["kind"] | RestRoute["kind"], readonly string[]>> = {
+  root: ["GET /"],
+  namespace: ["GET /$namespaceinfo"],
+  queues: ["GET /$Resources/Queues"],
+  topics: ["GET /$Resources/Topics"],
+  entity: ["GET /orders", "PUT /other", "DELETE /other"],
+  subscriptions: ["GET /t/subscriptions"],
+  subscription: ["GET /t/subscriptions/s", "PUT /t/subscriptions/s", "DELETE /t/subscriptions/s"],
+  rules: ["GET /t/subscriptions/s/rules"],
+  rule: ["GET /t/subscriptions/s/rules/r", "PUT /t/subscriptions/s/rules/r", "DELETE /t/subscriptions/s/rules/r"],
+  send: ["POST /orders/messages"],
+  lock: ["POST /orders/messages/head?timeout=0"],
+  delete: ["DELETE /orders/messages/head?timeout=0"],
+  settle: [`DELETE ${LOCK}`, `PUT ${LOCK}`, `POST ${LOCK}`],
+  messages: ["DELETE /$messages"],
+  everything: ["DELETE /$entities"],
+};
+
+/** Reads `GET,PUT path` as one route for each method. */
+const routes = (text: string): readonly string[] =>
+  [...text.matchAll(/([A-Z,]+) (\S+)/g)].flatMap(([, methods = "", path]) =>
+    methods.split(",").map((method) => `${method} ${path}`),
+  );
+
+/** All need a login, and a stored user needs more. */
+export const MANAGEMENT_ROUTES: Readonly<Record<string, readonly string[]>> = {
+  "the tag management": routes(`
+    GET overview  GET cluster-name  GET whoami  GET capabilities  GET feature-flags  GET vhosts
+    GET connections  GET connections/*  GET connections/*/channels  GET vhosts/*/connections
+    GET channels  GET channels/*  GET vhosts/*/channels  GET consumers  GET consumers/*
+    GET queues  GET queues/*  GET queues/*/*  GET queues/*/*/bindings  GET queues/*/*/history
+    GET exchanges  GET exchanges/*  GET exchanges/*/*  GET exchanges/*/*/route
+    GET exchanges/*/*/bindings/source  GET exchanges/*/*/bindings/destination
+    GET bindings  GET bindings/*  GET bindings/*/e/*/q/*  GET bindings/*/e/*/q/*/*
+    GET bindings/*/e/*/e/*  GET bindings/*/e/*/e/*/*
+    GET policies  GET policies/*
+    GET operator-policies  GET operator-policies/*
+    GET parameters  GET global-parameters  GET vhost-limits  GET aliveness-test/*  GET healthchecks/node
+    GET health/checks/alarms  GET health/checks/local-alarms  GET health/checks/virtual-hosts
+    GET health/checks/port-listener/*  GET health/checks/protocol-listener/*  GET health/checks/node-is-quorum-critical`),
+  "a right on the queue or exchange": routes(`
+    PUT,DELETE queues/*/*  DELETE queues/*/*/contents  POST queues/*/*/get
+    GET queues/*/*/peek  GET queues/*/*/dead-letters  POST queues/*/*/move  POST queues/*/*/discard
+    PUT,DELETE exchanges/*/*  POST exchanges/*/*/publish
+    POST bindings/*/e/*/q/*  DELETE bindings/*/e/*/q/*/*  POST bindings/*/e/*/e/*  DELETE bindings/*/e/*/e/*/*`),
+  "the tag policymaker": routes("GET,PUT,DELETE policies/*/*"),
+  "the tag monitoring": routes(`
+    GET nodes  GET nodes/*  GET storage  GET servicebus  GET servicebus/*  GET servicebus/*/sessions  GET servicebus/*/match`),
+  "the tag administrator": routes(`
+    DELETE connections/*  GET,PUT,DELETE vhosts/*  GET,PUT,DELETE operator-policies/*/*  GET,POST definitions  GET,POST definitions/*
+    GET users  GET,PUT,DELETE users/*  GET users/*/permissions  GET users/*/topic-permissions
+    GET permissions  GET,PUT,DELETE permissions/*/*  GET vhosts/*/permissions  GET vhosts/*/topic-permissions
+    GET topic-permissions  GET,PUT,DELETE topic-permissions/*/*  DELETE topic-permissions/*/*/*
+    PUT,DELETE servicebus/*  PUT,DELETE servicebus/*/rules/*  POST servicebus/*/send
+    GET servicebus/*/peek  GET servicebus/*/dead-letters  POST servicebus/*/move  POST servicebus/*/discard`),
+};
