@@ -256,6 +256,14 @@ describe("management", () => {
     expect((await api.ask("DELETE", "users/admin")).body.reason).toContain("settings define");
   });
 
+  it("an HTTP session gets its rights back with the same permission", async () => {
+    const { user, http } = await addUser("shop", ALL, "management");
+    expect((await http.ask("PUT", "queues/shop/again", {})).status).toBe(201);
+    await api.ask("DELETE", `permissions/shop/${user}`);
+    await api.ask("PUT", `permissions/shop/${user}`, ALL);
+    expect((await http.ask("DELETE", "queues/shop/again")).status).toBe(204);
+  });
+
   it("only the tag monitoring shows other users' connections, channels and consumers", async () => {
     const users = [await addUser("shop", ALL, "management"), await addUser("shop", ALL, "monitoring")];
     await api.ask("PUT", "queues/shop/watched", {});

@@ -1,5 +1,7 @@
 // The settings that select users or Service Bus keys.
 import { expect, it } from "vitest";
+import { showConfig } from "../src/cli/config.ts";
+import { gatherSettings } from "../src/config/gather.ts";
 import { config, error } from "./parsed.ts";
 
 const LAN = ["--host", "0.0.0.0"];
@@ -39,6 +41,15 @@ it.each([
 ])("%j is refused", (args, reason) => {
   expect(error(args)).toContain(reason);
   expect(error(args)).not.toContain("hunter2");
+});
+
+it.each([
+  [{ AMQP_USER: "a:hunter2" }, /^auth = "users" +# AMQP_USER$/m],
+  [{ AMQP_HOST: "0.0.0.0", AMQP_SERVICEBUS_KEYS: "keys.json" }, /^auth = "keys" +# AMQP_SERVICEBUS_KEYS$/m],
+  [{ AMQP_AUTH: "none" }, /^auth = "none" +# AMQP_AUTH$/m],
+  [{}, /^# auth = "none" +# default, unless users are stored$/m],
+])("config shows the mode that %j selects", (env, line) => {
+  expect(showConfig(gatherSettings({}, env))).toMatch(line);
 });
 
 it("an application's AMQP_USER without a password gets a warning, and opens no address", () => {

@@ -71,10 +71,9 @@ export class UsersAuthenticator implements Authenticator {
         const current = this.#store.cached(record.name);
         const cause = current === undefined ? "the user was deleted" : apply(current, permission, virtualHost);
         if (cause === undefined) return;
-        // An HTTP request that is under way has no connection to close.
+        // An HTTP session has no connection to close: it keeps this login, without rights until they are granted again.
         const none = { ...record, tags: [], permissions: [{ vhost, configure: "(?!)", write: "(?!)", read: "(?!)" }] };
         apply(none, permission, virtualHost);
-        this.#checks.delete(check);
         resolve(cause);
       };
     });
