@@ -288,7 +288,7 @@ export class AmqpQueueExplorer implements QueueExplorer {
 
 const NOT_COMMITTED: Readonly<Record<Exclude<CommitOutcome, "stored" | "not-atomic">, string>> = {
   denied:
-    "this user lacks write on the target exchange, which is amq.default for a queue, or may not use transactions on the queue",
+    "this user may not publish to the target (a queue needs write on amq.default), or may not use transactions on the queue",
   rejected: "the target queue is full",
   full: "the stream is full: consume some of it, or raise its limit",
   refused: "JetStream refused the copies; the log says why",
