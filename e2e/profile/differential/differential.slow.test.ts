@@ -3,10 +3,13 @@
 import { type ChannelModel, type ConfirmChannel, connect } from "amqplib";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { NatsCluster } from "../../cluster/servers.ts";
+import { freePorts } from "../../harness/free-ports.ts";
 import { startGateway } from "../../harness/gateway.ts";
 import { releaseAll } from "../../harness/owned.ts";
+import { managementUrl } from "../../management/http.ts";
 import { programOf, type Step } from "./program.ts";
 import { missingRabbitMq, startRabbitMq } from "./rabbitmq.ts";
+import { type Broker, rightsProgramOf } from "./rights.ts";
 
 const SEEDS = Array.from({ length: Number(process.env.AMQP_DIFFERENTIAL_SEEDS ?? 6) }, (_, n) => n + 1);
 
@@ -42,12 +45,21 @@ describe.skipIf(missingRabbitMq() !== undefined)("the RabbitMQ profile", () => {
   let cluster: NatsCluster;
   let reference: ChannelModel;
   let ours: readonly [ChannelModel, ChannelModel];
+  /** RabbitMQ, then the gateways. */
+  const brokers: Broker[] = [];
 
   beforeAll(async () => {
-    reference = await connect(await startRabbitMq(), { noDelay: true });
+    const [managementPort] = await freePorts(1);
+    const url = await startRabbitMq(managementPort);
+    brokers.push({ port: Number(new URL(url).port), management: `http://127.0.0.1:${managementPort}` });
+    reference = await connect(url, { noDelay: true });
     cluster = await NatsCluster.start();
     const env = { NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3", AMQP_PROFILE: "rabbitmq" };
-    const open = async () => await connect((await startGateway({ env })).url, { noDelay: true });
+    const open = async () => {
+      const gateway = await startGateway({ env, args: ["--user", "guest:guest", "--management-port", "0"] });
+      brokers.push({ port: gateway.port, management: managementUrl(gateway) });
+      return await connect(gateway.url, { noDelay: true });
+    };
     ours = [await open(), await open()];
   });
   afterAll(async () => {
@@ -74,5 +86,17 @@ describe.skipIf(missingRabbitMq() !== undefined)("the RabbitMQ profile", () => {
     // Deliveries that were waiting arrive before this answer.
     await (await reference.createChannel()).checkQueue(deadLetters);
     await expect.poll(() => mine).toEqual(theirs);
+  });
+
+  it.for(SEEDS.filter((seed) => seed % 2 === 1))("grants and refuses as RabbitMQ does, with seed %i", async (seed) => {
+    const grants: string[] = [];
+    const outcomes = new Set<unknown>();
+    for (const [n, { name, run }] of rightsProgramOf(seed, 180).entries()) {
+      const [theirs, mine] = await Promise.all([0, 1 + (n % 2)].map((at) => run(brokers[at] as Broker)));
+      if (name.includes("permissions/") || name.includes("users/")) grants.push(name);
+      expect(mine, [...grants, name].join("\n")).toEqual(theirs);
+      outcomes.add(String(theirs).split(" ")[0]);
+    }
+    expect([...outcomes]).toEqual(expect.arrayContaining(["ok", "configure", "write", "read"]));
   });
 });

@@ -16,14 +16,16 @@ export function missingRabbitMq(): string | undefined {
   return missing("RabbitMQ", ["test", "-x", join(PREFIX, "bin/rabbitmq-server")]);
 }
 
-/** Resolves to its URL. `releaseAll` ends it. */
-export async function startRabbitMq(): Promise<string> {
+/** Resolves to its URL. With a port, it also serves its management API there. `releaseAll` ends it. */
+export async function startRabbitMq(managementPort?: number): Promise<string> {
   const folder = temporaryFolder("rabbitmq");
   const [port, distribution, epmd] = await freePorts(3);
   writeFileSync(
     join(folder, "rabbitmq.conf"),
-    `listeners.tcp.default = 127.0.0.1:${port}\ndistribution.listener.interface = 127.0.0.1\n`,
+    `listeners.tcp.default = 127.0.0.1:${port}\ndistribution.listener.interface = 127.0.0.1\n` +
+      (managementPort === undefined ? "" : `management.tcp.ip = 127.0.0.1\nmanagement.tcp.port = ${managementPort}\n`),
   );
+  if (managementPort !== undefined) writeFileSync(join(folder, "plugins"), "[rabbitmq_management].\n");
   const env = {
     PATH: `${PREFIX}/bin:${process.env.PATH}`,
     HOME: folder,
