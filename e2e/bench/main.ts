@@ -20,6 +20,7 @@ import { BOTH_PROTOCOLS } from "./own/both-protocols.ts";
 import { DELETION } from "./own/deletion.ts";
 import { IDLE_CONNECTIONS } from "./own/idle-connections.ts";
 import { IDLE_QUEUES } from "./own/idle-queues.ts";
+import { RESTRICTED_USERS } from "./own/restricted-users.ts";
 import { SERVICE_BUS } from "./own/service-bus.ts";
 import { syncRow } from "./own/sync.ts";
 import { TENANT_ROWS } from "./own/tenants.ts";
@@ -85,6 +86,7 @@ const OWN: readonly OwnRow[] = [
   UNUSED_PROFILE,
   WAITING_DELAYS,
   ...TENANT_ROWS,
+  ...RESTRICTED_USERS,
 ];
 
 const { values, positionals } = parseArgs({
