@@ -12,6 +12,7 @@ import { deleteAll, drain } from "./drain.ts";
 import { forgetful } from "./forgetful.ts";
 import { type History, now } from "./history.ts";
 import { check, explain } from "./laws/check.ts";
+import { nothingStalls } from "./laws/stalls.ts";
 import type { Violation } from "./laws/violation.ts";
 import { mover } from "./mover.ts";
 import { createNamespace, withOwnStream } from "./namespaces.ts";
@@ -109,7 +110,7 @@ export async function torture(options: TortureOptions): Promise<TortureResult> {
     await processes.stop();
   }
   const logs = processes.logs();
-  return { history, violations: check(history), logs };
+  return { history, violations: [...check(history), ...nothingStalls(logs, history.faults)], logs };
 }
 
 /**

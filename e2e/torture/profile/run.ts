@@ -3,6 +3,7 @@ import { startBus } from "../bus.ts";
 import type { Verdict } from "../command.ts";
 import { embeddedOnDisk, fillingAccount } from "../hard-faults.ts";
 import { type Fault, now } from "../history.ts";
+import { nothingStalls } from "../laws/stalls.ts";
 import { createNamespace } from "../namespaces.ts";
 import { Processes } from "../processes.ts";
 import { randomOf } from "../random.ts";
@@ -70,6 +71,7 @@ export async function tortureProfile(options: RunOptions, only?: readonly string
   const scenarios = Object.entries(SCENARIOS).filter(([name]) => only?.includes(name) ?? true);
   await Promise.all([schedule, ...scenarios.map(repeat)]).finally(() => processes.stop());
   const log = processes.logs().map(({ gateway, text }) => `${gateway} ${text}`);
+  violations.push(...nothingStalls(processes.logs(), faults).map(({ text }) => text));
   for (const round of rounds) {
     const found = round.ledger.violations(disturbanceOf(round, faults));
     if (found.length === 0) continue;

@@ -8,6 +8,7 @@ import { connectionString, entityFile } from "../../servicebus/entity-file.ts";
 import { startBus } from "../bus.ts";
 import type { Verdict } from "../command.ts";
 import type { Fault } from "../history.ts";
+import { nothingStalls } from "../laws/stalls.ts";
 import { createNamespace, TENANT, withOwnStream } from "../namespaces.ts";
 import { Processes } from "../processes.ts";
 import { randomOf } from "../random.ts";
@@ -123,7 +124,8 @@ export async function tortureServiceBus(options: RunOptions): Promise<Verdict> {
     .logs()
     .map(({ gateway, text }) => `${gateway} ${text}`)
     .join("\n");
-  return { log, violations: [...ledger.violations, ...torn, ...missing, ...idle], summary };
+  const stalls = nothingStalls(processes.logs(), dealt).map(({ text }) => text);
+  return { log, violations: [...stalls, ...ledger.violations, ...torn, ...missing, ...idle], summary };
 }
 
 /** Counts the errors of the work by their text, except those caused by the end of the run. */
