@@ -277,6 +277,7 @@ export const CONNECTION: Partial<Record<RefusalName, readonly Case[]>> = {
 /** What no client can provoke here, and where it is tried instead. */
 export const ELSEWHERE: Partial<Record<RefusalName, string>> = {
   "subscription-limit": "e2e/environments/limited.slow.test.ts",
+  "name-clash": "a file system that ignores case: e2e/durability/case.slow.test.ts",
   "too-much-unacked": "e2e/environments/overload.slow.test.ts",
   "native-consumer": "a NATS client beside it: packages/broker/test/core/leader/native-consumers.test.ts",
   "not-permitted": "a login whose rights the bus decides: e2e/security/modes-nats.test.ts",

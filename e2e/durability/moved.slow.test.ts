@@ -79,8 +79,8 @@ it("keeps schedules whose block nats-server deleted before their copies were syn
   await channel.bindQueue("due", "later", "");
   const sender = connect(connectionString(gateway.port)).createSender("jobs");
   await sender.sendMessages({ body: "connected" });
-  // More than a block in each stream, so that the first block holds nothing but schedules.
-  const padding = "x".repeat(100_000);
+  // More than two blocks in each stream, so that one holds nothing but schedules.
+  const padding = "x".repeat(200_000);
   const dueAt = Date.now() + 2 * DELAY_MS;
   for (const text of TEXTS) {
     const headers = { "x-delay": dueAt - Date.now() };
@@ -93,13 +93,13 @@ it("keeps schedules whose block nats-server deleted before their copies were syn
   await disk.sync();
   // Only nats-server acts from here on.
   process.kill(gateway.pid, "SIGSTOP");
-  const before = [blocksOf("AMQP_DELAY")[0], blocksOf("AMQP_SB")[0]];
+  const before = ["AMQP_DELAY", "AMQP_SB"].map((stream) => [stream, blocksOf(stream)] as const);
   const schedules = async (stream: string, filter: string) =>
     (await manager.streams.info(stream, { subjects_filter: filter })).state.subjects;
   await until(async () => (await schedules("AMQP_DELAY", "amqp-d.*.at.*")) === undefined);
   await until(async () => (await schedules("AMQP_SB", "amqp-sb.jobs.m.scheduled.*")) === undefined);
-  expect(blocksOf("AMQP_DELAY")).not.toContain(before[0]);
-  expect(blocksOf("AMQP_SB")).not.toContain(before[1]);
+  // A block that also holds a tombstone stays, so it is not known which ones are deleted.
+  for (const [stream, blocks] of before) await until(() => blocks.some((block) => !blocksOf(stream).includes(block)));
 
   const again = await cutPower();
   const [delayed, missing] = [new Set(TEXTS), new Set<unknown>(TEXTS)];

@@ -7,7 +7,7 @@ import { connect } from "@nats-io/transport-node";
 import fc from "fast-check";
 import { expect, it, onTestFinished } from "vitest";
 import { temporaryFolder } from "../../../e2e/harness/owned.ts";
-import { until } from "../../../e2e/harness/patience.ts";
+import { PATIENCE, until } from "../../../e2e/harness/patience.ts";
 import { createStreamSync } from "../src/embedded/disk/confirm-sync.ts";
 import { blockPath, listBlocks, listLinks, readMessages, streamsFolder } from "../src/embedded/disk/layout.ts";
 import { findSyncObstacle } from "../src/embedded/disk/probe.ts";
@@ -35,7 +35,7 @@ async function start(dataDir = temporaryFolder("disk")) {
       fields.set("Nats-Batch-Id", id);
       fields.set("Nats-Batch-Sequence", `${sequence}`);
       if (sequence === count) fields.set("Nats-Batch-Commit", "1");
-      await connection.request("s", "body", { headers: fields });
+      await connection.request("s", "body", { headers: fields, timeout: PATIENCE });
     }
   };
   return { server, connection, manager, dataDir, folder: join(streamsFolder(dataDir), "S"), batch, stop };

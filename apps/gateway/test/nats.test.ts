@@ -34,7 +34,7 @@ const log = createLog("trace", { write: (line) => lines.push(line) });
 async function serve(...configuration: readonly string[]): Promise<string> {
   const file = join(folder, "nats-server.conf");
   writeFileSync(file, ['host: "127.0.0.1"', "port: -1", ...configuration, ""].join("\n"));
-  server = await serveNats(binary, file, folder, createLog("silent"), () => {});
+  server = await serveNats(binary, file, folder, createLog("silent"));
   return `nats://127.0.0.1:${server.port}`;
 }
 

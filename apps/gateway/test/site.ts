@@ -85,7 +85,7 @@ export class Site {
   }
 
   async #serve(): Promise<Serving> {
-    const server = await serveNats(binary, this.#conf, this.folder, createLog("silent"), () => {});
+    const server = await serveNats(binary, this.#conf, this.folder, createLog("silent"));
     this.servers.push(server);
     return server;
   }

@@ -28,6 +28,11 @@ export const REFUSALS = {
   "no-queue": { code: 404, scope: "channel", text: "no queue '{queue}' in vhost '/'" },
   "no-exchange": { code: 404, scope: "channel", text: "no exchange '{exchange}' in vhost '/'" },
   // Owned by another connection, or not permitted (AMQP 405, 403).
+  "name-clash": {
+    code: 406,
+    scope: "channel",
+    text: "the stored name '{text:100}' differs only in case from another, and the data folder's file system ignores case; use another name",
+  },
   "queue-locked": {
     code: 405,
     scope: "channel",

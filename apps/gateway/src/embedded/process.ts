@@ -70,14 +70,14 @@ export async function serveNats(
   configFile: string,
   portsFolder: string,
   log: Logger,
-  claim: Claim,
+  claim?: Claim,
 ): Promise<Serving> {
   removePorts(portsFolder);
   const child = spawn(binary, ["-c", configFile, "--ports_file_dir", portsFolder], {
     detached: true,
     windowsHide: true,
     env: environmentOf(process.env, availableParallelism()),
-    stdio: ["ignore", "ignore", "pipe", claim.serverLock],
+    stdio: ["ignore", "ignore", "pipe", claim?.serverLock ?? "ignore"],
   });
   const complaints: string[] = [];
   let onDiskFull = (): void => undefined;
@@ -90,7 +90,7 @@ export async function serveNats(
   let isStarting = true;
   void diskFull.then(() => isStarting && child.kill("SIGKILL"));
   try {
-    if (child.pid !== undefined) claim.remember(child.pid);
+    if (child.pid !== undefined) claim?.remember(child.pid);
   } catch (error) {
     child.kill("SIGKILL");
     throw error;

@@ -4,6 +4,7 @@
  * Everything that core/ needs of JetStream, without the NATS client. Implemented by nats/.
  */
 import type { LeaseCheck, Queue, ServerRun, Topology } from "@amqp/topology";
+import { type Refusal, refuse } from "../refusals.ts";
 import type { MessageContent, MessageFormat, Properties } from "./message.ts";
 
 /**
@@ -214,6 +215,17 @@ export function isUnanswered(error: unknown): error is JetStreamFailure {
 /** Whether JetStream answered a request with an error, for example at a limit. */
 export function isRejection(error: unknown): error is JetStreamFailure {
   return isJetStreamFailure(error) && !error.timeout;
+}
+
+/** The server's file system cannot tell a new stream or consumer from an existing one. */
+export class NameClash extends Error {
+  override readonly name: string = "NameClash";
+  readonly refusal: Refusal;
+
+  constructor(wanted: string, existing: string) {
+    super(`the name ${wanted} differs only in case from ${existing}, and the store's file system ignores case`);
+    this.refusal = refuse("name-clash", { text: wanted });
+  }
 }
 
 /** JetStream, or this replica's lease, was unavailable. Replicas of other versions know it by its `name`. */

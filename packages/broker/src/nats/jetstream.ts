@@ -57,6 +57,7 @@ import { TrimCalls } from "./rpc.ts";
 import { askServers, checkServer } from "./servers.ts";
 import { NatsSideStreams } from "./side/side-streams.ts";
 import { RECORD_BYTES, type SpaceWriter, type StreamSpace } from "./space.ts";
+import { withOwnFolder } from "./store-names.ts";
 import {
   messageAbove,
   nextAbove,
@@ -480,7 +481,9 @@ export class NatsJetStream implements JetStream, TrimmedStream {
 
   async createConsumer(spec: ConsumerSpec, leaseCheck?: LeaseCheck): Promise<CreatedConsumer> {
     const isSingleCopy = this.#isReplicated && spec.isSingleCopy === true;
-    return await this.#consumers.create({ ...spec, isSingleCopy }, leaseCheck);
+    const create = (): Promise<CreatedConsumer> => this.#consumers.create({ ...spec, isSingleCopy }, leaseCheck);
+    // The consumer of an existing queue is rebuilt even if an earlier version allowed it a clashing name.
+    return await (spec.deliversAll === true ? create() : withOwnFolder({ ...this.#options, name: spec.queue }, create));
   }
 
   async updateConsumer(spec: ConsumerSpec, leaseCheck?: LeaseCheck): Promise<boolean> {

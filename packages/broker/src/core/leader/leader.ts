@@ -3,6 +3,7 @@ import { isRefusal } from "../../refusals.ts";
 import { untilDone } from "../../util/background.ts";
 import { leaderTask, type ReplicaContext } from "../context.ts";
 import type { Held } from "../jetstream.ts";
+import { NameClash } from "../jetstream.ts";
 import type { PropertyCodec } from "../message.ts";
 import { DELAYED_KIND } from "../profile.ts";
 import type { LeaderOperations, Subscribed } from "../replicas/rpc.ts";
@@ -189,7 +190,12 @@ function toOperations(
     },
     declareExchange: async (spec) => {
       // A limit of NATS is reported to the client that declares, since a publisher gets only a nack.
-      if (spec.kind === DELAYED_KIND && topology.exchange(spec.name) === undefined) await dueMessages.open();
+      try {
+        if (spec.kind === DELAYED_KIND && topology.exchange(spec.name) === undefined) await dueMessages.open();
+      } catch (error) {
+        if (error instanceof NameClash) return error.refusal;
+        throw error;
+      }
       const refusal = await exchanges.declare(spec);
       await policies.applyToExchange(spec.name);
       if (spec.alternate !== undefined) await routingChanged();

@@ -13,7 +13,14 @@ import { isRefusal, type Refusal, refuse, refuseFault } from "../../refusals.ts"
 import { ConsumerMissing } from "../consumer-state.ts";
 import { isForeign, queueLock, type ReplicaContext, readyQueue, retryConflicts, usableQueue } from "../context.ts";
 import { firstDifference } from "../difference.ts";
-import { type ConsumerSpec, type CreatedConsumer, ELECTION_TIMEOUT, isRejection, isUnanswered } from "../jetstream.ts";
+import {
+  type ConsumerSpec,
+  type CreatedConsumer,
+  ELECTION_TIMEOUT,
+  isRejection,
+  isUnanswered,
+  NameClash,
+} from "../jetstream.ts";
 import { effectiveOfQueue } from "../policies/effective.ts";
 import { levelName, levelPolicy } from "../priorities.ts";
 import { NotLeading } from "../replicas/leader-election.ts";
@@ -73,6 +80,7 @@ export class Queues {
           const made = await this.#lifecycle.make(name, spec, spec.exclusive ? owner : null);
           return made === "conflict" || isRefusal(made) ? made : { made: true };
         } catch (error) {
+          if (error instanceof NameClash) return error.refusal;
           if (topology.queue(name) !== undefined) return "conflict";
           // There may be a consumer without a record, or the record still comes: servers that elect a leader keep requests.
           this.#cleanup.scheduleLater(name, ELECTION_TIMEOUT);

@@ -23,6 +23,7 @@ import { isTransient } from "../persistence.ts";
 import { Pulls, type PullsOptions } from "../pull.ts";
 import type { RollbackGuard } from "../rollback.ts";
 import { RECORD_BYTES } from "../space.ts";
+import { withOwnFolder } from "../store-names.ts";
 import { readStreamState, removeMessages, streamExists } from "../stream.ts";
 import { delayAddress, delaySpec, queueAddress, queuePrefixes, queueSpec } from "./specs.ts";
 import { type SideUse, SideWriter, type WriterOptions, withGuard } from "./writer.ts";
@@ -334,7 +335,7 @@ export class NatsSideStreams implements SideStreams {
     ]);
     const spec = toSpec(parent.config, account);
     const provisioner = new Provisioner(api, (level, line) => log[level]({}, line));
-    if (!exists) await provisioner.create(spec);
+    if (!exists) await withOwnFolder({ storeDir: this.#options.storeDir, name }, () => provisioner.create(spec));
     await provisioner.update(spec);
     // Its guard learns that this is another stream, before the first publish.
     if (!exists) await this.#used.get(name)?.guarded.state();
