@@ -21,7 +21,7 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
   beforeAll(async () => {
     mkdirSync(SHOTS, { recursive: true });
     const args = ["--profile", "rabbitmq", "--stream-max-bytes", "2GiB"];
-    site = await startSite({ env: { AMQP_USER: LOGIN }, args }, LOGIN);
+    site = await startSite({ env: { AMQP_USER: LOGIN, AMQP_SERVICEBUS_EMULATOR_KEY: "always" }, args }, LOGIN);
     browser = await launchBrowser();
   });
   afterAll(async () => {

@@ -1,12 +1,10 @@
 // Every door of the gateway: each authentication mode, with Service Bus on and off, against each port, protocol and HTTP route, from
-// this machine and from another address. A route or a port without a row fails.
+// this machine and from another address. A port without a row fails here, and a route in apps/gateway/test/door-routes.test.ts.
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createSecureContext, type SecureContext } from "node:tls";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { FILES } from "../../apps/gateway/src/management/page.ts";
-import { ROUTE_NAMES } from "../../apps/gateway/src/management/routes.ts";
 import { AUDIENCE, ISSUER, signing, token } from "../../packages/broker/test/auth/issuer.ts";
 import { type Gateway, type GatewayOptions, startGateway } from "../harness/gateway.ts";
 import { startNats } from "../harness/nats-server.ts";
@@ -169,11 +167,6 @@ function toRequest(route: string): string {
   const inVhost = /^(\w+ (?!users|servicebus|connections|channels|nodes|health\/)[\w-]+)\/\*/;
   return route.replace(inVhost, "$1/%2F").replaceAll("*", "x").replace(" ", " /api/");
 }
-
-it("has a row for each route of the management port", () => {
-  expect(Object.values(MANAGEMENT_ROUTES).flat().sort()).toEqual([...ROUTE_NAMES].sort());
-  expect(PAGE_FILES).toEqual(Object.keys(FILES));
-});
 
 describe.skipIf(missingOpenssl() !== undefined).each(MODES)("$name", ({ setUp, logins, emulatorKey, hasOwnKey }) => {
   let gateway: Gateway;
