@@ -1,9 +1,8 @@
 /** A port that serves nothing but HTTP, or HTTPS. Used by the ops listener and the management listener. */
 import { once } from "node:events";
 import type { RequestListener, Server } from "node:http";
-import type { Server as SecureServer } from "node:https";
-import type { Socket } from "node:net";
-import type { SecureContextOptions } from "node:tls";
+import type { Server as SecureServer, ServerOptions } from "node:https";
+import type { Duplex } from "node:stream";
 import type { TlsOptions } from "@amqp/broker";
 import { createServer } from "./node-http.ts";
 
@@ -16,7 +15,7 @@ export interface HttpPortLimits {
 
 export class HttpPort {
   readonly #server: Server | SecureServer;
-  readonly #sockets: Set<Socket> = new Set<Socket>();
+  readonly #sockets: Set<Duplex> = new Set<Duplex>();
 
   constructor({ connections, requestTimeout }: HttpPortLimits, answer: RequestListener, tls?: TlsOptions) {
     const options = { requestTimeout, headersTimeout: requestTimeout };
@@ -28,7 +27,7 @@ export class HttpPort {
             .getBuiltinModule("node:https")
             .createServer({ ...options, ...secured, handshakeTimeout: requestTimeout }, answer);
     // Unlike `closeAllConnections`, this includes those in their TLS handshake.
-    this.#server.on("connection", (socket: Socket) => {
+    this.#server.on("connection", (socket: Duplex) => {
       this.#sockets.add(socket);
       socket.once("close", () => this.#sockets.delete(socket));
     });
@@ -60,6 +59,6 @@ export class HttpPort {
   }
 }
 
-function toContext({ cert, key, ca }: TlsOptions): SecureContextOptions {
+function toContext({ cert, key, ca }: TlsOptions): ServerOptions {
   return { cert, key, ca, minVersion: "TLSv1.2" };
 }
