@@ -281,6 +281,7 @@ export const ELSEWHERE: Partial<Record<RefusalName, string>> = {
   "too-much-unacked": "e2e/environments/overload.slow.test.ts",
   "native-consumer": "a NATS client beside it: packages/broker/test/core/leader/native-consumers.test.ts",
   "not-permitted": "a login whose rights the bus decides: e2e/security/modes-nats.test.ts",
+  "rights-unenforced": "stored users on an external server: e2e/security/users-cluster.slow.test.ts",
   "invalid-setting": "the management API: e2e/profile/policies.slow.test.ts",
   "invalid-binding": "the RabbitMQ profile: e2e/profile/routing.slow.test.ts",
   "invalid-hash-source": "the RabbitMQ profile: e2e/profile/routing.slow.test.ts",

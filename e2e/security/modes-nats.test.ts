@@ -178,6 +178,10 @@ describe("rights that a login does not have", () => {
     );
     expect(said).toContain("403");
     expect(said).toContain(`'${subject}`);
+    const right = /^(assert|delete)/.test(method) ? "configure" : "read";
+    expect(said).toMatch(
+      new RegExp(`${right} access to (queue|exchange) '\\w+' in vhost '\\w+' refused for user '${publisher.user}'`),
+    );
   });
 
   it("let nothing of it happen", async () => {
@@ -201,6 +205,7 @@ describe("rights that a login does not have", () => {
     const text = await said;
     expect(text).toContain("403");
     expect(text).toContain("'amqp.private.k'");
+    expect(text).toContain("write access to exchange 'private'");
     await expect.poll(() => outcomes).toEqual(["ack", "nack"]);
     const reader = await channelOf(await login(gateway.port, app));
     expect(await drain(reader, "invoices")).toEqual(["1"]);

@@ -44,21 +44,6 @@ export const REFUSALS = {
     scope: "channel",
     text: "NATS does not permit this login to publish to '{text:120}'; extend its permissions, or use another login",
   },
-  "access-refused": {
-    code: 403,
-    scope: "channel",
-    text: "{argument:9} access to {present:8} '{wanted:86}' in vhost '{vhost:40}' refused for user '{user:40}'",
-  },
-  "topic-refused": {
-    code: 403,
-    scope: "channel",
-    text: "{argument:5} access to topic '{key:48}' in exchange '{wanted:46}' in vhost '{vhost:30}' refused for user '{user:36}'",
-  },
-  "nats-refused": {
-    code: 403,
-    scope: "channel",
-    text: "{argument:9} access to {present:8} '{wanted:36}' in vhost '{vhost:16}' refused for user '{user:20}': NATS does not permit '{text:68}'",
-  },
   "reserved-name": {
     code: 403,
     scope: "channel",
@@ -386,8 +371,6 @@ export interface Detail {
   readonly wanted?: string;
   readonly present?: string;
   readonly text?: string;
-  readonly user?: string;
-  readonly vhost?: string;
 }
 
 /** The name of a refusal: a key of {@link REFUSALS}. */
@@ -403,7 +386,7 @@ export interface Refusal {
 }
 
 /** Octets of a reply text beside the longest code name and its dash: 255 − `PRECONDITION_FAILED - `. */
-const TEXT_OCTETS = 233;
+export const TEXT_OCTETS = 233;
 /** Octets of a detail where its row names no other length: the longest name. */
 const DETAIL_OCTETS = 128;
 const DETAIL = /\{(\w+)(?::(\d+))?\}/gu;

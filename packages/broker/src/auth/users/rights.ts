@@ -1,6 +1,6 @@
 /** RabbitMQ's permissions and topic permissions of one user in one virtual host, as of one version of the user's record. */
-import { type Need, permissionName, refuseAccess } from "../../core/needs.ts";
-import { type Refusal, refuse } from "../../refusals.ts";
+import { type Need, permissionName, refuseAccess, refuseTopic } from "../../core/needs.ts";
+import type { Refusal } from "../../refusals.ts";
 import { escapePattern, Matcher } from "./matcher.ts";
 import { permissionIn, type User, type UserPermission } from "./user.ts";
 
@@ -52,7 +52,7 @@ export class Rights {
   checkTopic(right: "write" | "read", exchange: string, key: string): Refusal | undefined {
     const topic = this.#topics.get(exchange);
     if (topic === undefined || topic[right]?.matches(key) === true) return undefined;
-    return refuse("topic-refused", { argument: right, key, wanted: exchange, vhost: this.vhost, user: this.user.name });
+    return refuseTopic(right, exchange, key, { user: this.user.name, vhost: this.vhost });
   }
 }
 
