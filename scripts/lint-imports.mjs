@@ -15,7 +15,7 @@ const folderExcept = (folder, ...names) => [`**/${folder}/**`, ...names.map((nam
 const packagesExcept = (...names) => ["@amqp/**", ...names.map((name) => `!@amqp/${name}`)];
 
 const NOT_RELATIVE = ["**", "!./**", "!../**"];
-const CORE_PORTS = ["virtual-host", "message", "credit", "jetstream"];
+const CORE_PORTS = ["ports/*"];
 const FRONT_ENDS = ["amqp091", "amqp10", "management", "servicebus"];
 const ABOVE_CORE = [...FRONT_ENDS, "message", "arguments", "server", "auth"];
 const CORE_ROOTS = files("replica", "local-virtual-host");
@@ -111,24 +111,23 @@ const broker = zone(
     ]),
   ),
   zone("amqp10", frontEnd("amqp10")),
-  zone("management", frontEnd("management", "monitoring/*", "specs", "difference")),
+  zone("management", frontEnd("management", "monitoring/*")),
   zone(
     "servicebus",
     [
       forbid(
         "servicebus/ knows a connection by the ports of amqp10/, and core/ by its ports.",
-        folderExcept("core", ...CORE_PORTS, "fetch"),
+        folderExcept("core", ...CORE_PORTS, "storage/fetch"),
         folderExcept(
           "amqp10",
           "nodes",
           "link-connection",
-          "answers",
-          "confirms",
-          "coordinator",
+          "management-node/answers",
+          "links/confirms",
+          "transactions/*",
           "errors",
-          "filters",
-          "delivered",
-          "transactions",
+          "links/filters",
+          "links/delivered",
         ),
         folders("amqp091", "management", "server"),
       ),
@@ -162,7 +161,7 @@ const broker = zone(
     rules: [
       forbid(
         "nats/ implements the ports of core/, and knows nothing else of the broker.",
-        folderExcept("core", "jetstream", "message", "replicas/rpc"),
+        folderExcept("core", "ports/jetstream", "ports/message", "replicas/rpc"),
         folders(...ABOVE_CORE),
       ),
       corePackages,

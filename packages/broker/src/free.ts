@@ -4,7 +4,7 @@
  * V8 counts the octets of all buffers, and collects the whole heap whenever some 32 MiB have been added. With bodies of 1 MiB
  * that was half of the gateway's CPU time (docs/operators/performance.md). So what large messages leave behind is not left to it.
  */
-import type { PublishOutcome, PublishSink } from "./core/jetstream.ts";
+import type { PublishOutcome, PublishSink } from "./core/ports/jetstream.ts";
 
 /** Smaller buffers are not worth it, and Node makes some of them parts of common ones. Octets. */
 export const LEAST_FREED: number = 40 * 1024;

@@ -51,9 +51,6 @@ export {
 } from "./boot/open-management.ts";
 export type { CalloutOptions } from "./boot/options.ts";
 export { LoginsRequired } from "./boot/stored-users.ts";
-export type { Credit, CreditWaiter } from "./core/credit.ts";
-export type { PublishOutcome, PublishSink } from "./core/jetstream.ts";
-export type { Delivery, MessageFormat, Outcome, Properties as EncodedProperties } from "./core/message.ts";
 export type {
   ChannelReport,
   ConnectionDescription,
@@ -72,9 +69,10 @@ export type {
   RefusalReport,
 } from "./core/monitoring/reports.ts";
 export type { TracedMessage, Tracer } from "./core/monitoring/tracer.ts";
-export type { Keep } from "./core/retention/trim-pace.ts";
-export type { ExchangeSpec, QueueSpec } from "./core/specs.ts";
-export type { CommitOutcome, Settlement } from "./core/transaction.ts";
+export type { Credit, CreditWaiter } from "./core/ports/credit.ts";
+export type { PublishOutcome, PublishSink } from "./core/ports/jetstream.ts";
+export type { Delivery, MessageFormat, Outcome, Properties as EncodedProperties } from "./core/ports/message.ts";
+export type { ExchangeSpec, QueueSpec } from "./core/ports/specs.ts";
 export type {
   BindingSpec,
   Browser,
@@ -93,7 +91,9 @@ export type {
   UserRights,
   VirtualHost,
   Watcher,
-} from "./core/virtual-host.ts";
+} from "./core/ports/virtual-host.ts";
+export type { Keep } from "./core/retention/trim-pace.ts";
+export type { CommitOutcome, Settlement } from "./core/storage/transaction.ts";
 export {
   type BusLogin,
   type BusPair,
@@ -137,13 +137,13 @@ export {
 } from "./message/explorer.ts";
 export type { JsonObject } from "./message/json.ts";
 export type { NatsConnections } from "./nats/connection/connection.ts";
-export { listDeploymentStreams, type StreamList } from "./nats/deployment-streams.ts";
-export { WINDOW_OCTETS as UNCONFIRMED_OCTETS } from "./nats/in-flight.ts";
 export type { LatencyCounts } from "./nats/latency.ts";
 export { type InspectOptions, inspectStorage, type StorageReport } from "./nats/provision/deployment.ts";
 export type { StreamLimits, TenantStreams } from "./nats/provision/placement.ts";
-export { StorageRolledBack } from "./nats/rollback.ts";
-export type { StoredStream, StreamReplica } from "./nats/storage-report.ts";
+export { WINDOW_OCTETS as UNCONFIRMED_OCTETS } from "./nats/publish/in-flight.ts";
+export { listDeploymentStreams, type StreamList } from "./nats/stream/deployment-streams.ts";
+export { StorageRolledBack } from "./nats/stream/rollback.ts";
+export type { StoredStream, StreamReplica } from "./nats/stream/storage-report.ts";
 export {
   isRefusal,
   type NotImplemented,
@@ -203,13 +203,13 @@ export type BrokerHandle = RunningBroker;
  * @deprecated Use {@link BrokerOptions}.
  */
 export type PlaceOptions = BrokerOptions;
-export type { MessageContent } from "./core/message.ts";
 export { checkSettingsChange, isPlacementKey, type PolicyKind, type SettingsChange } from "./core/policies/changes.ts";
-export type { Profile } from "./core/profile.ts";
-export type { ExchangeBindingSpec } from "./core/specs.ts";
+export type { MessageContent } from "./core/ports/message.ts";
+export type { Profile } from "./core/ports/profile.ts";
+export type { ExchangeBindingSpec } from "./core/ports/specs.ts";
 export type { ExchangeBindingDeclaration } from "./management/declarations.ts";
+export { versionRisks } from "./nats/api/servers.ts";
 export { hasSpareSubscriptions } from "./nats/connection/subscription-limit.ts";
-export { versionRisks } from "./nats/servers.ts";
 export { limitIn } from "./nats-limits.ts";
 export type { Alarm } from "./util/alarms.ts";
 export { type JsonFile, parseJsonFile } from "./util/json-file.ts";

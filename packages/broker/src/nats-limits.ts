@@ -4,7 +4,7 @@
  * By the server's text, which survives the RPC between replicas; its error code does not.
  */
 
-import { isJetStreamFailure } from "./core/jetstream.ts";
+import { isJetStreamFailure } from "./core/ports/jetstream.ts";
 import { type Refusal, refuse } from "./refusals.ts";
 
 export const UNMATCHED_TAGS: RegExp = /tags not matched/;

@@ -23,9 +23,9 @@ import {
   PROTOCOL_HEADER,
   parseProtocolHeader,
 } from "@amqp/codec";
-import type { PublishOutcome } from "../core/jetstream.ts";
-import type { Delivery } from "../core/message.ts";
-import type { Client, VirtualHost } from "../core/virtual-host.ts";
+import type { PublishOutcome } from "../core/ports/jetstream.ts";
+import type { Delivery } from "../core/ports/message.ts";
+import type { Client, VirtualHost } from "../core/ports/virtual-host.ts";
 import { free } from "../free.ts";
 import { toRefusal } from "../nats-limits.ts";
 import { isRefusal, type Refusal, refuse } from "../refusals.ts";

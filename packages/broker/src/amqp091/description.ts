@@ -1,6 +1,6 @@
 /** A connection of AMQP 0-9-1, as its virtual host shows it to whoever wants to see it. */
 import type { FieldTable } from "@amqp/codec";
-import type { DescribedConnection } from "../core/virtual-host.ts";
+import type { DescribedConnection } from "../core/ports/virtual-host.ts";
 import { tableToJson } from "../message/json.ts";
 import { type Refusal, refuse } from "../refusals.ts";
 import type { Traffic } from "../traffic.ts";

@@ -7,8 +7,8 @@
  * decided in one place.
  */
 import { type BodyPieces, type FieldsInput, type MethodName, NULL_SINK, type Shortstr, Writer } from "@amqp/codec";
-import type { Credit } from "../core/credit.ts";
-import type { Delivery } from "../core/message.ts";
+import type { Credit } from "../core/ports/credit.ts";
+import type { Delivery } from "../core/ports/message.ts";
 import { contentOf } from "../message/content.ts";
 import { DeliveryGate, type DeliveryGateOwner } from "../server/delivery-gate.ts";
 import { SocketCredit } from "../server/flow-control.ts";

@@ -8,9 +8,9 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { fields, type Open, SaslCode, type Value } from "@amqp/codec10";
 import { type CloseEvent, Engine, type ErrorInput, type Event, type Link, type SaslInitEvent } from "@amqp/engine10";
 import type { Credentials } from "../auth/authenticator.ts";
-import type { Credit } from "../core/credit.ts";
-import { BATCH_MAX } from "../core/jetstream.ts";
-import type { Client, VirtualHost } from "../core/virtual-host.ts";
+import type { Credit } from "../core/ports/credit.ts";
+import { BATCH_MAX } from "../core/ports/jetstream.ts";
+import type { Client, VirtualHost } from "../core/ports/virtual-host.ts";
 import { toRefusal } from "../nats-limits.ts";
 import { type Refusal, refuse } from "../refusals.ts";
 import { deletionOf } from "../server/audit.ts";
@@ -22,13 +22,12 @@ import type { Transport } from "../server/transport.ts";
 import type { Traffic } from "../traffic.ts";
 import { atMostUntil } from "../util/at-most.ts";
 import { Deadline } from "../util/deadline.ts";
-import { attach } from "./attach.ts";
-import { DELAYED_DELIVERY, retryTimeOf } from "./delay.ts";
 import { describing } from "./description.ts";
 import { ofLink, toError } from "./errors.ts";
-import { KeptSubscriptions } from "./kept-subscriptions.ts";
 import type { IncomingLink, LinkConnection, OutgoingLink, ResponseLink } from "./link-connection.ts";
-import { modifiedProperties } from "./modified.ts";
+import { attach } from "./links/attach.ts";
+import { DELAYED_DELIVERY, retryTimeOf } from "./links/delay.ts";
+import { modifiedProperties } from "./links/modified.ts";
 import type { ConnectionNodes, Nodes } from "./nodes.ts";
 import { Output, type OutputOwner } from "./output.ts";
 import {
@@ -38,7 +37,8 @@ import {
   SOLE_CONNECTION,
   yieldsContainer,
 } from "./sole-connection.ts";
-import { Transactions } from "./transactions.ts";
+import { KeptSubscriptions } from "./subscriptions/kept-subscriptions.ts";
+import { Transactions } from "./transactions/transactions.ts";
 
 const LOGIN_UNAVAILABLE = "the credentials cannot be checked now";
 

@@ -2,12 +2,12 @@
 // 0-9-1, and the links on which it receives from queues are the consumers.
 import { typed } from "@amqp/codec10";
 import type { Engine, Sender, Session } from "@amqp/engine10";
-import type { ConnectionDescription, DescribedConnection } from "../core/virtual-host.ts";
+import type { ConnectionDescription, DescribedConnection } from "../core/ports/virtual-host.ts";
 import { toField } from "../message/convert.ts";
 import { tableToJson } from "../message/json.ts";
 import type { Traffic } from "../traffic.ts";
-import { Consumer } from "./consumer.ts";
 import type { OutgoingLink } from "./link-connection.ts";
+import { Consumer } from "./links/consumer.ts";
 
 interface Consuming {
   readonly link: Sender;

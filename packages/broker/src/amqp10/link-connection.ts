@@ -1,13 +1,13 @@
 // What a link needs of its connection, and what the connection tells it.
 import type { Value } from "@amqp/codec10";
 import type { DetachEvent, IncomingDelivery, Link, OutcomeEvent } from "@amqp/engine10";
-import type { Credit } from "../core/credit.ts";
-import type { Client, VirtualHost } from "../core/virtual-host.ts";
+import type { Credit } from "../core/ports/credit.ts";
+import type { Client, VirtualHost } from "../core/ports/virtual-host.ts";
 import type { Refusal } from "../refusals.ts";
 import type { Quota } from "../server/quota.ts";
 import type { Traffic } from "../traffic.ts";
-import type { KeptSubscriptions } from "./kept-subscriptions.ts";
-import type { Transactions } from "./transactions.ts";
+import type { KeptSubscriptions } from "./subscriptions/kept-subscriptions.ts";
+import type { Transactions } from "./transactions/transactions.ts";
 
 export interface LinkConnection {
   readonly virtualHost: VirtualHost;

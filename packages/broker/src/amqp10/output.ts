@@ -1,7 +1,7 @@
 // The way out of a connection: the engine's output, one write a turn of the loop.
 // Deliveries among it leave only while this replica still holds the lease under which they were handed out. It knows how much
 // the client has yet to read, and lets the queues deliver accordingly.
-import type { Credit } from "../core/credit.ts";
+import type { Credit } from "../core/ports/credit.ts";
 import { DeliveryGate, type DeliveryGateOwner } from "../server/delivery-gate.ts";
 import { SocketCredit } from "../server/flow-control.ts";
 import type { Limits } from "../server/limits.ts";

@@ -9,7 +9,7 @@ import {
   type ExchangeSpec,
   type QueueSpec,
   type VirtualHost,
-} from "../core/virtual-host.ts";
+} from "../core/ports/virtual-host.ts";
 import { isRefusal, type Refusal, refuse, refuseFault } from "../refusals.ts";
 import { canonical, toText } from "./canonical.ts";
 import { type ConsumerSettings, findArgument, type Policy, type QueueType, typeFault } from "./table.ts";

@@ -5,7 +5,7 @@
 import { type FieldTable, type FieldValue, getField } from "@amqp/codec";
 import type { QueuePolicy } from "@amqp/topology";
 import { toWord } from "@amqp/translator";
-import { type Profile, parseAge, type StreamOffset } from "../core/virtual-host.ts";
+import { type Profile, parseAge, type StreamOffset } from "../core/ports/virtual-host.ts";
 import { toText } from "./canonical.ts";
 import { offsetAt, offsetAtTime, parseOffset } from "./stream-offset.ts";
 

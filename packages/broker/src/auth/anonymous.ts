@@ -6,7 +6,7 @@
  * Used by: open. Separate because it is one of the modes.
  */
 
-import type { FrontEnd, VirtualHost } from "../core/virtual-host.ts";
+import type { FrontEnd, VirtualHost } from "../core/ports/virtual-host.ts";
 import type { AuthenticatedUser, Authenticator, Credentials } from "./authenticator.ts";
 import type { Reference } from "./ref-counted.ts";
 

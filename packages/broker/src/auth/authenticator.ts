@@ -5,7 +5,7 @@
  * to NATS or to an issuer of tokens (HIP, Security Considerations), and to no protocol; a connection reaches nothing but the
  * virtual host that it is given.
  */
-import type { FrontEnd, VirtualHost } from "../core/virtual-host.ts";
+import type { FrontEnd, VirtualHost } from "../core/ports/virtual-host.ts";
 import type { User } from "./users/user.ts";
 
 /** What a client logs in with. `password` is a secret: it is never logged and never sent back. */

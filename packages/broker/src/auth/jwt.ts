@@ -7,9 +7,9 @@
  * Used by: open. Separate because it is one of the modes.
  */
 import type { JWTPayload, JWTVerifyGetKey } from "jose";
-import type { Health } from "../core/health.ts";
-import { type Namespace, toNamespace } from "../core/namespace.ts";
-import type { FrontEnd, VirtualHost } from "../core/virtual-host.ts";
+import type { Health } from "../core/host/health.ts";
+import type { FrontEnd, VirtualHost } from "../core/ports/virtual-host.ts";
+import { type Namespace, toNamespace } from "../core/storage/namespace.ts";
 import type { AuthenticatedUser, Authenticator, Credentials, LoginRefused } from "./authenticator.ts";
 import { RefCounted, type Reference, type Resource } from "./ref-counted.ts";
 

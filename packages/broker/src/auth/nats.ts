@@ -12,12 +12,12 @@ import {
   type NatsConnection,
   UserAuthenticationExpiredError,
 } from "@nats-io/nats-core";
-import type { Health } from "../core/health.ts";
-import type { JetStreamFailure } from "../core/jetstream.ts";
-import type { Principal } from "../core/needs.ts";
-import type { FrontEnd, VirtualHost } from "../core/virtual-host.ts";
+import type { Health } from "../core/host/health.ts";
+import type { JetStreamFailure } from "../core/ports/jetstream.ts";
+import type { Principal } from "../core/ports/needs.ts";
+import type { FrontEnd, VirtualHost } from "../core/ports/virtual-host.ts";
 import { PeerWatch } from "../nats/connection/peers.ts";
-import { violationOf } from "../nats/permissions.ts";
+import { violationOf } from "../nats/logins/permissions.ts";
 import { atMostUntil } from "../util/at-most.ts";
 import type { AuthenticatedUser, Authenticator, Credentials, LoginRefused } from "./authenticator.ts";
 import { RefCounted, type Resource } from "./ref-counted.ts";

@@ -7,7 +7,7 @@
  *
  * Used by: jwt, nats. Separate because an authenticator need not know what a resource costs, nor for how long.
  */
-import type { JetStreamFailure } from "../core/jetstream.ts";
+import type { JetStreamFailure } from "../core/ports/jetstream.ts";
 
 export interface Resource {
   /** Whether closing it while it is unused would lose something. */

@@ -1,6 +1,6 @@
 /** The virtual hosts that were created at run time. They stay open without clients, so that their messages expire. */
 import type { FindVirtualHost } from "../auth/anonymous.ts";
-import type { LocalVirtualHost } from "../core/local-virtual-host.ts";
+import type { LocalVirtualHost } from "../core/host/local-virtual-host.ts";
 import type { Log } from "../logger.ts";
 import { TaskStatus } from "../util/background.ts";
 import type { OtherVirtualHosts } from "./open-management.ts";

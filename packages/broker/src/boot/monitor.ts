@@ -2,11 +2,11 @@
  * A running broker's health, stream status and statistics. The gateway serves them; no port is opened here (HIP §7).
  */
 import { toName } from "@amqp/translator";
-import type { StreamState } from "../core/jetstream.ts";
-import type { LocalVirtualHost } from "../core/local-virtual-host.ts";
+import type { LocalVirtualHost } from "../core/host/local-virtual-host.ts";
 import type { QueueReport } from "../core/monitoring/reports.ts";
+import type { StreamState } from "../core/ports/jetstream.ts";
 import { LATENCY_BOUNDS, Latencies, type LatencyCounts } from "../nats/latency.ts";
-import type { StoredStream } from "../nats/storage-report.ts";
+import type { StoredStream } from "../nats/stream/storage-report.ts";
 import type { ConnectionStatistics, ProtocolName } from "../server/connection-registry.ts";
 import type { Server } from "../server/server.ts";
 import type { EntityStatus } from "../servicebus/entities/counts.ts";

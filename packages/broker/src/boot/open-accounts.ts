@@ -4,11 +4,11 @@
  */
 
 import { type Account, NatsAuthenticator, type NatsLogin, type NatsPair } from "../auth/nats.ts";
-import { Health } from "../core/health.ts";
+import { Health } from "../core/host/health.ts";
 import { upgradeAccount, upgradeOptions } from "../deprecated.ts";
 import { childLogger } from "../logger.ts";
-import { NatsPermissions } from "../nats/permissions.ts";
-import { StorageRolledBack } from "../nats/rollback.ts";
+import { NatsPermissions } from "../nats/logins/permissions.ts";
+import { StorageRolledBack } from "../nats/stream/rollback.ts";
 import { atMost } from "../util/at-most.ts";
 import { Monitored } from "./monitor.ts";
 import { type BrokerOptions, losing, type RunningBroker, toRunningBroker, withBootError } from "./open.ts";

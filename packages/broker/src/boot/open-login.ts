@@ -5,11 +5,11 @@
  * and has only the permissions of its login.
  */
 import type { LoginVirtualHost, NatsPair } from "../auth/nats.ts";
-import { JetStreamListeners } from "../core/health.ts";
-import type { Permissions } from "../core/jetstream.ts";
-import type { LocalVirtualHost } from "../core/local-virtual-host.ts";
-import type { Namespace } from "../core/namespace.ts";
-import type { NatsPrincipal } from "../core/needs.ts";
+import { JetStreamListeners } from "../core/host/health.ts";
+import type { LocalVirtualHost } from "../core/host/local-virtual-host.ts";
+import type { Permissions } from "../core/ports/jetstream.ts";
+import type { NatsPrincipal } from "../core/ports/needs.ts";
+import type { Namespace } from "../core/storage/namespace.ts";
 import { NatsJetStream } from "../nats/jetstream.ts";
 import { closeOnFailure, inNamespace, openVirtualHost, type Storage } from "./open-virtual-host.ts";
 

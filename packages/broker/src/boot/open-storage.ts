@@ -2,19 +2,19 @@
 import { BucketRolledBack, openBucket } from "@amqp/topology";
 import { ROOT } from "@amqp/translator";
 import type { NatsPair } from "../auth/nats.ts";
-import { JetStreamListeners } from "../core/health.ts";
-import { JetStreamUnavailable } from "../core/jetstream.ts";
-import { type Namespace, rpcScope } from "../core/namespace.ts";
+import { JetStreamListeners } from "../core/host/health.ts";
+import { JetStreamUnavailable } from "../core/ports/jetstream.ts";
+import { type Namespace, rpcScope } from "../core/storage/namespace.ts";
 import type { Log } from "../logger.ts";
-import { BootError, retryUnanswered } from "../nats/api.ts";
+import { BootError, retryUnanswered } from "../nats/api/api.ts";
 import { type NatsConnections, unguarded } from "../nats/connection/connection.ts";
 import { openJetStream } from "../nats/jetstream.ts";
-import { syncOf, withSyncedWrites } from "../nats/persistence.ts";
+import { NatsReplies } from "../nats/peers/replies.ts";
+import { NatsRpc } from "../nats/peers/rpc.ts";
 import type { TenantStream } from "../nats/provision/placement.ts";
-import { NatsReplies } from "../nats/replies.ts";
-import { RollbackGuard } from "../nats/rollback.ts";
-import { NatsRpc } from "../nats/rpc.ts";
-import { readStorage } from "../nats/storage-report.ts";
+import { syncOf, withSyncedWrites } from "../nats/publish/persistence.ts";
+import { RollbackGuard } from "../nats/stream/rollback.ts";
+import { readStorage } from "../nats/stream/storage-report.ts";
 import { closeOnFailure, type Storage, type VirtualHostOptions } from "./open-virtual-host.ts";
 import type { BrokerOptions, OpenOptions } from "./options.ts";
 

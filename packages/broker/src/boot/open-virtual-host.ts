@@ -1,7 +1,7 @@
 import { toName } from "@amqp/translator";
-import { Health, type JetStreamListeners } from "../core/health.ts";
-import { LocalVirtualHost, type LocalVirtualHostOptions } from "../core/local-virtual-host.ts";
-import { type Namespace, NamespacedJetStream, rpcScope } from "../core/namespace.ts";
+import { Health, type JetStreamListeners } from "../core/host/health.ts";
+import { LocalVirtualHost, type LocalVirtualHostOptions } from "../core/host/local-virtual-host.ts";
+import { type Namespace, NamespacedJetStream, rpcScope } from "../core/storage/namespace.ts";
 import { childLogger } from "../logger.ts";
 import { offsetWriter, withElapsedDelay } from "../message/annotate.ts";
 import { toDeadLetter, withDeliveryCount } from "../message/dead-letter.ts";
@@ -9,11 +9,11 @@ import { expirationOf } from "../message/expiration.ts";
 import { priorityOf } from "../message/priority.ts";
 import { routingFields } from "../message/routing-fields.ts";
 import { ttlOf } from "../message/stored-message.ts";
-import { retryUnanswered } from "../nats/api.ts";
+import { retryUnanswered } from "../nats/api/api.ts";
 import type { NatsConnections } from "../nats/connection/connection.ts";
 import type { JetStreamOptions, NatsJetStream } from "../nats/jetstream.ts";
-import type { NatsReplies } from "../nats/replies.ts";
-import type { NatsRpc } from "../nats/rpc.ts";
+import type { NatsReplies } from "../nats/peers/replies.ts";
+import type { NatsRpc } from "../nats/peers/rpc.ts";
 import type { Monitored } from "./monitor.ts";
 
 /** A stream and its bucket, opened with one login to NATS. */

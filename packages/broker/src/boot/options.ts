@@ -4,7 +4,7 @@ import type { TokenRules } from "../auth/jwt.ts";
 import type { NatsLogin, NatsPair } from "../auth/nats.ts";
 import type { User } from "../auth/users/user.ts";
 import type { Tracer } from "../core/monitoring/tracer.ts";
-import type { Profile } from "../core/profile.ts";
+import type { Profile } from "../core/ports/profile.ts";
 import type { Keep } from "../core/retention/trim-pace.ts";
 import type { Log } from "../logger.ts";
 import type { NatsConnections } from "../nats/connection/connection.ts";

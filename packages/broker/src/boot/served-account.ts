@@ -9,7 +9,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Account, KnownAccount } from "../auth/nats.ts";
-import type { JetStreamListeners } from "../core/health.ts";
+import type { JetStreamListeners } from "../core/host/health.ts";
 import type { Log } from "../logger.ts";
 import { losing } from "./open.ts";
 import type { OpenVirtualHost } from "./open-virtual-host.ts";

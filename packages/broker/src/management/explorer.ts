@@ -6,15 +6,15 @@
  * duplicates nothing. Messages keep their format, whichever protocol published them.
  */
 import { toName } from "@amqp/translator";
-import type { PublishOutcome } from "../core/jetstream.ts";
-import { checkSize, type Delivery } from "../core/message.ts";
+import type { PublishOutcome } from "../core/ports/jetstream.ts";
+import { checkSize, type Delivery } from "../core/ports/message.ts";
 import {
   type Client,
   type CommitOutcome,
   permittedRoute,
   type RoutedMessage,
   type VirtualHost,
-} from "../core/virtual-host.ts";
+} from "../core/ports/virtual-host.ts";
 import { contentOf } from "../message/content.ts";
 import { asMoved } from "../message/dead-letter.ts";
 import {

@@ -8,10 +8,10 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Settings } from "@amqp/topology";
 import { toWord } from "@amqp/translator";
-import { Credit } from "../core/credit.ts";
-import type { PublishOutcome } from "../core/jetstream.ts";
-import { checkSize, type Delivery } from "../core/message.ts";
 import type { ExchangeReport, Gathered, Inspector, QueueDetails, QueueReport } from "../core/monitoring/reports.ts";
+import { Credit } from "../core/ports/credit.ts";
+import type { PublishOutcome } from "../core/ports/jetstream.ts";
+import { checkSize, type Delivery } from "../core/ports/message.ts";
 import type {
   BindingSpec,
   Client,
@@ -20,8 +20,13 @@ import type {
   SettingsChange,
   Subscriber,
   VirtualHost,
-} from "../core/virtual-host.ts";
-import { changeExchangeBinding, type ExchangeBindingSpec, permittedRoute, refuseDenied } from "../core/virtual-host.ts";
+} from "../core/ports/virtual-host.ts";
+import {
+  changeExchangeBinding,
+  type ExchangeBindingSpec,
+  permittedRoute,
+  refuseDenied,
+} from "../core/ports/virtual-host.ts";
 import { contentOf } from "../message/content.ts";
 import { checkExpiration } from "../message/expiration.ts";
 import type { QueueExplorer } from "../message/explorer.ts";

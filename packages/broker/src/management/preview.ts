@@ -6,8 +6,8 @@
  */
 import type { QueuePolicy } from "@amqp/topology";
 import { isFault } from "@amqp/translator";
-import { firstDifference } from "../core/difference.ts";
 import type { ExchangeReport, Inspector, QueueReport } from "../core/monitoring/reports.ts";
+import { firstDifference } from "../core/ports/difference.ts";
 import {
   type BindingSpec,
   checkQuorum,
@@ -15,8 +15,8 @@ import {
   type ExchangeSpec,
   type QueueSpec,
   toRoutedPlace,
-} from "../core/specs.ts";
-import { checkExchangeKind, type VirtualHost } from "../core/virtual-host.ts";
+} from "../core/ports/specs.ts";
+import { checkExchangeKind, type VirtualHost } from "../core/ports/virtual-host.ts";
 import { isRefusal, type Refusal, refuse, refuseFault } from "../refusals.ts";
 import {
   type BindingDeclaration,

@@ -11,7 +11,7 @@
 
 import { ErrorCondition } from "@amqp/codec10";
 import { type ErrorInput, errorOf } from "@amqp/engine10";
-import type { VirtualHost } from "../core/virtual-host.ts";
+import type { VirtualHost } from "../core/ports/virtual-host.ts";
 
 export type Address =
   | { readonly type: "queue"; readonly queue: string }

@@ -7,7 +7,7 @@ import {
   PROFILE_PROPERTIES_MAX_BYTES,
   type Properties,
   type PropertyCodec,
-} from "../core/message.ts";
+} from "../core/ports/message.ts";
 import { toTable } from "./convert.ts";
 import { openStored } from "./stored-message.ts";
 

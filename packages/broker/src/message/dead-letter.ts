@@ -10,7 +10,7 @@ import {
   type FieldValue,
   getField,
 } from "@amqp/codec";
-import type { DeadLetter, Death, MessageFormat, PastDeath, Properties, PropertyCodec } from "../core/message.ts";
+import type { DeadLetter, Death, MessageFormat, PastDeath, Properties, PropertyCodec } from "../core/ports/message.ts";
 import { type Annotated, toAnnotated } from "./convert.ts";
 
 const DEATHS_HEADER = "x-death";

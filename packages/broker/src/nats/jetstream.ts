@@ -28,36 +28,36 @@ import type {
   StreamCursor,
   StreamState,
   TrimmedStream,
-} from "../core/jetstream.ts";
-import { isLevelSubject, namesLevel } from "../core/jetstream.ts";
-import type { MessageFormat, Properties } from "../core/message.ts";
-import { PROFILE_PROPERTIES_MAX_BYTES } from "../core/message.ts";
+} from "../core/ports/jetstream.ts";
+import { isLevelSubject, namesLevel } from "../core/ports/jetstream.ts";
+import type { MessageFormat, Properties } from "../core/ports/message.ts";
+import { PROFILE_PROPERTIES_MAX_BYTES } from "../core/ports/message.ts";
 import type { Log } from "../logger.ts";
-import { Acks } from "./acks.ts";
-import { BootRequests, Requests } from "./api.ts";
-import { Batches } from "./batches.ts";
-import { Elections } from "./cluster.ts";
+import { BootRequests, Requests } from "./api/api.ts";
+import { Elections } from "./api/cluster.ts";
+import { requestWithinPayload } from "./api/leaf.ts";
+import { askServers, checkServer } from "./api/servers.ts";
+import { withOwnFolder } from "./api/store-names.ts";
 import { Connections, type ConnectionUse, type NatsConnections } from "./connection/connection.ts";
 import type { RequestOptions } from "./connection/reply-inbox.ts";
 import { hasSpareSubscriptions } from "./connection/subscription-limit.ts";
-import { Consumers } from "./consumers.ts";
-import { BATCH_HEADER_BYTES } from "./group-commit.ts";
-import { GuardedStream } from "./guarded-stream.ts";
+import { Acks } from "./consume/acks.ts";
+import { Consumers } from "./consume/consumers.ts";
+import { base64Length, HEADER_LIMIT, HEADER_OVERHEAD } from "./consume/message.ts";
+import { Pulls } from "./consume/pull.ts";
 import type { Latencies } from "./latency.ts";
-import { requestWithinPayload } from "./leaf.ts";
-import { base64Length, HEADER_LIMIT, HEADER_OVERHEAD } from "./message.ts";
-import { type SyncStream, syncOf } from "./persistence.ts";
+import { TrimCalls } from "./peers/rpc.ts";
 import { provisionDeployment, provisionTenantStream } from "./provision/deployment.ts";
 import { StreamGuard } from "./provision/guard.ts";
 import { type DeploymentOptions, messageSpec, topologySpec } from "./provision/specs.ts";
-import { Publisher } from "./publisher.ts";
-import { Pulls } from "./pull.ts";
-import type { RollbackGuard } from "./rollback.ts";
-import { TrimCalls } from "./rpc.ts";
-import { askServers, checkServer } from "./servers.ts";
+import { Batches } from "./publish/batches.ts";
+import { BATCH_HEADER_BYTES } from "./publish/group-commit.ts";
+import { type SyncStream, syncOf } from "./publish/persistence.ts";
+import { Publisher } from "./publish/publisher.ts";
+import { RECORD_BYTES, type SpaceWriter, type StreamSpace } from "./publish/space.ts";
 import { NatsSideStreams } from "./side/side-streams.ts";
-import { RECORD_BYTES, type SpaceWriter, type StreamSpace } from "./space.ts";
-import { withOwnFolder } from "./store-names.ts";
+import { GuardedStream } from "./stream/guarded-stream.ts";
+import type { RollbackGuard } from "./stream/rollback.ts";
 import {
   messageAbove,
   nextAbove,
@@ -68,8 +68,8 @@ import {
   removeMessages,
   StreamInfoCache,
   streamExists,
-} from "./stream.ts";
-import { watchPublishes } from "./watch.ts";
+} from "./stream/stream.ts";
+import { watchPublishes } from "./stream/watch.ts";
 
 export interface JetStreamOptions extends NatsConnections {
   /** Called with the subject if a pull or an acknowledgement is not permitted. Publishes are answered `denied`. */

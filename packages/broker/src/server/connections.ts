@@ -5,7 +5,7 @@
  */
 
 import type { Authenticator } from "../auth/authenticator.ts";
-import type { Profile } from "../core/virtual-host.ts";
+import type { Profile } from "../core/ports/virtual-host.ts";
 import type { Log } from "../logger.ts";
 import { type Refusal, type RefusalName, refuse } from "../refusals.ts";
 import type { Traffic } from "../traffic.ts";

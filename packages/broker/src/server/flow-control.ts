@@ -4,7 +4,7 @@
  *
  * Used by: front ends, one of each a connection. Separate because both are the socket's, whatever is spoken on it.
  */
-import { Credit } from "../core/credit.ts";
+import { Credit } from "../core/ports/credit.ts";
 import type { Transport } from "./transport.ts";
 
 /**

@@ -12,7 +12,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { type AuthenticatedUser, type Credentials, isLoginRefused, type LoginRefused } from "../auth/authenticator.ts";
 import { InvalidUser } from "../auth/users/user.ts";
-import type { FrontEnd, VirtualHost } from "../core/virtual-host.ts";
+import type { FrontEnd, VirtualHost } from "../core/ports/virtual-host.ts";
 import { type Refusal, refuse } from "../refusals.ts";
 import type { Services } from "./protocol.ts";
 import type { Transport } from "./transport.ts";

@@ -6,7 +6,7 @@
  * bindings. At a limit those are discounted first, so a connection can declare temporary queues indefinitely.
  */
 
-import type { VirtualHost } from "../core/virtual-host.ts";
+import type { VirtualHost } from "../core/ports/virtual-host.ts";
 import { type Refusal, refuse } from "../refusals.ts";
 import type { Traffic } from "../traffic.ts";
 import type { Limits } from "./limits.ts";

@@ -15,7 +15,7 @@ import {
   isLoginRefused,
   type LoginRefused,
 } from "../auth/authenticator.ts";
-import type { FrontEnd, Profile } from "../core/virtual-host.ts";
+import type { FrontEnd, Profile } from "../core/ports/virtual-host.ts";
 import type { Log } from "../logger.ts";
 import type { TrafficCounts } from "../traffic.ts";
 import { untilDone } from "../util/background.ts";

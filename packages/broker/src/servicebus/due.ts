@@ -1,7 +1,7 @@
 // Sends on what JetStream publishes to an entity that keeps no messages: scheduled ones whose time has come, for a topic or for
 // a queue that forwards, and what other NATS clients write there. One consumer does so for all entities and replicas.
 
-import type { Pull, PulledMessage, PullSink } from "../core/jetstream.ts";
+import type { Pull, PulledMessage, PullSink } from "../core/ports/jetstream.ts";
 import type { Log } from "../logger.ts";
 import { TaskStatus, untilDone } from "../util/background.ts";
 import { type Backoff, backoffMs } from "../util/retry.ts";

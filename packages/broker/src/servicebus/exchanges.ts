@@ -1,10 +1,10 @@
 // A topic also takes what is published to the exchange of its name: by AMQP 0-9-1, by other clients of AMQP 1.0, or on its subjects
 // in NATS. One queue is bound to all such exchanges, and one replica at a time copies its messages to the subscriptions, by their
 // rules and in order. With each it stores that it has done so: a message that comes again, as after a kill, is not copied twice.
-import { DeliveryEncoder } from "../amqp10/delivered.ts";
-import { Credit } from "../core/credit.ts";
-import type { Delivery } from "../core/message.ts";
-import type { BindingSpec, Client, Subscriber, Subscription, VirtualHost } from "../core/virtual-host.ts";
+import { DeliveryEncoder } from "../amqp10/links/delivered.ts";
+import { Credit } from "../core/ports/credit.ts";
+import type { Delivery } from "../core/ports/message.ts";
+import type { BindingSpec, Client, Subscriber, Subscription, VirtualHost } from "../core/ports/virtual-host.ts";
 import type { Log } from "../logger.ts";
 import { isRefusal, type Refusal } from "../refusals.ts";
 import { TaskStatus } from "../util/background.ts";

@@ -4,7 +4,7 @@ import { decodeMethod, FrameDecoder, FrameType, type Method, methodFrame, PROTOC
 import { amqp091, type Connection } from "../../src/amqp091/connection.ts";
 import { AnonymousAuthenticator, type FindVirtualHost } from "../../src/auth/anonymous.ts";
 import type { Inspector } from "../../src/core/monitoring/reports.ts";
-import type { VirtualHost } from "../../src/core/virtual-host.ts";
+import type { VirtualHost } from "../../src/core/ports/virtual-host.ts";
 import { refuse } from "../../src/refusals.ts";
 import { ConnectionRegistry } from "../../src/server/connection-registry.ts";
 import { Connections } from "../../src/server/connections.ts";

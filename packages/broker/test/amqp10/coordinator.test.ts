@@ -2,8 +2,8 @@
 import { encodeMessage, toDescribed } from "@amqp/codec10";
 import { Engine, type Event, type Sender } from "@amqp/engine10";
 import { expect, it } from "vitest";
-import { Coordinator } from "../../src/amqp10/coordinator.ts";
-import { IN_DOUBT } from "../../src/amqp10/transactions.ts";
+import { Coordinator } from "../../src/amqp10/transactions/coordinator.ts";
+import { IN_DOUBT } from "../../src/amqp10/transactions/transactions.ts";
 
 it("a commit that JetStream does not answer has no outcome: the link ends", async () => {
   const server = new Engine({ containerId: "server", server: { mechanisms: [], saslOptional: true } });

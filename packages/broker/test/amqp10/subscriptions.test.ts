@@ -11,7 +11,7 @@ import {
   type SubscriptionRequest,
   subscriptionQueue,
   type Terms,
-} from "../../src/amqp10/subscriptions.ts";
+} from "../../src/amqp10/subscriptions/subscriptions.ts";
 
 const TERMS: Terms = { exchange: "news", keys: ["#"], selector: undefined, noLocal: false };
 

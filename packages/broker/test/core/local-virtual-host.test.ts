@@ -1,7 +1,7 @@
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { NatsServer } from "../../../topology/test/nats-server.ts";
-import type { LocalVirtualHost } from "../../src/core/local-virtual-host.ts";
-import type { Client } from "../../src/core/virtual-host.ts";
+import type { LocalVirtualHost } from "../../src/core/host/local-virtual-host.ts";
+import type { Client } from "../../src/core/ports/virtual-host.ts";
 import { stored } from "../nats/stored.ts";
 import { drain, exchangeSpec, openRig, publish, queueSpec, type Rig, Taker } from "./rig.ts";
 

@@ -3,11 +3,11 @@ import { BucketSilent, openBucket } from "@amqp/topology";
 import { connect } from "@nats-io/transport-node";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { NatsServer } from "../../../topology/test/nats-server.ts";
-import { Health } from "../../src/core/health.ts";
-import { LocalVirtualHost } from "../../src/core/local-virtual-host.ts";
+import { Health } from "../../src/core/host/health.ts";
+import { LocalVirtualHost } from "../../src/core/host/local-virtual-host.ts";
 import { openJetStream } from "../../src/nats/jetstream.ts";
-import { NatsReplies } from "../../src/nats/replies.ts";
-import { NatsRpc } from "../../src/nats/rpc.ts";
+import { NatsReplies } from "../../src/nats/peers/replies.ts";
+import { NatsRpc } from "../../src/nats/peers/rpc.ts";
 import { silentCodec } from "./codec.ts";
 
 const quiet = (): void => undefined;

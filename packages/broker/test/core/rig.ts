@@ -1,18 +1,18 @@
 /** A real bus and a broker on it, for tests of the verbs; several brokers in turn on one bus. */
 import { type Bucket, openBucket } from "@amqp/topology";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
-import { Credit } from "../../src/core/credit.ts";
-import { Health } from "../../src/core/health.ts";
-import type { JetStream, TrimmedStream } from "../../src/core/jetstream.ts";
-import { LocalVirtualHost } from "../../src/core/local-virtual-host.ts";
-import type { Delivery } from "../../src/core/message.ts";
+import { Health } from "../../src/core/host/health.ts";
+import { LocalVirtualHost } from "../../src/core/host/local-virtual-host.ts";
+import { Credit } from "../../src/core/ports/credit.ts";
+import type { JetStream, TrimmedStream } from "../../src/core/ports/jetstream.ts";
+import type { Delivery } from "../../src/core/ports/message.ts";
+import type { Client, ExchangeSpec, QueueSpec, Subscription } from "../../src/core/ports/virtual-host.ts";
 import type { ReplicaRpc } from "../../src/core/replicas/rpc.ts";
 import type { Keep } from "../../src/core/retention/trim-pace.ts";
-import type { Client, ExchangeSpec, QueueSpec, Subscription } from "../../src/core/virtual-host.ts";
 import type { Log } from "../../src/logger.ts";
 import { openJetStream } from "../../src/nats/jetstream.ts";
-import { NatsReplies } from "../../src/nats/replies.ts";
-import { NatsRpc } from "../../src/nats/rpc.ts";
+import { NatsReplies } from "../../src/nats/peers/replies.ts";
+import { NatsRpc } from "../../src/nats/peers/rpc.ts";
 import { isRefusal } from "../../src/refusals.ts";
 import { silentCodec } from "./codec.ts";
 

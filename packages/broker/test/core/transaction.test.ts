@@ -1,9 +1,9 @@
 /** Transactions on a real bus: all or nothing, also where the acknowledgements are lost with the replica. */
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { NatsServer } from "../../../topology/test/nats-server.ts";
-import type { JetStream } from "../../src/core/jetstream.ts";
-import type { Delivery } from "../../src/core/message.ts";
-import type { RoutedMessage, Settlement } from "../../src/core/virtual-host.ts";
+import type { JetStream } from "../../src/core/ports/jetstream.ts";
+import type { Delivery } from "../../src/core/ports/message.ts";
+import type { RoutedMessage, Settlement } from "../../src/core/ports/virtual-host.ts";
 import { isRefusal } from "../../src/refusals.ts";
 import { drain, exchangeSpec, openRig, publish, queueSpec, type Rig, Taker } from "./rig.ts";
 

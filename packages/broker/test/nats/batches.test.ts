@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from "vitest";
-import type { Delivery } from "../../src/core/message.ts";
-import { commit } from "../../src/core/transaction.ts";
-import { Code } from "../../src/nats/api.ts";
+import type { Delivery } from "../../src/core/ports/message.ts";
+import { commit } from "../../src/core/storage/transaction.ts";
+import { Code } from "../../src/nats/api/api.ts";
 import { NatsServer, NONE, open } from "./harness.ts";
 
 async function start() {

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from "vitest";
-import { BootError } from "../../src/nats/api.ts";
+import { BootError } from "../../src/nats/api/api.ts";
 import { NatsServer, open } from "./harness.ts";
 
 const MIB = 1024 * 1024;

@@ -4,10 +4,10 @@ import { type Bucket, openBucket } from "@amqp/topology";
 import { connect } from "@nats-io/transport-node";
 import { expect, onTestFinished, test } from "vitest";
 import { type ClusterServer, NatsCluster } from "../../../../e2e/cluster/servers.ts";
-import type { JetStream, TrimmedStream } from "../../src/core/jetstream.ts";
+import type { JetStream, TrimmedStream } from "../../src/core/ports/jetstream.ts";
 import { type RequestConnection, unguarded } from "../../src/nats/connection/connection.ts";
 import { openJetStream } from "../../src/nats/jetstream.ts";
-import { RollbackGuard } from "../../src/nats/rollback.ts";
+import { RollbackGuard } from "../../src/nats/stream/rollback.ts";
 import { drain, openRig, publish, queueSpec } from "../core/rig.ts";
 import { Lines, sleep, Told, until } from "./harness.ts";
 

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { isUnplaced } from "../../src/nats/api.ts";
+import { isUnplaced } from "../../src/nats/api/api.ts";
 
 // As nats-server 2.15.1 words them, behind the verb that was asked for.
 const words = (reasons: string): string => `STREAM.CREATE.AMQP: no suitable peers for placement${reasons}`;

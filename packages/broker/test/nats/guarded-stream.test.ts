@@ -8,7 +8,7 @@ const sources = readdirSync(root, { recursive: true, encoding: "utf8" })
 const filesWith = (text: string): string[] => sources.flatMap((file) => (file.text.includes(text) ? file.path : []));
 
 it("is the only way to publish to a stream, so that a new kind of stream misses no check", () => {
-  expect(filesWith("new StreamSpace(")).toEqual(["nats/guarded-stream.ts"]);
+  expect(filesWith("new StreamSpace(")).toEqual(["nats/stream/guarded-stream.ts"]);
   const publishing = filesWith("new Publisher({");
   expect(publishing.length).toBeGreaterThanOrEqual(3);
   expect(filesWith("guarded-stream.ts")).toEqual(expect.arrayContaining(publishing));

@@ -17,7 +17,7 @@ import type {
   PublishSink,
   PulledMessage,
   PullSink,
-} from "../../src/core/jetstream.ts";
+} from "../../src/core/ports/jetstream.ts";
 import type { Log } from "../../src/logger.ts";
 import { type JetStreamOptions, type NatsJetStream, openJetStream } from "../../src/nats/jetstream.ts";
 

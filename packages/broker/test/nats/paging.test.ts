@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { readAllPages } from "../../src/nats/paging.ts";
+import { readAllPages } from "../../src/nats/api/paging.ts";
 
 const names = fc.uniqueArray(fc.nat(150), { maxLength: 120, size: "max" });
 

@@ -10,9 +10,15 @@ import {
   readAckSubject,
   readProps,
   toAckSubject,
-} from "../../src/nats/message.ts";
-import { isStored } from "../../src/nats/publisher.ts";
-import { type BudgetWaiter, MessageSizes, MOST_SHARE, PULL_OCTETS, PullBudget } from "../../src/nats/pull-request.ts";
+} from "../../src/nats/consume/message.ts";
+import {
+  type BudgetWaiter,
+  MessageSizes,
+  MOST_SHARE,
+  PULL_OCTETS,
+  PullBudget,
+} from "../../src/nats/consume/pull-request.ts";
+import { isStored } from "../../src/nats/publish/publisher.ts";
 import { Fifo } from "../../src/util/fifo.ts";
 
 const name = fc.stringMatching(/^[A-Za-z0-9_-]{1,20}$/);

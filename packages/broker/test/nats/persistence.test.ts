@@ -5,7 +5,7 @@ import { openBucket } from "@amqp/topology";
 import fc from "fast-check";
 import { expect, it, onTestFinished } from "vitest";
 import { toStored } from "../../src/message/stored-message.ts";
-import { isTransient, withSyncedWrites } from "../../src/nats/persistence.ts";
+import { isTransient, withSyncedWrites } from "../../src/nats/publish/persistence.ts";
 import { bytes, NatsServer, NONE, Outcomes, open, until } from "./harness.ts";
 
 const SUBJECT = "amqp._.q";

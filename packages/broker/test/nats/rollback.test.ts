@@ -2,13 +2,13 @@ import { jetstreamManager } from "@nats-io/jetstream";
 import fc from "fast-check";
 import { expect, onTestFinished, test } from "vitest";
 import { NatsServer } from "../../../topology/test/nats-server.ts";
-import { Health } from "../../src/core/health.ts";
-import { Requests } from "../../src/nats/api.ts";
+import { Health } from "../../src/core/host/health.ts";
+import { Requests } from "../../src/nats/api/api.ts";
 import { unguarded } from "../../src/nats/connection/connection.ts";
 import { openJetStream } from "../../src/nats/jetstream.ts";
-import { readSequence } from "../../src/nats/publisher.ts";
-import { RollbackGuard } from "../../src/nats/rollback.ts";
-import { readStreamState } from "../../src/nats/stream.ts";
+import { readSequence } from "../../src/nats/publish/publisher.ts";
+import { RollbackGuard } from "../../src/nats/stream/rollback.ts";
+import { readStreamState } from "../../src/nats/stream/stream.ts";
 
 const ignore = () => undefined;
 const log = { debug: ignore, info: ignore, warn: ignore, error: ignore };

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { accountUsage, roomOf } from "../../src/nats/room.ts";
+import { accountUsage, roomOf } from "../../src/nats/publish/room.ts";
 
 const size = fc.integer({ min: 1_000, max: 2 ** 40 });
 const limit = fc.oneof(fc.constant(Number.POSITIVE_INFINITY), size);

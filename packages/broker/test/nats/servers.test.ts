@@ -1,5 +1,5 @@
 import { expect, it, vi } from "vitest";
-import { checkServer } from "../../src/nats/servers.ts";
+import { checkServer } from "../../src/nats/api/servers.ts";
 
 it.for([
   ["2.12.5", 1],

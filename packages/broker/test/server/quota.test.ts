@@ -1,6 +1,6 @@
 // What one connection may have: refused beyond the limit, and not for what is gone.
 import { describe, expect, it } from "vitest";
-import type { VirtualHost } from "../../src/core/virtual-host.ts";
+import type { VirtualHost } from "../../src/core/ports/virtual-host.ts";
 import { DEFAULT_LIMITS } from "../../src/server/limits.ts";
 import { Quota } from "../../src/server/quota.ts";
 import { Traffic } from "../../src/traffic.ts";

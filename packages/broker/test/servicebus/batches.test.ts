@@ -1,7 +1,7 @@
 // Messages that are stored together, on a nats-server that is stopped and killed while it does so.
 import type { NatsConnection } from "@nats-io/nats-core";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { isUnanswered } from "../../src/core/jetstream.ts";
+import { isUnanswered } from "../../src/core/ports/jetstream.ts";
 import { SERVICE_BUS_ROOT as ROOT } from "../../src/nats/provision/specs.ts";
 import type { NewMessage } from "../../src/servicebus/nats/batches.ts";
 import { confirmRefusal, readPubAck } from "../../src/servicebus/nats/refusals.ts";

@@ -3,7 +3,7 @@ import { connect } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
 import { NatsCluster } from "../../../../e2e/cluster/servers.ts";
 import { until } from "../../../../e2e/harness/patience.ts";
-import { isUnanswered } from "../../src/core/jetstream.ts";
+import { isUnanswered } from "../../src/core/ports/jetstream.ts";
 import { SERVICE_BUS_ROOT as ROOT } from "../../src/nats/provision/specs.ts";
 import { Store } from "../../src/servicebus/nats/store.ts";
 import { bytes, Lines } from "../nats/harness.ts";

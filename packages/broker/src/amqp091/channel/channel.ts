@@ -17,8 +17,8 @@ import {
   type MethodOf,
   methodName,
 } from "@amqp/codec";
-import type { Delivery } from "../../core/message.ts";
-import { type Client, refuseDenied, type VirtualHost } from "../../core/virtual-host.ts";
+import type { Delivery } from "../../core/ports/message.ts";
+import { type Client, refuseDenied, type VirtualHost } from "../../core/ports/virtual-host.ts";
 import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
 import type { Limits } from "../../server/limits.ts";
 import type { Quota } from "../../server/quota.ts";

@@ -5,7 +5,7 @@
  * channel's publishes can wait until JetStream has answered all of them. Publishes are numbered outside of
  * confirm mode too. Used by: channel, publish. Separate because it is pure, and its law is tested alone.
  */
-import type { PublishOutcome, PublishSink } from "../../core/jetstream.ts";
+import type { PublishOutcome, PublishSink } from "../../core/ports/jetstream.ts";
 
 const PENDING = 0;
 const ACK = 1;

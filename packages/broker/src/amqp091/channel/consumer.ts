@@ -7,9 +7,9 @@
  * unacknowledged after basic.cancel.
  */
 import { encodeShortstr } from "@amqp/codec";
-import type { Credit } from "../../core/credit.ts";
-import type { Delivery } from "../../core/message.ts";
-import type { ConsumerActivity, Subscriber, Subscription } from "../../core/virtual-host.ts";
+import type { Credit } from "../../core/ports/credit.ts";
+import type { Delivery } from "../../core/ports/message.ts";
+import type { ConsumerActivity, Subscriber, Subscription } from "../../core/ports/virtual-host.ts";
 import type { Traffic } from "../../traffic.ts";
 import type { Outbox } from "../outbox.ts";
 import { Prefetch } from "./prefetch.ts";

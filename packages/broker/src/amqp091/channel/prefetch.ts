@@ -5,7 +5,7 @@
  * that starts closed (nothing may be delivered before consume-ok). Used by: consumer (its own), channel (the shared one).
  * Separate because its law is tested alone: out + left = limit, whatever the order of calls.
  */
-import { Credit } from "../../core/credit.ts";
+import { Credit } from "../../core/ports/credit.ts";
 
 /** No prefetch limit: what the socket takes bounds it. Far above what can be out, far below where numbers stop counting. */
 const UNLIMITED = 2 ** 50;

@@ -17,9 +17,9 @@ import {
   peekProperty,
   replaceProperty,
 } from "@amqp/codec";
-import type { PublishOutcome } from "../../core/jetstream.ts";
-import { checkSize } from "../../core/message.ts";
-import { checkUserId, permittedRoute, REPLY_TO, type Route, type VirtualHost } from "../../core/virtual-host.ts";
+import type { PublishOutcome } from "../../core/ports/jetstream.ts";
+import { checkSize } from "../../core/ports/message.ts";
+import { checkUserId, permittedRoute, REPLY_TO, type Route, type VirtualHost } from "../../core/ports/virtual-host.ts";
 import { Freeing, LEAST_FREED } from "../../free.ts";
 import { checkExpiration } from "../../message/expiration.ts";
 import { isRefusal, type Refusal, refuse } from "../../refusals.ts";

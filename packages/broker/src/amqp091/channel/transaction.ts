@@ -3,8 +3,8 @@
  * and only then settles. As in RabbitMQ, a commit that fails may have stored some messages.
  */
 import type { FieldsOf } from "@amqp/codec";
-import type { PublishOutcome } from "../../core/jetstream.ts";
-import type { Outcome } from "../../core/message.ts";
+import type { PublishOutcome } from "../../core/ports/jetstream.ts";
+import type { Outcome } from "../../core/ports/message.ts";
 import { type Refusal, refuse } from "../../refusals.ts";
 import type { Content, InboundLimits } from "./command-queue.ts";
 

@@ -3,7 +3,7 @@
 import type { FieldsOf } from "@amqp/codec";
 import { exchangeArguments } from "../../arguments/arguments.ts";
 import { canonical } from "../../arguments/canonical.ts";
-import { changeExchangeBinding } from "../../core/virtual-host.ts";
+import { changeExchangeBinding } from "../../core/ports/virtual-host.ts";
 import { isRefusal, type Refusal } from "../../refusals.ts";
 import { deletionOf } from "../../server/audit.ts";
 import type { Handlers } from "./handlers.ts";

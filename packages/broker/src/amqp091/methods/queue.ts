@@ -5,7 +5,7 @@ import type { FieldsOf } from "@amqp/codec";
 import { toWord } from "@amqp/translator";
 import { queueArguments, rulesFor } from "../../arguments/arguments.ts";
 import { canonical } from "../../arguments/canonical.ts";
-import { type BindingSpec, isReplyAddress, type QueueCounts, REPLY_TO } from "../../core/virtual-host.ts";
+import { type BindingSpec, isReplyAddress, type QueueCounts, REPLY_TO } from "../../core/ports/virtual-host.ts";
 import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
 import { deletionOf } from "../../server/audit.ts";
 import type { Channel } from "../channel/channel.ts";

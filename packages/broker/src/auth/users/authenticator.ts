@@ -1,7 +1,7 @@
 /** Logins by username and password. Establishes the identity and the virtual host, and applies changes of a user to its logins. */
 import { isDeepStrictEqual } from "node:util";
-import type { LocalVirtualHost } from "../../core/local-virtual-host.ts";
-import type { FrontEnd, VirtualHost } from "../../core/virtual-host.ts";
+import type { LocalVirtualHost } from "../../core/host/local-virtual-host.ts";
+import type { FrontEnd, VirtualHost } from "../../core/ports/virtual-host.ts";
 import type { AuthenticatedUser, Authenticator, Credentials, LoginRefused } from "../authenticator.ts";
 import type { Reference } from "../ref-counted.ts";
 import { unenforceable } from "./enforcement.ts";

@@ -6,11 +6,11 @@
  * one, and permits nothing until it has a lease again.
  */
 import { type Named, toName } from "@amqp/translator";
-import { JetStreamUnavailable, type PublishSink } from "../../core/jetstream.ts";
-import type { LocalVirtualHost } from "../../core/local-virtual-host.ts";
-import { type Need, refuseAccess } from "../../core/needs.ts";
+import type { LocalVirtualHost } from "../../core/host/local-virtual-host.ts";
+import { JetStreamUnavailable, type PublishSink } from "../../core/ports/jetstream.ts";
+import { type Need, refuseAccess } from "../../core/ports/needs.ts";
+import type { FrontEnd, Route, UserRights, VirtualHost } from "../../core/ports/virtual-host.ts";
 import { uniqueId } from "../../core/replicas/replica-lease.ts";
-import type { FrontEnd, Route, UserRights, VirtualHost } from "../../core/virtual-host.ts";
 import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
 import { atMostUntil } from "../../util/at-most.ts";
 import type { Rights } from "./rights.ts";

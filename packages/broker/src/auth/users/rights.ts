@@ -1,5 +1,5 @@
 /** RabbitMQ's permissions and topic permissions of one user in one virtual host, as of one version of the user's record. */
-import { type Need, permissionName, refuseAccess, refuseTopic } from "../../core/needs.ts";
+import { type Need, permissionName, refuseAccess, refuseTopic } from "../../core/ports/needs.ts";
 import type { Refusal } from "../../refusals.ts";
 import { escapePattern, Matcher } from "./matcher.ts";
 import { permissionIn, type User, type UserPermission } from "./user.ts";

@@ -4,7 +4,7 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import type { Bucket, Entry } from "@amqp/topology";
-import type { LocalVirtualHost } from "../../core/local-virtual-host.ts";
+import type { LocalVirtualHost } from "../../core/host/local-virtual-host.ts";
 import { checkEnforceable, type Enforcer } from "./enforcement.ts";
 import { InvalidUser, type User } from "./user.ts";
 

@@ -1,7 +1,7 @@
 /** Translates a user's configure, write and read rights into NATS permissions, with RabbitMQ's meaning of each right. */
 import { type Named, ROOT, toName, toWord } from "@amqp/translator";
-import type { Permissions } from "../../core/jetstream.ts";
-import type { Namespace } from "../../core/namespace.ts";
+import type { Permissions } from "../../core/ports/jetstream.ts";
+import type { Namespace } from "../../core/storage/namespace.ts";
 import { namesMatching } from "./patterns.ts";
 import type { UserPermission } from "./user.ts";
 

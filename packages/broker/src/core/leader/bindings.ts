@@ -19,12 +19,12 @@ import type { Binding, Exchange, Interval, Queue } from "@amqp/topology";
 import { hasClosing, hasOpen, living, openInterval } from "@amqp/topology";
 import { antichain, checkBindingKey, type ExchangeKind, isFault, isSubset, toFilters, toName } from "@amqp/translator";
 import { isRefusal, type Refusal, refuse, refuseFault } from "../../refusals.ts";
-import { isForeign, queueLock, type ReplicaContext, readyQueue, retryConflicts, usableQueue } from "../context.ts";
-import { isTimeout, type JetStream } from "../jetstream.ts";
+import { isForeign, queueLock, type ReplicaContext, readyQueue, retryConflicts, usableQueue } from "../host/context.ts";
+import { isTimeout, type JetStream } from "../ports/jetstream.ts";
+import { type ExchangeBindingSpec, toRoutedPlace } from "../ports/specs.ts";
+import type { BindingSpec } from "../ports/virtual-host.ts";
 import type { LeaderElection } from "../replicas/leader-election.ts";
 import { bindingError } from "../routing/matchers.ts";
-import { type ExchangeBindingSpec, toRoutedPlace } from "../specs.ts";
-import type { BindingSpec } from "../virtual-host.ts";
 import { addRouted, removeRouted } from "./routed-bindings.ts";
 
 /** A binding that passed the checks and waits for its queue's mutex. */

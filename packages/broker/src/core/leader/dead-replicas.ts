@@ -4,7 +4,7 @@
  */
 
 import { untilDone } from "../../util/background.ts";
-import { leaderTask, type ReplicaContext } from "../context.ts";
+import { leaderTask, type ReplicaContext } from "../host/context.ts";
 import type { Queues } from "./queues.ts";
 import type { Recovery } from "./recovery.ts";
 

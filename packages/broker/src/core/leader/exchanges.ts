@@ -8,10 +8,10 @@ import type { Exchange, ExchangeRecord } from "@amqp/topology";
 import { hasOpen } from "@amqp/topology";
 import { checkName, isFault, isWord } from "@amqp/translator";
 import { type Refusal, refuse, refuseFault } from "../../refusals.ts";
-import { exchangeLock, type ReplicaContext, retryConflicts } from "../context.ts";
-import { firstDifference } from "../difference.ts";
-import { checkExchangeKind, declaredKind, delayedTypeOf } from "../profile.ts";
-import type { ExchangeSpec } from "../virtual-host.ts";
+import { exchangeLock, type ReplicaContext, retryConflicts } from "../host/context.ts";
+import { firstDifference } from "../ports/difference.ts";
+import { checkExchangeKind, declaredKind, delayedTypeOf } from "../ports/profile.ts";
+import type { ExchangeSpec } from "../ports/virtual-host.ts";
 import type { Bindings } from "./bindings.ts";
 import { removeRouted } from "./routed-bindings.ts";
 

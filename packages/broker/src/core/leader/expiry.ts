@@ -10,11 +10,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import type { Queue } from "@amqp/topology";
 import { TaskStatus } from "../../util/background.ts";
-import type { ReplicaContext } from "../context.ts";
-import { type ConsumerState, isRejection, type ReadMessage } from "../jetstream.ts";
-import { ownLifetime, type PropertyCodec } from "../message.ts";
+import type { ReplicaContext } from "../host/context.ts";
 import { dropHeadLimit } from "../policies/effective.ts";
-import { visibleQueue } from "../priorities.ts";
+import { visibleQueue } from "../policies/priorities.ts";
+import { type ConsumerState, isRejection, type ReadMessage } from "../ports/jetstream.ts";
+import { ownLifetime, type PropertyCodec } from "../ports/message.ts";
 import type { SubscriptionRegistry } from "./subscriptions.ts";
 
 /** The longest time between two looks, milliseconds. */

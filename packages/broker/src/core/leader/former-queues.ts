@@ -3,7 +3,7 @@
  * server that keeps its only copy may be behind the stream's leader, and takes them for new. Most names are used once: for those
  * the stream need not be asked, which costs a cluster as much as a message to each of its servers.
  */
-import type { JetStream } from "../jetstream.ts";
+import type { JetStream } from "../ports/jetstream.ts";
 
 /** For so long other replicas may still publish to a queue that is deleted, milliseconds. */
 const LATE = 1_000;

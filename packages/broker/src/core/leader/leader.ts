@@ -1,11 +1,11 @@
 import type { Queue } from "@amqp/topology";
 import { isRefusal } from "../../refusals.ts";
 import { untilDone } from "../../util/background.ts";
-import { leaderTask, type ReplicaContext } from "../context.ts";
-import type { Held } from "../jetstream.ts";
-import { NameClash } from "../jetstream.ts";
-import type { PropertyCodec } from "../message.ts";
-import { DELAYED_KIND } from "../profile.ts";
+import { leaderTask, type ReplicaContext } from "../host/context.ts";
+import type { Held } from "../ports/jetstream.ts";
+import { NameClash } from "../ports/jetstream.ts";
+import type { PropertyCodec } from "../ports/message.ts";
+import { DELAYED_KIND } from "../ports/profile.ts";
 import type { LeaderOperations, Subscribed } from "../replicas/rpc.ts";
 import { readHeld } from "../retention/held.ts";
 import { Trim, type TrimOptions } from "../retention/trim.ts";

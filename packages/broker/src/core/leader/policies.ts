@@ -7,12 +7,12 @@ import { isDeepStrictEqual } from "node:util";
 import { type ExchangeRecord, type Queue, type QueueRecord, SETTINGS_KEY } from "@amqp/topology";
 import { toName } from "@amqp/translator";
 import { type Refusal, refuse } from "../../refusals.ts";
-import { exchangeLock, queueLock, type ReplicaContext, retryConflicts } from "../context.ts";
-import { namesLevel } from "../jetstream.ts";
+import { exchangeLock, queueLock, type ReplicaContext, retryConflicts } from "../host/context.ts";
 import { applyChange, checkSettingsChange, type SettingsChange } from "../policies/changes.ts";
 import { declaredPolicy, dropHeadLimit, effectiveOfExchange, effectiveOfQueue } from "../policies/effective.ts";
 import { compilePattern, firstMatch, PatternTooSlow } from "../policies/patterns.ts";
-import { levelPolicy } from "../priorities.ts";
+import { levelPolicy } from "../policies/priorities.ts";
+import { namesLevel } from "../ports/jetstream.ts";
 import { provisionStream } from "./stream-queues.ts";
 
 /** Records that are updated at once. */

@@ -10,9 +10,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Binding, Owner, Queue, QueueRecord, Topology } from "@amqp/topology";
 import { checkName, implicitFilter, isWord, toName } from "@amqp/translator";
 import { isRefusal, type Refusal, refuse, refuseFault } from "../../refusals.ts";
-import { ConsumerMissing } from "../consumer-state.ts";
-import { isForeign, queueLock, type ReplicaContext, readyQueue, retryConflicts, usableQueue } from "../context.ts";
-import { firstDifference } from "../difference.ts";
+import { isForeign, queueLock, type ReplicaContext, readyQueue, retryConflicts, usableQueue } from "../host/context.ts";
+import { effectiveOfQueue } from "../policies/effective.ts";
+import { levelName, levelPolicy } from "../policies/priorities.ts";
+import { firstDifference } from "../ports/difference.ts";
 import {
   type ConsumerSpec,
   type CreatedConsumer,
@@ -20,12 +21,11 @@ import {
   isRejection,
   isUnanswered,
   NameClash,
-} from "../jetstream.ts";
-import { effectiveOfQueue } from "../policies/effective.ts";
-import { levelName, levelPolicy } from "../priorities.ts";
+} from "../ports/jetstream.ts";
+import { checkQuorum, type QueueSpec } from "../ports/specs.ts";
 import { NotLeading } from "../replicas/leader-election.ts";
 import type { Done, Subscribed } from "../replicas/rpc.ts";
-import { checkQuorum, type QueueSpec } from "../specs.ts";
+import { ConsumerMissing } from "../storage/consumer-state.ts";
 import type { ConsumerFilters, QueueCleanup } from "./bindings.ts";
 import type { Exchanges } from "./exchanges.ts";
 import { FormerQueues } from "./former-queues.ts";

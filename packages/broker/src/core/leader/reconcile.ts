@@ -9,10 +9,10 @@
 import type { Queue } from "@amqp/topology";
 import { hasOpen } from "@amqp/topology";
 import { untilDone } from "../../util/background.ts";
-import { leaderTask, queueLock, type ReplicaContext } from "../context.ts";
-import { type ConsumerState, isUnanswered } from "../jetstream.ts";
-import { ownConsumers } from "../namespace.ts";
+import { leaderTask, queueLock, type ReplicaContext } from "../host/context.ts";
+import { type ConsumerState, isUnanswered } from "../ports/jetstream.ts";
 import type { Subscribed } from "../replicas/rpc.ts";
+import { ownConsumers } from "../storage/namespace.ts";
 import type { ConsumerFilters, IntervalCloser } from "./bindings.ts";
 import type { Cleanup } from "./cleanup.ts";
 import type { Exchanges } from "./exchanges.ts";

@@ -7,10 +7,10 @@
  */
 
 import { untilDone } from "../../util/background.ts";
-import { leaderTask, type ReplicaContext, readyQueue } from "../context.ts";
-import { ownConsumers } from "../namespace.ts";
+import { leaderTask, type ReplicaContext, readyQueue } from "../host/context.ts";
 import { withRequeued } from "../replicas/replica-lease.ts";
 import type { Holding } from "../replicas/rpc.ts";
+import { ownConsumers } from "../storage/namespace.ts";
 import type { Repair } from "./repair.ts";
 
 /** Milliseconds until a queue whose consumer has no leader is tried again. */

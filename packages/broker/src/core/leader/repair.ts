@@ -7,10 +7,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Interval, Queue } from "@amqp/topology";
 import { isSubset } from "@amqp/translator";
-import { queueLock, type ReplicaContext, retryConflicts } from "../context.ts";
-import { type ConsumerState, STALE_LEADER_MS } from "../jetstream.ts";
-import { ownConsumers } from "../namespace.ts";
-import { anyWithin, highestSequence, intervalsOf, segmentsAbove } from "../stream-search.ts";
+import { queueLock, type ReplicaContext, retryConflicts } from "../host/context.ts";
+import { type ConsumerState, STALE_LEADER_MS } from "../ports/jetstream.ts";
+import { ownConsumers } from "../storage/namespace.ts";
+import { anyWithin, highestSequence, intervalsOf, segmentsAbove } from "../storage/stream-search.ts";
 import type { ConsumerFilters, ConsumerRestorer } from "./bindings.ts";
 
 /** A cached stream state of this age is enough to rule damage out, because sequences only grow while the stream is open. */

@@ -3,7 +3,7 @@
  * is needed. The callers end each change with a barrier.
  */
 import type { Exchange, RoutedBinding, RoutedPlace, Stored } from "@amqp/topology";
-import { type ReplicaContext, retryConflicts } from "../context.ts";
+import { type ReplicaContext, retryConflicts } from "../host/context.ts";
 
 export async function addRouted(
   context: ReplicaContext,

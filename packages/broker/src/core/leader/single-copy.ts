@@ -6,7 +6,7 @@
  * the servers' answers.
  */
 import type { Queue, QueueRecord, ServerRun } from "@amqp/topology";
-import type { ReplicaContext } from "../context.ts";
+import type { ReplicaContext } from "../host/context.ts";
 
 /** Between two questions to the servers, milliseconds. */
 const PAUSE = 1_000;

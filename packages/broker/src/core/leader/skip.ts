@@ -7,11 +7,11 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Queue } from "@amqp/topology";
-import { queueLock, type ReplicaContext } from "../context.ts";
-import { type ConsumerState, isRejection } from "../jetstream.ts";
+import { queueLock, type ReplicaContext } from "../host/context.ts";
+import { type ConsumerState, isRejection } from "../ports/jetstream.ts";
 import type { LeaderOperations } from "../replicas/rpc.ts";
-import { countByConsumers } from "../stream-count.ts";
-import { intervalsOf, segmentsAbove } from "../stream-search.ts";
+import { countByConsumers } from "../storage/stream-count.ts";
+import { intervalsOf, segmentsAbove } from "../storage/stream-search.ts";
 import type { QueueLifecycle } from "./queues.ts";
 import type { Recovery } from "./recovery.ts";
 

@@ -3,8 +3,8 @@
  * empty stream without a record, or a record that is `deleting`.
  */
 import { type Queue, StreamRefused } from "@amqp/topology";
-import type { ReplicaContext } from "../context.ts";
-import { ELECTION_TIMEOUT, isRejection } from "../jetstream.ts";
+import type { ReplicaContext } from "../host/context.ts";
+import { ELECTION_TIMEOUT, isRejection } from "../ports/jetstream.ts";
 
 export async function createStream(
   { jetstream, topology, election }: ReplicaContext,

@@ -10,16 +10,16 @@ import { hostname } from "node:os";
 import { hasOpen, type Queue } from "@amqp/topology";
 import { isFault, toName, toWord } from "@amqp/translator";
 import { atMost } from "../../util/at-most.ts";
-import { readConsumerState } from "../consumer-state.ts";
-import type { ReplicaContext } from "../context.ts";
-import type { ConsumerState, StreamState } from "../jetstream.ts";
-import { namesLevel } from "../jetstream.ts";
-import { ownConsumers } from "../namespace.ts";
-import { declaredKind } from "../profile.ts";
+import type { ReplicaContext } from "../host/context.ts";
+import type { ConsumerState, StreamState } from "../ports/jetstream.ts";
+import { namesLevel } from "../ports/jetstream.ts";
+import { declaredKind } from "../ports/profile.ts";
+import type { ExchangeBindingSpec } from "../ports/specs.ts";
+import type { BindingSpec } from "../ports/virtual-host.ts";
 import type { Routing } from "../routing/routing.ts";
-import type { ExchangeBindingSpec } from "../specs.ts";
-import { intervalsOf, segmentsAbove } from "../stream-search.ts";
-import type { BindingSpec } from "../virtual-host.ts";
+import { readConsumerState } from "../storage/consumer-state.ts";
+import { ownConsumers } from "../storage/namespace.ts";
+import { intervalsOf, segmentsAbove } from "../storage/stream-search.ts";
 import type { Clients } from "./clients.ts";
 import type {
   ChannelReport,

@@ -5,7 +5,7 @@
  */
 import type { AppliedPolicies, QueuePolicy } from "@amqp/topology";
 import type { TrafficCounts } from "../../traffic.ts";
-import type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "../specs.ts";
+import type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "../ports/specs.ts";
 
 /** `up` unless the queue has a single active consumer. */
 export type ConsumerActivity = "up" | "single_active" | "waiting";

@@ -2,8 +2,8 @@
  * The port for distributed tracing, implemented by the program that runs the broker. The trace context travels in the
  * message properties, which core/ passes on unchanged. Without a tracer, a message costs one comparison.
  */
-import type { PublishOutcome } from "../jetstream.ts";
-import type { Delivery, Properties } from "../message.ts";
+import type { PublishOutcome } from "../ports/jetstream.ts";
+import type { Delivery, Properties } from "../ports/message.ts";
 
 /** A message as passed to a {@link Tracer}. */
 export interface TracedMessage {

@@ -1,7 +1,7 @@
 /** Changes to the settings of a virtual host, and their validation. */
 import type { Policy, Settings, VirtualHostMetadata } from "@amqp/topology";
 import { type Refusal, refuse } from "../../refusals.ts";
-import { toNamespace } from "../namespace.ts";
+import { toNamespace } from "../storage/namespace.ts";
 import { parseAge } from "./age.ts";
 import { compilePattern } from "./patterns.ts";
 

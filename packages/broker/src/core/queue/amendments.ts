@@ -4,8 +4,8 @@
  * A stored message is immutable and shared by its queues, and a copy would lose its position. So every replica keeps the changed
  * properties in memory: it receives them before the message is requeued, and copies them from another replica when it starts.
  */
-import type { PulledMessage } from "../jetstream.ts";
-import type { Delivery, Properties } from "../message.ts";
+import type { PulledMessage } from "../ports/jetstream.ts";
+import type { Delivery, Properties } from "../ports/message.ts";
 
 /** A message's key, and its properties in base64. */
 export type Amendment = readonly [key: string, properties: string];

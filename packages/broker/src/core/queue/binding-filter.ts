@@ -5,7 +5,7 @@
  * binding is known (UNBIND); messages behind it wait, so that order is kept.
  */
 import type { Topology } from "@amqp/topology";
-import type { PulledMessage } from "../jetstream.ts";
+import type { PulledMessage } from "../ports/jetstream.ts";
 import type { PullGeneration } from "./pull.ts";
 
 /** How long a change of a closing binding is waited for before the topology is read again, milliseconds. */

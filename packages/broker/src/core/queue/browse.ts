@@ -6,13 +6,13 @@
  * client has, and that no replica has acknowledged lately.
  */
 import { fromSubject } from "@amqp/translator";
-import { readConsumerState } from "../consumer-state.ts";
-import { Fetch } from "../fetch.ts";
-import type { ConsumerState, PulledMessage, StreamCursor } from "../jetstream.ts";
-import type { Delivery } from "../message.ts";
-import { anyAbove } from "../stream-search.ts";
-import { readCommitted } from "../transaction.ts";
-import type { Browser } from "../virtual-host.ts";
+import type { ConsumerState, PulledMessage, StreamCursor } from "../ports/jetstream.ts";
+import type { Delivery } from "../ports/message.ts";
+import type { Browser } from "../ports/virtual-host.ts";
+import { readConsumerState } from "../storage/consumer-state.ts";
+import { Fetch } from "../storage/fetch.ts";
+import { anyAbove } from "../storage/stream-search.ts";
+import { readCommitted } from "../storage/transaction.ts";
 import { isExpired } from "./dispatcher.ts";
 import { ConsumerLag, type QueueParts } from "./operation.ts";
 import { UnackedDelivery } from "./unacked.ts";

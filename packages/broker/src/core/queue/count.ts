@@ -3,8 +3,8 @@
  * binding holds.
  */
 import { isClosing } from "@amqp/topology";
-import { readConsumerState } from "../consumer-state.ts";
-import { anyAbove, anyWithin, intervalsOf, type Segment, segmentsAbove } from "../stream-search.ts";
+import { readConsumerState } from "../storage/consumer-state.ts";
+import { anyAbove, anyWithin, intervalsOf, type Segment, segmentsAbove } from "../storage/stream-search.ts";
 import { ConsumerLag, type QueueParts } from "./operation.ts";
 
 /**

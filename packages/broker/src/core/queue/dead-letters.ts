@@ -11,10 +11,10 @@ import type { DeadLetterPolicy, Queue, Topology } from "@amqp/topology";
 import { isFault, toName, toWord } from "@amqp/translator";
 import type { Log } from "../../logger.ts";
 import { untilDone } from "../../util/background.ts";
-import { ELECTION_TIMEOUT, type PublishOutcome } from "../jetstream.ts";
-import type { DeathReason, MessageContent, PastDeath, PropertyCodec } from "../message.ts";
+import { ELECTION_TIMEOUT, type PublishOutcome } from "../ports/jetstream.ts";
+import type { DeathReason, MessageContent, PastDeath, PropertyCodec } from "../ports/message.ts";
+import type { Route } from "../ports/virtual-host.ts";
 import type { Routing } from "../routing/routing.ts";
-import type { Route } from "../virtual-host.ts";
 import type { UnackedDelivery } from "./unacked.ts";
 
 /** Milliseconds until a dead letter that was not stored is published again. */

@@ -5,7 +5,7 @@
  * delivers or requeues it. So a search of the stream replaces the pull and the consumer's state.
  */
 import type { Topology } from "@amqp/topology";
-import type { ConsumerState, StreamReader } from "../jetstream.ts";
+import type { ConsumerState, StreamReader } from "../ports/jetstream.ts";
 
 /** Bounds how far a search has to go, and how long a damaged consumer or a revoked permission stays unnoticed. */
 const MAX_AGE_MS = 1_000;

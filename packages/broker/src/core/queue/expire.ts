@@ -5,8 +5,8 @@
  * JetStream count a delivery.
  */
 
-import { Fetch } from "../fetch.ts";
-import type { PulledMessage } from "../jetstream.ts";
+import type { PulledMessage } from "../ports/jetstream.ts";
+import { Fetch } from "../storage/fetch.ts";
 import type { Mutex, QueueParts } from "./operation.ts";
 
 /** How many had expired, and what was fetched with them and went back. */

@@ -5,9 +5,9 @@
  * waiting requests of one queue in order, with one fetch.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { readConsumerState } from "../consumer-state.ts";
-import { type Batch, Fetch } from "../fetch.ts";
-import { isTimeout, JetStreamUnavailable, type PulledMessage } from "../jetstream.ts";
+import { isTimeout, JetStreamUnavailable, type PulledMessage } from "../ports/jetstream.ts";
+import { readConsumerState } from "../storage/consumer-state.ts";
+import { type Batch, Fetch } from "../storage/fetch.ts";
 import {
   ATTEMPTS,
   ConsumerLag,

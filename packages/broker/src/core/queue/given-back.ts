@@ -4,7 +4,7 @@
  * A trim makes JetStream forget that they were requeued, and another replica requeues them at the end. So a later message that
  * arrives before them is held back, and the queue is recovered.
  */
-import type { PulledMessage } from "../jetstream.ts";
+import type { PulledMessage } from "../ports/jetstream.ts";
 import type { QueueOptions } from "./dispatcher.ts";
 import type { SharedPull } from "./pull.ts";
 

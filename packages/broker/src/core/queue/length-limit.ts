@@ -7,10 +7,10 @@
  */
 
 import { atMost } from "../../util/at-most.ts";
-import { Fetch } from "../fetch.ts";
-import type { ConsumerState, PulledMessage } from "../jetstream.ts";
 import { dropHeadLimit } from "../policies/effective.ts";
-import { anyAbove } from "../stream-search.ts";
+import type { ConsumerState, PulledMessage } from "../ports/jetstream.ts";
+import { Fetch } from "../storage/fetch.ts";
+import { anyAbove } from "../storage/stream-search.ts";
 import { Backlog, fits, type Size } from "./backlog.ts";
 import { removeFromHead } from "./expire.ts";
 import { ConsumerLag, Mutex, type QueueParts, untilAvailable } from "./operation.ts";

@@ -1,8 +1,8 @@
 /** The LocalQueue of each queue that this replica has used. Follows the queues' records, the connection and the lease. */
 import type { Queue, Topology, UnseenMessages } from "@amqp/topology";
 import type { Receiver } from "../../util/stalls.ts";
-import type { JetStream } from "../jetstream.ts";
 import type { QueueCounters } from "../monitoring/reports.ts";
+import type { JetStream } from "../ports/jetstream.ts";
 import type { Subscribed } from "../replicas/rpc.ts";
 import { LocalQueue, type QueueOptions } from "./queue.ts";
 

@@ -10,8 +10,8 @@ import {
   type JetStream,
   JetStreamUnavailable,
   type StreamReader,
-} from "../jetstream.ts";
-import { anyAbove, anyWithin, intervalsOf, segmentsAbove } from "../stream-search.ts";
+} from "../ports/jetstream.ts";
+import { anyAbove, anyWithin, intervalsOf, segmentsAbove } from "../storage/stream-search.ts";
 import type { Dispatcher, QueueOptions } from "./dispatcher.ts";
 import type { EmptyMark } from "./empty-mark.ts";
 import type { GivenBack } from "./given-back.ts";

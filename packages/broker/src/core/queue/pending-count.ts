@@ -7,9 +7,9 @@
  */
 import { isClosing, type Queue, type Topology } from "@amqp/topology";
 import { isDisjoint } from "@amqp/translator";
-import { type ConsumerState, isRejection, type JetStream, type PulledMessage } from "../jetstream.ts";
-import { countByConsumers } from "../stream-count.ts";
-import { anyAbove, countWithin, intervalsOf, type Segment, segmentsAbove } from "../stream-search.ts";
+import { type ConsumerState, isRejection, type JetStream, type PulledMessage } from "../ports/jetstream.ts";
+import { countByConsumers } from "../storage/stream-count.ts";
+import { anyAbove, countWithin, intervalsOf, type Segment, segmentsAbove } from "../storage/stream-search.ts";
 
 /** Below these limits, finding the messages one by one is cheaper than a temporary consumer. */
 const SEARCH_MAX_MESSAGES = 5;

@@ -8,10 +8,10 @@
  *   deleted      the queue is deleted, or closed
  *
  * It requests what the subscriptions have credit for, and the next pull begins only after everything requeued by the last
- * one is back in the queue. `BatchSize` keeps it from one request a message. `Fetch` (`core/fetch.ts`) is a separate pull that
+ * one is back in the queue. `BatchSize` keeps it from one request a message. `Fetch` (`core/storage/fetch.ts`) is a separate pull that
  * takes what is ready and does not wait.
  */
-import type { JetStream, Pull, PulledMessage, PullSink } from "../jetstream.ts";
+import type { JetStream, Pull, PulledMessage, PullSink } from "../ports/jetstream.ts";
 
 export type PullState = "idle" | "pulling" | "taking back" | "paused" | "gone";
 

@@ -5,8 +5,8 @@
  * acknowledged.
  */
 
-import { Fetch } from "../fetch.ts";
-import { JetStreamUnavailable, type PulledMessage } from "../jetstream.ts";
+import { JetStreamUnavailable, type PulledMessage } from "../ports/jetstream.ts";
+import { Fetch } from "../storage/fetch.ts";
 import { isExpired } from "./dispatcher.ts";
 import { ATTEMPTS, ConsumerLag, hasUndelivered, type Mutex, type QueueParts, untilAvailable } from "./operation.ts";
 

@@ -10,11 +10,11 @@
 import type { Queue, Topology } from "@amqp/topology";
 import { atMost } from "../../util/at-most.ts";
 import { untilDone } from "../../util/background.ts";
-import { Fetch } from "../fetch.ts";
-import type { JetStream } from "../jetstream.ts";
 import type { ConsumerActivity, QueueCounters } from "../monitoring/reports.ts";
-import { ownPriority } from "../priorities.ts";
-import type { Browser, SubscribeOptions, Subscriber } from "../virtual-host.ts";
+import { ownPriority } from "../policies/priorities.ts";
+import type { JetStream } from "../ports/jetstream.ts";
+import type { Browser, SubscribeOptions, Subscriber } from "../ports/virtual-host.ts";
+import { Fetch } from "../storage/fetch.ts";
 import { browseLevels, QueueBrowser } from "./browse.ts";
 import { countReady } from "./count.ts";
 import { Dispatcher, LocalSubscription, type QueueOptions } from "./dispatcher.ts";

@@ -5,8 +5,8 @@
  * it does, the shared pull and gets take their messages from here, and everything else first has them given back.
  */
 import type { Queue, Topology } from "@amqp/topology";
-import { Fetch } from "../fetch.ts";
-import type { JetStream, PulledMessage } from "../jetstream.ts";
+import type { JetStream, PulledMessage } from "../ports/jetstream.ts";
+import { Fetch } from "../storage/fetch.ts";
 import type { Dispatcher, QueueOptions } from "./dispatcher.ts";
 import type { GivenBack } from "./given-back.ts";
 import type { SharedPull } from "./pull.ts";

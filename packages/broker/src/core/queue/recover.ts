@@ -6,10 +6,10 @@
  */
 
 import { antichain } from "@amqp/translator";
-import { Fetch } from "../fetch.ts";
-import type { ConsumerState } from "../jetstream.ts";
-import { anyAbove, intervalsOf } from "../stream-search.ts";
-import { readCommitted } from "../transaction.ts";
+import type { ConsumerState } from "../ports/jetstream.ts";
+import { Fetch } from "../storage/fetch.ts";
+import { anyAbove, intervalsOf } from "../storage/stream-search.ts";
+import { readCommitted } from "../storage/transaction.ts";
 import { ConsumerLag, type QueueParts, tellDiscounts } from "./operation.ts";
 import { recoveryRanges } from "./recovery-ranges.ts";
 

@@ -2,7 +2,7 @@
  * The stream sequences that a recovery has to nak. JetStream reports only the span in which a consumer's unacknowledged messages
  * lie, and in a quiet queue that span consists of other queues' messages.
  */
-import type { ConsumerState, StreamReader } from "../jetstream.ts";
+import type { ConsumerState, StreamReader } from "../ports/jetstream.ts";
 
 /** Sequences above `above`, up to and including `until`. */
 export interface SequenceRange {

@@ -6,7 +6,7 @@
  * a recovery would be unsafe, because another replica's client may hold the message by then.
  */
 import { atMost } from "../../util/at-most.ts";
-import type { JetStream, PulledMessage } from "../jetstream.ts";
+import type { JetStream, PulledMessage } from "../ports/jetstream.ts";
 import type { Dispatcher, QueueOptions } from "./dispatcher.ts";
 import type { Ackable, Settlements } from "./settlements.ts";
 import type { UnackedDeliveries } from "./unacked.ts";

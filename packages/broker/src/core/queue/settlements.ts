@@ -8,7 +8,7 @@
  * was written to the client.
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { JetStream, Settlement } from "../jetstream.ts";
+import type { JetStream, Settlement } from "../ports/jetstream.ts";
 
 /** A message that can be acknowledged: as it was pulled, or as an unacknowledged delivery. */
 export interface Ackable {

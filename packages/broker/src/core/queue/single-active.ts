@@ -6,8 +6,8 @@
  * that the delivery path knows nothing of this.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { Credit } from "../credit.ts";
-import type { Delivery } from "../message.ts";
+import { Credit } from "../ports/credit.ts";
+import type { Delivery } from "../ports/message.ts";
 
 /** More than can ever be delivered. */
 const UNLIMITED = 2 ** 50;

@@ -6,7 +6,7 @@
  * what was delivered until then must be settled. Where it is not, perhaps since a client still has it, the queue is recovered.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { JetStream } from "../jetstream.ts";
+import type { JetStream } from "../ports/jetstream.ts";
 
 /** Until everything on its way has arrived, and as long again until clients have acknowledged it; milliseconds. */
 const PAUSE = 500;

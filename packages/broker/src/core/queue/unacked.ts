@@ -3,8 +3,8 @@
  *
  * Each ends once. Until then it is reported as in progress to JetStream, whose ack wait is five minutes; AMQP has no limit.
  */
-import type { JetStream, PulledMessage } from "../jetstream.ts";
-import type { Delivery, MessageFormat, Outcome, Properties } from "../message.ts";
+import type { JetStream, PulledMessage } from "../ports/jetstream.ts";
+import type { Delivery, MessageFormat, Outcome, Properties } from "../ports/message.ts";
 import { DELIVERY_OVERHEAD_BYTES, MemoryShare } from "./memory-budget.ts";
 
 /** Told once how a delivery ended. */

@@ -5,7 +5,7 @@
  * Every operation may be repeated after an unknown outcome.
  */
 import type { Topology } from "@amqp/topology";
-import { ELECTION_TIMEOUT, type JetStreamFailure } from "../jetstream.ts";
+import { ELECTION_TIMEOUT, type JetStreamFailure } from "../ports/jetstream.ts";
 import { type LeaderElection, NotLeading } from "./leader-election.ts";
 import type { Replicas } from "./replicas.ts";
 import { type LeaderOperations, NoSuchReplica, RemoteError, type ReplicaRpc, RpcTimeout } from "./rpc.ts";

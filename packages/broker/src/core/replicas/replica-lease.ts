@@ -10,7 +10,7 @@ import { type Bucket, type Fleet, Lease, type ReplicaRecord, replicaKey, type To
 import type { NameRule } from "@amqp/translator";
 import type { Log } from "../../logger.ts";
 import { untilDone } from "../../util/background.ts";
-import { SettingsMismatch } from "../profile.ts";
+import { SettingsMismatch } from "../ports/profile.ts";
 
 /** How long a lease lasts without a refresh, milliseconds: what a crash costs before others may take over. */
 export const LEASE_TTL = 3000;

@@ -2,13 +2,13 @@
  * RPC between replicas: the port, and everything that they say to each other.
  *
  * The operations of the leader, their names and fields are a format between versions: parameters and results are JSON.
- * Implemented by nats/rpc.ts and nats/replies.ts.
+ * Implemented by nats/peers/rpc.ts and nats/peers/replies.ts.
  */
 import type { Owner, Queue } from "@amqp/topology";
 import type { Refusal } from "../../refusals.ts";
-import type { MessageFormat, Properties } from "../message.ts";
 import type { SettingsChange } from "../policies/changes.ts";
-import type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "../virtual-host.ts";
+import type { MessageFormat, Properties } from "../ports/message.ts";
+import type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "../ports/virtual-host.ts";
 
 /** Answers calls to this replica; what it throws reaches the caller as a {@link RemoteError}. */
 export type RpcHandler = (question: string, details: unknown) => Promise<unknown>;

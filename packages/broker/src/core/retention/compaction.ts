@@ -6,9 +6,9 @@
  * docs/contributors/design-notes.md.
  */
 import { FilterIndex, intersects } from "@amqp/translator";
-import type { ReplicaContext } from "../context.ts";
-import type { ConsumerState, StreamState, TrimmedStream } from "../jetstream.ts";
-import { recordFilter, recordsLike } from "../transaction.ts";
+import type { ReplicaContext } from "../host/context.ts";
+import type { ConsumerState, StreamState, TrimmedStream } from "../ports/jetstream.ts";
+import { recordFilter, recordsLike } from "../storage/transaction.ts";
 import { isCostlyToRecover } from "./purges.ts";
 import { type FirstWanted, type Removable, removable, settledTo, type WantedInterval } from "./removable.ts";
 import type { ScatteredMessages } from "./scattered.ts";

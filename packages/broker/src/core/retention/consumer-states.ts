@@ -7,9 +7,9 @@
  */
 import type { Queue } from "@amqp/topology";
 import { FilterIndex } from "@amqp/translator";
-import type { ReplicaContext } from "../context.ts";
-import type { ConsumerState, StreamState, TrimmedStream } from "../jetstream.ts";
-import { recordFilter, recordsLike } from "../transaction.ts";
+import type { ReplicaContext } from "../host/context.ts";
+import type { ConsumerState, StreamState, TrimmedStream } from "../ports/jetstream.ts";
+import { recordFilter, recordsLike } from "../storage/transaction.ts";
 
 /** With fewer idle consumers, all consumers are read each time. */
 const SELECTIVE_READ_MIN_CONSUMERS = 100;

@@ -6,8 +6,8 @@
  * message that a client holds".
  */
 import type { Topology } from "@amqp/topology";
-import { type ReplicaContext, readyQueue } from "../context.ts";
-import type { ConsumerState, Held } from "../jetstream.ts";
+import { type ReplicaContext, readyQueue } from "../host/context.ts";
+import type { ConsumerState, Held } from "../ports/jetstream.ts";
 import type { Holding } from "../replicas/rpc.ts";
 
 /** How long the queue may be paused while its consumers still acknowledge what they have, milliseconds. */

@@ -5,7 +5,7 @@
  * all the messages that it removes. A purge with a filter spares the consumers whose filters it does not meet, but reads the
  * messages to find those that match.
  */
-import type { ConsumerState, StreamState } from "../jetstream.ts";
+import type { ConsumerState, StreamState } from "../ports/jetstream.ts";
 import { byNextWord, type FilterOnPath, groupBy } from "./removable.ts";
 
 /** Server time that a purge takes for each consumer whose filters it overlaps (docs/operators/performance.md). */

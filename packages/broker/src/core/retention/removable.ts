@@ -5,8 +5,8 @@
  * of each filter into as few purges as possible: a branch of the subjects in which nobody needs anything old takes one.
  */
 import type { Queue } from "@amqp/topology";
-import type { ConsumerState } from "../jetstream.ts";
-import { intervalsOf, type QueueBindings } from "../stream-search.ts";
+import type { ConsumerState } from "../ports/jetstream.ts";
+import { intervalsOf, type QueueBindings } from "../storage/stream-search.ts";
 
 /** Messages that match the filter above `above`, up to `until` (absent: without end). */
 export interface WantedInterval {

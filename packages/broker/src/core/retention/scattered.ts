@@ -4,9 +4,9 @@
  * A purge of such a subject costs as much as ten or more of these removals, and more with every message that it has to read.
  * Consumers forget nothing by them. What is needed is determined as for the trim (docs/contributors/design-notes.md).
  */
-import type { ReplicaContext } from "../context.ts";
-import type { TrimmedStream } from "../jetstream.ts";
-import { recordsLike } from "../transaction.ts";
+import type { ReplicaContext } from "../host/context.ts";
+import type { TrimmedStream } from "../ports/jetstream.ts";
+import { recordsLike } from "../storage/transaction.ts";
 import { neededBy } from "./settled.ts";
 import type { RetentionView } from "./view.ts";
 

@@ -7,8 +7,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { FilterIndex } from "@amqp/translator";
 import { TaskStatus } from "../../util/background.ts";
-import type { ReplicaContext } from "../context.ts";
-import type { ConsumerState, Held, StoredMessage, StreamState, TrimmedStream } from "../jetstream.ts";
+import type { ReplicaContext } from "../host/context.ts";
+import type { ConsumerState, Held, StoredMessage, StreamState, TrimmedStream } from "../ports/jetstream.ts";
 import type { WantedInterval } from "./removable.ts";
 import type { RetentionView } from "./view.ts";
 

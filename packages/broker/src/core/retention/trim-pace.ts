@@ -4,7 +4,7 @@
  * A trim blocks publishes for as long as it takes, which depends on the number of consumers, not on what it removes. So it
  * is done when much can be removed, when the stream is nearly full, and when nothing is published.
  */
-import type { StreamState } from "../jetstream.ts";
+import type { StreamState } from "../ports/jetstream.ts";
 
 /** Growth since the last trim that justifies another one under traffic. */
 const MIN_GROWTH_MESSAGES = 1_000;

@@ -6,8 +6,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { FilterIndex, intersects } from "@amqp/translator";
 import { TaskStatus } from "../../util/background.ts";
-import type { ReplicaContext } from "../context.ts";
-import type { ConsumerState, StreamState, TrimmedStream } from "../jetstream.ts";
+import type { ReplicaContext } from "../host/context.ts";
+import type { ConsumerState, StreamState, TrimmedStream } from "../ports/jetstream.ts";
 import { FORMAT } from "../replicas/replica-lease.ts";
 import { Compaction, type WantedBy } from "./compaction.ts";
 import { type ConsumerFilters, ConsumerStates } from "./consumer-states.ts";

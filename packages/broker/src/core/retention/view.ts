@@ -5,9 +5,9 @@
  * docs/contributors/design-notes.md, "The trim".
  */
 import type { Queue, Topology } from "@amqp/topology";
-import type { ReplicaContext } from "../context.ts";
-import type { ConsumerState, StreamState, TrimmedStream } from "../jetstream.ts";
-import type { QueueBindings } from "../stream-search.ts";
+import type { ReplicaContext } from "../host/context.ts";
+import type { ConsumerState, StreamState, TrimmedStream } from "../ports/jetstream.ts";
+import type { QueueBindings } from "../storage/stream-search.ts";
 import type { ConsumerStates } from "./consumer-states.ts";
 import { type WantedInterval, wantedBy } from "./removable.ts";
 

@@ -1,6 +1,6 @@
 /** Holds messages that cannot be routed yet, and the later messages of the same publisher. Other publishers do not wait. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { ELECTION_TIMEOUT } from "../jetstream.ts";
+import { ELECTION_TIMEOUT } from "../ports/jetstream.ts";
 
 /** Above this size, front ends stop reading from publishers. */
 const MAX_BACKLOG_BYTES: number = 32 * 1024 * 1024;

@@ -1,9 +1,9 @@
 /** Applies the walk to the cached topology, and remembers its results until the topology changes. */
 import type { Topology } from "@amqp/topology";
 import { implicitFilter, isFault, toName, toSubject } from "@amqp/translator";
-import type { MessageContent, PropertyCodec, RoutingFields } from "../message.ts";
-import { delayedTypeOf } from "../profile.ts";
-import type { Route } from "../virtual-host.ts";
+import type { MessageContent, PropertyCodec, RoutingFields } from "../ports/message.ts";
+import { delayedTypeOf } from "../ports/profile.ts";
+import type { Route } from "../ports/virtual-host.ts";
 import { toMatcher } from "./matchers.ts";
 import { type Delay, type ExchangeNode, walk } from "./walk.ts";
 

@@ -1,5 +1,5 @@
 /** Tracks routed messages until JetStream has answered all their copies. */
-import type { PublishOutcome, PublishSink } from "../jetstream.ts";
+import type { PublishOutcome, PublishSink } from "../ports/jetstream.ts";
 
 /** The messages that were routed between two calls of {@link InFlight.flushed}. */
 interface Generation {

@@ -1,7 +1,7 @@
 /** Finds the priority level for a message, and has the leader declare it at its first use. */
 import type { Queue, Topology } from "@amqp/topology";
 import type { Log } from "../../logger.ts";
-import { levelName, maxPriority, ownPriority } from "../priorities.ts";
+import { levelName, maxPriority, ownPriority } from "../policies/priorities.ts";
 import type { LeaderOperations } from "../replicas/rpc.ts";
 import type { Wait } from "./backlog.ts";
 

@@ -1,8 +1,8 @@
 /** Selects the routed bindings of one exchange that match a message, by RabbitMQ's rules for each exchange type. */
 import type { RoutedPlace } from "@amqp/topology";
 import { type ExchangeKind, keyMatches } from "@amqp/translator";
-import { readArguments } from "../difference.ts";
-import type { RoutingFields } from "../message.ts";
+import { readArguments } from "../ports/difference.ts";
+import type { RoutingFields } from "../ports/message.ts";
 
 /** `fields` decodes the message, so a matcher calls it only if the result depends on it. */
 export type Matcher = (key: string, fields: () => RoutingFields) => readonly RoutedPlace[];

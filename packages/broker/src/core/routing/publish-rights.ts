@@ -1,5 +1,5 @@
 /** NATS checks only the subjects on which a message is stored. This checks the others, such as the exchange of a copied message. */
-import type { Permissions } from "../jetstream.ts";
+import type { Permissions } from "../ports/jetstream.ts";
 import type { Wait } from "./backlog.ts";
 
 /** How long an answer is used after a change of the permissions. */

@@ -1,7 +1,7 @@
 /** The side streams that routing stores into, and the window of the messages that they have not answered yet. */
 import type { Queue, Topology } from "@amqp/topology";
 import { implicitFilter, toName } from "@amqp/translator";
-import type { JetStream, PublishSink, QueueStream } from "../jetstream.ts";
+import type { JetStream, PublishSink, QueueStream } from "../ports/jetstream.ts";
 
 const WINDOW_BYTES: number = 8 * 1024 * 1024;
 const MESSAGE_OVERHEAD_BYTES = 1_024;

@@ -1,5 +1,5 @@
 /** Follows bindings and alternate exchanges from an exchange to a set of queues. Each exchange is visited once. */
-import type { RoutingFields } from "../message.ts";
+import type { RoutingFields } from "../ports/message.ts";
 import type { Matcher } from "./matchers.ts";
 
 export interface ExchangeNode {

@@ -11,12 +11,12 @@ import type { Log } from "../../logger.ts";
 import { ALARM_AFTER_MS, type AlarmLabels, AlarmWatch } from "../../util/alarms.ts";
 import { atMost } from "../../util/at-most.ts";
 import { type RetriedTask, TaskStatus, untilDone } from "../../util/background.ts";
-import { type Delayed, decodeDelayed } from "../delayed.ts";
-import { type DelayStream, isRejection, type JetStream, type PublishOutcome } from "../jetstream.ts";
-import type { PropertyCodec } from "../message.ts";
+import { type DelayStream, isRejection, type JetStream, type PublishOutcome } from "../ports/jetstream.ts";
+import type { PropertyCodec } from "../ports/message.ts";
+import type { Route } from "../ports/virtual-host.ts";
 import type { LeaderElection } from "../replicas/leader-election.ts";
+import { type Delayed, decodeDelayed } from "../routing/delayed.ts";
 import type { Routing } from "../routing/routing.ts";
-import type { Route } from "../virtual-host.ts";
 import { Tail } from "./tail.ts";
 
 const BATCH_MESSAGES = 512;

@@ -5,9 +5,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Topology } from "@amqp/topology";
 import { isFault, toName, toSubject } from "@amqp/translator";
-import type { Delivery } from "../message.ts";
+import type { Delivery } from "../ports/message.ts";
+import type { Retry } from "../ports/virtual-host.ts";
 import type { Routing } from "../routing/routing.ts";
-import type { Retry } from "../virtual-host.ts";
 
 const STORE_RETRY_MS = 1_000;
 

@@ -8,12 +8,12 @@ import { fromSubject, toName } from "@amqp/translator";
 import { childLogger, type Log } from "../../logger.ts";
 import type { AlarmLabels } from "../../util/alarms.ts";
 import type { Receiver } from "../../util/stalls.ts";
-import type { Credit, CreditWaiter } from "../credit.ts";
-import type { JetStream, PulledMessage, QueueStream } from "../jetstream.ts";
-import type { Delivery, Properties, PropertyCodec } from "../message.ts";
 import type { QueueCounters } from "../monitoring/reports.ts";
+import type { Credit, CreditWaiter } from "../ports/credit.ts";
+import type { JetStream, PulledMessage, QueueStream } from "../ports/jetstream.ts";
+import type { Delivery, Properties, PropertyCodec } from "../ports/message.ts";
+import type { Browser, StreamOffset, SubscribeOptions, Subscriber, Subscription } from "../ports/virtual-host.ts";
 import { QueueTraffic } from "../queue/traffic.ts";
-import type { Browser, StreamOffset, SubscribeOptions, Subscriber, Subscription } from "../virtual-host.ts";
 import { Tail } from "./tail.ts";
 
 export class StreamQueues {

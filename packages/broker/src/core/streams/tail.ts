@@ -7,7 +7,7 @@
 import type { Log } from "../../logger.ts";
 import { untilDone } from "../../util/background.ts";
 import { Fifo } from "../../util/fifo.ts";
-import type { Pull, PulledMessage, SideReader, StreamCursor } from "../jetstream.ts";
+import type { Pull, PulledMessage, SideReader, StreamCursor } from "../ports/jetstream.ts";
 
 const READ_AHEAD_MESSAGES = 1_024;
 const READ_AHEAD_BYTES: number = 2 * 1024 * 1024;

@@ -5,7 +5,7 @@
  * JetStream counts as disconnected while any of the connections is down.
  */
 import { type NatsConnection, PermissionViolationError } from "@nats-io/nats-core";
-import type { JetStreamListener, PulledMessage } from "../../core/jetstream.ts";
+import type { JetStreamListener, PulledMessage } from "../../core/ports/jetstream.ts";
 import type { Log } from "../../logger.ts";
 import { PeerWatch } from "./peers.ts";
 import { clientInternals, RawWire } from "./raw-wire.ts";

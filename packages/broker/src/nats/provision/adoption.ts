@@ -5,8 +5,8 @@
  * gateway wrote last. All gateways reach the same answer; where there is no evidence at all, a lock decides.
  */
 import { type Deployment, FLEET_KEY, foreignOwner, type StreamApi, StreamRefused } from "@amqp/topology";
-import { isJetStreamFailure } from "../../core/jetstream.ts";
-import { Code } from "../api.ts";
+import { isJetStreamFailure } from "../../core/ports/jetstream.ts";
+import { Code } from "../api/api.ts";
 
 /** No queue has `$` in its consumer's name. */
 const LOCK_CONSUMER = "$adoption";

@@ -20,8 +20,8 @@ import {
 import { ROOT } from "@amqp/translator";
 import type { NatsConnection } from "@nats-io/nats-core";
 import type { Log } from "../../logger.ts";
-import { BootError, type BootRequests, toBootError } from "../api.ts";
-import { accountUsage, orUnlimited } from "../room.ts";
+import { BootError, type BootRequests, toBootError } from "../api/api.ts";
+import { accountUsage, orUnlimited } from "../publish/room.ts";
 import { adoptionRefusal, withAdoptionLock } from "./adoption.ts";
 import { type DeploymentOptions, messageSpec, serviceBusSpec, serviceBusStream, topologySpec } from "./specs.ts";
 

@@ -5,7 +5,7 @@
 import { Provisioner, planStream, type StreamPlan, type StreamSnapshot, type StreamSpec } from "@amqp/topology";
 import type { NatsConnection, Subscription } from "@nats-io/nats-core";
 import type { Log } from "../../logger.ts";
-import type { Requests } from "../api.ts";
+import type { Requests } from "../api/api.ts";
 
 /** An advisory can be missed: during a reconnect, across a leaf node, or without the permission. */
 const POLL_INTERVAL_MS = 10_000;

@@ -4,8 +4,8 @@
  * Gateways admit writes without seeing each other's (../space.ts), which the room above the quota absorbs only if they are small. So a
  * large write expects the last sequence of the state that had room for it.
  */
-import type { PublishOutcome, PublishSink } from "../../core/jetstream.ts";
-import type { GuardedStream } from "../guarded-stream.ts";
+import type { PublishOutcome, PublishSink } from "../../core/ports/jetstream.ts";
+import type { GuardedStream } from "../stream/guarded-stream.ts";
 
 /** The part of the quota from which a write is large. */
 const LARGE_RATIO: number = 1 / 16;

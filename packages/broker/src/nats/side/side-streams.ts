@@ -10,21 +10,21 @@ import {
   type StreamSpec,
 } from "@amqp/topology";
 import { nuid } from "@nats-io/nats-core";
-import type { DelayStream, PublishSink, QueueStream, SideReader, SideStreams } from "../../core/jetstream.ts";
+import type { DelayStream, PublishSink, QueueStream, SideReader, SideStreams } from "../../core/ports/jetstream.ts";
 import { untilDone } from "../../util/background.ts";
-import { Code, hasCode, Requests, type RequestsOptions } from "../api.ts";
+import { Code, hasCode, Requests, type RequestsOptions } from "../api/api.ts";
+import { readAllPages } from "../api/paging.ts";
+import { withOwnFolder } from "../api/store-names.ts";
 import type { ConnectionUse } from "../connection/connection.ts";
-import { Consumers } from "../consumers.ts";
-import { GuardedStream } from "../guarded-stream.ts";
-import { PropsHeader, toPayload } from "../message.ts";
-import { OverdueSchedules } from "../overdue.ts";
-import { readAllPages } from "../paging.ts";
-import { isTransient } from "../persistence.ts";
-import { Pulls, type PullsOptions } from "../pull.ts";
-import type { RollbackGuard } from "../rollback.ts";
-import { RECORD_BYTES } from "../space.ts";
-import { withOwnFolder } from "../store-names.ts";
-import { readStreamState, removeMessages, streamExists } from "../stream.ts";
+import { Consumers } from "../consume/consumers.ts";
+import { PropsHeader, toPayload } from "../consume/message.ts";
+import { Pulls, type PullsOptions } from "../consume/pull.ts";
+import { isTransient } from "../publish/persistence.ts";
+import { RECORD_BYTES } from "../publish/space.ts";
+import { GuardedStream } from "../stream/guarded-stream.ts";
+import { OverdueSchedules } from "../stream/overdue.ts";
+import type { RollbackGuard } from "../stream/rollback.ts";
+import { readStreamState, removeMessages, streamExists } from "../stream/stream.ts";
 import { delayAddress, delaySpec, queueAddress, queuePrefixes, queueSpec } from "./specs.ts";
 import { type SideUse, SideWriter, type WriterOptions, withGuard } from "./writer.ts";
 

@@ -1,12 +1,12 @@
 /** Publishes to one side stream, with a window of its own: its elections hold up no other stream. */
-import type { PublishSink } from "../../core/jetstream.ts";
+import type { PublishSink } from "../../core/ports/jetstream.ts";
 import type { Log } from "../../logger.ts";
-import { Elections } from "../cluster.ts";
+import { Elections } from "../api/cluster.ts";
 import type { Connection, ConnectionGuard } from "../connection/connection.ts";
-import type { GuardedStream } from "../guarded-stream.ts";
-import { type SyncStream, syncOf } from "../persistence.ts";
-import { Publisher } from "../publisher.ts";
-import type { SpaceWriter, StreamSpace } from "../space.ts";
+import { type SyncStream, syncOf } from "../publish/persistence.ts";
+import { Publisher } from "../publish/publisher.ts";
+import type { SpaceWriter, StreamSpace } from "../publish/space.ts";
+import type { GuardedStream } from "../stream/guarded-stream.ts";
 import { LargeSchedules } from "./large-schedules.ts";
 
 export interface WriterOptions {

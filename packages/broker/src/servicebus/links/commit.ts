@@ -3,8 +3,8 @@
 
 import { ErrorCondition } from "@amqp/codec10";
 import { errorOf } from "@amqp/engine10";
-import type { Commit } from "../../amqp10/transactions.ts";
-import { isUnanswered } from "../../core/jetstream.ts";
+import type { Commit } from "../../amqp10/transactions/transactions.ts";
+import { isUnanswered } from "../../core/ports/jetstream.ts";
 import type { Log } from "../../logger.ts";
 import { limitIn } from "../../nats-limits.ts";
 import { QuotaError } from "../nats/quota.ts";

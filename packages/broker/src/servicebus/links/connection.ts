@@ -12,11 +12,11 @@ import {
   type Value,
 } from "@amqp/codec10";
 import { errorOf, type Receiver, type Sender } from "@amqp/engine10";
-import { Coordinator } from "../../amqp10/coordinator.ts";
 import { toError } from "../../amqp10/errors.ts";
-import { hasSelector } from "../../amqp10/filters.ts";
+import { hasSelector } from "../../amqp10/links/filters.ts";
 import type { ConnectionNodes, NodeConnection } from "../../amqp10/nodes.ts";
-import { Transactions } from "../../amqp10/transactions.ts";
+import { Coordinator } from "../../amqp10/transactions/coordinator.ts";
+import { Transactions } from "../../amqp10/transactions/transactions.ts";
 import type { Log } from "../../logger.ts";
 import { Authorizations } from "../auth/authorizations.ts";
 import { CBS, openCbs } from "../auth/cbs.ts";

@@ -14,8 +14,8 @@ import {
 import { toError } from "../../amqp10/errors.ts";
 import type { OutgoingLink } from "../../amqp10/link-connection.ts";
 import type { NodeConnection } from "../../amqp10/nodes.ts";
-import type { TransactionalState } from "../../amqp10/transactions.ts";
-import type { PulledMessage, PullSink } from "../../core/jetstream.ts";
+import type { TransactionalState } from "../../amqp10/transactions/transactions.ts";
+import type { PulledMessage, PullSink } from "../../core/ports/jetstream.ts";
 import { refuse } from "../../refusals.ts";
 import { atMost } from "../../util/at-most.ts";
 import type { HeldMessage, Taken } from "../queue/held-message.ts";

@@ -2,10 +2,10 @@
 // credit replaced, only when JetStream has stored all of its messages.
 import { CodecError, ErrorCondition } from "@amqp/codec10";
 import { errorOf, type IncomingDelivery, type Receiver } from "@amqp/engine10";
-import { ACCEPTED, Confirms, type NotStored, RELEASED } from "../../amqp10/confirms.ts";
 import type { IncomingLink } from "../../amqp10/link-connection.ts";
+import { ACCEPTED, Confirms, type NotStored, RELEASED } from "../../amqp10/links/confirms.ts";
 import type { NodeConnection } from "../../amqp10/nodes.ts";
-import type { TransactionalState } from "../../amqp10/transactions.ts";
+import type { TransactionalState } from "../../amqp10/transactions/transactions.ts";
 import { refuse } from "../../refusals.ts";
 import type { Target } from "../entities/target.ts";
 import { messagesOf } from "../message.ts";

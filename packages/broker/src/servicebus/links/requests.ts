@@ -3,9 +3,9 @@
 // otherwise to the node's latest link on the same session.
 import { type Entries, encodeMessage, Message, type MessageId, symbol, typed, type Value } from "@amqp/codec10";
 import type { IncomingDelivery, Receiver, Sender } from "@amqp/engine10";
-import { Answers } from "../../amqp10/answers.ts";
 import type { IncomingLink, OutgoingLink } from "../../amqp10/link-connection.ts";
-import { inTransaction, type TransactionalState } from "../../amqp10/transactions.ts";
+import { Answers } from "../../amqp10/management-node/answers.ts";
+import { inTransaction, type TransactionalState } from "../../amqp10/transactions/transactions.ts";
 
 const MAX_PENDING_REQUESTS = 100;
 

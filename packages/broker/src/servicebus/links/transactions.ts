@@ -1,7 +1,7 @@
 // A connection's transactions over entities. The .NET and Java clients declare a transaction before they attach $cbs, when they look
 // like any AMQP 1.0 client. So a transaction is declared both for entities and for queues and exchanges, and its work decides.
-import type { Transactor } from "../../amqp10/coordinator.ts";
-import type { Transactions } from "../../amqp10/transactions.ts";
+import type { Transactor } from "../../amqp10/transactions/coordinator.ts";
+import type { Transactions } from "../../amqp10/transactions/transactions.ts";
 import type { NewMessage } from "../nats/batches.ts";
 import type { HeldMessage } from "../queue/held-message.ts";
 import type { Session } from "../queue/sessions.ts";

@@ -1,7 +1,7 @@
 // Admits clients' sends in their order, while the stream has room and their entities are below MaxSizeInMegabytes.
 // NATS counts no bytes per subject, so an entity's size is estimated, and only once the whole stream exceeds the entity's limit.
 import { setTimeout as sleep } from "node:timers/promises";
-import { RECORD_BYTES, type StreamSpace } from "../../nats/space.ts";
+import { RECORD_BYTES, type StreamSpace } from "../../nats/publish/space.ts";
 import type { NewMessage } from "./batches.ts";
 import { QuotaError } from "./quota.ts";
 

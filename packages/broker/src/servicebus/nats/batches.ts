@@ -5,10 +5,10 @@
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { DEPOSED_LEADER_MS } from "@amqp/topology";
-import { batchLimitOf, Code, isTransient, JetStreamError, toBusError, wasInterrupted } from "../../nats/api.ts";
+import { batchLimitOf, Code, isTransient, JetStreamError, toBusError, wasInterrupted } from "../../nats/api/api.ts";
 import type { Connection } from "../../nats/connection/connection.ts";
 import { encodeHeaders, type RequestOptions } from "../../nats/connection/reply-inbox.ts";
-import { LAST_ANSWER_MS } from "../../nats/publisher.ts";
+import { LAST_ANSWER_MS } from "../../nats/publish/publisher.ts";
 import { atMost } from "../../util/at-most.ts";
 import { type Barrier, type Conflict, confirmRefusal, readPubAck } from "./refusals.ts";
 

@@ -2,16 +2,16 @@
 // acknowledgements. A consumer's ack wait is the lock of last resort, for messages held by a replica that died.
 import { createHash } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { PullSink, StreamState } from "../../core/jetstream.ts";
+import type { PullSink, StreamState } from "../../core/ports/jetstream.ts";
 import type { Log } from "../../logger.ts";
-import { NEVER_PENDING } from "../../nats/acks.ts";
-import { Code, hasCode, type Requests } from "../../nats/api.ts";
+import { Code, hasCode, type Requests } from "../../nats/api/api.ts";
 import type { Connections } from "../../nats/connection/connection.ts";
-import { createOverLeftovers } from "../../nats/consumer-files.ts";
-import { Consumers } from "../../nats/consumers.ts";
-import { toAckSubject } from "../../nats/message.ts";
-import { type NatsPull, Pulls } from "../../nats/pull.ts";
-import type { RollbackGuard } from "../../nats/rollback.ts";
+import { NEVER_PENDING } from "../../nats/consume/acks.ts";
+import { createOverLeftovers } from "../../nats/consume/consumer-files.ts";
+import { Consumers } from "../../nats/consume/consumers.ts";
+import { toAckSubject } from "../../nats/consume/message.ts";
+import { type NatsPull, Pulls } from "../../nats/consume/pull.ts";
+import type { RollbackGuard } from "../../nats/stream/rollback.ts";
 import { type NewMessage, ttlHeader } from "./batches.ts";
 import type { StoredMessage } from "./browse.ts";
 

@@ -3,7 +3,7 @@
 // every settled message costs, so there is no timer, header or object of the NATS client for it.
 import { createInbox } from "@nats-io/nats-core";
 import type { Log } from "../../logger.ts";
-import { Code, isLeaderless, JetStreamError } from "../../nats/api.ts";
+import { Code, isLeaderless, JetStreamError } from "../../nats/api/api.ts";
 import type { Connection } from "../../nats/connection/connection.ts";
 import type { Frame } from "../../nats/connection/frame.ts";
 import type { WireSubscription } from "../../nats/connection/wire.ts";

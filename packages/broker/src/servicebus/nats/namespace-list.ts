@@ -1,6 +1,6 @@
 // Finds the namespaces that have their own stream, by the subjects of the streams.
 import type { NatsConnection } from "@nats-io/nats-core";
-import { readAllPages } from "../../nats/paging.ts";
+import { readAllPages } from "../../nats/api/paging.ts";
 import { NAMESPACE_ROOT } from "../../nats/provision/specs.ts";
 import { pathFromToken } from "../entities/addresses.ts";
 

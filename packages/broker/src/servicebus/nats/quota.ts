@@ -4,9 +4,9 @@
 // several gateways write. New messages stop at the quota; the rest is left for locks, dead letters and due messages.
 
 import { planStream, type StreamSnapshot, type StreamSpec } from "@amqp/topology";
-import { Code, JetStreamError } from "../../nats/api.ts";
+import { Code, JetStreamError } from "../../nats/api/api.ts";
 import { encodeHeaders } from "../../nats/connection/reply-inbox.ts";
-import { orUnlimited } from "../../nats/room.ts";
+import { orUnlimited } from "../../nats/publish/room.ts";
 import type { NewMessage } from "./batches.ts";
 
 /** An upper bound for the file store's record around a message, and the headers of a batch. */

@@ -3,9 +3,9 @@
 // A leader that has lost its quorum answers for a while, from outdated state. A batch that reaches both it and its
 // successor can be refused by one and stored by the other, and the refusal arrives first because it needs no quorum. So a write
 // that only the real leader can confirm, the barrier, follows the batch: that leader answers the two in order.
-import { Code, JetStreamError } from "../../nats/api.ts";
+import { Code, JetStreamError } from "../../nats/api/api.ts";
 import type { RequestOptions } from "../../nats/connection/reply-inbox.ts";
-import { NO_PUB_ACK, parsePubAck } from "../../nats/pub-ack.ts";
+import { NO_PUB_ACK, parsePubAck } from "../../nats/publish/pub-ack.ts";
 
 /** A message expected another last sequence; `found` is the actual one, or 0 if NATS does not name it. */
 export interface Conflict {

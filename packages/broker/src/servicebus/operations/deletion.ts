@@ -1,8 +1,8 @@
 // Deletes the oldest messages of a queue, which nobody has to receive for that. They are taken from its consumer as a client's are: so
 // what clients hold stays, as do deferred and scheduled messages.
 
-import { Fetch } from "../../core/fetch.ts";
-import type { PulledMessage } from "../../core/jetstream.ts";
+import type { PulledMessage } from "../../core/ports/jetstream.ts";
+import { Fetch } from "../../core/storage/fetch.ts";
 import type { Queue } from "../queue/queue.ts";
 import { OK, type Operation } from "./operation.ts";
 import { LOST } from "./sessions.ts";

@@ -1,7 +1,7 @@
 // A pull on a queue's consumer. When a pull ends while the server is sending to it, the server requeues those messages by
 // itself, so the end needs the same care as a NAK.
-import type { Pull } from "../../core/jetstream.ts";
-import type { NatsPull } from "../../nats/pull.ts";
+import type { Pull } from "../../core/ports/jetstream.ts";
+import type { NatsPull } from "../../nats/consume/pull.ts";
 import type { Removals } from "./removals.ts";
 
 export class QueuePull implements Pull {

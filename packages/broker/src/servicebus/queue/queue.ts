@@ -2,7 +2,7 @@
 // consumer, which delivers a message to one of them at a time; only that replica knows the lock's holder, so on a cluster
 // the others ask before they pass on a redelivery.
 import type { Message } from "@amqp/codec10";
-import type { PulledMessage, PullSink } from "../../core/jetstream.ts";
+import type { PulledMessage, PullSink } from "../../core/ports/jetstream.ts";
 import type { Log } from "../../logger.ts";
 import type { Receiver } from "../../util/stalls.ts";
 import { MessageState } from "../annotations.ts";

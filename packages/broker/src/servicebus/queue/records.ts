@@ -6,7 +6,7 @@
 // stores an intent, and the batch expects exactly that record. The next holder overwrites an intent before it delivers the message.
 import { setTimeout as sleep } from "node:timers/promises";
 import { decodeValue, type Entries, encodeValue, typed } from "@amqp/codec10";
-import { isUnanswered } from "../../core/jetstream.ts";
+import { isUnanswered } from "../../core/ports/jetstream.ts";
 import type { NewMessage, Terms } from "../nats/batches.ts";
 import type { Store } from "../nats/store.ts";
 

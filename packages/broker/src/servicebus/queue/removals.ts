@@ -6,7 +6,7 @@
 // A purge also makes the server forget pending redeliveries until their ack wait ends. So there is no purge between a NAK
 // and the deletion of that message, and none while other replicas run, because their NAKs are unknown here.
 // The server also requeues a message that it could not send to a pull, and presents it as a first delivery again.
-import type { PulledMessage } from "../../core/jetstream.ts";
+import type { PulledMessage } from "../../core/ports/jetstream.ts";
 import { unanswered } from "../nats/deletions.ts";
 import type { Store } from "../nats/store.ts";
 

@@ -2,7 +2,7 @@
 // Until then a client can cancel it by its sequence number.
 import { randomUUID } from "node:crypto";
 import type { Message } from "@amqp/codec10";
-import { replacing } from "../../nats/overdue.ts";
+import { replacing } from "../../nats/stream/overdue.ts";
 import { MessageState } from "../annotations.ts";
 import type { Target } from "../entities/target.ts";
 import { withState } from "../message.ts";

@@ -2,7 +2,7 @@
 // A message leaves its queue by deletion from the stream. Any copy is stored first, atomically with a record of the move, so a
 // replica that is killed in between neither loses nor duplicates the message.
 import { type Entries, fields, type Outcome } from "@amqp/codec10";
-import type { PulledMessage } from "../../core/jetstream.ts";
+import type { PulledMessage } from "../../core/ports/jetstream.ts";
 import type { QueueOptions } from "../entities/description.ts";
 import type { Target } from "../entities/target.ts";
 import { mergeProperties, readMessage, toDeadLetter } from "../message.ts";

@@ -1,7 +1,7 @@
 // Azure's REST messaging on one entity, without its HTTP. A lock lives on the replica that delivered the message, and the client's
 // next request may reach another replica, which then relays it.
 import { CodecError, Message } from "@amqp/codec10";
-import { Fetch } from "../../core/fetch.ts";
+import { Fetch } from "../../core/storage/fetch.ts";
 import { withoutNamespace } from "../entities/addresses.ts";
 import { allows, disabled, type Entities, missing, type Node } from "../entities/entities.ts";
 import { LOCK_LOST_TEXT } from "../links/consumer.ts";

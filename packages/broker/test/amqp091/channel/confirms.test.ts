@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { Confirms } from "../../../src/amqp091/channel/confirms.ts";
-import type { PublishOutcome } from "../../../src/core/jetstream.ts";
+import type { PublishOutcome } from "../../../src/core/ports/jetstream.ts";
 
 function recorded(): {
   confirms: Confirms;

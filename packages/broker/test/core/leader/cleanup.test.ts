@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { NatsServer } from "../../../../topology/test/nats-server.ts";
-import type { ConsumerSpec, ConsumerState, JetStream } from "../../../src/core/jetstream.ts";
+import type { ConsumerSpec, ConsumerState, JetStream } from "../../../src/core/ports/jetstream.ts";
 import { stored } from "../../nats/stored.ts";
 import { drain, exchangeSpec, openRig, publish, queueSpec } from "../rig.ts";
 

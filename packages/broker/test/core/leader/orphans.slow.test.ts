@@ -2,7 +2,7 @@
 import { jetstreamManager } from "@nats-io/jetstream";
 import { expect, test } from "vitest";
 import { NatsServer } from "../../../../topology/test/nats-server.ts";
-import type { ConsumerState, JetStream } from "../../../src/core/jetstream.ts";
+import type { ConsumerState, JetStream } from "../../../src/core/ports/jetstream.ts";
 import { openRig } from "../rig.ts";
 
 const READER = "reports";

@@ -4,7 +4,7 @@
  */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { NatsServer } from "../../../../topology/test/nats-server.ts";
-import type { ConsumerSpec, JetStream } from "../../../src/core/jetstream.ts";
+import type { ConsumerSpec, JetStream } from "../../../src/core/ports/jetstream.ts";
 import { openRig, publish, queueSpec, type Rig, Taker } from "../rig.ts";
 import { eventually } from "../whole.ts";
 

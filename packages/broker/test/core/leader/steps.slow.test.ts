@@ -6,8 +6,8 @@
 import { describe, type ExpectStatic, test, vi } from "vitest";
 import { ownTime } from "../../../../../e2e/harness/own-time.ts";
 import { NatsServer } from "../../../../topology/test/nats-server.ts";
-import type { LocalVirtualHost } from "../../../src/core/local-virtual-host.ts";
-import type { Client } from "../../../src/core/virtual-host.ts";
+import type { LocalVirtualHost } from "../../../src/core/host/local-virtual-host.ts";
+import type { Client } from "../../../src/core/ports/virtual-host.ts";
 import { stored } from "../../nats/stored.ts";
 import { Mortality } from "../mortal.ts";
 import { drain, exchangeSpec, openRig, publish, queueSpec, type Rig } from "../rig.ts";

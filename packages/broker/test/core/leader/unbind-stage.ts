@@ -6,8 +6,8 @@
 import type { Bucket, BucketListener } from "@amqp/topology";
 import { afterAll, afterEach, beforeAll, expect } from "vitest";
 import { NatsServer } from "../../../../topology/test/nats-server.ts";
-import type { LocalVirtualHost } from "../../../src/core/local-virtual-host.ts";
-import type { Client } from "../../../src/core/virtual-host.ts";
+import type { LocalVirtualHost } from "../../../src/core/host/local-virtual-host.ts";
+import type { Client } from "../../../src/core/ports/virtual-host.ts";
 import { isRefusal } from "../../../src/refusals.ts";
 import { stored } from "../../nats/stored.ts";
 import { before } from "../before.ts";

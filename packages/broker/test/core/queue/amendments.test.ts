@@ -1,6 +1,6 @@
 // The memory limit of amendments, and the identity of their messages.
 import { expect, it } from "vitest";
-import type { PulledMessage } from "../../../src/core/jetstream.ts";
+import type { PulledMessage } from "../../../src/core/ports/jetstream.ts";
 import { AMENDMENTS_MAX_BYTES, Amendments } from "../../../src/core/queue/amendments.ts";
 
 function message(sequence: number, time: number = 0): PulledMessage {

@@ -3,7 +3,7 @@ import { setImmediate as turn } from "node:timers/promises";
 import type { Topology } from "@amqp/topology";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import type { PulledMessage } from "../../../src/core/jetstream.ts";
+import type { PulledMessage } from "../../../src/core/ports/jetstream.ts";
 import { BindingFilter } from "../../../src/core/queue/binding-filter.ts";
 import type { PullGeneration } from "../../../src/core/queue/pull.ts";
 

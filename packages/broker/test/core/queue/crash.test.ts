@@ -1,7 +1,7 @@
 /** A queue whose bus or whose process dies: what is held stays held, what is nobody's comes back at once. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
-import type { JetStream, Pull, PullSink } from "../../../src/core/jetstream.ts";
+import type { JetStream, Pull, PullSink } from "../../../src/core/ports/jetstream.ts";
 import type { LocalQueue } from "../../../src/core/queue/queue.ts";
 import { before } from "../before.ts";
 import { acknowledged, Client, numberOf, numbers, requeue } from "./client.ts";

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { ownTime } from "../../../../../e2e/harness/own-time.ts";
-import type { JetStream } from "../../../src/core/jetstream.ts";
+import type { JetStream } from "../../../src/core/ports/jetstream.ts";
 import { hasUndelivered } from "../../../src/core/queue/operation.ts";
 import type { UnackedDelivery } from "../../../src/core/queue/unacked.ts";
 import { acknowledged, Client, numberOf, numbers } from "./client.ts";

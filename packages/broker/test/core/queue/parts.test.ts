@@ -5,7 +5,7 @@ import { describe, expect, it } from "vitest";
 import { BatchSize, MAX_OUTSTANDING } from "../../../src/core/queue/pull.ts";
 import { RedeliveredFlag } from "../../../src/core/queue/redelivered.ts";
 import { RoundRobin, Turns } from "../../../src/core/queue/turns.ts";
-import { type FilterInterval, segmentsAbove } from "../../../src/core/stream-search.ts";
+import { type FilterInterval, segmentsAbove } from "../../../src/core/storage/stream-search.ts";
 
 interface Taker {
   readonly id: number;

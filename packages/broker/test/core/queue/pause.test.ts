@@ -1,6 +1,6 @@
 /** A recovery by the leader pauses a queue everywhere, and takes for nobody's what no replica says that its clients hold. */
 import { expect, it } from "vitest";
-import type { JetStream, PullSink } from "../../../src/core/jetstream.ts";
+import type { JetStream, PullSink } from "../../../src/core/ports/jetstream.ts";
 import { pausing, setStage } from "./stage.ts";
 
 const stage = setStage("pause");

@@ -2,7 +2,7 @@
 import { createInbox } from "@nats-io/nats-core";
 import fc from "fast-check";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import type { Delivery } from "../../../src/core/message.ts";
+import type { Delivery } from "../../../src/core/ports/message.ts";
 import { allowsReadAhead, firstDeliveries } from "../../../src/core/queue/read-ahead.ts";
 import { Client, numberOf, numbers } from "./client.ts";
 import { until } from "./site.ts";

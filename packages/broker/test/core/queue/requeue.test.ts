@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
 import { ownTime } from "../../../../../e2e/harness/own-time.ts";
-import type { Delivery } from "../../../src/core/message.ts";
+import type { Delivery } from "../../../src/core/ports/message.ts";
 import { acknowledged, Client, numberOf, numbers, requeue } from "./client.ts";
 import { until } from "./site.ts";
 import { pausing, setStage } from "./stage.ts";

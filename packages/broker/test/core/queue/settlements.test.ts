@@ -1,7 +1,7 @@
 // What is said to the bus of a queue's deliveries, where a sweep came in between.
 import { expect, it } from "vitest";
 import { until } from "../../../../../e2e/harness/patience.ts";
-import type { JetStream } from "../../../src/core/jetstream.ts";
+import type { JetStream } from "../../../src/core/ports/jetstream.ts";
 import { Settlements } from "../../../src/core/queue/settlements.ts";
 
 const answerable = (sequence: number) => ({ sequence, ackSubject: `${sequence}` });

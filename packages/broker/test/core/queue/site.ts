@@ -8,7 +8,7 @@ import { antichain, implicitFilter, isFault, toFilters } from "@amqp/translator"
 import { expect } from "vitest";
 import { until } from "../../../../../e2e/harness/patience.ts";
 import { NatsServer } from "../../../../topology/test/nats-server.ts";
-import type { JetStream, PublishSink } from "../../../src/core/jetstream.ts";
+import type { JetStream, PublishSink } from "../../../src/core/ports/jetstream.ts";
 import { Amendments } from "../../../src/core/queue/amendments.ts";
 import { LocalQueue, type QueueOptions } from "../../../src/core/queue/queue.ts";
 import { Trims } from "../../../src/core/queue/trims.ts";

@@ -4,7 +4,7 @@
  * Used by: the queue's tests. Separate from the site because this one registers hooks: a file sets its stage once.
  */
 import { afterAll, afterEach, beforeAll, beforeEach } from "vitest";
-import type { Delivery } from "../../../src/core/message.ts";
+import type { Delivery } from "../../../src/core/ports/message.ts";
 import type { LocalQueue } from "../../../src/core/queue/queue.ts";
 import { acknowledged, type Client } from "./client.ts";
 import { Site } from "./site.ts";

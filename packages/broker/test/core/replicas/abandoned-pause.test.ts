@@ -1,7 +1,7 @@
 import { openBucket } from "@amqp/topology";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { NatsServer } from "../../../../topology/test/nats-server.ts";
-import { NatsRpc } from "../../../src/nats/rpc.ts";
+import { NatsRpc } from "../../../src/nats/peers/rpc.ts";
 import { drain, openRig, publish, queueSpec } from "../rig.ts";
 
 test("a queue that a leader paused for a recovery resumes when that replica is gone", async () => {

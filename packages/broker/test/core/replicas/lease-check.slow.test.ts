@@ -4,7 +4,7 @@
  */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { NatsServer } from "../../../../topology/test/nats-server.ts";
-import type { JetStream } from "../../../src/core/jetstream.ts";
+import type { JetStream } from "../../../src/core/ports/jetstream.ts";
 import { NotLeading } from "../../../src/core/replicas/leader-election.ts";
 import { exchangeSpec, openRig, publish, queueSpec } from "../rig.ts";
 

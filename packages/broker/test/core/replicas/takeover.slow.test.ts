@@ -7,7 +7,7 @@ import {
   ELECTION_TIMEOUT,
   type JetStream,
   JetStreamUnavailable,
-} from "../../../src/core/jetstream.ts";
+} from "../../../src/core/ports/jetstream.ts";
 import { before } from "../before.ts";
 import { openRig, publish, queueSpec, type Rig, Taker } from "../rig.ts";
 

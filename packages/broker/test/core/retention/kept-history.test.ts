@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import type { StreamState } from "../../../src/core/jetstream.ts";
+import type { StreamState } from "../../../src/core/ports/jetstream.ts";
 import { type Keep, KeptHistory } from "../../../src/core/retention/trim-pace.ts";
 
 interface Message {

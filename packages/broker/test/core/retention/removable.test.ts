@@ -1,7 +1,7 @@
 import { intersects } from "@amqp/translator";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import type { ConsumerState } from "../../../src/core/jetstream.ts";
+import type { ConsumerState } from "../../../src/core/ports/jetstream.ts";
 import { type FirstWanted, removable, wantedBy } from "../../../src/core/retention/removable.ts";
 
 const word = fc.constantFrom("a", "b", "c");

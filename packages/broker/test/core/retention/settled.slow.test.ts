@@ -8,8 +8,14 @@ import { connect } from "@nats-io/transport-node";
 import fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { NatsServer } from "../../../../topology/test/nats-server.ts";
-import type { ConsumerState, Held, PulledMessage, StoredMessage, TrimmedStream } from "../../../src/core/jetstream.ts";
-import type { Delivery } from "../../../src/core/message.ts";
+import type {
+  ConsumerState,
+  Held,
+  PulledMessage,
+  StoredMessage,
+  TrimmedStream,
+} from "../../../src/core/ports/jetstream.ts";
+import type { Delivery } from "../../../src/core/ports/message.ts";
 import { neededBy } from "../../../src/core/retention/settled.ts";
 import { stored } from "../../nats/stored.ts";
 import { drain, exchangeSpec, openRig, publish, queueSpec, type Rig, Taker } from "../rig.ts";

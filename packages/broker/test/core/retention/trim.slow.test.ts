@@ -7,7 +7,7 @@ import { jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { NatsServer } from "../../../../topology/test/nats-server.ts";
-import type { ConsumerState, TrimmedStream } from "../../../src/core/jetstream.ts";
+import type { ConsumerState, TrimmedStream } from "../../../src/core/ports/jetstream.ts";
 import { stored } from "../../nats/stored.ts";
 import { before } from "../before.ts";
 import { drain, exchangeSpec, openRig, publish, queueSpec, type Rig, Taker } from "../rig.ts";

@@ -2,7 +2,7 @@
 import { encodeMessage, Message, type Outcome } from "@amqp/codec10";
 import type { NatsConnection } from "@nats-io/nats-core";
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
-import type { PulledMessage } from "../../../src/core/jetstream.ts";
+import type { PulledMessage } from "../../../src/core/ports/jetstream.ts";
 import { readOptions } from "../../../src/servicebus/entities/description.ts";
 import { Consumer } from "../../../src/servicebus/links/consumer.ts";
 import { Store } from "../../../src/servicebus/nats/store.ts";

@@ -2,7 +2,7 @@
 import type { NatsConnection } from "@nats-io/nats-core";
 import fc from "fast-check";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { Pull, PulledMessage, PullSink } from "../../../src/core/jetstream.ts";
+import type { Pull, PulledMessage, PullSink } from "../../../src/core/ports/jetstream.ts";
 import { SERVICE_BUS_ROOT as ROOT } from "../../../src/nats/provision/specs.ts";
 import { Store } from "../../../src/servicebus/nats/store.ts";
 import { Removals } from "../../../src/servicebus/queue/removals.ts";

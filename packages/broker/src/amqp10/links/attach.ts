@@ -1,0 +1,276 @@
+// Answers an attach: finds the node that a terminus names, and makes the link's end there (AMQP 2.6.3, 3.5).
+// The answer says what the terminus is, not what was asked for: it lists only the filters that apply.
+// What is not there, or may not be had, is refused by an attach without a terminus and a detach that says why.
+
+import { ErrorCondition, type FieldsOf, type Source, StdDistMode, TerminusExpiryPolicy } from "@amqp/codec10";
+import { type ErrorInput, errorOf, type Receiver, type Sender } from "@amqp/engine10";
+import { REPLY_TO, type SubscribeOptions } from "../../core/ports/virtual-host.ts";
+import { type Address, isAddress, parseAddress, queueNamed } from "../../message/addresses.ts";
+import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
+import { toError } from "../errors.ts";
+import type { LinkConnection } from "../link-connection.ts";
+import { Requests, Responses } from "../management-node/management.ts";
+import { attachSubscription, recoverSubscription } from "../subscriptions/attach-subscription.ts";
+import { Coordinator } from "../transactions/coordinator.ts";
+import { BrowsingLink } from "./browsing-link.ts";
+import { Consumer } from "./consumer.ts";
+import { DELAYED_DELIVERY } from "./delay.ts";
+import { DYNAMIC, declareDynamic } from "./dynamic-nodes.ts";
+import { type Filters, hasSelector, readFilters, toAccepts } from "./filters.ts";
+import { Publisher } from "./publisher.ts";
+import { FILTER_CAPABILITIES, readStreamFilters } from "./stream-filters.ts";
+
+type Refused = Refusal | ErrorInput | undefined;
+type NodeAddress = Exclude<Address, { readonly type: "management" }>;
+/** What a link can be attached to. */
+type Node = Exclude<NodeAddress, { readonly type: "name" }>;
+
+/** What a receiver may answer a delivery with. */
+const OUTCOMES = ["amqp:accepted:list", "amqp:rejected:list", "amqp:released:list", "amqp:modified:list"];
+
+/** The capability by which RabbitMQ's clients ask for direct reply-to. */
+const VOLATILE_QUEUE = "rabbitmq:volatile-queue";
+
+/** A queue's consumers share one position in the stream, so none of them can skip a message and leave it for the others. */
+const SELECTOR_ON_QUEUE = errorOf(
+  ErrorCondition.NOT_IMPLEMENTED,
+  "a consumer of a queue cannot have a message selector; subscribe to a topic with the selector, or use a queue for each kind of message",
+);
+
+/** Answers an attach, after the topology was asked. */
+export async function attach(link: Receiver | Sender, connection: LinkConnection): Promise<void> {
+  try {
+    const refused = link.role ? await attachPublisher(link, connection) : await attachConsumer(link, connection);
+    if (refused === undefined) return;
+    if (isRefusal(refused)) connection.refused(refused);
+    link.refuse(isRefusal(refused) ? toError(refused) : refused);
+  } catch (error) {
+    link.refuse(toError(connection.broke(error)));
+  }
+}
+
+/** The client wants to send: to a queue, an exchange, or, without an address, wherever its messages say. */
+async function attachPublisher(link: Receiver, connection: LinkConnection): Promise<Refused> {
+  const target = link.peer?.target;
+  if (target?.type === "coordinator") {
+    new Coordinator(link, connection).start();
+    return undefined;
+  }
+  if (target === undefined) return errorOf(ErrorCondition.INVALID_FIELD, "an attach without a target");
+  const made = target.dynamic ? await declareDynamic(link, connection, target.capabilities) : undefined;
+  if (typeof made === "object") return made;
+  const named = made ?? target.address;
+  let node: Node | undefined;
+  if (named !== undefined) {
+    const address = parseAddress(named);
+    if (!isAddress(address)) return address;
+    if (address.type === "management") return attachRequests(link, connection);
+    const found = await find(address, connection, target.capabilities);
+    const denied = checkTarget(isRefusal(found) ? address : found, connection);
+    if (denied !== undefined) return denied;
+    if (isRefusal(found)) return found;
+    node = found;
+  }
+  const publisher = new Publisher(link, connection, node);
+  link.context = publisher;
+  const answer = { address: named, expiryPolicy: TerminusExpiryPolicy.LINK_DETACH, capabilities: target.capabilities };
+  link.accept({
+    target: { type: "target", ...answer, ...(made !== undefined && DYNAMIC) },
+    maxMessageSize: BigInt(connection.messageSize),
+    ...(connection.virtualHost.profile === "rabbitmq" && { offeredCapabilities: [DELAYED_DELIVERY] }),
+  });
+  if (link.detached) publisher.detached();
+  else publisher.start();
+  return undefined;
+}
+
+/** Sending to a queue needs write on the default exchange. Routing keys are checked with each message. */
+function checkTarget(target: NodeAddress, { virtualHost }: LinkConnection): Refusal | undefined {
+  if (target.type === "name") return undefined;
+  return virtualHost.rights?.check("write", "exchange", target.type === "exchange" ? target.exchange : "");
+}
+
+/** The client wants to receive: from a queue, or what is published to an exchange. */
+async function attachConsumer(link: Sender, connection: LinkConnection): Promise<Refused> {
+  const source = link.peer?.source;
+  if (source === undefined) return recoverSubscription(link, connection);
+  const stream = await findStream(source, connection);
+  if (stream !== undefined) return await attachStream(link, connection, source, stream);
+  const filters = readFilters(source.filter, "queue");
+  if ("condition" in filters) return filters;
+  if (source.dynamic && link.presettled && source.capabilities?.includes(VOLATILE_QUEUE)) {
+    return hasSelector(source.filter) ? SELECTOR_ON_QUEUE : attachReplies(link, connection, source);
+  }
+  const made = source.dynamic ? await declareDynamic(link, connection, source.capabilities) : undefined;
+  if (typeof made === "object") return made;
+  const address = parseAddress(made ?? source.address ?? "");
+  if (!isAddress(address)) return address;
+  if (address.type === "management") return attachResponses(link, connection);
+  // A binding key may have wildcards, which a routing key has not.
+  const [key, sought] =
+    address.type === "exchange" ? [address.key, { ...address, key: undefined }] : [undefined, address];
+  const node = connection.quota.forConsumer() ?? (await find(sought, connection, source.capabilities));
+  if (isRefusal(node)) {
+    // As in RabbitMQ, a missing right is reported before a missing queue.
+    return (
+      (address.type === "queue" ? connection.virtualHost.rights?.check("read", "queue", address.queue) : undefined) ??
+      node
+    );
+  }
+  if (node.type === "exchange") {
+    return await attachSubscription(
+      link,
+      connection,
+      { ...source, address: made ?? source.address },
+      node.exchange,
+      key,
+    );
+  }
+  if (source.distributionMode === StdDistMode.COPY && made === undefined) {
+    return await attachBrowser(link, connection, source, node.queue, filters);
+  }
+  if (hasSelector(source.filter)) return SELECTOR_ON_QUEUE;
+  const consumer = new Consumer(link, connection, () => node.queue);
+  const credits = [connection.socketCredit, consumer.credit];
+  const options = { acknowledge: !link.presettled, exclusive: false, credits, check: sameType(node.queue, false) };
+  const subscription = await connection.virtualHost.subscribe(connection.client, node.queue, consumer, options);
+  if (isRefusal(subscription)) return subscription;
+  link.context = consumer;
+  link.accept({ source: { ...answerOf(source, made), ...(made !== undefined && DYNAMIC) } });
+  consumer.start(subscription);
+  return undefined;
+}
+
+/** The stream queue that a source names, if it does. */
+async function findStream(
+  { address, dynamic, capabilities }: Source,
+  connection: LinkConnection,
+): Promise<string | undefined> {
+  if (dynamic || connection.virtualHost.profile !== "rabbitmq") return undefined;
+  const parsed = parseAddress(address ?? "");
+  if (!isAddress(parsed) || (parsed.type !== "queue" && parsed.type !== "name")) return undefined;
+  const node = await find(parsed, connection, capabilities);
+  const queue = !isRefusal(node) && node.type === "queue" ? node.queue : undefined;
+  return queue !== undefined && connection.virtualHost.isStreamQueue?.(queue) ? queue : undefined;
+}
+
+/** Refuses a queue that was declared again with another type after the link's filters were read. */
+function sameType(queue: string, isStream: boolean): NonNullable<SubscribeOptions["check"]> {
+  return (type) => ((type === "stream") === isStream ? undefined : refuse("no-queue", { queue }));
+}
+
+async function attachStream(link: Sender, connection: LinkConnection, source: Source, queue: string): Promise<Refused> {
+  const filters = readStreamFilters(source.filter);
+  if ("condition" in filters) return filters;
+  const { offset, accepts, taken } = filters;
+  const consumer = new Consumer(link, connection, () => queue);
+  const credits = [connection.socketCredit, consumer.credit];
+  const options = {
+    acknowledge: !link.presettled,
+    exclusive: false,
+    credits,
+    offset,
+    accepts,
+    check: sameType(queue, true),
+  };
+  const subscription =
+    connection.quota.forConsumer() ??
+    (await connection.virtualHost.subscribe(connection.client, queue, consumer, options));
+  if (isRefusal(subscription)) return subscription;
+  link.context = consumer;
+  const filter = taken.length > 0 ? taken : undefined;
+  link.accept({
+    source: { ...answerOf(source, undefined), distributionMode: StdDistMode.COPY, filter },
+    offeredCapabilities: FILTER_CAPABILITIES,
+  });
+  consumer.start(subscription);
+  return undefined;
+}
+
+/** Direct reply-to: replies are not stored, so those that the client cannot take at once are dropped. */
+function attachReplies(link: Sender, connection: LinkConnection, source: Source): Refused {
+  const refusal = connection.quota.forConsumer();
+  if (refusal !== undefined) return refusal;
+  const consumer = new Consumer(link, connection, () => REPLY_TO);
+  const replies = connection.virtualHost.openReplies({
+    deliver: (delivery) => {
+      if (link.credit > 0 && !connection.isCongested) consumer.deliver(delivery);
+    },
+    cancelled: () => undefined,
+  });
+  link.context = consumer;
+  link.accept({ source: { ...answerOf(source, `/queues/${replies.address}`), ...DYNAMIC } });
+  consumer.start({ cancel: async () => replies.close(), fetch: async () => 0 });
+  return undefined;
+}
+
+/** The client wants to see what is in a queue. */
+async function attachBrowser(
+  link: Sender,
+  connection: LinkConnection,
+  source: Source,
+  queue: string,
+  filters: Filters,
+): Promise<Refused> {
+  const browser = await connection.virtualHost.browse(connection.client, queue);
+  if (isRefusal(browser)) return browser;
+  const browsing = new BrowsingLink(link, connection, browser, toAccepts(filters, connection.clientMark));
+  const filter = filters.taken.length > 0 ? filters.taken : undefined;
+  link.context = browsing;
+  link.accept({ source: { ...answerOf(source, undefined), distributionMode: StdDistMode.COPY, filter } });
+  browsing.start();
+  return undefined;
+}
+
+/** A client's requests to the management node, and its responses: two links of one name. */
+function attachRequests(link: Receiver, connection: LinkConnection): undefined {
+  const requests = new Requests(link, connection);
+  link.context = requests;
+  link.accept();
+  requests.start();
+}
+
+function attachResponses(link: Sender, connection: LinkConnection): undefined {
+  link.context = new Responses(link, connection);
+  link.accept();
+}
+
+function answerOf({ address, capabilities, defaultOutcome }: Source, made: string | undefined): FieldsOf<"source"> {
+  return {
+    address: made ?? address,
+    expiryPolicy: TerminusExpiryPolicy.LINK_DETACH,
+    distributionMode: StdDistMode.MOVE,
+    defaultOutcome: defaultOutcome ?? { type: "released" },
+    outcomes: OUTCOMES,
+    capabilities,
+  };
+}
+
+/**
+ * The queue or exchange that an address means; why there is none, after the topology was caught up with. Where there are both,
+ * JMS clients tell by the capability `topic` that they mean the exchange.
+ */
+async function find(
+  address: NodeAddress,
+  connection: LinkConnection,
+  capabilities: readonly string[] = [],
+): Promise<Node | Refusal> {
+  const isTopic = capabilities.includes("topic");
+  const node = look(address, connection, isTopic);
+  if (!isRefusal(node)) return node;
+  await connection.virtualHost.sync();
+  return look(address, connection, isTopic);
+}
+
+function look(address: NodeAddress, { virtualHost }: LinkConnection, isTopic: boolean): Node | Refusal {
+  if (address.type === "exchange") {
+    const route = virtualHost.route(address.exchange, address.key ?? "");
+    return isRefusal(route) ? route : address;
+  }
+  const name = address.type === "queue" ? queueNamed(virtualHost, address.queue) : address.name;
+  const route = virtualHost.route("", name);
+  if (isRefusal(route)) return route;
+  const isExchange = address.type === "name" && !isRefusal(virtualHost.route(name, ""));
+  if (virtualHost.routable(route) && !(isTopic && isExchange)) return { type: "queue", queue: name };
+  return isExchange ? { type: "exchange", exchange: name, key: undefined } : refuse("no-queue", { queue: name });
+}

@@ -1,0 +1,94 @@
+// What a client has sent on a link and JetStream has not confirmed yet. Each message is settled when it is stored, and only then
+// the client gets credit for another one.
+
+import type { ErrorInput, IncomingDelivery, Receiver, StateInput } from "@amqp/engine10";
+import type { PublishOutcome, PublishSink } from "../../core/ports/jetstream.ts";
+import { mayReject } from "../errors.ts";
+import type { LinkConnection } from "../link-connection.ts";
+import { inTransaction } from "../transactions/transactions.ts";
+
+/** Messages that a client may send before the first of them is stored. */
+const CREDIT = 1_000;
+
+const QUEUE_FULL: StateInput = {
+  type: "rejected",
+  error: { condition: "amqp:resource-limit-exceeded", description: "a queue is at its length limit" },
+};
+export const ACCEPTED: StateInput = { type: "accepted" };
+export const RELEASED: StateInput = { type: "released" };
+
+/** Why a message was not stored, but for `unknown`: then it may have been, and the client is to send it again. */
+export type NotStored = Readonly<Record<Exclude<PublishOutcome, "stored" | "unknown" | "rejected">, ErrorInput>> & {
+  /** Replaces `denied` by an error that names the missing right. */
+  readonly deniedOn?: (subject: string) => ErrorInput;
+};
+
+type ConfirmsConnection = Pick<LinkConnection, "traffic" | "failTransaction">;
+
+export class Confirms implements PublishSink {
+  readonly #link: Receiver;
+  readonly #notStored: NotStored;
+  readonly #connection: ConfirmsConnection;
+  readonly #unconfirmed: Map<number, IncomingDelivery> = new Map<number, IncomingDelivery>();
+  #published = 0;
+  /** Credit that is due to the client. */
+  #due = 0;
+
+  constructor(link: Receiver, notStored: NotStored, connection: ConfirmsConnection) {
+    this.#link = link;
+    this.#notStored = notStored;
+    this.#connection = connection;
+  }
+
+  /** The client may send. */
+  start(): void {
+    this.#link.grant(CREDIT);
+  }
+
+  /** The tag under which this one is about to be published. */
+  expect(delivery: IncomingDelivery): number {
+    const tag = ++this.#published;
+    this.#unconfirmed.set(tag, delivery);
+    return tag;
+  }
+
+  /** PublishSink. */
+  published(tag: number, outcome: PublishOutcome, subject: string = ""): void {
+    const delivery = this.#unconfirmed.get(tag);
+    this.#unconfirmed.delete(tag);
+    if (delivery === undefined) return;
+    if (outcome === "stored") {
+      this.settle(delivery, ACCEPTED);
+    } else if (outcome === "unknown") this.settle(delivery, RELEASED);
+    // A full queue drops a settled message without ending its link.
+    else if (outcome === "rejected") this.settle(delivery, QUEUE_FULL);
+    else if (outcome === "denied") this.reject(delivery, this.#notStored.deniedOn?.(subject) ?? this.#notStored.denied);
+    else this.reject(delivery, this.#notStored[outcome]);
+  }
+
+  /** A client that wants no outcome learns by the end of the link that a message was not stored. */
+  reject(delivery: IncomingDelivery, error: ErrorInput, endsLink: boolean = false): void {
+    this.#failTransaction(delivery, error.description ?? error.condition);
+    if (endsLink || !mayReject(delivery)) this.#link.detach(error);
+    else this.settle(delivery, { type: "rejected", error });
+  }
+
+  settle(delivery: IncomingDelivery, state: StateInput): void {
+    if (state === ACCEPTED && !delivery.settled) this.#connection.traffic.confirmed++;
+    if (state === RELEASED) this.#failTransaction(delivery, "a message could not be routed to any queue");
+    delivery.settle(inTransaction(delivery.state, state));
+    if (++this.#due < CREDIT / 2) return;
+    // A grant costs a frame: not for each message.
+    this.#link.grant(this.#due);
+    this.#due = 0;
+  }
+
+  /** The link has ended: nobody waits for an outcome. */
+  forget(): void {
+    this.#unconfirmed.clear();
+  }
+
+  #failTransaction({ state }: IncomingDelivery, reason: string): void {
+    if (state?.type === "transactional-state") this.#connection.failTransaction(state.txnId, reason);
+  }
+}

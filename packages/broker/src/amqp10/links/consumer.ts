@@ -1,0 +1,209 @@
+// A link on which a client receives from a queue. The client's credit is the subscription's, so that many links, and
+// consumers of AMQP 0-9-1 beside them, share the queue fairly.
+
+import { ACCEPTED, type DeliveryState } from "@amqp/codec10";
+import { type DetachEvent, type ErrorInput, errorOf, type OutcomeEvent, type Sender } from "@amqp/engine10";
+import { Credit } from "../../core/ports/credit.ts";
+import type { Delivery, Outcome } from "../../core/ports/message.ts";
+import type { ConsumerActivity, Retry, Subscriber, Subscription } from "../../core/ports/virtual-host.ts";
+import { toError } from "../errors.ts";
+import type { LinkConnection, OutgoingLink } from "../link-connection.ts";
+import { retryTimeOf } from "./delay.ts";
+import { DeliveryEncoder, detachIfOversized, sizeLimitOf } from "./delivered.ts";
+import { modifiedProperties } from "./modified.ts";
+
+/** Messages that are fetched at once for a link that is drained. */
+const BATCH = 100;
+/** Upper bounds for encoding a delivery: the growth of converted properties, and the added header and annotations. */
+const PROPERTIES_GROWTH_FACTOR = 4;
+const ANNOTATIONS_MAX_BYTES = 2_048;
+
+export class Consumer implements OutgoingLink, Subscriber {
+  readonly #link: Sender;
+  readonly #encoder: DeliveryEncoder = new DeliveryEncoder();
+  readonly #connection: LinkConnection;
+  /** What the client still takes; nothing while the link is drained. */
+  readonly credit: Credit = new Credit(0);
+  #subscription: Subscription | undefined;
+  #isCancelled: boolean = false;
+  #isDraining: boolean = false;
+  #isOver: boolean = false;
+  #delivered = 0;
+
+  readonly #queue: () => string;
+
+  /** `queue` is the name of its queue. */
+  constructor(link: Sender, connection: LinkConnection, queue: () => string) {
+    this.#queue = queue;
+    this.#link = link;
+    this.#connection = connection;
+  }
+
+  /** The link is attached: deliveries may follow. */
+  start(subscription: Subscription): void {
+    this.#subscription = subscription;
+    this.#connection.quota.consuming(1);
+    if (this.#link.detached) this.detached({ by: "peer", unsettled: [] });
+    else if (this.#isCancelled) this.cancelled();
+    else this.credited();
+  }
+
+  get activity(): ConsumerActivity | undefined {
+    return this.#subscription?.activity?.();
+  }
+
+  get queue(): string {
+    return this.#queue();
+  }
+
+  credited(): void {
+    if (this.#subscription === undefined || this.#isDraining) return;
+    if (this.#link.draining) void this.#drain(this.#subscription);
+    else this.#follow();
+  }
+
+  /** Subscriber. */
+  mayDelay({ properties, body }: Pick<Delivery, "properties" | "body">): boolean {
+    const bytes = body.length + properties.length * PROPERTIES_GROWTH_FACTOR + ANNOTATIONS_MAX_BYTES;
+    return this.#link.detached || !this.#link.fitsWindow(bytes) || bytes > sizeLimitOf(this.#link);
+  }
+
+  /** Subscriber. */
+  deliver(delivery: Delivery): void {
+    const tag = Buffer.allocUnsafe(4);
+    tag.writeUInt32BE(this.#delivered++ >>> 0);
+    const options =
+      this.#link.presettled && delivery.isPending ? { onWritten: () => this.#complete(delivery) } : undefined;
+    const message = this.#encoder.encode(delivery);
+    if (detachIfOversized(this.#link, message) || this.#link.send(tag, message, delivery, options) === undefined) {
+      delivery.settle("release");
+      return;
+    }
+    this.#connection.delivered(delivery.body);
+    const { traffic } = this.#connection;
+    traffic[this.#link.presettled ? "deliveredConsumeAutoAck" : "deliveredConsumeManualAck"]++;
+    if (delivery.redelivered) traffic.redelivered++;
+    if (!this.#isDraining) this.#follow();
+  }
+
+  /** Subscriber: the queue is gone. */
+  cancelled(): void {
+    this.#isCancelled = true;
+    if (this.#subscription !== undefined) {
+      this.#link.detach(errorOf("amqp:resource-deleted", "the queue was deleted; attach again when it is declared"));
+    }
+  }
+
+  outcome(event: OutcomeEvent): void {
+    const { deliveries, state, settled } = event;
+    if (state.type === "transactional-state") {
+      const later = toOutcome(state.outcome ?? ACCEPTED) ?? "complete";
+      const error = this.#connection.transactions.settle(event, state, later);
+      if (error === undefined) return;
+      this.#connection.failTransaction(state.txnId, error.description ?? error.condition);
+      // The client does not hold any more what it has settled.
+      if (settled) for (const { context } of deliveries) (context as Delivery).settle("requeue");
+      this.#link.detach(error);
+      return;
+    }
+    const outcome = toOutcome(state);
+    if (outcome === undefined) return;
+    if (outcome === "complete") this.#connection.traffic.acknowledged += deliveries.length;
+    const dueAt = retryTimeOf(state, this.#connection.virtualHost);
+    if (dueAt !== undefined && (outcome === "requeue" || outcome === "release")) {
+      this.#retryLater(event, outcome, dueAt);
+      return;
+    }
+    for (const delivery of deliveries) {
+      const held = delivery.context as Delivery;
+      held.settle(outcome, modifiedProperties(held, state, this.#connection));
+      if (outcome === "complete") this.#connection.acknowledged(held.body);
+      if (!settled) delivery.settle(state);
+    }
+  }
+
+  detached({ by, unsettled }: Pick<DetachEvent, "by" | "unsettled">): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    if (this.#subscription !== undefined) this.#connection.finish(this.#subscription.cancel());
+    // Whoever has detached did not fail; whoever was lost may have, and the count of deliveries tells.
+    const outcome = by === "transport" ? "requeue" : "release";
+    for (const { context } of unsettled) (context as Delivery).settle(outcome);
+    this.#connection.quota.consuming(-1);
+  }
+
+  /** An outcome cannot be refused, so a delay that is not possible ends the link. */
+  #retryLater(
+    { deliveries, state, settled }: OutcomeEvent,
+    outcome: Retry["outcome"],
+    dueAt: number | ErrorInput,
+  ): void {
+    const connection = this.#connection;
+    if (typeof dueAt === "object") {
+      // Before the requeue, so that this link is not given the messages again.
+      this.#link.detach(dueAt);
+      if (settled) for (const { context } of deliveries) (context as Delivery).settle(outcome);
+      return;
+    }
+    for (const delivery of deliveries) {
+      const held = delivery.context as Delivery;
+      const retry = { outcome, dueAt, properties: modifiedProperties(held, state, connection) };
+      connection.finish(connection.virtualHost.retryLater?.(held, retry) ?? Promise.resolve());
+      if (!settled) delivery.settle(state);
+    }
+  }
+
+  /** Removes a pre-settled message from its queue after this turn's output, which is written only under the lease. */
+  #complete(delivery: Delivery): void {
+    const { virtualHost } = this.#connection;
+    setImmediate(async () => {
+      const isWritten = virtualHost.holdsLease || ((await virtualHost.leaseRestored?.()) === true && !this.#isOver);
+      delivery.settle(isWritten ? "complete" : "requeue");
+    });
+  }
+
+  /** The subscription's credit is the link's: what the client gave and the session has room for. */
+  #follow(): void {
+    const change = this.#link.credit - this.credit.left;
+    if (change !== 0) this.credit.grant(change);
+  }
+
+  /** Delivers what is there, then gives the rest of the credit back (AMQP 2.6.7). */
+  async #drain(subscription: Subscription): Promise<void> {
+    this.#isDraining = true;
+    this.credit.grant(-this.credit.left);
+    let isEmpty = false;
+    try {
+      while (this.#link.draining && this.#link.credit > 0 && !isEmpty) {
+        const wanted = Math.min(this.#link.credit, BATCH);
+        isEmpty = (await subscription.fetch(wanted)) < wanted;
+        await this.#connection.ready();
+      }
+    } catch (error) {
+      // Answering the drain would report an empty queue.
+      this.#link.detach(toError(this.#connection.broke(error)));
+      return;
+    }
+    this.#isDraining = false;
+    if (isEmpty) this.#link.drained();
+    // Without credit the session is held up, and goes on later.
+    if (this.#link.credit > 0) this.credited();
+  }
+}
+
+/** What becomes of a message; undefined for a state that is no outcome yet. */
+function toOutcome(state: DeliveryState): Outcome | undefined {
+  switch (state.type) {
+    case "accepted":
+      return "complete";
+    case "rejected":
+      return "discard";
+    case "modified":
+      if (state.undeliverableHere) return "discard";
+      return state.deliveryFailed ? "requeue" : "release";
+    case "received":
+      return undefined;
+    default:
+      return "release";
+  }
+}

@@ -1,0 +1,105 @@
+// What a receiver is sent of a message that a queue hands out: the message, in whichever protocol it was published, under a
+// header that tells of this delivery (AMQP 3.2.1). The body is passed on as it is.
+
+import { dataSectionHead, ErrorCondition, encodeMessage, type Header, Message } from "@amqp/codec10";
+import { errorOf, type Sender } from "@amqp/engine10";
+import type { Delivery } from "../../core/ports/message.ts";
+import { toAmqp10 } from "../../message/convert.ts";
+import { type OpenedMessage, openStored } from "../../message/stored-message.ts";
+
+const DEFAULT_PRIORITY = 4;
+const NOTHING = new Uint8Array(0);
+
+/**
+ * Encodes the deliveries of a link. What stands before the body is remembered: messages that were published one after another
+ * often have the same properties, and then they are the same object.
+ */
+export class DeliveryEncoder {
+  #latest: Remembered | undefined;
+
+  /** The octets of a transfer, in pieces. */
+  encode(delivery: Delivery): readonly Uint8Array[] {
+    if (this.#latest !== undefined && isAlike(delivery, this.#latest)) return [this.#latest.head, delivery.body];
+    const { front, rest } = open(delivery);
+    const { durable = false, priority = DEFAULT_PRIORITY, ttl } = headerOf(front) ?? {};
+    const { properties, format, exchange, routingKey, deliveryCount, redelivered, time, body } = delivery;
+    const header = {
+      durable: durable || undefined,
+      priority: priority === DEFAULT_PRIORITY ? undefined : priority,
+      // The time that it has waited here is taken off.
+      ttl: ttl === undefined ? undefined : Math.max(0, ttl - Math.max(0, Date.now() - time)),
+      firstAcquirer: !redelivered,
+      deliveryCount,
+    };
+    const pieces = [...front.patched({ header, deliveryAnnotations: null }), ...rest];
+    if (ttl === undefined && pieces.at(-1) === body) {
+      const head = Buffer.concat(pieces.slice(0, -1));
+      const { length } = body;
+      this.#latest = { properties, format, exchange, routingKey, deliveryCount, redelivered, length, head };
+    }
+    return pieces;
+  }
+}
+
+/** The receiver's max-message-size, in bytes. */
+export function sizeLimitOf({ peer }: Sender): number {
+  return Number(peer?.maxMessageSize || Number.POSITIVE_INFINITY);
+}
+
+/** Ends the link, and returns true, if the message exceeds the receiver's max-message-size (AMQP 2.7.3). */
+export function detachIfOversized(link: Sender, message: readonly Uint8Array[]): boolean {
+  let bytes = 0;
+  for (const piece of message) bytes += piece.length;
+  if (bytes <= sizeLimitOf(link)) return false;
+  const text = `the next message has ${bytes} bytes; raise the link's max-message-size of ${sizeLimitOf(link)}`;
+  link.detach(errorOf(ErrorCondition.MESSAGE_SIZE_EXCEEDED, text));
+  return true;
+}
+
+/** All of a delivery on which the octets before its body depend. */
+interface Remembered extends Omit<Delivery, "queue" | "sequence" | "time" | "body" | "isPending" | "settle"> {
+  /** Of the body. */
+  readonly length: number;
+  readonly head: Uint8Array;
+}
+
+function isAlike(one: Delivery, other: Remembered): boolean {
+  return (
+    one.properties === other.properties &&
+    one.body.length === other.length &&
+    one.deliveryCount === other.deliveryCount &&
+    one.redelivered === other.redelivered &&
+    one.routingKey === other.routingKey &&
+    one.exchange === other.exchange &&
+    one.format === other.format
+  );
+}
+
+function open(delivery: Delivery): OpenedMessage {
+  const { format, properties, body } = delivery;
+  try {
+    const opened = format === "amqp-0-9-1" ? convert(delivery) : openStored({ head: properties, payload: body });
+    if (opened !== undefined) return opened;
+  } catch {
+    // As below.
+  }
+  // What another NATS client wrote for properties is malformed: the payload is a message without any.
+  return { front: new Message(encodeMessage({ body })), rest: [] };
+}
+
+function convert({ properties, body, exchange, routingKey }: Delivery): OpenedMessage {
+  const bare = toAmqp10({ properties, body: NOTHING }, exchange, routingKey);
+  // The body itself is encoded: it must be looked at.
+  if (bare.data === undefined) return { front: toAmqp10({ properties, body }, exchange, routingKey), rest: [] };
+  const front = new Message(bare.slice("header", "application-properties"));
+  return { front, rest: [dataSectionHead(body.length), body] };
+}
+
+/** Undefined too where what is there is malformed: it is written anew in any case. */
+function headerOf(front: Message): Header | undefined {
+  try {
+    return front.header;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,69 @@
+// Temporary queues and topics, which last as long as the link that asked for them (AMQP 3.5.10).
+//
+// Exchanges have no owner, so a temporary topic is an auto-delete exchange with an empty exclusive queue bound to it. If the
+// gateway dies, the topology leader deletes that queue, and the exchange goes with its last binding.
+import { randomUUID } from "node:crypto";
+import { type FieldsOf, fields, toDescribed } from "@amqp/codec10";
+import type { Link } from "@amqp/engine10";
+import { isRefusal, type Refusal } from "../../refusals.ts";
+import type { LinkConnection } from "../link-connection.ts";
+
+/** The fields that mark a dynamic terminus in the answer to an attach. */
+export const DYNAMIC: Pick<FieldsOf<"source">, "dynamic" | "dynamicNodeProperties"> = {
+  dynamic: true,
+  dynamicNodeProperties: fields({ "lifetime-policy": toDescribed({ type: "delete-on-close" }) }),
+};
+
+/** Resolves to the new node's address: a bare name, so that a queue also works as a reply-to in AMQP 0-9-1. */
+export function declareDynamic(
+  link: Link,
+  connection: LinkConnection,
+  capabilities: readonly string[] = [],
+): Promise<Refusal | string> {
+  const { virtualHost, client, quota } = connection;
+  const topic = capabilities.includes("temporary-topic") ? `amq-topic-${randomUUID()}` : undefined;
+  const queue = declareQueue(connection);
+  const address = queue.then((name) =>
+    isRefusal(name) || topic === undefined ? name : declareTopic(connection, topic, name),
+  );
+  // Also runs if the link is refused, or ends before the node is complete.
+  connection.onDetach(link, async () => {
+    const [declared] = await Promise.allSettled([queue, address]);
+    if (declared.status === "rejected" || isRefusal(declared.value)) return;
+    quota.deleted(declared.value);
+    if (topic !== undefined) await virtualHost.deleteExchange(topic, { ifUnused: false });
+    await virtualHost.deleteQueue(client, declared.value, { ifUnused: false, ifEmpty: false });
+  });
+  return address;
+}
+
+async function declareQueue({ virtualHost, client, quota }: LinkConnection): Promise<Refusal | string> {
+  const spec = {
+    name: "",
+    durable: false,
+    exclusive: true,
+    autoDelete: false,
+    type: "classic",
+    arguments: "",
+  } as const;
+  const declared = quota.forQueue("") ?? (await virtualHost.declareQueue(client, spec));
+  if (isRefusal(declared)) return declared;
+  quota.declared(declared.name);
+  return declared.name;
+}
+
+async function declareTopic(
+  { virtualHost, client, quota }: LinkConnection,
+  name: string,
+  queue: string,
+): Promise<Refusal | string> {
+  const spec = { name, kind: "topic", durable: false, autoDelete: true, internal: false, arguments: "" };
+  // No message has this key.
+  const binding = { queue, exchange: name, key: randomUUID(), arguments: "" };
+  const refusal =
+    quota.forBindings(1) ??
+    (await virtualHost.declareExchange(spec)) ??
+    (await virtualHost.bind(client, [binding])).refusal;
+  if (refusal === undefined) quota.bound(queue);
+  return refusal ?? name;
+}

@@ -1,0 +1,252 @@
+// A link on which a client publishes: to a queue, to an exchange, or where each message says (the anonymous terminus).
+// Messages are published in the order in which they came, each is settled when JetStream has stored it, and only then the
+// client gets credit for another one. Where no queue takes a message it is released, after the topology was caught up with.
+import { CodecError, ErrorCondition, lookup, Message, type Typed } from "@amqp/codec10";
+import { type ErrorInput, errorOf, type IncomingDelivery, type Receiver } from "@amqp/engine10";
+import { checkSize } from "../../core/ports/message.ts";
+import { checkUserId, permittedRoute, type Route, refuseDenied } from "../../core/ports/virtual-host.ts";
+import { Freeing, LEAST_FREED } from "../../free.ts";
+import { type Address, isAddress, parseAddress, queueNamed } from "../../message/addresses.ts";
+import { type StoredMessage, toStored } from "../../message/stored-message.ts";
+import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
+import { toError } from "../errors.ts";
+import type { IncomingLink, LinkConnection } from "../link-connection.ts";
+import { ACCEPTED, Confirms, type NotStored, RELEASED } from "./confirms.ts";
+import { dueTimeOf } from "./delay.ts";
+
+/** Topic and TemporaryTopic, in the annotation `x-opt-jms-dest` and as capabilities of a target. */
+const JMS_TOPIC_TYPES: readonly unknown[] = [1, 3];
+const TOPIC_CAPABILITIES: readonly string[] = ["topic", "temporary-topic"];
+
+const NOT_STORED: NotStored = {
+  full: errorOf(ErrorCondition.RESOURCE_LIMIT_EXCEEDED, "the stream is full; consume some of it, or raise its limit"),
+  denied: errorOf(ErrorCondition.UNAUTHORIZED_ACCESS, "this login may not publish there; grant it in NATS"),
+  refused: errorOf(ErrorCondition.INTERNAL_ERROR, "JetStream refused the message; the broker's log says why"),
+};
+
+const DELAYED_REPLY = errorOf(ErrorCondition.NOT_IMPLEMENTED, "a direct reply cannot be delayed; reply to a queue");
+
+export class Publisher implements IncomingLink {
+  readonly #link: Receiver;
+  readonly #connection: LinkConnection;
+  readonly #confirms: Confirms;
+  /** Undefined: the address of each message. */
+  readonly #target: Address | undefined;
+  /** Messages that wait until the topology is caught up with, and all that came behind them. */
+  #waiting: IncomingDelivery[] = [];
+  #isCatchingUp: boolean = false;
+  #isStarted: boolean = false;
+  #isOver: boolean = false;
+  /** Where the latest message went, and whether a queue took it: as long as the topology stands still. */
+  #latest: { readonly route: Route; readonly isRoutable: boolean; readonly version: number } | undefined;
+
+  constructor(link: Receiver, connection: LinkConnection, target: Address | undefined) {
+    this.#link = link;
+    const deniedOn = (subject: string): ErrorInput => toError(refuseDenied(connection.virtualHost, subject));
+    this.#confirms = new Confirms(link, { ...NOT_STORED, deniedOn }, connection);
+    this.#connection = connection;
+    this.#target = target;
+  }
+
+  /** The link is attached: the client may send. */
+  start(): void {
+    if (!this.#isOver) this.#connection.traffic.publishers++;
+    this.#isStarted = true;
+    this.#confirms.start();
+  }
+
+  delivery(delivery: IncomingDelivery): void {
+    const error = checkTransfer(delivery);
+    if (error !== undefined) this.#confirms.reject(delivery, error);
+    else if (this.#isCatchingUp) this.#waiting.push(delivery);
+    else if (!this.#publish(delivery, false)) this.#connection.finish(this.#catchUp(delivery));
+  }
+
+  /** What has come is published all the same: clients that want no outcome send and leave. */
+  detached(): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    if (this.#isStarted) this.#connection.traffic.publishers--;
+    this.#confirms.forget();
+  }
+
+  /** True where the message is dealt with. `isCurrent`: the topology was caught up with since the message came. */
+  #publish(delivery: IncomingDelivery, isCurrent: boolean): boolean {
+    const { virtualHost } = this.#connection;
+    let message: Message;
+    let stored: StoredMessage;
+    let route: Route | Refusal | ErrorInput;
+    try {
+      message = new Message(delivery.message);
+      const properties = message.properties;
+      const user = properties?.userId;
+      const foreign = user && checkUserId(virtualHost, Buffer.from(user).toString(), this.#connection.user);
+      if (foreign !== undefined) {
+        this.#refuse(delivery, foreign);
+        return true;
+      }
+      route = this.#routeOf(message, properties?.to, properties?.subject);
+      if (isRoute(route)) route = virtualHost.rights?.checkRoute(route) ?? route;
+      stored = toStored(message, this.#connection.isMarking ? this.#connection.clientMark : undefined);
+    } catch (error) {
+      if (!(error instanceof CodecError)) throw error;
+      this.#confirms.reject(delivery, errorOf(error.condition, `the message is malformed: ${error.message}`));
+      return true;
+    }
+    if (isRefusal(route)) {
+      if (!isCurrent) return false;
+      this.#refuse(delivery, route);
+      return true;
+    }
+    if (!isRoute(route)) {
+      this.#confirms.reject(delivery, route);
+      return true;
+    }
+    const dueAt = dueTimeOf(message, virtualHost);
+    if (typeof dueAt === "object" || (dueAt !== undefined && route.isReply === true)) {
+      this.#confirms.reject(delivery, typeof dueAt === "object" ? dueAt : DELAYED_REPLY);
+      return true;
+    }
+    // A topic's subscribers are those of the time when the message is due.
+    const mayBeUnbound = dueAt !== undefined && route.exchange !== "";
+    if (!(mayBeUnbound || this.#isRoutable(route, stored)) || !(isCurrent || virtualHost.isCurrent)) {
+      if (!isCurrent) return false;
+      const isDropped = isForTopic(this.#link, message);
+      this.#count(delivery, isDropped ? "unroutableDropped" : "unroutableReturned");
+      this.#confirms.settle(delivery, isDropped ? ACCEPTED : RELEASED);
+      return true;
+    }
+    const { head, payload } = stored;
+    const refusal = checkSize(this.#connection.virtualHost, head.length, payload.length);
+    if (refusal !== undefined) {
+      this.#refuse(delivery, refusal);
+      return true;
+    }
+    this.#count(delivery, "routed");
+    if (dueAt !== undefined) route = { ...route, dueAt };
+    if (delivery.state?.type === "transactional-state") {
+      const mandatory = !mayBeUnbound && !isForTopic(this.#link, message);
+      const routed = { route, mandatory, properties: head, body: [payload], format: "amqp-1.0" } as const;
+      const error = this.#connection.transactions.publish(delivery.state, routed, delivery.message.length);
+      if (error === undefined) this.#confirms.settle(delivery, ACCEPTED);
+      else this.#confirms.reject(delivery, error);
+      return true;
+    }
+    const isFreed = payload.length >= LEAST_FREED && route.isReply !== true;
+    const sink = isFreed ? new Freeing(this.#confirms, [delivery.message]) : this.#confirms;
+    virtualHost.publish(route, head, [payload], sink, this.#confirms.expect(delivery), "amqp-1.0");
+    this.#connection.published();
+    return true;
+  }
+
+  #count({ settled }: IncomingDelivery, where: "routed" | "unroutableDropped" | "unroutableReturned"): void {
+    const { traffic } = this.#connection;
+    traffic.received++;
+    traffic[where]++;
+    if (!settled) traffic.receivedConfirm++;
+  }
+
+  #isRoutable(route: Route, { head, payload }: StoredMessage): boolean {
+    const { virtualHost } = this.#connection;
+    if (route.readsProperties === true)
+      return virtualHost.routable(route, { properties: head, body: [payload], format: "amqp-1.0" });
+    const version = virtualHost.topologyVersion;
+    if (this.#latest?.route !== route || this.#latest.version !== version) {
+      this.#latest = { route, isRoutable: virtualHost.routable(route), version };
+    }
+    return this.#latest.isRoutable;
+  }
+
+  /** Where a message goes. A refusal is provisional. */
+  #routeOf(message: Message, to: string | undefined, subject: string | undefined): Route | Refusal | ErrorInput {
+    if (this.#target === undefined) {
+      const address = parseAddress(to ?? "");
+      return isAddress(address) ? this.#routeTo(address, subject, message) : address;
+    }
+    const isFixed = this.#target.type !== "exchange" || this.#target.key !== undefined;
+    const { topologyVersion } = this.#connection.virtualHost;
+    if (isFixed && this.#latest?.version === topologyVersion) return this.#latest.route;
+    return this.#routeTo(this.#target, subject, message);
+  }
+
+  #routeTo(address: Address, subject: string | undefined, message: Message): Route | Refusal | ErrorInput {
+    const { virtualHost } = this.#connection;
+    switch (address.type) {
+      case "queue": {
+        const route = virtualHost.route("", queueNamed(virtualHost, address.queue));
+        // RabbitMQ releases a message whose own address is a missing `/queues/<queue>`, and its clients expect that.
+        if (this.#target === undefined || isRefusal(route) || virtualHost.routable(route)) return route;
+        return refuse("no-queue", { queue: address.queue });
+      }
+      case "exchange":
+        return permittedRoute(virtualHost, address.exchange, address.key ?? subject ?? "");
+      case "name":
+        return this.#routeToName(address.name, subject, isForTopic(this.#link, message));
+      case "management":
+        return errorOf(ErrorCondition.NOT_ALLOWED, "requests to /management need a link of their own");
+    }
+  }
+
+  /** A bare name means the queue before the exchange, unless the message is for a topic. */
+  #routeToName(name: string, subject: string | undefined, isTopic: boolean): Route | Refusal {
+    const { virtualHost } = this.#connection;
+    const queue = virtualHost.route("", name);
+    const isQueue = !isRefusal(queue) && virtualHost.routable(queue);
+    if (isQueue && !isTopic) return queue;
+    if (!isRefusal(virtualHost.route(name, ""))) return virtualHost.route(name, subject ?? "");
+    if (isQueue || isRefusal(queue)) return queue;
+    return isTopic ? refuse("no-exchange", { exchange: name }) : refuse("no-queue", { queue: name });
+  }
+
+  /** Publishes what waits, in its order: each message after the topology was caught up with since it came. */
+  async #catchUp(first: IncomingDelivery): Promise<void> {
+    this.#isCatchingUp = true;
+    this.#waiting.push(first);
+    while (this.#waiting.length > 0) {
+      const covered = this.#waiting.length;
+      try {
+        await this.#connection.virtualHost.sync();
+      } catch {
+        for (const delivery of this.#waiting.splice(0, covered)) this.#confirms.settle(delivery, RELEASED);
+        continue;
+      }
+      for (const delivery of this.#waiting.splice(0, covered)) this.#publish(delivery, true);
+      while (this.#waiting[0] !== undefined && this.#publish(this.#waiting[0], false)) this.#waiting.shift();
+    }
+    this.#isCatchingUp = false;
+  }
+
+  #refuse(delivery: IncomingDelivery, refusal: Refusal): void {
+    const isTargetDeleted =
+      this.#target !== undefined && (refusal.name === "no-queue" || refusal.name === "no-exchange");
+    // Only the end of a link is logged, not each rejected message.
+    if ((delivery.settled || isTargetDeleted) && !this.#link.detached) this.#connection.refused(refusal);
+    const error = isTargetDeleted ? errorOf("amqp:resource-deleted", refusal.text) : toError(refusal);
+    this.#confirms.reject(delivery, error, isTargetDeleted);
+  }
+}
+
+function checkTransfer({ messageFormat, size }: IncomingDelivery): ErrorInput | undefined {
+  if (messageFormat !== 0) {
+    return errorOf(ErrorCondition.NOT_IMPLEMENTED, `message-format ${messageFormat} is not implemented; use 0`);
+  }
+  return size === 0
+    ? errorOf(ErrorCondition.DECODE_ERROR, "the transfer has no payload; a message needs a body")
+    : undefined;
+}
+
+function isRoute(route: Route | Refusal | ErrorInput): route is Route {
+  return "kind" in route && route.kind === "route";
+}
+
+/** JMS publishes to a topic whether anybody has subscribed or not: its clients say so by the target, or in each message. */
+function isForTopic(link: Receiver, message: Message): boolean {
+  const target = link.peer?.target;
+  if (target?.type === "target" && target.capabilities?.some((each) => TOPIC_CAPABILITIES.includes(each))) return true;
+  try {
+    const destination = lookup(message.messageAnnotations, "x-opt-jms-dest") as Typed | undefined;
+    return JMS_TOPIC_TYPES.includes(destination?.value);
+  } catch {
+    return false; // malformed: nobody else reads them here
+  }
+}

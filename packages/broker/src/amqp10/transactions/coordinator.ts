@@ -1,0 +1,107 @@
+// The link on which a client declares and discharges transactions (AMQP 4.2, 4.3).
+// Each request is a message whose body is the request, and its outcome is the answer. A client that leaves gives up the
+// transactions that it has declared here.
+import { CodecError, ErrorCondition, Message, TxnCapability, toComposite } from "@amqp/codec10";
+import { type ErrorInput, errorOf, type IncomingDelivery, type Receiver } from "@amqp/engine10";
+import { mayReject, toError } from "../errors.ts";
+import type { IncomingLink, LinkConnection } from "../link-connection.ts";
+import { IN_DOUBT, type Transactions } from "./transactions.ts";
+
+/** Requests that may be under way. */
+const CREDIT = 100;
+const CAPABILITIES = [
+  TxnCapability.LOCAL_TRANSACTIONS,
+  TxnCapability.MULTI_TXNS_PER_SSN,
+  TxnCapability.MULTI_SSNS_PER_TXN,
+];
+
+const DOUBT = "JetStream did not answer in time: the transaction may have been committed; look before you repeat it";
+
+type Request =
+  | { readonly type: "declare" }
+  | { readonly type: "discharge"; readonly txnId: Uint8Array; readonly fail: boolean | undefined };
+
+/** Whose transactions they are: a connection's, or those of other nodes on it. */
+export interface Transactor extends Pick<LinkConnection, "idle" | "finish" | "broke"> {
+  readonly transactions: Pick<Transactions, "declare" | "discharge" | "abandon" | "fail">;
+}
+
+export class Coordinator implements IncomingLink {
+  readonly #link: Receiver;
+  readonly #connection: Transactor;
+
+  constructor(link: Receiver, connection: Transactor) {
+    this.#link = link;
+    this.#connection = connection;
+  }
+
+  /** Answers the attach. */
+  start(): void {
+    this.#link.context = this;
+    this.#link.accept({ target: { type: "coordinator", capabilities: CAPABILITIES } });
+    this.#link.grant(CREDIT);
+  }
+
+  delivery(delivery: IncomingDelivery): void {
+    this.#link.grant(1);
+    const request = readRequest(delivery.message);
+    if (request === undefined) {
+      const text = "a coordinator takes the bodies declare and discharge";
+      this.#reject(delivery, errorOf(ErrorCondition.NOT_IMPLEMENTED, text));
+    } else if (request.type === "declare") this.#declare(delivery);
+    else this.#connection.finish(this.#discharge(delivery, request.txnId, request.fail === true));
+  }
+
+  detached(): void {
+    this.#connection.transactions.abandon(this);
+  }
+
+  #declare(delivery: IncomingDelivery): void {
+    const txnId = this.#connection.transactions.declare(this);
+    if (txnId instanceof Uint8Array) delivery.settle({ type: "declared", txnId });
+    else this.#reject(delivery, txnId);
+  }
+
+  async #discharge(delivery: IncomingDelivery, txnId: Uint8Array, fail: boolean): Promise<void> {
+    const { transactions } = this.#connection;
+    if (this.#link.session.partialTransactions.some((id) => Buffer.compare(id, txnId) === 0)) {
+      transactions.fail(txnId, "a message had not arrived completely at the discharge");
+    }
+    try {
+      // Messages of the transaction may wait until the topology is known.
+      await this.#connection.idle();
+      const error = await transactions.discharge(txnId, fail);
+      if (error === undefined) delivery.settle({ type: "accepted" });
+      // There is no outcome that would be true: a link that ends before it has one leaves the client in doubt as well.
+      else if (error === IN_DOUBT) this.#link.detach(errorOf(ErrorCondition.INTERNAL_ERROR, DOUBT));
+      else this.#reject(delivery, error);
+    } catch (thrown) {
+      const refusal = this.#connection.broke(thrown);
+      // JetStream has stored nothing. With any other condition, JMS clients report the transaction as in doubt.
+      const isRolledBack = refusal.name === "jetstream-limit";
+      this.#reject(
+        delivery,
+        isRolledBack ? errorOf(ErrorCondition.TRANSACTION_ROLLBACK, refusal.text) : toError(refusal),
+      );
+    }
+  }
+
+  /** A client that takes no rejection learns by the end of the link. */
+  #reject(delivery: IncomingDelivery, error: ErrorInput): void {
+    if (!mayReject(delivery)) this.#link.detach(error);
+    else delivery.settle({ type: "rejected", error });
+  }
+}
+
+/** Undefined for anything else. */
+function readRequest(octets: Uint8Array): Request | undefined {
+  try {
+    const { body } = new Message(octets);
+    if (body?.type !== "amqp-value") return undefined;
+    const request = toComposite(body.value);
+    return request?.type === "declare" || request?.type === "discharge" ? request : undefined;
+  } catch (error) {
+    if (!(error instanceof CodecError)) throw error;
+    return undefined;
+  }
+}

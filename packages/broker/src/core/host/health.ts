@@ -1,0 +1,271 @@
+/**
+ * Whether this virtual host can serve, and telling its front ends.
+ *
+ * Publishers are blocked while JetStream is disconnected, has no leader, or the stream is full. Connections are closed when
+ * JetStream, or this replica's lease, stays away for longer than AMQP_NATS_TIMEOUT.
+ *
+ *   healthy ⇄ failing → (longer than the timeout) → closed → (all is well again) → healthy
+ *
+ * `JetStreamListeners` shares one JetStream between the virtual hosts on it.
+ */
+import type { Log } from "../../logger.ts";
+import type { Held, JetStreamListener } from "../ports/jetstream.ts";
+import type { FrontEnd } from "../ports/virtual-host.ts";
+
+/** What the virtual host does when JetStream's state changes. */
+export interface HealthListener {
+  disconnected(): void;
+  reconnected(restarted: boolean): void;
+  consumerLeaderChanged(queue: string): void;
+  trimming(isRunning: boolean): void;
+  trimmed(queues: readonly string[]): void;
+  held(queue: string): Promise<Held | undefined>;
+  /** In this tick: may it deliver and acknowledge? */
+  mayWrite(): boolean;
+}
+
+/** Why clients cannot be served, and what they are told when it lasts. */
+const FAILURES = {
+  jetstream: "JetStream is unavailable for too long; connect again when it is back",
+  lease: "this replica cannot renew its lease in JetStream; connect again",
+} as const;
+type Failure = keyof typeof FAILURES;
+
+/** Longer than it takes to connect again where NATS is there, milliseconds. */
+const RECONNECT = 2_000;
+
+export class Health implements JetStreamListener {
+  readonly #frontEnds: Set<FrontEnd> = new Set<FrontEnd>();
+  readonly #log: Log;
+  readonly #timeout: number;
+  readonly #failures: Set<Failure> = new Set<Failure>();
+  #listener: HealthListener | undefined;
+  #timer: NodeJS.Timeout | undefined;
+  /** When JetStream was disconnected, by the monotonic clock; never while it is connected. */
+  #disconnected: number = Number.POSITIVE_INFINITY;
+  #isClosed: boolean = false;
+  #isFull = false;
+  #isLeaderless = false;
+
+  /** `timeout`: milliseconds for which JetStream may be disconnected before connections are closed. */
+  constructor(log: Log, timeout: number) {
+    this.#log = log;
+    this.#timeout = timeout;
+  }
+
+  attach(listener: HealthListener): void {
+    this.#listener = listener;
+  }
+
+  /** The virtual host is closed. */
+  detach(): void {
+    this.#listener = undefined;
+  }
+
+  join(frontEnd: FrontEnd): void {
+    this.#frontEnds.add(frontEnd);
+    const reason = this.#reason();
+    if (reason !== undefined) frontEnd.blocked(reason);
+  }
+
+  leave(frontEnd: FrontEnd): void {
+    this.#frontEnds.delete(frontEnd);
+  }
+
+  /** Has every front end close its connections and accept no others. */
+  closing(reason: string): void {
+    for (const frontEnd of [...this.#frontEnds]) frontEnd.closing(reason);
+  }
+
+  /** Whether JetStream is not about to answer: it is disconnected, and not only for a moment. */
+  get isAway(): boolean {
+    return performance.now() - this.#disconnected > RECONNECT;
+  }
+
+  disconnected(): void {
+    this.#disconnected = performance.now();
+    this.#log.warn({}, "JetStream is unavailable; publishers are blocked");
+    this.#fail("jetstream");
+    this.#listener?.disconnected();
+    this.#tell();
+  }
+
+  reconnected(restarted: boolean): void {
+    this.#disconnected = Number.POSITIVE_INFINITY;
+    this.#log.info({ restarted }, "JetStream is available again");
+    this.#recovered("jetstream");
+    this.#listener?.reconnected(restarted);
+    this.#tell();
+  }
+
+  consumerLeaderChanged(queue: string): void {
+    this.#listener?.consumerLeaderChanged(queue);
+  }
+
+  trimming(isRunning: boolean): void {
+    this.#listener?.trimming(isRunning);
+  }
+
+  trimmed(queues: readonly string[]): void {
+    this.#listener?.trimmed(queues);
+  }
+
+  async held(queue: string): Promise<Held | undefined> {
+    return await this.#listener?.held(queue);
+  }
+
+  mayWrite(): boolean {
+    return this.#listener?.mayWrite() ?? true;
+  }
+
+  /** This replica has no lease: nothing may be delivered or acknowledged until {@link leaseHeld}. */
+  leaseLost(): void {
+    this.#fail("lease");
+  }
+
+  leaseHeld(): void {
+    this.#recovered("lease");
+  }
+
+  full(full: boolean): void {
+    if (this.#isFull === full) return;
+    this.#isFull = full;
+    if (full)
+      this.#log.warn({}, "the stream is full; publishes are refused until there is room (AMQP_STREAM_MAX_BYTES)");
+    else this.#log.info({}, "the stream has room again");
+    this.#tell();
+  }
+
+  /** The stream has no leader: publishes are held, and the latest deliveries may be lost with it. */
+  leaderless(isLeaderless: boolean): void {
+    if (this.#isLeaderless === isLeaderless) return;
+    this.#isLeaderless = isLeaderless;
+    if (isLeaderless) this.#log.warn({}, "the stream has no leader; publishes are held until it has one");
+    else {
+      this.#log.info({}, "the stream has a leader again");
+      this.#listener?.reconnected(true);
+    }
+    this.#tell();
+  }
+
+  writable(): void {
+    for (const frontEnd of this.#frontEnds) frontEnd.writable();
+  }
+
+  #fail(failure: Failure): void {
+    this.#failures.add(failure);
+    if (!this.#isClosed) this.#timer ??= setTimeout(() => this.#lasted(), this.#timeout).unref();
+  }
+
+  #recovered(failure: Failure): void {
+    this.#failures.delete(failure);
+    if (this.#failures.size > 0) return;
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+    if (!this.#isClosed) return;
+    this.#isClosed = false;
+    for (const frontEnd of this.#frontEnds) frontEnd.serving();
+  }
+
+  #lasted(): void {
+    this.#timer = undefined;
+    this.#isClosed = true;
+    const reason = FAILURES[this.#failures.has("jetstream") ? "jetstream" : "lease"];
+    this.#log.error({ seconds: this.#timeout / 1000, reason }, "closing the connections (AMQP_NATS_TIMEOUT)");
+    this.closing(reason);
+  }
+
+  #tell(): void {
+    const reason = this.#reason();
+    for (const frontEnd of this.#frontEnds) frontEnd.blocked(reason);
+  }
+
+  #reason(): string | undefined {
+    if (this.#failures.has("jetstream")) return "JetStream is unavailable";
+    if (this.#isLeaderless) return "the stream has no leader";
+    return this.#isFull ? "the stream is full" : undefined;
+  }
+}
+
+export class JetStreamListeners implements JetStreamListener {
+  /** Each listener with the prefix of its queues in consumer names. */
+  readonly #joined: Map<JetStreamListener, string> = new Map<JetStreamListener, string>();
+  #isAway: boolean = false;
+  #isFull: boolean = false;
+  #isLeaderless: boolean = false;
+
+  /** `prefix`: what a namespace puts before its queues in consumer names; empty without a namespace. */
+  join(listener: JetStreamListener, prefix = ""): void {
+    this.#joined.set(listener, prefix);
+    if (this.#isAway) listener.disconnected();
+    if (this.#isFull) listener.full(true);
+    if (this.#isLeaderless) listener.leaderless?.(true);
+  }
+
+  leave(listener: JetStreamListener): void {
+    this.#joined.delete(listener);
+  }
+
+  get #listeners(): Iterable<JetStreamListener> {
+    return this.#joined.keys();
+  }
+
+  /**
+   * Told to the virtual host that the consumer belongs to. One without a namespace ignores consumers that are not its
+   * queues.
+   */
+  consumerLeaderChanged(consumer: string): void {
+    for (const [listener, prefix] of this.#joined)
+      if (consumer.startsWith(prefix)) listener.consumerLeaderChanged?.(consumer.slice(prefix.length));
+  }
+
+  trimming(isRunning: boolean): void {
+    for (const listener of this.#joined.keys()) listener.trimming?.(isRunning);
+  }
+
+  /** As {@link consumerLeaderChanged}: each is told of its own queues. */
+  trimmed(names: readonly string[]): void {
+    for (const [listener, prefix] of this.#joined) {
+      const own = names.filter((name) => name.startsWith(prefix)).map((name) => name.slice(prefix.length));
+      if (own.length > 0) listener.trimmed?.(own);
+    }
+  }
+
+  /** As {@link consumerLeaderChanged}. */
+  async held(consumer: string): Promise<Held | undefined> {
+    const asked = [...this.#joined].filter(([, prefix]) => consumer.startsWith(prefix));
+    const answers = await Promise.all(
+      asked.map(([listener, prefix]) => listener.held?.(consumer.slice(prefix.length))),
+    );
+    return answers.find((answer) => answer !== undefined);
+  }
+
+  disconnected(): void {
+    this.#isAway = true;
+    for (const listener of this.#listeners) listener.disconnected();
+  }
+
+  reconnected(restarted: boolean): void {
+    this.#isAway = false;
+    for (const listener of this.#listeners) listener.reconnected(restarted);
+  }
+
+  full(full: boolean): void {
+    this.#isFull = full;
+    for (const listener of this.#listeners) listener.full(full);
+  }
+
+  writable(): void {
+    for (const listener of this.#listeners) listener.writable();
+  }
+
+  mayWrite(): boolean {
+    for (const listener of this.#listeners) if (listener.mayWrite?.() === false) return false;
+    return true;
+  }
+
+  leaderless(isLeaderless: boolean): void {
+    this.#isLeaderless = isLeaderless;
+    for (const listener of this.#listeners) listener.leaderless?.(isLeaderless);
+  }
+}

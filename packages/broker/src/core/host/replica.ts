@@ -1,0 +1,613 @@
+/**
+ * A replica of a virtual host: all parts of core/ on one stream and one bucket, from boot to stop.
+ *
+ * It boots and stops them in order, answers the other replicas, and replaces its lease after it lapsed.
+ */
+
+import { type Bucket, type Fleet, isClosing, type Queue, Topology, type UnseenMessages } from "@amqp/topology";
+import type { NameRule } from "@amqp/translator";
+import type { Log } from "../../logger.ts";
+import { AlarmWatch } from "../../util/alarms.ts";
+import { atMostUntil } from "../../util/at-most.ts";
+import { KeyedMutex } from "../../util/keyed-mutex.ts";
+import { Stalls } from "../../util/stalls.ts";
+import { Leader } from "../leader/leader.ts";
+import { Clients } from "../monitoring/clients.ts";
+import { ReplicaInspector } from "../monitoring/inspector.ts";
+import type { Tracer } from "../monitoring/tracer.ts";
+import type { Permissions } from "../ports/jetstream.ts";
+import { type JetStream, JetStreamUnavailable, type StorageWitness } from "../ports/jetstream.ts";
+import type { PropertyCodec } from "../ports/message.ts";
+import { findProfileRecord, HEADERS_EXCHANGES, type Profile, SettingsMismatch } from "../ports/profile.ts";
+import { type Amendment, Amendments } from "../queue/amendments.ts";
+import { DeadLetters } from "../queue/dead-letters.ts";
+import { LocalQueues } from "../queue/local-queues.ts";
+import type { LocalQueue } from "../queue/queue.ts";
+import type { Unseen } from "../queue/redelivered.ts";
+import { Trims } from "../queue/trims.ts";
+import { Claims } from "../replicas/claims.ts";
+import { LeaderClient } from "../replicas/leader-client.ts";
+import { LeaderElection } from "../replicas/leader-election.ts";
+import {
+  type Absence,
+  PROFILE_NAMES,
+  ReplicaLease,
+  type ReplicaLeaseListener,
+  wasRequeued,
+} from "../replicas/replica-lease.ts";
+import { Replicas } from "../replicas/replicas.ts";
+import { type Holding, RemoteError, type ReplicaRpc, UNKNOWN_QUESTION } from "../replicas/rpc.ts";
+import type { TrimOptions } from "../retention/trim.ts";
+import { Routing } from "../routing/routing.ts";
+import { highestSequence } from "../storage/stream-search.ts";
+import { DueMessages } from "../streams/due.ts";
+import { StreamQueues } from "../streams/stream-queues.ts";
+import type { ReplicaContext } from "./context.ts";
+import type { Health } from "./health.ts";
+
+export interface ReplicaOptions {
+  /** The virtual host's name in alarms; `/` by default. */
+  readonly vhost?: string;
+  /** Of the one login that uses it; without it everything is permitted. */
+  readonly permissions?: Permissions | undefined;
+  /** The prefix of every subject: `amqp`, or a namespace's own. */
+  readonly root: string;
+  readonly jetstream: JetStream;
+  /** Set on the one virtual host that trims the stream: the one without a namespace. */
+  readonly trim?: TrimOptions | undefined;
+  readonly witness?: StorageWitness | undefined;
+  /** Messages up to this sequence are flagged as redelivered. */
+  readonly flaggedUpTo?: number;
+  readonly bucket: Bucket;
+  readonly rpc: ReplicaRpc;
+  /** It is never the leader: another replica is, with permissions that this one's login may lack. */
+  readonly follows?: boolean;
+  /**
+   * A short-lived program's, without clients of its own: it never leads either, and is there whether any gateway is or not.
+   * What changes the topology needs one.
+   */
+  readonly visits?: boolean | undefined;
+  /** Gateways open it only when clients connect: a visitor changes the topology itself while none has it open. */
+  readonly opensOnDemand?: boolean | undefined;
+  /** Which names and routing keys clients may use; `strict` by default, of a visitor those of the gateways. */
+  readonly names?: NameRule | undefined;
+  /** `hip` by default, of a visitor that of the gateways. `rabbitmq` implies escaped names. */
+  readonly profile?: Profile | undefined;
+  readonly health: Health;
+  readonly log: Log;
+  /** Called once: the topology cannot be followed any more. Connections are closed by then; accept no others. */
+  lost(error: Error): void;
+  readonly codec: PropertyCodec;
+  readonly tracer?: Tracer | undefined;
+}
+
+/** A pause ends by itself if the leader never calls `resume`: later than any recovery waits for a live replica. */
+const LONGEST_PAUSE = 15_000;
+/** How long a requeue or a start waits for another replica to take or give amendments. */
+const AMENDMENT_TIMEOUT_MS = 2_000;
+const JOIN_TIMEOUT_MS = 2_000;
+const HOLDING_TIMEOUT_MS = 2_000;
+
+interface Pause {
+  /** The replica that asked for it; earlier versions do not say. */
+  readonly leader: string | undefined;
+  readonly resume: () => void;
+  readonly timer: NodeJS.Timeout;
+}
+
+/** What other replicas' calls are about. */
+interface Details {
+  readonly revision: number;
+  readonly queue: string;
+  readonly name: string;
+  readonly floor: number;
+  readonly sequences: readonly number[];
+  readonly unseen: readonly Unseen[];
+  readonly kind: string;
+  readonly after: readonly [string | number, number];
+  readonly id: string;
+  readonly reason: string;
+}
+
+/** The rule by which the gateways that run have their names. */
+function namesOf(topology: Topology): NameRule {
+  for (const { value } of topology.replicas().values()) if (value.names === "escaped") return "escaped";
+  return "strict";
+}
+
+/** The profile of the running gateways, or the one that the records need. */
+function profileOf(topology: Topology): Profile {
+  const isRunning = [...topology.replicas().values()].some(({ value }) => value.names === PROFILE_NAMES);
+  return isRunning || findProfileRecord(topology) !== undefined ? "rabbitmq" : "hip";
+}
+
+export class Replica {
+  readonly context: ReplicaContext;
+  readonly routing: Routing;
+  readonly health: Health;
+  readonly leaderClient: LeaderClient;
+  readonly leader: Leader;
+  readonly clients: Clients;
+  readonly claims: Claims;
+  readonly inspector: ReplicaInspector;
+  /** Ends the subscription of that name to that queue; resolves to whether there was one. Set by who makes them. */
+  displace: (queue: string, name: string) => Promise<boolean> = async () => false;
+  /** Tells the leader if the queue has no subscription here any more. Set like {@link displace}. */
+  reportCancelled: (queue: Queue) => Promise<void> = async () => undefined;
+  readonly #amendments: Amendments = new Amendments((amendment) =>
+    this.context.replicas.callAll("amend", amendment, AMENDMENT_TIMEOUT_MS),
+  );
+  readonly #stalls: AlarmWatch;
+  readonly #rpc: ReplicaRpc;
+  readonly #lease: ReplicaLease;
+  readonly #election: LeaderElection;
+  /** No other replica was alive when this one booted, and none has served since. */
+  #starting: boolean;
+  readonly #visits: boolean;
+  /**
+   * The id under which messages are delivered and acknowledged: after a lapse it changes later than the lease's id,
+   * once what became void is dropped.
+   */
+  #actingId: string = "";
+  /** Queue → the end of its pause. */
+  readonly #paused: Map<string, Pause> = new Map();
+  readonly #awaitingLease: ((isValid: boolean) => void)[] = [];
+
+  /** Opens the topology, takes the lease, and reconciles if this replica leads. Resolves when clients can be served. */
+  static async open(options: ReplicaOptions): Promise<Replica> {
+    const { jetstream, bucket, health, log, visits = false } = options;
+    let replica: Replica | undefined;
+    const topology = await Topology.open(bucket, {
+      root: options.root,
+      leaseCheck: () => {
+        // What is given to the NATS client while disconnected would be sent after the reconnect.
+        if (!jetstream.isConnected) throw new JetStreamUnavailable("JetStream is unavailable");
+        replica?.context.election.requireLease();
+      },
+      lost: (error) => {
+        log.error({ err: error }, "the topology bucket cannot be watched any more; closing the connections");
+        health.closing("the topology of this broker is out of date; connect again");
+        options.lost(error);
+      },
+    });
+    if (options.trim !== undefined) options.witness?.follow(topology);
+    const profile = options.profile ?? (visits ? profileOf(topology) : "hip");
+    const names = profile === "rabbitmq" ? "escaped" : (options.names ?? (visits ? namesOf(topology) : "strict"));
+    const lease = new ReplicaLease(bucket, topology, profile === "rabbitmq" ? PROFILE_NAMES : names, log, visits);
+    try {
+      // A follower comes after its leader, and need not know the other replicas.
+      const starting = options.follows !== true && !visits && (await lease.others()).length === 0;
+      lease.requireSameNames();
+      const needed = profile === "hip" ? findProfileRecord(topology) : undefined;
+      if (needed !== undefined)
+        throw new SettingsMismatch(
+          `${needed} needs AMQP_PROFILE=rabbitmq: set it, and delete such records before you turn it off`,
+        );
+      // After a crash of all replicas it is not known what was delivered last.
+      const flaggedUpTo =
+        starting && !topology.fleet().clean ? await jetstream.lastSequence() : (options.flaggedUpTo ?? 0);
+      replica = new Replica({ ...options, names, profile }, topology, lease, { starting, flaggedUpTo });
+      await lease.take(replica.#leaseListener());
+      // From now on changes wait for this replica; earlier ones are in the cache after this.
+      await topology.sync();
+      // Another one may have started at the same time.
+      lease.requireSameNames();
+      replica.#actingId = lease.id;
+      if (starting) await replica.#markFleet({ clean: false });
+      await replica.#join();
+      if (!visits) {
+        await replica.#election.campaign();
+        await replica.leaderClient.call("ready", null);
+        await replica.#loadAmendments();
+        // The records are repaired now, so the stream's end covers all their sequences.
+        options.witness?.sawSequence(await jetstream.lastSequence());
+      }
+      replica.#election.logRole();
+      replica.#starting = false;
+      return replica;
+    } catch (error) {
+      await (replica === undefined ? topology.close() : replica.#end(async () => undefined));
+      // There may be another attempt with the same Health.
+      health.leaseHeld();
+      throw error;
+    }
+  }
+
+  private constructor(
+    options: ReplicaOptions,
+    topology: Topology,
+    lease: ReplicaLease,
+    boot: { readonly starting: boolean; readonly flaggedUpTo: number },
+  ) {
+    const { jetstream, bucket, health, log, rpc, vhost = "/" } = options;
+    this.#starting = boot.starting;
+    this.#visits = options.visits === true;
+    const { names = "strict", profile = "hip", codec, permissions } = options;
+    if (profile === "rabbitmq") for (const name of HEADERS_EXCHANGES) topology.predeclare(name, "headers");
+    this.routing = new Routing({
+      topology,
+      jetstream,
+      codec,
+      log,
+      profile,
+      declareLevel: (level) => this.leaderClient.call("declareLevel", level),
+      openDelays: () => this.leaderClient.call("openDelays", null),
+      permissions,
+      holdsLease: () => this.holdsLease,
+      writable: () => health.writable(),
+      hasCredit: async (queue) =>
+        localQueues.find(queue)?.hasCredit === true || (await this.context.replicas.hasCreditElsewhere(queue)),
+      gateways: () => this.context.replicas.serving.length + 1,
+      count: async ({ name, policy }) => {
+        const queue = topology.queue(name);
+        const local = queue?.state === "ready" ? localQueues.of(queue) : undefined;
+        const [messages = 0, bytes = 0] = await Promise.all([
+          policy?.maxLength === undefined ? 0 : local?.ready(),
+          policy?.maxBytes === undefined ? 0 : local?.readyBytes(),
+        ]);
+        return { messages, bytes };
+      },
+      overflowed: (queue, route, message) => deadLetters.overflowed(queue, route, message),
+    });
+    const deadLetters: DeadLetters = new DeadLetters(topology, this.routing, codec, log);
+    const trims = new Trims();
+    const localQueues: LocalQueues = new LocalQueues(jetstream, topology, {
+      log,
+      trims,
+      profile,
+      amendments: this.#amendments,
+      codec: options.codec,
+      tracer: options.tracer,
+      deadLetters,
+      flaggedUpTo: boot.flaggedUpTo,
+      startedAt: Date.now(),
+      self: () => this.id,
+      holdsLease: () => this.holdsLease,
+      isAlone: () => this.context.replicas.others.length === 0,
+      hadOthers: () => this.context.replicas.hasLost,
+      lostOneLately: () => this.context.replicas.lostOneLately,
+      unackedElsewhere: (queue) => this.context.replicas.unackedElsewhere(queue),
+      hasCreditElsewhere: (queue) => this.context.replicas.hasCreditElsewhere(queue),
+      isActiveElsewhere: async (queue) => {
+        const active = topology.queue(queue)?.active ?? "";
+        if (!replicas.others.includes(active)) return false;
+        return (await replicas.ask<Holding>(active, "holding", { queue }, HOLDING_TIMEOUT_MS))?.consumers !== 0;
+      },
+      limitCheckedElsewhere: (queue) => this.context.replicas.limitCheckedElsewhere(queue),
+      acknowledgedElsewhere: (queue, floor) => this.context.replicas.acknowledgedElsewhere(queue, floor),
+      discountElsewhere: (...details) => this.context.replicas.discountElsewhere(...details),
+      yielded: (queue, revision) => this.leaderClient.call("yielded", { queue, revision }),
+      skip: (queue, upTo) =>
+        this.leaderClient.call("skip", { queue, upTo, at: Date.now() }).catch((error: unknown) => {
+          // The leader is of a release without this operation.
+          if (error instanceof RemoteError && error.code === "TypeError") return 0;
+          throw error;
+        }),
+      recover: async (queue) => (await this.leaderClient.call("sweep", { queue })).written,
+      flagRedelivered: async (queue, upTo) => void (await this.leaderClient.call("doubt", { queue, upTo })),
+    });
+    const replicas: Replicas = new Replicas(
+      topology,
+      rpc,
+      () => lease.id,
+      log,
+      () => this.routing.flushed(),
+    );
+    // A visitor leads where it has something to change, and nobody else could.
+    const mayLead = (): boolean =>
+      options.follows !== true && (!this.#visits || (options.opensOnDemand === true && replicas.serving.length === 0));
+    const election = new LeaderElection(bucket, topology, lease, log, mayLead, () =>
+      this.leader.takeOver(this.#starting, () => localQueues.subscribed()),
+    );
+    this.context = {
+      jetstream,
+      topology,
+      replicas,
+      mutex: new KeyedMutex(),
+      localQueues,
+      streamQueues: new StreamQueues(jetstream, topology, codec, log),
+      dueMessages: new DueMessages({ jetstream, topology, routing: this.routing, election, codec, log, vhost }),
+      election,
+      log,
+      names,
+      profile,
+    };
+    const stalls = new Stalls();
+    this.#stalls = new AlarmWatch("queue-stalled", log, async () => {
+      // An outage of NATS is reported as such.
+      const receivers = jetstream.isConnected ? [...localQueues.receivers, ...this.context.streamQueues.receivers] : [];
+      return (await stalls.find(receivers)).map((labels) => ({ vhost, ...labels }));
+    });
+    this.health = health;
+    this.#rpc = rpc;
+    this.#lease = lease;
+    this.#election = election;
+    this.clients = new Clients();
+    this.claims = new Claims(this.context);
+    this.inspector = new ReplicaInspector(this.context, this.routing, this.clients, !this.#visits);
+    this.leader = new Leader(this.context, options.trim, options.codec);
+    this.inspector.streamHeldBy = () => this.leader.streamHeldBy;
+    const isAbandoned = (): boolean => options.witness?.isRolledBack === true;
+    this.leaderClient = new LeaderClient(topology, election, replicas, rpc, this.leader.operations, isAbandoned);
+    topology.listen({
+      queueChanged: (name, queue) => {
+        if (queue === undefined) this.routing.levels.forget(name);
+        options.witness?.sawSequence(queue?.from ?? 0);
+        localQueues.queueChanged(name, queue);
+        this.context.streamQueues.queueChanged(name, queue);
+        this.routing.queueChanged(name, queue);
+        this.leader.queueChanged(name, queue);
+      },
+      bindingChanged: (queue, binding) => {
+        options.witness?.sawSequence(highestSequence(binding?.intervals ?? []));
+        localQueues.bindingChanged(queue);
+        if (binding !== undefined && isClosing(binding)) this.leader.bindingClosing(queue);
+      },
+      replicaChanged: (id, alive, isReleased) => {
+        if (alive) {
+          replicas.replicaAppeared(id);
+          // A replica of an earlier version does not announce itself.
+          if (id !== lease.id && replicas.others.length === 1) void localQueues.endReadAhead();
+        } else {
+          // Without its lease it requeues nothing more, and may never call `resume`.
+          for (const [queue, { leader }] of this.#paused) if (leader === id) this.#resume(queue);
+          replicas.replicaExpired(id);
+          void this.leader.replicaExpired(id, isReleased);
+        }
+      },
+      leaderChanged: (id) => {
+        if (id === undefined && !this.#visits) void election.campaign();
+      },
+    });
+    health.attach({
+      disconnected: () => localQueues.disconnected(),
+      reconnected: (restarted) => {
+        if (restarted) replicas.jetstreamRestarted();
+        localQueues.reconnected(restarted);
+        if (restarted) this.leader.jetstreamRestarted();
+      },
+      consumerLeaderChanged: (queue) => localQueues.find(queue)?.consumerLeaderChanged(),
+      trimming: (isRunning) => trims.trimming(isRunning),
+      trimmed: (queues) => void this.leader.trimmed(queues),
+      held: (queue) => this.leader.held(queue),
+      // Before it first holds its lease there is nothing to write.
+      mayWrite: () => this.#actingId === "" || this.holdsLease,
+    });
+  }
+
+  /**
+   * A graceful stop, after the front ends closed their connections: requeues what is unacknowledged and releases the
+   * leases.
+   */
+  async close(): Promise<void> {
+    const { replicas, topology, jetstream } = this.context;
+    await this.#end(async (unseen) => {
+      // Unacknowledged messages could not be requeued, so this stop is not a clean one.
+      if (!jetstream.isConnected) return;
+      // Of several that stop at once, the last one to release its lease sees that it is the last.
+      await topology.sync();
+      if (!this.#visits && replicas.serving.length === 0) await this.#markFleet({ clean: true, unseen });
+    });
+  }
+
+  /** Ends the read-ahead of a replica that was alone, and learns which requeued messages no client has seen. */
+  async #join(): Promise<void> {
+    const { replicas, localQueues, topology, jetstream } = this.context;
+    localQueues.addUnseen(topology.fleet().unseen ?? []);
+    if (jetstream.isClustered) return;
+    const { revision } = topology;
+    const ask = (other: string): Promise<readonly UnseenMessages[] | undefined> =>
+      replicas.ask(other, "joined", { revision }, JOIN_TIMEOUT_MS);
+    for (const unseen of await Promise.all(replicas.serving.map(ask))) localQueues.addUnseen(unseen ?? []);
+  }
+
+  async #loadAmendments(): Promise<void> {
+    const { replicas } = this.context;
+    for (const other of replicas.serving) {
+      const amendments = await replicas.ask<readonly Amendment[]>(other, "amendments", null, AMENDMENT_TIMEOUT_MS);
+      if (amendments !== undefined) return this.#amendments.load(amendments);
+    }
+  }
+
+  /** `last` runs when this replica has released its leases. */
+  async #end(last: (unseen: readonly UnseenMessages[]) => Promise<void>): Promise<void> {
+    const { localQueues, topology, log } = this.context;
+    let unseen: readonly UnseenMessages[] = [];
+    this.#stalls.close();
+    // A step that fails because JetStream is unavailable must not keep the others from running, and none is waited for while
+    // nobody answers: leases expire by themselves.
+    for (const step of [
+      () => this.leader.close(),
+      async () => this.context.streamQueues.close(),
+      async () => {
+        unseen = await localQueues.close();
+      },
+      () => this.#election.close(),
+      () => this.#lease.release(),
+      () => last(unseen),
+      async () => this.#rpc.close(),
+      () => topology.close(),
+      async () => this.health.detach(),
+    ]) {
+      let isOver = false;
+      const ended = step()
+        .catch((error: unknown) => log.warn({ err: error }, "a step of the broker's shutdown failed"))
+        .finally(() => {
+          isOver = true;
+        });
+      await Promise.race([ended, atMostUntil(Number.POSITIVE_INFINITY, () => isOver || this.health.isAway)]);
+    }
+  }
+
+  /**
+   * Records whether all replicas were stopped gracefully, for the next boot. On a conflict another replica has written.
+   */
+  async #markFleet(change: Pick<Fleet, "clean" | "unseen">): Promise<void> {
+    const { topology, replicas } = this.context;
+    while ((await topology.writeFleet(change)) === "conflict") if (change.clean && replicas.serving.length > 0) return;
+  }
+
+  /**
+   * Whether there is anything that would be deleted if all replicas stopped: a queue or an exchange that is not
+   * durable.
+   */
+  get holdsTransient(): boolean {
+    const { topology } = this.context;
+    for (const { durable } of topology.queues()) if (!durable) return true;
+    for (const { durable } of topology.exchanges()) if (!durable) return true;
+    return false;
+  }
+
+  /** The present id; it changes when the lease lapses. */
+  get id(): string {
+    return this.#lease.id;
+  }
+
+  /** By this process's own clock, in this tick: may it deliver and acknowledge? */
+  get holdsLease(): boolean {
+    return this.#lease.held() && this.#lease.id === this.#actingId;
+  }
+
+  /** See `VirtualHost.leaseRestored`. */
+  leaseRestored(): Promise<boolean> {
+    return new Promise((resolve) => this.#awaitingLease.push(resolve));
+  }
+
+  #leaseListener(): ReplicaLeaseListener {
+    return {
+      taking: (id) => {
+        // Before another lease is taken: what still arrives for the last one is ignored.
+        this.context.localQueues.leaseLost();
+        void this.#election.resign();
+        this.#rpc.serve(id, (question, details) => this.#answer(question, details));
+      },
+      lost: () => {
+        this.health.leaseLost();
+        this.context.replicas.leaseChanged();
+      },
+      renamed: (former, absence) => this.#renamed(former, absence),
+    };
+  }
+
+  /** There is a new lease after a lapse. What was given to other replicas meanwhile is not this one's any more. */
+  async #renamed(former: readonly string[], absence: Absence): Promise<void> {
+    if (this.#actingId !== this.#lease.id) {
+      // First, and in one tick: until then, what clients acknowledge is not sent.
+      this.#actingId = this.#lease.id;
+      const isRequeued = wasRequeued(this.context.topology.fleet(), absence);
+      this.context.localQueues.leaseRegained(isRequeued);
+      for (const resolve of this.#awaitingLease.splice(0)) resolve(!isRequeued);
+      // The rest takes long with many queues, and is no reason to close connections.
+      if (this.holdsLease) this.health.leaseHeld();
+    }
+    this.context.replicas.leaseChanged();
+    void this.#join().catch(() => undefined);
+    await this.#election.campaign();
+    // If the new lease lapses too, this replica needs another one first: if all do, none of them can lead.
+    const mayWait = (): boolean => this.#lease.held();
+    for (const before of former) await this.leaderClient.call("renamed", { before, after: this.#lease.id }, mayWait);
+    // The leader also forgot the subscriptions of the old id. If a queue was deleted, the topology's listener cancels
+    // them.
+    const { topology, localQueues } = this.context;
+    for (const { queue, ...subscribed } of localQueues.subscribed()) {
+      const connection = topology.queue(queue)?.exclusive?.connection ?? "";
+      const asker = { replica: this.#lease.id, connection };
+      await this.leaderClient.call("consume", { asker, queue, ...subscribed }, mayWait);
+      const record = topology.queue(queue);
+      // Its cancellation may have reached the leader first. Not awaited: it waits for calls that may need another lease.
+      if (record !== undefined && localQueues.find(queue)?.subscriptionCount === 0)
+        void this.reportCancelled(record).catch(() => undefined);
+    }
+  }
+
+  /** Answers another replica's call. */
+  async #answer(question: string, details: unknown): Promise<unknown> {
+    if (question.startsWith("lead.")) return this.leaderClient.serve(question.slice("lead.".length), details);
+    const { revision = 0, queue = "", name = "", floor = 0, sequences = [] } = (details ?? {}) as Partial<Details>;
+    switch (question) {
+      case "applied":
+        return this.context.replicas.applied(revision);
+      case "joined":
+        await this.context.topology.applied(revision);
+        return this.context.localQueues.endReadAhead();
+      case "consuming":
+        return this.context.localQueues.subscribed();
+      case "holding":
+        return this.#holding(queue);
+      case "acknowledged":
+        return this.context.localQueues.find(queue)?.acknowledgedAbove(floor) ?? [];
+      case "credit":
+        return this.context.localQueues.find(queue)?.hasCredit === true;
+      case "limitChecked":
+        return (
+          this.context.localQueues
+            .find(queue)
+            ?.limitChecked()
+            .then(() => true) ?? true
+        );
+      case "discount":
+        return this.#use(queue)?.discountedElsewhere(sequences, (details as Partial<Details>).unseen ?? []);
+      case "amend":
+        return this.#amendments.add(details as Amendment);
+      case "amendments":
+        return this.#amendments.all;
+      case "contest":
+        return this.claims.contest(name, (details as Details).id);
+      case "inspect": {
+        const { kind = "", after } = details as Partial<Details>;
+        return this.inspector.answer(kind, after, queue === "" ? undefined : queue);
+      }
+      case "close": {
+        const { id = "", reason = "" } = details as Partial<Details>;
+        return this.inspector.closeOwn(id, reason);
+      }
+      case "displace":
+        return this.displace(queue, name);
+      case "freeze":
+        // Unlike a pause, this also stops a client that has not used the queue here yet.
+        await this.context.topology.sync();
+        this.#use(queue);
+        return this.#pause(queue, (details as Partial<Details>).id);
+      case "pause":
+        return this.#pause(queue, (details as Partial<Details>).id);
+      case "resume":
+        return this.#resume(queue);
+      default:
+        throw new Error(`${UNKNOWN_QUESTION} ${question}`);
+    }
+  }
+
+  async #holding(queue: string): Promise<Holding> {
+    const localQueue = this.context.localQueues.find(queue);
+    const held = (await localQueue?.unacked()) ?? [];
+    const consumers = localQueue?.subscriptionCount ?? this.context.streamQueues.consumerCount(queue);
+    return { consumers, held, isCurrent: this.holdsLease };
+  }
+
+  /** Also where none of its clients has used the queue yet: one may do so next. */
+  #use(name: string): LocalQueue | undefined {
+    const queue = this.context.topology.queue(name);
+    return queue?.state === "ready" ? this.context.localQueues.of(queue) : undefined;
+  }
+
+  /** Called again during a pause, it starts anew. */
+  async #pause(queue: string, leader: string | undefined): Promise<Holding> {
+    this.#resume(queue);
+    const localQueue = this.context.localQueues.find(queue);
+    if (localQueue === undefined) return { consumers: 0, held: [], written: 0 };
+    const timer = setTimeout(() => this.#resume(queue), LONGEST_PAUSE).unref();
+    const resumed = new Promise<void>((resume) => {
+      this.#paused.set(queue, { leader, resume, timer });
+    });
+    const held = await localQueue.pause(resumed);
+    return { consumers: localQueue.subscriptionCount, held, written: localQueue.highestDelivered };
+  }
+
+  #resume(queue: string): void {
+    const paused = this.#paused.get(queue);
+    if (paused === undefined) return;
+    this.#paused.delete(queue);
+    clearTimeout(paused.timer);
+    paused.resume();
+  }
+}

@@ -1,0 +1,87 @@
+/**
+ * Direct reply-to: a client receives replies at an address of its own, without a queue.
+ *
+ * A reply is handed over between gateways by NATS itself and is not stored: it is lost if its receiver has gone, or NATS is
+ * unavailable. The address names the process and the receiver, both by random ids that nobody can guess.
+ */
+import type { Delivery } from "../ports/message.ts";
+import { isReplyAddress, REPLY_TO, type Subscriber } from "../ports/virtual-host.ts";
+import { uniqueId } from "../replicas/replica-lease.ts";
+import type { Reply, ReplyReceiver, ReplyTransport } from "../replicas/rpc.ts";
+
+const PREFIX = `${REPLY_TO}.`;
+
+/** The replies to the clients of one virtual host in this process. */
+export class Replies implements ReplyReceiver {
+  readonly #transport: ReplyTransport;
+  readonly #process: string = uniqueId();
+  readonly #clients: Map<string, Subscriber> = new Map<string, Subscriber>();
+  #stop: (() => void) | undefined;
+
+  constructor(transport: ReplyTransport) {
+    this.#transport = transport;
+  }
+
+  /** Delivers to the subscriber whatever is sent to the address, until it is closed. */
+  open(subscriber: Subscriber): { readonly address: string; close(): void } {
+    this.#stop ??= this.#transport.serve(this.#process, this);
+    const client = uniqueId();
+    this.#clients.set(client, subscriber);
+    return { address: toAddress(this.#process, client), close: () => void this.#clients.delete(client) };
+  }
+
+  has(client: string): boolean {
+    return this.#clients.has(client);
+  }
+
+  deliver(client: string, reply: Reply): void {
+    this.#clients.get(client)?.deliver(toDelivery(toAddress(this.#process, client), reply));
+  }
+
+  /** Sends a reply; to an address that does not exist, none. */
+  send(address: string, reply: Reply): void {
+    const [process = "", client = ""] = parse(address);
+    if (process === this.#process) this.deliver(client, reply);
+    else if (client !== "") this.#transport.send(process, client, reply);
+  }
+
+  /** Whether a client receives what is sent to that address. */
+  async isOpen(address: string): Promise<boolean> {
+    const [process = "", client = ""] = parse(address);
+    if (process === this.#process) return this.has(client);
+    return client !== "" && (await this.#transport.ask(process, client));
+  }
+
+  close(): void {
+    this.#clients.clear();
+    this.#stop?.();
+    this.#stop = undefined;
+  }
+}
+
+function toAddress(process: string, client: string): string {
+  return `${PREFIX}${process}.${client}`;
+}
+
+const ADDRESS = /^([\w-]{22})\.([\w-]{22})$/;
+
+function parse(address: string): readonly string[] {
+  return isReplyAddress(address) ? (ADDRESS.exec(address.slice(PREFIX.length))?.slice(1) ?? []) : [];
+}
+
+function toDelivery(routingKey: string, { properties, format, body }: Reply): Delivery {
+  return {
+    queue: "",
+    sequence: 0,
+    exchange: "",
+    routingKey,
+    properties,
+    format,
+    body,
+    time: Date.now(),
+    redelivered: false,
+    deliveryCount: 0,
+    isPending: false,
+    settle: () => undefined,
+  };
+}

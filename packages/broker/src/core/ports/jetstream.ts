@@ -1,0 +1,537 @@
+/**
+ * The port to JetStream: publish to a stream, pull from its consumers, acknowledge; create, update and delete consumers.
+ *
+ * Everything that core/ needs of JetStream, without the NATS client. Implemented by nats/.
+ */
+import type { LeaseCheck, Queue, ServerRun, Topology } from "@amqp/topology";
+import { type Refusal, refuse } from "../../refusals.ts";
+import type { MessageContent, MessageFormat, Properties } from "./message.ts";
+
+/**
+ * What became of a publish. `stored`: PubAck received. `full`: the stream has reached its size limit. `denied`: the
+ * login may not publish there. `refused`: any other refusal. `unknown`: the connection was lost before an answer.
+ * `rejected`: a queue is at its length limit; other queues got the message.
+ */
+export type PublishOutcome = "stored" | "full" | "denied" | "refused" | "unknown" | "rejected";
+
+/** Called once for every publish, in no fixed order. `tag` is the publisher's own number. */
+export interface PublishSink {
+  /** Identifies the channel or link, whose messages keep their order. The sink itself by default. */
+  readonly publisher?: unknown;
+  /** The client cannot be told of a refusal, and is blocked while the stream is full. Its last messages may use the reserve. */
+  readonly blocksWhenFull?: boolean | undefined;
+  /** `subject` is given if it was `denied`. */
+  published(tag: number, outcome: PublishOutcome, subject?: string): void;
+}
+
+/** A message to publish. */
+export interface Publication {
+  readonly subject: string;
+  readonly properties: Properties;
+  readonly body: readonly Uint8Array[];
+  readonly format?: MessageFormat;
+  readonly routed?: Routed;
+  /** Only if the stream has no message on that subject. */
+  readonly first?: boolean;
+}
+
+/** How a pulled message is acknowledged. `progress` restarts its ack wait. */
+export type Settlement = "ack" | "nak" | "term" | "progress";
+
+/** What is stored with a message that the broker has routed itself. */
+export interface Routed {
+  /** The subject of the exchange and key that clients are told. */
+  readonly origin: string;
+  /** It was in a queue before: what its properties say of that is the broker's word, not its publisher's. */
+  readonly isDeadLetter: boolean;
+  /** It returns to its queue after a delay: how many of its earlier deliveries failed. */
+  readonly failures?: number | undefined;
+}
+
+/** A message as JetStream delivered it. */
+export interface PulledMessage {
+  /** Its sequence in the stream. */
+  readonly sequence: number;
+  /** Its sequence in the consumer. */
+  readonly deliverySequence: number;
+  /** The consumer's undelivered messages behind this one. */
+  readonly pending?: number;
+  /** Delivery count: 1 on the first delivery that JetStream remembers. */
+  readonly attempts: number;
+  /** When it was stored, milliseconds since the epoch. */
+  readonly time: number;
+  readonly subject: string;
+  readonly properties: Properties;
+  readonly format: MessageFormat;
+  readonly body: Uint8Array;
+  /** Where {@link JetStream.settle} sends the acknowledgement. */
+  readonly ackSubject: string;
+  /** Set if the broker has routed the message itself. */
+  readonly routed: Routed | undefined;
+}
+
+/** A message of the stream, read without a consumer. */
+export type ReadMessage = Pick<PulledMessage, "sequence" | "time" | "properties" | "format" | "routed">;
+
+export interface PullSink {
+  message(message: PulledMessage): void;
+  /**
+   * `missing` of the requested messages will not come. `empty`: a no-wait request found nothing (more). `expired`: its
+   * time was up; for a no-wait request: other pulls are waiting, so try again. `gone`: the consumer was deleted.
+   * `lost`: the connection was lost, the leader changed, or JetStream forgot the request (reported after a pause while
+   * connected). The pull can be used on after each but `gone`; what is requested while disconnected is sent after the
+   * reconnect. A message that was counted as lost may still come.
+   */
+  ended(missing: number, why: "empty" | "expired" | "gone" | "lost"): void;
+}
+
+/** Pull requests on a queue, with inboxes of their own. */
+export interface Pull {
+  /**
+   * Requests up to `count` more messages. It may wait for octets of the budget; messages larger than their share and
+   * requests that JetStream forgot are taken care of. Each requested message is given to `message` or counted in
+   * `ended`.
+   */
+  request(count: number, wait: boolean): void;
+  /**
+   * Waits for a message without taking it, while nothing else is requested. Ends as `expired` when one is ready, or after a few seconds.
+   * If that message was requeued, JetStream moves it behind the other requeued ones.
+   */
+  probe(): void;
+  /**
+   * Ends the pull. Resolves when nothing more can arrive; messages already on their way are still given to the sink
+   * before that.
+   */
+  drain(): Promise<void>;
+}
+
+/** A queue's consumer as it should be. */
+export interface ConsumerSpec {
+  readonly queue: string;
+  /** An antichain, never empty: no filter would mean the whole stream. */
+  readonly filters: readonly string[];
+  /** The KV revision from which it was made, kept in the consumer's metadata. */
+  readonly revision: number;
+  /** The revision at which the queue's record was created: it tells a queue from an earlier one of the same name. */
+  readonly queueId: number;
+  /** Kept by one server only, in memory, on a cluster. */
+  readonly isSingleCopy?: boolean;
+  /** Starts at the first stored message instead of the stream's end: the consumer replaces a damaged one. */
+  readonly deliversAll?: boolean;
+}
+
+/** A queue's consumer as it is. */
+export interface ConsumerState extends ConsumerSpec {
+  /** Matching messages that were not delivered yet. */
+  readonly pending: number;
+  /** Delivered (or nak'd) and not acknowledged. */
+  readonly ackPending: number;
+  /** Every sequence up to it is acknowledged or does not match. */
+  readonly ackFloor: number;
+  /** Several servers have it, so that it forgets no delivery when one of them stops. */
+  readonly isReplicated?: boolean;
+  /** About how many of the messages above the ack floor are acknowledged; absent if not known. */
+  readonly settledAbove?: number;
+  /** The highest stream sequence delivered, and its sequence in the consumer. */
+  readonly delivered: number;
+  readonly deliveredSequence: number;
+  /** On a cluster: whether the consumer's leader can do what {@link StreamState.canPurge} says. */
+  readonly canPurge?: boolean;
+  /** On a cluster: the consumer has no leader now, so that only its name is known. In lists only. */
+  readonly isLeaderless?: boolean;
+}
+
+/** What is known of a consumer that was just created. */
+export interface CreatedConsumer {
+  /** The server that keeps it, if it is a single copy. */
+  readonly server?: string | undefined;
+  /** The stream's last sequence at that time, as the server of a single copy has it; absent if the consumer is replicated. */
+  readonly from?: number | undefined;
+}
+
+/** Told of JetStream's state. */
+export interface JetStreamListener {
+  /** The connection was lost: publishes in flight are answered `unknown`, pulls end as `lost`. */
+  disconnected(): void;
+  /** Connected again. `restarted`: a server was restarted and lost volatile state: naks, and the latest acks. */
+  reconnected(restarted: boolean): void;
+  /** Publishes are refused because the stream is full (`true`), or accepted again (`false`). */
+  full(full: boolean): void;
+  /** {@link JetStream.hasCapacity} became true again. */
+  writable(): void;
+  /**
+   * The stream has no leader (`true`: publishes are held in order, pulls may go on) or has one again (`false`). Held
+   * messages are stored later, or `refused` after the timeout.
+   */
+  leaderless?(stalled: boolean): void;
+  /** On a cluster: another server leads that queue's consumer, and may lack the latest acknowledgements. */
+  consumerLeaderChanged?(queue: string): void;
+  /** The stream is going to be trimmed, or has been: then JetStream forgets what was nak'd until {@link trimmed} is handled. */
+  trimming?(isRunning: boolean): void;
+  /** The stream was trimmed: JetStream has forgotten which messages of these queues were nak'd. */
+  trimmed?(queues: readonly string[]): void;
+  /** As {@link TrimmedStream.held}; undefined also if this replica does not lead the queue's virtual host. */
+  held?(queue: string): Promise<Held | undefined>;
+  /** Asked in the tick in which acknowledgements are written, if they were decided a while ago: may they still? */
+  mayWrite?(): boolean;
+}
+
+export interface StreamState {
+  readonly messages: number;
+  readonly bytes: number;
+  readonly firstSequence: number;
+  readonly lastSequence: number;
+  /** How many different subjects its messages have. */
+  readonly subjects: number;
+  /** When it was created: a new stream of the same name starts at sequence 1. */
+  readonly created: string;
+  /** Whether a purge by filter leaves consumers with other filters alone: since nats-server 2.15.1. */
+  readonly canPurge: boolean;
+  /** Its size limit; infinite without one. */
+  readonly maxBytes: number;
+  /** When its first message was stored, milliseconds since the epoch; undefined while it is empty. */
+  readonly oldest?: number | undefined;
+  /** The previous leader may still answer searches and miss the latest messages, so an empty result justifies no deletion. */
+  readonly mayHaveDeposedLeader?: boolean;
+}
+
+/** Thrown by the operations below. `timeout`: there was no answer, and the outcome is unknown. */
+export interface JetStreamFailure {
+  readonly code: number;
+  readonly timeout: boolean;
+}
+
+/** Whether an error is a {@link JetStreamFailure}, whichever class of whichever package it has. */
+export function isJetStreamFailure(error: unknown): error is JetStreamFailure {
+  const shape = error as { readonly code?: unknown; readonly timeout?: unknown } | null;
+  return typeof shape === "object" && typeof shape?.code === "number" && typeof shape.timeout === "boolean";
+}
+
+/** Whether something was thrown since JetStream did not answer in time: what was asked for may be done or not. */
+export function isUnanswered(error: unknown): error is JetStreamFailure {
+  return isJetStreamFailure(error) && error.timeout;
+}
+
+/** Whether JetStream answered a request with an error, for example at a limit. */
+export function isRejection(error: unknown): error is JetStreamFailure {
+  return isJetStreamFailure(error) && !error.timeout;
+}
+
+/** The server's file system cannot tell a new stream or consumer from an existing one. */
+export class NameClash extends Error {
+  override readonly name: string = "NameClash";
+  readonly refusal: Refusal;
+
+  constructor(wanted: string, existing: string) {
+    super(`the name ${wanted} differs only in case from ${existing}, and the store's file system ignores case`);
+    this.refusal = refuse("name-clash", { text: wanted });
+  }
+}
+
+/** JetStream, or this replica's lease, was unavailable. Replicas of other versions know it by its `name`. */
+export class JetStreamUnavailable extends Error implements JetStreamFailure {
+  override readonly name: string = "BusAway";
+  readonly code: number = 0;
+  readonly timeout: boolean = true;
+}
+
+/** Implemented by nats/publish/publisher.ts. */
+export interface StreamPublisher {
+  /** The largest message: octets of its body and encoded properties. */
+  readonly maxPayload: number;
+  /** How many octets of {@link maxPayload} the properties take when encoded; infinite where they are too long. */
+  encodedSize(propertiesLength: number): number;
+  /**
+   * False while the window of unconfirmed publishes is full: stop reading publishers until {@link
+   * JetStreamListener.writable}.
+   */
+  readonly hasCapacity: boolean;
+  readonly isFull?: boolean | undefined;
+  /**
+   * Publishes without waiting, in the order of the calls; also accepted without capacity. The octets must not change
+   * before the sink is called: a message that no leader stored is sent again.
+   */
+  publish(
+    subject: string,
+    properties: Properties,
+    body: readonly Uint8Array[],
+    sink: PublishSink,
+    tag: number,
+    format?: MessageFormat,
+    routed?: Routed,
+  ): void;
+  /**
+   * Publishes all of these, one directly after the other, or none: at most {@link BATCH_MAX}. Resolves when it is certain what
+   * became of them, or to `unknown` after the timeout. `late`: one of them was not the {@link Publication.first}.
+   */
+  publishAll(messages: readonly Publication[]): Promise<PublishOutcome | "late">;
+}
+
+/** Enough to receive and send 10,000 messages in one transaction. The server's `limits.batch.max_msgs` may be lower. */
+export const BATCH_MAX = 20_000;
+
+/** Implemented by nats/consume/pull.ts. */
+export interface QueuePulls {
+  openPull(queue: string, sink: PullSink): Pull;
+  /**
+   * This process does not use the queue any more: its pulls end as `gone`, and what was learnt of its message sizes is
+   * dropped.
+   */
+  forgetQueue(queue: string): void;
+}
+
+/** A place in the stream from which messages are read beside all queues, without acknowledging them. */
+export interface StreamCursor {
+  /** It ends as `gone` after half a minute without requests, and when the server that keeps the cursor stops. */
+  openPull(sink: PullSink): Pull;
+  close(): void;
+}
+
+/** Implemented by nats/jetstream.ts. */
+export interface StreamCursors {
+  /** Reads what matches the filters (an antichain) above sequence `above`. */
+  openCursor(filters: readonly string[], above: number): Promise<StreamCursor>;
+}
+
+/** Implemented by nats/consume/acks.ts. */
+export interface QueueAcks {
+  /** Acknowledges a pulled message, without waiting. What is sent in one tick leaves in one write, in order. */
+  settle(ackSubject: string, how: Settlement): void;
+  /** Naks a delivery whose ack subject is not known; ignored if it is not pending. */
+  nakOrphan(queue: string, sequence: number, deliverySequence: number): void;
+  /** As {@link nakOrphan}, with an ack. */
+  ackOrphan(queue: string, sequence: number, deliverySequence: number): void;
+  /**
+   * Resolves when JetStream has processed every acknowledgement sent to that queue so far. False: it did not answer at
+   * once, so some of them may have been sent while the consumer had no leader, and are lost.
+   */
+  settled(queue: string): Promise<boolean>;
+}
+
+/** Implemented by nats/consume/consumers.ts. */
+export interface QueueConsumers {
+  /**
+   * Also succeeds if the very same consumer exists; fails if another one does. `leaseCheck`, here and in the operations
+   * below: JetStream has no compare-and-set for consumers, so a change that was delayed must not undo what the next
+   * leader did.
+   */
+  createConsumer(spec: ConsumerSpec, leaseCheck?: LeaseCheck): Promise<CreatedConsumer>;
+  /** Changes an existing consumer only; `false` if there is none: it never brings a deleted one back. */
+  updateConsumer(spec: ConsumerSpec, leaseCheck?: LeaseCheck): Promise<boolean>;
+  /** Whether `max_subscriptions` of NATS leaves room to read another queue. */
+  mayOpenPull?(): Promise<boolean>;
+  /** Makes a consumer with `deliversAll` forget its deliveries, and continue above that sequence. */
+  resetConsumer?(queue: string, above: number, leaseCheck?: LeaseCheck): Promise<void>;
+  /** `false` if there was none. */
+  deleteConsumer(queue: string, leaseCheck?: LeaseCheck): Promise<boolean>;
+  /** `isSingleCopy`: it is not waited for as long as for an election, since its only server may be gone. */
+  consumerState(queue: string, isSingleCopy?: boolean): Promise<ConsumerState | undefined>;
+  /** The consumers of all queues, known by their metadata; not those of native readers. */
+  queueConsumers(): Promise<readonly ConsumerState[]>;
+}
+
+/** The stream as its leader has it. Implemented by nats/stream/stream.ts. */
+export interface StreamReader {
+  /** Whether the stream is on a cluster. */
+  readonly isClustered: boolean;
+  /** `age`: how old a cached answer may be, milliseconds; 0 by default. */
+  streamState(age?: number): Promise<StreamState>;
+  lastSequence(): Promise<number>;
+  /**
+   * Messages of the stream above sequence `above`, or stored since that time, on these filters (an antichain), as its leader
+   * has it now.
+   */
+  count(filters: readonly string[], above: number | Date): Promise<number>;
+  /** The first message above `above` on this filter, as the stream's leader has it now; undefined: none. */
+  messageAbove(filter: string, above: number): Promise<ReadMessage | undefined>;
+  /**
+   * The sequence of the first message above `above` on this filter, as the stream's leader has it now; undefined: none.
+   */
+  nextAbove(filter: string, above: number): Promise<number | undefined>;
+  /** The subjects of the stream's messages that match the filter. */
+  subjectsOn(filter: string): Promise<readonly string[]>;
+}
+
+/** A message at the moment when it is published. */
+export type WatchedMessage = Pick<PulledMessage, "subject" | "properties" | "format" | "body" | "routed">;
+
+/** Implemented by nats/stream/watch.ts. */
+export interface PublishWatch {
+  /**
+   * Receives what is published on these filters (an antichain) from now on, whether it is stored or not. Nothing is kept for the
+   * watcher: what it is too slow for, or comes while it is disconnected, it misses. `failed`: NATS does not permit it.
+   */
+  watch(filters: readonly string[], watcher: PublishWatcher): { close(): void };
+}
+
+export interface PublishWatcher {
+  received(message: WatchedMessage): void;
+  failed(error: Error): void;
+}
+
+/** Reads one subject of a side stream. */
+export interface SideReader {
+  /** Keeps the stream checked for a loss of data, until the returned function is called once. */
+  follow(): () => void;
+  state(): Promise<StreamState>;
+  /** The sequence of the first message above a sequence, or stored since a time; undefined if there is none. */
+  nextAbove(above: number | Date): Promise<number | undefined>;
+  openCursor(above: number): Promise<StreamCursor>;
+}
+
+export interface SideStream extends SideReader {
+  /** Its account or disk has no room for clients' messages. */
+  readonly isFull: boolean;
+  /** Creates the stream, or corrects its settings. Resolves to whether it was created. */
+  provision(leaseCheck: LeaseCheck): Promise<boolean>;
+}
+
+/** The stream of a stream queue. */
+export interface QueueStream extends SideStream {
+  /** Without `routed`, the message counts as published to the default exchange. */
+  publish(message: MessageContent, routed: Routed | undefined, sink: PublishSink, tag: number): void;
+}
+
+/** A virtual host's delayed messages. Its reader sees only those that are due. */
+export interface DelayStream extends SideStream {
+  exists(): Promise<boolean>;
+  /** `dueAt` is in milliseconds since the epoch. `published`: the content, if it comes from a publisher and not from a queue. */
+  schedule(
+    dueAt: number,
+    payload: readonly Uint8Array[],
+    sink: PublishSink,
+    tag: number,
+    published?: MessageContent,
+  ): void;
+  remove(sequences: readonly number[], leaseCheck: LeaseCheck): Promise<void>;
+  /** Until it is closed, makes the messages due that NATS has failed to. */
+  watchSchedules(): {
+    readonly overdue: readonly { readonly sequence: number; readonly dueAt: number }[];
+    close(): void;
+  };
+  /** The payload at that sequence; undefined if it was removed. */
+  read(sequence: number): Promise<Uint8Array | undefined>;
+  /** Deletes all delayed messages. */
+  purge(): Promise<void>;
+}
+
+/**
+ * The streams beside a virtual host's message stream: one for each stream queue, and one for delayed messages. The gateway's own login
+ * uses them, after core has checked the client's permissions. `root` is the prefix of the virtual host's subjects. Implemented by nats/side/.
+ */
+export interface SideStreams {
+  ofQueue(root: string, queue: Pick<Queue, "name" | "id" | "policy">): QueueStream;
+  /** The ids of the queues that have a stream. */
+  queueIds(root: string): Promise<readonly number[]>;
+  /** Whether a message was ever stored in that queue's stream. */
+  wasUsed(root: string, queueId: number): Promise<boolean>;
+  delete(root: string, queueId: number, leaseCheck: LeaseCheck): Promise<void>;
+  ofDelays(root: string): DelayStream;
+}
+
+export interface JetStream
+  extends StreamPublisher,
+    QueuePulls,
+    StreamCursors,
+    QueueAcks,
+    QueueConsumers,
+    StreamReader,
+    PublishWatch {
+  /** Whether all connections are up. */
+  readonly isConnected: boolean;
+  readonly sideStreams: SideStreams;
+  /** Asks all servers of a cluster for their present run; `heard` is called for each that answers. */
+  askServers(heard: (server: ServerRun) => void): void;
+}
+
+/** Of everything delivered up to `upTo`, a queue needs these sequences only: the others are settled. */
+export interface Held {
+  readonly upTo: number;
+  readonly sequences: readonly number[];
+}
+
+/** A message of the stream without its contents. */
+export interface StoredMessage {
+  readonly sequence: number;
+  readonly subject: string;
+}
+
+/** What the trim needs: the stream with all of its consumers, of which not all are queues of one virtual host. */
+export interface TrimmedStream extends Pick<StreamReader, "isClustered" | "streamState" | "nextAbove"> {
+  /** Every durable consumer of the stream, native readers' included; `isLeaderless` if it does not answer. */
+  allConsumers(): Promise<readonly ConsumerState[]>;
+  /** The names of all consumers, which costs a fraction of {@link allConsumers}; some may not be durable. */
+  consumerNames(): Promise<readonly string[]>;
+  /** As {@link allConsumers}, one of them. */
+  durableConsumer(name: string): Promise<ConsumerState | undefined>;
+  /** Every subject in the stream, with its number of messages. */
+  subjects(): Promise<ReadonlyMap<string, number>>;
+  /** Removes every message up to `sequence`, which must not lie above the last one. */
+  trim(sequence: number, leaseCheck: LeaseCheck): Promise<void>;
+  /** Removes the messages that match the filter below that sequence; resolves to their number. */
+  purge(filter: string, below: number, leaseCheck: LeaseCheck): Promise<number>;
+  /** Up to `count` messages above `above` that match one of the filters (an antichain), ascending. */
+  list(filters: readonly string[], above: number, count: number): Promise<readonly StoredMessage[]>;
+  /** Removes single messages, which costs as much as an ack for each. Consumers forget nothing by it. */
+  remove(sequences: readonly number[], leaseCheck: LeaseCheck): Promise<void>;
+  /** When that message was published, milliseconds since the epoch; undefined if it was removed. */
+  publishedAt(sequence: number): Promise<number | undefined>;
+  /** Calls {@link JetStreamListener.trimmed} on every replica, for these consumers. */
+  announceTrim(names: readonly string[]): void;
+  /** Asks the leader of that consumer's virtual host; undefined if it is not certain now. */
+  held(consumer: string): Promise<Held | undefined>;
+}
+
+/**
+ * The permissions of a login. Each resolves to the subject that is not permitted, or to undefined if everything needed
+ * is.
+ */
+export interface Permissions {
+  /** To write that key of the topology's bucket. Nothing is written. */
+  configure(key: string): Promise<string | undefined>;
+  /** To pull messages of that queue and acknowledge them. None is. */
+  read(queue: string): Promise<string | undefined>;
+  /** To publish to every subject of the filter. Nothing is published. */
+  publish(filter: string): Promise<string | undefined>;
+  /** To direct a queue's or exchange's messages to an exchange. If absent, publishing to that exchange or declaring it suffices. */
+  forward?(source: string, exchange: string): Promise<string | undefined>;
+  /** False: a direct reply is an ordinary publish to the default exchange, which NATS denies. */
+  readonly mayReply?: boolean;
+}
+
+/**
+ * How long an operation waits for another leader, of the topology or of a Raft group, milliseconds. An election of NATS
+ * servers takes 5 to 9 s (measured); then leases are taken and the topology is reconciled.
+ */
+export const ELECTION_TIMEOUT = 18_000;
+
+/**
+ * How long a cluster must report a lower sequence before data counts as lost. The state of a leader without a quorum is never
+ * used, but one that still reaches its peers learns of its successor only from their next answer.
+ */
+export const STALE_LEADER_MS = 3_000;
+
+/** Learns what a replica relies on, to detect that NATS has lost it. Implemented by nats/stream/rollback.ts. */
+export interface StorageWitness {
+  /** NATS has lost data, and this replica is about to be closed. */
+  readonly isRolledBack: boolean;
+  /** The stream has reached this sequence. */
+  sawSequence(sequence: number): void;
+  /** The cache of the whole bucket. */
+  follow(topology: Pick<Topology, "revision" | "lastChange">): void;
+}
+
+/** Whether there was no answer in time: the outcome is unknown. */
+export function isTimeout(error: unknown): boolean {
+  return error instanceof Error && (error as { timeout?: unknown }).timeout === true;
+}
+
+/** Whether this is the name of a priority level, or one of its ack subjects: only they contain an escaped tab (`priorities.ts`). */
+export function namesLevel(text: string): boolean {
+  return text.includes("=09");
+}
+
+/** Whether a message on this subject is stored in a priority level. */
+export function isLevelSubject(subject: string): boolean {
+  return subject.includes("#09");
+}

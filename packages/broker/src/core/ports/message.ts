@@ -1,0 +1,166 @@
+/**
+ * A message in core/: where it was published, opaque properties, a body. Every front end uses these types; nothing here is
+ * of a protocol.
+ */
+import { type Refusal, refuse } from "../../refusals.ts";
+
+/** Properties as the publisher's front end encoded them. core/ does not read them. */
+export type Properties = Uint8Array;
+
+/** Which front end encoded the properties: every front end must be able to deliver each of them. */
+export type MessageFormat = "amqp-0-9-1" | "amqp-1.0";
+
+/** How a client ended a delivery. */
+export type Outcome =
+  /** Acknowledged. */
+  | "complete"
+  /** Requeued. */
+  | "requeue"
+  /** As requeue, but the delivery does not count as failed: the client has not tried to process it. */
+  | "release"
+  /** Rejected without requeue. */
+  | "discard";
+
+/** Why a queue gave a message up, in RabbitMQ's words. */
+export type DeathReason = "rejected" | "expired" | "delivery_limit" | "maxlen";
+
+/** A queue that gave a message up. */
+export interface PastDeath {
+  readonly queue: string;
+  readonly reason: string;
+}
+
+/** That a queue gives a message up now. */
+export interface Death extends PastDeath {
+  readonly reason: DeathReason;
+  /** Milliseconds since the epoch. */
+  readonly time: number;
+  readonly exchange: string;
+  readonly routingKey: string;
+}
+
+/** A message on its way to a dead-letter exchange. */
+export interface DeadLetter {
+  readonly properties: Properties;
+  readonly format: MessageFormat;
+  readonly body: Uint8Array;
+  /** Further routing keys that its publisher gave it. */
+  readonly copies: readonly string[];
+  /** All queues that have given it up, the latest first. */
+  readonly deaths: readonly PastDeath[];
+  /** There was no room for all headers: at least its history is left out. */
+  readonly isShortened?: true;
+}
+
+/** A message as it is published. The default format is AMQP 0-9-1. */
+export interface MessageContent {
+  readonly properties: Properties;
+  readonly body: readonly Uint8Array[];
+  readonly format?: MessageFormat | undefined;
+}
+
+/** The values that headers exchanges and hash exchanges read; undefined if the message lacks one. */
+export interface RoutingFields {
+  /** As JSON of the canonical form that arguments have. */
+  header(name: string): string | undefined;
+  /** `message_id`, `correlation_id` or `timestamp`. */
+  property(name: string): string | undefined;
+}
+
+/** What core/ has front ends do, since it reads no properties itself. */
+export interface PropertyCodec {
+  routingFields?(message: MessageContent): RoutingFields;
+  priorityOf?(message: MessageContent): number | undefined;
+  /** Negates the header `x-delay` of a message that has waited, as RabbitMQ's plugin does. */
+  withElapsedDelay?(message: MessageContent, delayMs: number): Properties | undefined;
+  /** Returns a function that writes `x-stream-offset` into the messages of one consumer. */
+  offsetWriter?(): (message: Pick<Delivery, "properties" | "format" | "body">, offset: number) => Properties;
+  /**
+   * The time to live in these properties, milliseconds; undefined: none. With `storedAt` an absolute expiry time counts too, and the
+   * result is negative if the message had expired by then.
+   */
+  expirationOf(properties: Properties, format: MessageFormat, storedAt?: number): number | undefined;
+  /**
+   * Writes into a message that a queue has given it up. `isRerouted`: it gets another routing key; `fits`: whether properties
+   * and a body of so many octets can be stored.
+   */
+  toDeadLetter(
+    message: Pick<Delivery, "properties" | "format" | "body"> & { readonly isDeadLetter: boolean },
+    death: Death,
+    isRerouted: boolean,
+    fits: (properties: number, body: number) => boolean,
+  ): DeadLetter;
+  /** Writes into a message how many deliveries before this one have failed. */
+  withDeliveryCount(properties: Properties, format: MessageFormat, count: number): Properties;
+}
+
+/** A message's own time to live in milliseconds. A dead letter still carries its absolute expiry time, which no longer applies. */
+export function ownLifetime(
+  message: Pick<Delivery, "properties" | "format" | "time"> & {
+    readonly routed?: { readonly isDeadLetter?: boolean | undefined } | undefined;
+  },
+  codec: PropertyCodec,
+): number | undefined {
+  return codec.expirationOf(
+    message.properties,
+    message.format,
+    message.routed?.isDeadLetter ? undefined : message.time,
+  );
+}
+
+/** A message as a queue hands it out. */
+export interface Delivery {
+  readonly queue: string;
+  /** Its sequence in the stream: rises with publish order. */
+  readonly sequence: number;
+  readonly exchange: string;
+  readonly routingKey: string;
+  readonly properties: Properties;
+  readonly format: MessageFormat;
+  readonly body: Uint8Array;
+  /** When it was stored, milliseconds since the epoch. */
+  readonly time: number;
+  /** A client may have seen it before. */
+  readonly redelivered: boolean;
+  /** How many deliveries before this one count as failed. */
+  readonly deliveryCount: number;
+  /** A queue has dead-lettered it. */
+  readonly isDeadLetter?: boolean;
+  /** From a stream queue: the message stays there, however the delivery ends. */
+  readonly isRetained?: true;
+  /** Whether it can still be ended: false once it was, and where the queue or this replica's lease is lost. */
+  readonly isPending: boolean;
+  /**
+   * Ends the delivery, once. Ignored for a delivery without acknowledgement, and after this replica's lease lapsed. `properties`
+   * replace the message's own in this queue's later deliveries and in its dead letter.
+   */
+  settle(outcome: Outcome, properties?: Properties): void;
+}
+
+/**
+ * Octets of a message's properties: as base64 they take 65,000 of the 65,535 that NATS allows for all headers of a message. More of
+ * them travel in the payload, which native readers take for the body: only the RabbitMQ profile allows that.
+ */
+const PROPERTIES_MAX = 48_750;
+/** What fits a content header frame of the default `frame_max`. */
+export const PROFILE_PROPERTIES_MAX_BYTES = 131_052;
+
+/** Why a message of so many octets cannot be stored. */
+export function checkSize(
+  virtualHost: {
+    readonly profile?: string;
+    readonly maxMessageSize: number;
+    encodedSize(propertiesLength: number): number;
+  },
+  propertiesLength: number,
+  bodyLength: number,
+): Refusal | undefined {
+  const limit = virtualHost.profile === "rabbitmq" ? PROFILE_PROPERTIES_MAX_BYTES : PROPERTIES_MAX;
+  if (propertiesLength > limit)
+    return refuse("properties-too-large", { wanted: `${propertiesLength}`, present: `${limit}` });
+  const { maxMessageSize } = virtualHost;
+  const size = bodyLength + virtualHost.encodedSize(propertiesLength);
+  return size > maxMessageSize
+    ? refuse("message-too-large", { wanted: `${size}`, present: `${maxMessageSize}` })
+    : undefined;
+}

@@ -1,0 +1,56 @@
+/** The rights that an operation needs, in RabbitMQ's terms, and the refusal that names a missing one. */
+import { truncate } from "@amqp/translator";
+import { type Refusal, refuse, TEXT_OCTETS } from "../../refusals.ts";
+
+/** One right on a queue or exchange, by the name that clients use. */
+export interface Need {
+  readonly right: "configure" | "write" | "read";
+  readonly kind: "queue" | "exchange";
+  readonly name: string;
+}
+
+/** Who asks, and where. */
+export interface Principal {
+  readonly user: string;
+  readonly vhost: string;
+}
+
+/** A login whose rights NATS enforces. */
+export interface NatsPrincipal extends Principal {
+  /** Set for a stored user, whose NATS permissions the gateway derives. It only selects the right that a refusal names. */
+  lacks?(need: Need): boolean;
+}
+
+/** Permissions call the default exchange `amq.default`. */
+export function permissionName(kind: Need["kind"], name: string): string {
+  return kind === "exchange" && name === "" ? "amq.default" : name;
+}
+
+/** `subject`: what NATS has denied, for an operator who maintains the permissions there. */
+export function refuseAccess({ right, kind, name }: Need, principal: Principal, subject?: string): Refusal {
+  const resource = permissionName(kind, name);
+  return notPermitted((quote) => {
+    const cause = subject === undefined ? "" : `: NATS does not permit ${quote(subject)}`;
+    return `${right} access to ${kind} ${quote(resource)} ${refusedFor(principal, quote)}${cause}`;
+  });
+}
+
+export function refuseTopic(right: Need["right"], exchange: string, key: string, principal: Principal): Refusal {
+  return notPermitted(
+    (quote) => `${right} access to topic ${quote(key)} in exchange ${quote(exchange)} ${refusedFor(principal, quote)}`,
+  );
+}
+
+type Quote = (name: string) => string;
+
+function refusedFor({ user, vhost }: Principal, quote: Quote): string {
+  return `in vhost ${quote(vhost)} refused for user ${quote(user)}`;
+}
+
+/** Shortens the longest names until the sentence fits into a reply text. */
+function notPermitted(sentence: (quote: Quote) => string): Refusal {
+  for (let nameBytes = TEXT_OCTETS; ; nameBytes -= 8) {
+    const text = sentence((name) => `'${truncate(name, nameBytes)}'`);
+    if (Buffer.byteLength(text) <= TEXT_OCTETS) return { ...refuse("not-permitted"), text };
+  }
+}

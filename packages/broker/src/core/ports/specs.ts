@@ -1,0 +1,60 @@
+/** What clients declare: exchanges, queues and bindings, by the names that they call them. */
+import type { QueuePolicy, RoutedPlace } from "@amqp/topology";
+import { type Refusal, refuse } from "../../refusals.ts";
+
+/** An exchange as a client declares it. */
+export interface ExchangeSpec {
+  readonly name: string;
+  /** As the client sent it; an unknown type is refused. */
+  readonly kind: string;
+  readonly durable: boolean;
+  readonly autoDelete: boolean;
+  readonly internal: boolean;
+  /** Canonical arguments: compared for equivalence, otherwise not read. */
+  readonly arguments: string;
+  /** Gets what no queue of this exchange takes. */
+  readonly alternate?: string | undefined;
+}
+
+/** A queue as a client declares it. */
+export interface QueueSpec {
+  /** Empty: a name is generated. */
+  readonly name: string;
+  readonly durable: boolean;
+  readonly exclusive: boolean;
+  readonly autoDelete: boolean;
+  readonly type: "classic" | "quorum" | "stream";
+  readonly arguments: string;
+  /** What the arguments ask for. */
+  readonly policy?: QueuePolicy | undefined;
+}
+
+/** A binding as clients declare it; `arguments` in their canonical form. */
+export interface BindingSpec {
+  readonly queue: string;
+  readonly exchange: string;
+  readonly key: string;
+  readonly arguments: string;
+}
+
+/** A binding from one exchange to another; `arguments` in their canonical form. */
+export interface ExchangeBindingSpec {
+  readonly source: string;
+  readonly destination: string;
+  readonly key: string;
+  readonly arguments: string;
+}
+
+export function toRoutedPlace(spec: BindingSpec | ExchangeBindingSpec): RoutedPlace {
+  const common = { key: spec.key, arguments: spec.arguments };
+  return "queue" in spec
+    ? { ...common, source: spec.exchange, destinationType: "queue", destination: spec.queue }
+    : { ...common, source: spec.source, destinationType: "exchange", destination: spec.destination };
+}
+
+/** As in RabbitMQ, a quorum queue or a stream queue is durable, and neither exclusive nor auto-delete. */
+export function checkQuorum({ name, type, durable, exclusive, autoDelete }: QueueSpec): Refusal | undefined {
+  if (type === "classic") return undefined;
+  const unfit = !durable ? "non-durable" : exclusive ? "exclusive-owner" : autoDelete ? "auto-delete" : undefined;
+  return unfit === undefined ? undefined : refuse("quorum-property", { queue: name, argument: unfit });
+}

@@ -1,0 +1,399 @@
+/**
+ * A virtual host, as a front end uses it, in no protocol's terms.
+ *
+ * Refusals are returned; a rejection is a bug, or JetStream is unavailable. An operation that counts or changes queues waits
+ * for the acknowledgements sent before it; a front end first waits for its own unconfirmed publishes.
+ */
+
+import type { Settings } from "@amqp/topology";
+import type { ExchangeKind, Named } from "@amqp/translator";
+import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
+import type { ConsumerActivity, DescribedConnection, Inspector } from "../monitoring/reports.ts";
+import type { SettingsChange } from "../policies/changes.ts";
+import type { CommitOutcome, Settlement } from "../storage/transaction.ts";
+import type { Credit } from "./credit.ts";
+import type { PublishSink } from "./jetstream.ts";
+import type { Delivery, MessageContent, MessageFormat, Properties } from "./message.ts";
+import type { Profile } from "./profile.ts";
+import type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "./specs.ts";
+
+export type { ConnectionDescription, DescribedConnection } from "../monitoring/reports.ts";
+export { parseAge } from "../policies/age.ts";
+export type { SettingsChange } from "../policies/changes.ts";
+export type { CommitOutcome, Settlement } from "../storage/transaction.ts";
+export { checkExchangeKind, DELAYED_KIND, type Profile } from "./profile.ts";
+export type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "./specs.ts";
+
+/** What a client calls its own address for direct replies: RabbitMQ's name for it. */
+export const REPLY_TO = "amq.rabbitmq.reply-to";
+
+/** Whether a routing key of the default exchange is such an address, as others are told it, and not a queue's name. */
+export function isReplyAddress(routingKey: string): boolean {
+  return routingKey.startsWith(`${REPLY_TO}.`);
+}
+
+/** The owner of exclusive queues and subscriptions: one client connection. */
+export interface Client {
+  readonly id: string;
+  /** It was told of that error: for whoever looks for its cause. */
+  refused(refusal: Refusal): void;
+}
+
+/** How a queue was declared, and its bindings to exchanges other than the default one. */
+export interface QueueDescription {
+  readonly spec: QueueSpec;
+  readonly bindings: readonly BindingSpec[];
+}
+
+/** What a client is told of a queue that it declares. */
+export interface QueueCounts {
+  readonly name: string;
+  /** Ready messages: neither unacknowledged nor outside every binding. */
+  readonly messages: number;
+  readonly consumers: number;
+}
+
+/** Where a publish goes. Valid as long as {@link VirtualHost.topologyVersion} does not change. */
+export interface Route {
+  readonly kind: "route";
+  /** Its word. */
+  readonly exchange: string;
+  readonly exchangeKind: ExchangeKind;
+  readonly routingKey: string;
+  readonly subject: string;
+  /** The key is the address of a client: see {@link VirtualHost.openReplies}. */
+  readonly isReply?: true;
+  /** The exchange has an alternate exchange for what no queue takes. */
+  readonly hasAlternate?: true;
+  /** The queues depend on the properties of each message. */
+  readonly readsProperties?: true;
+  /** The exchange holds back a message with the header `x-delay`. */
+  readonly isDelaying?: true;
+  /** Set by a front end, under the RabbitMQ profile: the message is routed at that time, in milliseconds since the epoch. */
+  readonly dueAt?: number;
+}
+
+/** A message of a transaction. */
+export interface RoutedMessage {
+  /** The transaction fails if no queue takes it. */
+  readonly mandatory: boolean;
+  readonly route: Route;
+  readonly properties: Properties;
+  readonly body: readonly Uint8Array[];
+  readonly format: MessageFormat;
+  /** For a message that is moved between queues: the subject whose exchange and key its consumers are told. */
+  readonly routed?: { readonly origin: string; readonly isDeadLetter: boolean };
+}
+
+/** How a delivery returns to its queue later. */
+export interface Retry {
+  readonly outcome: "requeue" | "release";
+  /** Milliseconds since the epoch. */
+  readonly dueAt: number;
+  /** See {@link Delivery.settle}. */
+  readonly properties?: Properties | undefined;
+}
+
+/** Receives the deliveries of one subscription. */
+export interface Subscriber {
+  /**
+   * Without acknowledgements: whether this message might not be written in this turn. If so, it stays in its queue until the
+   * subscriber settles the delivery.
+   */
+  mayDelay?(message: Pick<Delivery, "properties" | "body">): boolean;
+  /** Must write the delivery within this call: the order of the calls is the order of the queue. */
+  deliver(delivery: Delivery): void;
+  /** The queue was deleted, or its exclusive owner has gone: nothing more comes. */
+  cancelled(): void;
+  /** Another subscription took its {@link SubscribeOptions.name}: nothing more comes. */
+  displaced?(): void;
+}
+
+/** A message as it was published: what a filter decides by. */
+export type Published = Pick<Delivery, "exchange" | "routingKey" | "properties" | "format" | "body">;
+
+/** Receives copies of published messages without consuming them. */
+export interface Watcher {
+  received(message: Published): void;
+  /** NATS does not permit it: nothing comes. */
+  failed(error: Error): void;
+}
+
+/** Where a consumer of a stream queue starts: at an end, at an offset, or at the first message stored since a time. */
+export type StreamOffset = "first" | "last" | "next" | number | Date;
+
+/** The options of a subscription to a queue. */
+export interface SubscribeOptions {
+  /** False: a delivery is complete once it is sent (`no-ack`). */
+  readonly acknowledge: boolean;
+  readonly exclusive: boolean;
+  /** Subscriptions with a higher one are served first, as long as they have credit; 0 by default. */
+  readonly priority?: number;
+  /** Each delivery takes one of each of these; none is sent while one of them is used up. */
+  readonly credits: readonly Credit[];
+  /**
+   * Of the queue's subscriptions only one has a name: a new one displaces the earlier one, on whichever replica that is,
+   * and waits until a replica that was lost with it has ended.
+   */
+  readonly name?: string;
+  /**
+   * What it does not accept is removed from the queue, and takes no credit. The queue belongs to subscriptions that accept
+   * the same. In a stream queue it is only skipped.
+   */
+  readonly accepts?: ((message: Published) => boolean) | undefined;
+  /** Only for a stream queue; `next` by default. */
+  readonly offset?: StreamOffset | undefined;
+  /** Asked with the queue's type before the subscription begins. */
+  readonly check?: (type: QueueSpec["type"]) => Refusal | undefined;
+}
+
+export type { ConsumerActivity };
+
+/** An active subscription to a queue. */
+export interface Subscription {
+  /**
+   * No delivery after this call. Resolves when the queue is deleted, if it is auto-delete and this was its last
+   * subscription; otherwise when what was on its way, and what was requeued in the tick of this call, is ready for every
+   * replica, or after a few seconds without JetStream. What was delivered stays unacknowledged until the subscriber settles it.
+   */
+  cancel(): Promise<void>;
+  /**
+   * Delivers up to `count` messages that are ready now, whatever the subscription's credits; resolves to how many there
+   * were: fewer than `count` if the queue was empty. Only for a subscription whose credits are used up.
+   */
+  fetch(count: number): Promise<number>;
+  activity?(): ConsumerActivity;
+}
+
+/** Reads what a queue holds, and takes none of it. */
+export interface Browser {
+  /**
+   * The next ready messages, up to `count`; fewer only if there are no more at this call. Undefined: the queue was deleted,
+   * or this is closed. One call at a time.
+   */
+  read(count: number): Promise<readonly Delivery[] | undefined>;
+  /** Resolves when there may be more, at the latest after a few seconds, and not at all if `read` is called before. */
+  more(): Promise<void>;
+  close(): void;
+}
+
+/**
+ * The rights of a connection's user, where the gateway enforces them. Every operation checks them itself; a front end asks first
+ * where it must refuse earlier or name the cause. A refusal is provisional, as that of {@link VirtualHost.route}.
+ */
+export interface UserRights {
+  check(right: "configure" | "write" | "read", kind: Named, name: string): Refusal | undefined;
+  /** For a publish: write on the exchange, and on the routing key of a topic exchange. */
+  checkRoute(route: Route): Refusal | undefined;
+  /** For a message's user-id, which only the tag `impersonator` may set to another name. */
+  checkUserId(userId: string): Refusal | undefined;
+}
+
+/** The operations on a virtual host, independent of the client's protocol. */
+export interface VirtualHost {
+  /** `hip` if absent. */
+  readonly profile?: Profile;
+  /** Absent where NATS enforces the rights, or everything is permitted. */
+  readonly rights?: UserRights;
+  /** Names the missing right of a publish whose outcome was `denied` on that subject. */
+  refusalOf?(subject: string): Refusal;
+  /** The type of a durable queue that is declared without one; `classic` if absent. */
+  readonly defaultQueueType?: "classic" | "quorum" | undefined;
+  /** Policies and metadata, as of the last {@link sync}. */
+  readonly settings?: Settings;
+  changeSettings?(change: SettingsChange): Promise<Refusal | undefined>;
+  /** Deletes the delayed messages that are not due yet. */
+  purgeDelayed?(): Promise<Refusal | undefined>;
+  /** `connection` is asked when somebody wants to see it; absent for a client that has none. */
+  openClient(connection?: DescribedConnection): Client;
+  /** Deletes its exclusive queues. Its front end has cancelled its subscriptions and requeued its deliveries before. */
+  closeClient(client: Client): Promise<void>;
+  /**
+   * Claims a name for one connection among those of all replicas. Resolves to the function that releases it, or to undefined if it
+   * is taken. With `evict`, a later claim succeeds and calls that function.
+   */
+  claimName?(name: string, evict?: () => void): Promise<(() => void) | undefined>;
+
+  /** Why there can be no new queue or exchange of that name. */
+  checkNew(what: Named, name: string): Refusal | undefined;
+  /** Why nothing can be bound with that key to an exchange of that kind, which need not exist. */
+  checkBindingKey(binding: BindingSpec, kind: ExchangeKind): Refusal | undefined;
+  declareExchange(spec: ExchangeSpec): Promise<Refusal | undefined>;
+  /** A passive declare. */
+  checkExchange(name: string): Promise<Refusal | undefined>;
+  deleteExchange(name: string, options: { readonly ifUnused: boolean }): Promise<Refusal | undefined>;
+
+  declareQueue(client: Client, spec: QueueSpec): Promise<Refusal | QueueCounts>;
+  /** A passive declare: does it exist, may this client use it, and how many messages and consumers has it? */
+  checkQueue(client: Client, name: string): Promise<Refusal | QueueCounts>;
+  deleteQueue(
+    client: Client,
+    name: string,
+    options: { readonly ifUnused: boolean; readonly ifEmpty: boolean },
+  ): Promise<Refusal | { readonly messages: number }>;
+  purgeQueue(client: Client, name: string): Promise<Refusal | { readonly messages: number }>;
+  /**
+   * Binds in order, up to the first refusal. Binds that a channel receives together should be passed together: those of
+   * one queue need one update of its consumer.
+   */
+  bind(
+    client: Client,
+    bindings: readonly BindingSpec[],
+  ): Promise<{ readonly done: number; readonly refusal: Refusal | undefined }>;
+  unbind(client: Client, binding: BindingSpec): Promise<Refusal | undefined>;
+  /** Adds or removes an exchange-to-exchange binding. */
+  changeExchangeBinding?(change: "bind" | "unbind", binding: ExchangeBindingSpec): Promise<Refusal | undefined>;
+
+  /** A queue as far as this replica has seen: `undefined` is provisional, see {@link sync}. */
+  describeQueue(name: string): QueueDescription | undefined;
+  /** Provisional, as {@link describeQueue}. */
+  isStreamQueue?(name: string): boolean;
+  /** How many queues and bindings there are, without the bindings of the default exchange. */
+  readonly size: { readonly queues: number; readonly bindings: number };
+  /** Rises with every change of the topology, or of the user's rights, that this replica has seen. */
+  readonly topologyVersion: number;
+  /** A refusal is provisional: call {@link sync}, then ask again. */
+  route(exchange: string, routingKey: string): Route | Refusal;
+  /**
+   * Whether confirmed changes are certain to be in this replica's cache. Not while its lease has lapsed, since the
+   * leader does not wait for it then: a `true` of {@link routable} is provisional too.
+   */
+  readonly isCurrent: boolean;
+  /** By this process's own clock, in this tick: may it deliver, and acknowledge what clients settle? */
+  readonly holdsLease: boolean;
+  /** While the lease is lapsed: resolves when there is a new one, to whether earlier deliveries are still valid. */
+  leaseRestored?(): Promise<boolean>;
+  /**
+   * Whether any queue takes it. `false` is provisional, as above. `content` is needed for a route that reads properties; `others` are
+   * the further routing keys of the message.
+   */
+  routable(route: Route, content?: MessageContent, others?: readonly Route[]): boolean;
+  /** The names of the queues that get the message without a delay. Provisional, as {@link routable}. */
+  queuesReached?(route: Route, content: MessageContent): readonly string[];
+  /** Catches up with the topology as it is at this call. All calls of one tick share one request. */
+  sync(): Promise<void>;
+  /**
+   * Publishes without waiting. The messages of one publisher keep their order. The sink is called once. The properties are
+   * those of AMQP 0-9-1 unless `format` says otherwise.
+   */
+  publish(
+    route: Route,
+    properties: Properties,
+    body: readonly Uint8Array[],
+    sink: PublishSink,
+    tag: number,
+    format?: MessageFormat,
+  ): void;
+  /**
+   * As {@link publish}, with several routing keys: every queue gets the message once. Clients are told the first route. Call
+   * {@link sync} before: a queue that is not known yet is not reached by the other routes.
+   */
+  publishToAll(
+    routes: readonly [Route, ...Route[]],
+    properties: Properties,
+    body: readonly Uint8Array[],
+    sink: PublishSink,
+    tag: number,
+  ): void;
+  /**
+   * An address on the default exchange at which the subscriber receives replies, at most once, until it is closed. They are
+   * not stored, and have no credit: the subscriber must drop what it cannot take.
+   */
+  openReplies(subscriber: Subscriber): { readonly address: string; close(): void };
+  /** Whether a client receives replies at that address. */
+  hearsReplies(address: string): Promise<boolean>;
+  /**
+   * Publishes all of these messages and ends all of these deliveries, or does nothing; {@link BATCH_MAX} of both together.
+   * Resolves when JetStream has stored it.
+   */
+  commit(messages: readonly RoutedMessage[], settlements: readonly Settlement[]): Promise<CommitOutcome>;
+  /** The largest message: octets of its body plus {@link encodedSize}. */
+  readonly maxMessageSize: number;
+  encodedSize(propertiesLength: number): number;
+  /** False: stop reading from publishers until {@link FrontEnd.writable}. */
+  readonly hasCapacity: boolean;
+  /** The storage for clients' messages is used up. */
+  readonly isFull?: boolean | undefined;
+
+  /**
+   * The first delivery may come as soon as the credits allow: a front end that must answer first grants them
+   * afterwards.
+   */
+  subscribe(
+    client: Client,
+    queue: string,
+    subscriber: Subscriber,
+    options: SubscribeOptions,
+  ): Promise<Refusal | Subscription>;
+  /** Deliveries of a browser are not to be settled, and say nothing of how often they failed. */
+  browse(client: Client, queue: string): Promise<Refusal | Browser>;
+  /**
+   * Shows what is published to an exchange with a key that this binding key matches, from now on, whether a queue takes it or
+   * not. Nothing is kept for the watcher.
+   */
+  watch(exchange: string, key: string, watcher: Watcher): Promise<Refusal | { close(): void }>;
+  /** Takes one ready message, if there is one; `messages` counts the ready ones after it. */
+  get(
+    client: Client,
+    queue: string,
+    /** `isWanted`: false if the client has left meanwhile; the delivery then stays pending, for the caller to return. */
+    options: { readonly acknowledge: boolean; readonly isWanted?: () => boolean },
+  ): Promise<Refusal | { readonly delivery: Delivery | undefined; readonly messages: number }>;
+  /**
+   * Requeues all of these; each queue delivers them again in their original order. Resolves when they are ready for every
+   * replica, or after a few seconds without JetStream.
+   */
+  requeue(deliveries: readonly Delivery[]): Promise<void>;
+  /** Settles a delivery so that it is not delivered again before a time. Resolves as {@link requeue} does. */
+  retryLater?(delivery: Delivery, retry: Retry): Promise<void>;
+
+  /** What it tells about itself. */
+  readonly inspector: Inspector;
+
+  /** Registers a front end to be told of JetStream's state. */
+  join(frontEnd: FrontEnd): void;
+  leave(frontEnd: FrontEnd): void;
+}
+
+/** Told of JetStream's state: one a connection, or one a server. */
+export interface FrontEnd {
+  /** Publishes are not accepted now, and why; `undefined`: they are again. */
+  blocked(reason: string | undefined): void;
+  /** {@link VirtualHost.hasCapacity} became true again. */
+  writable(): void;
+  /**
+   * Nothing can be served: close the connections with this reason (320 on AMQP 0-9-1), and accept none until {@link
+   * serving}.
+   */
+  closing(reason: string): void;
+  /** Connections can be accepted again. */
+  serving(): void;
+}
+
+/** Refuses the change if the virtual host has no exchange-to-exchange bindings. */
+export async function changeExchangeBinding(
+  virtualHost: VirtualHost,
+  change: "bind" | "unbind",
+  binding: ExchangeBindingSpec,
+): Promise<Refusal | undefined> {
+  if (virtualHost.changeExchangeBinding === undefined) return refuse("exchange-binding");
+  return await virtualHost.changeExchangeBinding(change, binding);
+}
+
+/** The route of a publish. As in RabbitMQ, a missing write right is reported before a missing exchange. */
+export function permittedRoute(virtualHost: VirtualHost, exchange: string, routingKey: string): Route | Refusal {
+  const { rights } = virtualHost;
+  const route = virtualHost.route(exchange, routingKey);
+  return (isRefusal(route) ? rights?.check("write", "exchange", exchange) : rights?.checkRoute(route)) ?? route;
+}
+
+/** Whether the logged-in `user` may publish a message with that user-id. */
+export function checkUserId({ rights }: VirtualHost, userId: string, user: string): Refusal | undefined {
+  if (rights !== undefined) return rights.checkUserId(userId);
+  return userId === user ? undefined : refuse("foreign-user", { wanted: userId, present: user });
+}
+
+/** The refusal for a publish whose outcome was `denied` on that subject. */
+export function refuseDenied(virtualHost: VirtualHost, subject: string): Refusal {
+  return virtualHost.refusalOf?.(subject) ?? refuse("not-permitted", { text: subject });
+}

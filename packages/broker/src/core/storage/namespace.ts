@@ -1,0 +1,221 @@
+/**
+ * A namespace: the part of the stream and of the bucket that belongs to one tenant.
+ *
+ * It prefixes subjects, consumer names and keys. This is the whole tenant boundary: `@` occurs in no word of an exchange or
+ * a queue (HIP §2), so neither clients without a namespace nor other tenants can name what is inside.
+ */
+import type { LeaseCheck, ServerRun } from "@amqp/topology";
+import { checkWord, isWord, ROOT, toWord } from "@amqp/translator";
+import type {
+  ConsumerSpec,
+  ConsumerState,
+  CreatedConsumer,
+  JetStream,
+  Publication,
+  PublishOutcome,
+  PublishSink,
+  PublishWatcher,
+  Pull,
+  PullSink,
+  ReadMessage,
+  Routed,
+  Settlement,
+  SideStreams,
+  StreamCursor,
+  StreamState,
+} from "../ports/jetstream.ts";
+import type { MessageFormat, Properties } from "../ports/message.ts";
+import type { Profile } from "../ports/profile.ts";
+
+/** A valid organisation name: one token of a subject, of a consumer name and of a bucket key. */
+const ORG = /^[A-Za-z0-9_-]{1,63}$/;
+/** A consumer's name holds the names of its virtual host and its queue. */
+const MAX_ESCAPED_BYTES = 128;
+
+/** One tenant's prefixes. */
+export interface Namespace {
+  readonly org: string;
+  /** The prefix of its subjects: `amqp.@<org>`. */
+  readonly root: string;
+  /** The prefix of its consumer names: `<org>@`. */
+  readonly consumerPrefix: string;
+  /** The prefix of its bucket keys: `o.<org>.`. */
+  readonly keyPrefix: string;
+}
+
+/** The namespace of an organisation; undefined if the name is invalid. The RabbitMQ profile escapes names. */
+export function toNamespace(name: unknown, profile: Profile = "hip"): Namespace | undefined {
+  if (typeof name !== "string") return undefined;
+  const isValid = profile === "hip" ? ORG.test(name) : checkWord("queue", name, MAX_ESCAPED_BYTES) === undefined;
+  if (!isValid) return undefined;
+  const org = toWord("queue", name);
+  return { org, root: `${ROOT}.@${org}`, consumerPrefix: `${org}@`, keyPrefix: `o.${org}.` };
+}
+
+/** The first token of the subjects of a tenant with its own stream: nothing can be cut out of the shared stream's subjects. */
+export const OWN_STREAM_ROOT = "amqp-v";
+
+/** The namespace of a tenant that has a stream of its own, where consumer names need no prefix. */
+export function withOwnStream(namespace: Namespace): Namespace {
+  return { ...namespace, root: `${OWN_STREAM_ROOT}.${namespace.org}`, consumerPrefix: "" };
+}
+
+/** A namespace's part of the subjects on which its replicas call each other. */
+export function rpcScope({ org }: Namespace): string {
+  return `@${org}.`;
+}
+
+/** The consumers that are queues of this virtual host: one without a namespace ignores those of namespaces. */
+export async function ownConsumers(jetstream: JetStream): Promise<readonly ConsumerState[]> {
+  return (await jetstream.queueConsumers()).filter(({ queue }) => isWord("queue", queue));
+}
+
+/** JetStream as a namespace sees it. Filters and subjects already have the namespace's root. */
+export class NamespacedJetStream implements JetStream {
+  readonly #jetstream: JetStream;
+  readonly #prefix: string;
+
+  constructor(jetstream: JetStream, { consumerPrefix }: Namespace) {
+    this.#jetstream = jetstream;
+    this.#prefix = consumerPrefix;
+  }
+
+  get maxPayload(): number {
+    return this.#jetstream.maxPayload;
+  }
+
+  get isFull(): boolean {
+    return this.#jetstream.isFull === true;
+  }
+
+  get hasCapacity(): boolean {
+    return this.#jetstream.hasCapacity;
+  }
+
+  get isConnected(): boolean {
+    return this.#jetstream.isConnected;
+  }
+
+  get sideStreams(): SideStreams {
+    return this.#jetstream.sideStreams;
+  }
+
+  get isClustered(): boolean {
+    return this.#jetstream.isClustered;
+  }
+
+  encodedSize(propertiesLength: number): number {
+    return this.#jetstream.encodedSize(propertiesLength);
+  }
+
+  publish(
+    subject: string,
+    properties: Properties,
+    body: readonly Uint8Array[],
+    sink: PublishSink,
+    tag: number,
+    format?: MessageFormat,
+    routed?: Routed,
+  ): void {
+    this.#jetstream.publish(subject, properties, body, sink, tag, format, routed);
+  }
+
+  publishAll(messages: readonly Publication[]): Promise<PublishOutcome | "late"> {
+    return this.#jetstream.publishAll(messages);
+  }
+
+  openPull(queue: string, sink: PullSink): Pull {
+    return this.#jetstream.openPull(this.#prefix + queue, sink);
+  }
+
+  forgetQueue(queue: string): void {
+    this.#jetstream.forgetQueue(this.#prefix + queue);
+  }
+
+  openCursor(filters: readonly string[], above: number): Promise<StreamCursor> {
+    return this.#jetstream.openCursor(filters, above);
+  }
+
+  watch(filters: readonly string[], watcher: PublishWatcher): { close(): void } {
+    return this.#jetstream.watch(filters, watcher);
+  }
+
+  settle(token: string, how: Settlement): void {
+    this.#jetstream.settle(token, how);
+  }
+
+  nakOrphan(queue: string, sequence: number, deliverySequence: number): void {
+    this.#jetstream.nakOrphan(this.#prefix + queue, sequence, deliverySequence);
+  }
+
+  ackOrphan(queue: string, sequence: number, deliverySequence: number): void {
+    this.#jetstream.ackOrphan(this.#prefix + queue, sequence, deliverySequence);
+  }
+
+  settled(queue: string): Promise<boolean> {
+    return this.#jetstream.settled(this.#prefix + queue);
+  }
+
+  streamState(age?: number): Promise<StreamState> {
+    return this.#jetstream.streamState(age);
+  }
+
+  lastSequence(): Promise<number> {
+    return this.#jetstream.lastSequence();
+  }
+
+  createConsumer(spec: ConsumerSpec, leaseCheck?: LeaseCheck): Promise<CreatedConsumer> {
+    return this.#jetstream.createConsumer(this.#outer(spec), leaseCheck);
+  }
+
+  updateConsumer(spec: ConsumerSpec, leaseCheck?: LeaseCheck): Promise<boolean> {
+    return this.#jetstream.updateConsumer(this.#outer(spec), leaseCheck);
+  }
+
+  async mayOpenPull(): Promise<boolean> {
+    return (await this.#jetstream.mayOpenPull?.()) ?? true;
+  }
+
+  async resetConsumer(queue: string, above: number, leaseCheck?: LeaseCheck): Promise<void> {
+    await this.#jetstream.resetConsumer?.(this.#prefix + queue, above, leaseCheck);
+  }
+
+  deleteConsumer(queue: string, leaseCheck?: LeaseCheck): Promise<boolean> {
+    return this.#jetstream.deleteConsumer(this.#prefix + queue, leaseCheck);
+  }
+
+  async consumerState(queue: string, isSingleCopy?: boolean): Promise<ConsumerState | undefined> {
+    const state = await this.#jetstream.consumerState(this.#prefix + queue, isSingleCopy);
+    return state === undefined ? undefined : { ...state, queue };
+  }
+
+  async queueConsumers(): Promise<readonly ConsumerState[]> {
+    const prefix = this.#prefix;
+    const own = (await this.#jetstream.queueConsumers()).filter(({ queue }) => queue.startsWith(prefix));
+    return own.map((state) => ({ ...state, queue: state.queue.slice(prefix.length) }));
+  }
+
+  count(filters: readonly string[], above: number | Date): Promise<number> {
+    return this.#jetstream.count(filters, above);
+  }
+
+  messageAbove(filter: string, above: number): Promise<ReadMessage | undefined> {
+    return this.#jetstream.messageAbove(filter, above);
+  }
+
+  nextAbove(filter: string, above: number): Promise<number | undefined> {
+    return this.#jetstream.nextAbove(filter, above);
+  }
+
+  subjectsOn(filter: string): Promise<readonly string[]> {
+    return this.#jetstream.subjectsOn(filter);
+  }
+
+  askServers(heard: (server: ServerRun) => void): void {
+    this.#jetstream.askServers(heard);
+  }
+
+  #outer(spec: ConsumerSpec): ConsumerSpec {
+    return { ...spec, queue: this.#prefix + spec.queue };
+  }
+}

@@ -1,0 +1,126 @@
+/**
+ * Searching the stream itself for messages of a queue: its bindings as intervals, and whether any of them contains a
+ * message.
+ *
+ * A consumer's numbers, and a fetch that finds nothing, may be a little behind a PubAck (measured on a busy machine: 1 in 30
+ * states, 1 in 300 fetches): get, purge and count check them here.
+ */
+import type { Interval, Queue, Topology } from "@amqp/topology";
+import { antichain, implicitFilter, isFault, toFilters, toName } from "@amqp/translator";
+import type { StreamReader } from "../ports/jetstream.ts";
+
+/** The part of the topology that knows a queue's bindings. */
+export type QueueBindings = Pick<Topology, "root" | "bindingsOf" | "filters">;
+
+/** Filters that hold for sequences above `from`, up to and including `until`. */
+export interface FilterInterval {
+  readonly filters: readonly string[];
+  readonly from: number;
+  readonly until?: number | undefined;
+}
+
+/** Sequences above `above`, up to and including `until` (absent: without end). */
+export interface Segment {
+  readonly above: number;
+  readonly until: number | undefined;
+  /** An antichain; empty where no binding holds. */
+  readonly filters: readonly string[];
+}
+
+/** The intervals of all bindings of this queue, the implicit one first. */
+export function intervalsOf(topology: QueueBindings, queue: Queue): FilterInterval[] {
+  const intervals: FilterInterval[] = [
+    { filters: [implicitFilter(toName(queue.name), topology.root)], from: queue.from },
+  ];
+  const start = queue.purged === undefined ? 0 : queue.from;
+  for (const { exchange, key, intervals: own } of topology.bindingsOf(queue.name)) {
+    for (const { kind, from, until, closing, queueId } of own) {
+      if (queueId !== queue.id) continue;
+      const filters = toFilters(kind, toName(exchange), key, topology.root);
+      // Undecided messages are counted as ready.
+      if (!isFault(filters))
+        intervals.push({ filters, from: Math.max(from, start), until: closing === true ? undefined : until });
+    }
+  }
+  return intervals;
+}
+
+/** The highest stream sequence that these intervals name. */
+export function highestSequence(intervals: readonly Interval[]): number {
+  return intervals.reduce((max, { from, until = 0 }) => Math.max(max, from, until), 0);
+}
+
+/** The segments above `start`, ascending and without gaps; the last one has no end. */
+export function segmentsAbove(start: number, intervals: readonly FilterInterval[]): Segment[] {
+  const edges = new Set<number>();
+  for (const { from, until } of intervals) {
+    if (until !== undefined && until <= from) continue;
+    if (from > start) edges.add(from);
+    if (until !== undefined && until > start) edges.add(until);
+  }
+  const ascending = [...edges].sort((a, b) => a - b);
+  return [start, ...ascending].map((above, place) => {
+    const filters: string[] = [];
+    for (const interval of intervals) {
+      const holds = interval.from <= above && (interval.until === undefined || interval.until > above);
+      if (holds) filters.push(...interval.filters);
+    }
+    return { above, until: ascending[place], filters: antichain(filters) };
+  });
+}
+
+/** Filters searched at once: a queue with a thousand bindings must not flood JetStream. */
+const AT_ONCE = 16;
+
+/** Whether a message above `above`, up to `until`, matches one of these filters. */
+export function anyAbove(
+  stream: StreamReader,
+  filters: readonly string[],
+  above: number,
+  until: number | undefined,
+): Promise<boolean> {
+  return anyWithin(stream, [{ above, until, filters }]);
+}
+
+/**
+ * Whether a message up to `end` lies in one of these ascending segments and matches a filter of it. About one request a
+ * filter, however many segments there are: each filter is followed from message to message, over the segments without
+ * it.
+ */
+export async function anyWithin(
+  stream: StreamReader,
+  segments: readonly Segment[],
+  end: number = Number.POSITIVE_INFINITY,
+): Promise<boolean> {
+  return (await countWithin(stream, segments, end, 1)) > 0;
+}
+
+/** Counts the messages that {@link anyWithin} looks for, with one request each, and stops at `limit`. */
+export async function countWithin(
+  stream: StreamReader,
+  segments: readonly Segment[],
+  end: number,
+  limit: number,
+): Promise<number> {
+  const filters = [...new Set(segments.flatMap((segment) => segment.filters))];
+  const start = segments[0]?.above ?? end;
+  if (filters.length === 0 || start >= end) return 0;
+  if (filters.length > 1 && !Number.isFinite(end) && (await stream.lastSequence()) <= start) return 0;
+  const found = new Set<number>();
+  const follow = async (filter: string): Promise<void> => {
+    let from = 0;
+    for (const { above, until = end, filters: bound } of segments) {
+      if (!bound.includes(filter)) continue;
+      for (from = Math.max(above, from); from < Math.min(until, end) && found.size < limit; ) {
+        const sequence = await stream.nextAbove(filter, from);
+        if (sequence === undefined || sequence > end) return;
+        if (sequence <= until) found.add(sequence);
+        // A message beyond this segment may belong to a later one.
+        from = sequence <= until ? sequence : sequence - 1;
+      }
+    }
+  };
+  for (let at = 0; at < filters.length && found.size < limit; at += AT_ONCE)
+    await Promise.all(filters.slice(at, at + AT_ONCE).map(follow));
+  return Math.min(found.size, limit);
+}

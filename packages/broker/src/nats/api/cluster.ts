@@ -1,0 +1,183 @@
+/**
+ * What a cluster of NATS servers needs beside a single one: hearing of elections, and waiting for servers that are behind.
+ *
+ * A consumer's creation is answered by its leader alone. If that server died before another one had the consumer, the next
+ * leader would start it at the stream's end of that time, behind messages that were confirmed meanwhile (docs/operators/cluster.md).
+ * Without permission for the advisories, elections are noticed later, by the pulls.
+ */
+import { setTimeout as sleep } from "node:timers/promises";
+import type { NatsConnection, Subscription } from "@nats-io/nats-core";
+import { ELECTION_TIMEOUT } from "../../core/ports/jetstream.ts";
+import { Code, hasCode, isTransient, JetStreamError, type Requests } from "./api.ts";
+
+export interface ElectionsOptions {
+  readonly connection: NatsConnection;
+  readonly stream: string;
+  /** That queue's consumer has a new leader, or its first one. */
+  elected?(queue: string): void;
+  /** The stream has a new leader. */
+  logElected(): void;
+}
+
+export class Elections {
+  readonly #subscriptions: readonly Subscription[];
+
+  constructor({ connection, stream, elected, logElected }: ElectionsOptions) {
+    const consumers = `$JS.EVENT.ADVISORY.CONSUMER.LEADER_ELECTED.${stream}.`;
+    // A missing permission is no failure: the client logs it once.
+    this.#subscriptions = [
+      connection.subscribe(`${consumers}*`, {
+        callback: (error, message) => {
+          if (error === null) elected?.(message.subject.slice(consumers.length));
+        },
+      }),
+      connection.subscribe(`$JS.EVENT.ADVISORY.STREAM.LEADER_ELECTED.${stream}`, {
+        callback: (error) => {
+          if (error === null) logElected();
+        },
+      }),
+    ];
+  }
+
+  close(): void {
+    for (const subscription of this.#subscriptions) subscription.unsubscribe();
+  }
+}
+
+const LONGEST_PAUSE_MS = 100;
+/**
+ * A consumer usually exists on all servers within milliseconds: until then, the stream's leader is not asked who is
+ * connected.
+ */
+const SOON_MS = 20;
+/** How long one answer of a new consumer's leader is waited for. */
+const ANSWER_MS = 500;
+/** Servers send something every second; one that was silent for longer receives nothing of the stream either. */
+const OUT_OF_TOUCH_MS = 3_000;
+
+/** A Raft group in JetStream's answers; absent on a single server. */
+export interface RaftGroup {
+  /** The server's clock. */
+  readonly ts?: string;
+  readonly cluster?: {
+    readonly leader?: string;
+    readonly leader_since?: string;
+    readonly replicas?: readonly Member[];
+  };
+}
+
+/** A server of the group, as the group's leader sees it. */
+interface Member {
+  readonly name: string;
+  readonly offline?: boolean;
+  /** Nanoseconds since the leader heard from it; 0: never. */
+  readonly active: number;
+  /** Messages of the stream that it has not acknowledged yet; absent: none. */
+  readonly lag?: number;
+}
+
+/**
+ * Resolves when the consumer has a leader, and every server that is to keep it, and is in touch, has created it. `created`:
+ * the answer to its creation. Throws {@link JetStreamError} where that takes longer than an election.
+ */
+export async function untilCreated(
+  requests: Requests,
+  stream: string,
+  consumer: string,
+  created: RaftGroup,
+): Promise<void> {
+  // A stream on a single server, elsewhere.
+  if (created.cluster === undefined) return;
+  const began = performance.now();
+  let info = created;
+  for (let pause = 1; ; pause = Math.min(pause * 2, LONGEST_PAUSE_MS)) {
+    const { leader, replicas = [] } = info.cluster ?? {};
+    const missing = replicas.filter(({ active }) => active === 0).map(({ name }) => name);
+    const waited = performance.now() - began;
+    // Only its first leader decides where in the stream it begins.
+    if (leader !== undefined) {
+      if (missing.length === 0) return;
+      if (waited > SOON_MS && (await areAway(requests, stream, missing, waited))) return;
+    }
+    if (waited > ELECTION_TIMEOUT)
+      throw new JetStreamError(`a server does not make the consumer ${consumer}`, { code: 0, timeout: true });
+    await sleep(pause);
+    try {
+      info = await requests.read<RaftGroup>(`CONSUMER.INFO.${stream}.${consumer}`, undefined, ANSWER_MS);
+    } catch (error) {
+      // Deleted meanwhile.
+      if (hasCode(error, Code.consumerNotFound)) return;
+      // Nobody answers before its first leader is elected.
+      if (!(error instanceof JetStreamError && (error.timeout || isTransient(error.code)))) throw error;
+    }
+  }
+}
+
+/** Whether none of these servers leads the stream, or receives anything of it. `waited`: milliseconds, so far. */
+async function areAway(
+  requests: Requests,
+  stream: string,
+  servers: readonly string[],
+  waited: number,
+): Promise<boolean> {
+  const { ts = "", cluster } = await requests.read<RaftGroup>(`STREAM.INFO.${stream}`);
+  if (cluster?.leader === undefined) return false;
+  const led = Date.parse(ts) - Date.parse(cluster.leader_since ?? "");
+  return servers.every((server) => {
+    const member = cluster.replicas?.find(({ name }) => name === server);
+    if (server === cluster.leader || member === undefined) return false;
+    if (member.offline === true) return true;
+    // A leader that has just been elected may not have heard of anybody yet.
+    const silence = member.active > 0 ? member.active / 1_000_000 : Number.isNaN(led) ? waited : led;
+    return silence > OUT_OF_TOUCH_MS;
+  });
+}
+
+interface Led {
+  readonly cluster?: { readonly leader?: string };
+}
+
+interface LogInfo {
+  readonly state: { readonly last_seq: number };
+  readonly cluster?: { readonly leader?: string; readonly replicas?: readonly Member[] };
+}
+
+/**
+ * Resolves when the consumer's leader has received what was in the stream at this call, or after the time of an
+ * election. False: it learns a moment later that all of it is confirmed. True: it leads the stream too, and knows
+ * already.
+ */
+export async function untilCaughtUp(requests: Requests, stream: string, consumer: string): Promise<boolean> {
+  let first: number | undefined;
+  for (
+    let pause = 1, end = Date.now() + ELECTION_TIMEOUT;
+    Date.now() < end;
+    pause = Math.min(pause * 2, LONGEST_PAUSE_MS)
+  ) {
+    const [log, led] = await Promise.all([
+      requests.read<LogInfo>(`STREAM.INFO.${stream}`),
+      requests.read<Led>(`CONSUMER.INFO.${stream}.${consumer}`).catch(unlessGone),
+    ]);
+    if (led === undefined) return false;
+    const { cluster } = led;
+    if (cluster?.leader !== undefined && cluster.leader === log.cluster?.leader) return true;
+    first ??= log.state.last_seq;
+    // Messages published since then need not be there: under load some are always on their way.
+    if (behind(log, cluster?.leader) <= log.state.last_seq - first) return false;
+    await sleep(pause);
+  }
+  return false;
+}
+
+/** The consumer was deleted meanwhile: the next read will find that. */
+function unlessGone(error: unknown): undefined {
+  if (!hasCode(error, Code.consumerNotFound)) throw error;
+}
+
+function behind({ cluster }: LogInfo, leader: string | undefined): number {
+  // A single server, or a stream without replicas.
+  if (cluster === undefined || leader === undefined) return cluster === undefined ? 0 : Number.POSITIVE_INFINITY;
+  if (leader === cluster.leader) return 0;
+  const member = cluster.replicas?.find(({ name }) => name === leader);
+  return member === undefined || member.offline === true ? Number.POSITIVE_INFINITY : (member.lag ?? 0);
+}

@@ -1,0 +1,121 @@
+/**
+ * The NATS servers: whether they can serve this broker at all, and which of them run.
+ *
+ * At boot each failed check is one line that names the remedy (HIP §5).
+ */
+import type { ServerRun } from "@amqp/topology";
+import type { NatsConnection } from "@nats-io/nats-core";
+import type { StreamState } from "../../core/ports/jetstream.ts";
+import type { Log } from "../../logger.ts";
+import type { Connection } from "../connection/connection.ts";
+import { SERVER_PING_SUBJECT } from "../connection/peers.ts";
+import { BootError, Code, hasCode, type Requests, toBootError } from "./api.ts";
+
+/** Otherwise only servers answer to which the account has connections. */
+const REQUEST: string = JSON.stringify({ include_unused: true });
+/** How long answers are collected, milliseconds. */
+const LISTENING = 1_000;
+
+interface Answer {
+  readonly server?: Partial<ServerRun>;
+}
+
+/** Calls `heard` for each server that answers: none if disconnected, or if the login may not ask. */
+export function askServers(connection: Connection, heard: (server: ServerRun) => void): void {
+  void listen(connection, heard).catch(() => undefined);
+}
+
+async function listen({ isUp, client }: Connection, heard: (server: ServerRun) => void): Promise<void> {
+  if (!isUp) return;
+  const answers = await client.requestMany(SERVER_PING_SUBJECT, REQUEST, { strategy: "timer", maxWait: LISTENING });
+  for await (const answer of answers) {
+    const { name, id } = answer.json<Answer>().server ?? {};
+    if (name !== undefined && id !== undefined) heard({ name, id });
+  }
+}
+
+/** Since this version, partly overlapping filters deliver a message once. */
+const MINIMUM = [2, 12, 5] as const;
+/**
+ * Since this version, a purge by filter does not move consumers that have other filters too past messages that they
+ * need; 2.14.3 does (nats-server #8571).
+ */
+const EXACT_PURGE = [2, 15, 1] as const;
+/** Faults of supported versions. */
+const KNOWN_FAULTS: readonly { readonly fixedIn: readonly number[]; readonly risk: string }[] = [
+  // nats-server #7939
+  { fixedIn: [2, 12, 6], risk: "can lose the consumers of a replicated stream at a restart, which strands its queues" },
+  // nats-server #8085
+  { fixedIn: [2, 12, 9], risk: "can strand delayed and scheduled messages after a crash" },
+  // nats-server #8594
+  {
+    fixedIn: [2, 15, 1],
+    risk: "can keep a timer for every released Service Bus session lock, so its CPU time and memory grow",
+  },
+  {
+    fixedIn: EXACT_PURGE,
+    risk: "cannot compact the stream: one waiting message keeps all later ones on disk, even after they are consumed",
+  },
+];
+/**
+ * Together with the pulls' 40 MiB, more than this may exceed the 64 MiB at which a server closes a connection as too
+ * slow.
+ */
+const MOST_PAYLOAD: number = 24 * 1024 * 1024;
+/** A server that has just started may still be opening its store. */
+const STARTUP_MS = 3_000;
+
+/** Throws {@link BootError} if the broker cannot work with this server. */
+export async function checkServer(connection: NatsConnection, requests: Requests, log: Log): Promise<void> {
+  const { info } = connection;
+  const version = info?.version ?? "unknown";
+  if (!isAtLeast(version, MINIMUM)) {
+    throw new BootError(
+      `nats-server ${version} is too old: 2.12.5 is the least; upgrade it or set NATS_URL to another`,
+    );
+  }
+  for (const risk of versionRisks(version)) log.warn({}, risk);
+  if (info?.headers !== true) {
+    throw new BootError("nats-server refuses headers: remove `no_header_support` from its configuration");
+  }
+  if (info.max_payload > MOST_PAYLOAD) {
+    log.warn({}, `max_payload of ${info.max_payload} octets: raise nats-server's max_pending above 40 MiB plus that`);
+  }
+  try {
+    await requests.read("INFO", undefined, STARTUP_MS);
+  } catch (error) {
+    if (hasCode(error, Code.notEnabledForAccount)) {
+      throw new BootError(
+        "JetStream is off for this NATS account: enable it there, or use another account's credentials",
+      );
+    }
+    if (hasCode(error, Code.noResponders, Code.notEnabled)) {
+      throw new BootError(
+        "JetStream is off on this nats-server: start it with `-js`, or set NATS_JS_DOMAIN to its domain",
+      );
+    }
+    throw toBootError("JetStream", error);
+  }
+}
+
+/** The known faults of that version of nats-server, each as a sentence with its remedy. */
+export function versionRisks(version: string): readonly string[] {
+  return KNOWN_FAULTS.filter(({ fixedIn }) => !isAtLeast(version, fixedIn)).map(
+    ({ risk }) => `nats-server ${version} ${risk}. Upgrade to ${EXACT_PURGE.join(".")} or newer`,
+  );
+}
+
+/** Whether the server that answered with this metadata purges as {@link StreamState.canPurge} says. */
+export function canPurge(metadata: Readonly<Record<string, string>> | undefined): boolean {
+  return isAtLeast(metadata?.["_nats.ver"] ?? "0", EXACT_PURGE);
+}
+
+function isAtLeast(version: string, least: readonly number[]): boolean {
+  const parts = version.split(/[.-]/).map(Number);
+  for (let i = 0; i < least.length; i++) {
+    const part = parts[i] ?? 0;
+    const wanted = least[i] ?? 0;
+    if (part !== wanted) return part > wanted;
+  }
+  return true;
+}

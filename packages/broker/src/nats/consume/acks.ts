@@ -1,0 +1,101 @@
+/**
+ * Acknowledgements: what ack, nak, term and in-progress are on the wire, and the proof that JetStream has processed them.
+ */
+import type { Settlement } from "../../core/ports/jetstream.ts";
+import { atMost } from "../../util/at-most.ts";
+import { JetStreamError, type Requests } from "../api/api.ts";
+import type { Connection } from "../connection/connection.ts";
+import { toAckSubject } from "./message.ts";
+
+const encoder = new TextEncoder();
+const ACK = encoder.encode("+ACK");
+const TERM = encoder.encode("+TERM");
+const PROGRESS = encoder.encode("+WPI");
+const NAK = encoder.encode("-NAK");
+/**
+ * A nak with a delay is written into the consumer's state, so the message is due after a restart too; the plain nak that
+ * follows requeues it now, in the order of the naks. A busy server may process the two a while apart: if the message were due
+ * by then, somebody would have it already, and the plain nak would have it delivered again.
+ */
+const NAK_LATER = encoder.encode('-NAK {"delay":1000000000}');
+
+/**
+ * A sequence that no stream reaches: in-progress on it changes nothing. (The server does not answer it for sequence 0.)
+ */
+export const NEVER_PENDING: number = Number.MAX_SAFE_INTEGER;
+
+const ATTEMPT_MS = 1_000;
+const FIRST_PROBE_TIMEOUT_MS = 10_000;
+
+export interface AcksOptions {
+  readonly link: Connection;
+  readonly requests: Requests;
+  readonly stream: string;
+  /** Milliseconds. */
+  readonly timeout: number;
+  /** Whether there is certainly no such consumer. */
+  isDeleted(queue: string): Promise<boolean>;
+}
+
+export class Acks {
+  readonly #connection: Connection;
+  readonly #requests: Requests;
+  readonly #stream: string;
+  readonly #timeout: number;
+  readonly #isDeleted: (queue: string) => Promise<boolean>;
+  /** Sent while disconnected: still valid for every delivery that JetStream remembers. */
+  #held: { readonly token: string; readonly how: Settlement }[] = [];
+
+  constructor(options: AcksOptions) {
+    this.#connection = options.link;
+    this.#requests = options.requests;
+    this.#stream = options.stream;
+    this.#timeout = options.timeout;
+    this.#isDeleted = options.isDeleted;
+  }
+
+  settle(token: string, how: Settlement): void {
+    const { wire } = this.#connection;
+    if (!this.#connection.isUp) {
+      if (how !== "progress") this.#held.push({ token, how });
+      return;
+    }
+    if (how === "ack") wire.settle(token, ACK);
+    else if (how === "nak") {
+      wire.settle(token, NAK_LATER);
+      wire.settle(token, NAK);
+    } else wire.settle(token, how === "term" ? TERM : PROGRESS);
+  }
+
+  settleOrphan(queue: string, sequence: number, deliverySequence: number, how: Settlement): void {
+    this.settle(toAckSubject(this.#stream, queue, sequence, deliverySequence), how);
+  }
+
+  /**
+   * JetStream answers a probe after everything sent before it. Resolves to whether the first probe was answered, however late:
+   * otherwise the caller repeats its acknowledgements, which would make a slow server slower still.
+   */
+  async settled(queue: string): Promise<boolean> {
+    const subject = toAckSubject(this.#stream, queue, NEVER_PENDING, 1);
+    const deadline = Date.now() + this.#timeout;
+    let isFirstAnswered = false;
+    const first = this.#requests.answered(subject, "+WPI", FIRST_PROBE_TIMEOUT_MS).then((isAnswered) => {
+      isFirstAnswered = isAnswered;
+    });
+    await atMost(ATTEMPT_MS, first);
+    while (!isFirstAnswered) {
+      // A deleted consumer answers nothing, and has nothing to process.
+      if (await this.#isDeleted(queue)) return true;
+      if (Date.now() >= deadline)
+        throw new JetStreamError(`settlements of ${queue}: no answer`, { code: 0, timeout: true });
+      if (await this.#requests.answered(subject, "+WPI", ATTEMPT_MS)) break;
+    }
+    return isFirstAnswered;
+  }
+
+  up(): void {
+    const held = this.#held;
+    this.#held = [];
+    for (const { token, how } of held) this.settle(token, how);
+  }
+}

@@ -1,0 +1,311 @@
+/**
+ * Messages as JetStream delivers them: the ack subject, and the one header that has the AMQP properties as base64:
+ * `Amqp-Props` those of AMQP 0-9-1 (HIP §2.2), `Amqp10-Head` all of an AMQP 1.0 message that stands before its payload. A
+ * message that the broker itself has routed has `Amqp-Origin` before that: the subject of the exchange and key that clients
+ * are told, and `dead-letter` if it was in a queue before. Properties that do not fit a NATS header start the payload instead, and
+ * `Amqp-Spilled` gives their length.
+ *
+ * Parsed by hand, since every message passes here: one object a delivery, no header map, no split. An ack subject is
+ *
+ *   $JS.ACK.<stream>.<consumer>.<delivered>.<sseq>.<cseq>.<time>.<pending>                        (9 tokens)
+ *   $JS.ACK.<domain>.<account>.<stream>.<consumer>.<delivered>.<sseq>.<cseq>.<time>.<pending>[.…]  (11 and more)
+ */
+import { Buffer } from "node:buffer";
+import type { PulledMessage, Routed } from "../../core/ports/jetstream.ts";
+import type { MessageFormat, Properties } from "../../core/ports/message.ts";
+import type { Log } from "../../logger.ts";
+import { type Frame, toNumber } from "../connection/frame.ts";
+
+class Delivered implements PulledMessage {
+  readonly sequence: number;
+  readonly deliverySequence: number;
+  readonly attempts: number;
+  readonly time: number;
+  readonly subject: string;
+  readonly properties: Properties;
+  readonly format: MessageFormat;
+  readonly body: Uint8Array;
+  readonly ackSubject: string;
+  readonly routed: Routed | undefined;
+
+  constructor(
+    subject: string,
+    properties: Properties,
+    format: MessageFormat,
+    body: Uint8Array,
+    token: string,
+    known: AckFacts,
+    routed: Routed | undefined,
+  ) {
+    this.sequence = known.sequence;
+    this.deliverySequence = known.deliverySequence;
+    this.attempts = known.attempts;
+    this.time = known.time;
+    this.subject = subject;
+    this.properties = properties;
+    this.format = format;
+    this.body = body;
+    this.ackSubject = token;
+    this.routed = routed;
+  }
+
+  get pending(): number {
+    return Number(this.ackSubject.slice(this.ackSubject.lastIndexOf(".") + 1));
+  }
+}
+
+const REMEMBERED_BLOCK = 256;
+
+/** The last short header block: consecutive messages often have the same, and then the same object for properties. */
+let latest: { readonly block: Buffer; readonly properties: Properties; readonly format: MessageFormat } = {
+  block: Buffer.alloc(0),
+  properties: new Uint8Array(2),
+  format: "amqp-0-9-1",
+};
+
+/** `undefined` if it is no delivery: a status, or an unexpected message on the inbox. */
+export function toPulledMessage(frame: Frame, log: Log): PulledMessage | undefined {
+  const known = frame.inReply(readAckSubject);
+  if (known === undefined) return undefined;
+  const { reply, subject, body } = frame;
+  // Servers accept both forms, and permissions are documented for the short one.
+  const token = known.isV2 ? `$JS.ACK.${reply.split(".").slice(4, 11).join(".")}` : reply;
+  if (frame.hasHead(latest.block))
+    return new Delivered(subject, latest.properties, latest.format, body, token, known, undefined);
+  const { head } = frame;
+  if (head === undefined || !mayHaveAmqpHeader(head))
+    return new Delivered(subject, NO_PROPERTIES, "amqp-0-9-1", body, token, known, undefined);
+  const routed = readRouted(head);
+  const format = formatOf(head);
+  const spilled = readSpilled(head, body);
+  if (spilled !== undefined)
+    return new Delivered(subject, spilled.properties, format, spilled.body, token, known, routed);
+  const properties = readProps(head, format);
+  if (properties !== undefined) {
+    if (head.length <= REMEMBERED_BLOCK && routed === undefined)
+      latest = { block: Buffer.from(head), properties, format };
+    return new Delivered(subject, properties, format, body, token, known, routed);
+  }
+  log.debug({}, `the properties of a message on ${subject} are no base64: taken as none`);
+  return new Delivered(subject, NO_PROPERTIES, "amqp-0-9-1", body, token, known, routed);
+}
+
+/** Spares the searches in the blocks of Service Bus messages, which only have the headers of their atomic batch. */
+function mayHaveAmqpHeader(block: Buffer): boolean {
+  for (let at = VERSION_LINE; at < block.length; at++) if (block[at] === LETTER_A) return true;
+  return false;
+}
+
+const LETTER_A = 0x41;
+const DOT = 46;
+const PREFIX: Buffer = Buffer.from("$JS.ACK.");
+
+/** What an ack subject tells. */
+export interface AckFacts {
+  attempts: number;
+  sequence: number;
+  deliverySequence: number;
+  /** Milliseconds since the epoch. */
+  time: number;
+  /** It is the long form, with domain and account. */
+  isV2: boolean;
+}
+
+/** One object for all: what {@link readAckSubject} returns holds until its next call. */
+const facts: AckFacts = { attempts: 0, sequence: 0, deliverySequence: 0, time: 0, isV2: false };
+
+/** Reads an ack subject in these octets; undefined if it is none. As a string it takes three times as long. */
+export function readAckSubject(octets: Uint8Array, start: number, end: number): AckFacts | undefined {
+  for (let i = 0; i < PREFIX.length; i++) if (octets[start + i] !== PREFIX[i]) return undefined;
+  let tokens = 1;
+  for (let i = start; i < end; i++) if (octets[i] === DOT) tokens++;
+  if (tokens !== 9 && tokens < 11) return undefined;
+  let at = start;
+  for (let skip = tokens === 9 ? 4 : 6; skip > 0; at++) if (octets[at] === DOT) skip--;
+  const attempts = endOfToken(octets, at, end);
+  const sequence = endOfToken(octets, attempts + 1, end);
+  const deliverySequence = endOfToken(octets, sequence + 1, end);
+  const time = endOfToken(octets, deliverySequence + 1, end);
+  facts.isV2 = tokens > 9;
+  facts.attempts = toNumber(octets, at, attempts);
+  facts.sequence = toNumber(octets, attempts + 1, sequence);
+  facts.deliverySequence = toNumber(octets, sequence + 1, deliverySequence);
+  // Nanoseconds do not fit a double.
+  facts.time = toNumber(octets, deliverySequence + 1, time - 6);
+  return facts;
+}
+
+function endOfToken(octets: Uint8Array, from: number, end: number): number {
+  let at = from;
+  while (at < end && octets[at] !== DOT) at++;
+  return at;
+}
+
+/**
+ * An ack subject for a delivery whose own is not known: JetStream accepts any count, time and pending.
+ */
+export function toAckSubject(stream: string, queue: string, sequence: number, deliverySequence: number): string {
+  return `$JS.ACK.${stream}.${queue}.1.${sequence}.${deliverySequence}.0.0`;
+}
+
+/** The header that has a message's properties. */
+export const HEADER_NAMES: Readonly<Record<MessageFormat, string>> = {
+  "amqp-0-9-1": "Amqp-Props",
+  "amqp-1.0": "Amqp10-Head",
+};
+const VERSION = "NATS/1.0\r\n";
+const TAIL = "\r\n\r\n";
+/** Without a space after the longer name both are of one length, and so are messages of the greatest size. */
+const HEADS: Readonly<Record<MessageFormat, string>> = {
+  "amqp-0-9-1": `${VERSION}Amqp-Props: `,
+  "amqp-1.0": `${VERSION}Amqp10-Head:`,
+};
+/** What the header block weighs beyond the base64 of the properties. */
+export const HEADER_OVERHEAD: number = HEADS["amqp-0-9-1"].length + TAIL.length;
+const VERSION_LINE: number = VERSION.length;
+const HYPHEN = 0x2d;
+const COLON = 0x3a;
+const LETTER_P = 0x50;
+const LETTER_O = 0x4f;
+const ORIGIN = "Amqp-Origin: ";
+/** No subject has a space. */
+const DEAD_LETTER = " dead-letter";
+const FAILURES = " failures=";
+/** The server's limit for headers. */
+export const HEADER_LIMIT = 65_535;
+
+/** No properties: no flags and an empty list. */
+export const NO_PROPERTIES: Uint8Array = new Uint8Array(2);
+
+const REMEMBERED_LENGTH = 64;
+
+/** Octets of base64 for so many octets. */
+export function base64Length(octets: number): number {
+  return Math.ceil(octets / 3) * 4;
+}
+
+/** Encodes header blocks. Remembers the last short one: publishers rarely change their properties. */
+export class PropsHeader {
+  #properties: Uint8Array = NO_PROPERTIES;
+  #format: MessageFormat = "amqp-0-9-1";
+  #block: Buffer = encode(NO_PROPERTIES, "amqp-0-9-1");
+
+  block(properties: Uint8Array, format: MessageFormat = "amqp-0-9-1", routed?: Routed): Uint8Array {
+    if (isSpilled(properties, routed)) {
+      const block = Buffer.from(`${HEADS[format]}${SPILLED}${properties.length}${TAIL}`, "latin1");
+      return routed === undefined ? block : withRouted(block, routed);
+    }
+    if (routed !== undefined) return withRouted(encode(properties, format), routed);
+    if (properties.length > REMEMBERED_LENGTH) return encode(properties, format);
+    if (format !== this.#format || !equal(properties, this.#properties)) {
+      this.#properties = properties.slice();
+      this.#format = format;
+      this.#block = encode(properties, format);
+    }
+    return this.#block;
+  }
+}
+
+const SPILLED = "\r\nAmqp-Spilled: ";
+/** Room for the headers of a batch. */
+const OTHER_HEADERS_BYTES = 400;
+
+function isSpilled(properties: Uint8Array, routed: Routed | undefined): boolean {
+  if (properties.length < HEADER_LIMIT / 2) return false;
+  const origin = Buffer.byteLength(routed?.origin ?? "");
+  return base64Length(properties.length) + origin + OTHER_HEADERS_BYTES > HEADER_LIMIT;
+}
+
+/** The payload that goes with {@link PropsHeader.block}. */
+export function toPayload(
+  properties: Uint8Array,
+  body: readonly Uint8Array[],
+  routed: Routed | undefined,
+): readonly Uint8Array[] {
+  return isSpilled(properties, routed) ? [properties, ...body] : body;
+}
+
+/** Undefined if the payload is only the body. */
+export function readSpilled(head: Buffer, payload: Uint8Array): Pick<PulledMessage, "properties" | "body"> | undefined {
+  const at = payload.length < HEADER_LIMIT / 2 ? -1 : head.indexOf(SPILLED, 0, "latin1");
+  if (at < 0) return undefined;
+  const length = Number.parseInt(head.toString("latin1", at + SPILLED.length), 10);
+  if (!(length >= NO_PROPERTIES.length && length <= payload.length)) return undefined;
+  // Copied, because the memory of a large body is freed when it is acknowledged.
+  return { properties: Buffer.from(payload.subarray(0, length)), body: payload.subarray(length) };
+}
+
+function encode(properties: Uint8Array, format: MessageFormat): Buffer {
+  const head = HEADS[format];
+  const view = Buffer.from(properties.buffer, properties.byteOffset, properties.length);
+  const block = Buffer.allocUnsafe(head.length + base64Length(properties.length) + TAIL.length);
+  let at = block.write(head, "latin1");
+  at += block.write(view.toString("base64"), at, "latin1");
+  block.write(TAIL, at, "latin1");
+  return block;
+}
+
+/** Before the properties, where a look at one octet tells that there is none. */
+function withRouted(block: Buffer, { origin, isDeadLetter, failures }: Routed): Buffer {
+  const line = `${ORIGIN}${origin}${isDeadLetter ? DEAD_LETTER : ""}${failures === undefined ? "" : FAILURES + failures}\r\n`;
+  return Buffer.concat([Buffer.from(VERSION + line), block.subarray(VERSION_LINE)]);
+}
+
+/** How the broker has routed a message, if it has. */
+export function readRouted(block: Buffer): Routed | undefined {
+  if (block[VERSION_LINE + 5] !== LETTER_O || block[VERSION_LINE + 4] !== HYPHEN) return undefined;
+  const at = VERSION_LINE + ORIGIN.length;
+  const end = block.indexOf(13, at);
+  if (end <= at || block.toString("latin1", VERSION_LINE, at) !== ORIGIN) return undefined;
+  const line = block.toString("utf8", at, end);
+  const retried = line.indexOf(FAILURES);
+  const value = retried < 0 ? line : line.slice(0, retried);
+  const isDeadLetter = value.endsWith(DEAD_LETTER);
+  const routed = { origin: isDeadLetter ? value.slice(0, -DEAD_LETTER.length) : value, isDeadLetter };
+  return retried < 0 ? routed : { ...routed, failures: Number(line.slice(retried + FAILURES.length)) >>> 0 };
+}
+
+function equal(a: Uint8Array, b: Uint8Array): boolean {
+  if (a.length !== b.length) return false;
+  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
+  return true;
+}
+
+/** Whose properties a header block holds; AMQP 0-9-1's where it holds none. */
+export function formatOf(block: Buffer): MessageFormat {
+  // Nearly always it is the first header, and `-P` tells it from all others.
+  if (block[VERSION_LINE + 4] === HYPHEN && block[VERSION_LINE + 5] === LETTER_P) return "amqp-0-9-1";
+  return block.indexOf(`\r\n${HEADER_NAMES["amqp-1.0"]}:`, 0, "latin1") < 0 ? "amqp-0-9-1" : "amqp-1.0";
+}
+
+/**
+ * The properties in a header block; {@link NO_PROPERTIES} where there is no such header; `undefined` where it is
+ * there and is no base64 (a native publisher's mistake).
+ */
+export function readProps(block: Buffer, format: MessageFormat = "amqp-0-9-1"): Uint8Array | undefined {
+  const name = HEADER_NAMES[format];
+  let at = VERSION_LINE;
+  if (block.length <= at + name.length) return NO_PROPERTIES;
+  if (block[at + name.length] !== COLON || block.toString("latin1", at, at + name.length) !== name) {
+    const found = block.indexOf(`\r\n${name}:`, 0, "latin1");
+    if (found < 0) return NO_PROPERTIES;
+    at = found + 2;
+  }
+  at += name.length + 1;
+  let end = block.indexOf(13, at);
+  if (end < 0) end = block.length;
+  while (at < end && block[at] === 32) at++;
+  while (end > at && block[end - 1] === 32) end--;
+  // An AMQP 1.0 message may be nothing but a body.
+  const least = format === "amqp-1.0" ? 0 : NO_PROPERTIES.length;
+  return fromBase64(block.toString("latin1", at, end), least);
+}
+
+/** Node's decoder skips invalid characters, so the length tells whether there were any. */
+function fromBase64(text: string, least: number): Uint8Array | undefined {
+  let length = text.length;
+  while (length > 0 && text.charCodeAt(length - 1) === 61) length--;
+  if (length % 4 === 1) return undefined;
+  const octets = Buffer.from(text, "base64");
+  return octets.length === Math.floor((length * 3) / 4) && octets.length >= least ? octets : undefined;
+}

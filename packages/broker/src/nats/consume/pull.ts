@@ -1,0 +1,449 @@
+/**
+ * Pulls: what a queue asks for becomes few pull requests.
+ *
+ * All that is asked for in one tick is one request. While one is open, the next is sent when at least as much is wanted as
+ * is still expected, so a busy queue has two in turn, and a little credit at a time does not make one request a message.
+ */
+
+import { createInbox } from "@nats-io/nats-core";
+import type { Pull, PulledMessage, PullSink } from "../../core/ports/jetstream.ts";
+import type { Log } from "../../logger.ts";
+import type { PullLimits } from "../api/api.ts";
+import type { Connection } from "../connection/connection.ts";
+import type { Latency } from "../latency.ts";
+import {
+  type BudgetWaiter,
+  MessageSizes,
+  MOST_SHARE,
+  PullBudget,
+  type PullContext,
+  PullRequest,
+  type RequestEnd,
+  type RequestOwner,
+} from "./pull-request.ts";
+
+export interface PullsOptions {
+  readonly connection: Connection;
+  readonly log: Log;
+  readonly inboxPrefix: string;
+  readonly expires: number;
+  readonly latency?: Latency | undefined;
+  /** How long a request that is being answered may go on when its pull ends, milliseconds. */
+  flowing(): number;
+  nextSubject(queue: string): string;
+  isDeleted(queue: string): Promise<boolean>;
+}
+
+/** Octets of a message's subject, ack subject and headers beyond its payload. */
+const LARGEST_SLACK: number = 16 * 1024;
+
+const BUDGET_REDUCTION = 4;
+const MIN_BUDGET_SCALE: number = 1 / 256;
+const BUDGET_RESTORE_MS = 600_000;
+/** A single disconnect, as in a rolling restart, reduces nothing. */
+const REPEATED_DISCONNECT_MS = 30_000;
+
+export class Pulls {
+  /** The server's id, if the connection was lost while pulls could have exceeded its `max_pending`. */
+  #overrunServer: string | undefined;
+  #reducedAt = 0;
+  #disconnectedAt: number = Number.NEGATIVE_INFINITY;
+  readonly #context: PullContext;
+  readonly #pulls: Set<NatsPull> = new Set();
+  /** Kept between a queue's pulls, until {@link forget}. */
+  readonly #sizes: Map<string, MessageSizes> = new Map();
+  readonly #tick: NodeJS.Timeout;
+
+  constructor(options: PullsOptions) {
+    const base = createInbox(options.inboxPrefix);
+    let generation = 0;
+    this.#context = {
+      connection: options.connection,
+      budget: new PullBudget(options.connection.maxPayload + LARGEST_SLACK),
+      log: options.log,
+      latency: options.latency,
+      expires: options.expires,
+      flowing: () => options.flowing(),
+      inbox: () => `${base}.${++generation}`,
+      nextSubject: options.nextSubject,
+      isDeleted: options.isDeleted,
+      sizes: (queue) => this.#sizesOf(queue),
+      forget: (queue) => this.#sizes.delete(queue),
+    };
+    this.#tick = setInterval(() => {
+      const now = performance.now();
+      for (const pull of this.#pulls) pull.overdue(now);
+      if (now - this.#reducedAt > BUDGET_RESTORE_MS) this.#context.budget.scale = 1;
+    }, 1_000);
+    this.#tick.unref();
+  }
+
+  /** `isBrief`: for a pull that may end at any moment, see {@link NatsPull.expire}. */
+  open(queue: string, sink: PullSink, isBrief = false): NatsPull {
+    const closed = (ended: NatsPull): void => {
+      this.#pulls.delete(ended);
+      this.#context.budget.pulls = this.#pulls.size;
+    };
+    const pull = new NatsPull(this.#context, queue, sink, closed, isBrief);
+    this.#pulls.add(pull);
+    this.#context.budget.pulls = this.#pulls.size;
+    return pull;
+  }
+
+  /** The consumer was deleted, or is not used here any more: ends its pulls, and forgets its message sizes. */
+  forget(queue: string): void {
+    this.#sizes.delete(queue);
+    for (const pull of [...this.#pulls]) if (pull.queue === queue) pull.deleted();
+  }
+
+  down(): void {
+    const { budget, connection } = this.#context;
+    const isRepeated = performance.now() - this.#disconnectedAt < REPEATED_DISCONNECT_MS;
+    this.#disconnectedAt = performance.now();
+    // A server's max_pending is at least its max_payload.
+    this.#overrunServer = isRepeated && budget.granted > connection.maxPayload ? connection.serverId : undefined;
+    for (const pull of [...this.#pulls]) pull.down();
+  }
+
+  /** A server neither reveals its `max_pending` nor says why it disconnects. If it is still running, that may be the reason. */
+  up(): void {
+    const { budget, connection, log } = this.#context;
+    if (this.#overrunServer !== undefined && (connection.isClustered || this.#overrunServer === connection.serverId)) {
+      budget.scale = Math.max(MIN_BUDGET_SCALE, budget.scale / BUDGET_REDUCTION);
+      this.#reducedAt = performance.now();
+      log.info(
+        {},
+        "pulling less at a time after a disconnect: if NATS logs a slow consumer, set its max_pending to 64MB",
+      );
+    }
+    for (const pull of [...this.#pulls]) pull.up();
+  }
+
+  #sizesOf(queue: string): MessageSizes {
+    let sizes = this.#sizes.get(queue);
+    if (sizes === undefined) {
+      sizes = new MessageSizes();
+      this.#sizes.set(queue, sizes);
+    }
+    return sizes;
+  }
+
+  async close(): Promise<void> {
+    clearInterval(this.#tick);
+    await Promise.all([...this.#pulls].map((pull) => pull.drain()));
+  }
+}
+
+/** A lost or failed request is reported after a pause, so that it is not repeated in a tight loop. */
+const LOST_DELAY_MS = 250;
+const QUIET_MS = 25;
+/** The expiry of a brief pull's requests while messages are likely: at its start, and for `BUSY_MS` after each message. */
+const BRIEF_MS = 50;
+const BUSY_MS = 250;
+/** A consumer that has lost its leader never reports the expiry. */
+const MAX_EXPIRY_WAIT_MS = 1_000;
+
+export class NatsPull implements Pull, RequestOwner, BudgetWaiter {
+  readonly #context: PullContext;
+  readonly queue: string;
+  readonly #subject: string;
+  readonly #sink: PullSink;
+  readonly #closed: (pull: NatsPull) => void;
+  #requests: PullRequest[] = [];
+  /** Requested by the queue and not yet of JetStream: with and without waiting. */
+  #want = 0;
+  #wantNow = 0;
+  #isDrained: boolean = false;
+  #pumping: boolean = false;
+  /** Waiting for octets of the budget. */
+  #awaiting: boolean = false;
+  #awaitingLarge: boolean = false;
+  /** Nothing has arrived lately: an even share is enough. */
+  #idle: boolean = true;
+  /** The next message needs the reserve. */
+  #needLargest: boolean = false;
+  readonly #sizes: MessageSizes;
+  #lastActivity = 0;
+  readonly #isBrief: boolean;
+  #busyUntil: number = performance.now() + BRIEF_MS;
+  /** Whether the consumer is deleted, while that is being asked. */
+  #deleted: Promise<boolean> | undefined;
+  readonly #largeWaiter: BudgetWaiter = { wanted: 0, granted: (octets) => this.#grantedLargest(octets) };
+
+  constructor(context: PullContext, queue: string, sink: PullSink, closed: (pull: NatsPull) => void, isBrief = false) {
+    this.#context = context;
+    this.#isBrief = isBrief;
+    this.queue = queue;
+    this.#subject = context.nextSubject(queue);
+    this.#sizes = context.sizes(queue);
+    this.#sink = sink;
+    this.#closed = closed;
+  }
+
+  get limits(): PullLimits {
+    return this.#sizes.limits;
+  }
+
+  get wanted(): number {
+    if (this.#sizes.above > 0) return Math.ceil(this.#sizes.octets);
+    // Whole octets: JetStream takes no fraction.
+    return this.#idle ? 0 : Math.ceil((this.#want + this.#wantNow) * this.#sizes.octets);
+  }
+
+  request(count: number, wait: boolean): void {
+    if (this.#isDrained || count <= 0) return;
+    if (wait) this.#want += count;
+    else this.#wantNow += count;
+    this.#pump();
+  }
+
+  probe(): void {
+    if (!this.#isDrained) this.#idleRequest().probe(this.#subject);
+  }
+
+  /** Whether JetStream may still send a message, which a drain would cut off. */
+  get isActive(): boolean {
+    return this.#requests.some(({ active }) => active);
+  }
+
+  /**
+   * Requests nothing more, and waits until the brief requests have expired. JetStream cannot cancel a request, and a message
+   * that it sends to a closed inbox is reordered or, in a cluster, missing until the ack wait ends. What remains for the
+   * drain to cut off is a request for one message from a quiet queue.
+   */
+  async expire(): Promise<void> {
+    await this.#stop(MAX_EXPIRY_WAIT_MS, () =>
+      this.#requests.some(({ active, expiry }) => active && expiry <= BRIEF_MS),
+    );
+  }
+
+  async #stop(timeoutMs: number, mustWait: () => boolean): Promise<void> {
+    if (!this.#isDrained) {
+      this.#isDrained = true;
+      this.#closed(this);
+    }
+    const until = performance.now() + timeoutMs;
+    while (mustWait() && performance.now() < until) await new Promise((resolve) => setTimeout(resolve, 5));
+  }
+
+  async drain(): Promise<void> {
+    await this.#stop(this.#isDrained ? 0 : this.#context.flowing(), () => this.#flows());
+    const requests = this.#requests;
+    this.#requests = [];
+    await Promise.all(requests.map((request) => request.drain()));
+  }
+
+  /**
+   * A request that is being answered is not cut off: what the server is about to send when it gets the UNSUB is
+   * requeued by itself, before everything that this process requeues, and counted as delivered (measured: up to several
+   * hundred messages in 3 of 100 rounds). After a moment without messages, none is about to be sent.
+   */
+  #flows(): boolean {
+    return (
+      performance.now() - this.#lastActivity < QUIET_MS &&
+      this.#requests.some(({ active, isProbe }) => active && !isProbe)
+    );
+  }
+
+  arrived(message: PulledMessage, octets: number): void {
+    this.#idle = false;
+    this.#lastActivity = performance.now();
+    this.#busyUntil = this.#lastActivity + BUSY_MS;
+    this.#sizes.saw(octets);
+    this.#context.connection.guard?.sawMessage(message);
+    this.#sink.message(message);
+    if (this.#want > 0) this.#pump();
+  }
+
+  ended(request: PullRequest, end: RequestEnd): void {
+    const missing = request.outstanding;
+    request.outstanding = 0;
+    if (request.large) this.#needLargest = false;
+    if (this.#isDrained) return;
+    if (request.isProbe && (end === "narrow" || end === "limited")) {
+      this.#sink.ended(missing, "expired");
+      return;
+    }
+    if (request.large && request.wait && (end === "empty" || end === "busy")) {
+      // Another consumer took the large message: wait as usual again.
+      this.#idle = true;
+      this.#sizes.forgetAbove();
+      this.#want += missing;
+      this.#pump();
+      return;
+    }
+    switch (end) {
+      case "done":
+        break;
+      case "limited":
+      case "narrow":
+        if (request.wait) this.#want += missing;
+        else this.#wantNow += missing;
+        if (end === "narrow" && request.came === 0) this.#sizes.exceeded(request.width);
+        break;
+      case "absent":
+        void this.#absent(missing);
+        break;
+      case "lost":
+        this.#report(missing, "lost");
+        break;
+      case "gone":
+        this.#context.forget(this.queue);
+        this.#sink.ended(missing, "gone");
+        break;
+      default:
+        if (request.came === 0) this.#idle = true;
+        this.#sink.ended(missing, end === "busy" ? "expired" : end);
+    }
+    this.#pump();
+  }
+
+  /** The connection was lost, and all requests with it. */
+  down(): void {
+    const missing = this.#drop();
+    if (missing > 0) this.#sink.ended(missing, "lost");
+  }
+
+  /** The consumer was deleted: all that was requested is missing. */
+  deleted(): void {
+    const missing = this.#drop() + this.#want + this.#wantNow;
+    this.#want = 0;
+    this.#wantNow = 0;
+    if (missing > 0) this.#sink.ended(missing, "gone");
+  }
+
+  up(): void {
+    this.#pump();
+  }
+
+  /**
+   * Once a second: gives up requests that JetStream forgot. A new inbox follows, so that a late message is not
+   * miscounted.
+   */
+  overdue(now: number): void {
+    for (const request of this.#requests) {
+      if (!request.overdue(now)) continue;
+      this.#context.log.debug({}, `a pull on ${this.queue} was forgotten by JetStream`);
+      const missing = request.outstanding;
+      this.#requests = this.#requests.filter((other) => other !== request);
+      if (request.large) this.#needLargest = false;
+      request.abandon();
+      // If a native client subscribes to everything, the server does not report a request without a receiver.
+      void this.#absent(missing);
+      this.#pump();
+    }
+  }
+
+  granted(octets: number): boolean {
+    this.#awaiting = false;
+    if (this.#isDrained || !this.#context.connection.isUp || this.#needLargest) return false;
+    if (octets <= this.#sizes.above) {
+      this.#needLargest = true;
+      this.#pump();
+      return false;
+    }
+    const wait = this.#wantNow === 0;
+    const isQuiet = this.#isBrief && wait && this.#idle && performance.now() > this.#busyUntil;
+    const count = Math.min(wait ? this.#want : this.#wantNow, isQuiet ? 1 : this.#sizes.fitting(octets));
+    if (count === 0 || !this.#due()) return false;
+    if (wait) this.#want -= count;
+    else this.#wantNow -= count;
+    this.#lastActivity = performance.now();
+    this.#idleRequest().send(
+      this.#subject,
+      count,
+      wait,
+      octets,
+      false,
+      this.#isBrief && !isQuiet ? BRIEF_MS : undefined,
+    );
+    return true;
+  }
+
+  #grantedLargest(octets: number): boolean {
+    this.#awaitingLarge = false;
+    const wait = this.#wantNow === 0;
+    if (this.#isDrained || !this.#context.connection.isUp || !this.#needLargest) return false;
+    if (this.#want + this.#wantNow === 0) {
+      this.#needLargest = false;
+      return false;
+    }
+    if (wait) this.#want--;
+    else this.#wantNow--;
+    this.#lastActivity = performance.now();
+    this.#idleRequest().send(this.#subject, 1, wait, octets, true);
+    return true;
+  }
+
+  /** At the end of this tick, so that many small calls make one request. */
+  #pump(): void {
+    if (this.#pumping || this.#isDrained) return;
+    this.#pumping = true;
+    queueMicrotask(() => {
+      this.#pumping = false;
+      if (this.#isDrained || this.#want + this.#wantNow === 0 || !this.#context.connection.isUp) return;
+      if (this.#needLargest || (!this.#idle && this.#sizes.octets > MOST_SHARE)) {
+        this.#needLargest = true;
+        if (this.#awaitingLarge || this.#requests.some((request) => request.active && request.large)) return;
+        this.#awaitingLarge = true;
+        this.#context.budget.takeLargest(this.#largeWaiter);
+      } else if (!this.#awaiting && this.#due()) {
+        this.#awaiting = true;
+        this.#context.budget.take(this);
+      }
+    });
+  }
+
+  #due(): boolean {
+    let owed = 0;
+    let active = 0;
+    for (const request of this.#requests) {
+      if (!request.active) continue;
+      active++;
+      owed += request.outstanding;
+    }
+    if (active !== 1) return active === 0;
+    return this.#wantNow > 0 || (!this.#idle && this.#want >= owed);
+  }
+
+  /** Returns how many messages were missing. */
+  #drop(): number {
+    let missing = 0;
+    for (const request of this.#requests) {
+      missing += request.outstanding;
+      request.drop();
+    }
+    this.#requests = [];
+    this.#needLargest = false;
+    return missing;
+  }
+
+  #idleRequest(): PullRequest {
+    for (const request of this.#requests) if (!request.active) return request;
+    const request = new PullRequest(this.#context, this);
+    this.#requests.push(request);
+    return request;
+  }
+
+  async #absent(missing: number): Promise<void> {
+    // Asked once for all requests: a server that is gone answers none of them.
+    this.#deleted ??= this.#context
+      .isDeleted(this.queue)
+      .catch(() => false)
+      .finally(() => {
+        this.#deleted = undefined;
+      });
+    const isDeleted = await this.#deleted;
+    if (this.#isDrained) return;
+    if (isDeleted) {
+      this.#context.forget(this.queue);
+      this.#sink.ended(missing, "gone");
+    } else this.#report(missing, "lost");
+  }
+
+  #report(missing: number, reason: "lost"): void {
+    setTimeout(() => {
+      if (!this.#isDrained) this.#sink.ended(missing, reason);
+    }, LOST_DELAY_MS);
+  }
+}

@@ -1,0 +1,117 @@
+/**
+ * The permissions of a NATS user, found out by trying them on its own connection.
+ *
+ * Each attempt can change nothing: a write to the bucket that expects an impossible sequence, a pull for no message, an
+ * acknowledgement of a delivery that never was. The server answers where it is permitted, and reports a violation where it
+ * is not.
+ */
+import { intersects, isSubset } from "@amqp/translator";
+import {
+  headers,
+  type MsgHdrs,
+  type NatsConnection,
+  NoRespondersError,
+  PermissionViolationError,
+  RequestError,
+  TimeoutError,
+} from "@nats-io/nats-core";
+import { ELECTION_TIMEOUT, type Permissions } from "../../core/ports/jetstream.ts";
+import { toAckSubject } from "../consume/message.ts";
+
+/** An impossible last sequence: the highest that the server can read. */
+const NEVER = "18446744073709551615";
+const NOTHING = '{"batch":1,"no_wait":true,"max_bytes":1}';
+/** How long an answer may take before the attempt is repeated, milliseconds: the server that was asked may have failed. */
+const ANSWER = 2_000;
+
+export interface PermissionsOptions {
+  /** The login's own, and not the one that delivers, where a violation means something else. */
+  readonly connection: NatsConnection;
+  readonly stream: string;
+  readonly bucket: string;
+  readonly domain: string | undefined;
+}
+
+interface UserInfo {
+  readonly data?: { readonly permissions?: { readonly publish?: { allow?: string[]; deny?: string[] } | null } };
+}
+
+export class NatsPermissions implements Permissions {
+  readonly #options: PermissionsOptions;
+  readonly #api: string;
+  /** Queues that it may consume from. Asked once, since losing the permission later closes its connections. */
+  readonly #consumable: Set<string> = new Set<string>();
+
+  constructor(options: PermissionsOptions) {
+    this.#options = options;
+    this.#api = options.domain === undefined ? "$JS.API" : `$JS.${options.domain}.API`;
+  }
+
+  async configure(key: string): Promise<string | undefined> {
+    const block = headers();
+    block.set("Nats-Expected-Last-Subject-Sequence", NEVER);
+    const { domain, bucket } = this.#options;
+    const subject = `$KV.${bucket}.${key}`;
+    return await this.#denied(domain === undefined ? subject : `${this.#api}.${subject}`, "", block);
+  }
+
+  async read(queue: string): Promise<string | undefined> {
+    if (this.#consumable.has(queue)) return undefined;
+    const { stream } = this.#options;
+    const denied = await Promise.all([
+      this.#denied(`${this.#api}.CONSUMER.MSG.NEXT.${stream}.${queue}`, NOTHING),
+      this.#denied(toAckSubject(stream, queue, Number.MAX_SAFE_INTEGER, 1), "+WPI"),
+    ]);
+    const subject = denied.find((each) => each !== undefined);
+    if (subject === undefined) this.#consumable.add(queue);
+    return subject;
+  }
+
+  /** Reads the login's permissions from the server, because native subscribers would receive a trial publish. */
+  async publish(filter: string): Promise<string | undefined> {
+    const asking = this.#options.connection.request("$SYS.REQ.USER.INFO", "", { timeout: ELECTION_TIMEOUT });
+    const answer = await asking.catch((cause: unknown) => {
+      throw new PermissionUnknown(`${filter}: NATS did not report the permissions of this login`, { cause });
+    });
+    const { data } = answer.json<UserInfo>();
+    if (data === undefined) return filter;
+    const { allow = [">"], deny = [] } = data.permissions?.publish ?? {};
+    const isPermitted = allow.some((each) => isSubset(filter, each)) && !deny.some((each) => intersects(filter, each));
+    return isPermitted ? undefined : filter;
+  }
+
+  async #denied(subject: string, payload: string, block?: MsgHdrs): Promise<string | undefined> {
+    const options = block === undefined ? { timeout: ANSWER } : { timeout: ANSWER, headers: block };
+    const end = Date.now() + ELECTION_TIMEOUT;
+    for (;;) {
+      try {
+        await this.#options.connection.request(subject, payload, options);
+        return undefined;
+      } catch (error) {
+        const violation = violationOf(error);
+        if (violation !== undefined) return violation.subject;
+        // No receiver: permitted, and the operation itself will report that.
+        if (error instanceof NoRespondersError || (error instanceof RequestError && error.isNoResponders()))
+          return undefined;
+        if (!(error instanceof TimeoutError) || Date.now() > end) {
+          const what = `${subject}: NATS did not say whether this login may write to it`;
+          throw new PermissionUnknown(what, { cause: error });
+        }
+      }
+    }
+  }
+}
+
+/** No answer: treated as any other timeout of JetStream. */
+class PermissionUnknown extends Error {
+  override readonly name: string = "PermissionUnknown";
+  readonly code: number = 0;
+  readonly timeout: boolean = true;
+}
+
+/** The server's violation in an error, if there is one. */
+export function violationOf(error: unknown): PermissionViolationError | undefined {
+  if (error instanceof PermissionViolationError) return error;
+  const cause = error instanceof Error ? error.cause : undefined;
+  return cause instanceof PermissionViolationError ? cause : undefined;
+}

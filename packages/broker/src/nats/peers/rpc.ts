@@ -1,0 +1,229 @@
+/**
+ * RPC between replicas as NATS requests: one subject a replica (`_AMQP.<bucket>.[@<org>.]<replica>`), JSON both ways.
+ *
+ * All replicas on a stream, of every tenant, also hear the leader that trims it (`_AMQP.<bucket>.$trimming`, `$trimmed` and `$held`).
+ */
+import { Buffer } from "node:buffer";
+import {
+  type Msg,
+  type NatsConnection,
+  NoRespondersError,
+  RequestError,
+  type Subscription,
+  TimeoutError,
+} from "@nats-io/nats-core";
+import type { Held, JetStreamListener } from "../../core/ports/jetstream.ts";
+import { NoSuchReplica, RemoteError, type ReplicaRpc, type RpcHandler, RpcTimeout } from "../../core/replicas/rpc.ts";
+import type { Connection } from "../connection/connection.ts";
+
+interface Answer {
+  readonly value?: unknown;
+  readonly error?: { readonly name: string; readonly message: string };
+  /** Sent instead of an answer above `max_payload`, with an error for versions that cannot read pages. */
+  readonly paged?: { readonly id: number; readonly pages: number };
+}
+
+/** Asks for the next page of an answer. */
+const NEXT_PAGE = "$page";
+const PAGE_RETENTION_MS = 30_000;
+
+export class NatsRpc implements ReplicaRpc {
+  readonly #connection: NatsConnection;
+  readonly #prefix: string;
+  #serving: Subscription | undefined;
+  #isConnected: boolean = true;
+  #isClosed: boolean = false;
+  /** Ends the calls that have no answer yet: with the connection the question or the answer is lost. */
+  readonly #unanswered: Set<(error: Error) => void> = new Set();
+  /** The unread pages of large answers. */
+  readonly #pages: Map<number, Buffer[]> = new Map();
+  #lastPagedId = 0;
+
+  /** `within`: a namespace's part of the subject, `@acme.`; empty without a namespace. */
+  constructor(connection: NatsConnection, bucket: string, within = "") {
+    this.#connection = connection;
+    this.#prefix = `_AMQP.${bucket}.${within}`;
+    void this.#watch();
+  }
+
+  async call(replica: string, question: string, details: unknown, patience: number): Promise<unknown> {
+    const payload = JSON.stringify({ question, details });
+    let answer: Answer;
+    try {
+      answer = (await this.#request(this.#prefix + replica, payload, patience)).json<Answer>();
+      if (answer.paged !== undefined) answer = await this.#readPages(replica, answer.paged, patience);
+    } catch (error) {
+      throw unanswered(error, replica, question);
+    }
+    if (answer.error !== undefined) throw new RemoteError(answer.error.name, answer.error.message);
+    return answer.value;
+  }
+
+  serve(replica: string, answer: RpcHandler): void {
+    this.#serving?.unsubscribe();
+    this.#serving = this.#connection.subscribe(this.#prefix + replica, {
+      callback: (error, message) => {
+        if (error !== null) return;
+        const { question, details } = message.json<{ question: string; details: unknown }>();
+        if (question === NEXT_PAGE) {
+          respond(message, this.#pages.get(Number(details))?.shift() ?? "");
+          return;
+        }
+        void answer(question, details).then(
+          (value) => respond(message, this.#encode({ value })),
+          (failure: unknown) => respond(message, this.#encode({ error: describe(failure) })),
+        );
+      },
+    });
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#serving?.unsubscribe();
+    this.#serving = undefined;
+  }
+
+  #encode(answer: Answer): Buffer | string {
+    const whole = Buffer.from(JSON.stringify(answer));
+    const limit = this.#connection.info?.max_payload ?? Number.POSITIVE_INFINITY;
+    if (whole.length <= limit) return whole;
+    const pages: Buffer[] = [];
+    for (let at = 0; at < whole.length; at += limit) pages.push(whole.subarray(at, at + limit));
+    const id = ++this.#lastPagedId;
+    this.#pages.set(id, pages);
+    setTimeout(() => this.#pages.delete(id), PAGE_RETENTION_MS).unref();
+    const error = { name: "RangeError", message: "the answer exceeds max_payload" };
+    return JSON.stringify({ error, paged: { id, pages: pages.length } } satisfies Answer);
+  }
+
+  async #readPages(replica: string, { id, pages }: NonNullable<Answer["paged"]>, timeout: number): Promise<Answer> {
+    const question = JSON.stringify({ question: NEXT_PAGE, details: id });
+    const read: Uint8Array[] = [];
+    while (read.length < pages) read.push((await this.#request(this.#prefix + replica, question, timeout)).data);
+    return JSON.parse(Buffer.concat(read).toString()) as Answer;
+  }
+
+  #request(subject: string, payload: string, timeout: number): Promise<Msg> {
+    // The client would drop it when it reconnects.
+    if (!this.#isConnected) return Promise.reject(new Error("not connected"));
+    return new Promise((resolve, reject) => {
+      this.#unanswered.add(reject);
+      const done = (): boolean => this.#unanswered.delete(reject);
+      this.#connection.request(subject, payload, { timeout }).then(resolve, reject).finally(done);
+    });
+  }
+
+  async #watch(): Promise<void> {
+    for await (const { type } of this.#connection.status()) {
+      if (this.#isClosed) return;
+      if (type === "reconnect") this.#isConnected = true;
+      if (type !== "disconnect") continue;
+      this.#isConnected = false;
+      for (const reject of this.#unanswered) reject(new Error("disconnected"));
+    }
+  }
+}
+
+function respond(request: Msg, payload: Uint8Array | string): void {
+  try {
+    request.respond(payload);
+  } catch {
+    // The connection is closed or the payload too large: the caller times out.
+  }
+}
+
+function describe(failure: unknown): { name: string; message: string } {
+  return failure instanceof Error
+    ? { name: failure.name, message: failure.message }
+    : { name: "Error", message: String(failure) };
+}
+
+function unanswered(error: unknown, replica: string, question: string): Error {
+  const because = { cause: error };
+  const what = `replica ${replica}, asked ${question}`;
+  if (error instanceof NoRespondersError || (error instanceof RequestError && error.isNoResponders()))
+    return new NoSuchReplica(`${what}: nobody answers under that id`, because);
+  if (error instanceof TimeoutError) return new RpcTimeout(`${what}: no answer in time`, because);
+  return new RpcTimeout(`${what}: the connection to NATS was lost`, because);
+}
+
+/** Names in one message: a name has 200 octets at most, and a message 1 MiB by default. */
+const AT_ONCE = 1_000;
+/** How long a leader may take to find out what is held, milliseconds. */
+const HELD_TIMEOUT = 5_000;
+
+/** What the leader that trims the stream says to the replicas of all virtual hosts, and asks their leaders. */
+export class TrimCalls {
+  readonly #connection: Connection;
+  readonly #trimming: string;
+  readonly #trimmed: string;
+  readonly #held: string;
+  readonly #subscriptions: readonly Subscription[];
+
+  constructor(
+    connection: Connection,
+    bucket: string,
+    within: string,
+    listener: Pick<JetStreamListener, "trimming" | "trimmed" | "held">,
+  ) {
+    this.#connection = connection;
+    // No replica or organisation has a `$` in its name.
+    this.#trimming = `_AMQP.${bucket}.${within}$trimming`;
+    this.#trimmed = `_AMQP.${bucket}.${within}$trimmed`;
+    this.#held = `_AMQP.${bucket}.${within}$held`;
+    this.#subscriptions = [
+      connection.client.subscribe(this.#trimming, {
+        callback: (error, message) => {
+          if (error === null) listener.trimming?.(message.json<boolean>());
+        },
+      }),
+      connection.client.subscribe(this.#trimmed, {
+        callback: (error, message) => {
+          if (error === null) listener.trimmed?.(message.json<readonly string[]>());
+        },
+      }),
+      connection.client.subscribe(this.#held, {
+        callback: (error, message) => {
+          if (error !== null) return;
+          // Only the leader of its virtual host knows.
+          void listener.held?.(message.string()).then(
+            (held) => held && respond(message, JSON.stringify(held)),
+            () => undefined,
+          );
+        },
+      }),
+    ];
+  }
+
+  /**
+   * Purges, and tells all replicas before and after. They hear of it before anything that JetStream delivers after the purge,
+   * since it comes on the same connection.
+   */
+  async whileTrimming<T>(purge: () => Promise<T>): Promise<T> {
+    const { client } = this.#connection;
+    client.publish(this.#trimming, "true");
+    try {
+      return await purge();
+    } finally {
+      if (!client.isClosed()) client.publish(this.#trimming, "false");
+    }
+  }
+
+  announceTrim(names: readonly string[]): void {
+    for (let at = 0; at < names.length; at += AT_ONCE)
+      this.#connection.client.publish(this.#trimmed, JSON.stringify(names.slice(at, at + AT_ONCE)));
+  }
+
+  /** Undefined if nobody answers. */
+  async held(consumer: string): Promise<Held | undefined> {
+    try {
+      return (await this.#connection.client.request(this.#held, consumer, { timeout: HELD_TIMEOUT })).json<Held>();
+    } catch {
+      return undefined;
+    }
+  }
+
+  close(): void {
+    for (const subscription of this.#subscriptions) subscription.unsubscribe();
+  }
+}

@@ -1,0 +1,105 @@
+/** The window of publishes that wait for their PubAck, found by the number in their reply subject. */
+import type { PublishSink } from "../../core/ports/jetstream.ts";
+import type { Outgoing } from "../connection/wire.ts";
+
+/** A message in flight, kept whole until it is answered: without a leader it is sent again. */
+export interface Publish extends Outgoing {
+  readonly sink: PublishSink;
+  readonly tag: number;
+  /** A dead letter, which may use the reserve of a full stream. */
+  readonly usesReserve?: boolean;
+  /** It is answered at its PubAck, without a disk sync. */
+  readonly isTransient?: boolean;
+  /** Of the last time it was sent. */
+  number: number;
+  /** The highest stream sequence known when it was sent: it must be stored above that. */
+  floor: number;
+}
+
+/** The most in flight, so that the server does not answer 429. */
+const WINDOW_MESSAGES = 4_000;
+/** Octets of unconfirmed publishes above which publishers are not read, by default. */
+export const WINDOW_OCTETS: number = 32 * 1024 * 1024;
+/** Twice the window: one late answer blocks nothing before as many others have arrived. */
+const RING = 8_192;
+
+export class InFlight {
+  readonly #ring: (Publish | undefined)[] = new Array<Publish | undefined>(RING).fill(undefined);
+  readonly #windowOctets: number;
+  #next = 1;
+  #oldest = 1;
+  #count = 0;
+  #octets = 0;
+  #subjectBytes = 0;
+
+  constructor(windowOctets: number = WINDOW_OCTETS) {
+    this.#windowOctets = windowOctets;
+  }
+
+  get count(): number {
+    return this.#count;
+  }
+
+  /** Of subjects, headers and bodies. */
+  get bytes(): number {
+    return this.#octets + this.#subjectBytes;
+  }
+
+  /** The number that the next one gets. */
+  get next(): number {
+    return this.#next;
+  }
+
+  /** Another publish may be sent: the window is not full, and the slot of the next number is free. */
+  get free(): boolean {
+    return this.#ring[this.#next % RING] === undefined && !this.isFull();
+  }
+
+  /** Whether they fill the window, or that part of it. */
+  isFull(part: number = 1): boolean {
+    return this.#count >= WINDOW_MESSAGES * part || this.#octets >= this.#windowOctets * part;
+  }
+
+  add(publish: Publish): number {
+    const number = this.#next++;
+    publish.number = number;
+    this.#ring[number % RING] = publish;
+    this.#count++;
+    this.#octets += publish.size;
+    this.#subjectBytes += publish.subject.length;
+    return number;
+  }
+
+  /** `undefined` if it was answered or given up before. */
+  find(number: number): Publish | undefined {
+    const publish = this.#ring[number % RING];
+    return publish !== undefined && publish.number === number ? publish : undefined;
+  }
+
+  remove(publish: Publish): void {
+    this.#ring[publish.number % RING] = undefined;
+    this.#count--;
+    this.#octets -= publish.size;
+    this.#subjectBytes -= publish.subject.length;
+  }
+
+  /** The first unanswered publish to that subject. */
+  oldestOn(subject: string): Publish | undefined {
+    for (let number = Math.max(1, this.#next - RING); number < this.#next; number++) {
+      const publish = this.find(number);
+      if (publish?.subject === subject) return publish;
+    }
+    return undefined;
+  }
+
+  /** Removes all numbers below, oldest first. */
+  removeBelow(below: number, each: (publish: Publish) => void): void {
+    for (let number = this.#oldest; number < below; number++) {
+      const publish = this.find(number);
+      if (publish === undefined) continue;
+      this.remove(publish);
+      each(publish);
+    }
+    this.#oldest = Math.max(this.#oldest, below);
+  }
+}

@@ -1,0 +1,111 @@
+/** Reports every stream of a deployment: its size, its limit, and the health of its replicas. */
+import { statfs } from "node:fs/promises";
+import type { AccountLimits, Deployment, StreamSettings } from "@amqp/topology";
+import type { NatsConnection } from "@nats-io/nats-core";
+import { accountUsage, orUnlimited } from "../publish/room.ts";
+import { listDeploymentStreams } from "./deployment-streams.ts";
+
+/** One copy of a stream on a NATS server. */
+export interface StreamReplica {
+  readonly server: string;
+  /** `behind`: it is catching up with the leader. */
+  readonly state: "leader" | "current" | "behind" | "offline";
+  /** Operations that it has not applied. */
+  readonly lag: number;
+}
+
+/** A JetStream stream that belongs to this deployment. */
+export interface StoredStream {
+  readonly name: string;
+  readonly description: string;
+  readonly messages: number;
+  readonly bytes: number;
+  /** The size at which the stream meets its nearest limit; undefined if none is known. */
+  readonly maxBytes: number | undefined;
+  readonly limitedBy: "stream" | "account" | "disk" | undefined;
+  readonly consumers: number;
+  /** When its first message was stored, in milliseconds since the epoch; undefined while it is empty. */
+  readonly oldest: number | undefined;
+  readonly configuredReplicas: number;
+  /** Empty while the stream has no leader. */
+  readonly replicas: readonly StreamReplica[];
+}
+
+interface StreamInfo {
+  readonly config: StreamSettings & { readonly name: string };
+  readonly state: {
+    readonly messages: number;
+    readonly bytes: number;
+    readonly first_ts: string;
+    readonly consumer_count: number;
+  };
+  readonly cluster?: {
+    readonly leader?: string;
+    readonly replicas?: readonly {
+      readonly name: string;
+      readonly current: boolean;
+      readonly offline?: boolean;
+      readonly lag?: number;
+    }[];
+  };
+}
+
+/** Stream queues and delayed messages have the size limit of their message stream, whose name theirs starts with. */
+const SIDE_STREAM = /^([^@]+)_(?:DELAY(?:@.+)?|Q(?:@.+)?_\d+)$/;
+/** A cluster waits four seconds for a stream without a leader before it answers a list. */
+const REQUEST_TIMEOUT_MS = 6_000;
+
+/** `storeDir` is the store directory of a NATS server on this machine. */
+export async function readStorage(
+  connection: NatsConnection,
+  deployment: Deployment,
+  { domain, storeDir }: { readonly domain?: string | undefined; readonly storeDir?: string | undefined },
+): Promise<readonly StoredStream[]> {
+  const request = async <T>(verb: string, body?: object): Promise<T> => {
+    const subject = `${domain === undefined ? "$JS" : `$JS.${domain}`}.API.${verb}`;
+    const reply = await connection.request(subject, JSON.stringify(body) ?? "", { timeout: REQUEST_TIMEOUT_MS });
+    const answer = reply.json<T & { readonly error?: { readonly description: string } }>();
+    if (answer.error !== undefined) throw new Error(answer.error.description);
+    return answer;
+  };
+  const listed = await listDeploymentStreams<StreamInfo>(deployment, (offset) => request("STREAM.LIST", { offset }));
+  const account = await request<AccountLimits>("INFO");
+  const disk = storeDir === undefined ? undefined : await statfs(storeDir);
+  return [...listed].map(([name, info]) => {
+    const replicas = Number(info?.config.num_replicas ?? Number.NaN);
+    const bytes = info?.state.bytes ?? Number.NaN;
+    const { accountBytes, accountLimit } = accountUsage(account, replicas);
+    const [maxBytes, limitedBy] =
+      (
+        [
+          [orUnlimited(info?.config.max_bytes), "stream"],
+          [orUnlimited(listed.get(SIDE_STREAM.exec(name)?.[1] ?? "")?.config.max_bytes), "stream"],
+          [Math.floor(bytes + accountLimit - accountBytes), "account"],
+          [disk === undefined ? Number.POSITIVE_INFINITY : bytes + disk.bavail * disk.bsize, "disk"],
+        ] as const
+      )
+        .filter(([limit]) => Number.isFinite(limit))
+        .sort(([one], [other]) => one - other)[0] ?? [];
+    return {
+      name,
+      description: String(info?.config.description ?? ""),
+      messages: info?.state.messages ?? Number.NaN,
+      bytes,
+      maxBytes,
+      limitedBy,
+      consumers: info?.state.consumer_count ?? Number.NaN,
+      oldest: info?.state.messages ? Date.parse(info.state.first_ts) : undefined,
+      configuredReplicas: replicas,
+      replicas: info === undefined ? [] : replicasOf(info, connection.info?.server_name ?? ""),
+    };
+  });
+}
+
+function replicasOf({ cluster }: StreamInfo, ownServer: string): readonly StreamReplica[] {
+  const leader = cluster === undefined ? ownServer : cluster.leader;
+  if (!leader) return [];
+  const followers = (cluster?.replicas ?? []).map(({ name, current, offline, lag = 0 }): StreamReplica => {
+    return { server: name, state: offline === true ? "offline" : current ? "current" : "behind", lag };
+  });
+  return [{ server: leader, state: "leader", lag: 0 }, ...followers];
+}
