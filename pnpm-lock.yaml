@@ -118,6 +118,15 @@ importers:
         specifier: 5.1.2
         version: 5.1.2(@opentelemetry/api@1.10.0)(@types/node@22.20.7)(vite@8.4.0(@types/node@22.20.7)(esbuild@0.28.2)(yaml@2.9.1))
 
+  apps/console:
+    devDependencies:
+      preact:
+        specifier: 11.3.0
+        version: 11.3.0
+      uplot:
+        specifier: 1.6.32
+        version: 1.6.32
+
   apps/gateway:
     dependencies:
       '@amqp/broker':
@@ -196,12 +205,6 @@ importers:
       '@types/ws':
         specifier: 8.18.2
         version: 8.18.2
-      preact:
-        specifier: 11.3.0
-        version: 11.3.0
-      uplot:
-        specifier: 1.6.32
-        version: 1.6.32
 
   e2e:
     dependencies:

@@ -39,7 +39,7 @@ export async function lint(pass) {
 export async function types(pass) {
   await pass("tsc", "pnpm", "exec", "tsc", "-b");
   await pass("tsc of the tests", "pnpm", "exec", "tsc", "-p", "scripts/tsconfig.json");
-  await pass("tsc of the page", "pnpm", "exec", "tsc", "-p", "apps/gateway/ui");
+  await pass("tsc of the page", "pnpm", "exec", "tsc", "-p", "apps/console");
 }
 
 export async function published(pass) {

@@ -4,14 +4,14 @@ import { fileURLToPath } from "node:url";
 import { root } from "./child.mjs";
 import { assemble } from "./standalone.mjs";
 import { toolchain } from "./toolchain.mjs";
-import { buildPackages, installPackages, SHIPPED } from "./workspace.mjs";
+import { BUILT, buildPackages, installPackages } from "./workspace.mjs";
 
 if (basename(process.env.npm_execpath ?? "").startsWith("npm")) {
   // These options of the outer installation must not apply to the build tools.
   for (const name of Object.keys(process.env))
     if (/^(npm_config_(global|location|force|omit|include|production)|NODE_ENV)$/i.test(name)) delete process.env[name];
   const { env } = await toolchain();
-  await installPackages(env, ["--filter", "amqp", ...SHIPPED]);
+  await installPackages(env, BUILT);
   await buildPackages(env);
   assemble(fileURLToPath(root));
 }

@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { output, root, step } from "./child.mjs";
 import { assemble } from "./standalone.mjs";
-import { SHIPPED } from "./workspace.mjs";
+import { BUILT, SHIPPED } from "./workspace.mjs";
 
 const destination = fileURLToPath(new URL("release/", root));
 const packages = join(destination, "packages");
@@ -47,7 +47,7 @@ export async function release({ env, args }) {
 /** New versions, the change logs, a build, and the tarballs with what they bring along. */
 async function make(folder, env) {
   const pnpm = (what, ...args) => step(what, "pnpm", args, env, { cwd: folder, quiet: true });
-  await pnpm("installing", "--filter", "amqp", ...SHIPPED, "install", "--frozen-lockfile", "--prefer-offline");
+  await pnpm("installing", ...BUILT, "install", "--frozen-lockfile", "--prefer-offline");
   await pnpm("writing versions and change logs", "exec", "changeset", "version");
   await output("npm", ["pkg", "set", `version=${versionIn(folder)}`], { cwd: folder, env });
   await pnpm("building", "exec", "turbo", "run", "build", "--no-update-notifier");

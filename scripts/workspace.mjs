@@ -10,15 +10,16 @@ const stampFile = new URL("node_modules/.stamp", root);
 const buildStamp = new URL("node_modules/.build-stamp", root);
 
 /** pnpm's filter for the published packages. */
-export const SHIPPED = ["--filter", "./packages/*", "--filter", "./apps/*"];
+export const SHIPPED = ["--filter", "./packages/*", "--filter", "./apps/gateway"];
+/** pnpm's filter for what a build needs. */
+export const BUILT = ["--filter", "amqp", "--filter", "./apps/console", ...SHIPPED];
+const CONSOLE = new URL("apps/console/", root);
 
 /** The folders of the packages that are published, as URLs. */
 export function packageFolders() {
-  return ["packages/", "apps/"].flatMap((parent) =>
-    readdirSync(new URL(parent, root), { withFileTypes: true })
-      .filter((entry) => entry.isDirectory() && existsSync(new URL(`${parent}${entry.name}/package.json`, root)))
-      .map((entry) => new URL(`${parent}${entry.name}/`, root)),
-  );
+  return [...readdirSync(new URL("packages/", root)).map((name) => `packages/${name}/`), "apps/gateway/"]
+    .map((path) => new URL(path, root))
+    .filter((folder) => existsSync(new URL("package.json", folder)));
 }
 
 /**
@@ -26,7 +27,7 @@ export function packageFolders() {
  * successful install and every node_modules folder still stands: a second of each warm start.
  */
 export async function installPackages(env, filter = []) {
-  const members = [root, new URL("e2e/", root), new URL("examples/", root), ...packageFolders()];
+  const members = [root, new URL("e2e/", root), new URL("examples/", root), CONSOLE, ...packageFolders()];
   const manifests = members.map((folder) => new URL("package.json", folder));
   const settings = ["pnpm-lock.yaml", "pnpm-workspace.yaml"].map((name) => new URL(name, root));
   const value = fingerprint([...settings, ...manifests], ...members, ...filter);
@@ -52,7 +53,9 @@ export async function buildPackages(env) {
   const folders = packageFolders();
   const common = ["pnpm-lock.yaml", "turbo.json", "tsconfig.base.json", "scripts/bundle.mjs"];
   // As they are before the build: what is written meanwhile may not be in it.
-  const sources = [...common.map((name) => new URL(name, root)), ...folders.flatMap(filesIn)].map(written);
+  const sources = [...common.map((name) => new URL(name, root)), ...[...folders, CONSOLE].flatMap(filesIn)].map(
+    written,
+  );
   const built = () => folders.flatMap((folder) => filesIn(new URL("dist/", folder))).map(written);
   if (stamped(buildStamp, fingerprint([], ...sources, ...built()))) return;
   const how = ["--output-logs=errors-only", "--log-prefix=none", "--no-update-notifier"];

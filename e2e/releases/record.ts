@@ -17,7 +17,7 @@ const settings = Object.values(release.SETTINGS);
 const has = (setting: string): boolean => setting in release.SETTINGS;
 
 const program = inGateway("src/cli/program.ts");
-const routes = has("managementPort") ? readFileSync(inGateway("src/management/routes.ts"), "utf8") : "";
+const routes = has("managementPort") ? readFileSync(inGateway("src/http/management/routes.ts"), "utf8") : "";
 const lists = {
   api: new ApiNames(resolve(checkout)).list(),
   commands: has("config")

@@ -2,7 +2,8 @@
  * What a program that runs a gateway inside itself needs: its configuration, boot, and the nats-server finder, which the
  * repository's own scripts use too. The program `amqp-gateway` is main.ts.
  */
-export { boot, type Gateway } from "./boot.ts";
+export { boot, type Gateway } from "./boot/boot.ts";
+export type { Ports } from "./boot/ports.ts";
 export { BootError } from "./boot-error.ts";
 export type { BusConfig } from "./config/bus-config.ts";
 export type {
@@ -27,16 +28,15 @@ export type { Setting, SettingName } from "./config/settings.ts";
 export type { SyncMode } from "./config/sync.ts";
 export type { TenantStreamsConfig } from "./config/tenant-streams.ts";
 export { type LegacyConfig, type ParsedConfig, SETTINGS } from "./deprecated.ts";
-export { type EmbeddedOptions, EmbeddedServer } from "./embedded/embedded.ts";
-export { createLog, type Logger } from "./log.ts";
+export type { Reporting } from "./http/ops/listener.ts";
+export type { Detail as ReportDetail, QueueCounts, Report, VirtualHostCounts } from "./http/ops/report.ts";
+export { type EmbeddedOptions, EmbeddedServer } from "./nats/embedded/embedded.ts";
 export {
   type Fetcher,
   type FindOptions,
   type FoundNatsServer,
   findNatsServer,
   MINIMUM_VERSION,
-} from "./nats-server/nats-server.ts";
-export type { Reporting } from "./ops/listener.ts";
-export type { Detail as ReportDetail, QueueCounts, Report, VirtualHostCounts } from "./ops/report.ts";
-export type { Ports } from "./ports.ts";
+} from "./nats/install/nats-server.ts";
+export { createLog, type Logger } from "./telemetry/log.ts";
 export { startTestBroker, type TestBroker, type TestBrokerOptions } from "./test-broker.ts";

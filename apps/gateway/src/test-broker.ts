@@ -4,10 +4,10 @@ import { once } from "node:events";
 import { mkdtemp } from "node:fs/promises";
 import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
-import { boot } from "./boot.ts";
+import { boot } from "./boot/boot.ts";
 import { BootError } from "./boot-error.ts";
 import { parseConfig } from "./config/parse.ts";
-import { createErrorLog } from "./log.ts";
+import { createErrorLog } from "./telemetry/log.ts";
 
 /** Options of {@link startTestBroker}. */
 export interface TestBrokerOptions {

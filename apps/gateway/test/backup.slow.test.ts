@@ -8,10 +8,10 @@ import { failToStart, startGateway } from "../../../e2e/harness/gateway.ts";
 import { startNats } from "../../../e2e/harness/nats-server.ts";
 import { releaseAll, temporaryFolder } from "../../../e2e/harness/owned.ts";
 import { Http, managementUrl } from "../../../e2e/management/http.ts";
-import { backUp } from "../src/backup/backup.ts";
-import type { Job } from "../src/backup/job.ts";
-import { SnapshotApi } from "../src/backup/nats.ts";
-import { checkTarget, restore } from "../src/backup/restore.ts";
+import { backUp } from "../src/admin/backup/backup.ts";
+import type { Job } from "../src/admin/backup/job.ts";
+import { SnapshotApi } from "../src/admin/backup/nats.ts";
+import { checkTarget, restore } from "../src/admin/backup/restore.ts";
 import { checkNats } from "../src/nats/check.ts";
 
 const folder = temporaryFolder("backup");

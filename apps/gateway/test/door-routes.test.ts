@@ -1,10 +1,10 @@
 /** Every HTTP route has a row in the table that e2e/security/doors.slow.test.ts tries. */
 import { expect, expectTypeOf, it } from "vitest";
 import { MANAGEMENT_ROUTES, PAGE_FILES, type SERVICE_BUS_ROUTES } from "../../../e2e/security/door-routes.ts";
-import { FILES } from "../src/management/page.ts";
-import { ROUTE_NAMES } from "../src/management/routes.ts";
-import type { Resource } from "../src/servicebus/resource.ts";
-import type { RestRoute } from "../src/servicebus/rest.ts";
+import { FILES } from "../src/http/management/page.ts";
+import { ROUTE_NAMES } from "../src/http/management/routes.ts";
+import type { Resource } from "../src/http/servicebus/resource.ts";
+import type { RestRoute } from "../src/http/servicebus/rest.ts";
 
 it("the table of doors has a row for each route", () => {
   expect(Object.values(MANAGEMENT_ROUTES).flat().sort()).toEqual([...ROUTE_NAMES].sort());

@@ -11,11 +11,11 @@ import type { NatsConnection } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { until } from "../../../e2e/harness/patience.ts";
-import { EmbeddedServer } from "../src/embedded/embedded.ts";
-import { identityOf, stillRuns } from "../src/embedded/identity.ts";
-import { environmentOf } from "../src/embedded/process.ts";
-import { createLog, type Logger } from "../src/log.ts";
-import { findNatsServer } from "../src/nats-server/nats-server.ts";
+import { EmbeddedServer } from "../src/nats/embedded/embedded.ts";
+import { identityOf, stillRuns } from "../src/nats/embedded/identity.ts";
+import { environmentOf } from "../src/nats/embedded/process.ts";
+import { findNatsServer } from "../src/nats/install/nats-server.ts";
+import { createLog, type Logger } from "../src/telemetry/log.ts";
 
 let folder: string;
 let lines: string[];
@@ -112,10 +112,10 @@ describe("a start", () => {
 
   it("takes over the folder of a gateway that was killed, and stops the server that one left behind", async () => {
     const dataDir = join(folder, "data");
-    const module = new URL("../src/embedded/embedded.ts", import.meta.url).href;
+    const module = new URL("../src/nats/embedded/embedded.ts", import.meta.url).href;
     const script = `
       const { EmbeddedServer } = await import(${JSON.stringify(module)});
-      const { createLog } = await import(${JSON.stringify(new URL("../src/log.ts", import.meta.url).href)});
+      const { createLog } = await import(${JSON.stringify(new URL("../src/telemetry/log.ts", import.meta.url).href)});
       const [binary, dataDir] = process.argv.slice(-2);
       const server = await EmbeddedServer.start({ binary, port: 0, dataDir, log: createLog("silent") });
       console.log(server.pid);

@@ -18,10 +18,10 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { zipSync } from "fflate";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { aptSources } from "../src/nats-server/debian.ts";
-import { type Fetcher, type FindOptions, findNatsServer } from "../src/nats-server/nats-server.ts";
-import { fetchRelease, RELEASE } from "../src/nats-server/release.ts";
-import { compareVersions, newEnough } from "../src/nats-server/version.ts";
+import { aptSources } from "../src/nats/install/debian.ts";
+import { type Fetcher, type FindOptions, findNatsServer } from "../src/nats/install/nats-server.ts";
+import { fetchRelease, RELEASE } from "../src/nats/install/release.ts";
+import { compareVersions, newEnough } from "../src/nats/install/version.ts";
 
 let folder: string;
 let told: string[];

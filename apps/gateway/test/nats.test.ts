@@ -7,10 +7,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { BootError } from "../src/boot-error.ts";
 import type { Login } from "../src/config/config.ts";
-import { type Serving, serveNats } from "../src/embedded/process.ts";
-import { createLog } from "../src/log.ts";
+import { type Serving, serveNats } from "../src/nats/embedded/process.ts";
+import { findNatsServer } from "../src/nats/install/nats-server.ts";
 import { connectNats } from "../src/nats/nats.ts";
-import { findNatsServer } from "../src/nats-server/nats-server.ts";
+import { createLog } from "../src/telemetry/log.ts";
 
 const { path: binary } = await findNatsServer();
 let folder: string;

@@ -8,7 +8,7 @@ import { connect as connectTcp } from "node:net";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { identityOf } from "../src/embedded/identity.ts";
+import { identityOf } from "../src/nats/embedded/identity.ts";
 
 /** The program's path. */
 export const main: string = fileURLToPath(new URL("../bin/amqp-gateway.js", import.meta.url));

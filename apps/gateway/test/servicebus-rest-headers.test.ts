@@ -1,7 +1,7 @@
 import { validateHeaderValue } from "node:http";
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { readMessages, toHeaders } from "../src/servicebus/rest-headers.ts";
+import { readMessages, toHeaders } from "../src/http/servicebus/rest-headers.ts";
 
 it("law: a message survives its way through valid HTTP headers", () => {
   const text = fc.string({ unit: "binary" });

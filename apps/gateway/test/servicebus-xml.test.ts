@@ -2,10 +2,10 @@
 import { DOMParser } from "@xmldom/xmldom";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { entityNode, readProperties } from "../src/servicebus/entity-xml.ts";
-import { toResource } from "../src/servicebus/resource.ts";
-import { readRule, ruleNode } from "../src/servicebus/rule-xml.ts";
-import { childrenOf, readXml, writeXml } from "../src/servicebus/xml.ts";
+import { entityNode, readProperties } from "../src/http/servicebus/entity-xml.ts";
+import { toResource } from "../src/http/servicebus/resource.ts";
+import { readRule, ruleNode } from "../src/http/servicebus/rule-xml.ts";
+import { childrenOf, readXml, writeXml } from "../src/http/servicebus/xml.ts";
 
 /** What XML can hold; a carriage return reads as the end of a line. */
 const text = fc.string({ unit: "grapheme", minLength: 1 }).map((each) => each.replace(/[\r\p{C}]/gu, "x"));

@@ -9,9 +9,9 @@ import { type AddressInfo, createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach } from "vitest";
-import { type Serving, serveNats } from "../src/embedded/process.ts";
-import { createLog } from "../src/log.ts";
-import { findNatsServer } from "../src/nats-server/nats-server.ts";
+import { type Serving, serveNats } from "../src/nats/embedded/process.ts";
+import { findNatsServer } from "../src/nats/install/nats-server.ts";
+import { createLog } from "../src/telemetry/log.ts";
 import { Program } from "./program.ts";
 
 const { path: binary } = await findNatsServer();

@@ -5,7 +5,7 @@ import { startOurs } from "../targets.ts";
 
 const CONNECTIONS = 4_000;
 const MUST_KIB = 15;
-/** Until V8 has returned what it does not use (`apps/gateway/src/heap.ts`), seconds. */
+/** Until V8 has returned what it does not use (`apps/gateway/src/boot/heap.ts`), seconds. */
 const REST = 55;
 
 export const IDLE_CONNECTIONS: OwnRow = {

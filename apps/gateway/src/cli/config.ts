@@ -3,9 +3,9 @@
  * and the like are masked.
  */
 import { stringify } from "smol-toml";
+import { readAuthMode } from "../admin/users/settings.ts";
 import { fileKey, type Gathered, type Given } from "../config/gather.ts";
 import { SETTING_NAMES, SETTINGS, type SettingName } from "../config/settings.ts";
-import { readAuthMode } from "../users/settings.ts";
 
 const MASK = "***";
 

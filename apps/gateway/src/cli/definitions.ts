@@ -1,14 +1,14 @@
 /** `amqp-gateway definitions`: exports and imports the definitions file of RabbitMQ. */
 import { readFileSync } from "node:fs";
 import type { Management, RunningBroker, Users } from "@amqp/broker";
+import { exportDefinitions } from "../admin/definitions/export.ts";
+import { BadDefinitions, type Definitions, parseDefinitions } from "../admin/definitions/format.ts";
+import { type Plan, planImport, runImport } from "../admin/definitions/import.ts";
+import type { Step } from "../admin/definitions/step.ts";
+import { exportUsers } from "../admin/users/definitions.ts";
 import { BootError } from "../boot-error.ts";
 import { decodeText, jsonContent } from "../config/encoding.ts";
-import { exportDefinitions } from "../definitions/export.ts";
-import { BadDefinitions, type Definitions, parseDefinitions } from "../definitions/format.ts";
-import { type Plan, planImport, runImport } from "../definitions/import.ts";
-import type { Step } from "../definitions/step.ts";
-import type { NamespaceLimits } from "../management/quota.ts";
-import { exportUsers } from "../users/definitions.ts";
+import type { NamespaceLimits } from "../http/management/quota.ts";
 import { readVersion } from "../version.ts";
 import { print, withProgress } from "./output.ts";
 import { writePrivateFile } from "./private-file.ts";

@@ -5,7 +5,7 @@ import type { ExploredEntity, RestMessage, ServiceBusExplorer } from "@amqp/brok
 import type { Command } from "commander";
 import { BootError } from "../boot-error.ts";
 import type { Machine } from "../config/folders.ts";
-import { entityToJson, sessionToJson, toRestMessage } from "../servicebus/json.ts";
+import { entityToJson, sessionToJson, toRestMessage } from "../http/servicebus/json.ts";
 import { print, printJson, printTable } from "./output.ts";
 import { addPlace, visitEntities } from "./visit.ts";
 

@@ -3,11 +3,11 @@
  * after a stop, 1 where it could not start or something broke.
  */
 import process from "node:process";
-import { boot, type Gateway } from "../boot.ts";
+import { boot, type Gateway } from "../boot/boot.ts";
+import { tuneHeap } from "../boot/heap.ts";
 import { BootError } from "../boot-error.ts";
 import type { Config } from "../config/config.ts";
-import { tuneHeap } from "../heap.ts";
-import { createLog, type Logger } from "../log.ts";
+import { createLog, type Logger } from "../telemetry/log.ts";
 
 /** A stop that takes longer than this is given up, in milliseconds: orchestrators kill at 30 s. */
 const PATIENCE = 25_000;

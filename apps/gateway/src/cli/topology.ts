@@ -1,7 +1,7 @@
 /** `amqp-gateway topology`: exchanges, queues with their numbers, and bindings; as JSON by the names of RabbitMQ's HTTP API. */
 
 import { type JsonObject, type Management, queuePolicy } from "@amqp/broker";
-import { listedBindings } from "../definitions/bindings.ts";
+import { listedBindings } from "../admin/definitions/bindings.ts";
 import { print, printJson, printTable } from "./output.ts";
 import { warnOfMissing } from "./visit.ts";
 

@@ -26,14 +26,14 @@ import { nearest } from "../config/nearest.ts";
 import { addSettings, settingFlags } from "../config/options.ts";
 import type { SettingName } from "../config/settings.ts";
 import { required, word } from "../config/values.ts";
-import { createStreamSync } from "../embedded/disk/confirm-sync.ts";
-import { syncsBeforeConfirm } from "../embedded/disk/synced-store.ts";
-import { portServedFrom } from "../embedded/process.ts";
-import { createErrorLog } from "../log.ts";
-import { inVhost } from "../management/answer.ts";
+import { inVhost } from "../http/management/answer.ts";
 import { describeCommand, reporting } from "../nats/command-audit.ts";
+import { createStreamSync } from "../nats/embedded/disk/confirm-sync.ts";
+import { syncsBeforeConfirm } from "../nats/embedded/disk/synced-store.ts";
+import { portServedFrom } from "../nats/embedded/process.ts";
 import { embeddedLogin } from "../nats/embedded-logins.ts";
 import { connectNats, explain, type NatsConnections } from "../nats/nats.ts";
+import { createErrorLog } from "../telemetry/log.ts";
 import { warn } from "./output.ts";
 
 /** The settings that say where a broker is, and what is logged meanwhile. */

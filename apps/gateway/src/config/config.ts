@@ -14,7 +14,7 @@ import {
   type ServiceBusTokens,
   TOKEN_ALGORITHMS,
 } from "@amqp/broker";
-import { readAuthMode, readUsers, userWarnings } from "../users/settings.ts";
+import { readAuthMode, readUsers, userWarnings } from "../admin/users/settings.ts";
 import type { BusConfig } from "./bus-config.ts";
 import { dataFolder, type Machine } from "./folders.ts";
 import { BadSetting, type Gathered, type Given, unknownVariables } from "./gather.ts";

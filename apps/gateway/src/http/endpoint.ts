@@ -4,10 +4,10 @@
  */
 import { DEFAULT_LIMITS, type RunningBroker, type SharedProtocol } from "@amqp/broker";
 import type { Config } from "../config/config.ts";
-import { AdministrationApi } from "../servicebus/administration.ts";
-import { Health } from "../servicebus/health.ts";
-import { answerRest, toRestRoute } from "../servicebus/rest.ts";
 import { type HttpHandlers, HttpProtocol } from "./connection.ts";
+import { AdministrationApi } from "./servicebus/administration.ts";
+import { Health } from "./servicebus/health.ts";
+import { answerRest, toRestRoute } from "./servicebus/rest.ts";
 import { webSockets } from "./websocket.ts";
 
 /** The protocols that share the ports with AMQP. */

@@ -4,7 +4,7 @@
  */
 import { hostname, userInfo } from "node:os";
 import type { Command } from "commander";
-import type { Logger } from "../log.ts";
+import type { Logger } from "../telemetry/log.ts";
 import type { NatsConnections } from "./nats.ts";
 
 const CHANGES = ["set", "delete", "grant", "revoke", "purge", "move", "import"];

@@ -2,10 +2,10 @@
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { nkeys } from "@nats-io/nats-core";
-import { SnapshotApi } from "../backup/nats.ts";
+import { SnapshotApi } from "../admin/backup/nats.ts";
 import { BootError } from "../boot-error.ts";
 import type { Login } from "../config/config.ts";
-import type { Logger } from "../log.ts";
+import type { Logger } from "../telemetry/log.ts";
 import { connectNats, type NatsAddress } from "./nats.ts";
 
 const SEED_FILE = "gateway.nk";

@@ -30,8 +30,8 @@ import { BootError } from "../boot-error.ts";
 import type { Login, NatsTls } from "../config/config.ts";
 import { readNamedFile } from "../config/named-file.ts";
 import { codeOf } from "../listen-error.ts";
-import type { Logger } from "../log.ts";
-import { MINIMUM_VERSION, newEnough } from "../nats-server/version.ts";
+import type { Logger } from "../telemetry/log.ts";
+import { MINIMUM_VERSION, newEnough } from "./install/version.ts";
 import { busTls, explainTls } from "./tls.ts";
 
 /** Where NATS is and how to log in. `servers` hold no credentials: they are shown. */

@@ -1,0 +1,31 @@
+/**
+ * Bundles the page into the folder that the argument names: one script and one style sheet with the libraries in them, so that users have no build step and
+ * the page loads nothing from elsewhere. The gateway's build runs it. Plain JavaScript, as all scripts.
+ */
+import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
+import { resolve } from "node:path";
+import { fileURLToPath } from "node:url";
+import { build } from "esbuild";
+
+const here = (name) => fileURLToPath(new URL(name, import.meta.url));
+const out = (name) => resolve(process.argv[2], name);
+
+await build({
+  entryPoints: [here("page.tsx"), here("page.css")],
+  outdir: out(""),
+  bundle: true,
+  minify: true,
+  format: "esm",
+  target: "es2022",
+  jsx: "automatic",
+  jsxImportSource: "preact",
+  legalComments: "none",
+  logLevel: "warning",
+});
+for (const name of ["index.html", "icon.svg"]) copyFileSync(here(name), out(name));
+
+// Their licences ask for it.
+const notices = ["preact", "uplot"].map(
+  (name) => `${name}\n\n${readFileSync(here(`node_modules/${name}/LICENSE`), "utf8")}`,
+);
+writeFileSync(out("notices.txt"), notices.join("\n\n"));

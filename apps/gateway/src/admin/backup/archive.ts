@@ -1,0 +1,82 @@
+/** A backup on disk: a folder with one JetStream snapshot for each stream, and a manifest, which is written last. */
+import { createHash } from "node:crypto";
+import { createReadStream } from "node:fs";
+import { readFile, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { BootError } from "../../boot-error.ts";
+import type { StreamDescription } from "./nats.ts";
+
+const FORMAT = 1;
+const MANIFEST_FILE = "manifest.json";
+/** A backup contains messages and password hashes. */
+const WRITE_OPTIONS = { flag: "wx", mode: 0o600, flush: true } as const;
+const READ_CHUNK_BYTES = 512 * 1024;
+
+export interface ArchivedStream extends StreamDescription {
+  /** The consumers that must exist after a restore. */
+  readonly consumers: readonly string[];
+  readonly sha256: string;
+}
+
+export interface Manifest {
+  readonly created: string;
+  readonly natsVersion: string;
+  readonly stream: string;
+  readonly bucket: string;
+  readonly hasUsers: boolean;
+  /** The message stream comes first. */
+  readonly streams: readonly ArchivedStream[];
+}
+
+/** Resolves to the snapshot's checksum. */
+export async function writeSnapshot(
+  folder: string,
+  stream: string,
+  chunks: AsyncIterable<Uint8Array>,
+): Promise<string> {
+  const hash = createHash("sha256");
+  async function* hashed(): AsyncIterable<Uint8Array> {
+    for await (const chunk of chunks) {
+      hash.update(chunk);
+      yield chunk;
+    }
+  }
+  await writeFile(snapshotPath(folder, stream), hashed(), WRITE_OPTIONS);
+  return hash.digest("hex");
+}
+
+export async function* readSnapshot(folder: string, stream: string): AsyncIterable<Uint8Array> {
+  yield* createReadStream(snapshotPath(folder, stream), { highWaterMark: READ_CHUNK_BYTES });
+}
+
+export async function writeManifest(folder: string, manifest: Manifest): Promise<void> {
+  const text = JSON.stringify({ format: FORMAT, sha256: checksum(manifest), manifest }, undefined, 2);
+  await writeFile(join(folder, MANIFEST_FILE), `${text}\n`, WRITE_OPTIONS);
+}
+
+/** Reads the whole backup and compares its checksums. @throws BootError */
+export async function verifyArchive(folder: string): Promise<Manifest> {
+  try {
+    const text = await readFile(join(folder, MANIFEST_FILE), "utf8");
+    const { format, sha256, manifest } = JSON.parse(text) as { format?: number; sha256?: string; manifest: Manifest };
+    if (format !== FORMAT) throw new Error(`${MANIFEST_FILE} has format ${format}, and this version reads ${FORMAT}`);
+    if (checksum(manifest) !== sha256) throw new Error(`${MANIFEST_FILE} has a wrong checksum`);
+    for (const { config, sha256: expected } of manifest.streams) {
+      const hash = createHash("sha256");
+      for await (const chunk of readSnapshot(folder, config.name)) hash.update(chunk);
+      if (hash.digest("hex") !== expected) throw new Error(`${config.name}.snapshot has a wrong checksum`);
+    }
+    return manifest;
+  } catch (error) {
+    const cause = error instanceof SyntaxError ? `${MANIFEST_FILE} is invalid JSON` : (error as Error).message;
+    throw new BootError(`${folder} is not an intact backup (${cause})`, "nothing was changed");
+  }
+}
+
+function snapshotPath(folder: string, stream: string): string {
+  return join(folder, `${encodeURIComponent(stream)}.snapshot`);
+}
+
+function checksum(manifest: Manifest): string {
+  return createHash("sha256").update(JSON.stringify(manifest)).digest("hex");
+}

@@ -1,0 +1,107 @@
+/** Restores a verified backup into a NATS account without a deployment, and deletes the new streams after a failure. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { BootError } from "../../boot-error.ts";
+import { type ArchivedStream, type Manifest, readSnapshot } from "./archive.ts";
+import { type Job, OWNER_BUCKET, OWNER_STREAM, POLL_INTERVAL_MS, tracked } from "./job.ts";
+import type { Replicated, StreamConfig } from "./nats.ts";
+
+/** Owns the streams until all are complete, so that gateways refuse them even if this process is killed. */
+const UNFINISHED = "(unfinished restore)";
+/** How long replication may make no progress. */
+const STALL_TIMEOUT_MS = 120_000;
+/** A follower is reported as current until it has asked for the restored messages, so one poll is not enough. */
+const CONFIRMING_POLLS = 3;
+
+/** @throws BootError if the account has a stream with a name or subject of the deployment */
+export async function checkTarget(job: Job, manifest: Manifest): Promise<void> {
+  const present = new Set<string>();
+  let remedy = "restore into an empty NATS account or data folder";
+  const own = await job.api.streamsOf(job);
+  const unfinished = await job.api.streamsOf({ stream: job.stream, bucket: UNFINISHED });
+  for (const name of new Set([...own, ...unfinished, ...manifest.streams.map(({ config }) => config.name)])) {
+    const info = await job.api.info(name);
+    if (info !== undefined) present.add(name);
+    if (info?.config.metadata?.[OWNER_BUCKET] === UNFINISHED)
+      remedy = "a restore has not finished; if it was killed, delete these streams";
+  }
+  for (const subject of manifest.streams.flatMap(({ config }) => config.subjects ?? [])) {
+    for (const name of await job.api.streamsOn(subject)) present.add(name);
+  }
+  if (present.size > 0)
+    throw new BootError(`the target already has ${[...present].join(", ")}, and nothing was changed`, remedy);
+}
+
+/** Resolves when every replica has all messages and consumers. Without `replicas` each stream keeps its number. */
+export async function restore(job: Job, manifest: Manifest, replicas: number | undefined): Promise<void> {
+  const { api, folder } = job;
+  const configure = (config: StreamConfig, owner: string): StreamConfig => ({
+    ...config,
+    num_replicas: replicas ?? config.num_replicas,
+    // Placement names servers of the source.
+    placement: undefined,
+    // These stop the broker from working, and only a restore can unset them.
+    sealed: false,
+    deny_delete: false,
+    deny_purge: false,
+    metadata: { ...config.metadata, [OWNER_STREAM]: job.stream, [OWNER_BUCKET]: owner },
+  });
+  const created: string[] = [];
+  try {
+    for (const { config, state } of manifest.streams) {
+      const subject = await api.beginRestore({ config: configure(config, UNFINISHED), state });
+      created.push(config.name);
+      await api.upload(subject, tracked(job, config.name, readSnapshot(folder, config.name)));
+    }
+    for (const stream of manifest.streams) await untilComplete(job, stream, replicas ?? stream.config.num_replicas);
+    for (const { config } of manifest.streams.toReversed()) await api.update(configure(config, job.bucket));
+  } catch (error) {
+    const left: string[] = [];
+    for (const name of created.toReversed()) await api.delete(name).catch(() => left.push(name));
+    const { message } = error as Error;
+    const notes = [left.length === 0 ? "nothing was restored" : `delete ${left.join(", ")} before the next attempt`];
+    if (message.includes("maximum payload")) notes.push("raise max_payload of NATS to that of the source");
+    if (api.server.version !== manifest.natsVersion)
+      notes.push(`the backup is from nats-server ${manifest.natsVersion}, and the target runs ${api.server.version}`);
+    throw new BootError(`the restore failed (${message})`, notes.join("; "), { cause: error });
+  }
+}
+
+async function untilComplete(job: Job, stream: ArchivedStream, replicas: number): Promise<void> {
+  let previous: string | undefined;
+  let changedAt = performance.now();
+  for (let confirmations = 0; ; await sleep(POLL_INTERVAL_MS, undefined, { signal: job.signal })) {
+    // Requests fail while leaders are elected.
+    const missing = await findMissing(job, stream, replicas).catch((error: Error) => error.message);
+    confirmations = missing === undefined ? confirmations + 1 : 0;
+    if (confirmations === (replicas === 1 ? 1 : CONFIRMING_POLLS)) return;
+    if (missing === undefined) continue;
+    if (missing !== previous) [previous, changedAt] = [missing, performance.now()];
+    if (performance.now() - changedAt > STALL_TIMEOUT_MS) throw new Error(`${stream.config.name}: ${missing}`);
+    job.progress(`${stream.config.name}: ${missing}`);
+  }
+}
+
+/** Describes what a restored stream still lacks. */
+async function findMissing(
+  job: Job,
+  { config, state, consumers }: ArchivedStream,
+  replicas: number,
+): Promise<string | undefined> {
+  const info = await job.api.info(config.name);
+  if (info === undefined) return "the stream is missing";
+  const canExpire = config.allow_msg_ttl === true || Number(config.max_age) > 0;
+  if (!canExpire && info.state.messages < state.messages)
+    return `${state.messages - info.state.messages} messages are missing`;
+  if (info.state.last_seq < state.last_seq) return `the last sequence is ${info.state.last_seq}, not ${state.last_seq}`;
+  const followers = info.cluster?.replicas ?? [];
+  if (!isCurrent(info) || followers.length < replicas - 1)
+    return `replicas are ${followers.reduce((sum, { lag = 0 }) => sum + lag, 0)} messages behind`;
+  const ready = new Set((await job.api.consumers(config.name)).filter(isCurrent).map(({ name }) => name));
+  const waiting = consumers.filter((name) => !ready.has(name));
+  return waiting.length === 0 ? undefined : `${waiting.length} consumers are not ready`;
+}
+
+function isCurrent({ cluster }: Replicated): boolean {
+  if (cluster?.replicas === undefined) return true;
+  return cluster.leader !== undefined && cluster.replicas.every(({ current, lag }) => current && !lag);
+}

@@ -1,0 +1,255 @@
+/**
+ * Imports definitions: first a plan of everything that would be made, there already or refused, then, if nothing is refused, the
+ * declarations. Used by the command `definitions import`. It only needs `Management`, so that any front end can use it.
+ */
+import { isPlacementKey, isRefusal, type JsonObject, type Management, type Preview, type Users } from "@amqp/broker";
+import { lackOfRoom, type NamespaceLimits } from "../../http/management/quota.ts";
+import { planUsers } from "../users/definitions.ts";
+import type { BindingDefinition, Definitions, ExchangeDefinition, QueueDefinition } from "./format.ts";
+import { type Applied, Policies } from "./policies.ts";
+import { metadataIn, planSettings, toStep } from "./settings.ts";
+import type { Step } from "./step.ts";
+
+export interface Plan {
+  /** In this order: a binding needs its exchange and its queue. */
+  readonly settings: readonly Step[];
+  readonly exchanges: readonly Step[];
+  readonly queues: readonly Step[];
+  readonly bindings: readonly Step[];
+  readonly users: readonly Step[];
+  /** Why it cannot be done, one line each; empty if it can. */
+  readonly problems: readonly string[];
+  /** What is different here, and what is left out. */
+  readonly notes: readonly string[];
+}
+
+/** How many declarations are sent at once: the leader takes those of one queue together. */
+const AT_ONCE = 64;
+
+/**
+ * @param manage opens a virtual host; undefined: there can be none of that name
+ * @param createsVhosts under the RabbitMQ profile, the gateways will serve the file's virtual hosts
+ */
+export async function planImport(
+  definitions: Definitions,
+  manage: (vhost: string) => Promise<Management | undefined>,
+  createsVhosts = false,
+  store?: Users,
+  limits: NamespaceLimits = {},
+): Promise<Plan> {
+  const problems: string[] = [];
+  const steps: Record<"settings" | "exchanges" | "queues" | "bindings", Step[]> = {
+    settings: [],
+    exchanges: [],
+    queues: [],
+    bindings: [],
+  };
+  const { exchanges, queues, bindings } = definitions;
+  const names = [...exchanges, ...queues].map(({ name }) => name);
+  const root = await manage("/");
+  const isLive = root?.settings !== undefined;
+  const policies = await Policies.read(isLive ? [] : definitions.policies, names, problems);
+  const vhosts = vhostsIn(definitions, isLive);
+  for (const vhost of vhosts) {
+    const management = vhost === "/" ? root : await manage(vhost);
+    if (management === undefined) {
+      problems.push(
+        `vhost ${vhost}: the gateways have none of that name: import it under another one, or add it to AMQP_VHOSTS (1 to 63 characters A-Z a-z 0-9 _ -)`,
+      );
+      continue;
+    }
+    const where = vhost === "/" ? "" : ` in vhost ${vhost}`;
+    const here = <T extends { readonly vhost: string }>(all: readonly T[]): T[] =>
+      all.filter((one) => one.vhost === vhost);
+    if (isLive && createsVhosts && vhost !== "/")
+      steps.settings.push(
+        toStep(root, `vhost ${vhost}`, { part: "vhosts", add: vhost }, root.settings.vhosts.includes(vhost)),
+      );
+    const { settings } = management;
+    if (settings !== undefined) steps.settings.push(...planSettings(definitions, vhost, management, settings));
+    const planned = await new VirtualHostPlan(management, policies, where).make(
+      here(exchanges),
+      here(queues).map((queue) => (isLive ? withDefaultType(queue, definitions) : queue)),
+      here(bindings),
+    );
+    for (const kind of ["queues", "bindings"] as const) {
+      const lack = lackOfRoom(management, limits, kind, planned[kind].filter(({ state }) => state === "new").length);
+      if (lack !== undefined) problems.push(`vhost ${vhost}: ${lack}`);
+    }
+    steps.exchanges.push(...planned.exchanges);
+    steps.queues.push(...planned.queues);
+    steps.bindings.push(...planned.bindings);
+  }
+  const { steps: users, notes } = await planUsers(definitions, store);
+  for (const { name, state } of [...Object.values(steps).flat(), ...users])
+    if (typeof state === "object") problems.push(`${name}: ${state.refused}`);
+  return { ...steps, users, problems, notes: [...notes, ...notesOn(definitions, vhosts, isLive)] };
+}
+
+/** `isLive`: under the RabbitMQ profile, which also stores policies and virtual hosts. */
+export function vhostsIn(definitions: Definitions, isLive: boolean): readonly string[] {
+  const { exchanges, queues, bindings, policies, operatorPolicies, vhosts } = definitions;
+  const settings = isLive ? [...policies, ...operatorPolicies, ...vhosts.map(({ name }) => ({ vhost: name }))] : [];
+  return [...new Set([...exchanges, ...queues, ...bindings, ...settings].map(({ vhost }) => vhost))];
+}
+
+/** The plan is made before the file's default queue type is stored. */
+function withDefaultType(queue: QueueDefinition, definitions: Definitions): QueueDefinition {
+  const metadata = metadataIn(definitions, queue.vhost);
+  const type =
+    queue.type || (typeof metadata === "object" && queue.durable && !queue.auto_delete && metadata.defaultQueueType);
+  return type ? { ...queue, arguments: { "x-queue-type": type, ...queue.arguments } } : queue;
+}
+
+/** Declares what is new. Resolves to the refusals, which only changes since the plan can bring. */
+export async function runImport(
+  plan: Plan,
+  done: (steps: number, made: Step | undefined) => void,
+): Promise<readonly string[]> {
+  const refused: string[] = [];
+  let finished = 0;
+  for (const steps of [plan.settings, plan.exchanges, plan.queues, plan.bindings, plan.users]) {
+    const left = steps.filter(({ state }) => state === "new").values();
+    const worker = async (): Promise<void> => {
+      for (const step of left) {
+        const refusal = await step.run();
+        if (refusal !== undefined) refused.push(`${step.name}: ${refusal.text}`);
+        finished += 1;
+        done(finished, refusal === undefined ? step : undefined);
+      }
+    };
+    await Promise.all(Array.from({ length: AT_ONCE }, worker));
+    // What comes next needs these.
+    if (refused.length > 0) break;
+  }
+  return refused;
+}
+
+class VirtualHostPlan {
+  readonly #management: Management;
+  readonly #policies: Policies;
+  readonly #where: string;
+
+  constructor(management: Management, policies: Policies, where: string) {
+    this.#management = management;
+    this.#policies = policies;
+    this.#where = where;
+  }
+
+  async make(
+    exchanges: readonly ExchangeDefinition[],
+    queues: readonly QueueDefinition[],
+    bindings: readonly BindingDefinition[],
+  ): Promise<Pick<Plan, "exchanges" | "queues" | "bindings">> {
+    const management = this.#management;
+    const previewer = await management.preview();
+    const routedAs = (type: string, args: JsonObject): string =>
+      type === "x-delayed-message" ? String(args["x-delayed-type"]) : type;
+    const types = new Map(
+      management.exchanges().map(({ name, kind, arguments: args }) => [name, routedAs(kind, args)]),
+    );
+    for (const { name, type, arguments: args } of exchanges) types.set(name, routedAs(type, args));
+    const names = new Set([...(await management.queues()).items, ...queues].map(({ name }) => name));
+    return {
+      exchanges: exchanges.map(({ vhost, name, type, ...definition }) => {
+        const applied = this.#policies.ofExchange(vhost, name, definition.arguments);
+        const declaration = {
+          type,
+          durable: definition.durable,
+          autoDelete: definition.auto_delete,
+          internal: definition.internal,
+          arguments: definition.arguments,
+          policy: applied.arguments,
+        };
+        return {
+          name: `exchange ${name}${this.#where}`,
+          details: `, ${type}${told(definition.arguments, applied)}`,
+          state: toState(previewer.exchange(name, declaration), applied),
+          run: () => management.declareExchange(name, declaration),
+        };
+      }),
+      queues: queues.map(({ vhost, name, ...definition }) => {
+        const applied = this.#policies.ofQueue(vhost, name, definition.arguments);
+        const declaration = {
+          durable: definition.durable,
+          autoDelete: definition.auto_delete,
+          arguments: definition.arguments,
+          policy: applied.arguments,
+        };
+        return {
+          name: `queue ${name}${this.#where}`,
+          details: told(definition.arguments, applied),
+          state: toState(previewer.queue(name, declaration), applied),
+          run: async () => {
+            const made = await management.declareQueue(name, declaration);
+            return isRefusal(made) ? made : undefined;
+          },
+        };
+      }),
+      bindings: bindings.map((definition) => {
+        const { source, destination, routing_key: key, arguments: args } = definition;
+        const name = `binding ${source} → ${destination}${key === "" ? "" : `, key ${key}`}${this.#where}`;
+        const binding = { exchange: source, queue: destination, key, arguments: args };
+        const type = types.get(source);
+        const { destination_type: to } = definition;
+        const between = { source, destination, key, arguments: args };
+        const state = (): Step["state"] => {
+          if (to !== "queue" && to !== "exchange")
+            return { refused: `destination_type is ${to}: use queue or exchange` };
+          if (to === "exchange" && management.settings === undefined)
+            return {
+              refused:
+                "exchange-to-exchange bindings are not implemented; bind the queue to each exchange, or set AMQP_PROFILE=rabbitmq",
+            };
+          if (type === undefined) return { refused: `there is no exchange ${source}, here or in the file` };
+          if (!(to === "queue" ? names : types).has(destination))
+            return { refused: `there is no ${to} ${destination}, here or in the file` };
+          return toState(to === "queue" ? previewer.binding(binding, type) : previewer.exchangeBinding(between, type));
+        };
+        const run: Step["run"] = () => (to === "queue" ? management.bind(binding) : management.bindExchange(between));
+        return { name, details: told(args), state: state(), run };
+      }),
+    };
+  }
+}
+
+/** A refused argument that nobody declared is the policy's. */
+function toState(preview: Preview, { policy, arguments: applied }: Applied = { arguments: {} }): Step["state"] {
+  if (!isRefusal(preview)) return preview;
+  const isPolicy = Object.keys(applied).some((name) => preview.text.includes(`'${name}'`));
+  return { refused: isPolicy ? `policy ${policy}: ${preview.text}` : preview.text };
+}
+
+/** Arguments, and those of the policy that gives them. */
+function told(args: JsonObject, { policy, arguments: applied }: Applied = { arguments: {} }): string {
+  const list = (all: JsonObject): string =>
+    Object.entries(all)
+      .map(([name, value]) => `${name}=${typeof value === "object" ? JSON.stringify(value) : String(value)}`)
+      .join(" ");
+  const own = Object.keys(args).length === 0 ? "" : `, ${list(args)}`;
+  return Object.keys(applied).length === 0 ? own : `${own}, by policy ${policy}: ${list(applied)}`;
+}
+
+function notesOn(definitions: Definitions, vhosts: readonly string[], isLive: boolean): readonly string[] {
+  const { others, policies, operatorPolicies } = definitions;
+  const notes = [...others].map(([what, count]) => `left out: ${what} (${count})`);
+  for (const { name, definition } of [...policies, ...operatorPolicies]) {
+    const unused = Object.keys(definition).filter(
+      (key) => isPlacementKey(key) || (!isLive && key.startsWith("federation")),
+    );
+    if (unused.length > 0) notes.push(`without effect: ${unused.join(", ")} of policy ${name}`);
+  }
+  if (isLive) return notes;
+  if (operatorPolicies.length > 0) notes.push(`left out: operator_policy parameters (${operatorPolicies.length})`);
+  for (const { name } of definitions.vhosts) {
+    const metadata = metadataIn(definitions, name);
+    if (typeof metadata === "string" || metadata.defaultQueueType === "quorum")
+      notes.push(`left out: the default queue type of vhost ${name}, which needs AMQP_PROFILE=rabbitmq`);
+    if (name !== "/" && !vhosts.includes(name)) notes.push(`left out: the empty vhost ${name}`);
+  }
+  if (policies.length > 0)
+    notes.push("policies apply to the queues and exchanges of this file: those that are declared later need arguments");
+  const named = vhosts.filter((vhost) => vhost !== "/");
+  if (named.length > 0) notes.push(`clients reach vhosts that the gateways name: AMQP_VHOSTS=${named.join(",")}`);
+  return notes;
+}

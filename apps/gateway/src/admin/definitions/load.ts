@@ -1,0 +1,58 @@
+/** Imports the definitions of AMQP_DEFINITIONS at start, before any client can connect. */
+import type { Management, RunningBroker } from "@amqp/broker";
+import { BootError } from "../../boot-error.ts";
+import { jsonContent } from "../../config/encoding.ts";
+import { type NamedFile, readNamedFile } from "../../config/named-file.ts";
+import type { NamespaceLimits } from "../../http/management/quota.ts";
+import type { Logger } from "../../telemetry/log.ts";
+import { BadDefinitions, type Definitions, parseDefinitions } from "./format.ts";
+import { planImport, runImport, vhostsIn } from "./import.ts";
+
+/** @throws BootError */
+export async function readDefinitionsFile(file: NamedFile): Promise<Definitions> {
+  try {
+    return parseDefinitions(await readNamedFile(file, jsonContent), "/");
+  } catch (error) {
+    throw error instanceof BadDefinitions ? refused(file, error.problems) : error;
+  }
+}
+
+/** Creates everything in the file that is missing, or nothing if any item is refused. @throws BootError */
+export async function loadDefinitions(
+  file: NamedFile,
+  broker: RunningBroker,
+  log: Logger,
+  limits: NamespaceLimits,
+): Promise<void> {
+  const definitions = await readDefinitionsFile(file);
+  const opened: Management[] = [];
+  const manage = async (vhost: string): Promise<Management | undefined> => {
+    const management = await broker.manage(vhost);
+    if (management !== undefined) opened.push(management);
+    return management;
+  };
+  try {
+    const root = await manage("/");
+    const present = await broker.virtualHosts();
+    // A virtual host must exist before the plan can inspect it.
+    const missing = vhostsIn(definitions, true).filter((name) => !present.includes(name));
+    const created = root?.settings === undefined ? [] : missing;
+    for (const add of created) await root?.changeSettings({ part: "vhosts", add });
+    const plan = await planImport(definitions, manage, false, broker.users, limits);
+    if (plan.problems.length > 0) {
+      for (const remove of created) await root?.changeSettings({ part: "vhosts", remove });
+      throw refused(file, plan.problems);
+    }
+    let changes = created.length;
+    const refusals = await runImport(plan, () => changes++);
+    if (refusals.length > 0) throw refused(file, refusals);
+    for (const note of plan.notes) log.warn(`${file.path}: ${note}`);
+    log.info({ changes }, `loaded the definitions in ${file.path}`);
+  } finally {
+    await Promise.all(opened.map((management) => management.close()));
+  }
+}
+
+function refused({ path, from }: NamedFile, problems: readonly string[]): BootError {
+  return new BootError(`the definitions in ${path} (${from}) cannot be loaded: ${problems.join("; ")}`);
+}

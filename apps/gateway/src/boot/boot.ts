@@ -1,0 +1,293 @@
+/**
+ * Boot and stop. The order is HIP §5's: NATS, the stream and the topology's bucket, then the listener, so that a port
+ * that accepts is a broker that keeps. A step that fails undoes those before it and throws one line with a remedy. Used
+ * by main.ts, by each worker, and by programs that run a gateway inside themselves.
+ */
+import { type BrokerOptions, openAccounts, openBroker, type RunningBroker } from "@amqp/broker";
+import { loadDefinitions } from "../admin/definitions/load.ts";
+import { BootError } from "../boot-error.ts";
+import { readAccounts } from "../config/accounts.ts";
+import type { Config, ConfigOnNats } from "../config/config.ts";
+import { readServiceBus } from "../config/service-bus.ts";
+import { readTenantStreams } from "../config/tenant-streams.ts";
+import { type LegacyConfig, upgradeConfig } from "../deprecated.ts";
+import type { Reporting } from "../http/ops/listener.ts";
+import { report } from "../http/ops/report.ts";
+import { logCommands } from "../nats/command-audit.ts";
+import { createStreamSync } from "../nats/embedded/disk/confirm-sync.ts";
+import { EmbeddedServer } from "../nats/embedded/embedded.ts";
+import { createIssuerSeed, embeddedLogin, hasStoredUsers } from "../nats/embedded-logins.ts";
+import { findNatsServer } from "../nats/install/nats-server.ts";
+import { checkLogins, connectNats, dialer, explain, type NatsAddress, type NatsConnections } from "../nats/nats.ts";
+import type { Logger } from "../telemetry/log.ts";
+import { startTracing } from "../telemetry/tracing.ts";
+import { readCertificate } from "./certificate/certificate.ts";
+import { ensureCertificate } from "./certificate/development-ca.ts";
+import { openPorts, type Ports, probePorts, type Served } from "./ports.ts";
+import { serveReopening } from "./reopen.ts";
+import { Steps } from "./steps.ts";
+import { bootWorkers } from "./workers.ts";
+
+/** A gateway that serves. Its ports are the configured ones unless those were 0. */
+export interface Gateway extends Ports {
+  readonly host: string;
+  /** The servers of NATS, without credentials. */
+  readonly nats: readonly string[];
+  /** @deprecated Use `nats`. */
+  readonly bus: readonly string[];
+  readonly embedded: boolean;
+  /** Where health checks and metrics are served; undefined: nowhere. */
+  readonly opsPort: number | undefined;
+  /** How many processes serve the port. */
+  readonly workers: number;
+  /**
+   * Resolves when it can serve no more though nobody asked it to stop (its topology is gone): stop it and start another
+   * one. Its clients are disconnected already. Workers are started anew by themselves.
+   */
+  readonly lost: Promise<Error>;
+  /** What its processes tell of themselves, for health checks and metrics. */
+  readonly reporting: Reporting;
+  /**
+   * Stops accepting, closes connections with 320, hands back what they held, drains NATS and stops the embedded
+   * server, in this order. Any number of calls is one stop; it never rejects.
+   */
+  stop(): Promise<void>;
+}
+
+/**
+ * Boots a gateway. With several workers these are processes that `node:cluster` makes of this one.
+ * @param signal aborted: boot ends at the next step, everything undone, and the signal's reason is thrown
+ * @throws BootError
+ */
+export async function boot(given: Config | LegacyConfig, log: Logger, signal?: AbortSignal): Promise<Gateway> {
+  const config = upgradeConfig(given);
+  const steps = new Steps(log, signal);
+  try {
+    const { tls, serviceBus } = config;
+    const development = tls?.development;
+    if (development !== undefined) await steps.take(() => ensureCertificate(development, log));
+    // Told once it serves: if it cannot, the reason is all that is to be read.
+    const warnings: string[] = [];
+    const warn = (text: string): unknown => warnings.push(text);
+    const ops = await steps.take(
+      async () => config.ops && (await import("../http/ops/listener.ts")).OpsListener.open(config.ops, log, warn),
+      async (opened) => opened?.close(),
+    );
+    // What is wrong with them is known before anything is started.
+    if (tls !== undefined) await steps.take(() => readCertificate(tls));
+    if (serviceBus !== undefined) await steps.take(() => readServiceBus(serviceBus));
+    const { tenantStreams } = config;
+    if (tenantStreams !== undefined) await steps.take(() => readTenantStreams(tenantStreams));
+    const nats = await startNats(config, log, steps);
+    const served = await (config.workers > 1 ? bootWorkers : bootAlone)({ ...config, nats }, log, steps);
+    steps.done();
+    for (const warning of warnings) log.warn(warning);
+    ops?.serving(served.reporting);
+    const stop = (): Promise<void> => {
+      ops?.stopping();
+      return steps.undo();
+    };
+    const { host, workers } = config;
+    const embedded = config.nats.kind === "embedded";
+    return { ...served, host, workers, nats: nats.servers, bus: nats.servers, embedded, opsPort: ops?.port, stop };
+  } catch (error) {
+    await steps.undo();
+    throw error;
+  }
+}
+
+async function bootAlone(config: ConfigOnNats, log: Logger, steps: Steps): Promise<Served> {
+  const tracing = await steps.take(
+    () => startTracing(process.env, log),
+    async (started) => started?.stop(),
+  );
+  const told = { log, tracer: tracing?.tracer };
+  return await serveReopening(
+    config,
+    (current, nested, afterRollback) => openAndListen(current, { ...told, afterRollback }, nested),
+    log,
+    steps,
+  );
+}
+
+async function openAndListen(config: ConfigOnNats, told: Told, steps: Steps): Promise<Served> {
+  const { log } = told;
+  const connect = (nats: NatsAddress): Promise<NatsConnections> =>
+    steps.takeLong(
+      () => connectNats(nats, log, config.natsTimeout),
+      (opened) => opened.close(),
+    );
+  const open = await (config.auth.kind === "nats" ? overAccounts(config, told) : overOne(config, told, connect));
+  const broker = await steps.takeLong(
+    () => open().catch(explained(config)),
+    (opened) => opened.close(),
+  );
+  const reporting: Reporting = {
+    reports: async (detail) => ({ reports: [await report(broker, detail)], problems: [] }),
+    isSeparate: false,
+  };
+  const { definitions } = config;
+  if (definitions !== undefined && !told.afterRollback)
+    await steps.take(() => loadDefinitions(definitions, broker, log, config.limits));
+  const ports = await openPorts(config, broker, log, steps);
+  const { management } = config;
+  if (management !== undefined) {
+    const { ManagementListener } = await import("../http/management/listener.ts");
+    const listener = await steps.take(
+      () =>
+        ManagementListener.open(
+          management,
+          broker.users ? "users" : config.auth.kind,
+          broker,
+          log,
+          ports,
+          config.limits,
+        ),
+      (opened) => opened.close(),
+    );
+    const reload = async (): Promise<void> => void (await Promise.all([ports.reload(), listener.reload()]));
+    return { ...ports, reload, lost: broker.lost, reporting };
+  }
+  return { ...ports, lost: broker.lost, reporting };
+}
+
+type Open = () => Promise<RunningBroker>;
+type Connect = (nats: NatsAddress) => Promise<NatsConnections>;
+/** The broker's options that are not settings. */
+type Told = Pick<BrokerOptions, "tracer" | "afterRollback"> & { readonly log: Logger };
+
+/** One login to NATS, and whoever may connect by our own rules. */
+async function overOne({ auth, nats, ...config }: ConfigOnNats, told: Told, connect: Connect): Promise<Open> {
+  if (auth.kind === "nats") throw new Error("in mode nats the gateway has no login of its own");
+  const connections = await connect(nats);
+  logCommands(connections, config.bucket, told.log);
+  const { publishing, delivering } = connections;
+  const { issuerSeed } = nats;
+  const callout = issuerSeed === undefined ? undefined : { issuerSeed, dial: dialer(nats, told.log) };
+  const tenants = {
+    tenantStreams: config.tenantStreams && (await readTenantStreams(config.tenantStreams)),
+    connect: () => connectNats(nats, told.log, config.natsTimeout),
+  };
+  const options = {
+    ...brokerOptions({ ...config, auth, nats }, told.log),
+    ...tenants,
+    publishing,
+    delivering,
+    auth: auth.kind === "none" ? { ...auth, unlessUsers: config.ignoresStoredUsers !== true } : auth,
+    callout,
+    ...told,
+  };
+  if (config.serviceBus === undefined) return () => openBroker(options);
+  const files = await readServiceBus(config.serviceBus);
+  const own = await connect(nats);
+  const messageSize = Math.min(...[config.limits, config.serviceBus].flatMap((each) => each.messageSize ?? []));
+  const serviceBus = { ...files, publishing: own.publishing, delivering: own.delivering, messageSize };
+  return () => openBroker({ ...options, serviceBus });
+}
+
+/** A login in each account, and whoever NATS lets in. */
+async function overAccounts(config: ConfigOnNats, { log, tracer }: Told): Promise<Open> {
+  const { auth, nats, natsTimeout } = config;
+  if (auth.kind !== "nats") throw new Error("accounts exist only in mode nats");
+  const { accountsFile } = auth;
+  let checked: Promise<void> | undefined;
+  const connect = async (account: string): Promise<NatsConnections> => {
+    // Read each time: it may have been corrected.
+    const login = (await readAccounts(accountsFile)).get(account);
+    if (login === undefined)
+      throw new BootError(`${accountsFile.path} does not name it any more`, "start again without it");
+    const connections = await connectNats({ ...nats, login }, log, natsTimeout);
+    // Only now is it known that the server answers.
+    checked ??= checkLogins(nats);
+    await checked.catch(async (error: unknown) => {
+      await connections.close();
+      throw error;
+    });
+    logCommands(connections, config.bucket, log);
+    return connections;
+  };
+  const names = [...(await readAccounts(accountsFile)).keys()];
+  const accounts = new Map(names.map((name) => [name, () => connect(name)]));
+  return () => openAccounts({ ...brokerOptions(config, log), accounts, dial: dialer(nats, log), log, tracer });
+}
+
+/** NATS: the servers that were named, or a server of our own, which then is started. */
+async function startNats(config: Config, log: Logger, steps: Steps): Promise<ConfigOnNats["nats"]> {
+  const { nats } = config;
+  if (nats.kind === "servers") return nats;
+  await steps.take(() => probePorts(config));
+  const found = await steps.take(() => findNatsServer({ tell: (line) => log.info(line) }));
+  log.debug({ ...found }, `nats-server ${found.version} from ${found.from}`);
+  const start = (isClosed: boolean, within: Steps): Promise<ConfigOnNats["nats"]> =>
+    startEmbedded({ ...config, nats }, found.path, isClosed, log, within);
+  // Only a folder with the gateway's key has had users. Its port stays closed unless they are gone.
+  const mayHaveUsers =
+    config.auth.kind === "none" && !config.ignoresStoredUsers && embeddedLogin(nats.dataDir).kind !== "none";
+  if (!mayHaveUsers) return await start(config.auth.kind === "users", steps);
+  const trial = steps.nested();
+  const closed = await start(true, trial);
+  if (await steps.take(() => hasStoredUsers(closed, config.bucket, log))) return closed;
+  await trial.undo();
+  return await start(false, steps);
+}
+
+/** `isClosed`: its port admits only the gateway and its commands. */
+async function startEmbedded(
+  config: Config & { readonly nats: { readonly kind: "embedded" } },
+  binary: string,
+  isClosed: boolean,
+  log: Logger,
+  steps: Steps,
+): Promise<ConfigOnNats["nats"]> {
+  const { nats } = config;
+  const issuerSeed = isClosed ? createIssuerSeed() : undefined;
+  const { url, sync } = await steps.take(
+    () =>
+      EmbeddedServer.start({
+        binary,
+        port: nats.port,
+        dataDir: nats.dataDir,
+        sync: config.sync ?? "confirm",
+        issuerSeed,
+        profile: config.profile,
+        log,
+      }),
+    (embedded) => embedded.stop(),
+  );
+  return {
+    kind: "servers",
+    servers: [url],
+    tls: undefined,
+    login: issuerSeed === undefined ? { kind: "none" } : embeddedLogin(nats.dataDir),
+    issuerSeed,
+    domain: undefined,
+    storeDir: nats.dataDir,
+    sync,
+  };
+}
+
+function brokerOptions(config: ConfigOnNats, log: Logger): Omit<BrokerOptions, "log"> {
+  const { stream, bucket, names, natsTimeout, unconfirmed, nats } = config;
+  return {
+    stream,
+    bucket,
+    names,
+    profile: config.profile,
+    natsTimeout,
+    unconfirmed,
+    storeDir: nats.storeDir,
+    groupCommit: (nats.sync ?? config.sync) === "always",
+    syncStream:
+      nats.sync === "confirm" && nats.storeDir !== undefined ? createStreamSync(nats.storeDir, log) : undefined,
+    ...(config.streamReplicas === undefined ? {} : { replicas: config.streamReplicas }),
+    ...(config.streamMaxBytes === undefined ? {} : { maxBytes: config.streamMaxBytes }),
+    ...(config.streamKeep === undefined ? {} : { keep: config.streamKeep }),
+    ...(nats.domain === undefined ? {} : { domain: nats.domain }),
+  };
+}
+
+function explained({ nats, stream, bucket }: ConfigOnNats): (error: unknown) => never {
+  return (error) => {
+    throw explain(error, nats.servers, `the stream ${stream} and the bucket ${bucket}`);
+  };
+}

@@ -1,0 +1,167 @@
+/**
+ * The ports that AMQP clients connect to: the plain one, the one with TLS, or both, with the certificate that the latter
+ * shows. Used by boot.ts and workers.ts. Separate because a port is opened last, and refused in its own words.
+ */
+import { findFreePort, type Listening, type ListenOptions, type RunningBroker, type TlsOptions } from "@amqp/broker";
+import { BootError } from "../boot-error.ts";
+import type { Config, ManagementConfig, ServiceBusConfig, TlsConfig } from "../config/config.ts";
+import type { Reporting } from "../http/ops/listener.ts";
+import { codeOf, refuseListen } from "../listen-error.ts";
+import type { Logger } from "../telemetry/log.ts";
+import { readVersion } from "../version.ts";
+import { CertificateWatch, readCertificate } from "./certificate/certificate.ts";
+import type { Steps } from "./steps.ts";
+
+/** What is open. */
+export interface Ports {
+  /** Undefined: nobody is served without TLS. */
+  readonly port: number | undefined;
+  /** Undefined: nobody is served with TLS. */
+  readonly tlsPort: number | undefined;
+  /** Reads the certificate again; what cannot be served is logged, and the old one stays. */
+  reload(): Promise<void>;
+}
+
+/** What is known once the ports accept. */
+export interface Served extends Ports {
+  /** Resolves when it can serve no more though nobody asked it to stop. */
+  readonly lost: Promise<Error>;
+  /** For health checks and metrics. */
+  readonly reporting: Reporting;
+}
+
+/** What `localhost` is: clients look it up as the one or the other. The second need not exist. */
+const LOOPBACKS = ["127.0.0.1", "::1"] as const;
+
+const PLAIN = "--port (CLOUD_AMQP_PORT)";
+const SECURE = "--tls-port (AMQP_TLS_PORT)";
+const ADMIN = "--servicebus-admin-port (AMQP_SERVICEBUS_ADMIN_PORT)";
+
+/** Looks whether they can be had, before what takes its time is started for them. @throws BootError */
+export async function probePorts({ host, port, tls }: Config): Promise<void> {
+  if (tls !== undefined) await free(host, tls.port, SECURE);
+  if (port !== undefined) await free(host, port, PLAIN);
+}
+
+/** The same ports for several processes: where any free one is wanted, one. @throws BootError */
+export async function fixPorts(config: Config): Promise<Pick<Ports, "port" | "tlsPort"> & Pick<Config, "management">> {
+  const { host, port, tls, management } = config;
+  return {
+    management: management && (await fixManagementPorts(management)),
+    port: port === 0 ? await free(host, port, PLAIN) : port,
+    tlsPort: tls?.port === 0 ? await free(host, tls.port, SECURE) : tls?.port,
+  };
+}
+
+async function fixManagementPorts(config: ManagementConfig): Promise<ManagementConfig> {
+  const fixed = async (port: number): Promise<number> => port || (await findFreePort(config.host));
+  const tls = config.tls && { ...config.tls, port: await fixed(config.tls.port) };
+  return { ...config, port: await fixed(config.port), ...(tls && { tls }) };
+}
+
+async function free(host: string, port: number, setting: string): Promise<number> {
+  const [found] = await onEach(host, port, setting, async (address, wanted) => ({
+    port: await findFreePort(address, wanted),
+  }));
+  return found.port;
+}
+
+/** Opens the port on that address, or on both of `localhost`: on the second as far as this machine has it. */
+async function onEach<T extends { readonly port: number }>(
+  host: string,
+  port: number,
+  setting: string,
+  open: (address: string, port: number) => Promise<T>,
+): Promise<readonly [T, ...T[]]> {
+  const [first, second] = host === "localhost" ? LOOPBACKS : [host];
+  const opened = await open(first, port).catch(refusedPort(first, port, setting));
+  if (second === undefined) return [opened];
+  const also = await open(second, opened.port).catch((error: unknown) => {
+    const code = codeOf(error);
+    const isMissing = code === "EADDRNOTAVAIL" || code === "EAFNOSUPPORT";
+    // Any free port was wanted, and clients are told the first address.
+    return isMissing || (port === 0 && code === "EADDRINUSE")
+      ? undefined
+      : refusedPort(second, opened.port, setting)(error);
+  });
+  return also === undefined ? [opened] : [opened, also];
+}
+
+/** Opens them. @throws BootError */
+export async function openPorts(config: Config, broker: RunningBroker, log: Logger, steps: Steps): Promise<Ports> {
+  const { host, limits, product, tls, trustedProxies } = config;
+  // Most gateways serve no HTTP here: then nothing of it is loaded.
+  const protocols =
+    config.webSocket === undefined
+      ? []
+      : (await import("../http/endpoint.ts")).otherProtocols(config.webSocket, config, broker);
+  const certificate = tls && (await steps.take(() => readCertificate(tls)));
+  const shown: Listening[] = [];
+  const listen = async (port: number, setting: string, secured: ListenOptions["tls"]): Promise<number> => {
+    const tlsOptional = setting !== SECURE;
+    const options = { limits, product, trustedProxies, version: readVersion(), protocols, tlsOptional };
+    const open = (address: string, wanted: number) =>
+      broker.listen({ ...options, host: address, port: wanted, ...(secured && { tls: secured }) });
+    const opened = await steps.take(() => onEach(host, port, setting, open));
+    if (secured !== undefined) shown.push(...opened);
+    return opened[0].port;
+  };
+  const tlsPort = tls && (await listen(tls.port, SECURE, certificate));
+  // Where a port is shared, one address serves everything: with TLS too, if there is a certificate.
+  const shared = protocols.length > 0 ? certificate : undefined;
+  const plainPort = config.port === undefined ? undefined : await listen(config.port, PLAIN, shared);
+  if (config.serviceBus !== undefined)
+    await openAdminPort(config.serviceBus, (port) => listen(port, ADMIN, shared), log);
+  const watch = tls && certificate && (await follow(tls, certificate, shown, log, steps));
+  return { port: plainPort, tlsPort, reload: async () => watch?.reload() };
+}
+
+/** The emulator's port for administration and its health. */
+const EMULATOR_PORT = 5300;
+
+/** Tools that know Microsoft's emulator look for its administration there, whatever their connection string says. */
+async function openAdminPort(
+  { adminPort }: ServiceBusConfig,
+  listen: (port: number) => Promise<number>,
+  log: Logger,
+): Promise<void> {
+  if (adminPort === "none") return;
+  try {
+    const port = await listen(adminPort ?? EMULATOR_PORT);
+    log.info({ port }, `serving Azure Service Bus on port ${port} too`);
+  } catch (error) {
+    if (adminPort !== undefined || !(error instanceof BootError)) throw error;
+    log.info(`${error.message.split(":", 1)[0]}: Azure Service Bus is served on the other ports alone`);
+  }
+}
+
+/** Reads the certificate again whenever its files change. */
+function follow(
+  tls: TlsConfig,
+  certificate: TlsOptions,
+  shown: readonly Listening[],
+  log: Logger,
+  steps: Steps,
+): Promise<CertificateWatch> {
+  return steps.take(
+    () =>
+      CertificateWatch.start(tls, certificate, log, (renewed) => {
+        for (const each of shown) each.renew(renewed);
+      }),
+    async (started) => started.stop(),
+  );
+}
+
+/** Puts what the system answered to a listen into one line with a remedy. */
+function refusedPort(host: string, port: number, setting: string): (error: unknown) => never {
+  return (error) => {
+    const because = { cause: error };
+    if (error instanceof Error && error.name === "CertificateError") {
+      const remedy = "issue another one, or correct AMQP_TLS_CERT, AMQP_TLS_KEY and AMQP_TLS_CA";
+      throw new BootError(`the certificate cannot be used for TLS (${error.message})`, remedy, because);
+    }
+    const another = `set ${setting} to another port (0 takes any free one)`;
+    const taken = `stop the program that listens there, or ${another}`;
+    return refuseListen(error, { host, port, hostSetting: "AMQP_HOST", another, taken });
+  };
+}

@@ -1,0 +1,281 @@
+/**
+ * The management listener: RabbitMQ's HTTP API under `/api/`, and the page that is built on it.
+ *
+ * Whoever asks logs in as over AMQP, with each request. Nothing that a browser sends by itself is a login, so another site has
+ * nothing to abuse; where no password is needed, a port of this machine answers to this machine's names only. It is the
+ * application's: the packages register no HTTP route (HIP §7). Used by boot.ts.
+ */
+
+import type { IncomingMessage, ServerResponse } from "node:http";
+import {
+  AdministrationError,
+  ExplorerError,
+  InvalidUser,
+  limitIn,
+  NotStored,
+  type RunningBroker,
+  type TlsOptions,
+} from "@amqp/broker";
+import { authorize } from "../../admin/users/access.ts";
+import { CertificateWatch, readCertificate } from "../../boot/certificate/certificate.ts";
+import type { Ports } from "../../boot/ports.ts";
+import type { AuthConfig, ManagementConfig } from "../../config/config.ts";
+import { isLoopback } from "../../config/values.ts";
+import { refuseListen } from "../../listen-error.ts";
+import type { Logger } from "../../telemetry/log.ts";
+import { readVersion } from "../../version.ts";
+import { HttpPort } from "../port.ts";
+import { targetOf } from "../target.ts";
+import { admit, readJson } from "./admission.ts";
+import { type Answer, badRequest, Failure, inVhost, ok } from "./answer.ts";
+import { describeChange, isAudited } from "./audit.ts";
+import type { Body } from "./body.ts";
+import { findFile } from "./page.ts";
+import type { NamespaceLimits } from "./quota.ts";
+import { Rates } from "./rates.ts";
+import type { Listener } from "./reports.ts";
+import type { Api } from "./request.ts";
+import { findRoute } from "./routes.ts";
+import { Sampler } from "./sampler.ts";
+import { Sessions } from "./sessions.ts";
+
+const LIMITS = { connections: 1_000, requestTimeout: 30_000 };
+/** How often it is looked whether NATS is away while an answer takes its time, milliseconds. */
+const LOOK = 100;
+const AWAY = "NATS is disconnected: try again when it is back; a change may still be made then";
+const READ_ONLY = "the management API is read-only: unset AMQP_MANAGEMENT_READ_ONLY, or use the command line";
+const LINES_TYPE = "application/x-ndjson";
+const COMMON_HEADERS = { "cache-control": "no-store", "x-content-type-options": "nosniff" } as const;
+/** Routes whose first name is a virtual host. */
+const VHOST_ROUTES = /^\w+ (queues|exchanges|bindings|policies|operator-policies|definitions)\/\*/;
+const FAILURES = {
+  "not-found": [404, "Object Not Found"],
+  invalid: [400, "bad_request"],
+  forbidden: [403, "not_authorised"],
+  "quota-exceeded": [403, "resource_error"],
+  "already-exists": [409, "conflict"],
+  conflict: [409, "conflict"],
+  unavailable: [503, "unavailable"],
+} as const;
+
+export class ManagementListener {
+  readonly #ports: HttpPort[] = [];
+  readonly #host: string;
+  /** Where a proxy serves this port. */
+  readonly #publicUrl: URL | undefined;
+  readonly #log: Logger;
+  readonly #sessions: Sessions;
+  readonly #api: Api;
+  #certificate: CertificateWatch | undefined;
+
+  private constructor(
+    { host, url, isReadOnly = false }: ManagementConfig,
+    auth: AuthConfig["kind"],
+    broker: RunningBroker,
+    log: Logger,
+    listeners: Listener[],
+    limits: NamespaceLimits,
+  ) {
+    this.#host = host;
+    this.#publicUrl = url === undefined ? undefined : new URL(url);
+    this.#log = log;
+    this.#sessions = new Sessions(broker);
+    const about = { version: readVersion(), clusterName: "amqp", listeners };
+    const sampler = new Sampler(broker, auth, log);
+    this.#api = { broker, auth, isReadOnly, about, rates: new Rates(), sampler, log, limits };
+  }
+
+  /** `ports`: those of AMQP. @throws BootError */
+  static async open(
+    config: ManagementConfig,
+    auth: AuthConfig["kind"],
+    broker: RunningBroker,
+    log: Logger,
+    ports: Pick<Ports, "port" | "tlsPort">,
+    limits: NamespaceLimits,
+  ): Promise<ManagementListener> {
+    const listeners: Listener[] = [];
+    if (ports.port !== undefined) listeners.push({ protocol: "amqp", port: ports.port });
+    if (ports.tlsPort !== undefined) listeners.push({ protocol: "amqp/ssl", port: ports.tlsPort });
+    const listener = new ManagementListener(config, auth, broker, log, listeners, limits);
+    const { tls } = config;
+    try {
+      if (config.isTlsOnly !== true) await listener.#listen(config.port, listeners);
+      if (tls !== undefined) {
+        const certificate = await readCertificate(tls);
+        const port = await listener.#listen(tls.port, listeners, certificate);
+        listener.#certificate = await CertificateWatch.start(tls, certificate, log, (renewed) => port.renew(renewed));
+      }
+    } catch (error) {
+      await listener.close();
+      throw error;
+    }
+    return listener;
+  }
+
+  /** Reads the certificate again. */
+  async reload(): Promise<void> {
+    await this.#certificate?.reload();
+  }
+
+  async close(): Promise<void> {
+    this.#certificate?.stop();
+    this.#api.sampler.close();
+    await Promise.all(this.#ports.map((port) => port.close()));
+    await this.#sessions.close();
+  }
+
+  /** @throws BootError */
+  async #listen(port: number, listeners: Listener[], tls?: TlsOptions): Promise<HttpPort> {
+    const host = this.#host;
+    const [protocol, field, setting] = tls
+      ? (["https", "managementTlsPort", "AMQP_MANAGEMENT_TLS_PORT"] as const)
+      : (["http", "managementPort", "AMQP_MANAGEMENT_PORT"] as const);
+    const opened = new HttpPort(LIMITS, (request, response) => void this.#serve(request, response), tls);
+    await opened.open(host, port).catch((error: unknown) => {
+      const another = `set ${setting} to another port`;
+      refuseListen(error, { host, port, hostSetting: "AMQP_MANAGEMENT_HOST", another });
+    });
+    this.#ports.push(opened);
+    listeners.push({ protocol, port: opened.number });
+    const shown = host.includes(":") ? `[${host}]` : host;
+    this.#log.info({ [field]: opened.number }, `serving the management API on ${protocol}://${shown}:${opened.number}`);
+    return opened;
+  }
+
+  async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { method = "GET", url } = request;
+    try {
+      const target = targetOf(request);
+      if (target === undefined) throw badRequest("the request names no path");
+      const { pathname, searchParams } = target;
+      this.#checkHost(request);
+      if (!pathname.startsWith("/api/")) {
+        const { status, headers, body } = findFile(method, pathname, request.headers);
+        response.writeHead(status, headers).end(method === "HEAD" ? undefined : body);
+        return;
+      }
+      this.#checkOrigin(request);
+      respond(response, method, await this.#answer(request, response, pathname.slice("/api/".length), searchParams));
+    } catch (error) {
+      respond(response, method, this.#failed(error, method, url));
+    }
+  }
+
+  /** @throws Failure */
+  #checkHost({ headers }: IncomingMessage): void {
+    const host = URL.parse(`http://${headers.host}`)?.hostname ?? "";
+    // A name that somebody else has made to mean this machine is that of a foreign page.
+    if (!isLoopback(this.#host) || isLoopback(host.replace(/^\[|\]$/g, "")) || host === this.#publicUrl?.hostname)
+      return;
+    const remedy = `ask for localhost, not for ${host}, or name a proxy's address in AMQP_MANAGEMENT_URL`;
+    throw new Failure(403, "forbidden", `this port is for this machine: ${remedy}`);
+  }
+
+  /** @throws Failure */
+  #checkOrigin({ headers }: IncomingMessage): void {
+    // A browser adds the login that its user typed into its dialog to what other sites ask for too.
+    const { origin } = headers;
+    const isForeign =
+      origin !== undefined && origin !== this.#publicUrl?.origin && URL.parse(origin)?.host !== headers.host;
+    const isSentByOthers = ["cross-site", "same-site"].includes(String(headers["sec-fetch-site"]));
+    if (isForeign || isSentByOthers)
+      throw new Failure(
+        403,
+        "forbidden",
+        "pages of other sites may ask for nothing here; behind a proxy, set AMQP_MANAGEMENT_URL",
+      );
+  }
+
+  async #answer(
+    request: IncomingMessage,
+    response: ServerResponse,
+    path: string,
+    query: URLSearchParams,
+  ): Promise<Answer> {
+    const { method = "GET", headers, socket } = request;
+    // Without a login: the page tells its users by it what to log in with.
+    if (method === "GET" && path === "auth") return ok({ mode: this.#api.auth });
+    const peer = `${socket.remoteAddress}:${socket.remotePort}`;
+    const ended = new AbortController();
+    response.once("close", () => ended.abort());
+    const progress = (line: object): void => {
+      if (headers.accept?.includes(LINES_TYPE) !== true || response.writableEnded || response.writableNeedDrain) return;
+      if (!response.headersSent) response.writeHead(200, { ...COMMON_HEADERS, "content-type": LINES_TYPE });
+      response.write(`${JSON.stringify(line)}\n`);
+    };
+    const answering = this.#sessions.run(headers.authorization, peer, async (login) => {
+      const { handler, names, route } = findRoute(method, path);
+      // The proxy's word, or the client's own: it is logged, and decides nothing.
+      const forwardedFor = this.#publicUrl && headers["x-forwarded-for"];
+      const audit = (change: object): void =>
+        this.#log.info({ user: login.user, peer, forwardedFor, ...change }, "audit");
+      let body: Body = {};
+      let answer: Answer;
+      try {
+        const session = authorize(login, route, names);
+        const asked = { session, names, query, peer, signal: ended.signal, progress, audit };
+        if (!route.startsWith("GET ")) {
+          if (this.#api.isReadOnly) throw new Failure(403, "read_only", READ_ONLY);
+          await admit(route, asked, this.#api);
+          body = await readJson(route, request, LIMITS.requestTimeout);
+        }
+        answer = await handler({ ...asked, body }, this.#api);
+      } catch (error) {
+        if ((error instanceof Failure || error instanceof ExplorerError) && VHOST_ROUTES.test(route))
+          error.message = inVhost(error.message, names[0] ?? "/");
+        answer = this.#failed(error, method, request.url);
+      }
+      if (isAudited(route)) audit(describeChange(route, names, body, answer));
+      return answer;
+    });
+    return await this.#unlessAway(answering);
+  }
+
+  /** What is known here is answered at once. What is not comes from NATS, and who waits for that learns that it is away. */
+  async #unlessAway(answering: Promise<Answer>): Promise<Answer> {
+    let look: NodeJS.Timeout | undefined;
+    const away = new Promise<never>((_, reject) => {
+      look = setInterval(() => {
+        if (this.#api.broker.isAway) reject(new Failure(503, "internal_server_error", AWAY));
+      }, LOOK);
+    });
+    return await Promise.race([answering, away]).finally(() => clearInterval(look));
+  }
+
+  #failed(error: unknown, method: string, url: string | undefined): Answer {
+    if (error instanceof Failure) return error.answer;
+    if (error instanceof InvalidUser) return badRequest(error.message).answer;
+    if (error instanceof ExplorerError || error instanceof AdministrationError) {
+      const [status, kind] = FAILURES[error.failure];
+      return { status, body: { error: kind, reason: error.message } };
+    }
+    // What the codec says of values that AMQP cannot carry.
+    if (error instanceof RangeError || (error instanceof Error && error.name === "CodecError"))
+      return { status: 400, body: { error: "bad_request", reason: error.message } };
+    if (error instanceof NotStored) return { status: 503, body: { error: "not_stored", reason: error.message } };
+    const limit = error instanceof Error ? limitIn(error.message) : undefined;
+    if (limit !== undefined)
+      return { status: 507, body: { error: "resource_error", reason: `a limit of NATS is reached: ${limit}` } };
+    this.#log.error({ err: error, method, url }, "a request to the management API failed");
+    // What the broker throws where JetStream fails says whether that was a time-out or known at once, as while it is disconnected.
+    const isUnavailable = error instanceof Error && typeof (error as { timeout?: unknown }).timeout === "boolean";
+    const reason = isUnavailable ? "NATS does not answer: try again" : "an error of the gateway: see its log";
+    return { status: isUnavailable ? 503 : 500, body: { error: "internal_server_error", reason } };
+  }
+}
+
+function respond(response: ServerResponse, method: string, { status, body, headers }: Answer): void {
+  if (response.writableEnded) return;
+  const text = body === undefined ? "" : JSON.stringify(body);
+  // After lines of progress, the answer is the last line.
+  if (response.headersSent) return void response.end(`${text}\n`);
+  response.writeHead(status, {
+    ...COMMON_HEADERS,
+    ...(status === 401 ? { "www-authenticate": 'Basic realm="amqp management"' } : {}),
+    ...(body === undefined ? {} : { "content-type": "application/json" }),
+    ...(status === 204 ? {} : { "content-length": Buffer.byteLength(text) }),
+    ...headers,
+  });
+  response.end(method === "HEAD" ? undefined : text);
+}

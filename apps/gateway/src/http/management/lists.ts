@@ -1,0 +1,134 @@
+/**
+ * Lists as the query of a request wants them: filtered by name, sorted, in pages, with some columns only. Names and forms are
+ * those of RabbitMQ's HTTP API.
+ */
+import { matchNames } from "../../patterns.ts";
+import { badRequest, Failure } from "./answer.ts";
+
+type Item = Readonly<Record<string, unknown>>;
+
+const PAGE_SIZE = 100;
+const LARGEST_PAGE = 500;
+/** Together they tell an item of a list from any other; the last three are those of bindings. */
+const NAMES = ["vhost", "name", "source", "destination", "routing_key"];
+
+/** A field that takes a while to find out: only those who name it get it. */
+export interface Costly {
+  readonly field: string;
+  /** The same items in the same order, with it. */
+  readonly add: (items: readonly Item[]) => Promise<readonly Item[]>;
+}
+
+/** An array, or an object with one page of it where the query asks for a page. */
+export async function toList(all: readonly Item[], query: URLSearchParams, costly?: Costly): Promise<unknown> {
+  const page = integerOf(query, "page");
+  const named = page === undefined ? all : await filter(all, query);
+  const by = query.get("sort");
+  const found = costly !== undefined && by === costly.field ? await costly.add(named) : named;
+  const sorted = sort(found, by, query.get("sort_reverse") === "true");
+  const columns = query.get("columns")?.split(",").filter(Boolean) ?? [];
+  const complete = async (items: readonly Item[]): Promise<readonly Item[]> =>
+    costly !== undefined && by !== costly.field && columns.includes(costly.field) ? await costly.add(items) : items;
+  const pick = (items: readonly Item[]): readonly Item[] =>
+    columns.length === 0 ? items : items.map((item) => pickColumns(item, columns));
+  if (page === undefined) return pick(await complete(sorted));
+  const size = integerOf(query, "page_size") ?? PAGE_SIZE;
+  if (size > LARGEST_PAGE) throw badRequest(`page_size is ${size}: it is at most ${LARGEST_PAGE}`);
+  const pages = Math.max(1, Math.ceil(sorted.length / size));
+  if (page > pages) {
+    const reason = `page out of range, page: ${page} page size: ${size} len: ${sorted.length}`;
+    throw new Failure(400, "page_out_of_range", reason);
+  }
+  const items = pick(await complete(sorted.slice((page - 1) * size, page * size)));
+  return {
+    filtered_count: found.length,
+    item_count: items.length,
+    items,
+    page,
+    page_count: pages,
+    page_size: size,
+    total_count: all.length,
+  };
+}
+
+/** Some columns of one item. */
+export function toItem(item: Item, query: URLSearchParams): Item {
+  const columns = query.get("columns")?.split(",").filter(Boolean) ?? [];
+  return columns.length === 0 ? item : pickColumns(item, columns);
+}
+
+function integerOf(query: URLSearchParams, name: string): number | undefined {
+  const text = query.get(name);
+  if (text === null) return undefined;
+  if (!/^[1-9]\d{0,8}$/.test(text))
+    throw badRequest(`${name} is ${JSON.stringify(text)}: use a whole number from 1 on`);
+  return Number(text);
+}
+
+/** By a part of the name, or by a regular expression; the case does not matter. */
+async function filter(items: readonly Item[], query: URLSearchParams): Promise<readonly Item[]> {
+  const wanted = query.get("name") ?? "";
+  if (wanted === "") return items;
+  const names = items.map(({ name }) => String(name));
+  if (query.get("use_regex") !== "true") {
+    const part = wanted.toLowerCase();
+    return items.filter((_, place) => names[place]?.toLowerCase().includes(part));
+  }
+  const matched = await matchNames([{ source: wanted, flags: "i" }], names);
+  if (matched === undefined) throw badRequest(`name is ${JSON.stringify(wanted)}: it takes too long, write it simpler`);
+  const [found] = matched;
+  if (found === undefined) throw badRequest(`name is ${JSON.stringify(wanted)}: it is not a regular expression`);
+  return items.filter((_, place) => found.has(names[place] ?? ""));
+}
+
+/** By names where nothing else is asked for, or is alike: pages then repeat nothing and leave nothing out, whichever gateway answers. */
+function sort(items: readonly Item[], by: string | null, isReversed: boolean): readonly Item[] {
+  const path = by?.split(".") ?? [];
+  const keys = new Map(path.length === 0 ? [] : items.map((item) => [item, valueAt(item, path)]));
+  const sorted = items.toSorted((a, b) => compare(keys.get(a), keys.get(b)) || compareNames(a, b));
+  return isReversed ? sorted.reverse() : sorted;
+}
+
+function compareNames(a: Item, b: Item): number {
+  for (const field of NAMES) {
+    const order = compare(a[field], b[field]);
+    if (order !== 0) return order;
+  }
+  return 0;
+}
+
+/** What is absent comes first. */
+function compare(a: unknown, b: unknown): number {
+  if (a === b) return 0;
+  if (a === undefined || a === null) return -1;
+  if (b === undefined || b === null) return 1;
+  if (typeof a === "number" && typeof b === "number") return a - b;
+  return String(a) < String(b) ? -1 : 1;
+}
+
+function valueAt(value: unknown, path: readonly string[]): unknown {
+  let found = value;
+  for (const name of path) found = isObject(found) && Object.hasOwn(found, name) ? found[name] : undefined;
+  return found;
+}
+
+/** Columns may name what lies within: `message_stats.publish`. */
+function pickColumns(item: Item, columns: readonly string[]): Item {
+  const picked: Record<string, unknown> = {};
+  for (const column of columns) {
+    const path = column.split(".");
+    const value = valueAt(item, path);
+    if (value === undefined) continue;
+    let into = picked;
+    for (const name of path.slice(0, -1)) {
+      if (!isObject(into[name])) Object.defineProperty(into, name, { value: {}, enumerable: true, writable: true });
+      into = into[name] as Record<string, unknown>;
+    }
+    Object.defineProperty(into, path.at(-1) ?? "", { value, enumerable: true, configurable: true, writable: true });
+  }
+  return picked;
+}
+
+function isObject(value: unknown): value is Record<string, unknown> {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}

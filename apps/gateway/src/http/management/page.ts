@@ -1,0 +1,82 @@
+/**
+ * The files of the management page, as apps/console/build.mjs has made them. Nothing is loaded from elsewhere, and the browser is told to
+ * see to that: a name that got into the page as markup could load, run or send nothing.
+ *
+ * Files are read and compressed when they are first asked for. Used by listener.ts.
+ */
+import { createHash } from "node:crypto";
+import { readFileSync } from "node:fs";
+import type { IncomingHttpHeaders } from "node:http";
+import { gzipSync } from "node:zlib";
+import { PACKAGE } from "../../version.ts";
+import { Failure, notFound } from "./answer.ts";
+
+/** By their paths. */
+export const FILES: Readonly<Record<string, readonly [string, string]>> = {
+  "/": ["index.html", "text/html; charset=utf-8"],
+  "/page.js": ["page.js", "text/javascript; charset=utf-8"],
+  "/page.css": ["page.css", "text/css; charset=utf-8"],
+  "/icon.svg": ["icon.svg", "image/svg+xml"],
+  "/notices.txt": ["notices.txt", "text/plain; charset=utf-8"],
+};
+
+const POLICY = [
+  "default-src 'none'",
+  "script-src 'self'",
+  "style-src 'self'",
+  "img-src 'self'",
+  "connect-src 'self'",
+  "base-uri 'none'",
+  "form-action 'none'",
+  "frame-ancestors 'none'",
+].join("; ");
+
+interface PageFile {
+  readonly type: string;
+  readonly body: Buffer;
+  readonly gzipped: Buffer;
+  readonly tag: string;
+}
+
+export interface FileAnswer {
+  readonly status: number;
+  readonly headers: Readonly<Record<string, string | number>>;
+  readonly body?: Buffer;
+}
+
+const read: Map<string, PageFile> = new Map<string, PageFile>();
+
+/** @throws Failure */
+export function findFile(method: string, path: string, headers: IncomingHttpHeaders): FileAnswer {
+  const file = read.get(path) ?? readFile(path);
+  if (method !== "GET" && method !== "HEAD") throw new Failure(405, "method_not_allowed", "use GET");
+  const common = {
+    etag: file.tag,
+    "cache-control": "no-cache",
+    "content-security-policy": POLICY,
+    "x-content-type-options": "nosniff",
+    "referrer-policy": "no-referrer",
+    "cross-origin-opener-policy": "same-origin",
+    "cross-origin-resource-policy": "same-origin",
+    vary: "accept-encoding",
+  };
+  if (headers["if-none-match"] === file.tag) return { status: 304, headers: common };
+  const isGzipped = /\bgzip\b/.test(String(headers["accept-encoding"]));
+  const body = isGzipped ? file.gzipped : file.body;
+  const encoding = isGzipped ? { "content-encoding": "gzip" } : {};
+  return {
+    status: 200,
+    headers: { ...common, ...encoding, "content-type": file.type, "content-length": body.length },
+    body,
+  };
+}
+
+function readFile(path: string): PageFile {
+  if (!Object.hasOwn(FILES, path)) throw notFound("there are the page at / and the API under /api/");
+  const [name, type] = FILES[path] ?? ["", ""];
+  const body = readFileSync(new URL(`dist/ui/${name}`, PACKAGE));
+  const tag = `"${createHash("sha256").update(body).digest("base64url").slice(0, 20)}"`;
+  const file = { type, body, gzipped: gzipSync(body), tag };
+  read.set(path, file);
+  return file;
+}

@@ -1,0 +1,480 @@
+/**
+ * What a user may see, as RabbitMQ's HTTP API shows it: the same names of fields, without those that this broker has nothing for.
+ *
+ * A virtual host that is not named means all that the user may use. Used by routes.ts.
+ */
+
+import {
+  type ChannelReport,
+  type ConnectionReport,
+  type ConsumerReport,
+  type GatewayReport,
+  type Management,
+  type QueueReport,
+  queuePolicy,
+  type TrafficCounts,
+} from "@amqp/broker";
+import { listedBindings } from "../../admin/definitions/bindings.ts";
+import { fromMetadata } from "../../admin/definitions/settings.ts";
+import { maySeeUser } from "../../admin/users/access.ts";
+import { notFound } from "./answer.ts";
+import type { QueueHistory } from "./history.ts";
+import type { Costly } from "./lists.ts";
+import type { Rates } from "./rates.ts";
+import type { Sampler } from "./sampler.ts";
+import type { Session } from "./sessions.ts";
+
+export type Item = Record<string, unknown>;
+
+type QueueItem = Awaited<ReturnType<Management["queues"]>>["items"][number];
+
+/** How paths name the default exchange, which has no name. */
+export const DEFAULT_EXCHANGE = "amq.default";
+
+/** The virtual hosts that are meant, opened. One whose stream is unavailable must not hide the others: `listVhosts` shows it. */
+async function opened(session: Session, vhost: string | undefined): Promise<(readonly [string, Management])[]> {
+  const names = vhost === undefined ? await session.virtualHosts() : [vhost];
+  const results = await Promise.allSettled(names.map(async (name) => [name, await session.manage(name)] as const));
+  const open = results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));
+  if (open.length === 0 && results[0]?.status === "rejected") throw results[0].reason;
+  return open;
+}
+
+export async function ofEach(
+  session: Session,
+  vhost: string | undefined,
+  list: (management: Management, vhost: string) => Promise<readonly Item[]> | readonly Item[],
+): Promise<readonly Item[]> {
+  const all = await opened(session, vhost);
+  return (await Promise.all(all.map(([name, management]) => list(management, name)))).flat();
+}
+
+// --- queues ---
+
+/** An unknown count is NaN, and so is every total that includes it. JSON has `null` for both. */
+const ALLOW_UNCOUNTED = { allowUncounted: true } as const;
+
+export function listQueues(session: Session, sampler: Sampler, vhost?: string): Promise<readonly Item[]> {
+  return ofEach(session, vhost, async (management, name) => {
+    const { items } = await management.queues(ALLOW_UNCOUNTED);
+    const history = await sampler.of(session, name);
+    history.recordAll(items);
+    return items.map((queue) => toQueue(queue, name, history));
+  });
+}
+
+export async function showQueue(session: Session, sampler: Sampler, vhost: string, name: string): Promise<Item> {
+  const management = await session.manage(vhost);
+  const queue = await management.queue(name);
+  if (queue === undefined) throw notFound(`there is no queue ${JSON.stringify(name)} in ${vhost}`);
+  const { oldest } = queue;
+  const history = await sampler.of(session, vhost);
+  history.record(queue);
+  const consumers = (await listConsumers(session, vhost)).filter((each) => (each.queue as Item).name === name);
+  return {
+    ...toQueue(queue, vhost, history),
+    // Seconds, as RabbitMQ has it.
+    head_message_timestamp: oldest === undefined ? null : Math.floor(oldest / 1000),
+    consumer_details: consumers,
+  };
+}
+
+function toQueue(queue: QueueItem, vhost: string, history: QueueHistory): Item {
+  const { name, durable, exclusive, autoDelete, type, ready, unacked, consumers, owner } = queue;
+  return {
+    name,
+    vhost,
+    type,
+    durable,
+    auto_delete: autoDelete,
+    exclusive,
+    arguments: { "x-queue-type": type, ...queue.arguments },
+    state: "running",
+    messages: ready + unacked,
+    messages_ready: ready,
+    messages_unacknowledged: unacked,
+    consumers,
+    message_stats: history.stats(name),
+    policy: queue.applied?.policy ?? null,
+    operator_policy: queue.applied?.operatorPolicy ?? null,
+    effective_policy_definition: queue.applied?.definition ?? queuePolicy(queue),
+    ...(type === "quorum" && { delivery_limit: queue.policy?.deliveryLimit ?? "unlimited" }),
+    ...(owner === undefined ? {} : { owner_pid_details: { name: owner } }),
+  };
+}
+
+/** Queues whose oldest message is looked for at a time: those with the most messages. */
+const AGES = 500;
+
+/** `message_age`: how long the oldest message has been in the queue, seconds. Absent where there is none. */
+export function agesOf(session: Session): Costly {
+  const add = async (queues: readonly Item[]): Promise<readonly Item[]> => {
+    const longest = queues
+      .filter(({ messages }) => Number(messages) > 0)
+      .sort((a, b) => Number(b.messages) - Number(a.messages))
+      .slice(0, AGES);
+    const now = Date.now();
+    const ages = new Map<Item, number>();
+    const ofVhost = async (vhost: string): Promise<void> => {
+      const own = longest.filter((queue) => queue.vhost === vhost);
+      const { inspector } = await session.manage(vhost);
+      const oldest = await inspector.oldest(own.map(({ name }) => String(name)));
+      for (const queue of own) {
+        const time = oldest.get(String(queue.name));
+        if (time !== undefined) ages.set(queue, Math.max(0, Math.round((now - time) / 1000)));
+      }
+    };
+    await Promise.all([...new Set(longest.map(({ vhost }) => String(vhost)))].map(ofVhost));
+    return queues.map((queue) => (ages.has(queue) ? { ...queue, message_age: ages.get(queue) } : queue));
+  };
+  return { field: "message_age", add };
+}
+
+// --- exchanges and bindings ---
+
+export function listExchanges(session: Session, vhost?: string): Promise<readonly Item[]> {
+  return ofEach(session, vhost, (management, name) => {
+    const kind = {
+      kind: "direct",
+      durable: true,
+      autoDelete: false,
+      internal: false,
+      arguments: {},
+      applied: undefined,
+      alternate: undefined,
+    };
+    return [{ name: "", ...kind }, ...management.exchanges()].map((exchange) => ({
+      name: exchange.name,
+      vhost: name,
+      type: exchange.kind,
+      durable: exchange.durable,
+      auto_delete: exchange.autoDelete,
+      internal: exchange.internal,
+      arguments: exchange.arguments,
+      policy: exchange.applied?.policy ?? null,
+      alternate_exchange: exchange.alternate,
+    }));
+  });
+}
+
+export async function showExchange(session: Session, vhost: string, name: string): Promise<Item> {
+  const wanted = name === DEFAULT_EXCHANGE ? "" : name;
+  const found = (await listExchanges(session, vhost)).find((exchange) => exchange.name === wanted);
+  if (found === undefined) throw notFound(`there is no exchange ${JSON.stringify(name)} in ${vhost}`);
+  return found;
+}
+
+export interface BindingFilter {
+  /** An empty one is the default exchange. */
+  readonly exchange?: string;
+  readonly queue?: string;
+  /** A destination exchange. */
+  readonly destination?: string;
+}
+
+export function listBindings(session: Session, vhost?: string, filter: BindingFilter = {}): Promise<readonly Item[]> {
+  return ofEach(session, vhost, async (management, name) => {
+    const { exchange, queue, destination } = filter;
+    const wanted = listedBindings(management, queue)
+      .filter(({ source }) => exchange === undefined || source === exchange)
+      .filter(
+        (each) =>
+          destination === undefined || (each.destination_type === "exchange" && each.destination === destination),
+      );
+    // Each queue is bound to the default exchange by its name.
+    const isWithDefault = destination === undefined && (exchange === undefined || exchange === "");
+    const names = isWithDefault ? (queue === undefined ? await queueNames(management) : [queue]) : [];
+    const implicit = names.map((each) => ({
+      source: "",
+      destination: each,
+      destination_type: "queue",
+      routing_key: each,
+      arguments: {},
+    }));
+    return [...implicit, ...wanted].map(({ source, ...binding }) => ({
+      source,
+      vhost: name,
+      ...binding,
+      properties_key: propertiesKey(binding.routing_key, binding.arguments),
+    }));
+  });
+}
+
+async function queueNames(management: Management): Promise<readonly string[]> {
+  return (await management.queues(ALLOW_UNCOUNTED)).items.map(({ name }) => name);
+}
+
+/** What names a binding among those of an exchange and a queue: its key, and its arguments if it has any. */
+export function propertiesKey(key: string, args: object): string {
+  const isPlain = Object.keys(args).length === 0;
+  const escaped = encodeURIComponent(key).replaceAll("~", "%7E");
+  if (isPlain) return escaped === "" ? "~" : escaped;
+  return `${escaped}~${Buffer.from(JSON.stringify(args, sortKeys)).toString("base64url")}`;
+}
+
+/** Stored arguments are sorted, so the key must not depend on the order in a request. */
+function sortKeys(_: string, value: unknown): unknown {
+  // As stored arguments are reported.
+  if (typeof value === "bigint") return String(value);
+  if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
+  return Object.fromEntries(Object.entries(value).sort(([one], [other]) => (one < other ? -1 : 1)));
+}
+
+// --- connections, channels, consumers ---
+
+interface Connected {
+  readonly management: Management;
+  readonly vhost: string;
+  readonly connections: readonly ConnectionReport[];
+  /** Gateway → the name of its node. */
+  readonly nodes: ReadonlyMap<string, string>;
+}
+
+async function connectedTo(session: Session, management: Management, vhost: string): Promise<Connected> {
+  const { inspector } = management;
+  const [connections, gateways] = await Promise.all([inspector.connections(), inspector.gateways()]);
+  const nodes = new Map(gateways.items.map((gateway) => [gateway.id, nodeName(gateway)]));
+  return { management, vhost, connections: connections.items.filter(({ user }) => maySeeUser(session, user)), nodes };
+}
+
+function nodeName({ host, pid }: Pick<GatewayReport, "host" | "pid">): string {
+  return `amqp-${pid}@${host}`;
+}
+
+function connectionName({ peer, gateway }: ConnectionReport, { nodes }: Connected): string {
+  return `${peer} -> ${nodes.get(gateway) ?? gateway}`;
+}
+
+function peerOf({ peer }: ConnectionReport): Item {
+  const colon = peer.lastIndexOf(":");
+  return { peer_host: peer.slice(0, colon), peer_port: Number(peer.slice(colon + 1)) };
+}
+
+export function listConnections(session: Session, vhost?: string): Promise<readonly Item[]> {
+  return ofEach(session, vhost, async (management, name) => {
+    const connected = await connectedTo(session, management, name);
+    return connected.connections.map((connection) => {
+      const { user, protocol, clientProperties, frameMax, channelMax, heartbeat, channels, unacked } = connection;
+      return {
+        name: connectionName(connection, connected),
+        vhost: name,
+        user,
+        node: connected.nodes.get(connection.gateway),
+        ...peerOf(connection),
+        protocol,
+        state: "running",
+        type: "network",
+        channels,
+        messages_unacknowledged: unacked,
+        container_id: connection.containerId,
+        client_properties: clientProperties,
+        frame_max: frameMax,
+        channel_max: channelMax,
+        timeout: heartbeat,
+        connected_at: connection.openedAt,
+        message_stats: toStats(connection.traffic),
+      };
+    });
+  });
+}
+
+/** With its virtual host. */
+export async function findConnection(session: Session, name: string): Promise<readonly [Management, ConnectionReport]> {
+  for (const [vhost, management] of await opened(session, undefined)) {
+    const connected = await connectedTo(session, management, vhost);
+    const found = connected.connections.find((connection) => connectionName(connection, connected) === name);
+    if (found !== undefined) return [management, found];
+  }
+  throw notFound(`there is no connection ${JSON.stringify(name)}`);
+}
+
+export function listChannels(session: Session, vhost?: string): Promise<readonly Item[]> {
+  return ofEach(session, vhost, async (management, name) => {
+    const [connected, { items }] = await Promise.all([
+      connectedTo(session, management, name),
+      management.inspector.channels(),
+    ]);
+    const byId = new Map(connected.connections.map((connection) => [connection.id, connection]));
+    return items.flatMap((channel) => {
+      const connection = byId.get(channel.connection);
+      return connection === undefined ? [] : [toChannel(channel, connection, connected)];
+    });
+  });
+}
+
+function toChannel(channel: ChannelReport, connection: ConnectionReport, connected: Connected): Item {
+  const name = connectionName(connection, connected);
+  return {
+    name: `${name} (${channel.number})`,
+    number: channel.number,
+    vhost: connected.vhost,
+    user: connection.user,
+    node: connected.nodes.get(connection.gateway),
+    connection_details: { name, ...peerOf(connection) },
+    state: "running",
+    confirm: channel.confirms,
+    transactional: channel.transactional === true,
+    consumer_count: channel.consumers,
+    prefetch_count: channel.prefetch,
+    global_prefetch_count: channel.globalPrefetch,
+    messages_unacknowledged: channel.unacked,
+    messages_unconfirmed: channel.unconfirmed,
+  };
+}
+
+export function listConsumers(session: Session, vhost?: string): Promise<readonly Item[]> {
+  return ofEach(session, vhost, async (management, name) => {
+    const [connected, { items }] = await Promise.all([
+      connectedTo(session, management, name),
+      management.inspector.consumers(),
+    ]);
+    const byId = new Map(connected.connections.map((connection) => [connection.id, connection]));
+    return items.flatMap((consumer) => {
+      const connection = byId.get(consumer.connection);
+      return connection === undefined ? [] : [toConsumer(consumer, connection, connected)];
+    });
+  });
+}
+
+function toConsumer(consumer: ConsumerReport, connection: ConnectionReport, connected: Connected): Item {
+  const name = connectionName(connection, connected);
+  return {
+    consumer_tag: consumer.tag,
+    queue: { name: consumer.queue, vhost: connected.vhost },
+    active: consumer.activity !== "waiting",
+    activity_status: consumer.activity ?? "up",
+    ack_required: consumer.acknowledge,
+    exclusive: consumer.exclusive,
+    prefetch_count: consumer.prefetch,
+    channel_details: {
+      name: `${name} (${consumer.channel})`,
+      number: consumer.channel,
+      connection_name: name,
+      user: connection.user,
+      ...peerOf(connection),
+    },
+  };
+}
+
+// --- the whole ---
+
+/** Of all virtual hosts that the user may use; a process once, also where several of them are on it. */
+async function gateways(session: Session): Promise<readonly GatewayReport[]> {
+  const all = await opened(session, undefined);
+  return (await Promise.all(all.map(([, { inspector }]) => inspector.gateways()))).flatMap(({ items }) => items);
+}
+
+export async function listNodes(session: Session): Promise<readonly Item[]> {
+  const nodes = new Map<string, Item>();
+  for (const gateway of await gateways(session)) {
+    const name = nodeName(gateway);
+    const isLeader = gateway.leads || nodes.get(name)?.leads === true;
+    nodes.set(name, {
+      name,
+      type: "disc",
+      running: true,
+      os_pid: String(gateway.pid),
+      uptime: Date.now() - gateway.startedAt,
+      mem_used: gateway.memory,
+      partitions: [],
+      leads: isLeader,
+    });
+  }
+  return [...nodes.values()];
+}
+
+export async function listVhosts(session: Session): Promise<readonly Item[]> {
+  const names = await session.virtualHosts();
+  const open = await ofEach(session, undefined, async (management, name) => {
+    const { items } = await management.queues(ALLOW_UNCOUNTED);
+    return [{ name, tracing: false, ...fromMetadata(management.settings?.metadata), ...totalsOf(items) }];
+  });
+  const byName = new Map(open.map((item) => [item.name, item]));
+  return names.map((name) => byName.get(name) ?? { name, tracing: false, state: "unavailable" });
+}
+
+function totalsOf(queues: readonly Pick<QueueReport, "ready" | "unacked">[]): Record<string, number> {
+  const ready = queues.reduce((all, queue) => all + queue.ready, 0);
+  const unacked = queues.reduce((all, queue) => all + queue.unacked, 0);
+  return { messages: ready + unacked, messages_ready: ready, messages_unacknowledged: unacked };
+}
+
+export interface About {
+  readonly version: string;
+  readonly clusterName: string;
+  readonly listeners: readonly Listener[];
+}
+
+/** A port of this gateway. */
+export interface Listener {
+  /** As RabbitMQ calls it. */
+  readonly protocol: "amqp" | "amqp/ssl" | "http" | "https";
+  readonly port: number;
+}
+
+export async function overview(session: Session, rates: Rates, { version, clusterName }: About): Promise<Item> {
+  const all = await opened(session, undefined);
+  const managements = all.map(([, management]) => management);
+  const [queues, reports] = await Promise.all([
+    Promise.all(managements.map(async (management) => (await management.queues(ALLOW_UNCOUNTED)).items)),
+    gateways(session),
+  ]);
+  const counts: Record<string, number> = {};
+  for (const { traffic } of reports)
+    for (const [name, count] of Object.entries(toStats(traffic))) counts[name] = (counts[name] ?? 0) + count;
+  const rising = rates.of(`${session.user}\0${all.map(([name]) => name).join("\0")}`, counts);
+  const count = (of: "connections" | "channels" | "consumers"): number =>
+    reports.reduce((sum, report) => sum + report[of], 0);
+  return {
+    management_version: version,
+    // Tools compare it with the RabbitMQ that they know.
+    rabbitmq_version: "4.0.0",
+    product_name: "amqp",
+    product_version: version,
+    cluster_name: clusterName,
+    disable_stats: false,
+    rates_mode: "basic",
+    message_stats: withRates(counts, rising),
+    queue_totals: totalsOf(queues.flat()),
+    object_totals: {
+      channels: count("channels"),
+      connections: count("connections"),
+      consumers: count("consumers"),
+      exchanges: managements.reduce((sum, management) => sum + management.exchanges().length + 1, 0),
+      queues: queues.reduce((sum, each) => sum + each.length, 0),
+    },
+    refusals: reports
+      .flatMap(({ refusals }) => refusals)
+      .filter(({ user }) => maySeeUser(session, user))
+      .sort((a, b) => b.time - a.time)
+      .slice(0, 50),
+  };
+}
+
+function withRates(counts: Readonly<Record<string, number>>, rates: Readonly<Record<string, number>>): Item {
+  return Object.fromEntries(
+    Object.entries(counts).flatMap(([name, count]) => [
+      [name, count],
+      [`${name}_details`, { rate: rates[name] ?? 0 }],
+    ]),
+  );
+}
+
+/** Counts by RabbitMQ's names. */
+function toStats(traffic: TrafficCounts): Record<string, number> {
+  const { deliveredConsumeManualAck, deliveredConsumeAutoAck, deliveredGetManualAck, deliveredGetAutoAck } = traffic;
+  return {
+    publish: traffic.received,
+    confirm: traffic.confirmed,
+    return_unroutable: traffic.unroutableReturned,
+    drop_unroutable: traffic.unroutableDropped,
+    deliver: deliveredConsumeManualAck,
+    deliver_no_ack: deliveredConsumeAutoAck,
+    get: deliveredGetManualAck,
+    get_no_ack: deliveredGetAutoAck,
+    get_empty: traffic.getEmpty,
+    deliver_get: deliveredConsumeManualAck + deliveredConsumeAutoAck + deliveredGetManualAck + deliveredGetAutoAck,
+    redeliver: traffic.redelivered,
+    ack: traffic.acknowledged,
+  };
+}

@@ -1,0 +1,40 @@
+/** What a handler of the management API is given. */
+import type { RunningBroker } from "@amqp/broker";
+import type { AuthConfig } from "../../config/config.ts";
+import type { Logger } from "../../telemetry/log.ts";
+import type { Answer } from "./answer.ts";
+import type { Body } from "./body.ts";
+import type { NamespaceLimits } from "./quota.ts";
+import type { Rates } from "./rates.ts";
+import type { About } from "./reports.ts";
+import type { Sampler } from "./sampler.ts";
+import type { Session } from "./sessions.ts";
+
+export interface ApiRequest {
+  readonly session: Session;
+  /** What stands for the `*` of the path, decoded. */
+  readonly names: readonly string[];
+  readonly query: URLSearchParams;
+  readonly body: Body;
+  /** The client's `address:port`. */
+  readonly peer: string;
+  /** Aborted when the client has left, or has been answered. */
+  readonly signal: AbortSignal;
+  /** Sends a line ahead of the answer, if the client accepts `application/x-ndjson`. */
+  readonly progress: (line: object) => void;
+  /** Logs one of several changes that the request makes, with the user. */
+  readonly audit: (change: object) => void;
+}
+
+export interface Api {
+  readonly auth: AuthConfig["kind"];
+  readonly isReadOnly: boolean;
+  readonly broker: Pick<RunningBroker, "problems" | "isAway" | "users" | "serviceBus" | "storage">;
+  readonly limits: NamespaceLimits;
+  readonly about: About;
+  readonly rates: Rates;
+  readonly sampler: Sampler;
+  readonly log: Logger;
+}
+
+export type Handler = (request: ApiRequest, api: Api) => Promise<Answer> | Answer;

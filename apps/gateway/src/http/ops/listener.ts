@@ -1,0 +1,157 @@
+/**
+ * The ops listener: health checks and metrics over HTTP, on a port of its own that only reads.
+ *
+ *     GET /healthz   200 as long as the process answers
+ *     GET /readyz    200 if clients can be served, else 503 and why not, a line each
+ *     GET /metrics   Prometheus's text format; ?prefix=rabbitmq for RabbitMQ's own names
+ *     GET /metrics/per-object   the same, with the numbers of each queue
+ *
+ * It opens before anything else is started and closes last, so that a gateway that starts or stops says so. Used by boot.ts.
+ * It is the application's: the packages register no HTTP route (HIP §7).
+ */
+import type { IncomingMessage, ServerResponse } from "node:http";
+import type { OpsConfig } from "../../config/config.ts";
+import { codeOf, refuseListen } from "../../listen-error.ts";
+import type { Logger } from "../../telemetry/log.ts";
+import { HttpPort } from "../port.ts";
+import { targetOf } from "../target.ts";
+import { PREFIX, toText } from "./metrics.ts";
+import { type Detail, processMetrics, type Report } from "./report.ts";
+
+/** Where the gateway stands, beside what its processes report. */
+type Stage = "starting" | "serving" | "stopping";
+
+/** What the listener asks: a report of each process that serves, and what keeps others from it. */
+export interface Reporting {
+  reports(detail: Detail): Promise<{ readonly reports: readonly Report[]; readonly problems: readonly string[] }>;
+  /** A process that serves clients itself is in its report already. */
+  readonly isSeparate: boolean;
+}
+
+interface Answer {
+  readonly status: number;
+  readonly text: string;
+  readonly type?: string;
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
+const PLAIN = "text/plain; charset=utf-8";
+/** Prometheus's text format. */
+const METRICS = "text/plain; version=0.0.4; charset=utf-8";
+/** Checks and scrapes are few, and nobody else is to hold many connections. */
+const LIMITS = { connections: 100, requestTimeout: 10_000 };
+
+export class OpsListener {
+  readonly #port: HttpPort;
+  readonly #log: Logger;
+  #stage: Stage = "starting";
+  #reporting: Reporting | undefined;
+
+  private constructor(log: Logger) {
+    this.#log = log;
+    this.#port = new HttpPort(LIMITS, (request, response) => void this.#serve(request, response));
+  }
+
+  /**
+   * Undefined where the port is taken that nobody named: a second gateway on a machine must start all the same.
+   * @param warn told so then
+   * @throws BootError
+   */
+  static async open(
+    { host, port, isNamed }: OpsConfig,
+    log: Logger,
+    warn: (text: string) => void,
+  ): Promise<OpsListener | undefined> {
+    const listener = new OpsListener(log);
+    try {
+      await listener.#port.open(host, port);
+    } catch (error) {
+      const another = "set AMQP_OPS_PORT to another port, or to none";
+      if (codeOf(error) !== "EADDRINUSE" || isNamed)
+        refuseListen(error, { host, port, hostSetting: "AMQP_OPS_HOST", another });
+      warn(`port ${port} on ${host} is taken: health checks and metrics are not served; ${another}`);
+      return undefined;
+    }
+    return listener;
+  }
+
+  get port(): number {
+    return this.#port.number;
+  }
+
+  /** Clients are served. */
+  serving(reporting: Reporting): void {
+    this.#reporting = reporting;
+    if (this.#stage === "starting") this.#stage = "serving";
+  }
+
+  /** From now on load balancers are told to send nobody here. */
+  stopping(): void {
+    this.#stage = "stopping";
+  }
+
+  async close(): Promise<void> {
+    await this.#port.close();
+  }
+
+  async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    let answer: Answer;
+    try {
+      answer = await this.#answer(request);
+    } catch (error) {
+      this.#log.error({ err: error, url: request.url }, "a request to the ops listener failed");
+      answer = { status: 500, text: "an error of the gateway: see its log\n" };
+    }
+    const { status, text, type = PLAIN, headers = {} } = answer;
+    const length = Buffer.byteLength(text);
+    response.writeHead(status, {
+      "content-type": type,
+      "content-length": length,
+      "cache-control": "no-store",
+      ...headers,
+    });
+    response.end(request.method === "HEAD" ? undefined : text);
+  }
+
+  async #answer(request: IncomingMessage): Promise<Answer> {
+    const { method } = request;
+    if (method !== "GET" && method !== "HEAD")
+      return { status: 405, text: "this port only reads: use GET\n", headers: { allow: "GET, HEAD" } };
+    const target = targetOf(request);
+    switch (target?.pathname) {
+      case "/healthz":
+        return { status: 200, text: "ok\n" };
+      case "/readyz":
+        return this.#ready();
+      case "/metrics":
+        return this.#metrics(target.searchParams.get("prefix") ?? PREFIX, "totals");
+      case "/metrics/per-object":
+        return this.#metrics(target.searchParams.get("prefix") ?? PREFIX, "queues");
+      default:
+        return { status: 404, text: "there are /healthz, /readyz, /metrics and /metrics/per-object\n" };
+    }
+  }
+
+  async #ready(): Promise<Answer> {
+    const problems = await this.#problems();
+    if (problems.length === 0) return { status: 200, text: "ready\n" };
+    return { status: 503, text: problems.map((problem) => `${problem}\n`).join("") };
+  }
+
+  async #problems(): Promise<readonly string[]> {
+    if (this.#stage !== "serving" || this.#reporting === undefined) return [`the gateway is ${this.#stage}`];
+    const { reports, problems } = await this.#reporting.reports("problems");
+    // The workers of a gateway often have the same.
+    return [...new Set([...problems, ...reports.flatMap((report) => report.problems)])];
+  }
+
+  async #metrics(prefix: string, detail: Detail): Promise<Answer> {
+    if (!/^[a-z][a-z0-9_]{0,63}$/.test(prefix))
+      return { status: 400, text: "prefix is the beginning of metrics' names: a-z, 0-9 and _\n" };
+    const reporting = this.#reporting;
+    const { reports, problems } = (await reporting?.reports(detail)) ?? { reports: [], problems: [] };
+    const own = reporting?.isSeparate === false ? [] : await processMetrics();
+    const isReady = this.#stage === "serving" && problems.length === 0;
+    return { status: 200, text: await toText(reports, { own, isReady, prefix }), type: METRICS };
+  }
+}

@@ -1,0 +1,313 @@
+/**
+ * Reports as metrics in Prometheus's text format. The names are RabbitMQ's with another prefix, and with `rabbitmq` they are
+ * its own, so that dashboards for it work. Pure, but for the process it runs in. Used by listener.ts.
+ *
+ * What all gateways on a stream see alike is reported by one of them, the topology leader: a sum over gateways, or over the
+ * workers of one, is right for every metric.
+ */
+import { hostname } from "node:os";
+import type {
+  BrokerStatistics,
+  EntityStatus,
+  LatencyCounts,
+  ProtocolName,
+  StreamStatus,
+  TrafficCounts,
+} from "@amqp/broker";
+import { readVersion } from "../../version.ts";
+import type { Metric, MetricValue, QueueCounts, Report } from "./report.ts";
+
+/** What the names of the gateway's own metrics begin with. */
+export const PREFIX = "amqp";
+
+type Labels = MetricValue["labels"];
+
+/** Counters of messages, by RabbitMQ's names. */
+const MESSAGES: readonly (readonly [string, string, (traffic: TrafficCounts) => number])[] = [
+  ["received", "Messages received from publishers", ({ received }) => received],
+  ["received_confirm", "Messages received from publishers that expect a confirm", (t) => t.receivedConfirm],
+  ["confirmed", "Messages confirmed to publishers", ({ confirmed }) => confirmed],
+  ["routed", "Messages that went to a queue", ({ routed }) => routed],
+  ["unroutable_dropped", "Messages that no queue took, dropped", (t) => t.unroutableDropped],
+  ["unroutable_returned", "Messages that no queue took, returned to their publisher", (t) => t.unroutableReturned],
+  ["delivered", "Messages delivered to consumers, or fetched", deliveredOf],
+  ["delivered_consume_manual_ack", "Messages delivered, to be acknowledged", (t) => t.deliveredConsumeManualAck],
+  ["delivered_consume_auto_ack", "Messages delivered without acknowledgement", (t) => t.deliveredConsumeAutoAck],
+  ["delivered_get_manual_ack", "Messages fetched, to be acknowledged", (t) => t.deliveredGetManualAck],
+  ["delivered_get_auto_ack", "Messages fetched without acknowledgement", (t) => t.deliveredGetAutoAck],
+  ["get_empty", "Fetches that found the queue empty", ({ getEmpty }) => getEmpty],
+  ["redelivered", "Messages delivered that a client may have received before", ({ redelivered }) => redelivered],
+  ["acknowledged", "Messages acknowledged by consumers", ({ acknowledged }) => acknowledged],
+];
+
+/** Gauges of Service Bus entities, named as Azure Monitor names them. */
+const ENTITIES: readonly (readonly [string, string, (entity: EntityStatus) => number])[] = [
+  ["active", "Messages of the entity, locked and deferred ones included", ({ active }) => active],
+  ["scheduled", "Messages of the entity whose time has not come", ({ scheduled }) => scheduled],
+  ["deadlettered", "Messages in the dead-letter queue of the entity", ({ deadLetter }) => deadLetter],
+];
+
+const ALARMS = [
+  ["queue-stalled", "1 while a queue with ready messages and a consumer with credit has delivered nothing for 30 s"],
+  ["due-message-late", "1 while a delayed or scheduled message is more than 30 s late"],
+  ["stream-unavailable", "1 while a stream that this gateway uses does not answer"],
+] as const;
+
+function deliveredOf(traffic: TrafficCounts): number {
+  const { deliveredConsumeManualAck, deliveredConsumeAutoAck, deliveredGetManualAck, deliveredGetAutoAck } = traffic;
+  return deliveredConsumeManualAck + deliveredConsumeAutoAck + deliveredGetManualAck + deliveredGetAutoAck;
+}
+
+/** What is told beside the reports. */
+export interface Gateway {
+  /** The metrics of a process that serves no clients itself. */
+  readonly own: readonly object[];
+  /** No process is missing, and none is about to stop. */
+  readonly isReady: boolean;
+  readonly prefix: string;
+}
+
+/** The text for these processes together. */
+export async function toText(reports: readonly Report[], { own, isReady, prefix }: Gateway): Promise<string> {
+  const all = reports.map((report) => [...toMetrics(report, prefix), ...report.process]);
+  const here = [...identity(prefix), ...ready(reports, isReady, prefix), ...own];
+  // Their names in RabbitMQ, which has no others.
+  const renamed = [...all, here].map((metrics) => (prefix === PREFIX ? metrics : metrics.flatMap(alsoAs(prefix))));
+  const { AggregatorRegistry } = await import("prom-client");
+  return await AggregatorRegistry.aggregate(renamed).metrics();
+}
+
+function alsoAs(prefix: string): (metric: object) => readonly object[] {
+  return (metric) => {
+    const { name } = metric as Metric;
+    return name.startsWith("process_") ? [metric, { ...metric, name: `${prefix}_${name}` }] : [metric];
+  };
+}
+
+function identity(prefix: string): readonly Metric[] {
+  const version = readVersion();
+  const build = { [`${prefix}_version`]: version, product_name: "amqp", product_version: version };
+  const node = `${prefix}@${hostname()}`;
+  const place = { [`${prefix}_node`]: node, [`${prefix}_cluster`]: "amqp", [`${prefix}_endpoint`]: "aggregated" };
+  return [
+    { ...gauge(`${prefix}_build_info`, "Version of the gateway", 1, build), aggregator: "first" },
+    {
+      ...gauge(`${prefix}_identity_info`, "This gateway, for joins with other metrics", 1, place),
+      aggregator: "first",
+    },
+  ];
+}
+
+function ready(reports: readonly Report[], isReady: boolean, prefix: string): readonly Metric[] {
+  const canServe = isReady && reports.every(({ problems }) => problems.length === 0);
+  return [
+    gauge(`${prefix}_ready`, "1 if clients can be served, as /readyz says", canServe ? 1 : 0),
+    gauge(`${prefix}_workers`, "Processes that serve clients", reports.length),
+  ];
+}
+
+/** Those of one process. */
+function toMetrics({ statistics, streams, virtualHosts, entities }: Report, prefix: string): readonly Metric[] {
+  return [
+    ...ofConnections(statistics, prefix),
+    ...ofTraffic(statistics.traffic, prefix),
+    ...ofLatencies(statistics.latencies, prefix),
+    ofBackground(statistics, prefix),
+    ...ofAlarms(statistics, prefix),
+    ...ofStreams(streams, prefix),
+    ...ofVirtualHosts(virtualHosts, prefix),
+    ...ofEntities(entities, prefix),
+  ];
+}
+
+function ofBackground({ backgroundFailures = {} }: BrokerStatistics, prefix: string): Metric {
+  const values = Object.entries(backgroundFailures).map(([task, value]) => ({ value, labels: { task } }));
+  return many("counter", `${prefix}_background_failures_total`, "Repeated failures of background tasks", values);
+}
+
+function ofAlarms({ alarms = [] }: BrokerStatistics, prefix: string): readonly Metric[] {
+  return ALARMS.map(([kind, help]) => {
+    const values = alarms.filter((alarm) => alarm.kind === kind).map(({ labels }) => ({ value: 1, labels }));
+    return { ...many("gauge", `${prefix}_${kind.replaceAll("-", "_")}`, help, values), aggregator: "max" };
+  });
+}
+
+function ofConnections(statistics: BrokerStatistics, prefix: string): readonly Metric[] {
+  const { connections, opened, handshakes, accepted, failedLogins, droppedHandshakes, refusals } = statistics;
+  const named = Object.entries(refusals).map(([refusal, value = 0]) => ({ value, labels: { refusal } }));
+  return [
+    gauge(`${prefix}_connections`, "Connections currently open", connections),
+    counter(`${prefix}_connections_opened_total`, "Connections opened", opened),
+    counter(`${prefix}_connections_closed_total`, "Connections closed", opened - connections),
+    gauge(`${prefix}_handshakes`, "Connections whose client has not logged in yet", handshakes),
+    counter(`${prefix}_handshakes_dropped_total`, "Handshakes dropped to make room for others", droppedHandshakes),
+    counter(`${prefix}_sockets_accepted_total`, "Sockets accepted, health checks included", accepted),
+    counter(`${prefix}_auth_attempts_failed_total`, "Logins refused", failedLogins),
+    many("counter", `${prefix}_refusals_total`, "Errors that closed a channel, link or connection, by name", named),
+  ];
+}
+
+function ofTraffic(traffic: BrokerStatistics["traffic"], prefix: string): readonly Metric[] {
+  const { amqp091, amqp10 } = traffic;
+  const each = (read: (counts: TrafficCounts) => number): readonly MetricValue[] =>
+    (Object.entries(traffic) as [ProtocolName, TrafficCounts][]).map(([protocol, counts]) => ({
+      value: read(counts),
+      labels: { protocol },
+    }));
+  const total = `${prefix}_global_messages`;
+  return [
+    gauge(`${prefix}_channels`, "Channels currently open", amqp091.channels),
+    counter(`${prefix}_channels_opened_total`, "Channels opened", amqp091.channelsOpened),
+    counter(`${prefix}_channels_closed_total`, "Channels closed", amqp091.channelsOpened - amqp091.channels),
+    gauge(`${prefix}_sessions`, "Sessions of AMQP 1.0 currently open", amqp10.channels),
+    gauge(`${prefix}_links`, "Links of AMQP 1.0 currently attached", amqp10.links),
+    gauge(`${prefix}_consumers`, "Consumers currently connected", amqp091.consumers + amqp10.consumers),
+    many(
+      "gauge",
+      `${prefix}_global_consumers`,
+      "Consumers currently connected",
+      each((t) => t.consumers),
+    ),
+    many(
+      "gauge",
+      `${prefix}_global_publishers`,
+      "Publishers currently connected",
+      each((t) => t.publishers),
+    ),
+    ...MESSAGES.map(([name, help, read]) => many("counter", `${total}_${name}_total`, help, each(read))),
+  ];
+}
+
+function ofLatencies({ bounds, publish, pull, api }: BrokerStatistics["latencies"], prefix: string): readonly Metric[] {
+  return [
+    histogram(
+      `${prefix}_nats_publish_ack_seconds`,
+      "Time until JetStream has stored a message (a sample)",
+      bounds,
+      publish,
+    ),
+    histogram(`${prefix}_nats_pull_seconds`, "Time until JetStream answers a pull that does not wait", bounds, pull),
+    histogram(`${prefix}_nats_api_seconds`, "Time until JetStream answers a call of its API", bounds, api),
+  ];
+}
+
+function ofStreams(streams: readonly StreamStatus[], prefix: string): readonly Metric[] {
+  const leaders = streams
+    .filter(({ hasTopology }) => hasTopology)
+    .map(({ vhost, stream, isLeader }) => ({ value: isLeader ? 1 : 0, labels: { vhost, stream } }));
+  const led = streams.filter(({ isLeader }) => isLeader);
+  const each = (read: (status: StreamStatus) => number | undefined): readonly MetricValue[] =>
+    led.flatMap((status) => {
+      const value = read(status);
+      return value === undefined ? [] : [{ value, labels: { vhost: status.vhost, stream: status.stream } }];
+    });
+  const holders = led.flatMap(({ vhost, stream, heldBy }) =>
+    heldBy === undefined ? [] : [{ value: 1, labels: { vhost, stream, consumer: heldBy } }],
+  );
+  const oldest = each((status) => status.oldest && status.oldest / 1000);
+  return [
+    many(
+      "gauge",
+      `${prefix}_topology_leader`,
+      "1 on the gateway that leads the topology and trims the stream",
+      leaders,
+    ),
+    many(
+      "gauge",
+      `${prefix}_stream_messages`,
+      "Messages in the stream",
+      each(({ messages }) => messages),
+    ),
+    many(
+      "gauge",
+      `${prefix}_stream_bytes`,
+      "Size of the stream",
+      each(({ octets }) => octets),
+    ),
+    many(
+      "gauge",
+      `${prefix}_stream_max_bytes`,
+      "Limit of the size of the stream",
+      each((s) => s.maxOctets),
+    ),
+    many("gauge", `${prefix}_stream_oldest_message_timestamp_seconds`, "When the first message was stored", oldest),
+    many("gauge", `${prefix}_stream_held_by`, "The consumer that needs the first message of the stream", holders),
+  ].filter(({ values }) => values.length > 0);
+}
+
+/** Of all queues together, or with the labels of each. */
+function ofVirtualHosts(virtualHosts: Report["virtualHosts"], prefix: string): readonly Metric[] {
+  // This gateway leads none, or JetStream did not answer: 0 would be a false count.
+  if (virtualHosts.length === 0) return [];
+  const each = (read: (counts: QueueCounts) => number): readonly MetricValue[] =>
+    virtualHosts.flatMap(({ vhost, queues }) =>
+      queues.map((counts) => ({
+        value: read(counts),
+        labels: counts.name === undefined ? {} : { vhost, queue: counts.name },
+      })),
+    );
+  const sum = (values: readonly number[]): number => values.reduce((all, value) => all + value, 0);
+  const queue = `${prefix}_queue`;
+  return [
+    gauge(`${prefix}_exchanges`, "Exchanges", sum(virtualHosts.map(({ exchanges }) => exchanges))),
+    gauge(`${prefix}_queues`, "Queues", sum(virtualHosts.flatMap(({ queues }) => queues.map(({ count }) => count)))),
+    many(
+      "gauge",
+      `${queue}_messages`,
+      "Messages in queues, ready or not",
+      each((q) => q.ready + q.unacked),
+    ),
+    many(
+      "gauge",
+      `${queue}_messages_ready`,
+      "Messages in queues that can be delivered",
+      each((q) => q.ready),
+    ),
+    many(
+      "gauge",
+      `${queue}_messages_unacked`,
+      "Messages delivered and not acknowledged",
+      each((q) => q.unacked),
+    ),
+    many(
+      "gauge",
+      `${queue}_consumers`,
+      "Consumers of queues",
+      each((q) => q.consumers),
+    ),
+  ].filter(({ values }) => values.length > 0);
+}
+
+function ofEntities(entities: readonly EntityStatus[], prefix: string): readonly Metric[] {
+  if (entities.length === 0) return [];
+  return ENTITIES.map(([state, help, read]) => {
+    const values = entities.map((entity) => ({ value: read(entity), labels: { entity: entity.path } }));
+    return many("gauge", `${prefix}_servicebus_${state}_messages`, help, values);
+  });
+}
+
+function gauge(name: string, help: string, value: number, labels: Labels = {}): Metric {
+  return many("gauge", name, help, [{ value, labels }]);
+}
+
+function counter(name: string, help: string, value: number): Metric {
+  return many("counter", name, help, [{ value, labels: {} }]);
+}
+
+function many(type: "counter" | "gauge", name: string, help: string, values: readonly MetricValue[]): Metric {
+  return { name, help, type, aggregator: "sum", values };
+}
+
+function histogram(name: string, help: string, bounds: readonly number[], { buckets, sum }: LatencyCounts): Metric {
+  const values: MetricValue[] = [];
+  let count = 0;
+  for (const [place, within] of buckets.entries()) {
+    count += within;
+    values.push({ value: count, labels: { le: bounds[place] ?? "+Inf" }, metricName: `${name}_bucket` });
+  }
+  values.push(
+    { value: sum, labels: {}, metricName: `${name}_sum` },
+    { value: count, labels: {}, metricName: `${name}_count` },
+  );
+  return { name, help, type: "histogram", aggregator: "sum", values };
+}

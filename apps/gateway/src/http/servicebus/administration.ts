@@ -1,0 +1,400 @@
+/**
+ * The administration API of Azure Service Bus: HTTP with Atom XML, as `ServiceBusAdministrationClient` speaks it in every language.
+ * It authorizes a request, has the broker do what it asks for, and answers as Azure does, whose clients depend on the details.
+ *
+ *   resource.ts       what the path names
+ *   entity-xml.ts     queues, topics and subscriptions as XML; rule-xml.ts, rules
+ *   atom.ts           the documents around them
+ *
+ * Used by http/endpoint.ts.
+ */
+
+import type { IncomingMessage, ServerResponse } from "node:http";
+import {
+  type AdministeredEntity,
+  AdministrationError,
+  type AdministrationFailure,
+  type EntityKind,
+  limitIn,
+  type Properties,
+  type RuleDescription,
+  type ServiceBusAdministration,
+  splitSubscription,
+} from "@amqp/broker";
+import type { Element } from "@xmldom/xmldom";
+import { readBody } from "../body.ts";
+import type { HttpClient } from "../connection.ts";
+import { targetOf } from "../target.ts";
+import { type Entry, type Feed, NAMESPACE, type Origin, writeEntry, writeError, writeFeed } from "./atom.ts";
+import { readAuthorizationRules } from "./authorization-xml.ts";
+import { CONNECT, DESCRIPTIONS, entityNode, readProperties, timeOf } from "./entity-xml.ts";
+import { type Resource, toResource } from "./resource.ts";
+import { readRule, ruleNode } from "./rule-xml.ts";
+import { childOf, childrenOf, MOST_TAGS, node, readXml } from "./xml.ts";
+
+/** Octets of a request's body: a rule's text has at most a few thousand characters. */
+const LONGEST_BODY = 256 * 1024;
+/** Entities on a page where the client does not say, and at most. */
+const PAGE = 100;
+
+interface Answer {
+  readonly status: number;
+  readonly type?: "entry" | "feed";
+  readonly body?: string;
+}
+
+/** An error that the client is told. */
+class Refused extends Error {
+  readonly status: number;
+
+  constructor(status: number, detail: string) {
+    super(detail);
+    this.status = status;
+  }
+}
+
+/** The audit line of a change, once its client is known. */
+interface Audit {
+  fields?: object;
+}
+
+/** A request, read so far. */
+interface Request {
+  readonly resource: Resource;
+  /** Those of the client's namespace. */
+  readonly entities: ServiceBusAdministration;
+  readonly query: URLSearchParams;
+  readonly host: string;
+  readonly origin: Origin;
+  /** It changes what is there, and creates nothing. */
+  readonly isUpdate: boolean;
+}
+
+const STATUS: Readonly<Record<AdministrationFailure, readonly [status: number, prefix: string]>> = {
+  "not-found": [404, "SubCode=40400. Not Found."],
+  "already-exists": [409, "SubCode=40900. Conflict."],
+  conflict: [409, "SubCode=40901. Another conflicting operation is in progress."],
+  invalid: [400, "SubCode=40000. Bad Request."],
+  "quota-exceeded": [403, "SubCode=40300. Forbidden."],
+};
+
+export class AdministrationApi {
+  readonly #entities: ServiceBusAdministration;
+  readonly #startedAt: number = Date.now();
+
+  constructor(entities: ServiceBusAdministration) {
+    this.#entities = entities;
+  }
+
+  async answer(message: IncomingMessage, response: ServerResponse, client: HttpClient): Promise<void> {
+    const audit: Audit = {};
+    const { status, type, body } = await this.#run(message, client, audit).catch((error: unknown): Answer => {
+      if (error instanceof Refused) return { status: error.status, body: writeError(error.status, error.message) };
+      if (error instanceof AdministrationError) {
+        const [failed, prefix] = STATUS[error.failure];
+        return { status: failed, body: writeError(failed, `${prefix} ${error.message}`) };
+      }
+      const limit = limitIn(String(error));
+      if (limit !== undefined) {
+        const [failed, prefix] = STATUS["quota-exceeded"];
+        return { status: failed, body: writeError(failed, `${prefix} A limit of NATS is reached: ${limit}`) };
+      }
+      // Nearly always JetStream, which does not answer: clients try again.
+      client.services.log.error({ peer: client.remote, url: message.url, err: error }, "administration failed");
+      return { status: 503, body: writeError(503, "The server is busy: try again.") };
+    });
+    if (audit.fields !== undefined) client.services.log.info({ ...audit.fields, status }, "audit");
+    message.resume(); // what nobody wanted to read
+    response.statusCode = status;
+    if (body !== undefined) {
+      const xml = type === undefined ? "application/xml" : `application/atom+xml;type=${type}`;
+      response.setHeader("Content-Type", `${xml};charset=utf-8`);
+    }
+    response.end(body);
+  }
+
+  async #run(message: IncomingMessage, client: HttpClient, audit: Audit): Promise<Answer> {
+    const { headers, method } = message;
+    const { host = "localhost" } = headers;
+    const base = `${client.encrypted ? "https" : "http"}://${host}`;
+    const url = targetOf(message);
+    const resource = url && toResource(url.pathname);
+    if (url === undefined || resource === undefined)
+      throw new Refused(404, "SubCode=40400. Not Found. Name an entity.");
+    const token = headers.authorization ?? "";
+    const { remote } = client;
+    // For a test that only wants to begin anew. Web pages name their origin.
+    const needsToken =
+      !isReset(resource) || token !== "" || headers.origin !== undefined || !this.#entities.isOpenTo(remote);
+    const path = isReset(resource) ? "" : url.pathname;
+    const refused = await client.login(keyNameOf(token), async () =>
+      needsToken ? this.#entities.authorize(token, remote, path, undefined) : undefined,
+    );
+    if (refused !== undefined) throw new Refused(401, `SubCode=40100: Unauthorized : ${refused}.`);
+    const entities = await this.#entities.of(token, remote, path);
+    if (method === "PUT" || method === "DELETE") {
+      const user = needsToken ? actorOf(token) : "";
+      audit.fields = { user, peer: remote, audit: method, object: `servicebus${url.pathname}` };
+    }
+    const query = url.searchParams;
+    const origin = { base, apiVersion: query.get("api-version") ?? "2021-05" };
+    const denied = needsToken ? await entities.authorize(token, remote, path, "Manage") : undefined;
+    if (denied !== undefined) {
+      const isMissing =
+        method === "GET" && resource.kind === "entity" && (await entities.get(resource.path)) === undefined;
+      if (isMissing) return nothing(origin);
+      throw new Refused(401, `${needsManage(method, resource)} ${denied}.`);
+    }
+    const request = { resource, entities, query, host, origin, isUpdate: headers["if-match"] !== undefined };
+    if (method === "GET") return await this.#get(request);
+    if (method === "DELETE") return await this.#delete(request);
+    if (method !== "PUT") throw new Refused(405, `there is no ${method}: use GET, PUT or DELETE.`);
+    const body = await readBody(message, LONGEST_BODY, client.services.limits.handshake);
+    if (body === undefined) throw new Refused(413, `a description has at most ${LONGEST_BODY} octets.`);
+    return await this.#put(request, descriptionIn(body), (properties) =>
+      this.#checkTargets(properties, message, client.remote, entities),
+    );
+  }
+
+  async #get(request: Request): Promise<Answer> {
+    const { resource, entities, origin } = request;
+    switch (resource.kind) {
+      case "messages":
+      case "everything":
+        throw new Refused(405, "this can only be deleted.");
+      case "root":
+        return nothing(origin);
+      case "namespace":
+        return { status: 200, type: "entry", body: writeEntry(this.#namespace(entities.name), origin) };
+      case "queues":
+        return await this.#feed(request, "Queues", (page) => entities.list("queue", page));
+      case "topics":
+        return await this.#feed(request, "Topics", (page) => entities.list("topic", page));
+      case "subscriptions":
+        if ((await entities.get(resource.topic)) === undefined) return nothing(origin);
+        return await this.#feed(request, "Subscriptions", (page) => entities.subscriptions(resource.topic, page));
+      case "rules": {
+        if ((await entities.get(resource.topic)) === undefined) return nothing(origin);
+        const { page, next } = pageOf(request.query);
+        const rules = await entities.rules(resource.subscription, page);
+        const entries = rules.map((rule) => ruleEntry(rule, resource.subscription));
+        return feed({ title: "Rules", path: `${resource.subscription}/Rules`, ...next(entries) }, origin);
+      }
+      case "rule": {
+        if ((await entities.get(resource.topic)) === undefined) return nothing(origin);
+        const rule = await entities.rule(resource.subscription, resource.name);
+        if (rule === undefined) throw missing(resource.name);
+        return { status: 200, type: "entry", body: writeEntry(ruleEntry(rule, resource.subscription), origin) };
+      }
+      case "subscription":
+      case "entity": {
+        const entity = await entities.get(resource.path);
+        if (entity !== undefined) {
+          return { status: 200, type: "entry", body: writeEntry(await this.#entry(entity, request), origin) };
+        }
+        // Azure answers so, and clients take it for 404.
+        if (resource.kind === "entity" || (await entities.get(resource.topic)) === undefined) return nothing(origin);
+        throw missing(resource.path);
+      }
+    }
+  }
+
+  async #delete({ resource, entities }: Request): Promise<Answer> {
+    if (resource.kind === "messages") await entities.empty();
+    else if (resource.kind === "everything") await entities.clear();
+    else if (resource.kind === "rule") await entities.deleteRule(resource.subscription, resource.name);
+    else if (resource.kind === "entity" || resource.kind === "subscription") await entities.delete(resource.path);
+    else throw new Refused(405, "this cannot be deleted.");
+    return { status: 200 };
+  }
+
+  async #put(
+    request: Request,
+    description: Element,
+    checkTargets: (properties: Properties) => Promise<void>,
+  ): Promise<Answer> {
+    const { resource, entities, isUpdate, origin, host } = request;
+    const status = isUpdate ? 200 : 201;
+    if (resource.kind === "rule") {
+      const rule = ruleIn(description, resource.name);
+      const named = { ...rule, name: resource.name };
+      const changed = isUpdate
+        ? await entities.updateRule(resource.subscription, named)
+        : await entities.createRule(resource.subscription, named);
+      return { status, type: "entry", body: writeEntry(ruleEntry(changed, resource.subscription), origin) };
+    }
+    if (resource.kind !== "entity" && resource.kind !== "subscription")
+      throw new Refused(405, "this cannot be changed.");
+    const kind = kindOf(description, resource.kind);
+    const keys = readAuthorizationRules(description);
+    const properties = readProperties(description, kind);
+    await checkTargets(properties);
+    const first = childOf(description, "DefaultRuleDescription");
+    const rule = first && ruleIn(first, "$Default");
+    const entity = isUpdate
+      ? await entities.update(resource.path, properties, keys)
+      : await entities.create(kind, resource.path, properties, rule, keys);
+    return {
+      status,
+      type: "entry",
+      body: writeEntry(entryOf(entity, entityNode(entity, { host }, undefined)), origin),
+    };
+  }
+
+  /** Whoever forwards messages has to be allowed to send there. @throws Refused */
+  async #checkTargets(
+    properties: Properties,
+    { headers }: IncomingMessage,
+    remote: string,
+    own: ServiceBusAdministration,
+  ): Promise<void> {
+    for (const [name, header] of FORWARDING) {
+      const target = properties[name];
+      if (target === undefined || target === "") continue;
+      if (!/^[a-z][a-z0-9+.-]*:\/\/[^/]+\/./i.test(target))
+        throw invalid(`${name} is an address: sb://<host>/<entity>`);
+      const token = headers[header] ?? headers.authorization;
+      const path = target.replace(/^[^:]+:\/\/[^/]+\//, "");
+      const refused = await own.authorize(String(token), remote, path, "Send");
+      if (refused !== undefined) throw new Refused(401, `SubCode=40100: Unauthorized : ${name}: ${refused}.`);
+    }
+  }
+
+  async #feed(
+    request: Request,
+    title: string,
+    list: (page: { readonly skip: number; readonly top: number }) => Promise<readonly AdministeredEntity[]>,
+  ): Promise<Answer> {
+    const { page, next } = pageOf(request.query);
+    const { entries: shown, next: following } = next(await list(page));
+    const entries = await Promise.all(shown.map((entity) => this.#entry(entity, request)));
+    const { resource, origin } = request;
+    const path = resource.kind === "subscriptions" ? `${resource.topic}/Subscriptions` : `$Resources/${title}`;
+    return feed({ title, path, entries, next: following }, origin);
+  }
+
+  async #entry(entity: AdministeredEntity, { host, entities }: Request): Promise<Entry> {
+    return entryOf(entity, entityNode(entity, { host }, await entities.counts(entity.path)));
+  }
+
+  #namespace(name: string = NAMESPACE): Entry {
+    const time = timeOf(this.#startedAt);
+    const description = node(
+      "NamespaceInfo",
+      [
+        node("CreatedTime", time),
+        node("MessagingSKU", "Standard"),
+        node("ModifiedTime", time),
+        node("Name", name),
+        node("NamespaceType", "Messaging"),
+      ],
+      CONNECT,
+    );
+    return {
+      title: name,
+      path: "$namespaceinfo",
+      createdAt: this.#startedAt,
+      updatedAt: this.#startedAt,
+      description,
+    };
+  }
+}
+
+/** It is about the whole namespace, and not in Azure. */
+function isReset({ kind }: Resource): boolean {
+  return kind === "messages" || kind === "everything";
+}
+
+/** Azure's wording for a token without the right Manage, which programs match. */
+function needsManage(method: string | undefined, { kind }: Resource): string {
+  if (kind === "subscription" || kind === "subscriptions") {
+    const verb = method === "GET" ? "Get" : method === "DELETE" ? "Delete" : "CreateOrUpdate";
+    const operation = kind === "subscriptions" ? "EnumerateSubscriptions" : `${verb}Subscription`;
+    return `401 SubCode=40100: Unauthorized : Unauthorized access for '${operation}' operation.`;
+  }
+  if (method === "GET") return "Manage,EntityRead claims required for this operation.";
+  return `Authorization failed for specified action: Manage,Entity${method === "DELETE" ? "Delete" : "Write"}.`;
+}
+
+/** The property, and the header with the token for what it names. */
+const FORWARDING = [
+  ["ForwardTo", "servicebussupplementaryauthorization"],
+  ["ForwardDeadLetteredMessagesTo", "servicebusdlqsupplementaryauthorization"],
+] as const;
+
+/** The key that signed it, for the limit of connections that each user may have. */
+export function keyNameOf(token: string): string {
+  return /(?:^|[ &])skn=([^&]*)/.exec(token)?.[1] ?? "";
+}
+
+/** The key or the identity of a token that was verified. */
+function actorOf(token: string): string {
+  const [, claims] = /^(?:Bearer )?[\w-]+\.([\w-]+)\.[\w-]*$/i.exec(token) ?? [];
+  if (claims === undefined) return keyNameOf(token);
+  const { oid, sub } = JSON.parse(Buffer.from(claims, "base64url").toString());
+  return String(oid ?? sub);
+}
+
+/** What the client wants to see, and a function that finds out by one more whether there is a next page. */
+function pageOf(query: URLSearchParams) {
+  const number = (name: string, otherwise: number): number => {
+    const text = query.get(name);
+    return text !== null && /^\d{1,9}$/.test(text) ? Number(text) : otherwise;
+  };
+  const skip = number("$skip", 0);
+  const top = Math.min(Math.max(number("$top", PAGE), 1), PAGE);
+  const next = <T>(found: readonly T[]): { readonly entries: readonly T[]; readonly next: Feed["next"] } => ({
+    entries: found.slice(0, top),
+    next: found.length > top ? { skip: skip + top, top } : undefined,
+  });
+  return { page: { skip, top: top + 1 }, next };
+}
+
+/** @throws Refused */
+function descriptionIn(body: string): Element {
+  const description = childrenOf(childOf(readXml(body), "content"))[0];
+  if (description === undefined)
+    throw invalid(`the body is no Atom entry with a description and ${MOST_TAGS} tags at most`);
+  return description;
+}
+
+/** @throws Refused */
+function kindOf({ localName }: Element, resource: "entity" | "subscription"): EntityKind {
+  const kinds: readonly EntityKind[] = resource === "entity" ? ["queue", "topic"] : ["subscription"];
+  const kind = kinds.find((each) => DESCRIPTIONS[each] === localName);
+  if (kind !== undefined) return kind;
+  throw invalid(`the body has a ${localName}: send a ${kinds.map((each) => DESCRIPTIONS[each]).join(" or a ")}`);
+}
+
+/** @throws Refused */
+function ruleIn(description: Element, name: string): RuleDescription {
+  const rule = readRule(description, name);
+  if (typeof rule === "string") throw invalid(rule);
+  return rule;
+}
+
+function ruleEntry(rule: RuleDescription, subscription: string): Entry {
+  const { name: title, createdAt } = rule;
+  const path = `${subscription}/Rules/${title}`;
+  return { title, path, createdAt, updatedAt: createdAt, description: ruleNode(rule) };
+}
+
+function entryOf({ path, createdAt, updatedAt }: AdministeredEntity, description: Entry["description"]): Entry {
+  return { title: splitSubscription(path)?.[1] ?? path, path, createdAt, updatedAt, description };
+}
+
+function feed(content: Feed, origin: Origin): Answer {
+  return { status: 200, type: "feed", body: writeFeed(content, origin) };
+}
+
+function nothing(origin: Origin): Answer {
+  return feed({ title: "Publicly Listed Services", path: "", entries: [] }, origin);
+}
+
+function invalid(sentence: string): Refused {
+  return new Refused(400, `SubCode=40000. Bad Request. ${sentence}.`);
+}
+
+function missing(name: string): Refused {
+  return new Refused(404, `SubCode=40400. Not Found. The messaging entity '${name}' could not be found.`);
+}

@@ -1,0 +1,149 @@
+/**
+ * Reads the entities of a namespace, in Azure or on another gateway, and writes them as the Config.json that the gateway and
+ * Microsoft's emulator read. Used by cli/.
+ */
+import { createHmac } from "node:crypto";
+import type { PropertyValue, RuleDescription } from "@amqp/broker";
+import type { Element } from "@xmldom/xmldom";
+import { BootError } from "../../boot-error.ts";
+import { NAMESPACE } from "./atom.ts";
+import { readRule } from "./rule-xml.ts";
+import { childOf, childrenOf, readXml, textOf } from "./xml.ts";
+
+export interface Exported {
+  /** The file's content. */
+  readonly config: unknown;
+  /** What the file cannot say, a line each. */
+  readonly notes: readonly string[];
+}
+
+/** Entities that one answer holds. */
+const PAGE = 100;
+const PATIENCE = 60_000;
+/** How .NET writes "never". */
+const NEVER = "P10675199DT2H48M5.4775807S";
+
+const COMMON = ["DefaultMessageTimeToLive", "AutoDeleteOnIdle", "Status", "UserMetadata"];
+const DUPLICATES = ["RequiresDuplicateDetection", "DuplicateDetectionHistoryTimeWindow"];
+const RECEIVED = [
+  ...["LockDuration", "MaxDeliveryCount", "DeadLetteringOnMessageExpiration", "RequiresSession"],
+  ...["ForwardTo", "ForwardDeadLetteredMessagesTo"],
+];
+const FLAGS = ["RequiresDuplicateDetection", "DeadLetteringOnMessageExpiration", "RequiresSession"];
+
+/** @throws BootError where the namespace does not answer, or the connection string is none */
+export async function exportNamespace(connection: string): Promise<Exported> {
+  const read = reader(connection);
+  const notes: string[] = [];
+  const queues = (await read("$Resources/Queues")).map(({ name, description }) => ({
+    Name: name,
+    Properties: propertiesOf(description, [...COMMON, ...DUPLICATES, ...RECEIVED]),
+  }));
+  const topics: unknown[] = [];
+  for (const { name: topic, description } of await read("$Resources/Topics")) {
+    const subscriptions: unknown[] = [];
+    for (const { name, description: own } of await read(`${topic}/Subscriptions`)) {
+      const rules = (await read(`${topic}/Subscriptions/${name}/Rules`)).map((entry) => {
+        const rule = readRule(entry.description, entry.name);
+        if (typeof rule === "string") throw new BootError(`${topic}/${name}: ${rule}`, "export another namespace");
+        const { filterParameters, actionParameters } = rule;
+        if (filterParameters !== undefined || actionParameters !== undefined) {
+          notes.push(`rule ${rule.name} of ${topic}/${name} has parameters: write their values into its expressions`);
+        }
+        return rule;
+      });
+      const isDefault = rules.length === 1 && rules[0]?.name === "$Default" && rules[0].filter === "1=1";
+      subscriptions.push({
+        Name: name,
+        Properties: propertiesOf(own, [...COMMON, ...RECEIVED]),
+        Rules: isDefault ? [] : rules.map(toEntry),
+      });
+    }
+    topics.push({
+      Name: topic,
+      Properties: propertiesOf(description, [...COMMON, ...DUPLICATES]),
+      Subscriptions: subscriptions,
+    });
+  }
+  const namespace = { Name: NAMESPACE, Queues: queues, Topics: topics };
+  return { config: { UserConfig: { Namespaces: [namespace], Logging: { Type: "File" } } }, notes };
+}
+
+interface Entry {
+  readonly name: string;
+  readonly description: Element;
+}
+
+/** Reads a list, page after page. */
+function reader(connection: string): (path: string) => Promise<readonly Entry[]> {
+  const fields = new Map(connection.split(";").map((field) => [field.split("=", 1)[0], field.replace(/^[^=]*=/, "")]));
+  const [endpoint, name, key] = ["Endpoint", "SharedAccessKeyName", "SharedAccessKey"].map((each) => fields.get(each));
+  const host = URL.parse((endpoint ?? "").replace(/^sb:/, "https:"))?.host;
+  if (host === undefined || name === undefined || key === undefined) {
+    const remedy = 'copy it from Azure: "Endpoint=sb://<host>/;SharedAccessKeyName=<name>;SharedAccessKey=<key>"';
+    throw new BootError("this is not a connection string of a Service Bus namespace", remedy);
+  }
+  const base = `${fields.get("UseDevelopmentEmulator") === "true" ? "http" : "https"}://${host}`;
+  const resource = encodeURIComponent(`${base}/`);
+  const expiry = Math.round(Date.now() / 1_000) + 3_600;
+  const signature = encodeURIComponent(createHmac("sha256", key).update(`${resource}\n${expiry}`).digest("base64"));
+  const headers = { Authorization: `SharedAccessSignature sr=${resource}&sig=${signature}&se=${expiry}&skn=${name}` };
+  const readPage = async (path: string, skip: number): Promise<readonly Entry[]> => {
+    const url = `${base}/${encodeURI(path)}?api-version=2021-05&$skip=${skip}&$top=${PAGE}`;
+    let text: string;
+    try {
+      const response = await fetch(url, { headers, signal: AbortSignal.timeout(PATIENCE) });
+      text = await response.text();
+      if (!response.ok) throw new Error(`${response.status} ${textOf(childOf(readXml(text), "Detail")) ?? ""}`);
+    } catch (error) {
+      const { message, cause } = error as Error;
+      const why = cause instanceof Error ? cause.message : message;
+      throw new BootError(`${host} does not tell its entities (${why.trim()})`, "use a key with the right Manage", {
+        cause: error,
+      });
+    }
+    return childrenOf(readXml(text), "entry").flatMap((entry) => {
+      const description = childrenOf(childOf(entry, "content"))[0];
+      return description === undefined ? [] : [{ name: textOf(childOf(entry, "title")) ?? "", description }];
+    });
+  };
+  return async (path) => {
+    const entries: Entry[] = [];
+    for (;;) {
+      const page = await readPage(path, entries.length);
+      entries.push(...page);
+      if (page.length < PAGE) return entries;
+    }
+  };
+}
+
+/** Those that the file knows, without what goes without saying. */
+function propertiesOf(description: Element, names: readonly string[]): Readonly<Record<string, unknown>> {
+  const properties: Record<string, unknown> = {};
+  for (const name of names) {
+    const text = textOf(childOf(description, name)) ?? "";
+    if (["", NEVER].includes(text) || (name === "Status" && text === "Active")) continue;
+    if (name === "MaxDeliveryCount") properties[name] = Number(text);
+    else if (FLAGS.includes(name)) properties[name] = text === "true";
+    else properties[name] = name.startsWith("Forward") ? text.replace(/^[^:]+:\/\/[^/]+\//, "") : text;
+  }
+  return properties;
+}
+
+function toEntry({ name, filter, action }: RuleDescription): unknown {
+  const Action = action === undefined || action === "" ? {} : { Action: { SqlExpression: action } };
+  if (typeof filter === "string") {
+    return { Name: name, Properties: { FilterType: "Sql", SqlFilter: { SqlExpression: filter }, ...Action } };
+  }
+  const { properties = {}, ...parts } = filter;
+  const texts = Object.entries(parts).map(([part, text]) => [part.charAt(0).toUpperCase() + part.slice(1), text]);
+  const Properties = Object.fromEntries(Object.entries(properties).map(([key, value]) => [key, plain(value)]));
+  const CorrelationFilter = { ...Object.fromEntries(texts), ...(Object.keys(Properties).length > 0 && { Properties }) };
+  return { Name: name, Properties: { FilterType: "Correlation", CorrelationFilter, ...Action } };
+}
+
+function plain(value: PropertyValue): string | number | boolean {
+  if (typeof value !== "object") return value;
+  if (value.type === "boolean") return value.value === "true";
+  return ["int", "long", "double"].includes(value.type) ? Number(value.value) : value.value;
+}

@@ -1,0 +1,110 @@
+/**
+ * The claim on a data folder: two nats-servers on one store destroy it, and nats-server does not lock its store.
+ *
+ * The gateway holds one lock. Its nats-server inherits a second one, because it outlives a killed gateway: the next gateway stops
+ * it, and is refused if it cannot. The PID files name the holders, and keep out earlier releases, which take no lock.
+ */
+import { closeSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { BootError } from "../../boot-error.ts";
+import { makeFolder } from "../../make-folder.ts";
+import type { Logger } from "../../telemetry/log.ts";
+import { identityOf, type ProcessIdentity, stillRuns } from "./identity.ts";
+import { tryLock } from "./lock.ts";
+
+/** A data folder that belongs to this process until it is released. */
+export interface Claim {
+  /** The descriptor of the lock that nats-server must inherit. */
+  readonly serverLock: number;
+  /** Records the nats-server that runs on this folder. */
+  remember(pid: number): void;
+  release(): void;
+}
+
+/** How long an orphaned nats-server may take to shut down gracefully. */
+const STOP_TIMEOUT_MS = 10_000;
+/** A process counts as ended before its last thread has closed its files. */
+const LOCK_TIMEOUT_MS = 1_000;
+const POLL_MS = 50;
+
+/** Claims `folder`, creating it if necessary, and stops a nats-server that an earlier gateway left on it. @throws BootError */
+export async function claimFolder(folder: string, log: Logger): Promise<Claim> {
+  const gatewayFile = join(folder, "gateway.pid");
+  const serverFile = join(folder, "nats-server.pid");
+  const descriptors: number[] = [];
+  const unlock = (): void => {
+    for (const fd of descriptors.splice(0)) closeSync(fd);
+  };
+  try {
+    makeFolder(folder, 0o700);
+    const lock = tryLock(join(folder, "gateway.lock"));
+    if (lock !== undefined) descriptors.push(lock.fd);
+    const holder = read(gatewayFile);
+    if (holder !== undefined && stillRuns(holder)) throw inUse(folder, `the gateway with process id ${holder.pid}`);
+    if (lock === undefined) throw inUse(folder, "another gateway, perhaps in another container");
+    if (lock.unavailable !== undefined) {
+      const risk = "a gateway in another container would not be kept out; install flock, or use a local file system";
+      log.warn(`the data folder ${folder} cannot be locked (${lock.unavailable}): ${risk}`);
+    }
+    await stopOrphan(serverFile, log);
+    const serverLock = await lockForServer(folder);
+    descriptors.push(serverLock);
+    write(gatewayFile, identityOf(process.pid));
+    return {
+      serverLock,
+      remember: (pid) => write(serverFile, identityOf(pid)),
+      release: () => {
+        rmSync(serverFile, { force: true });
+        rmSync(gatewayFile, { force: true });
+        unlock();
+      },
+    };
+  } catch (error) {
+    unlock();
+    if (error instanceof BootError) throw error;
+    const remedy = "set --data-dir (AMQP_DATA_DIR) to a writable folder";
+    throw new BootError(`the data folder ${folder} cannot be used (${String(error)})`, remedy);
+  }
+}
+
+async function lockForServer(folder: string): Promise<number> {
+  for (const deadline = performance.now() + LOCK_TIMEOUT_MS; performance.now() < deadline; await sleep(POLL_MS)) {
+    const lock = tryLock(join(folder, "nats-server.lock"));
+    if (lock !== undefined) return lock.fd;
+  }
+  throw inUse(folder, "the nats-server of a killed gateway, perhaps in another container");
+}
+
+function inUse(folder: string, holder: string): BootError {
+  return new BootError(
+    `the data folder ${folder} is in use by ${holder}`,
+    "stop it, or set --data-dir (AMQP_DATA_DIR) to another folder, or NATS_URL to the server that runs there",
+  );
+}
+
+async function stopOrphan(file: string, log: Logger): Promise<void> {
+  const server = read(file);
+  // Without a start time, the id may belong to any process by now.
+  if (server === undefined || server.started === "" || !stillRuns(server)) return;
+  log.warn({ pid: server.pid }, "stopping the nats-server that an earlier gateway left behind");
+  process.kill(server.pid, "SIGTERM");
+  for (let waited = 0; waited < STOP_TIMEOUT_MS && stillRuns(server); waited += POLL_MS) await sleep(POLL_MS);
+  if (stillRuns(server)) process.kill(server.pid, "SIGKILL");
+  while (stillRuns(server)) await sleep(POLL_MS);
+}
+
+function write(file: string, identity: ProcessIdentity | undefined): void {
+  if (identity !== undefined) writeFileSync(file, JSON.stringify(identity));
+}
+
+function read(file: string): ProcessIdentity | undefined {
+  try {
+    const value: unknown = JSON.parse(readFileSync(file, "utf8"));
+    if (typeof value !== "object" || value === null || !("pid" in value) || !("started" in value)) return undefined;
+    const { pid, started } = value;
+    return typeof pid === "number" && pid > 0 && typeof started === "string" ? { pid, started } : undefined;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,131 @@
+/**
+ * The store of the embedded server across its runs: repaired after a power cut, protected by hard links while confirms wait for
+ * the disk, and left without links after an orderly stop.
+ */
+import { execFileSync } from "node:child_process";
+import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { rm } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Logger } from "../../../telemetry/log.ts";
+import { flushFolder } from "./flush.ts";
+import { LINKS_FOLDER, listStreams, streamsFolder } from "./layout.ts";
+import { recoverStream } from "./recovery.ts";
+import { StreamSync } from "./stream-sync.ts";
+
+/** Exists while the store has links. It names the page cache that holds the store's unsynced data. */
+const MARKER_FILE = "synced.id";
+const RELEASE_INTERVAL_MS = 500;
+
+/** Whether the gateway that runs on this folder syncs before it confirms. */
+export function syncsBeforeConfirm(dataDir: string): boolean {
+  return existsSync(join(dataDir, MARKER_FILE));
+}
+
+export class SyncedStore {
+  readonly #dataDir: string;
+  readonly #log: Logger;
+  readonly #streams: Map<string, StreamSync> = new Map();
+  readonly #warnings: Set<string> = new Set();
+  readonly #closing: AbortController = new AbortController();
+  #releasing: Promise<void> | undefined;
+
+  constructor(dataDir: string, log: Logger) {
+    this.#dataDir = dataDir;
+    this.#log = log;
+  }
+
+  /** Call this before nats-server starts. A killed process loses no cached data, so only a new cache needs a repair. */
+  async recover(): Promise<void> {
+    if (!syncsBeforeConfirm(this.#dataDir)) return;
+    const cache = identifyPageCache(this.#dataDir);
+    if (cache === undefined || cache !== readFileSync(join(this.#dataDir, MARKER_FILE), "utf8")) {
+      for (const stream of listStreams(this.#dataDir)) {
+        const repairs = recoverStream(this.#folderOf(stream));
+        if (repairs.restoredFiles + repairs.droppedMessages === 0) continue;
+        this.#log.warn(
+          { stream, ...repairs },
+          "the machine stopped before the stream was synced: its files were repaired",
+        );
+      }
+    }
+    await this.#unlink();
+  }
+
+  /** Links every block, and from then on releases the links that are no longer needed. */
+  async protect(): Promise<void> {
+    writeFileSync(join(this.#dataDir, MARKER_FILE), identifyPageCache(this.#dataDir) ?? "", { flush: true });
+    await Promise.all([this.#dataDir, dirname(this.#dataDir)].map((path) => flushFolder(path).catch(() => false)));
+    await this.#eachStream((stream) => stream.syncMessages());
+    this.#releasing = this.#releaseLinks();
+  }
+
+  /** Call this after nats-server has exited. Never rejects. */
+  async close(): Promise<void> {
+    if (this.#releasing === undefined) return;
+    this.#closing.abort();
+    await this.#releasing;
+    await this.#unlink().catch((err: unknown) => this.#log.warn({ err }, "the store was not synced at the stop"));
+  }
+
+  async #releaseLinks(): Promise<void> {
+    const { signal } = this.#closing;
+    while (await sleep(RELEASE_INTERVAL_MS, true, { signal, ref: false }).catch(() => false)) {
+      await this.#eachStream((stream) => stream.releaseLinks()).catch((error: unknown) =>
+        this.#warnOnce("the store cannot be synced, so deleted blocks keep their disk space", error),
+      );
+    }
+  }
+
+  async #unlink(): Promise<void> {
+    this.#streams.clear();
+    await this.#eachStream((stream) => stream.syncMessages());
+    for (const stream of this.#streams.keys()) {
+      await rm(join(this.#folderOf(stream), LINKS_FOLDER), { recursive: true, force: true });
+    }
+    this.#streams.clear();
+    rmSync(join(this.#dataDir, MARKER_FILE), { force: true });
+  }
+
+  /** Visits all streams even if one fails. */
+  async #eachStream(visit: (stream: StreamSync) => Promise<void>): Promise<void> {
+    const names = new Set(listStreams(this.#dataDir));
+    for (const name of this.#streams.keys()) if (!names.has(name)) this.#streams.delete(name);
+    const linkFailed = (error: unknown): void =>
+      this.#warnOnce("a block cannot be hard-linked: a power cut can lose messages that nats-server is moving", error);
+    const errors: unknown[] = [];
+    for (const name of names) {
+      const stream = this.#streams.get(name) ?? new StreamSync(this.#folderOf(name), linkFailed);
+      this.#streams.set(name, stream);
+      await visit(stream).catch((error: unknown) => errors.push(error));
+    }
+    if (errors.length > 0) throw errors[0];
+  }
+
+  #warnOnce(text: string, err: unknown): void {
+    if (!this.#warnings.has(text)) this.#log.warn({ err }, text);
+    this.#warnings.add(text);
+  }
+
+  #folderOf(stream: string): string {
+    return join(streamsFolder(this.#dataDir), stream);
+  }
+}
+
+/** Changes when the machine has restarted or the folder's disk was attached again. Undefined if the system does not say. */
+function identifyPageCache(folder: string): string | undefined {
+  try {
+    const { dev } = statSync(folder, { bigint: true });
+    if (process.platform === "darwin") {
+      return `${execFileSync("/usr/sbin/sysctl", ["-n", "kern.bootsessionuuid"], { encoding: "utf8" }).trim()}/${dev}`;
+    }
+    const device = `/sys/dev/block/${(dev >> 8n) & 0xfffn}:${(dev & 0xffn) | ((dev >> 12n) & 0xfff00n)}`;
+    // A partition has the number in its disk's folder.
+    const attachment = [`${device}/diskseq`, `${device}/../diskseq`].filter((path) => existsSync(path));
+    return ["/proc/sys/kernel/random/boot_id", ...attachment]
+      .map((path) => readFileSync(path, "utf8").trim())
+      .join("/");
+  } catch {
+    return undefined;
+  }
+}

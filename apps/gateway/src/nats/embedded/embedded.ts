@@ -1,0 +1,274 @@
+/**
+ * The embedded NATS server: one of the gateway's own on the loopback address, for whoever has no NATS yet. It keeps its
+ * messages in the data folder, is started again when it dies (on the same port, over the same store), and stops with the
+ * gateway. boot.ts starts it before it connects; to all else it is a server like any other.
+ *
+ *     starting ──ready──► serving ──ended──► waiting ──delay over──► starting      stop(): from each ──► stopped
+ *
+ * A first start that fails is a boot failure; a later one is tried for ever, with a growing delay.
+ */
+
+import { statfsSync, writeFileSync } from "node:fs";
+import { statfs } from "node:fs/promises";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Profile } from "@amqp/broker";
+import { BootError } from "../../boot-error.ts";
+import type { SyncMode } from "../../config/sync.ts";
+import type { Logger } from "../../telemetry/log.ts";
+import { authorization, embeddedLogin } from "../embedded-logins.ts";
+import { connectNats } from "../nats.ts";
+import { type Claim, claimFolder } from "./claim.ts";
+import { findSyncObstacle } from "./disk/probe.ts";
+import { SyncedStore } from "./disk/synced-store.ts";
+import { NeverReady, type Serving, serveNats } from "./process.ts";
+
+/** What an embedded server is started with. */
+export interface EmbeddedOptions {
+  /** The path of the nats-server binary. */
+  readonly binary: string;
+  /** 0 takes any free one, and keeps it through restarts. */
+  readonly port: number;
+  readonly dataDir: string;
+  /** `interval` by default. With `confirm` the store is prepared for a broker that syncs it, as the gateway's does. */
+  readonly sync?: SyncMode | undefined;
+  /** `rabbitmq` raises the size limit of messages. */
+  readonly profile?: Profile | undefined;
+  /** Set if the gateway has users: the server then requires a login. */
+  readonly issuerSeed?: string | undefined;
+  readonly log: Logger;
+  /** The first delay before a restart in milliseconds; it doubles up to 50 times that. Default 100. */
+  readonly delay?: number;
+}
+
+const HOST = "127.0.0.1";
+/** Limits body and properties together. The server's default is 1 MiB. */
+const MAX_PAYLOAD_BYTES = 8 * 1024 * 1024;
+/** RabbitMQ's default limit of a body, 16 MiB, and room for the properties. */
+const PROFILE_MAX_PAYLOAD_BYTES = (16 * 1024 + 256) * 1024;
+/** How often the store is synced to disk. What was confirmed since survives a killed process, not a power cut. */
+const SYNC_INTERVAL = "2m";
+const DURABILITY: Readonly<Record<SyncMode, string>> = {
+  confirm: "before each confirm of a persistent message (AMQP_SYNC=confirm): those survive a power cut",
+  always: "before each confirm (AMQP_SYNC=always): confirmed messages survive a power cut",
+  interval: `every ${SYNC_INTERVAL} (sync_interval): confirmed messages survive a process crash, but not a power cut before the next sync`,
+};
+/** A run of this length resets the restart backoff. */
+const STABLE_RUN_MS = 30_000;
+/** How long the server may take to shut down gracefully. */
+const STOP_TIMEOUT_MS = 8_000;
+/** After a full disk, the server is restarted once it has room to rewrite a block of its store. */
+const RESTART_FREE_BYTES = 8 * 1024 * 1024;
+const DISK_POLL_MS = 250;
+/** The server's own limit is this multiple of the disk, which may compress or be enlarged while it runs. */
+const DISK_GROWTH_FACTOR = 100;
+
+/** A nats-server that runs until `stop`. */
+export class EmbeddedServer {
+  readonly #options: EmbeddedOptions;
+  readonly #claim: Claim;
+  readonly #store: SyncedStore;
+  readonly #stopping = new AbortController();
+  #serving: Serving;
+  #stopped: Promise<void> | undefined;
+  readonly #kept: Promise<void>;
+
+  private constructor(options: EmbeddedOptions, claim: Claim, store: SyncedStore, serving: Serving) {
+    this.#options = options;
+    this.#claim = claim;
+    this.#store = store;
+    this.#serving = serving;
+    this.#kept = this.#supervise();
+  }
+
+  /**
+   * Claims the data folder and starts the server.
+   * @throws BootError where the folder or the port is another's, or the server does not start
+   */
+  static async start(options: EmbeddedOptions): Promise<EmbeddedServer> {
+    const server = await EmbeddedServer.#launch(options);
+    const { dataDir, log } = options;
+    const obstacle = options.sync === "confirm" ? await server.#findSyncObstacle() : undefined;
+    if (obstacle !== undefined) {
+      log.warn(`the gateway cannot sync the store itself, and falls back to the slower AMQP_SYNC=always: ${obstacle}`);
+      await server.stop();
+      return await EmbeddedServer.start({ ...options, sync: "always" });
+    }
+    const { port, pid, sync } = server;
+    log.info(
+      { port, pid, dataDir, syncInterval: syncInterval(options) },
+      `embedded nats-server runs on ${HOST}:${port}, store ${dataDir}, synced to disk ${DURABILITY[sync]}`,
+    );
+    return server;
+  }
+
+  static async #launch(options: EmbeddedOptions): Promise<EmbeddedServer> {
+    const { port, dataDir, log, binary } = options;
+    const claim = await claimFolder(dataDir, log);
+    const store = new SyncedStore(dataDir, log);
+    try {
+      await prepareStore(store, options);
+      const serving = await serveNats(binary, configure(options, port), dataDir, log, claim);
+      return new EmbeddedServer(options, claim, store, serving);
+    } catch (error) {
+      await store.close();
+      claim.release();
+      throw error instanceof NeverReady ? refusal(error, port, dataDir) : error;
+    }
+  }
+
+  async #findSyncObstacle(): Promise<string | undefined> {
+    const { dataDir, log } = this.#options;
+    const address = { servers: [this.url], tls: undefined, login: embeddedLogin(dataDir), domain: undefined };
+    const connections = await connectNats(address, log).catch(async (error: unknown) => {
+      await this.stop();
+      throw error;
+    });
+    return await findSyncObstacle(connections.publishing, dataDir).finally(() => connections.close());
+  }
+
+  /** The mode in force: `always` if `confirm` was requested and is not possible. */
+  get sync(): SyncMode {
+    return this.#options.sync ?? "interval";
+  }
+
+  /** The server's address, `nats://127.0.0.1:4222`. */
+  get url(): string {
+    return `nats://${HOST}:${this.port}`;
+  }
+
+  /** The port it took, the same through every restart. */
+  get port(): number {
+    return this.#serving.port;
+  }
+
+  /** The process ID of the current or last run. */
+  get pid(): number {
+    return this.#serving.pid;
+  }
+
+  /** Stops the server and releases the data folder. Idempotent. */
+  stop(): Promise<void> {
+    this.#stopped ??= this.#stop();
+    return this.#stopped;
+  }
+
+  async #stop(): Promise<void> {
+    this.#stopping.abort();
+    this.#serving.signal("SIGTERM");
+    const late = setTimeout(() => this.#serving.signal("SIGKILL"), STOP_TIMEOUT_MS);
+    await this.#kept;
+    clearTimeout(late);
+    await this.#store.close();
+    this.#claim.release();
+  }
+
+  /** Restarts the server whenever it exits, until `stop` is called. */
+  async #supervise(): Promise<void> {
+    const { log, delay: first = 100 } = this.#options;
+    const { signal } = this.#stopping;
+    let delay = 0;
+    let since = Date.now();
+    for (;;) {
+      void this.#restartAfterFullDisk(this.#serving);
+      const { how } = await this.#serving.ended;
+      if (signal.aborted) return;
+      delay = Date.now() - since > STABLE_RUN_MS || delay === 0 ? first : Math.min(delay * 2, first * 50);
+      log.warn({ delay }, `embedded nats-server ${how}: starting it again in ${delay} ms`);
+      for (;;) {
+        await sleep(delay, undefined, { signal }).catch(() => {});
+        if (signal.aborted) return;
+        since = Date.now();
+        if (await this.#restart()) break;
+        delay = Math.min(delay * 2, first * 50);
+      }
+      // stop() may have come while the new run was starting: it has signalled the old one only.
+      if (signal.aborted) this.#serving.signal("SIGTERM");
+    }
+  }
+
+  /** Ends that run once its full disk has room again, so that it can still write its state. */
+  async #restartAfterFullDisk(serving: Serving): Promise<void> {
+    const { log, dataDir } = this.#options;
+    await serving.diskFull;
+    log.error(`the disk of ${dataDir} is full: the embedded nats-server is restarted as soon as there is room`);
+    for (let free = 0; free < RESTART_FREE_BYTES; ) {
+      await sleep(DISK_POLL_MS, undefined, { ref: false });
+      if (this.#stopping.signal.aborted || this.#serving !== serving) return;
+      free = await statfs(dataDir).then(
+        ({ bavail, bsize }) => bavail * bsize,
+        () => 0,
+      );
+    }
+    serving.signal("SIGTERM");
+    const late = setTimeout(() => serving.signal("SIGKILL"), STOP_TIMEOUT_MS);
+    await serving.ended;
+    clearTimeout(late);
+  }
+
+  async #restart(): Promise<boolean> {
+    const { log, binary, dataDir } = this.#options;
+    try {
+      this.#serving = await serveNats(binary, configure(this.#options, this.port), dataDir, log, this.#claim);
+      log.info({ port: this.port, pid: this.pid }, `embedded nats-server runs again on ${HOST}:${this.port}`);
+      return true;
+    } catch (error) {
+      log.error(`embedded nats-server failed to restart: ${error instanceof Error ? error.message : String(error)}`);
+      return false;
+    }
+  }
+}
+
+async function prepareStore(store: SyncedStore, { sync, dataDir }: EmbeddedOptions): Promise<void> {
+  try {
+    await store.recover();
+    if (sync === "confirm") await store.protect();
+  } catch (cause) {
+    const what = `the store in ${dataDir} cannot be synced to disk (${String(cause)})`;
+    throw new BootError(what, "repair the disk, or free space on it", { cause });
+  }
+}
+
+function syncInterval({ sync }: EmbeddedOptions): string {
+  return sync === "always" ? "always" : SYNC_INTERVAL;
+}
+
+/** Writes the server's configuration into the data folder. */
+function configure(options: EmbeddedOptions, port: number): string {
+  const { dataDir } = options;
+  const file = join(dataDir, "nats-server.conf");
+  const { blocks, bsize } = statfsSync(dataDir);
+  const lines = [
+    "# Written by amqp-gateway at every start; edits are overwritten.",
+    `host: "${HOST}"`,
+    `port: ${port === 0 ? -1 : port}`,
+    'server_name: "amqp-gateway"',
+    `max_payload: ${options.profile === "rabbitmq" ? PROFILE_MAX_PAYLOAD_BYTES : MAX_PAYLOAD_BYTES}`,
+    // Replies and acks have unique subjects that always miss the cache; disabling it gains 5 % throughput.
+    "disable_sublist_cache: true",
+    ...(options.issuerSeed === undefined ? [] : authorization(dataDir, options.issuerSeed)),
+    "jetstream {",
+    `  store_dir: ${JSON.stringify(dataDir)}`,
+    // The gateway watches the disk. The default is a part of the free space at the start, which a stored backlog can exceed.
+    `  max_file_store: ${Math.min(blocks * bsize * DISK_GROWTH_FACTOR, Number.MAX_SAFE_INTEGER)}`,
+    `  sync_interval: "${syncInterval(options)}"`,
+    // A transaction is one atomic batch: this fits 10,000 messages and as many acknowledgements.
+    "  limits { batch { max_msgs: 20000 } }",
+    "}",
+    "",
+  ];
+  writeFileSync(file, lines.join("\n"));
+  return file;
+}
+
+function refusal(error: NeverReady, port: number, dataDir: string): BootError {
+  if (error.portTaken) {
+    return new BootError(
+      `port ${port} on ${HOST} is taken, so the embedded nats-server cannot start`,
+      `set NATS_URL to use the server that runs there, or AMQP_NATS_PORT to another port (0 takes any free one)`,
+      { cause: error },
+    );
+  }
+  const remedy = `fix that error, or set --data-dir (AMQP_DATA_DIR) to a folder other than ${dataDir}, or NATS_URL to another server`;
+  return new BootError(`the embedded nats-server does not start: ${error.message}`, remedy, { cause: error });
+}

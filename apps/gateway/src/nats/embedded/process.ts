@@ -1,0 +1,176 @@
+/**
+ * One run of the nats-server process: started, ready, ended. It is started in a process group of its own, for Ctrl-C
+ * goes to the whole group and would stop NATS under the gateway that is still draining into it. What it says goes to
+ * the log: at debug, and at warn what it says as a warning or an error. Used by embedded.ts, which starts it again.
+ */
+import { type ChildProcess, spawn } from "node:child_process";
+import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { availableParallelism } from "node:os";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Logger } from "../../telemetry/log.ts";
+import type { Claim } from "./claim.ts";
+
+/** How a run ended. */
+export interface Ended {
+  /** `ended with code 1` or `was ended by SIGKILL` */
+  readonly how: string;
+  /** Its last lines of complaint, oldest first. */
+  readonly complaints: readonly string[];
+}
+
+/** A nats-server that takes connections. */
+export interface Serving {
+  readonly pid: number;
+  readonly port: number;
+  readonly ended: Promise<Ended>;
+  /** Resolves when a write found the disk full. The server then refuses writes to that stream until it is restarted. */
+  readonly diskFull: Promise<void>;
+  signal(name: NodeJS.Signals): void;
+}
+
+/** A run that ended before it was ready. */
+export class NeverReady extends Error {
+  readonly complaints: readonly string[];
+
+  constructor(ended: Ended) {
+    super(`nats-server ${ended.how}${ended.complaints.length > 0 ? ` (${ended.complaints.join("; ")})` : ""}`);
+    this.complaints = ended.complaints;
+  }
+
+  /** Did it end because its port is another's? */
+  get portTaken(): boolean {
+    return this.complaints.some((line) => /address already in use|Only one usage of each socket/.test(line));
+  }
+}
+
+const DISK_FULL = /no space left on device|dis[ck] quota exceeded|not enough space on the disk/i;
+/** How many complaints are kept. */
+const KEPT = 5;
+/** With so many cores or fewer, the gateway and its clients want the others. */
+const FEW_CORES = 2;
+
+/**
+ * The server's environment. On few cores its runtime takes one of them: a fifth less processor time a message, which it
+ * spent on waking threads (docs/operators/performance.md). What the user has set stands.
+ */
+export function environmentOf(own: NodeJS.ProcessEnv, cores: number): NodeJS.ProcessEnv {
+  return cores > FEW_CORES ? own : { GOMAXPROCS: "1", ...own };
+}
+
+/**
+ * Starts `binary` with the configuration `configFile` and waits until it takes connections.
+ * @param portsFolder where it writes the port it took
+ * @param claim is told the process id at once, and its lock is inherited
+ * @throws NeverReady
+ */
+export async function serveNats(
+  binary: string,
+  configFile: string,
+  portsFolder: string,
+  log: Logger,
+  claim?: Claim,
+): Promise<Serving> {
+  removePorts(portsFolder);
+  const child = spawn(binary, ["-c", configFile, "--ports_file_dir", portsFolder], {
+    detached: true,
+    windowsHide: true,
+    env: environmentOf(process.env, availableParallelism()),
+    stdio: ["ignore", "ignore", "pipe", claim?.serverLock ?? "ignore"],
+  });
+  const complaints: string[] = [];
+  let onDiskFull = (): void => undefined;
+  const diskFull = new Promise<void>((resolve) => {
+    onDiskFull = resolve;
+  });
+  const ready = new Promise<"ready">((resolve) => listen(child, log, complaints, () => resolve("ready"), onDiskFull));
+  const ended = endOf(child, complaints);
+  // A start on a full disk can skip streams, or never write the ports file.
+  let isStarting = true;
+  void diskFull.then(() => isStarting && child.kill("SIGKILL"));
+  try {
+    if (child.pid !== undefined) claim?.remember(child.pid);
+  } catch (error) {
+    child.kill("SIGKILL");
+    throw error;
+  }
+  const first = await Promise.race([ready, ended]);
+  if (first !== "ready" || child.pid === undefined) throw new NeverReady(await ended);
+  const port = await readPort(portsFolder, child.pid, ended);
+  isStarting = false;
+  return { pid: child.pid, port, ended, diskFull, signal: (name) => child.kill(name) };
+}
+
+function listen(
+  child: ChildProcess,
+  log: Logger,
+  complaints: string[],
+  isReady: () => void,
+  onDiskFull: () => void,
+): void {
+  if (child.stderr === null) return;
+  createInterface({ input: child.stderr }).on("line", (line) => {
+    const [, level = "", text = line] = /^\[\d+\] \S+ \S+ \[(\w+)\] (.*)$/.exec(line) ?? [];
+    if (level === "INF" || level === "DBG" || level === "TRC") {
+      log.debug({ from: "nats-server" }, text);
+      if (text === "Server is ready") isReady();
+      return;
+    }
+    log.warn({ from: "nats-server" }, text);
+    if (DISK_FULL.test(text)) onDiskFull();
+    complaints.push(text);
+    if (complaints.length > KEPT) complaints.shift();
+  });
+}
+
+function endOf(child: ChildProcess, complaints: readonly string[]): Promise<Ended> {
+  return new Promise((resolve) => {
+    child.once("error", (error) => resolve({ how: `cannot be run (${error.message})`, complaints }));
+    child.once("close", (code, signal) => {
+      resolve({ how: signal === null ? `ended with code ${code}` : `was ended by ${signal}`, complaints });
+    });
+  });
+}
+
+/** The ports file, `nats-server_<pid>.ports`, is written a moment after the server is ready. */
+async function readPort(folder: string, pid: number, ended: Promise<Ended>): Promise<number> {
+  let over: Ended | undefined;
+  void ended.then((how) => {
+    over = how;
+  });
+  for (;;) {
+    const file = portsFiles(folder).find((name) => name.endsWith(`_${pid}.ports`));
+    const port = file === undefined ? undefined : portIn(join(folder, file));
+    if (port !== undefined) return port;
+    if (over !== undefined) throw new NeverReady(over);
+    await sleep(5);
+  }
+}
+
+/** The port of the server that runs on that data folder; undefined if none does. One that was killed may have left its own. */
+export function portServedFrom(folder: string): number | undefined {
+  if (!existsSync(folder)) return undefined;
+  return portsFiles(folder)
+    .map((name) => portIn(join(folder, name)))
+    .find((port) => port !== undefined);
+}
+
+/** Undefined too while the file is half written. */
+function portIn(file: string): number | undefined {
+  try {
+    const { nats } = JSON.parse(readFileSync(file, "utf8")) as { readonly nats?: readonly string[] };
+    return Number(URL.parse(nats?.[0] ?? "")?.port) || undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function portsFiles(folder: string): readonly string[] {
+  return readdirSync(folder).filter((name) => name.endsWith(".ports"));
+}
+
+/** A server that was killed leaves its file. */
+function removePorts(folder: string): void {
+  for (const name of portsFiles(folder)) rmSync(join(folder, name), { force: true });
+}

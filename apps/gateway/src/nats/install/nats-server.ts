@@ -1,0 +1,162 @@
+/**
+ * Finds a nats-server that is new enough, or fetches one: NATS_SERVER_BIN, PATH, an earlier fetch, the system's own apt,
+ * Homebrew, the pinned release archive, in this order. Works from the repository and from an npm install alike; the
+ * embedded server uses it, and the repository's scripts for its tests. What was tried and why it would not do is kept
+ * for the one error at the end.
+ */
+import { copyFile, mkdir, mkdtemp, readdir, rename, rm } from "node:fs/promises";
+import { homedir } from "node:os";
+import { delimiter, join } from "node:path";
+import { BootError } from "../../boot-error.ts";
+import { cacheFolder } from "../../config/folders.ts";
+import { makeFolder } from "../../make-folder.ts";
+import { command } from "./command.ts";
+import { fetchFromApt } from "./debian.ts";
+import { fetchRelease, RELEASE } from "./release.ts";
+import { askVersion, compareVersions, TESTED_VERSION } from "./version.ts";
+
+export { MINIMUM_VERSION } from "./version.ts";
+
+/** A nats-server that can be used. */
+export interface FoundNatsServer {
+  readonly path: string;
+  /** `2.15.1` */
+  readonly version: string;
+  /** Where it came from, for the log. */
+  readonly from: string;
+}
+
+/** Where to search for a nats-server. Every option has a default. */
+export interface FindOptions {
+  readonly env?: NodeJS.ProcessEnv;
+  /** Receives progress messages, such as a skipped old server or the start of a download. */
+  readonly tell?: (line: string) => void;
+  /** Where fetched servers are kept. */
+  readonly cache?: string;
+  /** Ways to fetch one, each into an empty folder; by default apt and the release archive. */
+  readonly fetchers?: readonly Fetcher[];
+}
+
+/** A way to get a nats-server from elsewhere. Throws where it cannot, with the reason. */
+export interface Fetcher {
+  readonly name: string;
+  /** @returns the path of the binary, inside `folder` */
+  fetch(folder: string, tell: (line: string) => void): Promise<string>;
+}
+
+const FETCHERS: readonly Fetcher[] = [
+  { name: "apt", fetch: fetchFromApt },
+  { name: "Homebrew", fetch: findInHomebrew },
+  {
+    name: "release archive",
+    fetch: (folder, tell) => fetchRelease(RELEASE, `${process.platform}-${process.arch}`, folder, tell),
+  },
+];
+
+const EXECUTABLE: string = process.platform === "win32" ? "nats-server.exe" : "nats-server";
+
+const REMEDY = "put one on PATH, or set NATS_SERVER_BIN to its path, or set NATS_URL to a running server";
+
+/**
+ * Finds one or fetches it.
+ * @throws BootError where NATS_SERVER_BIN is set and will not do, or where nothing was found: all that was tried
+ */
+export async function findNatsServer(options: FindOptions = {}): Promise<FoundNatsServer> {
+  const { env = process.env, tell = () => {}, fetchers = FETCHERS } = options;
+  const cache = options.cache ?? join(cacheFolder({ env, platform: process.platform, home: homedir() }), "nats-server");
+  if (env.NATS_SERVER_BIN !== undefined && env.NATS_SERVER_BIN !== "") return fromVariable(env.NATS_SERVER_BIN);
+  const tried: string[] = [];
+  const installed = await fromPath(env.PATH ?? "", tell, tried);
+  if (installed !== undefined) return installed;
+  let found = await fromCache(cache, tried);
+  for (const fetcher of fetchers) found ??= await fromFetch(fetcher, cache, tell, tried);
+  return found ?? fail(tried);
+}
+
+/** An explicit path has no fallback: using another server would hide the mistake. */
+async function fromVariable(path: string): Promise<FoundNatsServer> {
+  const asked = await askVersion(path);
+  if ("version" in asked) return { path, version: asked.version, from: "NATS_SERVER_BIN" };
+  throw new BootError(
+    `NATS_SERVER_BIN=${path} ${asked.unusable}`,
+    "correct it, or unset it to search for a nats-server",
+  );
+}
+
+async function fromPath(
+  path: string,
+  tell: (line: string) => void,
+  tried: string[],
+): Promise<FoundNatsServer | undefined> {
+  const before = tried.length;
+  for (const folder of path.split(delimiter).filter((text) => text !== "")) {
+    const candidate = join(folder, EXECUTABLE);
+    const asked = await askVersion(candidate);
+    if ("version" in asked) return { path: candidate, version: asked.version, from: "PATH" };
+    if (asked.unusable.includes("ENOENT") || asked.unusable.includes("ENOTDIR")) continue;
+    tell(`${candidate} ${asked.unusable}: skipped`);
+    tried.push(`PATH: ${candidate} ${asked.unusable}`);
+  }
+  if (tried.length === before) tried.push("PATH holds none");
+  return undefined;
+}
+
+async function fromCache(cache: string, tried: string[]): Promise<FoundNatsServer | undefined> {
+  const versions = await readdir(cache).catch(() => []);
+  const newest = versions.filter((name) => /^\d/.test(name)).sort((a, b) => compareVersions(b, a));
+  for (const name of newest) {
+    const path = join(cache, name, EXECUTABLE);
+    const asked = await askVersion(path);
+    if ("version" in asked) return { path, version: asked.version, from: "an earlier fetch" };
+  }
+  tried.push(`no earlier download in ${cache}`);
+  return undefined;
+}
+
+async function fromFetch(
+  fetcher: Fetcher,
+  cache: string,
+  tell: (line: string) => void,
+  tried: string[],
+): Promise<FoundNatsServer | undefined> {
+  let folder: string | undefined;
+  try {
+    makeFolder(cache);
+    folder = await mkdtemp(join(cache, "fetching-"));
+    const binary = await fetcher.fetch(folder, tell);
+    const asked = await askVersion(binary);
+    if ("unusable" in asked) throw new Error(`its nats-server ${asked.unusable}`);
+    return { path: await keep(binary, folder, cache, asked.version), version: asked.version, from: fetcher.name };
+  } catch (error) {
+    tried.push(`${fetcher.name}: ${error instanceof Error ? error.message : String(error)}`);
+  } finally {
+    if (folder !== undefined) await rm(folder, { recursive: true, force: true });
+  }
+  return undefined;
+}
+
+/** Moves a fetched binary into the cache atomically, since another process may be fetching too. */
+async function keep(binary: string, folder: string, cache: string, version: string): Promise<string> {
+  if (!binary.startsWith(folder)) return binary;
+  const place = join(cache, version);
+  const whole = join(folder, "whole");
+  await mkdir(whole);
+  await copyFile(binary, join(whole, EXECUTABLE));
+  await rename(whole, place).catch(async (error: unknown) => {
+    if (!("version" in (await askVersion(join(place, EXECUTABLE))))) throw error;
+  });
+  return join(place, EXECUTABLE);
+}
+
+/** Homebrew keeps its own copies, so nothing is fetched: what it has installed is used where it stands. */
+async function findInHomebrew(): Promise<string> {
+  const prefix = (await command("brew", ["--prefix", "nats-server"])).trim();
+  const binary = join(prefix, "bin", "nats-server");
+  const asked = await askVersion(binary);
+  if ("unusable" in asked) throw new Error("nats-server is not installed (brew install nats-server)");
+  return binary;
+}
+
+function fail(tried: readonly string[]): never {
+  throw new BootError(`no nats-server ${TESTED_VERSION} or newer was found (${tried.join("; ")})`, REMEDY);
+}

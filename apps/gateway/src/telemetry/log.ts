@@ -1,0 +1,63 @@
+/**
+ * The log: pino, pretty on a terminal and one JSON object a line elsewhere, on standard output. What is logged under a
+ * credential's name is cut out, in case somebody logs a whole configuration; config.ts already keeps credentials out of
+ * what is shown. Used by main.ts and handed to all that log.
+ */
+import { createRequire } from "node:module";
+import process from "node:process";
+import { type DestinationStream, type Logger, pino } from "pino";
+import type { PrettyOptions } from "pino-pretty";
+import type { LogLevel } from "../config/config.ts";
+
+export type { Logger } from "pino";
+
+/** What a terminal does not show: the text says it already, or only programs read it. */
+const FOR_PROGRAMS = [
+  ...["host", "port", "tlsPort", "opsPort", "managementPort", "nats", "embedded", "workers", "pid"],
+  ...["dataDir", "syncInterval", "replica", "leader", "connection", "statistics", "queues", "topics", "ca"],
+];
+
+const SECRETS = ["password", "pass", "token", "seed", "nkey", "creds", "response"];
+
+/** The log of a command, whose results are on standard output: on standard error, as lines of text. */
+export function createErrorLog(level: LogLevel): Logger {
+  const colorize = process.stderr.isTTY && process.stderr.hasColors();
+  return createLog(level, lines({ destination: 2, sync: true, colorize }, "time"));
+}
+
+/**
+ * Makes the log.
+ * @param destination where it goes instead of standard output; a test's
+ */
+export function createLog(level: LogLevel, destination?: DestinationStream): Logger {
+  const options = {
+    level,
+    base: null,
+    redact: { paths: SECRETS.flatMap((name) => [name, `*.${name}`, `*.*.${name}`]), censor: "[redacted]" },
+    formatters: { level: (label: string) => ({ level: label }) },
+  };
+  if (destination !== undefined) return pino(options, destination);
+  // Synchronous, in this thread: the last line before an exit is the one that matters.
+  if (process.stdout.isTTY) {
+    // Without colours where NO_COLOR is set or the terminal has none.
+    const colorize = process.stdout.hasColors();
+    return pino(options, lines({ sync: true, colorize, translateTime: "SYS:HH:MM:ss.l" }));
+  }
+  return pino(options, pino.destination({ fd: 1, sync: true }));
+}
+
+/** Lines of text, one for each event. What writes them is loaded for the first one: most commands log nothing. */
+function lines(options: PrettyOptions, ...hidden: readonly string[]): DestinationStream {
+  const ignore = [...FOR_PROGRAMS, ...hidden].join();
+  let stream: DestinationStream | undefined;
+  return {
+    write: (line) => {
+      stream ??= createRequire(import.meta.url)("pino-pretty")({
+        singleLine: true,
+        ignore,
+        ...options,
+      }) as DestinationStream;
+      stream.write(line);
+    },
+  };
+}

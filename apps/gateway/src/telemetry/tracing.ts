@@ -1,0 +1,87 @@
+/**
+ * Distributed tracing by OpenTelemetry: where `OTEL_EXPORTER_OTLP_ENDPOINT` is set, a span for each message that a client
+ * publishes, until it is stored, and one for each delivery, since it was stored. They belong to the trace that the publisher
+ * named in the message, which goes on unchanged. OpenTelemetry's other variables are its own. Used by boot.ts.
+ */
+import type { Tracer } from "@amqp/broker";
+import { readVersion } from "../version.ts";
+import type { Logger } from "./log.ts";
+
+export interface Tracing {
+  readonly tracer: Tracer;
+  /** Sends what is not sent yet. */
+  stop(): Promise<void>;
+}
+
+/** Undefined where nobody asks for traces: then nothing is loaded. */
+export async function startTracing(env: NodeJS.ProcessEnv, log: Logger): Promise<Tracing | undefined> {
+  if (!(env.OTEL_EXPORTER_OTLP_ENDPOINT || env.OTEL_EXPORTER_OTLP_TRACES_ENDPOINT)) return undefined;
+  if (env.OTEL_SDK_DISABLED?.trim().toLowerCase() === "true") return undefined;
+  const { diag, DiagLogLevel, ROOT_CONTEXT, SpanKind, SpanStatusCode, trace } = await import("@opentelemetry/api");
+  const { diagLogLevelFromString } = await import("@opentelemetry/core");
+  const { createProvider } = await import("./trace-provider.ts");
+  const say = (text: string, ...more: readonly unknown[]): void => log.warn({ more }, `OpenTelemetry: ${text}`);
+  const level = diagLogLevelFromString(env.OTEL_LOG_LEVEL || undefined) ?? DiagLogLevel.WARN;
+  diag.setLogger({ error: say, warn: say, info: say, debug: say, verbose: say }, level);
+  const provider = await createProvider(env.OTEL_SERVICE_NAME);
+  const spans = provider.getTracer("amqp-gateway", readVersion());
+  const within = (properties: Uint8Array): typeof ROOT_CONTEXT => {
+    const parent = readContext(properties);
+    return parent === undefined ? ROOT_CONTEXT : trace.setSpanContext(ROOT_CONTEXT, { ...parent, isRemote: true });
+  };
+  const tracer: Tracer = {
+    published: ({ exchange, routingKey, properties }) => {
+      const attributes = {
+        "messaging.system": "rabbitmq",
+        "messaging.operation.name": "publish",
+        "messaging.destination.name": exchange,
+        "messaging.rabbitmq.destination.routing_key": routingKey,
+      };
+      // The default exchange has no name, and the key is a queue's.
+      const options = { kind: SpanKind.SERVER, attributes };
+      const span = spans.startSpan(`publish ${exchange || routingKey}`, options, within(properties));
+      return (outcome) => {
+        if (outcome !== "stored") span.setStatus({ code: SpanStatusCode.ERROR, message: outcome });
+        span.end();
+      };
+    },
+    delivered: (queue, { exchange, routingKey, properties, time, redelivered }) => {
+      const attributes = {
+        "messaging.system": "rabbitmq",
+        "messaging.operation.name": "deliver",
+        "messaging.destination.name": queue,
+        "messaging.rabbitmq.destination.routing_key": routingKey,
+        "amqp.exchange": exchange,
+        "amqp.redelivered": redelivered,
+      };
+      // The clock of NATS may be ahead.
+      const options = { kind: SpanKind.SERVER, attributes, startTime: Math.min(time, Date.now()) };
+      spans.startSpan(`deliver ${queue}`, options, within(properties)).end();
+    },
+  };
+  return { tracer, stop: () => provider.shutdown() };
+}
+
+/**
+ * Names of the trace's context among the headers (AMQP 0-9-1) or application properties (1.0), the length before them. Azure's
+ * SDKs have their own.
+ */
+const NAMES = ["\x0btraceparent", "\x0dDiagnostic-Id"].map((name) => Buffer.from(name, "latin1"));
+/** Octets of the value, its type and length included. */
+const VALUE = 60;
+
+/** Whose trace a message belongs to (W3C Trace Context 3.2); undefined: nobody's. Both protocols write it as plain text. */
+export function readContext(
+  properties: Uint8Array,
+): { readonly traceId: string; readonly spanId: string; readonly traceFlags: number } | undefined {
+  const octets = Buffer.from(properties.buffer, properties.byteOffset, properties.byteLength);
+  for (const name of NAMES) {
+    const at = octets.indexOf(name) + name.length;
+    if (at < name.length) continue;
+    const value = octets.toString("latin1", at, at + VALUE);
+    const [, traceId = "", spanId = "", flags = ""] =
+      /00-([0-9a-f]{32})-([0-9a-f]{16})-([0-9a-f]{2})/.exec(value) ?? [];
+    if (traceId !== "") return { traceId, spanId, traceFlags: Number.parseInt(flags, 16) };
+  }
+  return undefined;
+}
