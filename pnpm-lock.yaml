@@ -206,6 +206,42 @@ importers:
         specifier: 8.18.2
         version: 8.18.2
 
+  bench:
+    dependencies:
+      '@amqp/codec':
+        specifier: workspace:^
+        version: link:../packages/codec
+      '@amqp/codec10':
+        specifier: workspace:^
+        version: link:../packages/codec10
+      '@amqp/engine10':
+        specifier: workspace:^
+        version: link:../packages/engine10
+      '@amqp/translator':
+        specifier: workspace:^
+        version: link:../packages/translator
+      '@azure/service-bus':
+        specifier: 7.10.0
+        version: 7.10.0
+      '@cloudamqp/amqp-client':
+        specifier: 4.1.1
+        version: 4.1.1
+      '@nats-io/jetstream':
+        specifier: 3.4.0
+        version: 3.4.0
+      '@nats-io/transport-node':
+        specifier: 3.4.0
+        version: 3.4.0
+      amqplib:
+        specifier: 2.3.1
+        version: 2.3.1
+      rabbitmq-client:
+        specifier: 5.0.8
+        version: 5.0.8
+      rhea:
+        specifier: 3.0.5
+        version: 3.0.5
+
   e2e:
     dependencies:
       '@amqp/broker':

@@ -14,16 +14,16 @@ const SLOW = "**/*.slow.test.ts";
  */
 const RETRIED = [
   // A browser.
-  "e2e/management/page.slow.test.ts",
-  "e2e/readme/diagrams.slow.test.ts",
+  "e2e/operations/management/page.slow.test.ts",
+  "e2e/docs/readme/diagrams.slow.test.ts",
   // Deployment tools.
-  "e2e/ops/tools.slow.test.ts",
+  "e2e/operations/ops/tools.slow.test.ts",
   // Timing and resource guards.
-  "e2e/bench/guard.slow.test.ts",
+  "bench/guard.slow.test.ts",
   "e2e/security/attack-flood.slow.test.ts",
   // Commands of the documentation.
-  "e2e/ops/runbook.slow.test.ts",
-  "e2e/readme/commands.slow.test.ts",
+  "e2e/operations/ops/runbook.slow.test.ts",
+  "e2e/docs/readme/commands.slow.test.ts",
 ];
 
 const slow = {
@@ -60,7 +60,7 @@ export default defineConfig({
         extends: true,
         test: {
           name: "e2e",
-          include: ["{e2e,examples}/**/*.test.ts"],
+          include: ["{bench,e2e,examples}/**/*.test.ts"],
           exclude: [...defaultExclude, SLOW],
           globalSetup: "e2e/harness/shared-gateway.ts",
           isolate: false,

@@ -33,7 +33,7 @@ export async function check(env, ...groups) {
 
 export async function lint(pass) {
   await pass("biome", "pnpm", "exec", "biome", "check", "--error-on-warnings", ".");
-  await pass("import rules", "node", "scripts/lint-imports.mjs", "apps", "packages", "e2e", "scripts");
+  await pass("import rules", "node", "scripts/lint-imports.mjs", "apps", "packages", "bench", "e2e", "scripts");
 }
 
 export async function types(pass) {

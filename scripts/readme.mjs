@@ -2,7 +2,7 @@
  * Prints the tables that come from the code into the documentation: what is not implemented, the differences from RabbitMQ and
  * the settings.
  *
- * Used by: `node scripts/readme.mjs` after a change of any of them (after a build); e2e/readme/tables.test.ts compares the files
+ * Used by: `node scripts/readme.mjs` after a change of any of them (after a build); e2e/docs/readme/tables.test.ts compares the files
  * with the code. Plain JavaScript, like the other scripts.
  */
 import { readFileSync, writeFileSync } from "node:fs";
@@ -68,7 +68,7 @@ if (process.argv[1] !== undefined && import.meta.url === pathToFileURL(process.a
   const load = (path) => import(new URL(`../${path}`, import.meta.url).href);
   const { notImplemented } = await load("packages/broker/dist/index.js");
   const { SETTINGS } = await load("apps/gateway/dist/index.js");
-  const { DIFFERENCES } = await load("e2e/clients/differences.ts");
+  const { DIFFERENCES } = await load("e2e/protocols/clients/differences.ts");
   const code = { refusals: notImplemented(), differences: DIFFERENCES, settings: SETTINGS };
   for (const path of DOCUMENTS) {
     const file = new URL(`../${path}`, import.meta.url);

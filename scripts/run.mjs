@@ -35,7 +35,7 @@ const verbs = {
 
   /** One scenario a file, the same on RabbitMQ: `npm run bench -- <scenario>`. */
   async bench({ env, node, args }) {
-    const main = "e2e/bench/main.ts";
+    const main = "bench/main.ts";
     if (!existsSync(new URL(main, root))) throw new Error(`${main} does not exist yet: there is nothing to measure`);
     await buildPackages(env);
     return run(node, ["--conditions=@amqp/source", main, ...args], { env: await natsServer(env) });

@@ -27,7 +27,12 @@ export function packageFolders() {
  * successful install and every node_modules folder still stands: a second of each warm start.
  */
 export async function installPackages(env, filter = []) {
-  const members = [root, new URL("e2e/", root), new URL("examples/", root), CONSOLE, ...packageFolders()];
+  const members = [
+    root,
+    ...["bench/", "e2e/", "examples/"].map((path) => new URL(path, root)),
+    CONSOLE,
+    ...packageFolders(),
+  ];
   const manifests = members.map((folder) => new URL("package.json", folder));
   const settings = ["pnpm-lock.yaml", "pnpm-workspace.yaml"].map((name) => new URL(name, root));
   const value = fingerprint([...settings, ...manifests], ...members, ...filter);

@@ -38,4 +38,4 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: "24"
-      - run: npm run test:all scripts/test/install apps/gateway/test/files apps/gateway/test/folders e2e/readme/example
+      - run: npm run test:all scripts/test/install apps/gateway/test/files apps/gateway/test/folders e2e/docs/readme/example

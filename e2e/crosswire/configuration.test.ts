@@ -2,6 +2,7 @@
 // §2, §2.1. A second program, or a second replica, relies on exactly this.
 import { AckPolicy, DeliverPolicy, DiscardPolicy, RetentionPolicy, StorageType } from "@nats-io/jetstream";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { target } from "../harness/target.ts";
 import {
   drain,
   exchangeName,
@@ -12,8 +13,7 @@ import {
   publish,
   queueName,
   until,
-} from "../clients/session.ts";
-import { target } from "../harness/target.ts";
+} from "../protocols/clients/session.ts";
 import { type Bus, openBus } from "./bus.ts";
 
 let bus: Bus;

@@ -3,9 +3,9 @@ import { spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { connect } from "amqplib";
 import { afterAll, expect, it } from "vitest";
+import { blocks } from "../docs/readme/documents.ts";
 import { bootGateway } from "../harness/booted.ts";
 import { endProcess, own, releaseAll } from "../harness/owned.ts";
-import { blocks } from "../readme/documents.ts";
 import { openBus } from "./bus.ts";
 
 afterAll(releaseAll);

@@ -7,9 +7,17 @@ import { headers, type Msg } from "@nats-io/transport-node";
 import type { ConfirmChannel } from "amqplib";
 import { message as amqp10 } from "rhea";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { connect10, openSender, send } from "../amqp10/session.ts";
-import { drain, exchangeName, get, newExchange, newQueue, openConfirmChannel, until } from "../clients/session.ts";
 import { target } from "../harness/target.ts";
+import { connect10, openSender, send } from "../protocols/amqp10/session.ts";
+import {
+  drain,
+  exchangeName,
+  get,
+  newExchange,
+  newQueue,
+  openConfirmChannel,
+  until,
+} from "../protocols/clients/session.ts";
 import { type Bus, openBus } from "./bus.ts";
 
 let bus: Bus;

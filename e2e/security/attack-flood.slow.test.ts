@@ -8,8 +8,8 @@ import { type Gateway, startGateway } from "../harness/gateway.ts";
 import { ownTime } from "../harness/own-time.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { AmqpSocket } from "../harness/socket.ts";
-import { startCanary } from "../hostile/canary.ts";
-import { growthDuring } from "../hostile/memory.ts";
+import { startCanary } from "./hostile/canary.ts";
+import { growthDuring } from "./hostile/memory.ts";
 
 afterAll(releaseAll);
 

@@ -14,7 +14,7 @@ import {
 import { type Gateway, startGateway } from "../harness/gateway.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { AmqpSocket } from "../harness/socket.ts";
-import { growthDuring } from "../hostile/memory.ts";
+import { growthDuring } from "./hostile/memory.ts";
 
 let key: Signing;
 let rsa: Signing;

@@ -9,8 +9,8 @@ import { AUDIENCE, ISSUER, signing, token } from "../../packages/broker/test/aut
 import { type Gateway, type GatewayOptions, startGateway } from "../harness/gateway.ts";
 import { startNats } from "../harness/nats-server.ts";
 import { releaseAll, temporaryFolder } from "../harness/owned.ts";
-import { Http } from "../management/http.ts";
-import { entityFile, tokenFor } from "../servicebus/entity-file.ts";
+import { Http } from "../operations/management/http.ts";
+import { entityFile, tokenFor } from "../protocols/servicebus/entity-file.ts";
 import { Authority, missingOpenssl } from "./authority.ts";
 import { app, DocumentedBus } from "./documented-bus.ts";
 import * as probe from "./door-probes.ts";

@@ -5,7 +5,7 @@ import { afterAll, describe, expect, it } from "vitest";
 import { type BootedGateway, bootGateway } from "../harness/booted.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { startProxy } from "../harness/proxy.ts";
-import { missingHaproxy, startHaproxy } from "../ops/haproxy.ts";
+import { missingHaproxy, startHaproxy } from "../operations/ops/haproxy.ts";
 import { Authority, missingOpenssl } from "./authority.ts";
 
 afterAll(releaseAll);

@@ -1,10 +1,10 @@
 // The permissions and tags of the embedded server's users.
 import type { ConfirmChannel } from "amqplib";
 import { beforeAll, describe, expect, it } from "vitest";
-import { connectTo } from "../amqp10/rhea.ts";
-import { Transactor } from "../amqp10/transactor.ts";
 import { bootGateway } from "../harness/booted.ts";
-import { Http, managementUrl } from "../management/http.ts";
+import { Http, managementUrl } from "../operations/management/http.ts";
+import { connectTo } from "../protocols/amqp10/rhea.ts";
+import { Transactor } from "../protocols/amqp10/transactor.ts";
 import { channelOf, closing, drain, type Login, login, publish } from "./logins.ts";
 
 const NONE = { configure: "", write: "", read: "" };

@@ -1,4 +1,4 @@
-/** Which streams a backup has, and gateways that start in the middle of a backup or restore. e2e/cli tests the commands. */
+/** Which streams a backup has, and gateways that start in the middle of a backup or restore. e2e/operations/cli tests the commands. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { jetstreamManager } from "@nats-io/jetstream";
@@ -7,7 +7,7 @@ import { afterAll, expect, it, onTestFinished } from "vitest";
 import { failToStart, startGateway } from "../../../e2e/harness/gateway.ts";
 import { startNats } from "../../../e2e/harness/nats-server.ts";
 import { releaseAll, temporaryFolder } from "../../../e2e/harness/owned.ts";
-import { Http, managementUrl } from "../../../e2e/management/http.ts";
+import { Http, managementUrl } from "../../../e2e/operations/management/http.ts";
 import { backUp } from "../src/admin/backup/backup.ts";
 import type { Job } from "../src/admin/backup/job.ts";
 import { SnapshotApi } from "../src/admin/backup/nats.ts";

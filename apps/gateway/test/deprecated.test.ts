@@ -1,4 +1,4 @@
-/** Deprecated settings and configuration keys. e2e/releases boots a gateway with them. */
+/** Deprecated settings and configuration keys. e2e/operations/releases boots a gateway with them. */
 import { expect, it } from "vitest";
 import { parseConfig } from "../src/config/parse.ts";
 import { type ParsedConfig, SETTINGS, upgradeConfig } from "../src/deprecated.ts";

@@ -1,6 +1,6 @@
 /** No command, flag, variable, configuration key or management route of a release disappears. */
 import { describe, expect, it } from "vitest";
-import { listCommands, RELEASES, recorded } from "../../../e2e/releases/releases.ts";
+import { listCommands, RELEASES, recorded } from "../../../e2e/operations/releases/releases.ts";
 import { program } from "../src/cli/program.ts";
 import { gatherSettings, parseConfigFile } from "../src/config/gather.ts";
 import { findRoute } from "../src/http/management/routes.ts";

@@ -1,6 +1,6 @@
 /**
  * Workers as real processes: one port, one bus, one line that says it serves; one that dies is replaced, a stop drains
- * all of them. What the replicas agree on is tested in e2e/replicas.
+ * all of them. What the replicas agree on is tested in e2e/faults/replicas.
  */
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";

@@ -1,4 +1,4 @@
-/** Deprecated limits and counters. e2e/releases tests the deprecated calls on a running broker. */
+/** Deprecated limits and counters. e2e/operations/releases tests the deprecated calls on a running broker. */
 import { expect, it } from "vitest";
 import { DEFAULT_LIMITS, toCounters, upgradeLimits } from "../src/deprecated.ts";
 import type { Limits } from "../src/server/limits.ts";

@@ -1,6 +1,6 @@
 /**
  * Queues that end with a server of the bus: whose, how it is noticed, and what their clients are told. One real server plays
- * one of several here; e2e/cluster kills real ones.
+ * one of several here; e2e/faults/cluster kills real ones.
  */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { NatsServer } from "../../../../topology/test/nats-server.ts";

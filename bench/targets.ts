@@ -1,0 +1,103 @@
+// What is measured: our gateway with its embedded nats-server, in its default configuration, and RabbitMQ 4; then three servers of each.
+// Used by main and own rows. Separate because starting and stopping brokers is none of the rows' business.
+// The reference is one that runs already (AMQP_BENCH_REFERENCE=<port>:<pid>), or is started by rabbitmq.sh beside this file.
+import { spawnSync } from "node:child_process";
+import { existsSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+import { NatsCluster } from "../e2e/faults/cluster/servers.ts";
+import { type Gateway, type GatewayOptions, startGateway } from "../e2e/harness/gateway.ts";
+import { familyOf } from "./processes.ts";
+
+const SCRIPT = fileURLToPath(new URL("rabbitmq.sh", import.meta.url));
+const FOLDER = fileURLToPath(new URL(".rabbitmq4", import.meta.url));
+const REFERENCE_PORT = 5743;
+const REFERENCE_CLUSTER = [5753, 5763, 5773] as const;
+
+/** A broker under load, or nats-server alone. */
+export interface Target {
+  readonly name: "gateway" | "rabbitmq" | "bus";
+  readonly port: number;
+  /** Of another server of its cluster. */
+  readonly otherPort?: number;
+  /** Everything whose CPU counts; the broker itself first. */
+  pids(): readonly number[];
+  stop(): Promise<void>;
+}
+
+/** Our gateways, and the bus behind them, which rows also load directly. */
+export interface Ours extends Target {
+  /** How many of {@link pids} are gateways: they come first. */
+  readonly gateways: number;
+  readonly bus: Target;
+}
+
+/** The gateway as `npm start` runs it, but for its ports, its data folder and a quieter log. */
+export async function startOurs(options: GatewayOptions = {}): Promise<Ours & { readonly gateway: Gateway }> {
+  const gateway = await startGateway({ ...options, env: { LOG_LEVEL: "info", ...options.env } });
+  return {
+    name: "gateway",
+    port: gateway.port,
+    pids: () => familyOf(gateway.pid),
+    stop: () => gateway.stop(),
+    gateways: 1,
+    bus: busOf([gateway.natsUrl], () => familyOf(gateway.pid).slice(1)),
+    gateway,
+  };
+}
+
+/** Three nats-servers with three copies of everything, and two gateways. `settings`: of JetStream, beside its store. */
+export async function startOurCluster(settings: string): Promise<Ours> {
+  const cluster = await NatsCluster.start({ jetstream: settings });
+  const env = { NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3", LOG_LEVEL: "info" };
+  // One after the other: the first one creates the stream.
+  const gateways = [await startGateway({ env }), await startGateway({ env })] as const;
+  const servers = cluster.servers.map(({ pid }) => pid);
+  return {
+    name: "gateway",
+    port: gateways[0].port,
+    otherPort: gateways[1].port,
+    pids: () => [...gateways.map(({ pid }) => pid), ...servers],
+    stop: async () => {
+      await Promise.all(gateways.map((gateway) => gateway.stop()));
+      await cluster.stop();
+    },
+    gateways: gateways.length,
+    bus: busOf(
+      cluster.servers.map(({ url }) => url),
+      () => servers,
+    ),
+  };
+}
+
+/** Stopped with the gateways. */
+function busOf([url = ""]: readonly string[], pids: Target["pids"]): Target {
+  return { name: "bus", port: Number(new URL(url).port), pids, stop: async () => {} };
+}
+
+/** RabbitMQ 4, or what is missing for it. */
+export function startReference(): Target | string {
+  const running = /^(\d+):(\d+)$/.exec(process.env.AMQP_BENCH_REFERENCE ?? "");
+  if (running === null) return startRabbit("start", [REFERENCE_PORT]);
+  return { name: "rabbitmq", port: Number(running[1]), pids: () => [Number(running[2])], stop: async () => {} };
+}
+
+/** Three nodes of it in one cluster, or what is missing for them. */
+export function startReferenceCluster(): Target | string {
+  return startRabbit("cluster", REFERENCE_CLUSTER);
+}
+
+function startRabbit(how: "start" | "cluster", ports: readonly [number, ...number[]]): Target | string {
+  if (process.getuid?.() !== 0) return "rabbitmq.sh needs root (it builds a chroot); or name a running one";
+  if (!existsSync(FOLDER) && spawnSync("apt-get", ["--version"]).error !== undefined) {
+    return "rabbitmq.sh needs Debian's packages; or name a running one";
+  }
+  const { status, stdout } = spawnSync("bash", [SCRIPT, how, FOLDER, ...ports.map(String)], {
+    encoding: "utf8",
+    stdio: ["ignore", "pipe", "inherit"],
+  });
+  const pids = (stdout.trim().split("\n").at(-1) ?? "").split(" ").map(Number);
+  if (status !== 0 || !pids.every((pid) => pid > 0)) return "rabbitmq.sh could not start it (see above)";
+  const [port, otherPort = port] = ports;
+  const stop = async () => void spawnSync("bash", [SCRIPT, "stop", FOLDER], { stdio: "inherit" });
+  return { name: "rabbitmq", port, otherPort, pids: () => pids, stop };
+}

@@ -1,0 +1,57 @@
+// The programs in examples/ do what they say, run as a user runs them.
+import { type ChildProcess, execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import { fileURLToPath } from "node:url";
+import amqp from "amqplib";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { startNats } from "../../harness/nats-server.ts";
+import { endProcess, own, releaseAll } from "../../harness/owned.ts";
+
+const folder = fileURLToPath(new URL("../../../examples/", import.meta.url));
+const children: ChildProcess[] = [];
+let env: NodeJS.ProcessEnv;
+
+beforeAll(async () => {
+  env = { ...process.env, NATS_URL: (await startNats()).url, PORT: "0" };
+});
+afterAll(async () => {
+  // They end in order only while NATS is there.
+  await Promise.all(children.map((child) => endProcess(child, "SIGTERM")));
+  await releaseAll();
+});
+
+const run = (args: readonly string[], input = Buffer.alloc(0)): string =>
+  execFileSync(process.execPath, args, { cwd: folder, input, encoding: "utf8" });
+
+/** Resolves with the first line, which says where it serves. */
+async function serve(program: string): Promise<string> {
+  const child = spawn(process.execPath, [program], { cwd: folder, env, stdio: ["ignore", "pipe", "inherit"] });
+  own(child);
+  children.push(child);
+  const [line] = await once(child.stdout, "data");
+  return String(line).trim();
+}
+
+it("capture.js prints a captured connection", () => {
+  expect(run(["capture.js"], Buffer.from("414d51500000090108000000000000ce", "hex"))).toBe(
+    "ch=0 protocol-header 0-0-9-1\nch=0 heartbeat\n",
+  );
+});
+
+it("translate.js shows subject and filters", () => {
+  const table = run(["translate.js", "topic", "orders", "eu.#", "eu.paid"]);
+  for (const text of ["amqp.orders.eu.paid", "amqp.orders.eu  amqp.orders.eu.>", "true"]) expect(table).toContain(text);
+});
+
+it("embed.js serves AMQP, and front-end.js the same queues over HTTP", async () => {
+  const connection = await amqp.connect(await serve("embed.js"));
+  const url = `${await serve("front-end.js")}/letters`;
+  expect((await fetch(url, { method: "POST", body: "first" })).status).toBe(201);
+  const channel = await connection.createConfirmChannel();
+  channel.sendToQueue("letters", Buffer.from("second"));
+  await channel.waitForConfirms();
+  expect(await (await fetch(url)).text()).toBe("first");
+  const message = await channel.get("letters");
+  expect(message === false ? undefined : message.content.toString()).toBe("second");
+  await connection.close();
+});

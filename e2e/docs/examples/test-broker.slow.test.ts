@@ -1,0 +1,60 @@
+// startTestBroker, as an application's tests use it.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { readdirSync } from "node:fs";
+import { startTestBroker } from "@amqp/gateway";
+import { ServiceBusClient } from "@azure/service-bus";
+import { connect } from "amqplib";
+import { afterEach, expect, test, vi } from "vitest";
+import { accepts } from "../../../apps/gateway/test/program.ts";
+import { own, temporaryFolder } from "../../harness/owned.ts";
+import { entityFile } from "../../protocols/servicebus/entity-file.ts";
+
+afterEach(() => vi.unstubAllEnvs());
+
+test("brokers are separate and ignore the environment", async () => {
+  await using first = await startTestBroker();
+  vi.stubEnv("NATS_URL", first.natsUrl);
+  await using second = await startTestBroker();
+  for (const { url } of [first, second]) {
+    const connection = await connect(url);
+    const channel = await connection.createConfirmChannel();
+    await channel.assertQueue("orders");
+    channel.sendToQueue("orders", Buffer.from("order"));
+    await channel.waitForConfirms();
+    expect(await channel.checkQueue("orders")).toMatchObject({ messageCount: 1 });
+    await connection.close();
+  }
+});
+
+test("the connection string serves the Service Bus SDK", async () => {
+  await using broker = await startTestBroker({ args: ["--servicebus-config", entityFile([{ Name: "orders" }])] });
+  const client = new ServiceBusClient(broker.connectionString);
+  await client.createSender("orders").sendMessages({ body: "order" });
+  expect(await client.createReceiver("orders").receiveMessages(1)).toMatchObject([{ body: "order" }]);
+  await client.close();
+});
+
+test("disposal and a failed start leave no data", async () => {
+  const folder = temporaryFolder("test-broker");
+  vi.stubEnv("TMPDIR", folder);
+  {
+    await using _broker = await startTestBroker();
+    expect(readdirSync(folder)).toHaveLength(1);
+  }
+  await expect(startTestBroker({ args: ["--profil", "rabbitmq"] })).rejects.toThrow("did you mean --profile?");
+  expect(readdirSync(folder)).toEqual([]);
+});
+
+test("a killed test process leaves neither a nats-server nor data", async () => {
+  const folder = temporaryFolder("test-broker");
+  const program = 'console.log((await (await import("@amqp/gateway")).startTestBroker()).natsUrl)';
+  const options = { cwd: import.meta.dirname, env: { ...process.env, TMPDIR: folder } };
+  const child = spawn(process.execPath, ["--input-type=module", "-e", program], options);
+  own(child);
+  const port = Number(new URL(String(await once(child.stdout, "data"))).port);
+  expect(await accepts(port)).toBe(true);
+  child.kill("SIGKILL");
+  await expect.poll(() => readdirSync(folder)).toEqual([]);
+  await expect.poll(() => accepts(port)).toBe(false);
+});

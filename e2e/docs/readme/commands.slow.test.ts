@@ -1,0 +1,82 @@
+/**
+ * Every command of the documents is run by a shell, block by block, and succeeds. What would serve until it is stopped only checks
+ * its settings; what would run for minutes, that there is such a program.
+ */
+import { spawnSync } from "node:child_process";
+import { chmodSync, writeFileSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { BIN, type Gateway, startGateway } from "../../harness/gateway.ts";
+import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
+import { type Block, blocks, root } from "./documents.ts";
+
+/** Run by tests of their own (e2e/operations/ops/runbook.slow.test.ts, e2e/operations/management, e2e/operations/cli, e2e/security/users.slow.test.ts), or in need of Docker or Azure. */
+const isElsewhere = ({ document, code }: Block): boolean =>
+  document === "docs/operators/runbook.md" ||
+  document === "docs/operators/backup.md" ||
+  /^(curl|docker|npm start -- --user|amqp-gateway user|export SERVICEBUS_CONNECTION)/.test(code);
+
+/** Programs by the names that the documents call them. `$NODE`, `$BIN` and `$ROOT` are set. */
+const PROGRAMS: Readonly<Record<string, string>> = {
+  "amqp-gateway": `case "$1" in
+    --help | [a-z]*) exec "$NODE" "$BIN" "$@" ;;
+    *) exec "$NODE" "$BIN" config "$@" ;;
+  esac`,
+  npm: `case "$1" in
+    start) shift; [ "$1" = -- ] && shift; exec amqp-gateway "$@" ;;
+    install) exit 0 ;;
+    run) grep -q "\\"$2\\": " "$ROOT/package.json" ;;
+    *) grep -q "\\"$1\\": " "$ROOT/package.json" ;;
+  esac`,
+  // Options before the program's name.
+  node: `for word; do case "$word" in -*) ;; *) exec test -f "$ROOT/$word" ;; esac; done`,
+  // What administrators install must be here.
+  sudo: `for word; do case "$word" in /opt/amqp/*) test -e "$ROOT/\${word#/opt/amqp/}" || exit 1 ;; esac; done`,
+  rabbitmqctl: `cp "$ROOT/apps/gateway/test/definitions/rabbitmq-3.13.json" "$2"`,
+};
+
+const commands = blocks.filter((block) => block.language === "sh" && !isElsewhere(block));
+/** With what they print; `…` stands for lines that are left out. */
+const sessions = blocks.filter(({ language }) => language === "console");
+
+describe("the commands of the documents", () => {
+  const folder = temporaryFolder("docs");
+  let gateway: Gateway;
+
+  beforeAll(async () => {
+    for (const [name, script] of Object.entries(PROGRAMS)) {
+      writeFileSync(join(folder, name), `#!/bin/sh\n${script}\n`);
+      chmodSync(join(folder, name), 0o755);
+    }
+    gateway = await startGateway({ env: { AMQP_NAMES: "escaped" } });
+  });
+  afterAll(releaseAll);
+
+  const run = (script: string, more: Readonly<Record<string, string>> = {}) => {
+    const env = {
+      ...process.env,
+      PATH: `${folder}${delimiter}${process.env.PATH}`,
+      NATS_URL: gateway.natsUrl,
+      ...{ NODE: process.execPath, BIN, ROOT: root },
+      ...more,
+    };
+    return spawnSync("bash", ["-c", `set -ae\n${script}`], { cwd: folder, env, encoding: "utf8" });
+  };
+
+  it.each(commands)("$document:$line", ({ document, code }) => {
+    // Variables alone are settings, and those of Service Bus go with this one.
+    const isSettings = !/^[a-z]/m.test(code);
+    const script = `${code.replaceAll("<tenant>", "tenant")}\n${isSettings ? "amqp-gateway config" : ""}`;
+    const { status, stderr } = run(
+      script,
+      document === "docs/users/servicebus.md" ? { AMQP_SERVICEBUS_CONFIG: "-" } : {},
+    );
+    expect({ status, stderr }).toEqual({ status: 0, stderr: "" });
+  });
+
+  it.each(sessions)("$document:$line prints what stands there", ({ code }) => {
+    const [, command = "", printed = ""] = /^\$ (.*)\n([\s\S]*)$/.exec(code) ?? [];
+    const { stdout } = run(command);
+    for (const line of printed.split("\n")) if (line !== "…") expect(stdout.split("\n")).toContain(line);
+  });
+});

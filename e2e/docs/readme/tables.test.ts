@@ -1,0 +1,19 @@
+/** The tables in the documentation are those of the code. */
+import { readFileSync } from "node:fs";
+import { notImplemented } from "@amqp/broker";
+import { SETTINGS } from "@amqp/gateway";
+import { expect, test } from "vitest";
+import { DOCUMENTS, withTables } from "../../../scripts/readme.mjs";
+import { DIFFERENCES } from "../../protocols/clients/differences.ts";
+
+const code = { refusals: notImplemented(), differences: DIFFERENCES, settings: SETTINGS };
+
+test.each(DOCUMENTS)("%s has the tables of the code (node scripts/readme.mjs updates it)", (path) => {
+  const text = readFileSync(new URL(`../../../${path}`, import.meta.url), "utf8");
+  expect(text).toBe(withTables(text, code));
+});
+
+test("every table is in a document", () => {
+  const texts = DOCUMENTS.map((path) => readFileSync(new URL(`../../../${path}`, import.meta.url), "utf8")).join("");
+  for (const name of Object.keys(code)) expect(texts).toMatch(new RegExp(`<!-- ${name} -->[\\s\\S]+<!-- /${name} -->`));
+});

@@ -1,0 +1,66 @@
+// One delivery that a client never acknowledges keeps itself, and nothing of what its queue settles after it: also where the
+// stream has a size limit, so that publishers would wait for ever.
+import amqp, { type ConsumeMessage } from "amqplib";
+import { afterAll, beforeAll, expect, it, vi } from "vitest";
+import { type Bus, openBus } from "../../crosswire/bus.ts";
+import { type Gateway, startGateway } from "../../harness/gateway.ts";
+import { releaseAll } from "../../harness/owned.ts";
+
+vi.setConfig({ testTimeout: 180_000 });
+
+const LIMIT = 8 * 1024 * 1024;
+const BODY = Buffer.alloc(4 * 1024, "x");
+
+let gateway: Gateway;
+let bus: Bus;
+
+beforeAll(async () => {
+  gateway = await startGateway({ env: { AMQP_STREAM_MAX_BYTES: `${LIMIT}` } });
+  bus = await openBus(gateway.natsUrl);
+});
+afterAll(async () => {
+  await bus.close();
+  await releaseAll();
+});
+
+it("lets four times the stream's size pass beside one forgotten delivery", async () => {
+  const connection = await amqp.connect(gateway.url);
+  const publisher = await connection.createConfirmChannel();
+  await publisher.assertQueue("work");
+  const worker = await connection.createChannel();
+  await worker.prefetch(100);
+  let forgotten: ConsumeMessage | undefined;
+  let passed = 0;
+  const { consumerTag } = await worker.consume("work", (message) => {
+    if (message === null) return;
+    if (message.content.toString() === "forgotten") forgotten = message;
+    else {
+      worker.ack(message);
+      passed++;
+    }
+  });
+  publisher.sendToQueue("work", Buffer.from("forgotten"));
+  /** A full stream refuses: then it is published again. */
+  const publish = (): Promise<void> =>
+    new Promise((resolve) => {
+      publisher.sendToQueue("work", BODY, {}, (error: unknown) => resolve(error ? publish() : undefined));
+    });
+  const total = (4 * LIMIT) / BODY.length;
+  for (let sent = 0; sent < total; sent += 200) await Promise.all(Array.from({ length: 200 }, publish));
+  await expect.poll(() => passed).toBeGreaterThanOrEqual(total);
+
+  // A client that cancels and gives it back: it comes again, and then nothing is left.
+  await worker.cancel(consumerTag);
+  if (forgotten === undefined) throw new Error("it was not delivered");
+  worker.nack(forgotten);
+  const texts: string[] = [];
+  await expect
+    .poll(async () => {
+      const message = await worker.get("work", { noAck: true });
+      if (message !== false) texts.push(message.content.toString());
+      return texts;
+    })
+    .toEqual(["forgotten"]);
+  await expect.poll(() => bus.messages()).toBe(0);
+  await connection.close();
+});

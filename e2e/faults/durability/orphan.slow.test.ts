@@ -1,0 +1,26 @@
+// A consumer that NATS makes after its queue is gone, as where a request was kept while the servers had no leader.
+import { connect } from "amqplib";
+import { afterAll, expect, it } from "vitest";
+import { openBus } from "../../crosswire/bus.ts";
+import { startGateway } from "../../harness/gateway.ts";
+import { releaseAll } from "../../harness/owned.ts";
+
+afterAll(releaseAll);
+
+it("is deleted soon after a gateway began to lead", async () => {
+  const gateway = await startGateway();
+  const bus = await openBus(gateway.natsUrl);
+  const connection = await connect(gateway.url);
+  const channel = await connection.createChannel();
+  await channel.assertQueue("gone");
+  await channel.assertQueue("stays");
+  const { config } = await bus.manager.consumers.info("AMQP", "gone");
+  await channel.deleteQueue("gone");
+  await expect.poll(() => bus.consumers()).toEqual(["stays"]);
+  await bus.manager.consumers.add("AMQP", config);
+  expect((await bus.consumers()).toSorted()).toEqual(["gone", "stays"]);
+  await expect.poll(() => bus.consumers()).toEqual(["stays"]);
+  expect(await channel.checkQueue("stays")).toMatchObject({ messageCount: 0 });
+  await connection.close();
+  await bus.close();
+});

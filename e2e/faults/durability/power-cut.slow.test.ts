@@ -1,0 +1,194 @@
+// Power cuts under the embedded server, one after the other on the same disk, with publishers of all three protocols.
+// AMQP_POWER_CUTS sets their number.
+import { once } from "node:events";
+import { ServiceBusClient } from "@azure/service-bus";
+import amqplib from "amqplib";
+import rhea from "rhea";
+import { afterEach, expect, it } from "vitest";
+import { openBus } from "../../crosswire/bus.ts";
+import { type Gateway, startGateway } from "../../harness/gateway.ts";
+import { releaseAll } from "../../harness/owned.ts";
+import { PATIENCE, until } from "../../harness/patience.ts";
+import { mountDisk, whyNoDisk } from "../../harness/power-cut.ts";
+import { connectionString, entityFile } from "../../protocols/servicebus/entity-file.ts";
+
+const CUTS = Number(process.env.AMQP_POWER_CUTS ?? 3);
+const SERVICE_BUS_QUEUE = "invoices";
+const BATCH_MESSAGES = 25;
+/** Short, so that cuts fall before, during and after the move of a message. */
+const MOVE_DELAY_MS = 50;
+/** The method ids of `tx.select` and `tx.commit`, for which amqplib has no function. */
+const [TX_SELECT, TX_COMMIT] = [0x5a_000a, 0x5a_0014];
+
+interface Rpc {
+  rpc(method: number, fields: object, answer: number): Promise<unknown>;
+}
+
+afterEach(releaseAll);
+
+it.for([
+  { keeps: "every confirmed message by default", sync: undefined },
+  { keeps: "messages confirmed after the restart with AMQP_SYNC=interval", sync: "interval" },
+  { keeps: "every confirmed message with AMQP_SYNC=always", sync: "always" },
+])("delivers $keeps", { timeout: (CUTS + 2) * PATIENCE }, async ({ sync }, { skip }) => {
+  expect(CUTS, "AMQP_POWER_CUTS").toBeGreaterThan(0);
+  const reason = await whyNoDisk();
+  skip(reason !== undefined, reason);
+  const disk = await mountDisk(sync === undefined ? ["noauto_da_alloc"] : []);
+  const env = {
+    AMQP_SYNC: sync,
+    AMQP_PROFILE: "rabbitmq",
+    AMQP_SERVICEBUS_CONFIG: entityFile([{ Name: SERVICE_BUS_QUEUE }]),
+  };
+  let gateway = await startGateway({ dataDir: disk.path, env });
+  // Each queue is created late in the stream, so its bindings begin at a sequence that a cut can undo.
+  await pass(gateway, "warm-up", 10);
+  for (let cut = 1; cut <= CUTS; cut++) {
+    const queue = `orders-${cut}`;
+    // By default, a queue that was declared just before the cut survives too.
+    if (sync !== undefined || cut % 3 !== 0) {
+      await pass(gateway, queue, 1);
+      await disk.sync();
+      // A trim replaces the synced message block with one that is only in the page cache.
+      await pass(gateway, queue, 1);
+    }
+    if (cut % 3 !== 0) await untilTrimmed(gateway);
+
+    const before = await connect(gateway, queue);
+    await before.publish();
+    if (cut % 3 !== 2) await disk.commitJournal();
+    // The cut comes while publishes are in flight.
+    const { length } = before.confirmed;
+    void before.publish().catch(() => undefined);
+    await until(() => before.confirmed.length > length);
+    await gateway.crash();
+    await disk.cutPower();
+    void before.close();
+
+    gateway = await startGateway({ dataDir: disk.path, env });
+    const after = await connect(gateway, queue);
+    await after.publish();
+    await after.receive([...(sync === "interval" ? [] : before.confirmed), ...after.confirmed]);
+    await after.close();
+  }
+  await gateway.stop();
+});
+
+async function pass(gateway: Gateway, queue: string, batches: number): Promise<void> {
+  const clients = await connect(gateway, queue);
+  for (let batch = 0; batch < batches; batch++) await clients.publish();
+  await clients.receive(clients.confirmed);
+  await clients.close();
+}
+
+async function untilTrimmed({ natsUrl }: Gateway): Promise<void> {
+  const bus = await openBus(natsUrl);
+  await expect.poll(() => bus.messages(), { message: "messages left in the stream" }).toBe(0);
+  await bus.close();
+}
+
+interface Clients {
+  /** The bodies that the broker has confirmed so far. */
+  readonly confirmed: readonly string[];
+  /** Publishes a batch on every route and waits for the confirms. */
+  publish(): Promise<void>;
+  /** Consumes until all these bodies have arrived. */
+  receive(expected: readonly string[]): Promise<void>;
+  close(): Promise<void>;
+}
+
+let published = 0;
+
+/** Connects by all three protocols, and declares and binds the queue as an application does at its start. */
+async function connect({ url, port }: Gateway, queue: string): Promise<Clients> {
+  const connection = await amqplib.connect(url);
+  connection.on("error", () => undefined);
+  const channel = await connection.createConfirmChannel();
+  await channel.assertQueue(queue);
+  await channel.bindQueue(queue, "amq.direct", queue);
+  await channel.bindQueue(queue, "amq.headers", "", { queue });
+  await channel.assertExchange("later", "x-delayed-message", { arguments: { "x-delayed-type": "direct" } });
+  await channel.bindQueue(queue, "later", queue);
+  const [expiring, stream] = [`${queue}-expiring`, `${queue}-stream`];
+  await channel.assertQueue(expiring, {
+    messageTtl: MOVE_DELAY_MS,
+    deadLetterExchange: "",
+    deadLetterRoutingKey: queue,
+  });
+  await channel.assertQueue(stream, { arguments: { "x-queue-type": "stream" } });
+  const transactional = await connection.createChannel();
+  const call = (id: number) => (transactional as unknown as Rpc).rpc(id, {}, id + 1);
+  await call(TX_SELECT);
+  const connection10 = rhea.create_container().connect({ host: "127.0.0.1", port, reconnect: false });
+  connection10.on("disconnected", () => undefined);
+  const link = connection10.open_sender(`/queues/${queue}`);
+  await once(link, "sendable");
+  const unsettled = new Map<unknown, () => void>();
+  link.on("accepted", ({ delivery }) => unsettled.get(delivery)?.());
+  const serviceBus = new ServiceBusClient(connectionString(port), { retryOptions: { maxRetries: 0 } });
+  const sender = serviceBus.createSender(SERVICE_BUS_QUEUE);
+
+  const publishTo = (exchange: string, body: string, key = queue, headers = {}): Promise<void> =>
+    new Promise((resolve, reject) => {
+      channel.publish(exchange, key, Buffer.from(body), { persistent: true, headers }, (error) =>
+        error ? reject(error) : resolve(),
+      );
+    });
+  const routes: Record<string, (body: string) => Promise<void>> = {
+    binding: (body) => publishTo("amq.direct", body),
+    "default exchange": (body) => publishTo("", body),
+    "headers exchange": (body) => publishTo("amq.headers", body, "", { queue }),
+    delayed: (body) => publishTo("later", body, queue, { "x-delay": MOVE_DELAY_MS }),
+    "dead-lettered": (body) => publishTo("", body, expiring),
+    stream: (body) => publishTo("", body, stream),
+    transaction: async (body) => {
+      transactional.sendToQueue(queue, Buffer.from(body), { persistent: true });
+      await call(TX_COMMIT);
+    },
+    "AMQP 1.0": (body) =>
+      new Promise((resolve) => {
+        unsettled.set(link.send({ durable: true, body: rhea.message.data_section(Buffer.from(body)) }), resolve);
+      }),
+    "Service Bus": (body) => sender.sendMessages({ body }),
+    "Service Bus, scheduled": (body) =>
+      sender.sendMessages({ body, scheduledEnqueueTimeUtc: new Date(Date.now() + MOVE_DELAY_MS) }),
+  };
+  const confirmed: string[] = [];
+  return {
+    confirmed,
+    publish: async () => {
+      const sends = Object.entries(routes).flatMap(([route, send]) =>
+        Array.from({ length: BATCH_MESSAGES }, async () => {
+          const body = `${route} ${published++}`;
+          await send(body);
+          confirmed.push(body);
+        }),
+      );
+      await Promise.all(sends);
+    },
+    receive: async (expected) => {
+      const missing = new Set(expected);
+      const take = (message: amqplib.ConsumeMessage | null): void => {
+        if (message === null) return;
+        missing.delete(message.content.toString());
+        channel.ack(message);
+      };
+      await channel.prefetch(1_000);
+      await channel.consume(queue, take);
+      await channel.consume(stream, take, { arguments: { "x-stream-offset": "first" } });
+      const receiver = serviceBus.createReceiver(SERVICE_BUS_QUEUE);
+      for (const end = performance.now() + PATIENCE; missing.size > 0 && performance.now() < end; ) {
+        const messages = await receiver.receiveMessages(BATCH_MESSAGES, { maxWaitTimeInMs: 200 });
+        await Promise.all(messages.map((message) => receiver.completeMessage(message)));
+        for (const { body } of messages) missing.delete(body);
+      }
+      expect([...missing], `confirmed and not delivered, at ${queue}`).toEqual([]);
+      // The answer follows the acknowledgements.
+      await channel.checkQueue(queue);
+    },
+    close: async () => {
+      connection10.close();
+      await Promise.allSettled([connection.close(), serviceBus.close()]);
+    },
+  };
+}

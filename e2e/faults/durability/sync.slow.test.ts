@@ -1,0 +1,50 @@
+// AMQP_SYNC=always reaches the embedded server, and makes every process store waiting publishes together.
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it } from "vitest";
+import { openBus } from "../../crosswire/bus.ts";
+import { bootGateway } from "../../harness/booted.ts";
+import { startGateway } from "../../harness/gateway.ts";
+import { startNats } from "../../harness/nats-server.ts";
+import { connect, connectionString, entityFile } from "../../protocols/servicebus/namespace.ts";
+import { channelOf, drain, login } from "../../security/logins.ts";
+
+const TEXTS = Array.from({ length: 200 }, (_, i) => `${i}`);
+
+it("groups the publishes of workers in their order, those of Service Bus too", async () => {
+  const env = { AMQP_SYNC: "always", AMQP_SERVICEBUS_CONFIG: entityFile([{ Name: "jobs" }]) };
+  const gateway = await startGateway({ env, args: ["--workers", "2"] });
+  expect(readFileSync(join(gateway.dataDir, "nats-server.conf"), "utf8")).toContain('sync_interval: "always"');
+  const bus = await openBus(gateway.natsUrl);
+  const batched = new Set<string | undefined>();
+  for (const subject of ["amqp.>", "amqp-sb.jobs.>"]) {
+    bus.nats.subscribe(subject, {
+      callback: (_, { headers }) => void (headers?.has("Nats-Batch-Id") && batched.add(subject)),
+    });
+  }
+  await bus.nats.flush();
+
+  const channel = await channelOf(await login(gateway.port, { user: "guest", password: "guest" }));
+  await channel.assertQueue("orders");
+  for (const text of TEXTS) channel.sendToQueue("orders", Buffer.from(text));
+  await channel.waitForConfirms();
+  expect(await drain(channel, "orders")).toEqual(TEXTS);
+
+  const client = connect(connectionString(gateway.port));
+  const sender = client.createSender("jobs");
+  await sender.sendMessages({ body: "first" });
+  await Promise.all(TEXTS.map((body) => sender.sendMessages({ body })));
+  expect((await client.createReceiver("jobs").peekMessages(250)).map(({ body }) => body)).toEqual(["first", ...TEXTS]);
+  await expect.poll(() => batched.size).toBe(2);
+  await client.close();
+  await bus.close();
+  await gateway.stop();
+});
+
+it("warns that it cannot configure an external server", async () => {
+  const server = await startNats();
+  const gateway = await bootGateway({ env: { AMQP_SYNC: "always", NATS_URL: server.url } });
+  expect(gateway.lines.map(({ msg }) => msg)).toContainEqual(expect.stringMatching(/AMQP_SYNC.*sync_interval: always/));
+  await gateway.stop();
+  await server.stop();
+});

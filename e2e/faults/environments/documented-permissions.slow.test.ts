@@ -1,0 +1,77 @@
+// AMQP_AUTH=nats with the nats.conf of docs/operators/security.md, and Service Bus with the gateway user of docs/operators/deployment.md.
+import { afterEach, expect, it } from "vitest";
+import { startGateway } from "../../harness/gateway.ts";
+import { startNats } from "../../harness/nats-server.ts";
+import { releaseAll } from "../../harness/owned.ts";
+import { until } from "../../harness/patience.ts";
+import { entityFile } from "../../protocols/servicebus/entity-file.ts";
+import { createNamespace } from "../../random/torture/namespaces.ts";
+import { app, consumer, DocumentedBus, publisher } from "../../security/documented-bus.ts";
+import { channelOf, login, publish } from "../../security/logins.ts";
+import { runScenario } from "./scenario.ts";
+
+afterEach(releaseAll);
+
+/** The queues `invoices` and `wait` send their dead letters to `dead`. */
+async function start(edit = (configuration: string) => configuration) {
+  const bus = await DocumentedBus.start();
+  bus.edit(edit);
+  const gateway = await startGateway({ env: bus.env });
+  const open = async (user: typeof app) => await channelOf(await login(gateway.port, user));
+  const admin = await open(app);
+  await admin.assertExchange("orders", "fanout");
+  await admin.assertExchange("dlx", "fanout");
+  await admin.assertQueue("dead");
+  await admin.bindQueue("dead", "dlx", "");
+  await admin.assertQueue("invoices", { deadLetterExchange: "dlx" });
+  await admin.bindQueue("invoices", "orders", "");
+  await admin.assertQueue("wait", { deadLetterExchange: "dlx", messageTtl: 50 });
+  const nextDeadLetter = async () => `${(await until(() => admin.get("dead", { noAck: true }))).content}`;
+  return { bus, gateway, open, admin, nextDeadLetter };
+}
+
+it("runs the scenario, and dead-letters what a user without publish permissions rejects", async () => {
+  const { gateway, open, nextDeadLetter } = await start();
+  const [publishing, consuming] = [await open(publisher), await open(consumer)];
+  await runScenario({ port: gateway.port, protocols: ["amqp091", "amqp10"], logins: { admin: app } });
+  await publish(publishing, "orders", "", "poison");
+  consuming.reject(await until(() => consuming.get("invoices")), false);
+  expect(await nextDeadLetter()).toBe("poison");
+});
+
+it("runs the scenario of all three protocols as the documented gateway user", async () => {
+  const namespace = await createNamespace("restricted-user", true);
+  const nats = await startNats(namespace.nats);
+  const env = { ...namespace.env, NATS_URL: nats.url, AMQP_SERVICEBUS_CONFIG: entityFile([]) };
+  const gateway = await startGateway({ env });
+  await runScenario({ port: gateway.port });
+  expect(gateway.lines.filter(({ msg }) => /violation/i.test(msg))).toEqual([]);
+});
+
+it("keeps a dead letter that the gateway's login may not publish, and disconnects nobody", async () => {
+  const { bus, gateway, admin, nextDeadLetter } = await start((text) => text.replace(/^ *"amqp\.>"$/m, ""));
+  await publish(admin, "", "wait", "expired");
+  await until(() => JSON.stringify(gateway.lines).includes("permit the gateway's NATS login to publish to amqp.>"));
+  await publish(admin, "orders", "", "rejected");
+  admin.reject(await until(() => admin.get("invoices")), false);
+  expect(await nextDeadLetter()).toBe("rejected");
+  bus.edit((text) => text);
+  expect(await nextDeadLetter()).toBe("expired");
+});
+
+it("refuses a dead-letter target that the declaring user may neither publish to nor declare", async () => {
+  const allow = ["$KV.amqp.q.mine", "$KV.amqp.x.own", "amqp.dlx.>", "amqp.orders.one", "$SYS.REQ.USER.INFO"];
+  const user = `{ user: narrow, password: p, permissions { publish { allow: ${JSON.stringify(allow)} } } }`;
+  const { open } = await start((text) => text.replace("users: [", () => `users: [ ${user}`));
+  const declare = async (deadLetterExchange: string, key?: string) => {
+    const channel = await open({ user: "narrow", password: "p" });
+    await channel.assertQueue("mine", { deadLetterExchange, ...(key && { deadLetterRoutingKey: key }) });
+    await channel.deleteQueue("mine");
+  };
+  await expect(declare("orders")).rejects.toThrow(/403.*amqp\.orders\.>/);
+  await expect(declare("", "invoices")).rejects.toThrow(/403.*amqp\._\.invoices/);
+  await expect(declare("")).rejects.toThrow(/403/);
+  await declare("orders", "one");
+  await declare("dlx");
+  await declare("own");
+});

@@ -1,0 +1,229 @@
+// An operator fixes an incident in a real browser: finds a poison message, reads why it died, and sends it back.
+// biome-ignore-all lint/performance/useDomNodeTextContent: the tests check the text as it is rendered
+import { mkdirSync, readFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+import { connect as connectAmqp } from "amqplib";
+import type { Browser, BrowserContextOptions, Page } from "playwright-core";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { releaseAll } from "../../harness/owned.ts";
+import { connect, connectionString } from "../../protocols/servicebus/namespace.ts";
+import { faultsOf, launchBrowser, logIn, withoutBrowser } from "./browser.ts";
+import { declareWork, poison, poisonEntity, type Site, startSite } from "./incident.ts";
+
+const SHOTS = fileURLToPath(new URL(".tools/screenshots/", import.meta.url));
+const LOGIN = "admin:secret-1";
+const POISON = '{"order":12345678901234567890,"lines":[{"sku":"A-1","price":null}]}';
+
+describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
+  let site: Site;
+  let browser: Browser;
+
+  beforeAll(async () => {
+    mkdirSync(SHOTS, { recursive: true });
+    const args = ["--profile", "rabbitmq", "--stream-max-bytes", "2GiB"];
+    site = await startSite({ env: { AMQP_USER: LOGIN, AMQP_SERVICEBUS_EMULATOR_KEY: "always" }, args }, LOGIN);
+    browser = await launchBrowser();
+  });
+  afterAll(async () => {
+    await browser?.close();
+    await releaseAll();
+  });
+
+  async function open(place: string, options: BrowserContextOptions = {}, url = site.http.url): Promise<Page> {
+    const page = await browser.newPage({ viewport: { width: 1280, height: 900 }, timezoneId: "UTC", ...options });
+    await page.goto(`${url}/#/${place}`);
+    await logIn(page, "admin", "secret-1");
+    return page;
+  }
+
+  /** Opens a dialog, fills it, and submits it. Resolves to the notice of the result. */
+  async function act(page: Page, button: string, fields: Readonly<Record<string, string>> = {}): Promise<string> {
+    await page.getByRole("button", { name: button, exact: true }).click();
+    const dialog = page.getByRole("dialog");
+    for (const [label, value] of Object.entries(fields)) {
+      const field = dialog.getByLabel(label, { exact: true });
+      const isChoice = await field.evaluate(({ tagName }) => tagName === "SELECT");
+      await (isChoice ? field.selectOption(value) : field.fill(value));
+    }
+    await dialog.locator("[type=submit]").click();
+    return await page.locator(".notice span, dialog [role=alert]").innerText();
+  }
+
+  it("finds a poison message of AMQP 0-9-1, shows why it died, and sends it back", async () => {
+    const { channel } = site;
+    await declareWork(channel, "invoices", "dead");
+    for (const body of ["first", POISON, "last"]) await poison(channel, ["invoices", "dead"], body);
+    const page = await open("queues/%2F");
+    await page.getByRole("link", { name: "dead", exact: true }).click();
+    await expect
+      .poll(() => page.getByRole("region", { name: "Dead letters" }).innerText())
+      .toMatch(/rejected\s+invoices\s+3/);
+    const row = page.getByRole("listitem").filter({ hasText: "A-1" });
+    await row.locator("summary").click();
+    await row.getByText("A consumer rejected it without requeue.").waitFor();
+    expect(await row.getByRole("row").nth(1).innerText()).toMatch(
+      /invoices\s+rejected\s+1\s+\w{3} \d+, \d{4}, [\d:]{8}\s+orders\s+invoices\.eu/,
+    );
+    expect(await row.locator("pre").innerText()).toContain('{\n  "order": 12345678901234567890,\n  "lines": [\n    {');
+    await row.getByRole("checkbox").check();
+    expect(await act(page, "Send back selected")).toBe("Moved 1 message.");
+    expect(await channel.get("invoices", { noAck: true })).toMatchObject({
+      content: Buffer.from(POISON),
+      fields: { routingKey: "invoices.eu" },
+    });
+    await expect.poll(() => page.locator("summary code").allInnerTexts()).toEqual(["first", "last"]);
+    await page.close();
+  });
+
+  it("finds a poison message of Service Bus, shows why it died, and sends it back", async () => {
+    const client = connect(connectionString(site.gateway.port));
+    await poisonEntity(client, ["payments"], { body: Buffer.from(POISON), subject: "charge" }, "CardDeclined");
+    await poisonEntity(client, ["payments"], { body: "other" }, "Timeout");
+    const page = await open("");
+    await page.getByRole("link", { name: "Service Bus" }).click();
+    await page.getByRole("link", { name: "2 dead letters in payments" }).click();
+    const row = page.getByRole("listitem").filter({ hasText: "A-1" });
+    await row.locator("summary").click();
+    await row.getByText("CardDeclined in payments. The card has expired.").waitFor();
+    expect(await act(page, "Send back all “CardDeclined” from payments")).toBe("Moved 1 message.");
+    const receiver = client.createReceiver("payments", { receiveMode: "receiveAndDelete" });
+    expect(await receiver.receiveMessages(1)).toMatchObject([{ subject: "charge" }]);
+    await expect.poll(() => page.locator("summary .badge").allInnerTexts()).toEqual(["Timeout"]);
+    await page.close();
+  });
+
+  it("declares, binds, publishes, purges and deletes, and asks before it destroys", async () => {
+    const { http } = site;
+    const page = await open("exchanges/%2F");
+    await act(page, "New exchange", { Name: "news", Type: "topic" });
+    await page.getByRole("link", { name: "Queues" }).click();
+    expect(await act(page, "New queue", { Name: "inbox", Arguments: "{" })).toContain("Invalid JSON in the arguments");
+    expect(await faultsOf(page)).toEqual([]);
+    await page.keyboard.press("Escape");
+    await act(page, "New queue", { Name: "inbox", Type: "quorum" });
+    await page.getByRole("link", { name: "inbox" }).click();
+    await act(page, "Add binding", { Exchange: "news", "Binding key": "eu.#" });
+    await page.getByRole("link", { name: "news" }).click();
+    await page.getByRole("link", { name: "queue inbox" }).waitFor();
+    await act(page, "Publish", { "Routing key": "eu.1", Payload: "hello", Headers: '{"a":1}' });
+    expect(await http.get("queues/%2F/inbox/peek")).toMatchObject([
+      { payload: "hello", properties: { headers: { a: 1 } } },
+    ]);
+    await act(page, "Unbind inbox from news for the key eu.#");
+    expect(await http.get("exchanges/%2F/news/bindings/source")).toEqual([]);
+    await page.goBack();
+    await page.getByRole("button", { name: "Purge" }).click();
+    // Cancel has the focus, so a stray Enter destroys nothing.
+    await page.getByRole("dialog").waitFor();
+    await page.keyboard.press("Enter");
+    expect(await http.get("queues/%2F/inbox")).toMatchObject({ type: "quorum", messages: 1 });
+    await act(page, "Purge");
+    expect((await http.get("queues/%2F/inbox")).messages).toBe(0);
+    await act(page, "Delete queue");
+    expect((await http.ask("GET", "queues/%2F/inbox")).status).toBe(404);
+    await page.close();
+  });
+
+  it("edits policies and users, closes a connection, and exports and imports definitions", async () => {
+    const { http, gateway } = site;
+    const page = await open("policies/%2F");
+    await act(page, "New policy", { Name: "ttl", Pattern: "^none$", Definition: '{"message-ttl":1000}' });
+    await act(page, "Edit the policy ttl", { Priority: "3" });
+    expect(await http.get("policies/%2F/ttl")).toMatchObject({ priority: 3, definition: { "message-ttl": 1000 } });
+    await page.getByRole("link", { name: "Admin" }).click();
+    await act(page, "New user", { Name: "app", Password: "secret-2" });
+    await page.getByRole("cell", { name: "app", exact: true }).waitFor();
+    await act(page, "Grant access", { User: "app" });
+    const downloading = page.waitForEvent("download");
+    await page.getByRole("button", { name: "Export" }).click();
+    const buffer = readFileSync(await (await downloading).path());
+    await http.ask("DELETE", "policies/%2F/ttl");
+    await page.getByRole("button", { name: "Import" }).click();
+    await page.getByLabel("File").setInputFiles({ name: "definitions.json", mimeType: "application/json", buffer });
+    await page.getByRole("dialog").getByRole("button", { name: "Import" }).click();
+    await page.getByText("Imported the definitions.").waitFor();
+    expect((await http.get("policies/%2F/ttl")).priority).toBe(3);
+
+    const connection = await connectAmqp(gateway.url.replace("guest:guest", "app:secret-2"));
+    const closed = new Promise((resolve) => connection.on("error", () => undefined).on("close", resolve));
+    await page.getByRole("link", { name: "Connections" }).click();
+    await page.getByRole("row").filter({ hasText: "app" }).getByRole("link").click();
+    await act(page, "Close connection");
+    expect(String(await closed)).toContain("closed by an operator");
+    await page.close();
+  });
+
+  it("creates a subscription with a rule, tests the rules, and sends", async () => {
+    const page = await open("servicebus/events");
+    await act(page, "New subscription", { Name: "eu", Properties: '{"MaxDeliveryCount":2}' });
+    await page.getByRole("link", { name: "events/Subscriptions/eu" }).click();
+    await act(page, "Delete the rule $Default");
+    await act(page, "New rule", { Name: "region", "SQL filter": "region = 'eu'" });
+    await act(page, "Edit");
+    await page.goBack();
+    const properties = '{"headers":{"region":"eu","amount":5}}';
+    await page.getByLabel("Properties of the message").fill(properties);
+    await page.getByRole("button", { name: "Test the rules" }).click();
+    const reached = await page.getByRole("region", { name: "Reached subscriptions" }).innerText();
+    expect(reached).toMatch(/audit\s+yes\s+\$Default\s+\S+billing\s+no\s+\S+eu\s+yes\s+region/);
+    await act(page, "Send", { Payload: "x", Properties: properties });
+    expect((await site.http.get("servicebus/events")).subscriptions).toMatchObject([
+      { active: 1 },
+      { active: 0 },
+      { active: 1, properties: { MaxDeliveryCount: "2" } },
+    ]);
+    await page.close();
+  });
+
+  it.each([
+    ["light", { colorScheme: "light" }],
+    ["dark", { colorScheme: "dark" }],
+    ["narrow", { viewport: { width: 390, height: 844 } }],
+  ] as const)(
+    "has no fault that axe-core finds, and no sideways scrolling, in the %s layout",
+    async (layout, options) => {
+      await declareWork(site.channel, "invoices", "dead");
+      await poison(site.channel, ["invoices", "dead"], POISON, {
+        contentType: "application/json",
+        headers: { tenant: "acme" },
+      });
+      await poisonEntity(
+        connect(connectionString(site.gateway.port)),
+        ["payments"],
+        { body: Buffer.from(POISON) },
+        "CardDeclined",
+      );
+      const page = await open("", options);
+      for (const [name, place, text] of [
+        ["dead", "queues/%2F/dead", "Send back"],
+        ["routes", "exchanges/%2F/orders?key=invoices.eu", "invoices.*"],
+        ["entities", "servicebus", "carts"],
+        ["entity", "servicebus/payments?part=dead", "Send back"],
+        ["topic", "servicebus/events", "Test the rules"],
+        ["subscription", "servicebus/events%2FSubscriptions%2Fbilling", "amount > 100"],
+        ["streams", "storage", "AMQP_SB"],
+        ["policies", "policies/%2F", "Operator policies"],
+        ["admin", "admin", "Export"],
+      ] as const) {
+        await page.goto(`${site.http.url}/#/${place}`);
+        await page.getByText(text).first().waitFor();
+        if (text === "Send back") await page.locator("summary").last().click();
+        await page.screenshot({ path: `${SHOTS}${name}-${layout}.png`, fullPage: true });
+        expect(await faultsOf(page), name).toEqual([]);
+        expect(await page.evaluate("document.documentElement.scrollWidth - innerWidth"), name).toBe(0);
+      }
+      await page.close();
+    },
+  );
+
+  it("offers no action while it is read-only", async () => {
+    const { http, channel } = await startSite({ args: ["--management-read-only"] });
+    await declareWork(channel, "invoices", "dead");
+    await poison(channel, ["invoices", "dead"], POISON);
+    const page = await open("queues/%2F/dead", {}, http.url);
+    await page.getByText("read-only").waitFor();
+    await page.getByRole("button", { name: "rejected" }).waitFor();
+    expect(await page.getByRole("button").allInnerTexts()).toEqual(["Log out", "rejected", "Refresh"]);
+    await page.close();
+  });
+});

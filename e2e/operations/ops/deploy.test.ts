@@ -1,0 +1,116 @@
+// The files in deploy/, and the documentation of them, name metrics, settings and ports that exist.
+import { readFileSync } from "node:fs";
+import { SETTINGS } from "@amqp/gateway";
+import { connect } from "amqplib";
+import { afterAll, describe, expect, it } from "vitest";
+import { parse, parseAllDocuments } from "yaml";
+import { startGateway } from "../../harness/gateway.ts";
+import { releaseAll } from "../../harness/owned.ts";
+import { entityFile } from "../../protocols/servicebus/entity-file.ts";
+import { ask, opsPort } from "./ops.ts";
+
+afterAll(releaseAll);
+
+const read = (path: string): string => readFileSync(new URL(`../../../deploy/${path}`, import.meta.url), "utf8");
+
+/** Every metric in a PromQL expression: labels and functions have other names. */
+function metricsIn(texts: readonly string[]): Set<string> {
+  return new Set(texts.flatMap((text) => text.match(/\b(?:amqp|process|nodejs)_\w+/g) ?? []));
+}
+
+interface Panel {
+  readonly targets?: readonly { readonly expr: string }[];
+}
+
+const rules = (parse(read("prometheus/alerts.yml")) as { groups: { rules: { expr: string }[] }[] }).groups.flatMap(
+  (group) => group.rules.map(({ expr }) => expr),
+);
+const dashboard = JSON.parse(read("grafana/amqp-gateway.json")) as { panels: readonly Panel[] };
+const panels = dashboard.panels.flatMap(({ targets = [] }) => targets.map(({ expr }) => expr));
+const documented = read("../docs/operators/monitoring.md");
+
+describe("deploy/", () => {
+  it("asks Prometheus for metrics that a gateway has", async () => {
+    const env = { AMQP_SERVICEBUS_CONFIG: entityFile([{ Name: "orders" }]), AMQP_SERVICEBUS_ADMIN_PORT: "none" };
+    const gateway = await startGateway({ args: ["--ops-port", "0", "--stream-max-bytes", "100000000"], env });
+    const connection = await connect(gateway.url);
+    const channel = await connection.createConfirmChannel();
+    channel.on("error", () => undefined);
+    // The stream is held by a queue, and an error is counted.
+    await channel.assertQueue("held");
+    channel.sendToQueue("held", Buffer.from("m"));
+    await channel.waitForConfirms();
+    await channel.checkQueue("missing").catch(() => undefined);
+    // Of a histogram there are its name, and those of its samples.
+    const names = async (): Promise<Set<string>> => {
+      const pages = ["/metrics", "/metrics/per-object"].map((path) => ask(opsPort(gateway), path));
+      const texts = (await Promise.all(pages)).map(({ text }) => text).join("\n");
+      return new Set([...texts.matchAll(/^(?:# TYPE )?(\w+)/gm)].map(([, name = ""]) => name));
+    };
+    const wanted = metricsIn([...rules, ...panels, documented]);
+    expect(wanted.size).toBeGreaterThan(20);
+    const missing = async (): Promise<readonly string[]> => {
+      const present = await names();
+      return [...wanted].filter((name) => !present.has(name));
+    };
+    await expect.poll(missing).toEqual([]);
+    await connection.close();
+    await gateway.stop();
+  });
+
+  it("sets settings that the gateway has", () => {
+    const files = ["docker/Dockerfile", "docker/entrypoint.sh", "docker/compose.yaml", "kubernetes/gateway.yaml"];
+    const texts = [...files, "systemd/amqp-gateway.service"].map(read).join("\n");
+    const named = new Set(texts.match(/\b(?:AMQP|NATS)_[A-Z_]+/g));
+    const known = new Set<string>(Object.values(SETTINGS).map(({ env }) => env));
+    expect(named.size).toBeGreaterThan(8);
+    expect([...named].filter((name) => !known.has(name))).toEqual([]);
+  });
+
+  it("has systemd start a gateway until there is a NATS server", () => {
+    const unit = read("systemd/amqp-gateway.service");
+    expect(unit).toMatch(/^Restart=always$/m);
+    expect(unit).toMatch(/^\[Unit\]\n(?:[^[].*\n)*StartLimitIntervalSec=0\n/m);
+  });
+
+  it("gives Kubernetes objects that find each other", () => {
+    const objects = parseAllDocuments(read("kubernetes/gateway.yaml")).map((each) => each.toJS() as Manifest);
+    expect(objects.map(({ kind }) => kind)).toEqual(["Deployment", "Service", "PodDisruptionBudget", "NetworkPolicy"]);
+    const [deployment, service, budget, policy] = objects;
+    const template = deployment?.spec.template;
+    const labels = template?.metadata.labels;
+    expect(deployment?.spec.selector).toEqual({ matchLabels: labels });
+    expect(service?.spec.selector).toEqual(labels);
+    expect(budget?.spec.selector).toEqual({ matchLabels: labels });
+    expect(policy?.spec.podSelector).toEqual({ matchLabels: labels });
+    const [container] = template?.spec.containers ?? [];
+    const ports = container?.ports.map(({ name }) => name);
+    expect(ports).toContain(container?.livenessProbe.httpGet.port);
+    expect(ports).toContain(container?.readinessProbe.httpGet.port);
+    expect(ports).toContain(service?.spec.ports?.[0]?.targetPort);
+  });
+});
+
+interface Probe {
+  readonly httpGet: { readonly port: string };
+}
+
+interface Container {
+  readonly ports: readonly { readonly name: string }[];
+  readonly livenessProbe: Probe;
+  readonly readinessProbe: Probe;
+}
+
+/** What this test reads of an object. */
+interface Manifest {
+  readonly kind: string;
+  readonly spec: {
+    readonly selector?: object;
+    readonly podSelector?: object;
+    readonly ports?: readonly { readonly targetPort: string }[];
+    readonly template?: {
+      readonly metadata: { readonly labels: object };
+      readonly spec: { readonly containers: readonly Container[] };
+    };
+  };
+}

@@ -1,0 +1,97 @@
+/** A data directory that a release wrote opens with every message. contents.ts shows how it was written. */
+import { execFileSync } from "node:child_process";
+import { join } from "node:path";
+import type { ServiceBusReceivedMessage, ServiceBusReceiver } from "@azure/service-bus";
+import amqp, { type GetMessage } from "amqplib";
+import { expect, it, onTestFinished } from "vitest";
+import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
+import { temporaryFolder } from "../../harness/owned.ts";
+import { connect, connectionString } from "../../protocols/servicebus/namespace.ts";
+import { LARGE_BODY, PROPERTIES, SCHEDULED_TIME, serviceBusEnv, serviceBusMessage } from "./contents.ts";
+import { FOLDER, RELEASES, recorded } from "./releases.ts";
+
+async function openCopy(release: string, env: Record<string, string> = {}): Promise<BootedGateway> {
+  const dataDir = temporaryFolder("amqp-release");
+  execFileSync("tar", ["-xzf", join(FOLDER, release, "data.tar.gz"), "--no-same-owner", "-C", dataDir]);
+  const gateway = await bootGateway({ dataDir, env });
+  onTestFinished(() => gateway.stop());
+  return gateway;
+}
+
+it.each(RELEASES)("opens the queues, bindings and messages of release %s", async (release) => {
+  const client = await amqp.connect((await openCopy(release)).url);
+  const channel = await client.createConfirmChannel();
+  const drain = async (queue: string, count: number): Promise<GetMessage[]> => {
+    const messages: GetMessage[] = [];
+    const take = async (): Promise<number> => {
+      const message = await channel.get(queue, { noAck: true });
+      return message === false ? messages.length : messages.push(message);
+    };
+    await expect.poll(take, { message: queue }).toBe(count);
+    expect(await take(), queue).toBe(count);
+    for (const { properties } of messages) expect(properties).toEqual(PROPERTIES);
+    return messages;
+  };
+  // A new message shows that the bindings still route.
+  channel.publish("orders", "eu.4", Buffer.from("order 4"), PROPERTIES);
+  await channel.waitForConfirms();
+  const expected = { backlog: [1, 2, 3, 4], late: [2, 3, 4], unbound: [1, 2], purged: [3, 4], consumed: [1, 3, 4] };
+  for (const [queue, numbers] of Object.entries(expected)) {
+    const messages = await drain(queue, numbers.length);
+    expect(
+      messages.map(({ fields, content }) => [fields.exchange, fields.routingKey, `${content}`]),
+      queue,
+    ).toEqual(numbers.map((number) => ["orders", `eu.${number}`, `order ${number}`]));
+    if (queue === "consumed") expect(messages[0]?.fields.redelivered).toBe(true);
+  }
+  expect((await drain("sizes", 2)).map(({ content }) => content.toString("hex"))).toEqual([
+    "",
+    LARGE_BODY.toString("hex"),
+  ]);
+  await client.close();
+});
+
+/** Receives and completes the named messages, and expects no others. */
+async function expectMessages(
+  receiver: ServiceBusReceiver,
+  names: readonly string[],
+): Promise<ServiceBusReceivedMessage[]> {
+  const messages: ServiceBusReceivedMessage[] = [];
+  const peeked = await receiver.peekMessages(10);
+  expect(peeked.map(({ messageId }) => messageId).sort()).toEqual(names.toSorted());
+  for (const _ of names) messages.push(...(await receiver.receiveMessages(1)));
+  expect(messages).toMatchObject(names.map(serviceBusMessage));
+  for (const message of messages) await receiver.completeMessage(message);
+  return messages;
+}
+
+const WITH_SERVICE_BUS = RELEASES.filter((release) =>
+  recorded(release, "variables").includes("AMQP_SERVICEBUS_CONFIG"),
+);
+
+it.each(WITH_SERVICE_BUS)("opens the Service Bus messages and sessions of release %s", async (release) => {
+  const address = connectionString((await openCopy(release, serviceBusEnv())).port);
+  const client = connect(address);
+  // A separate client, because a client continues to peek where it stopped.
+  const jobs = connect(address).createReceiver("jobs");
+  const deferred = (await jobs.peekMessages(10)).flatMap(({ state, sequenceNumber }) =>
+    state === "deferred" && sequenceNumber ? [sequenceNumber] : [],
+  );
+  const received = await jobs.receiveDeferredMessages(deferred);
+  expect(received).toMatchObject([serviceBusMessage("deferred")]);
+  for (const message of received) await jobs.completeMessage(message);
+  const [abandoned, waiting] = await expectMessages(client.createReceiver("jobs"), ["abandoned", "waiting"]);
+  expect(abandoned?.deliveryCount).toBe((waiting?.deliveryCount ?? 0) + 1);
+
+  const dead = await expectMessages(client.createReceiver("jobs", { subQueueType: "deadLetter" }), ["dead"]);
+  expect(dead).toMatchObject([{ deadLetterReason: "invalid", deadLetterErrorDescription: "no address" }]);
+  expect(await client.createReceiver("reminders").peekMessages(10)).toMatchObject([
+    { ...serviceBusMessage("scheduled"), state: "scheduled", scheduledEnqueueTimeUtc: SCHEDULED_TIME },
+  ]);
+
+  const session = await client.acceptSession("carts", "ada");
+  expect(await session.getSessionState()).toEqual({ step: 2 });
+  await expectMessages(session, ["first", "second"]);
+  await expectMessages(client.createReceiver("events", "audit"), ["first", "second"]);
+  await expectMessages(client.createReceiver("events", "billing"), ["second"]);
+});

@@ -1,0 +1,56 @@
+// A real RabbitMQ on loopback, from the folder that ../install.sh fills.
+import { spawn } from "node:child_process";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
+import { connect } from "amqplib";
+import { freePorts } from "../../../harness/free-ports.ts";
+import { own, ownOrphan, temporaryFolder } from "../../../harness/owned.ts";
+import { until } from "../../../harness/patience.ts";
+import { missing } from "../../clients/script.ts";
+
+const PREFIX = fileURLToPath(new URL("../.packages/rabbitmq", import.meta.url));
+
+export function missingRabbitMq(): string | undefined {
+  return missing("RabbitMQ", ["test", "-x", join(PREFIX, "bin/rabbitmq-server")]);
+}
+
+/** Resolves to its URL. With a port, it also serves its management API there. `releaseAll` ends it. */
+export async function startRabbitMq(managementPort?: number): Promise<string> {
+  const folder = temporaryFolder("rabbitmq");
+  const [port, distribution, epmd] = await freePorts(3);
+  writeFileSync(
+    join(folder, "rabbitmq.conf"),
+    `listeners.tcp.default = 127.0.0.1:${port}\ndistribution.listener.interface = 127.0.0.1\n` +
+      (managementPort === undefined ? "" : `management.tcp.ip = 127.0.0.1\nmanagement.tcp.port = ${managementPort}\n`),
+  );
+  if (managementPort !== undefined) writeFileSync(join(folder, "plugins"), "[rabbitmq_management].\n");
+  const env = {
+    PATH: `${PREFIX}/bin:${process.env.PATH}`,
+    HOME: folder,
+    LANG: "C.UTF-8",
+    ERL_EPMD_ADDRESS: "127.0.0.1",
+    ERL_EPMD_PORT: `${epmd}`,
+    RABBITMQ_NODENAME: "reference@localhost",
+    RABBITMQ_DIST_PORT: `${distribution}`,
+    RABBITMQ_CONFIG_FILE: join(folder, "rabbitmq.conf"),
+    RABBITMQ_ENABLED_PLUGINS_FILE: join(folder, "plugins"),
+    RABBITMQ_MNESIA_BASE: folder,
+    RABBITMQ_LOG_BASE: folder,
+    RABBITMQ_PID_FILE: join(folder, "pid"),
+    RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: "+S 1 +sbwt none +sbwtdcpu none +sbwtdio none",
+  };
+  // Otherwise RabbitMQ starts an epmd that outlives it.
+  own(spawn("epmd", [], { env, stdio: "ignore" }));
+  const server = spawn("rabbitmq-server", [], { env, cwd: folder, stdio: "ignore" });
+  own(server);
+  const url = `amqp://guest:guest@127.0.0.1:${port}`;
+  const connection = await until(() => {
+    if (server.exitCode !== null) throw new Error(`RabbitMQ exited with ${server.exitCode}; see ${folder}`);
+    return connect(url).catch(() => sleep(200, false as const));
+  });
+  ownOrphan(Number(readFileSync(env.RABBITMQ_PID_FILE, "utf8")));
+  await connection.close();
+  return url;
+}

@@ -1,0 +1,36 @@
+// A gateway with Service Bus entities, and clients of Microsoft's SDK on it, for one test file.
+import { ServiceBusClient, type ServiceBusClientOptions, type ServiceBusRuleManager } from "@azure/service-bus";
+import { type BootedGateway, type BootOptions, bootGateway } from "../../harness/booted.ts";
+import { afterTest } from "../../harness/owned.ts";
+import { entityFile, type QueueEntry } from "./entity-file.ts";
+
+export { connectionString, entityFile, putToken, type QueueEntry } from "./entity-file.ts";
+
+const clients: Set<ServiceBusClient> = new Set();
+
+afterTest(async () => {
+  await Promise.all([...clients].map((client) => client.close()));
+  clients.clear();
+});
+
+export function startNamespace(
+  queues: readonly QueueEntry[],
+  options: BootOptions = {},
+  topics: readonly object[] = [],
+): Promise<BootedGateway> {
+  return bootGateway({ ...options, env: { AMQP_SERVICEBUS_CONFIG: entityFile(queues, topics), ...options.env } });
+}
+
+/** A client, closed after the test. It does not try again what fails: nothing should. */
+export function connect(connection: string, options: ServiceBusClientOptions = {}): ServiceBusClient {
+  const client = new ServiceBusClient(connection, { retryOptions: { maxRetries: 0 }, ...options });
+  clients.add(client);
+  return client;
+}
+
+/** The rules of a subscription. */
+export async function ruleNames(manager: ServiceBusRuleManager): Promise<string[]> {
+  const names: string[] = [];
+  for await (const { name } of manager.listRules()) names.push(name);
+  return names;
+}

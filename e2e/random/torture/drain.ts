@@ -1,0 +1,164 @@
+// The end of a torture run: empties what is left through an ordinary client, deletes everything, and looks at what the
+// bus still keeps. Separate from the consumers, whose work is to be unpredictable.
+
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Bus } from "../../crosswire/bus.ts";
+import { until } from "../../harness/patience.ts";
+import { type Leftovers, now } from "./history.ts";
+import type { Processes } from "./processes.ts";
+import { idOf } from "./publisher.ts";
+import type { Random } from "./random.ts";
+import { insistent } from "./reader.ts";
+import { RELAYED_QUEUES, relayOf } from "./relays.ts";
+import { deleteExchange, deleteQueue } from "./topologist.ts";
+import { EXCHANGES, PRIORITY_QUEUES, QUEUES, type World } from "./world.ts";
+
+/** What was in nobody's hands comes again within this: HIP-1326 as this project reads it, a dead replica's 15 s. */
+const HEALED = 20_000;
+const DRAIN_CONCURRENCY = 32;
+
+/** Consumes every queue until the bus says that it is empty, and notes which ones are. */
+export async function drain(world: World, random: Random, bus: Bus): Promise<void> {
+  const queues = [...QUEUES, ...world.parked, ...world.late].values();
+  const worker = async (): Promise<void> => {
+    for (const queue of queues) {
+      await until(() => drainQueue(world, random, bus, queue));
+    }
+  };
+  await Promise.all(Array.from({ length: DRAIN_CONCURRENCY }, worker));
+}
+
+/** Resolves to false if the connection was lost, as it can be after the last fault. */
+async function drainQueue(world: World, random: Random, bus: Bus, queue: string): Promise<boolean> {
+  const { history } = world;
+  const consumer = consumerOf(world, queue);
+  let began = 0;
+  const peer = await world.connect(random, {
+    delivered: (_channel, { deliveryTag, redelivered, exchange, routingKey }, body) => {
+      const id = idOf(body) ?? "?";
+      const settlement = "ack";
+      const at = now();
+      history.deliveries.push({
+        id,
+        queue,
+        exchange,
+        routingKey,
+        redelivered,
+        gateway: peer?.gateway ?? -1,
+        consumer: `drain ${queue}`,
+        consumerSent: began,
+        at,
+        settlement,
+        settledAt: at,
+      });
+      peer?.send(1, "basic.ack", { deliveryTag });
+    },
+  });
+  if (peer === undefined) return false;
+  await peer.ask(1, "channel.open", {});
+  await peer.ask(1, "basic.qos", { prefetchCount: 200 });
+  began = now();
+  const { answer } = await world.operate(peer, "consume", { queue }, () =>
+    peer.ask(1, "basic.consume", { queue, consumerTag: "t" }),
+  );
+  if (answer.kind === "ok") {
+    let least = Number.POSITIVE_INFINITY;
+    let progress = now();
+    while (peer.isOpen) {
+      await sleep(100);
+      const info = await insistent(() => backlogOf(bus, consumer, PRIORITY_QUEUES.includes(queue)));
+      if (info.num_pending === 0 && info.num_ack_pending === 0) {
+        history.drained.set(queue, now());
+        break;
+      }
+      const left = info.num_pending + info.num_ack_pending;
+      if (left < least) progress = now();
+      least = Math.min(left, least);
+      if (now() - progress > HEALED) {
+        world.complain(
+          `'${queue}' does not drain: ${info.num_pending} pending, ${info.num_ack_pending} out, no fewer for ${HEALED} ms`,
+        );
+        break;
+      }
+    }
+  }
+  const { isOpen } = peer;
+  peer.destroy();
+  return isOpen;
+}
+
+/** Of a queue's consumer and its priority levels, whose names end with the queue's id. */
+async function backlogOf(
+  bus: Bus,
+  consumer: string,
+  hasLevels: boolean,
+): Promise<{ num_pending: number; num_ack_pending: number }> {
+  const total = await bus.manager.consumers.info(bus.streamName, consumer);
+  const suffix = `=09${total.config.metadata?.["amqp-queue-id"]}`;
+  for (const name of hasLevels ? await bus.consumers() : []) {
+    if (!name.endsWith(suffix)) continue;
+    const level = await bus.manager.consumers.info(bus.streamName, name);
+    total.num_pending += level.num_pending;
+    total.num_ack_pending += level.num_ack_pending;
+  }
+  return total;
+}
+
+/** Deletes every queue and exchange, and waits a little until the bus keeps nothing. */
+export async function deleteAll(world: World, random: Random, bus: Bus, processes: Processes): Promise<void> {
+  const { live } = processes;
+  const peer = await world.connect(random, {});
+  if (peer === undefined) return;
+  await peer.ask(1, "channel.open", {});
+  for (const queue of [...QUEUES, ...world.parked, ...world.late]) await deleteQueue(world, peer, queue);
+  for (const exchange of [...Object.keys(EXCHANGES), ...RELAYED_QUEUES.map(relayOf)])
+    await deleteExchange(world, peer, exchange);
+  peer.destroy();
+  for (let looks = 0; looks < 60; looks++) {
+    if (world.history.storageFailure?.mayLoseTopology === true) await deleteReported(world, bus, processes);
+    world.history.leftovers = await look(bus, live, world.namespace.tenant);
+    const { messages, consumers, keys, leases } = world.history.leftovers;
+    if (messages === 0 && consumers.length === 0 && keys.length === 0 && leases === live) break;
+    await sleep(500);
+  }
+}
+
+/** A consumer whose record the bucket has lost keeps its messages. As an operator would, deletes those that the log names. */
+async function deleteReported(world: World, bus: Bus, processes: Processes): Promise<void> {
+  const warnings = processes.logs().filter(({ text }) => text.includes("its queue has no record"));
+  const reported = warnings.map(({ text }) => consumerOf(world, JSON.parse(text).queue));
+  for (const name of await bus.consumers())
+    if (reported.includes(name)) await bus.manager.consumers.delete(bus.streamName, name);
+}
+
+function consumerOf({ namespace: { tenant, ownStream } }: World, queue: string): string {
+  return tenant === undefined || ownStream !== undefined ? queue : `${tenant}@${queue}`;
+}
+
+async function look(bus: Bus, live: number, tenant: string | undefined): Promise<Leftovers> {
+  const keys: string[] = [];
+  for (const key of await bus.keys("")) if (await isThere(bus, key)) keys.push(key);
+  return {
+    messages: await bus.messages(),
+    consumers: await bus.consumers(),
+    keys: keys
+      .map((key) => key.replace(`o.${tenant}.`, ""))
+      .filter(
+        (key) =>
+          !key.startsWith("r.") && !["fleet", "leader", "stream", "streams"].includes(key) && !isPredeclared(key),
+      ),
+    leases: keys.filter((key) => key.startsWith("r.")).length,
+    live,
+  };
+}
+
+/** The client lists keys that have expired as well: what stands there is the bus's marker. */
+async function isThere(bus: Bus, key: string): Promise<boolean> {
+  const found = await bus.manager.streams.getMessage("KV_amqp", { last_by_subj: `$KV.amqp.${key}` });
+  return found !== null && !found.header.has("Nats-Marker-Reason") && !found.header.has("KV-Operation");
+}
+
+/** amq.direct and the like are there from the start. */
+function isPredeclared(key: string): boolean {
+  return key.startsWith("x.amq");
+}
