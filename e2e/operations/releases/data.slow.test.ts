@@ -1,13 +1,19 @@
 /** A data directory that a release wrote opens with every message. contents.ts shows how it was written. */
 import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ServiceBusReceivedMessage, ServiceBusReceiver } from "@azure/service-bus";
+import { jetstreamManager } from "@nats-io/jetstream";
+import { nkeyAuthenticator } from "@nats-io/nats-core";
+import { connect as connectNats } from "@nats-io/transport-node";
 import amqp, { type GetMessage } from "amqplib";
 import { expect, it, onTestFinished } from "vitest";
 import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
+import { BIN } from "../../harness/gateway.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 import { connect, connectionString } from "../../protocols/servicebus/namespace.ts";
 import { LARGE_BODY, PROPERTIES, SCHEDULED_TIME, serviceBusEnv, serviceBusMessage } from "./contents.ts";
+import { PROFILE_ENV, urlOf, VHOSTS } from "./profile-contents.ts";
 import { FOLDER, RELEASES, recorded } from "./releases.ts";
 
 async function openCopy(release: string, env: Record<string, string> = {}): Promise<BootedGateway> {
@@ -95,3 +101,51 @@ it.each(WITH_SERVICE_BUS)("opens the Service Bus messages and sessions of releas
   await expectMessages(client.createReceiver("events", "audit"), ["first", "second"]);
   await expectMessages(client.createReceiver("events", "billing"), ["second"]);
 });
+
+const WITH_BACKUP = RELEASES.filter((release) => recorded(release, "commands").includes("backup"));
+
+it.for(WITH_BACKUP.flatMap((release) => ["data", "backup"].map((source) => ({ release, source }))))(
+  "opens the profile's records, users and tenants in the $source of release $release",
+  async ({ release, source }) => {
+    const folder = temporaryFolder("amqp-release");
+    execFileSync("tar", ["-xzf", join(FOLDER, release, "profile.tar.gz"), "--no-same-owner", "-C", folder]);
+    const dataDir = join(folder, source === "data" ? "data" : "restored");
+    if (source === "backup")
+      execFileSync(process.execPath, [BIN, "restore", join(folder, "backup"), "--data-dir", dataDir]);
+    const { port, natsUrl, stop } = await bootGateway({ dataDir, env: PROFILE_ENV });
+    onTestFinished(stop);
+    for (const vhost of VHOSTS) {
+      const [admin, reader] = [
+        await amqp.connect(urlOf(port, "admin", vhost)),
+        await amqp.connect(urlOf(port, "reader", vhost)),
+      ];
+      const [channel, restricted] = [await admin.createConfirmChannel(), await reader.createChannel()];
+      channel.publish("amq.headers", "", Buffer.from("2"), { headers: { city: "Zürich" } });
+      channel.sendToQueue("limited", Buffer.from("3"));
+      await channel.waitForConfirms();
+      const expectQueue = async (from: amqp.Channel, queue: string, expected: readonly string[]): Promise<void> => {
+        const texts: string[] = [];
+        const options = queue === "log" ? { arguments: { "x-stream-offset": "first" } } : {};
+        await from.prefetch(10);
+        await from.consume(queue, (message) => texts.push(`${message?.content}`), options);
+        await expect.poll(() => texts, { message: `${queue} in ${vhost}` }).toEqual(expected);
+      };
+      await expectQueue(restricted, "by.header", ["1", "2"]);
+      await expectQueue(restricted, "urgent", ["2", "1"]);
+      await expectQueue(channel, "log", ["1", "2"]);
+      await expectQueue(channel, "limited", ["2", "3"]);
+      await expect(restricted.on("error", () => undefined).get("limited")).rejects.toThrow("403");
+      await Promise.all([admin.close(), reader.close()]);
+    }
+    const nats = await connectNats({
+      servers: natsUrl,
+      authenticator: nkeyAuthenticator(readFileSync(join(dataDir, "gateway.nk"))),
+    });
+    onTestFinished(() => nats.close());
+    const streams = await (await jetstreamManager(nats)).streams.list().next();
+    expect(streams.map(({ config }) => config.name)).toContain("AMQP_V_shop");
+    expect(streams.filter(({ config }) => config.name.includes("_DELAY")).map(({ state }) => state.messages)).toEqual([
+      1, 1,
+    ]);
+  },
+);

@@ -2,10 +2,11 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { pathToFileURL } from "node:url";
+import { fileURLToPath, pathToFileURL } from "node:url";
 import { ApiNames } from "../../../scripts/api-names.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { serviceBusEnv, writeAmqp, writeServiceBus } from "./contents.ts";
+import { definitionsFile, PROFILE_ENV, VHOSTS, writeProfile } from "./profile-contents.ts";
 import { FOLDER, listCommands } from "./releases.ts";
 
 const [name, checkout] = process.argv.slice(2);
@@ -17,7 +18,10 @@ const settings = Object.values(release.SETTINGS);
 const has = (setting: string): boolean => setting in release.SETTINGS;
 
 const program = inGateway("src/cli/program.ts");
-const routes = has("managementPort") ? readFileSync(inGateway("src/http/management/routes.ts"), "utf8") : "";
+const routesFile = ["src/http/management/routes.ts", "src/management/routes.ts"]
+  .map(inGateway)
+  .find((file) => existsSync(file));
+const routes = routesFile === undefined ? "" : readFileSync(routesFile, "utf8");
 const lists = {
   api: new ApiNames(resolve(checkout)).list(),
   commands: has("config")
@@ -30,33 +34,39 @@ const lists = {
 const folder = join(FOLDER, name);
 if (existsSync(folder)) throw new Error(`${name} is already recorded`);
 
-const dataDir = temporaryFolder("amqp-release");
-const env = { ...serviceBusEnv(), AMQP_OPS_PORT: "none" };
-const command = release.parseConfig(["--port", "0", "--nats-port", "0", "--data-dir", dataDir], {
-  env,
-  platform: process.platform,
-  home: dataDir,
-});
-if (command.kind !== "run") throw new Error(JSON.stringify(command));
-const { port = 0, stop } = await release.boot(command.config, release.createLog("warn"));
-try {
+/** Runs the release on a new data directory while `write` fills it. */
+async function record(dataDir: string, env: object, write: (port: number) => Promise<void>): Promise<void> {
+  const machine = { env: { ...env, AMQP_OPS_PORT: "none" }, platform: process.platform, home: dataDir };
+  const command = release.parseConfig(["--port", "0", "--nats-port", "0", "--data-dir", dataDir], machine);
+  if (command.kind !== "run") throw new Error(JSON.stringify(command));
+  const { port = 0, stop } = await release.boot(command.config, release.createLog("warn"));
+  await write(port).finally(stop);
+}
+
+/** nats-server.conf contains the directory's path, and every start rewrites it. A start also creates a missing key. */
+function archive(directory: string, file: string): void {
+  const excluded = ["--exclude=nats-server.conf", "--exclude=gateway.nk"];
+  execFileSync("tar", ["-czf", join(folder, file), "--numeric-owner", ...excluded, "-C", directory, "."]);
+}
+
+const [plain, profile] = [temporaryFolder("amqp-release"), temporaryFolder("amqp-release")];
+await record(plain, serviceBusEnv(), async (port) => {
   await writeAmqp(port);
   if (has("serviceBusConfig")) await writeServiceBus(port);
-} finally {
-  await stop();
+});
+const hasBackups = lists.commands.includes("backup");
+if (hasBackups) {
+  const dataDir = join(profile, "data");
+  await record(dataDir, { ...PROFILE_ENV, AMQP_DEFINITIONS: definitionsFile() }, async (port) => {
+    for (const vhost of VHOSTS) await writeProfile(port, vhost);
+  });
+  const bin = fileURLToPath(inGateway("bin/amqp-gateway.js"));
+  execFileSync(process.execPath, [bin, "backup", join(profile, "backup"), "--data-dir", dataDir]);
 }
 
 mkdirSync(folder);
 for (const [list, lines] of Object.entries(lists))
   writeFileSync(join(folder, `${list}.txt`), lines.map((line) => `${line}\n`).join(""));
-// nats-server.conf contains the directory's path, and every start rewrites it.
-execFileSync("tar", [
-  "-czf",
-  join(folder, "data.tar.gz"),
-  "--numeric-owner",
-  "--exclude=nats-server.conf",
-  "-C",
-  dataDir,
-  ".",
-]);
+archive(plain, "data.tar.gz");
+if (hasBackups) archive(profile, "profile.tar.gz");
 await releaseAll();
