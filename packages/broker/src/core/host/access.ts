@@ -1,6 +1,6 @@
 /**
  * Asks NATS whether a login may perform an operation. Names are subject tokens, except that of {@link Access.mayRead}. An empty
- * name has no key to ask for: the operation itself refuses it.
+ * name has no bucket key to check: the operation itself refuses it.
  */
 import { bindingKey, type DeadLetterPolicy, exchangeKey, queueKey } from "@amqp/topology";
 import { isFault, toName, toWord } from "@amqp/translator";

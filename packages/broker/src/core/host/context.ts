@@ -1,6 +1,6 @@
 /**
- * What the parts of a replica share, and the checks that several operations begin with: is the queue there, and may this
- * client use it?
+ * The context that the parts of a replica share, and the checks that several operations begin with: whether a queue exists, and
+ * whether a client may use it.
  */
 import type { Queue, Topology } from "@amqp/topology";
 import type { NameRule } from "@amqp/translator";
@@ -36,7 +36,7 @@ export const queueLock = (name: string): string => `q.${name}`;
 export const exchangeLock = (name: string): string => `x.${name}`;
 
 /**
- * A queue that clients may see, or undefined: known for certain, since the cache catches up before that.
+ * The queue if clients may see it. Undefined is certain, because the cache catches up with the bucket first.
  */
 export async function readyQueue(context: ReplicaContext, name: string): Promise<Queue | undefined> {
   const queue = context.topology.queue(name);
@@ -63,15 +63,15 @@ export async function usableQueue(context: ReplicaContext, connection: string, n
   return isForeign(connection, queue) ? refuse("queue-locked", { queue: name }) : queue;
 }
 
-/** How often a lost compare-and-set is repeated before it is taken for a bug. */
-const ATTEMPTS = 20;
+/** Attempts at a compare-and-set before the conflicts count as a bug. */
+const MAX_WRITE_ATTEMPTS = 20;
 
 /**
  * Repeats `attempt` until it does not return "conflict", after catching up with the bucket. With one leader a conflict
  * is rare: an operator's change, or the last write of an earlier leader.
  */
 export async function retryConflicts<T>(context: ReplicaContext, attempt: () => Promise<T | "conflict">): Promise<T> {
-  for (let tries = 0; tries < ATTEMPTS; tries++) {
+  for (let tries = 0; tries < MAX_WRITE_ATTEMPTS; tries++) {
     // In the tick of the write: a leader that was stopped for longer than its lease must not write.
     context.election.requireLease();
     const written = await attempt();

@@ -1,5 +1,5 @@
 /**
- * Whether this virtual host can serve, and telling its front ends.
+ * Tracks whether this virtual host can serve, and notifies its front ends.
  *
  * Publishers are blocked while JetStream is disconnected, has no leader, or the stream is full. Connections are closed when
  * JetStream, or this replica's lease, stays away for longer than AMQP_NATS_TIMEOUT.
@@ -20,19 +20,19 @@ export interface HealthListener {
   trimming(isRunning: boolean): void;
   trimmed(queues: readonly string[]): void;
   held(queue: string): Promise<Held | undefined>;
-  /** In this tick: may it deliver and acknowledge? */
+  /** Whether this replica may deliver and acknowledge in this tick. */
   mayWrite(): boolean;
 }
 
-/** Why clients cannot be served, and what they are told when it lasts. */
+/** The failures that keep clients from being served, with the reason that clients receive if one lasts. */
 const FAILURES = {
   jetstream: "JetStream is unavailable for too long; connect again when it is back",
   lease: "this replica cannot renew its lease in JetStream; connect again",
 } as const;
 type Failure = keyof typeof FAILURES;
 
-/** Longer than it takes to connect again where NATS is there, milliseconds. */
-const RECONNECT = 2_000;
+/** Longer than a reconnect to a running NATS server takes. */
+const RECONNECT_GRACE_MS = 2_000;
 
 export class Health implements JetStreamListener {
   readonly #frontEnds: Set<FrontEnd> = new Set<FrontEnd>();
@@ -77,9 +77,9 @@ export class Health implements JetStreamListener {
     for (const frontEnd of [...this.#frontEnds]) frontEnd.closing(reason);
   }
 
-  /** Whether JetStream is not about to answer: it is disconnected, and not only for a moment. */
+  /** Whether JetStream has been disconnected for longer than a reconnect takes. */
   get isAway(): boolean {
-    return performance.now() - this.#disconnected > RECONNECT;
+    return performance.now() - this.#disconnected > RECONNECT_GRACE_MS;
   }
 
   disconnected(): void {
@@ -87,7 +87,7 @@ export class Health implements JetStreamListener {
     this.#log.warn({}, "JetStream is unavailable; publishers are blocked");
     this.#fail("jetstream");
     this.#listener?.disconnected();
-    this.#tell();
+    this.#reportBlocked();
   }
 
   reconnected(restarted: boolean): void {
@@ -95,7 +95,7 @@ export class Health implements JetStreamListener {
     this.#log.info({ restarted }, "JetStream is available again");
     this.#recovered("jetstream");
     this.#listener?.reconnected(restarted);
-    this.#tell();
+    this.#reportBlocked();
   }
 
   consumerLeaderChanged(queue: string): void {
@@ -133,7 +133,7 @@ export class Health implements JetStreamListener {
     if (full)
       this.#log.warn({}, "the stream is full; publishes are refused until there is room (AMQP_STREAM_MAX_BYTES)");
     else this.#log.info({}, "the stream has room again");
-    this.#tell();
+    this.#reportBlocked();
   }
 
   /** The stream has no leader: publishes are held, and the latest deliveries may be lost with it. */
@@ -145,7 +145,7 @@ export class Health implements JetStreamListener {
       this.#log.info({}, "the stream has a leader again");
       this.#listener?.reconnected(true);
     }
-    this.#tell();
+    this.#reportBlocked();
   }
 
   writable(): void {
@@ -154,7 +154,7 @@ export class Health implements JetStreamListener {
 
   #fail(failure: Failure): void {
     this.#failures.add(failure);
-    if (!this.#isClosed) this.#timer ??= setTimeout(() => this.#lasted(), this.#timeout).unref();
+    if (!this.#isClosed) this.#timer ??= setTimeout(() => this.#closeAfterTimeout(), this.#timeout).unref();
   }
 
   #recovered(failure: Failure): void {
@@ -167,7 +167,7 @@ export class Health implements JetStreamListener {
     for (const frontEnd of this.#frontEnds) frontEnd.serving();
   }
 
-  #lasted(): void {
+  #closeAfterTimeout(): void {
     this.#timer = undefined;
     this.#isClosed = true;
     const reason = FAILURES[this.#failures.has("jetstream") ? "jetstream" : "lease"];
@@ -175,7 +175,7 @@ export class Health implements JetStreamListener {
     this.closing(reason);
   }
 
-  #tell(): void {
+  #reportBlocked(): void {
     const reason = this.#reason();
     for (const frontEnd of this.#frontEnds) frontEnd.blocked(reason);
   }
@@ -194,7 +194,7 @@ export class JetStreamListeners implements JetStreamListener {
   #isFull: boolean = false;
   #isLeaderless: boolean = false;
 
-  /** `prefix`: what a namespace puts before its queues in consumer names; empty without a namespace. */
+  /** `prefix`: the namespace's prefix of consumer names; empty without a namespace. */
   join(listener: JetStreamListener, prefix = ""): void {
     this.#joined.set(listener, prefix);
     if (this.#isAway) listener.disconnected();
@@ -211,8 +211,7 @@ export class JetStreamListeners implements JetStreamListener {
   }
 
   /**
-   * Told to the virtual host that the consumer belongs to. One without a namespace ignores consumers that are not its
-   * queues.
+   * Notifies the virtual host that the consumer belongs to. One without a namespace ignores consumers that are not its queues.
    */
   consumerLeaderChanged(consumer: string): void {
     for (const [listener, prefix] of this.#joined)

@@ -1,10 +1,10 @@
 /**
  * A virtual host as this replica serves it: the operations that front ends call (`VirtualHost`).
  *
- * Topology changes go to the leader, wherever it runs; publishing, consuming, get, purge and counts are done here. Where the
- * login's permissions are those of its NATS user (`open-accounts.ts`), each operation asks NATS for them first; publishes
- * are checked by the server itself. Front ends call queues and exchanges by their names; from here on they have words
- * (`names.ts`).
+ * Topology changes go to the leader, wherever it runs; publishing, consuming, get, purge and counts are done here. If the
+ * login's permissions are those of its NATS user (`boot/open-accounts.ts`), each operation first asks NATS for them; the server
+ * itself checks publishes. Front ends pass queue and exchange names, which are converted here to words, their form as a subject
+ * token (`names.ts`).
  */
 
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -71,11 +71,11 @@ import { Names } from "./names.ts";
 import { Replica, type ReplicaOptions } from "./replica.ts";
 import { Replies } from "./replies.ts";
 
-/** Milliseconds until the deletion of a closed connection's exclusive queues is retried. */
-const CLOSE_AGAIN = 2_000;
+/** The delay before the deletion of a closed connection's exclusive queues is retried. */
+const CLOSE_RETRY_DELAY_MS = 2_000;
 
-/** How long the end of a channel or connection waits for JetStream to requeue what it held, milliseconds. */
-const REQUEUE_PATIENCE = 4_000;
+/** How long a closing channel or connection waits for JetStream to requeue its deliveries. */
+const REQUEUE_TIMEOUT_MS = 4_000;
 
 const MAX_LOGGED_ARGUMENTS = 1_000;
 
@@ -84,7 +84,7 @@ export interface LocalVirtualHostOptions extends ReplicaOptions {
   readonly consumerPrefix?: string;
   /** Carries direct replies between gateways. */
   readonly replies: ReplyTransport;
-  /** Whose `permissions` they are. */
+  /** The login that `permissions` belong to. */
   readonly principal?: NatsPrincipal;
 }
 
@@ -102,7 +102,7 @@ export class LocalVirtualHost implements VirtualHost {
   readonly #tracer: Tracer | undefined;
   /** Client → its exclusive queues, which are deleted with it. */
   readonly #exclusive: Map<string, Set<string>> = new Map<string, Set<string>>();
-  /** Orders this replica's subscribing and cancelling on a queue. Not the leader's mutex: each of them waits for that one. */
+  /** Orders this replica's subscribes and cancels on a queue. Distinct from the leader's mutex, which each of them waits for. */
   readonly #mutex: KeyedMutex = new KeyedMutex();
   /** Subscriptions that have a name, by queue and name. */
   readonly #named: Map<string, NamedSubscription> = new Map<string, NamedSubscription>();
@@ -250,7 +250,7 @@ export class LocalVirtualHost implements VirtualHost {
     } catch (error) {
       // JetStream does not answer. While this replica lives, only it can delete them.
       this.#exclusive.set(client.id, new Set(names));
-      setTimeout(() => void this.closeClient(client).catch(() => undefined), CLOSE_AGAIN).unref();
+      setTimeout(() => void this.closeClient(client).catch(() => undefined), CLOSE_RETRY_DELAY_MS).unref();
       throw error;
     }
   }
@@ -302,7 +302,7 @@ export class LocalVirtualHost implements VirtualHost {
     const isGenerated = spec.name === "";
     const name = isGenerated ? this.#names.generatedPrefix + uniqueId() : spec.name;
     const word = toWord("queue", name);
-    // Noted first: a connection that closes before there is an answer must not leave the queue behind.
+    // Recorded first: a connection that closes before the answer must not leave the queue behind.
     if (spec.exclusive) this.#own(client, word);
     const refusal = isGenerated ? undefined : this.#names.checkNew("queue", name);
     const denied =
@@ -323,7 +323,7 @@ export class LocalVirtualHost implements VirtualHost {
       }
     } finally {
       if (spec.exclusive && this.#replica.clients.find(client.id) === undefined) {
-        // The client left before it was answered: the leader may have looked for its queues before this one was there.
+        // The client left before the answer: the leader may have deleted its queues before this one existed.
         this.#own(client, word);
         await this.closeClient(client).catch(() => undefined); // tries again
       }
@@ -446,7 +446,7 @@ export class LocalVirtualHost implements VirtualHost {
   }
 
   get isCurrent(): boolean {
-    // While disconnected nothing changes, and nothing can be asked.
+    // While NATS is disconnected, the topology cannot change or be read.
     return this.#replica.holdsLease || !this.#replica.context.jetstream.isConnected;
   }
 
@@ -610,7 +610,7 @@ export class LocalVirtualHost implements VirtualHost {
     try {
       const messages = localQueue.readyBehind(delivery) ?? (await localQueue.ready(true));
       if (!delivery.isPending || !this.#replica.holdsLease) {
-        // The lease lapsed meanwhile, so it may be another client's by now. If not, it goes back.
+        // The lease lapsed meanwhile, so another client may have the message by now. If not, it is requeued.
         delivery.settle("release");
         return await this.get(client, name, options);
       }
@@ -623,7 +623,7 @@ export class LocalVirtualHost implements VirtualHost {
   }
 
   async requeue(deliveries: readonly Delivery[]): Promise<void> {
-    // What is requeued in one tick goes back in stream order.
+    // Deliveries that are requeued in one tick return in stream order.
     for (const delivery of deliveries) delivery.settle("requeue");
     const queues = new Set(deliveries.map(({ queue }) => queue));
     await Promise.all([...queues].map((queue) => this.#untilReturned(queue)));
@@ -631,16 +631,16 @@ export class LocalVirtualHost implements VirtualHost {
 
   async retryLater(delivery: Delivery, retry: Retry): Promise<void> {
     const { context, routing } = this.#replica;
-    await atMost(REQUEUE_PATIENCE, retryLater(context.topology, routing, delivery, retry));
+    await atMost(REQUEUE_TIMEOUT_MS, retryLater(context.topology, routing, delivery, retry));
   }
 
-  /** Resolves when what clients gave back to that queue is ready for every replica; JetStream may be away for longer. */
+  /** Resolves when the queue's requeued messages are ready for every replica, or after a timeout if JetStream is unavailable. */
   async #untilReturned(name: string): Promise<void> {
     const { topology, localQueues, replicas } = this.#replica.context;
     const localQueue = localQueues.find(name);
-    // Here everything that reads the queue waits for it; and an exclusive queue has no client on other replicas.
+    // Local reads of the queue wait for the requeue anyway, and an exclusive queue has no client on other replicas.
     if (localQueue === undefined || replicas.others.length === 0 || topology.queue(name)?.exclusive !== null) return;
-    await atMost(REQUEUE_PATIENCE, localQueue.returned());
+    await atMost(REQUEUE_TIMEOUT_MS, localQueue.returned());
   }
 
   join(frontEnd: FrontEnd): void {
@@ -684,7 +684,7 @@ export class LocalVirtualHost implements VirtualHost {
     const localQueue = context.localQueues.of(queue);
     if (!(await localQueue.mayPull())) return refuse("subscription-limit", { queue: name });
     const isSingleActive = queue.policy?.isSingleActive === true;
-    // Where one of several consumers is active, none can be the only one (RabbitMQ refuses it likewise).
+    // A queue with a single active consumer allows no exclusive one, as in RabbitMQ.
     const isDenied = options.exclusive && (isSingleActive || localQueue.subscriptionCount > 0);
     if (localQueue.hasExclusive || isDenied) return refuse("exclusive-use", { queue: name });
     // The leader is told of each replica's first and last subscription, and of a change of its highest priority.
@@ -700,8 +700,8 @@ export class LocalVirtualHost implements VirtualHost {
       if (refusal !== undefined) return refusal;
     }
     await localQueue.enforceLimit()?.catch(() => undefined);
-    // It may have been deleted meanwhile: then this LocalQueue has ended and would never be told. If it exists again,
-    // what was known here was out of date.
+    // The queue may have been deleted meanwhile: then this LocalQueue has ended and would never cancel the subscription. If the
+    // queue was declared again, the checks above were out of date.
     const present = context.topology.queue(name);
     if (present?.state !== "ready") return refuse("no-queue", { queue: name });
     if (present.id !== queue.id) return "again";
@@ -726,12 +726,15 @@ export class LocalVirtualHost implements VirtualHost {
   async #cancel(queue: Queue, subscription: QueueSubscription, isSole: boolean): Promise<void> {
     subscription.cancel();
     const returned = this.#untilReturned(queue.name);
-    // The next one begins when the leader is told, and is to get first what this one gives back.
+    // The next subscription begins when the leader is notified, and must first get the messages that this one requeues.
     if (isSole) await returned;
     await Promise.all([this.#mutex.run(queueLock(queue.name), () => this.#cancelled(queue)), returned]);
   }
 
-  /** Tells the leader where it was this replica's last subscription to the queue, or may have had its highest priority. */
+  /**
+   * Notifies the leader if the cancelled subscription was this replica's last on the queue, or may have had its highest
+   * priority.
+   */
   async #cancelled(queue: Queue): Promise<void> {
     const { context, leaderClient, id } = this.#replica;
     const present = context.topology.queue(queue.name);
@@ -765,7 +768,7 @@ export class LocalVirtualHost implements VirtualHost {
       this.#named.delete(nameKey(queue, name));
       named.subscription.cancel();
       named.subscriber.displaced?.();
-      // Its connection gives back what it held at the end of this turn.
+      // The displaced subscriber's connection requeues its deliveries at the end of this turn.
       await nextTurn();
       await this.#untilReturned(queue);
       await this.#cancelled(named.queue);
@@ -796,7 +799,7 @@ export class LocalVirtualHost implements VirtualHost {
     if (refusal !== undefined) return refusal;
     const queue = await usableQueue(this.#replica.context, client.id, toWord("queue", name));
     if (!isRefusal(queue) && queue.policy?.expires !== undefined)
-      // Not awaited: if it is lost, the queue is used again, or may go.
+      // Not awaited: if the call is lost, the queue is either used again or allowed to expire.
       void this.#replica.leaderClient.call("used", { queue: queue.name }).catch(() => undefined);
     return queue;
   }

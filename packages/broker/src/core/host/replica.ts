@@ -48,7 +48,7 @@ import type { Health } from "./health.ts";
 export interface ReplicaOptions {
   /** The virtual host's name in alarms; `/` by default. */
   readonly vhost?: string;
-  /** Of the one login that uses it; without it everything is permitted. */
+  /** The permissions of the one login that uses this replica; without them everything is permitted. */
   readonly permissions?: Permissions | undefined;
   /** The prefix of every subject: `amqp`, or a namespace's own. */
   readonly root: string;
@@ -60,18 +60,18 @@ export interface ReplicaOptions {
   readonly flaggedUpTo?: number;
   readonly bucket: Bucket;
   readonly rpc: ReplicaRpc;
-  /** It is never the leader: another replica is, with permissions that this one's login may lack. */
+  /** This replica never leads, because its login may lack the permissions that a leader needs. */
   readonly follows?: boolean;
   /**
-   * A short-lived program's, without clients of its own: it never leads either, and is there whether any gateway is or not.
-   * What changes the topology needs one.
+   * This replica is a visitor: it belongs to a short-lived program and has no clients. It never leads either, and works without
+   * a running gateway, except for changes to the topology.
    */
   readonly visits?: boolean | undefined;
-  /** Gateways open it only when clients connect: a visitor changes the topology itself while none has it open. */
+  /** Gateways open the virtual host only when clients connect: while none has it open, a visitor changes the topology itself. */
   readonly opensOnDemand?: boolean | undefined;
-  /** Which names and routing keys clients may use; `strict` by default, of a visitor those of the gateways. */
+  /** Which names and routing keys clients may use; `strict` by default. A visitor defaults to the gateways' rule. */
   readonly names?: NameRule | undefined;
-  /** `hip` by default, of a visitor that of the gateways. `rabbitmq` implies escaped names. */
+  /** `hip` by default; a visitor defaults to the gateways' profile. `rabbitmq` implies escaped names. */
   readonly profile?: Profile | undefined;
   readonly health: Health;
   readonly log: Log;
@@ -82,7 +82,7 @@ export interface ReplicaOptions {
 }
 
 /** A pause ends by itself if the leader never calls `resume`: later than any recovery waits for a live replica. */
-const LONGEST_PAUSE = 15_000;
+const MAX_PAUSE_MS = 15_000;
 /** How long a requeue or a start waits for another replica to take or give amendments. */
 const AMENDMENT_TIMEOUT_MS = 2_000;
 const JOIN_TIMEOUT_MS = 2_000;
@@ -95,7 +95,7 @@ interface Pause {
   readonly timer: NodeJS.Timeout;
 }
 
-/** What other replicas' calls are about. */
+/** The parameters of other replicas' calls. */
 interface Details {
   readonly revision: number;
   readonly queue: string;
@@ -109,7 +109,7 @@ interface Details {
   readonly reason: string;
 }
 
-/** The rule by which the gateways that run have their names. */
+/** The name rule of the running gateways. */
 function namesOf(topology: Topology): NameRule {
   for (const { value } of topology.replicas().values()) if (value.names === "escaped") return "escaped";
   return "strict";
@@ -130,7 +130,7 @@ export class Replica {
   readonly clients: Clients;
   readonly claims: Claims;
   readonly inspector: ReplicaInspector;
-  /** Ends the subscription of that name to that queue; resolves to whether there was one. Set by who makes them. */
+  /** Ends the queue's subscription of that name; resolves to whether there was one. Set by `LocalVirtualHost`. */
   displace: (queue: string, name: string) => Promise<boolean> = async () => false;
   /** Tells the leader if the queue has no subscription here any more. Set like {@link displace}. */
   reportCancelled: (queue: Queue) => Promise<void> = async () => undefined;
@@ -145,8 +145,8 @@ export class Replica {
   #starting: boolean;
   readonly #visits: boolean;
   /**
-   * The id under which messages are delivered and acknowledged: after a lapse it changes later than the lease's id,
-   * once what became void is dropped.
+   * The id under which messages are delivered and acknowledged. After a lapse it changes later than the lease's id, once the
+   * deliveries that became invalid are dropped.
    */
   #actingId: string = "";
   /** Queue → the end of its pause. */
@@ -160,7 +160,7 @@ export class Replica {
     const topology = await Topology.open(bucket, {
       root: options.root,
       leaseCheck: () => {
-        // What is given to the NATS client while disconnected would be sent after the reconnect.
+        // A write that is given to the NATS client while disconnected would be sent after the reconnect.
         if (!jetstream.isConnected) throw new JetStreamUnavailable("JetStream is unavailable");
         replica?.context.election.requireLease();
       },
@@ -183,7 +183,7 @@ export class Replica {
         throw new SettingsMismatch(
           `${needed} needs AMQP_PROFILE=rabbitmq: set it, and delete such records before you turn it off`,
         );
-      // After a crash of all replicas it is not known what was delivered last.
+      // After a crash of all replicas, the last deliveries are unknown.
       const flaggedUpTo =
         starting && !topology.fleet().clean ? await jetstream.lastSequence() : (options.flaggedUpTo ?? 0);
       replica = new Replica({ ...options, names, profile }, topology, lease, { starting, flaggedUpTo });
@@ -293,7 +293,7 @@ export class Replica {
       log,
       () => this.routing.flushed(),
     );
-    // A visitor leads where it has something to change, and nobody else could.
+    // A visitor leads only if it has a change to make and no gateway could make it.
     const mayLead = (): boolean =>
       options.follows !== true && (!this.#visits || (options.opensOnDemand === true && replicas.serving.length === 0));
     const election = new LeaderElection(bucket, topology, lease, log, mayLead, () =>
@@ -414,8 +414,8 @@ export class Replica {
     const { localQueues, topology, log } = this.context;
     let unseen: readonly UnseenMessages[] = [];
     this.#stalls.close();
-    // A step that fails because JetStream is unavailable must not keep the others from running, and none is waited for while
-    // nobody answers: leases expire by themselves.
+    // A step that fails because JetStream is unavailable must not keep the others from running. No step is awaited during an
+    // outage: leases expire by themselves.
     for (const step of [
       () => this.leader.close(),
       async () => this.context.streamQueues.close(),
@@ -448,8 +448,7 @@ export class Replica {
   }
 
   /**
-   * Whether there is anything that would be deleted if all replicas stopped: a queue or an exchange that is not
-   * durable.
+   * Whether there is a non-durable queue or exchange, which would be deleted if all replicas stopped.
    */
   get holdsTransient(): boolean {
     const { topology } = this.context;
@@ -463,7 +462,7 @@ export class Replica {
     return this.#lease.id;
   }
 
-  /** By this process's own clock, in this tick: may it deliver and acknowledge? */
+  /** Whether this replica may deliver and acknowledge in this tick, by this process's own clock. */
   get holdsLease(): boolean {
     return this.#lease.held() && this.#lease.id === this.#actingId;
   }
@@ -476,7 +475,7 @@ export class Replica {
   #leaseListener(): ReplicaLeaseListener {
     return {
       taking: (id) => {
-        // Before another lease is taken: what still arrives for the last one is ignored.
+        // Runs before another lease is taken: messages that still arrive under the last one are ignored.
         this.context.localQueues.leaseLost();
         void this.#election.resign();
         this.#rpc.serve(id, (question, details) => this.#answer(question, details));
@@ -489,10 +488,10 @@ export class Replica {
     };
   }
 
-  /** There is a new lease after a lapse. What was given to other replicas meanwhile is not this one's any more. */
+  /** Resumes under a new lease after a lapse. Deliveries that went to other replicas meanwhile are no longer this one's. */
   async #renamed(former: readonly string[], absence: Absence): Promise<void> {
     if (this.#actingId !== this.#lease.id) {
-      // First, and in one tick: until then, what clients acknowledge is not sent.
+      // First, and in one tick: until then, clients' acknowledgements are not sent.
       this.#actingId = this.#lease.id;
       const isRequeued = wasRequeued(this.context.topology.fleet(), absence);
       this.context.localQueues.leaseRegained(isRequeued);
@@ -584,18 +583,18 @@ export class Replica {
     return { consumers, held, isCurrent: this.holdsLease };
   }
 
-  /** Also where none of its clients has used the queue yet: one may do so next. */
+  /** Opens the local queue even if no client here has used it yet: one may do so next. */
   #use(name: string): LocalQueue | undefined {
     const queue = this.context.topology.queue(name);
     return queue?.state === "ready" ? this.context.localQueues.of(queue) : undefined;
   }
 
-  /** Called again during a pause, it starts anew. */
+  /** A call during a pause restarts the pause. */
   async #pause(queue: string, leader: string | undefined): Promise<Holding> {
     this.#resume(queue);
     const localQueue = this.context.localQueues.find(queue);
     if (localQueue === undefined) return { consumers: 0, held: [], written: 0 };
-    const timer = setTimeout(() => this.#resume(queue), LONGEST_PAUSE).unref();
+    const timer = setTimeout(() => this.#resume(queue), MAX_PAUSE_MS).unref();
     const resumed = new Promise<void>((resume) => {
       this.#paused.set(queue, { leader, resume, timer });
     });

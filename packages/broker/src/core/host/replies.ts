@@ -22,7 +22,7 @@ export class Replies implements ReplyReceiver {
     this.#transport = transport;
   }
 
-  /** Delivers to the subscriber whatever is sent to the address, until it is closed. */
+  /** Delivers replies sent to the returned address to the subscriber, until it is closed. */
   open(subscriber: Subscriber): { readonly address: string; close(): void } {
     this.#stop ??= this.#transport.serve(this.#process, this);
     const client = uniqueId();
@@ -38,14 +38,14 @@ export class Replies implements ReplyReceiver {
     this.#clients.get(client)?.deliver(toDelivery(toAddress(this.#process, client), reply));
   }
 
-  /** Sends a reply; to an address that does not exist, none. */
+  /** Sends a reply; drops it if the address does not exist. */
   send(address: string, reply: Reply): void {
     const [process = "", client = ""] = parse(address);
     if (process === this.#process) this.deliver(client, reply);
     else if (client !== "") this.#transport.send(process, client, reply);
   }
 
-  /** Whether a client receives what is sent to that address. */
+  /** Whether a client receives replies at that address. */
   async isOpen(address: string): Promise<boolean> {
     const [process = "", client = ""] = parse(address);
     if (process === this.#process) return this.has(client);

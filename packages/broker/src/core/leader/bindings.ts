@@ -6,13 +6,14 @@
  *
  *   open → closing → closed
  *
- * The end of an interval can be set only when no replica delivers messages above it any more: one that has not heard of the
- * unbind may, and what its client then returns would be in no interval. So every live replica first learns that the interval
- * is closing; from then on, messages above the last sequence of that moment are undecided and wait in each `BindingFilter`.
- * The end is read when all replicas know. A leader may die at any step; `cleanup.ts` and `reconcile.ts` finish what is left.
+ * The end of an interval can be set only when no replica delivers messages above it any more. A replica that has not seen the
+ * unbind may do so, and a message that its client then requeued would be in no interval. So every live replica first learns
+ * that the interval is closing; from then on, messages above the last sequence of that moment are undecided and wait in each
+ * `BindingFilter`. The end is read when all replicas know. A leader may die at any step; `cleanup.ts` and `reconcile.ts` finish
+ * the unbind.
  *
- * JetStream takes longer to change a consumer the more filters it has: 60 to 70 ms with a thousand. Where binds of such a queue
- * follow one another, its consumer gets all messages of the exchange for a moment, and `cleanup.ts` gives it its own filters back.
+ * JetStream takes longer to update a consumer the more filters it has: 60 to 70 ms with a thousand. During a burst of binds on
+ * such a queue, its consumer briefly gets all messages of the exchange, and `cleanup.ts` then restores its own filters.
  */
 
 import type { Binding, Exchange, Interval, Queue } from "@amqp/topology";
@@ -68,12 +69,12 @@ export function planBinding(
   return text === undefined ? (checkKeyLength(binding.key) ?? []) : refuse("invalid-binding", { text });
 }
 
-/** With more filters than this a consumer is widened while binds follow one another. */
-const MANY = 100;
-/** For how long, milliseconds. */
-const BURST = 2_000;
+/** Above this many filters, a consumer is widened to the whole exchange during a burst of binds. */
+const MAX_FILTERS_IN_BURST = 100;
+/** How long a consumer stays widened. */
+const WIDENED_DURATION_MS = 2_000;
 
-/** What comes after changes of a queue. */
+/** The cleanup that follows changes of a queue. */
 export interface QueueCleanup {
   /** An interval was closed, or may be half closed; or a deletion was interrupted. */
   schedule(queue: string): void;
@@ -152,7 +153,7 @@ export class Bindings {
     return present === undefined ? [] : await removeRouted(this.#context, [present]);
   }
 
-  /** In RabbitMQ's order: default exchange, exchange, queue, exclusive owner; then what has no NATS filter. */
+  /** Checks in RabbitMQ's order: default exchange, exchange, queue, exclusive owner; then whether the key has a NATS filter. */
   async #check(connection: string, spec: BindingSpec): Promise<Bind | Refusal> {
     if (spec.exchange === "") return refuse("default-exchange");
     const exchange = await this.#exchange(spec.exchange);
@@ -192,12 +193,12 @@ export class Bindings {
       const from = await jetstream.lastSequence();
       await Promise.all([...fresh.values()].map((bind) => this.#write(queue, bind, from)));
     }
-    return Promise.all(binds.map((bind) => this.#stillThere(queue, bind)));
+    return Promise.all(binds.map((bind) => this.#closeIfExchangeDeleted(queue, bind)));
   };
 
   /**
-   * As {@link #widen}; a missing consumer is created again first. False where it was the only copy: such a queue ends with its
-   * server.
+   * As {@link #widen}, but recreates a missing consumer first. False if the consumer was a single copy: such a queue ends with
+   * its server.
    */
   async #widenOrRestore(queue: Queue, binds: readonly Bind[]): Promise<boolean> {
     if (await this.#widen(queue, binds)) return true;
@@ -206,15 +207,15 @@ export class Bindings {
     return await this.#widen(queue, binds);
   }
 
-  /** Has the consumer get what these bindings bring; false where it is gone. */
+  /** Extends the consumer's filters to cover these bindings; false if the consumer is gone. */
   async #widen(queue: Queue, binds: readonly Bind[]): Promise<boolean> {
     const { topology } = this.#context;
     const added = binds.flatMap(({ filters }) => filters);
     if (this.#filters.cover(queue, added)) return true;
     const own = antichain([...topology.filters(queue.name), ...added]);
-    if (own.length <= MANY || !this.#filters.haveJustChanged(queue))
+    if (own.length <= MAX_FILTERS_IN_BURST || !this.#filters.haveJustChanged(queue))
       return await this.#filters.write(queue, own, topology.revision);
-    this.#cleanup.scheduleLater(queue.name, BURST);
+    this.#cleanup.scheduleLater(queue.name, WIDENED_DURATION_MS);
     const all = binds.flatMap(({ exchange }) => allOf(exchange, topology.root));
     return await this.#filters.write(queue, antichain([...own, ...all]), topology.revision);
   }
@@ -233,11 +234,11 @@ export class Bindings {
   }
 
   /**
-   * The exchange may have been deleted between the check and the record, by a deletion that did not see the record.
-   * Then the binding came first and is closed with it; what was published in between is in the queue, so the bind
-   * succeeded.
+   * The exchange may have been deleted between the check and the write of the record, by a deletion that did not see the
+   * record. Then the binding counts as earlier and is closed with the exchange. Messages published in between are in the queue,
+   * so the bind succeeded.
    */
-  async #stillThere(queue: Queue, bind: Bind): Promise<undefined> {
+  async #closeIfExchangeDeleted(queue: Queue, bind: Bind): Promise<undefined> {
     const present = this.#context.topology.exchange(bind.exchange.name);
     if (queue.type === "stream" || (present?.state === "ready" && present.id === bind.exchange.id)) return undefined;
     await this.#close(queue, [bind.spec], (interval) => interval.exchangeId === bind.exchange.id);
@@ -366,7 +367,7 @@ export class IntervalCloser {
 interface Written {
   readonly queueId: number;
   readonly filters: readonly string[];
-  readonly spelt: string;
+  readonly signature: string;
   readonly at: number;
 }
 
@@ -382,7 +383,7 @@ export class ConsumerFilters {
 
   /** The filters that a consumer has, read when this replica became the leader. */
   note(queue: string, queueId: number, filters: readonly string[]): void {
-    this.#written.set(queue, { queueId, filters, spelt: spell(queueId, filters), at: performance.now() });
+    this.#written.set(queue, { queueId, filters, signature: toSignature(queueId, filters), at: performance.now() });
   }
 
   forget(queue: string): void {
@@ -391,22 +392,22 @@ export class ConsumerFilters {
 
   /** Whether the consumer is known to have exactly these filters. */
   match(queue: Queue, filters: readonly string[]): boolean {
-    return this.#written.get(queue.name)?.spelt === spell(queue.id, filters);
+    return this.#written.get(queue.name)?.signature === toSignature(queue.id, filters);
   }
 
-  /** Whether the consumer is known to get all that these filters match. */
+  /** Whether the consumer's filters are known to cover these filters. */
   cover(queue: Queue, filters: readonly string[]): boolean {
     const written = this.#written.get(queue.name);
     if (written?.queueId !== queue.id) return false;
     return filters.every((filter) => written.filters.some((present) => isSubset(filter, present)));
   }
 
-  /** Whether they were changed within the last second. */
+  /** Whether the queue's filters were changed within the last second. */
   haveJustChanged({ name }: Queue): boolean {
     return performance.now() - (this.#written.get(name)?.at ?? Number.NEGATIVE_INFINITY) < RECENT_CHANGE_MS;
   }
 
-  /** Another replica may have been the leader meanwhile: what was written last is not known. */
+  /** Another replica may have led meanwhile, so the consumers' filters are unknown. */
   forgetAll(): void {
     this.#written.clear();
   }
@@ -416,8 +417,8 @@ export class ConsumerFilters {
    * Messages that no filter matches are lost to the queue: the caller has checked that none is needed.
    */
   async write(queue: Queue, filters: readonly string[], revision: number): Promise<boolean> {
-    const wanted = spell(queue.id, filters);
-    if (this.#written.get(queue.name)?.spelt === wanted) return true;
+    const wanted = toSignature(queue.id, filters);
+    if (this.#written.get(queue.name)?.signature === wanted) return true;
     this.#written.delete(queue.name);
     const { leaseCheck } = this.#election;
     const isSingleCopy = queue.server !== undefined;
@@ -434,7 +435,7 @@ export class ConsumerFilters {
       // No answer: the outcome is unknown, so read before going on.
       const state = await this.#jetstream.consumerState(queue.name, isSingleCopy);
       if (state === undefined) return false;
-      updated = spell(state.queueId, state.filters) === wanted || (await update());
+      updated = toSignature(state.queueId, state.filters) === wanted || (await update());
     }
     if (updated) this.note(queue.name, queue.id, filters);
     return updated;
@@ -444,6 +445,6 @@ export class ConsumerFilters {
 /** How long a change to a consumer's filters counts as recent. */
 const RECENT_CHANGE_MS = 1_000;
 
-function spell(queueId: number, filters: readonly string[]): string {
+function toSignature(queueId: number, filters: readonly string[]): string {
   return `${queueId} ${[...filters].sort().join(" ")}`;
 }

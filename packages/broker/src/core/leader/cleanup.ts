@@ -1,9 +1,8 @@
 /**
- * Cleanup behind a queue's operations: filters that no binding needs any more, and deletions and unbinds that were
- * interrupted.
+ * Cleans up after a queue's operations: removes filters that no binding needs any more, and finishes interrupted deletions and
+ * unbinds.
  *
- * A filter may be removed only when everything of its closed interval is acknowledged: this file decides
- * when.
+ * A filter is removed only when every message of its closed interval is acknowledged.
  */
 import type { Binding, Interval, Queue } from "@amqp/topology";
 import { living } from "@amqp/topology";
@@ -17,9 +16,9 @@ import type { ConsumerFilters, IntervalCloser } from "./bindings.ts";
 import type { QueueLifecycle } from "./queues.ts";
 import { deleteOrphanStreams } from "./stream-queues.ts";
 
-/** Milliseconds until a queue is checked again: at first, and at most. */
-const FIRST = 250;
-const LONGEST = 8000;
+/** The first and the longest delay before a queue is checked again. */
+const FIRST_DELAY_MS = 250;
+const MAX_DELAY_MS = 8000;
 
 export class Cleanup {
   readonly #context: ReplicaContext;
@@ -50,17 +49,17 @@ export class Cleanup {
   schedule(queue: string): void {
     const timer = this.#timers.get(queue);
     if (timer !== undefined) clearTimeout(timer);
-    this.#schedule(queue, 0, FIRST);
+    this.#schedule(queue, 0, FIRST_DELAY_MS);
   }
 
   /** As {@link schedule}, after a pause, if it is not scheduled yet: the operation may still finish by itself. */
-  scheduleLater(queue: string, pause: number = FIRST): void {
-    if (!this.#timers.has(queue)) this.#schedule(queue, pause, FIRST);
+  scheduleLater(queue: string, pause: number = FIRST_DELAY_MS): void {
+    if (!this.#timers.has(queue)) this.#schedule(queue, pause, FIRST_DELAY_MS);
   }
 
   /**
-   * Looks later for consumers without a queue. What an earlier leader has asked for may be done after this one has reconciled:
-   * NATS servers without a leader keep requests for as long as an election takes.
+   * Schedules a search for consumers without a queue. An earlier leader's request may be executed after this leader has
+   * reconciled: NATS servers without a leader keep requests for as long as an election takes.
    */
   searchOrphansLater(): void {
     clearTimeout(this.#search);
@@ -93,7 +92,7 @@ export class Cleanup {
       this.#timers.delete(queue);
       void this.#context.mutex
         .run(queueLock(queue), async () => {
-          const isDone = await this.#do(queue);
+          const isDone = await this.#cleanUp(queue);
           status.succeeded();
           return isDone;
         })
@@ -102,7 +101,7 @@ export class Cleanup {
           return false;
         })
         .then((done) => {
-          if (!done && !this.#timers.has(queue)) this.#schedule(queue, next, Math.min(next * 2, LONGEST), status);
+          if (!done && !this.#timers.has(queue)) this.#schedule(queue, next, Math.min(next * 2, MAX_DELAY_MS), status);
         });
     }, delay);
     timer.unref();
@@ -110,8 +109,8 @@ export class Cleanup {
   }
 
   /** Resolves to whether nothing is left to do. */
-  async #do(name: string): Promise<boolean> {
-    // The next leader finds what is left when it reconciles.
+  async #cleanUp(name: string): Promise<boolean> {
+    // The next leader finds the remaining work when it reconciles.
     if (this.#closed || !this.#context.election.mayWrite) return true;
     let queue = this.#context.topology.queue(name);
     if (queue === undefined) {
@@ -133,7 +132,7 @@ export class Cleanup {
 
   /**
    * Deletes the consumer of an interrupted deletion or declaration. A consumer with messages is deleted only if the bucket
-   * proves that its queue was: the record may have been lost instead.
+   * proves that its queue was deleted: the record may have been lost instead.
    */
   async #deleteOrphan(name: string): Promise<void> {
     const { jetstream, topology, election, log } = this.#context;

@@ -1,6 +1,6 @@
 /**
- * What the leader does when a replica dies: its exclusive queues are deleted, and auto-delete queues of which it had the last
- * consumer; what its clients had not acknowledged is requeued (`recovery.ts`).
+ * Cleans up after a dead replica. The leader deletes its exclusive queues and the auto-delete queues whose last consumer it
+ * had, and requeues its clients' unacknowledged deliveries (`recovery.ts`).
  */
 
 import { untilDone } from "../../util/background.ts";
@@ -8,10 +8,10 @@ import { leaderTask, type ReplicaContext } from "../host/context.ts";
 import type { Queues } from "./queues.ts";
 import type { Recovery } from "./recovery.ts";
 
-/** Milliseconds until a replica's end is handled again, if this one was still reconciling. */
-const RETRY_PAUSE = 1000;
-/** Milliseconds after which no pull request that a replica made before its lease ended is left. */
-const LAST_PULL_TTL = 3000;
+/** The delay before a replica's end is handled again, if this leader was still reconciling. */
+const RETRY_DELAY_MS = 1000;
+/** After this time, no pull request remains that a replica made before its lease ended. */
+const LAST_PULL_TTL_MS = 3000;
 
 export class DeadReplicas {
   readonly #context: ReplicaContext;
@@ -25,8 +25,8 @@ export class DeadReplicas {
   }
 
   /**
-   * A replica's lease expired. One that becomes the leader later finds the same when it reconciles; one that is reconciling
-   * may have passed it already.
+   * Handles the end of a replica's lease. A later leader finds the dead replica when it reconciles; a leader that is
+   * reconciling now may have passed it already.
    *
    * @param isReleased it was stopped, and has requeued everything itself
    */
@@ -37,9 +37,9 @@ export class DeadReplicas {
       return;
     }
     await replicas.untilReturned();
-    // It has a new lease under another id, and everything it had.
+    // The replica has a new lease under another id, and keeps its queues and deliveries.
     if (replicas.owns(id)) return;
-    // Gateways are stopped, and programs that only looked come and go.
+    // A graceful stop and the end of a visitor are routine.
     const level = isReleased || replicas.wasVisitor(id) ? "debug" : "warn";
     log[level]({ replica: id }, "a replica is gone; requeueing what its clients had not acknowledged");
     const task = leaderTask(this.#context, "recovery", "recovery after a replica's end failed", { replica: id });
@@ -52,8 +52,8 @@ export class DeadReplicas {
   }
 
   /**
-   * For a new leader: whoever died before it led. With many queues that takes seconds, in which it leads already; but not at a
-   * start of all replicas, whose clients find every message in its place.
+   * For a new leader: recovers from replicas that died before it led. With many queues that takes seconds, so it runs in the
+   * background, except at a start of all replicas, whose clients must find every message in its place.
    */
   async begin(starting: boolean): Promise<void> {
     await this.#flagAll();
@@ -68,8 +68,7 @@ export class DeadReplicas {
   }
 
   /**
-   * A replica that was stopped keeps its connection, and what was requeued may go to a pull request of its that outlived its
-   * lease.
+   * A suspended replica keeps its connection, so requeued messages may go to one of its pull requests that outlived its lease.
    */
   #recoverAgain(): void {
     setTimeout(() => {
@@ -80,11 +79,11 @@ export class DeadReplicas {
           "messages sent to a stopped replica may be redelivered only after minutes",
         );
       });
-    }, LAST_PULL_TTL).unref();
+    }, LAST_PULL_TTL_MS).unref();
   }
 
   #retry(id: string, isReleased: boolean): void {
-    setTimeout(() => void this.expired(id, isReleased), RETRY_PAUSE).unref();
+    setTimeout(() => void this.expired(id, isReleased), RETRY_DELAY_MS).unref();
   }
 
   /** A replica died together with JetStream: its clients may have received any message of the stream. */

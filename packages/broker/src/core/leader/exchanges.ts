@@ -68,7 +68,7 @@ export class Exchanges {
     });
   }
 
-  /** Bindings of it were removed: an auto-delete exchange is deleted with its last one. */
+  /** Called after an exchange lost bindings: an auto-delete exchange is deleted with its last one. */
   async bindingsRemoved(name: string): Promise<void> {
     if (this.#context.topology.exchange(name)?.autoDelete !== true) return;
     await this.#locked(name, (unbound) => this.#delete(name, true, unbound));
@@ -113,8 +113,8 @@ export class Exchanges {
   /** From `deleting` to deleted. Every step may be repeated by the next leader after a crash. */
   async #finishDeletion(exchange: Exchange): Promise<readonly string[]> {
     const { topology, replicas } = this.#context;
-    // Nobody publishes to it when the intervals end: a replica that knows that they are closing also knows that it is
-    // being deleted.
+    // No replica publishes to the exchange when the intervals end: one that knows that they are closing also knows that the
+    // exchange is being deleted.
     await this.#bindings.closeAll(exchange);
     const routed = [...topology.routed.from(exchange.name), ...topology.routed.to("exchange", exchange.name)];
     const unbound = await removeRouted(

@@ -1,10 +1,11 @@
 /**
- * What expires without a client: messages that nobody reads, of queues that limit their life or have a dead-letter exchange,
- * messages over a length limit, and queues that nobody uses (`x-expires`).
+ * Expiry without a client: unread messages of queues with a TTL or a dead-letter exchange, messages over a length limit, and
+ * unused queues (`x-expires`).
  *
- * Consumers drop expired messages themselves as they reach them (`queue/dispatcher.ts`). Here the leader looks at the first
- * message of each such queue up to 20 times a second, without fetching it, and again when that is due; then it fetches as many as are. If
- * the queue has consumers, which may only be busy, it looks more rarely. Queues without these arguments are not looked at.
+ * Consumers drop expired messages themselves as they reach them (`queue/dispatcher.ts`). Here the leader checks the first
+ * message of each such queue without fetching it, up to 20 times a second and again when it is due, and then fetches the due
+ * messages. A queue with consumers, which may only be busy, is checked less often. Queues without these arguments are not
+ * checked.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
@@ -17,21 +18,21 @@ import { type ConsumerState, isRejection, type ReadMessage } from "../ports/jets
 import { ownLifetime, type PropertyCodec } from "../ports/message.ts";
 import type { SubscriptionRegistry } from "./subscriptions.ts";
 
-/** The longest time between two looks, milliseconds. */
-const PAUSE = 500;
-/** With many queues, looks get rarer by this much for each. */
-const PAUSE_PER_QUEUE_MS = 5;
-/** The longest for a queue with consumers: one whose messages live shorter is looked at within their life. */
-const LONG_PAUSE = 5_000;
-/** The shortest, however soon the next message is due: those that follow closely expire together. */
-const SHORT_PAUSE = 50;
+/** The longest interval between two checks. */
+const MAX_CHECK_INTERVAL_MS = 500;
+/** Each watched queue lengthens the interval by this much. */
+const CHECK_INTERVAL_PER_QUEUE_MS = 5;
+/** The longest interval for a queue with consumers. A queue with a shorter TTL is checked once per TTL. */
+const SLOW_CHECK_INTERVAL_MS = 5_000;
+/** The shortest interval, however soon the next message is due: messages that follow closely expire together. */
+const MIN_CHECK_INTERVAL_MS = 50;
 /** Messages expired at once: clients of the same queue wait meanwhile. */
-const BATCH = 500;
+const BATCH_MESSAGES = 500;
 /** Filters searched at once. */
-const AT_ONCE = 16;
-/** How often a queue is found empty before it is not looked at until the stream grows. */
-const LOOKS = 40;
-const NEVER = { at: -1, looks: 0 };
+const SEARCH_CONCURRENCY = 16;
+/** After this many checks that find a queue empty, it is not checked until the stream grows. */
+const MAX_EMPTY_CHECKS = 40;
+const NEVER_EMPTY = { at: -1, checks: 0 };
 
 interface Watched {
   readonly queue: Queue;
@@ -39,18 +40,18 @@ interface Watched {
   usedAt: number;
   isBusy: boolean;
   status?: TaskStatus;
-  lookedAt: number;
+  checkedAt: number;
   /** When its length limit was last enforced, and where the stream ended then. */
   limited?: { readonly at: number; readonly last: number };
-  /** When its first message will expire, if the latest look has found one that does; one that has may be followed by others. */
+  /** When the first message expires, if the latest check found an expiring one; now, if more expired ones may follow. */
   dueAt: number;
-  /** How many had expired at the latest look. */
+  /** How many messages had expired at the latest check. */
   expired: number;
-  /** Where the stream ended when it had no message, and how often that was seen: consumers are milliseconds behind. */
-  empty: { readonly at: number; readonly looks: number };
-  /** The life of the first message above a sequence. */
+  /** The stream's end when the queue was empty, and how many checks saw that: consumers lag by milliseconds. */
+  empty: { readonly at: number; readonly checks: number };
+  /** The lifetime of the first message above a sequence. */
   head: (Life & { readonly above: number }) | undefined;
-  /** That of one which was fetched and had not expired: it is the first until there is another delivery. */
+  /** The lifetime of a fetched message that had not expired: it stays the first until there is another delivery. */
   returned: (Life & { readonly deliveries: number }) | undefined;
 }
 
@@ -66,7 +67,7 @@ export class Expiry {
   readonly #subscriptions: SubscriptionRegistry;
   readonly #remove: (queue: Queue) => Promise<void>;
   readonly #watched: Map<string, Watched> = new Map<string, Watched>();
-  #lookedAt = 0;
+  #checkedAt = 0;
   #timer: NodeJS.Timeout | undefined;
 
   /** `remove` deletes a queue that has expired. */
@@ -82,7 +83,7 @@ export class Expiry {
     this.#remove = remove;
   }
 
-  /** This replica leads from now on: how long queues have been unused is not known, so that begins anew. */
+  /** Called when this replica begins to lead. How long queues have been unused is unknown, so their idle time restarts. */
   begin(): void {
     this.#watched.clear();
     for (const queue of this.#context.topology.queues()) this.queueChanged(queue.name, queue);
@@ -95,9 +96,9 @@ export class Expiry {
     if (queue?.state !== "ready" || (expires ?? ttl ?? deadLetter ?? dropHeadLimit(queue.policy)) === undefined) {
       if (before !== undefined) this.#watched.delete(name);
     } else if (before?.queue.id !== queue.id || !isDeepStrictEqual(before.queue.policy, queue.policy)) {
-      const unseen = { isBusy: false, lookedAt: 0, dueAt: Number.POSITIVE_INFINITY, expired: 0, empty: NEVER };
+      const unseen = { isBusy: false, checkedAt: 0, dueAt: Number.POSITIVE_INFINITY, expired: 0, empty: NEVER_EMPTY };
       this.#watched.set(name, { queue, usedAt: Date.now(), ...unseen, head: undefined, returned: undefined });
-      this.#timer ??= setInterval(() => this.#look(), SHORT_PAUSE).unref();
+      this.#timer ??= setInterval(() => this.#checkAll(), MIN_CHECK_INTERVAL_MS).unref();
     }
   }
 
@@ -112,14 +113,18 @@ export class Expiry {
     this.#watched.clear();
   }
 
-  #look(): void {
+  #checkAll(): void {
     if (this.#watched.size === 0) {
       clearInterval(this.#timer);
       this.#timer = undefined;
       return;
     }
-    if (performance.now() - this.#lookedAt < Math.min(PAUSE, this.#watched.size * PAUSE_PER_QUEUE_MS)) return;
-    this.#lookedAt = performance.now();
+    if (
+      performance.now() - this.#checkedAt <
+      Math.min(MAX_CHECK_INTERVAL_MS, this.#watched.size * CHECK_INTERVAL_PER_QUEUE_MS)
+    )
+      return;
+    this.#checkedAt = performance.now();
     for (const watched of this.#watched.values()) {
       if (watched.isBusy) continue;
       watched.isBusy = true;
@@ -141,18 +146,18 @@ export class Expiry {
     }
   }
 
-  /** Looks at a queue, and again when its first message is due, if that is before the next look. */
+  /** Checks a queue, and again when its first message is due, if that is before the next check. */
   async #follow(watched: Watched): Promise<void> {
     const { election, jetstream } = this.#context;
     while (election.isLeader && jetstream.isConnected && this.#watched.get(watched.queue.name) === watched) {
-      await this.#lookAt(watched);
+      await this.#checkQueue(watched);
       const wait = watched.dueAt - Date.now();
-      if (wait > PAUSE) return;
-      await sleep(Math.max(wait, SHORT_PAUSE), undefined, { ref: false });
+      if (wait > MAX_CHECK_INTERVAL_MS) return;
+      await sleep(Math.max(wait, MIN_CHECK_INTERVAL_MS), undefined, { ref: false });
     }
   }
 
-  async #lookAt(watched: Watched): Promise<void> {
+  async #checkQueue(watched: Watched): Promise<void> {
     const { queue } = watched;
     const { expires, ttl, deadLetter } = queue.policy ?? {};
     if (this.#subscriptions.has(queue.name)) watched.usedAt = Date.now();
@@ -163,21 +168,23 @@ export class Expiry {
     }
     if (dropHeadLimit(queue.policy) !== undefined) await this.#enforceLimit(watched);
     if (ttl === undefined && deadLetter === undefined) return;
-    const pause = this.#subscriptions.has(visibleQueue(queue)) ? Math.min(ttl ?? LONG_PAUSE, LONG_PAUSE) : 0;
-    if (Date.now() < Math.min(watched.lookedAt + pause, watched.dueAt)) return;
-    watched.lookedAt = Date.now();
-    while ((await this.#expireSome(watched)) === BATCH);
+    const pause = this.#subscriptions.has(visibleQueue(queue))
+      ? Math.min(ttl ?? SLOW_CHECK_INTERVAL_MS, SLOW_CHECK_INTERVAL_MS)
+      : 0;
+    if (Date.now() < Math.min(watched.checkedAt + pause, watched.dueAt)) return;
+    watched.checkedAt = Date.now();
+    while ((await this.#expireSome(watched)) === BATCH_MESSAGES);
   }
 
   async #enforceLimit(watched: Watched): Promise<void> {
     const { jetstream, localQueues, topology } = this.#context;
     const { at = 0, last = -1 } = watched.limited ?? {};
     const waited = Date.now() - at;
-    if (waited < PAUSE) return;
+    if (waited < MAX_CHECK_INTERVAL_MS) return;
     const end = await jetstream.lastSequence();
     const queue = topology.queue(watched.queue.name);
     // In an idle stream only a requeue can exceed the limit.
-    if ((end === last && waited < LONG_PAUSE) || queue?.state !== "ready") return;
+    if ((end === last && waited < SLOW_CHECK_INTERVAL_MS) || queue?.state !== "ready") return;
     watched.limited = { at: Date.now(), last: end };
     await localQueues.of(queue).enforceLimit();
   }
@@ -189,20 +196,20 @@ export class Expiry {
     const most = 2 * watched.expired + 1;
     watched.expired = 0;
     watched.dueAt = Number.POSITIVE_INFINITY;
-    // All queues that are looked at in this tick share the request.
+    // All queues that are checked in this tick share the request.
     const last = await jetstream.lastSequence();
-    const { at, looks } = watched.empty;
-    if (last === at && looks >= LOOKS) return 0;
+    const { at, checks } = watched.empty;
+    if (last === at && checks >= MAX_EMPTY_CHECKS) return 0;
     const state = await jetstream.consumerState(queue.name);
     if (state === undefined) return 0;
     if (state.pending + state.ackPending === 0) {
-      watched.empty = { at: last, looks: last === at ? looks + 1 : 1 };
+      watched.empty = { at: last, checks: last === at ? checks + 1 : 1 };
       return 0;
     }
     const due = await this.#countDue(watched, state, most);
     const present = topology.queue(queue.name);
     if (due === 0 || present?.id !== queue.id || present.state !== "ready") return 0;
-    const { expired, returned } = await localQueues.of(present).expire(Math.min(due, BATCH));
+    const { expired, returned } = await localQueues.of(present).expire(Math.min(due, BATCH_MESSAGES));
     const [first] = returned;
     const deliveries = returned.at(-1)?.deliverySequence ?? 0;
     watched.returned = first && { ...this.#lifeOf(first, queue), deliveries };
@@ -212,8 +219,8 @@ export class Expiry {
   }
 
   /**
-   * How many of the first ready messages have expired, as far as the very first one tells. Of requeued messages, which JetStream
-   * does not name, at most `most`: each that is fetched before it is due counts as delivered once more if all replicas crash.
+   * Estimates from the first ready message how many have expired. JetStream does not name requeued messages, so at most `most`
+   * of those count: one that is fetched before it is due counts as delivered once more if all replicas crash.
    */
   async #countDue(watched: Watched, state: ConsumerState, most: number): Promise<number> {
     const { localQueues, replicas } = this.#context;
@@ -245,7 +252,7 @@ export class Expiry {
   }
 
   async #head(watched: Watched, state: ConsumerState, requeued: number): Promise<Life | undefined> {
-    // What was requeued comes first; it lies above the floor, below which everything is settled.
+    // Requeued messages come first. They lie above the ack floor, below which everything is settled.
     const above = requeued > 0 ? state.ackFloor : state.delivered;
     if (watched.head?.above !== above) {
       const message = await this.#first(state, above);
@@ -261,8 +268,10 @@ export class Expiry {
 
   async #first({ filters }: ConsumerState, above: number): Promise<ReadMessage | undefined> {
     let first: ReadMessage | undefined;
-    for (let at = 0; at < filters.length; at += AT_ONCE) {
-      const some = filters.slice(at, at + AT_ONCE).map((filter) => this.#context.jetstream.messageAbove(filter, above));
+    for (let at = 0; at < filters.length; at += SEARCH_CONCURRENCY) {
+      const some = filters
+        .slice(at, at + SEARCH_CONCURRENCY)
+        .map((filter) => this.#context.jetstream.messageAbove(filter, above));
       for (const found of await Promise.all(some))
         if (found !== undefined && found.sequence < (first?.sequence ?? Number.POSITIVE_INFINITY)) first = found;
     }

@@ -1,18 +1,18 @@
 /**
- * How far the messages of deleted queues may reach in the stream. A new queue of the same name must not get them, though the
- * server that keeps its only copy may be behind the stream's leader, and takes them for new. Most names are used once: for those
- * the stream need not be asked, which costs a cluster as much as a message to each of its servers.
+ * Tracks how far the messages of deleted queues may reach in the stream. A new queue of the same name must not get them, though
+ * the server with its single copy may lag behind the stream's leader and take them for new. Most names are used only once and
+ * need no read of the stream's end, which costs a cluster as much as a message to each of its servers.
  */
 import type { JetStream } from "../ports/jetstream.ts";
 
-/** For so long other replicas may still publish to a queue that is deleted, milliseconds. */
-const LATE = 1_000;
-/** So many names are remembered before the stream is asked for their sake. */
-const MANY = 1_000;
+/** How long other replicas may still publish to a deleted queue. */
+const LATE_PUBLISH_MS = 1_000;
+/** After this many remembered names, the stream's end is read so that they can be forgotten. */
+const MAX_REMEMBERED_NAMES = 1_000;
 
 export class FormerQueues {
   readonly #jetstream: Pick<JetStream, "lastSequence">;
-  /** Deleted since the stream was asked, or shortly before; and when. */
+  /** The deletion time of each queue that was deleted since the stream's end was read, or shortly before. */
   readonly #deleted: Map<string, number> = new Map<string, number>();
   #last: number | undefined;
 
@@ -22,25 +22,25 @@ export class FormerQueues {
 
   deleted(queue: string): void {
     this.#deleted.set(queue, performance.now());
-    // Where that fails, the next deletion asks again.
-    if (this.#deleted.size % MANY === 0) void this.#ask().catch(() => undefined);
+    // If the read fails, the next deletion repeats it.
+    if (this.#deleted.size % MAX_REMEMBERED_NAMES === 0) void this.#readLastSequence().catch(() => undefined);
   }
 
-  /** Another replica may have led meanwhile, and deleted others. */
+  /** Another replica may have led meanwhile, and deleted other queues. */
   forgetAll(): void {
     this.#last = undefined;
   }
 
   /** Resolves to a sequence that no message of an earlier queue of that name is above. */
   async end(queue: string): Promise<number> {
-    return this.#last === undefined || this.#deleted.has(queue) ? await this.#ask() : this.#last;
+    return this.#last === undefined || this.#deleted.has(queue) ? await this.#readLastSequence() : this.#last;
   }
 
-  async #ask(): Promise<number> {
+  async #readLastSequence(): Promise<number> {
     const began = performance.now();
     const last = await this.#jetstream.lastSequence();
     this.#last = Math.max(last, this.#last ?? 0);
-    for (const [queue, at] of this.#deleted) if (at < began - LATE) this.#deleted.delete(queue);
+    for (const [queue, at] of this.#deleted) if (at < began - LATE_PUBLISH_MS) this.#deleted.delete(queue);
     return this.#last;
   }
 }

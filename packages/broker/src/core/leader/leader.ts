@@ -132,7 +132,7 @@ export class Leader {
     if (this.#context.election.mayWrite) this.#cleanup.scheduleLater(queue);
   }
 
-  /** Requeues again, on whichever replica leads, what was requeued in these queues before the trim. */
+  /** If this replica leads, requeues again the messages that were requeued in these queues before the trim. */
   async trimmed(queues: readonly string[]): Promise<void> {
     const { election, topology, log } = this.#context;
     if (!election.isLeader) return;
@@ -143,7 +143,7 @@ export class Leader {
     }
   }
 
-  /** What clients of all replicas hold of that queue; undefined if that is not certain now, or another replica leads. */
+  /** The queue's messages that clients of all replicas hold; undefined if they are uncertain now, or another replica leads. */
   async held(queue: string): Promise<Held | undefined> {
     if (!this.#context.election.isLeader) return undefined;
     const recover = (): void => void this.#recovery.recover(queue).catch(() => undefined);
@@ -166,7 +166,7 @@ export class Leader {
   }
 }
 
-/** What replicas call on the leader, by the names that are part of the RPC format. */
+/** The operations that replicas call on the leader. Their names are part of the RPC format. */
 function toOperations(
   { profile, replicas, topology, dueMessages }: ReplicaContext,
   exchanges: Exchanges,

@@ -1,6 +1,6 @@
 /**
  * Stores the settings of a virtual host, and writes the effect of its policies into the records of queues and exchanges. So only the
- * leader matches patterns. A new leader completes what its predecessor left.
+ * leader matches patterns. A new leader completes its predecessor's updates.
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
@@ -83,7 +83,7 @@ export class Policies {
       const { policy, applied } = this.#effective(queue);
       if (isDeepStrictEqual([policy, applied], [queue.policy, queue.applied])) return undefined;
       const write = (): Promise<unknown> => topology.updateQueue(queue, { policy, applied } as Partial<QueueRecord>);
-      // What was over the former limit must not come back under a higher one.
+      // Messages over the former limit must not come back under a higher one.
       return dropHeadLimit(queue.policy) === undefined
         ? write
         : () => this.#context.localQueues.of(queue).withinLimit(write);
@@ -102,7 +102,7 @@ export class Policies {
     });
   }
 
-  /** Without the profile its defaults end too. */
+  /** Without the RabbitMQ profile, neither policies nor the profile's defaults apply. */
   #effective(queue: Queue): { readonly policy?: Queue["policy"]; readonly applied?: Queue["applied"] } {
     const { topology, profile } = this.#context;
     if (queue.level !== undefined) return { policy: levelPolicy(topology.queue(queue.level.queue) ?? queue) };

@@ -185,7 +185,7 @@ export class Queues {
     await this.#context.mutex.run(queueLock(name), () => flagRedelivered(this.#context, name, upTo));
   }
 
-  /** What a replica owned under its former ids belongs to its new one. */
+  /** Transfers the queues and subscriptions of a replica's former ids to its new one. */
   async renamed(after: string): Promise<void> {
     const { topology, mutex, replicas } = this.#context;
     await this.#requireLease(after);
@@ -207,14 +207,14 @@ export class Queues {
     await this.activateAll();
   }
 
-  /** Nothing would ever remove what is stored under an id without a lease. The replica's next lease names that id. */
+  /** Records stored under an id without a lease would never be removed. The replica's next lease names that id. */
   async #requireLease(replica: string): Promise<void> {
     const { replicas, topology } = this.#context;
     if (!replicas.owns(replica)) await topology.sync();
     if (!replicas.owns(replica)) throw new AskAgain(`replica ${replica} has no lease`);
   }
 
-  /** A replica's first consumer of the queue, or an exclusive one: is it allowed? */
+  /** Registers a replica's first consumer of the queue, or an exclusive one, if it is allowed. */
   async subscribe(asker: Owner, { queue: name, exclusive, priority }: Subscribed): Promise<Done> {
     return this.#context.mutex.run(queueLock(name), async () => {
       const queue = await usableQueue(this.#context, asker.connection, name);
@@ -422,15 +422,15 @@ function autoDeleteExchanges(topology: Topology, bindings: readonly Binding[]): 
   return [...names];
 }
 
-/** How often the consumer of a new queue is created; the last time it is replicated. */
-const CREATIONS = 4;
+/** Attempts to create the consumer of a new queue; the last one creates it replicated. */
+const MAX_CREATE_ATTEMPTS = 4;
 
-/** What tells a queue from others of that name. */
+/** The fields that distinguish a queue from others of the same name. */
 type QueueLife = Pick<Queue, "name" | "id" | "revision">;
 
 let latestId = 0;
 
-/** Higher than those of all earlier queues, also where the revision of their record was their id: microseconds. */
+/** The time in microseconds, which exceeds the ids of all earlier queues, including ids that were record revisions. */
 function newQueueId(): number {
   latestId = Math.max(latestId + 1, Date.now() * 1_000);
   return latestId;
@@ -450,9 +450,9 @@ export class QueueLifecycle {
   }
 
   /**
-   * First the consumer, then the record: whoever sees the queue may publish to it. If the leader dies in between, the next
-   * one finds a consumer that no record names. The other replicas are not waited for: before they deny a queue they look into the
-   * bucket. "conflict": another writer created it first.
+   * Creates the consumer first and then the record, since a client that sees the queue may publish to it. If the leader dies in
+   * between, the next one finds a consumer without a record. The other replicas are not awaited: they sync before they report a
+   * queue as missing. "conflict": another writer created the queue first.
    */
   async make(
     name: string,
@@ -488,7 +488,7 @@ export class QueueLifecycle {
     const made = await topology.createQueue(name, { ...record, ...placed }, id);
     const queue = topology.queue(name);
     if (made !== "conflict" || queue?.id === id) return queue ?? made;
-    // An earlier leader's write arrived late: the consumer is to be that queue's.
+    // An earlier leader's write arrived late: the consumer must belong to that queue.
     if (queue?.state === "ready" && queue.type !== "stream") await this.replaceConsumer(queue);
     return made;
   }
@@ -511,19 +511,19 @@ export class QueueLifecycle {
   }
 
   /**
-   * After a failure, what is there under that name is deleted: the consumer of an earlier queue, or a single copy that
-   * JetStream gave to a server that had just been killed. But not a replicated one whose servers have yet to elect a leader,
-   * nor that of a queue which an earlier leader has just created, nor one of a NATS client.
+   * After a failure, the existing consumer of that name is deleted: it is an earlier queue's, or a single copy that JetStream
+   * placed on a server that had just been killed. Three kinds are kept: a replicated consumer whose servers have yet to elect a
+   * leader, that of a queue which an earlier leader has just created, and a NATS client's.
    */
   async #createFirst(queue: QueueLife, record: QueueRecord): Promise<CreatedConsumer | Refusal> {
     const { jetstream, election, topology } = this.#context;
     const filters = [implicitFilter(toName(queue.name), topology.root)];
     for (let tries = 1; ; tries++) {
-      const isSingleCopy = tries < CREATIONS && this.#singleCopies.takes(record);
+      const isSingleCopy = tries < MAX_CREATE_ATTEMPTS && this.#singleCopies.takes(record);
       try {
         return await this.#create(queue, { filters, isSingleCopy });
       } catch (error) {
-        if (tries === CREATIONS) throw error;
+        if (tries === MAX_CREATE_ATTEMPTS) throw error;
         // Creating the same consumer again does not change it; another one might need an election too.
         if (!isSingleCopy && isUnanswered(error)) continue;
         await topology.sync();

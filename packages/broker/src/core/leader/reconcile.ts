@@ -1,5 +1,5 @@
 /**
- * What a new leader does first: it reconciles the records with the stream's consumers, from any state that a crash left.
+ * A new leader's first task: it reconciles the records with the stream's consumers, from any state that a crash left.
  *
  * It finishes interrupted declares, deletes and unbinds, deletes exclusive queues whose owner is gone (and transient ones
  * when all replicas were stopped), corrects every consumer's filters, and learns who is subscribed. Consumers without a record
@@ -22,7 +22,7 @@ import { removeRouted } from "./routed-bindings.ts";
 import type { SubscriptionRegistry } from "./subscriptions.ts";
 
 /** How many queues are reconciled at once. */
-const AT_ONCE = 16;
+const RECONCILE_CONCURRENCY = 16;
 
 export interface ReconcileParts {
   readonly context: ReplicaContext;
@@ -37,7 +37,7 @@ export interface ReconcileParts {
   subscribed(): readonly Subscribed[];
 }
 
-/** `starting`: no other replica is alive, so what is not durable is deleted. */
+/** `starting`: no other replica is alive, so non-durable queues and exchanges are deleted. */
 export async function reconcile(parts: ReconcileParts, starting: boolean): Promise<void> {
   const { context } = parts;
   parts.filters.forgetAll();
@@ -75,9 +75,9 @@ export async function reconcile(parts: ReconcileParts, starting: boolean): Promi
 }
 
 /**
- * A queue whose consumer has no leader, or could not be repaired, is retried while the others go on. Its mutex is held
- * until then, so that nothing changes it before; except where its only server may be gone: then it is deleted under the
- * mutex.
+ * Retries a queue whose consumer has no leader, or could not be repaired, while the other queues proceed. Its mutex is held
+ * until then, so that nothing changes the queue first. The exception is a single copy whose server may be gone, because
+ * deleting that queue needs the mutex.
  */
 async function reconcileLater(parts: ReconcileParts, queue: Queue, starting: boolean): Promise<void> {
   const { context } = parts;
@@ -93,7 +93,7 @@ async function reconcileLater(parts: ReconcileParts, queue: Queue, starting: boo
   });
 }
 
-/** Who is subscribed is not stored: it is asked of every replica. */
+/** Subscriptions are not stored, so every replica is asked for its own. */
 async function learnSubscriptions({ context, subscriptions, subscribed }: ReconcileParts): Promise<void> {
   subscriptions.clear();
   const tell = (replica: string, all: readonly Subscribed[]): void => {
@@ -165,5 +165,5 @@ async function eachOf<T>(items: readonly T[], work: (item: T) => Promise<void>):
   const worker = async (): Promise<void> => {
     for (let item = items[next++]; item !== undefined; item = items[next++]) await work(item);
   };
-  await Promise.all(Array.from({ length: AT_ONCE }, worker));
+  await Promise.all(Array.from({ length: RECONCILE_CONCURRENCY }, worker));
 }

@@ -1,9 +1,9 @@
 /**
  * Recovery of a queue: messages that were delivered and that no client holds are requeued.
  *
- * Every live replica pauses and reports its unacknowledged deliveries; the rest is nak'd. After a replica died, JetStream
- * restarted, or the leader changed. Only the leader does this: two recoveries at once would requeue what is on its way to a
- * client.
+ * Every live replica pauses and reports its unacknowledged deliveries; the rest is nak'd. Recovery runs after a replica died,
+ * JetStream restarted, or the leader changed. Only the leader runs it: two recoveries at once would requeue messages that are
+ * on their way to a client.
  */
 
 import { untilDone } from "../../util/background.ts";
@@ -13,10 +13,10 @@ import type { Holding } from "../replicas/rpc.ts";
 import { ownConsumers } from "../storage/namespace.ts";
 import type { Repair } from "./repair.ts";
 
-/** Milliseconds until a queue whose consumer has no leader is tried again. */
-const RETRY_PAUSE = 2_000;
+/** The delay before a queue whose consumer has no leader is retried. */
+const RETRY_DELAY_MS = 2_000;
 /** How many queues are recovered at once. */
-const AT_ONCE = 8;
+const RECOVERY_CONCURRENCY = 8;
 
 export class Recovery {
   readonly #context: ReplicaContext;
@@ -52,7 +52,7 @@ export class Recovery {
     return next;
   }
 
-  /** Does something else for which the queue is paused; undefined, and not done, while it is being recovered. */
+  /** Runs another task that pauses the queue. During a recovery of the queue it skips the task and resolves to undefined. */
   async unlessRecovering<T>(name: string, task: () => Promise<T>): Promise<T | undefined> {
     return this.#waiting.has(name) || this.#running.has(name) ? undefined : await this.#run(name, task);
   }
@@ -65,7 +65,7 @@ export class Recovery {
     return running;
   }
 
-  /** Every queue with unacknowledged deliveries; one whose consumer has no leader later, when it has one. */
+  /** Recovers every queue with unacknowledged deliveries. A queue whose consumer has no leader follows when it has one. */
   async recoverAll(): Promise<void> {
     const states = await ownConsumers(this.#context.jetstream);
     for (const { queue, isLeaderless } of states) if (isLeaderless === true) this.#recoverLater(queue);
@@ -74,7 +74,7 @@ export class Recovery {
 
   #recoverLater(name: string): void {
     const task = leaderTask(this.#context, "recovery", "recovering a queue failed", { queue: name });
-    setTimeout(() => void untilDone(task, () => this.recover(name)), RETRY_PAUSE).unref();
+    setTimeout(() => void untilDone(task, () => this.recover(name)), RETRY_DELAY_MS).unref();
   }
 
   async recoverEach(names: readonly string[]): Promise<void> {
@@ -87,12 +87,12 @@ export class Recovery {
         if (this.#due.get(name) === recover) this.#due.delete(name);
       }
     };
-    await Promise.all(Array.from({ length: AT_ONCE }, worker));
+    await Promise.all(Array.from({ length: RECOVERY_CONCURRENCY }, worker));
   }
 
   /**
-   * Resolves when no recovery of that queue is running: it does not know of a replica that subscribes meanwhile. One that is due
-   * comes first, so that a client that has lost its connection gets first what it held.
+   * Resolves when no recovery of the queue is running, since a recovery does not know of a replica that subscribes meanwhile. A
+   * due recovery runs first, so that a reconnected client first gets the messages that it held.
    */
   async finished(name: string): Promise<void> {
     const recover = this.#due.get(name);
@@ -125,15 +125,15 @@ export class Recovery {
     }
   }
 
-  /** What clients of the other replicas hold, once JetStream has processed what they have acknowledged. */
+  /** The sequences that clients of the other replicas hold, once JetStream has processed their acknowledgements. */
   async #heldElsewhere(name: string): Promise<ReadonlySet<number>> {
     const { answers } = await this.#context.replicas.callAll<Holding>("holding", { queue: name });
     return new Set([...answers.values()].flatMap(({ held }) => held));
   }
 
   /**
-   * Before messages are requeued that no live replica holds: one whose lease lapsed may hold them, and will learn from the
-   * bucket that they are not its own any more. False if a replica has returned that was not asked.
+   * Runs before messages that no live replica holds are requeued. A replica whose lease lapsed may hold them, and learns from
+   * the bucket that it has lost them. False if a replica has returned that was not asked.
    */
   async #disown(asked: ReadonlyMap<string, Holding>): Promise<boolean> {
     const { topology, replicas, election } = this.#context;
@@ -148,7 +148,7 @@ export class Recovery {
   }
 }
 
-/** Calls it the first time only. */
+/** Runs `task` at the first call only; later calls share its result. */
 function once<T>(task: () => Promise<T>): () => Promise<T> {
   let result: Promise<T> | undefined;
   return () => {

@@ -8,9 +8,9 @@
 import type { Queue, QueueRecord, ServerRun } from "@amqp/topology";
 import type { ReplicaContext } from "../host/context.ts";
 
-/** Between two questions to the servers, milliseconds. */
-const PAUSE = 1_000;
-/** After a server did not answer, new queues are replicated for so long, milliseconds. */
+/** The interval between two pings of the servers. */
+const PING_INTERVAL_MS = 1_000;
+/** How long new queues are replicated after a server did not answer. */
 const SINGLE_COPY_COOLDOWN_MS = 600_000;
 
 /** As in RabbitMQ: a classic queue that is not durable, and an exclusive one, end with their node. */
@@ -32,7 +32,7 @@ export class SingleCopyQueues {
     this.#context = context;
     this.#remove = remove;
     this.#servers = new Servers((heard) => context.jetstream.askServers(heard));
-    this.#timer = setInterval(() => this.#look(), PAUSE).unref();
+    this.#timer = setInterval(() => this.#checkServers(), PING_INTERVAL_MS).unref();
   }
 
   /** Whether a new queue has a single copy. */
@@ -59,13 +59,13 @@ export class SingleCopyQueues {
     clearInterval(this.#timer);
   }
 
-  #look(): void {
+  #checkServers(): void {
     const { election, topology, log } = this.#context;
     // Also while reconciling, so that it is known afterwards which servers do not answer.
     if (!election.mayWrite) return;
     const queues = [...topology.queues()].filter(({ server, state }) => server !== undefined && state === "ready");
     if (queues.length === 0) return;
-    // First, since what was heard before a pause is dropped.
+    // First, since this drops the replies from before a pause.
     this.#servers.ask();
     if (!election.isLeader) return;
     const ended = queues.filter(({ id, server }) => !this.#ending.has(id) && server && this.#servers.hasEnded(server));
@@ -91,26 +91,25 @@ export class SingleCopyQueues {
 }
 
 /**
- * A server that does not answer for so long, while others do, counts as stopped: about the time of an election,
- * milliseconds.
+ * A server that does not answer for this long, while others do, counts as stopped. About the time of an election.
  */
-export const SILENCE = 5_000;
-/** Between two questions: after a longer pause it is not known who did not answer. */
-const LONGEST_PAUSE = 2_500;
-/** For the answer of a server that has just created a consumer. */
-const PATIENCE = 1_000;
+export const SERVER_SILENCE_TIMEOUT_MS = 5_000;
+/** After a longer gap between two pings, it is unknown which servers did not answer. */
+const MAX_PING_GAP_MS = 2_500;
+/** The wait for the reply of a server that has just created a consumer. */
+const REPLY_TIMEOUT_MS = 1_000;
 /**
- * A newer answer is valid still. If the server was restarted since, what it creates counts as ended, which does no
- * harm.
+ * A reply younger than this is still valid. If the server was restarted since, a queue that it creates counts as ended, which
+ * does no harm.
  */
-const RECENT = 1_500;
+const REPLY_MAX_AGE_MS = 1_500;
 
 export class Servers {
   readonly #ask: (heard: (server: ServerRun) => void) => void;
   readonly #now: () => number;
   readonly #heard: Map<string, { readonly id: string; readonly at: number }> = new Map();
   readonly #waiting: Set<() => void> = new Set();
-  /** When the present series of questions began, and the latest one. */
+  /** When the present series of pings began, and when the latest was sent. */
   #since = 0;
   #asked: number = Number.NEGATIVE_INFINITY;
   /** When any server answered last. */
@@ -124,7 +123,7 @@ export class Servers {
   /** Asks all servers. {@link hasEnded} needs this every second or two. */
   ask(): void {
     const now = this.#now();
-    if (now - this.#asked > LONGEST_PAUSE) {
+    if (now - this.#asked > MAX_PING_GAP_MS) {
       this.#heard.clear();
       this.#since = now;
     }
@@ -136,11 +135,11 @@ export class Servers {
     });
   }
 
-  /** Whether another run of that server answers, or only others do. */
+  /** Whether that server answers with another run id, or is silent while others answer. */
   hasEnded({ name, id }: ServerRun): boolean {
     const heard = this.#heard.get(name);
     if (heard !== undefined && heard.id !== id) return true;
-    return this.#answered - (heard?.at ?? this.#since) > SILENCE;
+    return this.#answered - (heard?.at ?? this.#since) > SERVER_SILENCE_TIMEOUT_MS;
   }
 
   /** The present run of that server; undefined if it does not answer. */
@@ -148,8 +147,8 @@ export class Servers {
     const began = this.#now();
     for (let isAsked = false; ; ) {
       const heard = this.#heard.get(name);
-      if (heard !== undefined && heard.at > began - RECENT) return { name, id: heard.id };
-      const left = began + PATIENCE - this.#now();
+      if (heard !== undefined && heard.at > began - REPLY_MAX_AGE_MS) return { name, id: heard.id };
+      const left = began + REPLY_TIMEOUT_MS - this.#now();
       if (left <= 0) return undefined;
       if (!isAsked) this.ask();
       else await this.#nextAnswer(left);
@@ -157,14 +156,14 @@ export class Servers {
     }
   }
 
-  #nextAnswer(patience: number): Promise<void> {
+  #nextAnswer(timeoutMs: number): Promise<void> {
     return new Promise((resolve) => {
       const wake = (): void => {
         clearTimeout(timer);
         this.#waiting.delete(wake);
         resolve();
       };
-      const timer = setTimeout(wake, patience);
+      const timer = setTimeout(wake, timeoutMs);
       this.#waiting.add(wake);
     });
   }

@@ -23,7 +23,7 @@ export async function provisionStream({ streamQueues, election, log }: ReplicaCo
     if (await streamQueues.streamOf(queue).provision(election.leaseCheck))
       log.error({ queue: queue.name }, "the stream of a stream queue was missing, and was created empty");
   } catch (err) {
-    // It must not keep a policy from the other queues.
+    // The failure must not keep a policy from reaching the other queues.
     if (!(err instanceof StreamRefused || isRejection(err))) throw err;
     log.error({ err, queue: queue.name }, "the retention of a stream queue was not applied");
   }

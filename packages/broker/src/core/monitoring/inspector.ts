@@ -45,7 +45,7 @@ const SEARCH_CONCURRENCY = 32;
 /** Parts of the stream that are searched for a queue's oldest message. */
 const MAX_SEARCHES_PER_QUEUE = 32;
 
-/** What each gateway is asked for. */
+/** The kinds of report that a gateway can be asked for. */
 type Kind = "gateway" | "queues" | "connections" | "channels" | "consumers";
 
 /** Clients of one gateway on a queue. */
@@ -60,7 +60,7 @@ interface QueueUse {
 
 const NO_TRAFFIC: QueueCounters = { delivered: 0, redelivered: 0, acknowledged: 0, removed: 0 };
 
-/** Where an item stands in its gateway's list; items that come or go do not move the others. */
+/** An item's position in its gateway's list, which stays the same when other items come or go. */
 type Place = readonly [string | number, number];
 
 interface Page {

@@ -45,7 +45,7 @@ export interface ChannelReport {
   readonly consumers: number;
 }
 
-/** What only the front end of a connection knows. */
+/** The details of a connection that only its front end knows. */
 export interface ConnectionDescription {
   /** The virtual host's name as the client gave it. */
   readonly vhost: string;
@@ -171,7 +171,7 @@ export interface QueueListOptions {
   readonly isSample?: boolean;
 }
 
-/** Answers what a virtual host has: exchanges, queues, bindings, connections, channels and consumers. */
+/** Reports the exchanges, queues, bindings, connections, channels and consumers of a virtual host. */
 export interface Inspector {
   /** Declared and predeclared exchanges, except the default exchange. */
   exchanges(): readonly ExchangeReport[];

@@ -1,6 +1,7 @@
 /**
- * What applies to a queue or an exchange, from its arguments and the policies that match it. As in RabbitMQ, one policy and one operator
- * policy apply, those of the highest priority. Of two limits the lower counts; otherwise an argument wins.
+ * Computes the effective settings of a queue or an exchange from its arguments and the policies that match it. As in RabbitMQ,
+ * one policy and one operator policy apply, those of the highest priority. Of two limits the lower counts; otherwise an
+ * argument wins.
  */
 import type { AppliedPolicies, Exchange, Policy, Queue, QueuePolicy, Settings } from "@amqp/topology";
 import { toName, toWord } from "@amqp/translator";
@@ -106,7 +107,7 @@ function match(settings: Policies, word: string, targets: readonly string[]): Ap
   return defined({ policy: own?.name, operatorPolicy: operator?.name, definition });
 }
 
-const NEVER = /(?!)/;
+const MATCHES_NOTHING = /(?!)/;
 const compiled: WeakMap<Policy, RegExp> = new WeakMap();
 
 function best(policies: readonly Policy[], name: string, targets: readonly string[]): Policy | undefined {
@@ -114,7 +115,7 @@ function best(policies: readonly Policy[], name: string, targets: readonly strin
     .filter((policy) => targets.includes(policy["apply-to"]))
     .sort((a, b) => b.priority - a.priority || (a.name < b.name ? -1 : 1));
   const patterns = ranked.map((policy) => {
-    const pattern = compiled.get(policy) ?? compilePattern(policy.pattern) ?? NEVER;
+    const pattern = compiled.get(policy) ?? compilePattern(policy.pattern) ?? MATCHES_NOTHING;
     compiled.set(policy, pattern);
     return pattern;
   });

@@ -10,7 +10,7 @@ export interface CreditWaiter {
 }
 
 /** More than is ever granted. */
-const EVER = 2 ** 52;
+const UNREACHABLE_CREDIT = 2 ** 52;
 
 /** Counts the deliveries that a consumer may still receive. */
 export class Credit {
@@ -41,7 +41,7 @@ export class Credit {
     return !this.#paused && this.#left >= (this.#isWindow ? 0 : 1);
   }
 
-  /** Nothing more is to be requested; what was requested before may still be delivered, as far as there is credit. */
+  /** Stops further requests. Messages requested before may still be delivered, as far as there is credit. */
   pause(): void {
     this.#paused = true;
   }
@@ -54,7 +54,7 @@ export class Credit {
 
   /** No delivery is sent any more, whatever is granted later. */
   end(): void {
-    this.#left -= EVER;
+    this.#left -= UNREACHABLE_CREDIT;
   }
 
   /** One delivery is sent. The caller has checked `left > 0` in this tick. */

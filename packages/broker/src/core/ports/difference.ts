@@ -1,5 +1,5 @@
 /**
- * How a declaration differs from what is there (406), in RabbitMQ's words.
+ * Describes how a declaration differs from the existing queue or exchange (406), in RabbitMQ's words.
  */
 type Compared = readonly [argument: string, wanted: string | boolean, present: string | boolean];
 
@@ -9,7 +9,7 @@ export interface Difference {
   readonly present: string;
 }
 
-/** The first that differs. `arguments` are in their canonical form, and the first one that differs among them is named. */
+/** The first pair that differs. `arguments` are in their canonical form, and the first differing one among them is named. */
 export function firstDifference(pairs: readonly Compared[]): Difference | undefined {
   for (const [argument, wanted, present] of pairs) {
     if (wanted === present) continue;

@@ -1,14 +1,14 @@
 /**
  * The port to JetStream: publish to a stream, pull from its consumers, acknowledge; create, update and delete consumers.
  *
- * Everything that core/ needs of JetStream, without the NATS client. Implemented by nats/.
+ * These interfaces hold everything that core/ needs of JetStream, without the NATS client. Implemented by nats/.
  */
 import type { LeaseCheck, Queue, ServerRun, Topology } from "@amqp/topology";
 import { type Refusal, refuse } from "../../refusals.ts";
 import type { MessageContent, MessageFormat, Properties } from "./message.ts";
 
 /**
- * What became of a publish. `stored`: PubAck received. `full`: the stream has reached its size limit. `denied`: the
+ * The outcome of a publish. `stored`: PubAck received. `full`: the stream has reached its size limit. `denied`: the
  * login may not publish there. `refused`: any other refusal. `unknown`: the connection was lost before an answer.
  * `rejected`: a queue is at its length limit; other queues got the message.
  */
@@ -38,13 +38,13 @@ export interface Publication {
 /** How a pulled message is acknowledged. `progress` restarts its ack wait. */
 export type Settlement = "ack" | "nak" | "term" | "progress";
 
-/** What is stored with a message that the broker has routed itself. */
+/** The metadata stored with a message that the broker has routed itself. */
 export interface Routed {
-  /** The subject of the exchange and key that clients are told. */
+  /** The subject of the exchange and routing key that clients see. */
   readonly origin: string;
-  /** It was in a queue before: what its properties say of that is the broker's word, not its publisher's. */
+  /** The message was dead-lettered: the history in its properties was written by the broker, not by its publisher. */
   readonly isDeadLetter: boolean;
-  /** It returns to its queue after a delay: how many of its earlier deliveries failed. */
+  /** For a message that returns to its queue after a delay: how many of its earlier deliveries failed. */
   readonly failures?: number | undefined;
 }
 
@@ -88,8 +88,8 @@ export interface PullSink {
 /** Pull requests on a queue, with inboxes of their own. */
 export interface Pull {
   /**
-   * Requests up to `count` more messages. It may wait for octets of the budget; messages larger than their share and
-   * requests that JetStream forgot are taken care of. Each requested message is given to `message` or counted in
+   * Requests up to `count` more messages. The request may wait for bytes of the pull budget. The pull itself handles messages
+   * larger than their share, and requests that JetStream forgot. Each requested message is passed to `message` or counted in
    * `ended`.
    */
   request(count: number, wait: boolean): void;
@@ -105,7 +105,7 @@ export interface Pull {
   drain(): Promise<void>;
 }
 
-/** A queue's consumer as it should be. */
+/** The wanted configuration of a queue's consumer. */
 export interface ConsumerSpec {
   readonly queue: string;
   /** An antichain, never empty: no filter would mean the whole stream. */
@@ -120,7 +120,7 @@ export interface ConsumerSpec {
   readonly deliversAll?: boolean;
 }
 
-/** A queue's consumer as it is. */
+/** The actual state of a queue's consumer. */
 export interface ConsumerState extends ConsumerSpec {
   /** Matching messages that were not delivered yet. */
   readonly pending: number;
@@ -141,7 +141,7 @@ export interface ConsumerState extends ConsumerSpec {
   readonly isLeaderless?: boolean;
 }
 
-/** What is known of a consumer that was just created. */
+/** The placement and start of a consumer that was just created. */
 export interface CreatedConsumer {
   /** The server that keeps it, if it is a single copy. */
   readonly server?: string | undefined;
@@ -149,7 +149,7 @@ export interface CreatedConsumer {
   readonly from?: number | undefined;
 }
 
-/** Told of JetStream's state. */
+/** Receives changes of JetStream's state. */
 export interface JetStreamListener {
   /** The connection was lost: publishes in flight are answered `unknown`, pulls end as `lost`. */
   disconnected(): void;
@@ -166,13 +166,13 @@ export interface JetStreamListener {
   leaderless?(stalled: boolean): void;
   /** On a cluster: another server leads that queue's consumer, and may lack the latest acknowledgements. */
   consumerLeaderChanged?(queue: string): void;
-  /** The stream is going to be trimmed, or has been: then JetStream forgets what was nak'd until {@link trimmed} is handled. */
+  /** A trim begins or has ended. After it, JetStream has forgotten the naks until {@link trimmed} is handled. */
   trimming?(isRunning: boolean): void;
   /** The stream was trimmed: JetStream has forgotten which messages of these queues were nak'd. */
   trimmed?(queues: readonly string[]): void;
   /** As {@link TrimmedStream.held}; undefined also if this replica does not lead the queue's virtual host. */
   held?(queue: string): Promise<Held | undefined>;
-  /** Asked in the tick in which acknowledgements are written, if they were decided a while ago: may they still? */
+  /** Whether acknowledgements that were gathered a while ago may still be written. Called in the tick of the write. */
   mayWrite?(): boolean;
 }
 
@@ -207,7 +207,7 @@ export function isJetStreamFailure(error: unknown): error is JetStreamFailure {
   return typeof shape === "object" && typeof shape?.code === "number" && typeof shape.timeout === "boolean";
 }
 
-/** Whether something was thrown since JetStream did not answer in time: what was asked for may be done or not. */
+/** Whether the error is a timeout of JetStream: the request may or may not have been executed. */
 export function isUnanswered(error: unknown): error is JetStreamFailure {
   return isJetStreamFailure(error) && error.timeout;
 }
@@ -261,8 +261,8 @@ export interface StreamPublisher {
     routed?: Routed,
   ): void;
   /**
-   * Publishes all of these, one directly after the other, or none: at most {@link BATCH_MAX}. Resolves when it is certain what
-   * became of them, or to `unknown` after the timeout. `late`: one of them was not the {@link Publication.first}.
+   * Publishes all of these messages contiguously, or none: at most {@link BATCH_MAX}. Resolves when their outcome is certain,
+   * or to `unknown` after the timeout. `late`: one of them was not the {@link Publication.first} on its subject.
    */
   publishAll(messages: readonly Publication[]): Promise<PublishOutcome | "late">;
 }
@@ -274,8 +274,7 @@ export const BATCH_MAX = 20_000;
 export interface QueuePulls {
   openPull(queue: string, sink: PullSink): Pull;
   /**
-   * This process does not use the queue any more: its pulls end as `gone`, and what was learnt of its message sizes is
-   * dropped.
+   * This process no longer uses the queue: its pulls end as `gone`, and its observed message sizes are dropped.
    */
   forgetQueue(queue: string): void;
 }
@@ -289,13 +288,13 @@ export interface StreamCursor {
 
 /** Implemented by nats/jetstream.ts. */
 export interface StreamCursors {
-  /** Reads what matches the filters (an antichain) above sequence `above`. */
+  /** Reads the messages that match the filters (an antichain) above sequence `above`. */
   openCursor(filters: readonly string[], above: number): Promise<StreamCursor>;
 }
 
 /** Implemented by nats/consume/acks.ts. */
 export interface QueueAcks {
-  /** Acknowledges a pulled message, without waiting. What is sent in one tick leaves in one write, in order. */
+  /** Acknowledges a pulled message, without waiting. The settlements of one tick leave in one write, in order. */
   settle(ackSubject: string, how: Settlement): void;
   /** Naks a delivery whose ack subject is not known; ignored if it is not pending. */
   nakOrphan(queue: string, sequence: number, deliverySequence: number): void;
@@ -358,8 +357,8 @@ export type WatchedMessage = Pick<PulledMessage, "subject" | "properties" | "for
 /** Implemented by nats/stream/watch.ts. */
 export interface PublishWatch {
   /**
-   * Receives what is published on these filters (an antichain) from now on, whether it is stored or not. Nothing is kept for the
-   * watcher: what it is too slow for, or comes while it is disconnected, it misses. `failed`: NATS does not permit it.
+   * Receives the messages published on these filters (an antichain) from now on, stored or not. Nothing is buffered: the
+   * watcher misses messages while it is too slow or disconnected. `failed`: NATS does not permit the subscription.
    */
   watch(filters: readonly string[], watcher: PublishWatcher): { close(): void };
 }
@@ -404,7 +403,7 @@ export interface DelayStream extends SideStream {
     published?: MessageContent,
   ): void;
   remove(sequences: readonly number[], leaseCheck: LeaseCheck): Promise<void>;
-  /** Until it is closed, makes the messages due that NATS has failed to. */
+  /** Until it is closed, releases the due messages that NATS has failed to release. */
   watchSchedules(): {
     readonly overdue: readonly { readonly sequence: number; readonly dueAt: number }[];
     close(): void;
@@ -456,7 +455,7 @@ export interface StoredMessage {
   readonly subject: string;
 }
 
-/** What the trim needs: the stream with all of its consumers, of which not all are queues of one virtual host. */
+/** The trim's view of the stream: it includes all consumers, not only the queues of one virtual host. */
 export interface TrimmedStream extends Pick<StreamReader, "isClustered" | "streamState" | "nextAbove"> {
   /** Every durable consumer of the stream, native readers' included; `isLeaderless` if it does not answer. */
   allConsumers(): Promise<readonly ConsumerState[]>;
@@ -489,7 +488,7 @@ export interface TrimmedStream extends Pick<StreamReader, "isClustered" | "strea
 export interface Permissions {
   /** To write that key of the topology's bucket. Nothing is written. */
   configure(key: string): Promise<string | undefined>;
-  /** To pull messages of that queue and acknowledge them. None is. */
+  /** To pull messages of that queue and acknowledge them. No message is pulled. */
   read(queue: string): Promise<string | undefined>;
   /** To publish to every subject of the filter. Nothing is published. */
   publish(filter: string): Promise<string | undefined>;
@@ -511,7 +510,7 @@ export const ELECTION_TIMEOUT = 18_000;
  */
 export const STALE_LEADER_MS = 3_000;
 
-/** Learns what a replica relies on, to detect that NATS has lost it. Implemented by nats/stream/rollback.ts. */
+/** Records the positions that a replica relies on, to detect that NATS has lost data. Implemented by nats/stream/rollback.ts. */
 export interface StorageWitness {
   /** NATS has lost data, and this replica is about to be closed. */
   readonly isRolledBack: boolean;
@@ -526,7 +525,10 @@ export function isTimeout(error: unknown): boolean {
   return error instanceof Error && (error as { timeout?: unknown }).timeout === true;
 }
 
-/** Whether this is the name of a priority level, or one of its ack subjects: only they contain an escaped tab (`priorities.ts`). */
+/**
+ * Whether this is the name of a priority level, or one of its ack subjects: only they contain an escaped tab
+ * (`policies/priorities.ts`).
+ */
 export function namesLevel(text: string): boolean {
   return text.includes("=09");
 }

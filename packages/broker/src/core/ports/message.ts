@@ -1,6 +1,5 @@
 /**
- * A message in core/: where it was published, opaque properties, a body. Every front end uses these types; nothing here is
- * of a protocol.
+ * A message in core/: its address, opaque properties and a body. Every front end uses these types, which belong to no protocol.
  */
 import { type Refusal, refuse } from "../../refusals.ts";
 
@@ -21,16 +20,16 @@ export type Outcome =
   /** Rejected without requeue. */
   | "discard";
 
-/** Why a queue gave a message up, in RabbitMQ's words. */
+/** Why a queue dead-lettered a message, in RabbitMQ's words. */
 export type DeathReason = "rejected" | "expired" | "delivery_limit" | "maxlen";
 
-/** A queue that gave a message up. */
+/** A queue that dead-lettered a message. */
 export interface PastDeath {
   readonly queue: string;
   readonly reason: string;
 }
 
-/** That a queue gives a message up now. */
+/** The event of a queue dead-lettering a message now. */
 export interface Death extends PastDeath {
   readonly reason: DeathReason;
   /** Milliseconds since the epoch. */
@@ -46,7 +45,7 @@ export interface DeadLetter {
   readonly body: Uint8Array;
   /** Further routing keys that its publisher gave it. */
   readonly copies: readonly string[];
-  /** All queues that have given it up, the latest first. */
+  /** All queues that have dead-lettered it, the latest first. */
   readonly deaths: readonly PastDeath[];
   /** There was no room for all headers: at least its history is left out. */
   readonly isShortened?: true;
@@ -67,7 +66,7 @@ export interface RoutingFields {
   property(name: string): string | undefined;
 }
 
-/** What core/ has front ends do, since it reads no properties itself. */
+/** The operations on properties that front ends provide, since core/ reads no properties itself. */
 export interface PropertyCodec {
   routingFields?(message: MessageContent): RoutingFields;
   priorityOf?(message: MessageContent): number | undefined;
@@ -81,8 +80,8 @@ export interface PropertyCodec {
    */
   expirationOf(properties: Properties, format: MessageFormat, storedAt?: number): number | undefined;
   /**
-   * Writes into a message that a queue has given it up. `isRerouted`: it gets another routing key; `fits`: whether properties
-   * and a body of so many octets can be stored.
+   * Records the death in a message's properties. `isRerouted`: the message gets another routing key; `fits`: whether properties
+   * and a body of these sizes in bytes can be stored.
    */
   toDeadLetter(
     message: Pick<Delivery, "properties" | "format" | "body"> & { readonly isDeadLetter: boolean },
@@ -128,7 +127,7 @@ export interface Delivery {
   readonly isDeadLetter?: boolean;
   /** From a stream queue: the message stays there, however the delivery ends. */
   readonly isRetained?: true;
-  /** Whether it can still be ended: false once it was, and where the queue or this replica's lease is lost. */
+  /** Whether it can still be settled: false once it is settled, or its queue or this replica's lease is lost. */
   readonly isPending: boolean;
   /**
    * Ends the delivery, once. Ignored for a delivery without acknowledgement, and after this replica's lease lapsed. `properties`
@@ -138,14 +137,14 @@ export interface Delivery {
 }
 
 /**
- * Octets of a message's properties: as base64 they take 65,000 of the 65,535 that NATS allows for all headers of a message. More of
- * them travel in the payload, which native readers take for the body: only the RabbitMQ profile allows that.
+ * The size limit of a message's properties: as base64 they take 65,000 of the 65,535 bytes that NATS allows for all headers.
+ * Larger properties travel in the payload, which native readers take for the body: only the RabbitMQ profile allows that.
  */
-const PROPERTIES_MAX = 48_750;
-/** What fits a content header frame of the default `frame_max`. */
+const PROPERTIES_MAX_BYTES = 48_750;
+/** The size that fits a content header frame of the default `frame_max`. */
 export const PROFILE_PROPERTIES_MAX_BYTES = 131_052;
 
-/** Why a message of so many octets cannot be stored. */
+/** The refusal if a message of this size cannot be stored. */
 export function checkSize(
   virtualHost: {
     readonly profile?: string;
@@ -155,7 +154,7 @@ export function checkSize(
   propertiesLength: number,
   bodyLength: number,
 ): Refusal | undefined {
-  const limit = virtualHost.profile === "rabbitmq" ? PROFILE_PROPERTIES_MAX_BYTES : PROPERTIES_MAX;
+  const limit = virtualHost.profile === "rabbitmq" ? PROFILE_PROPERTIES_MAX_BYTES : PROPERTIES_MAX_BYTES;
   if (propertiesLength > limit)
     return refuse("properties-too-large", { wanted: `${propertiesLength}`, present: `${limit}` });
   const { maxMessageSize } = virtualHost;

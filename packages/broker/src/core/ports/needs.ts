@@ -9,7 +9,7 @@ export interface Need {
   readonly name: string;
 }
 
-/** Who asks, and where. */
+/** A user in a virtual host. */
 export interface Principal {
   readonly user: string;
   readonly vhost: string;
@@ -26,7 +26,7 @@ export function permissionName(kind: Need["kind"], name: string): string {
   return kind === "exchange" && name === "" ? "amq.default" : name;
 }
 
-/** `subject`: what NATS has denied, for an operator who maintains the permissions there. */
+/** `subject` is the one that NATS has denied, for an operator who maintains the permissions there. */
 export function refuseAccess({ right, kind, name }: Need, principal: Principal, subject?: string): Refusal {
   const resource = permissionName(kind, name);
   return notPermitted((quote) => {

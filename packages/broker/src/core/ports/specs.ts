@@ -1,4 +1,4 @@
-/** What clients declare: exchanges, queues and bindings, by the names that they call them. */
+/** Exchanges, queues and bindings as clients declare them, with the names that clients use. */
 import type { QueuePolicy, RoutedPlace } from "@amqp/topology";
 import { type Refusal, refuse } from "../../refusals.ts";
 
@@ -12,7 +12,7 @@ export interface ExchangeSpec {
   readonly internal: boolean;
   /** Canonical arguments: compared for equivalence, otherwise not read. */
   readonly arguments: string;
-  /** Gets what no queue of this exchange takes. */
+  /** The exchange that gets the messages which no queue of this exchange takes. */
   readonly alternate?: string | undefined;
 }
 
@@ -25,7 +25,7 @@ export interface QueueSpec {
   readonly autoDelete: boolean;
   readonly type: "classic" | "quorum" | "stream";
   readonly arguments: string;
-  /** What the arguments ask for. */
+  /** The settings that the arguments ask for. */
   readonly policy?: QueuePolicy | undefined;
 }
 

@@ -1,5 +1,5 @@
 /**
- * A virtual host, as a front end uses it, in no protocol's terms.
+ * The port through which front ends use a virtual host, independent of their protocol.
  *
  * Refusals are returned; a rejection is a bug, or JetStream is unavailable. An operation that counts or changes queues waits
  * for the acknowledgements sent before it; a front end first waits for its own unconfirmed publishes.
@@ -24,10 +24,10 @@ export type { CommitOutcome, Settlement } from "../storage/transaction.ts";
 export { checkExchangeKind, DELAYED_KIND, type Profile } from "./profile.ts";
 export type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "./specs.ts";
 
-/** What a client calls its own address for direct replies: RabbitMQ's name for it. */
+/** RabbitMQ's pseudo-queue, by which a client refers to its own address for direct replies. */
 export const REPLY_TO = "amq.rabbitmq.reply-to";
 
-/** Whether a routing key of the default exchange is such an address, as others are told it, and not a queue's name. */
+/** Whether a routing key of the default exchange is a client's direct reply address, and not a queue's name. */
 export function isReplyAddress(routingKey: string): boolean {
   return routingKey.startsWith(`${REPLY_TO}.`);
 }
@@ -35,7 +35,7 @@ export function isReplyAddress(routingKey: string): boolean {
 /** The owner of exclusive queues and subscriptions: one client connection. */
 export interface Client {
   readonly id: string;
-  /** It was told of that error: for whoever looks for its cause. */
+  /** Records a refusal that the client has received, for monitoring. */
   refused(refusal: Refusal): void;
 }
 
@@ -45,7 +45,7 @@ export interface QueueDescription {
   readonly bindings: readonly BindingSpec[];
 }
 
-/** What a client is told of a queue that it declares. */
+/** The answer to a queue declaration. */
 export interface QueueCounts {
   readonly name: string;
   /** Ready messages: neither unacknowledged nor outside every binding. */
@@ -56,14 +56,14 @@ export interface QueueCounts {
 /** Where a publish goes. Valid as long as {@link VirtualHost.topologyVersion} does not change. */
 export interface Route {
   readonly kind: "route";
-  /** Its word. */
+  /** The exchange's name as a subject token. */
   readonly exchange: string;
   readonly exchangeKind: ExchangeKind;
   readonly routingKey: string;
   readonly subject: string;
   /** The key is the address of a client: see {@link VirtualHost.openReplies}. */
   readonly isReply?: true;
-  /** The exchange has an alternate exchange for what no queue takes. */
+  /** The exchange has an alternate exchange for messages that no queue takes. */
   readonly hasAlternate?: true;
   /** The queues depend on the properties of each message. */
   readonly readsProperties?: true;
@@ -109,13 +109,13 @@ export interface Subscriber {
   displaced?(): void;
 }
 
-/** A message as it was published: what a filter decides by. */
+/** A message as it was published, which is the input of a filter. */
 export type Published = Pick<Delivery, "exchange" | "routingKey" | "properties" | "format" | "body">;
 
 /** Receives copies of published messages without consuming them. */
 export interface Watcher {
   received(message: Published): void;
-  /** NATS does not permit it: nothing comes. */
+  /** NATS does not permit the watch: no messages come. */
   failed(error: Error): void;
 }
 
@@ -132,13 +132,13 @@ export interface SubscribeOptions {
   /** Each delivery takes one of each of these; none is sent while one of them is used up. */
   readonly credits: readonly Credit[];
   /**
-   * Of the queue's subscriptions only one has a name: a new one displaces the earlier one, on whichever replica that is,
-   * and waits until a replica that was lost with it has ended.
+   * At most one subscription of a queue has a given name. A new one displaces the earlier one on any replica; if that replica
+   * was lost, the new one waits until it has ended.
    */
   readonly name?: string;
   /**
-   * What it does not accept is removed from the queue, and takes no credit. The queue belongs to subscriptions that accept
-   * the same. In a stream queue it is only skipped.
+   * A rejected message is removed from the queue and takes no credit, so all subscriptions of the queue must accept the same
+   * messages. In a stream queue the message is only skipped.
    */
   readonly accepts?: ((message: Published) => boolean) | undefined;
   /** Only for a stream queue; `next` by default. */
@@ -152,9 +152,10 @@ export type { ConsumerActivity };
 /** An active subscription to a queue. */
 export interface Subscription {
   /**
-   * No delivery after this call. Resolves when the queue is deleted, if it is auto-delete and this was its last
-   * subscription; otherwise when what was on its way, and what was requeued in the tick of this call, is ready for every
-   * replica, or after a few seconds without JetStream. What was delivered stays unacknowledged until the subscriber settles it.
+   * No delivery follows this call. If this was the last subscription of an auto-delete queue, resolves when the queue is
+   * deleted. Otherwise resolves when the messages in transit, and those requeued in the tick of this call, are ready for every
+   * replica, or after a few seconds without JetStream. Delivered messages stay unacknowledged until the subscriber settles
+   * them.
    */
   cancel(): Promise<void>;
   /**
@@ -165,7 +166,7 @@ export interface Subscription {
   activity?(): ConsumerActivity;
 }
 
-/** Reads what a queue holds, and takes none of it. */
+/** Reads a queue's messages without taking them. */
 export interface Browser {
   /**
    * The next ready messages, up to `count`; fewer only if there are no more at this call. Undefined: the queue was deleted,
@@ -204,7 +205,7 @@ export interface VirtualHost {
   changeSettings?(change: SettingsChange): Promise<Refusal | undefined>;
   /** Deletes the delayed messages that are not due yet. */
   purgeDelayed?(): Promise<Refusal | undefined>;
-  /** `connection` is asked when somebody wants to see it; absent for a client that has none. */
+  /** `connection` describes the client for monitoring, on demand; absent for an in-process client. */
   openClient(connection?: DescribedConnection): Client;
   /** Deletes its exclusive queues. Its front end has cancelled its subscriptions and requeued its deliveries before. */
   closeClient(client: Client): Promise<void>;
@@ -214,9 +215,9 @@ export interface VirtualHost {
    */
   claimName?(name: string, evict?: () => void): Promise<(() => void) | undefined>;
 
-  /** Why there can be no new queue or exchange of that name. */
+  /** The refusal if that name is invalid for a new queue or exchange. */
   checkNew(what: Named, name: string): Refusal | undefined;
-  /** Why nothing can be bound with that key to an exchange of that kind, which need not exist. */
+  /** The refusal if the binding's key is invalid for an exchange of that kind, which need not exist. */
   checkBindingKey(binding: BindingSpec, kind: ExchangeKind): Refusal | undefined;
   declareExchange(spec: ExchangeSpec): Promise<Refusal | undefined>;
   /** A passive declare. */
@@ -224,7 +225,7 @@ export interface VirtualHost {
   deleteExchange(name: string, options: { readonly ifUnused: boolean }): Promise<Refusal | undefined>;
 
   declareQueue(client: Client, spec: QueueSpec): Promise<Refusal | QueueCounts>;
-  /** A passive declare: does it exist, may this client use it, and how many messages and consumers has it? */
+  /** A passive declare: checks that the queue exists and this client may use it, and counts its messages and consumers. */
   checkQueue(client: Client, name: string): Promise<Refusal | QueueCounts>;
   deleteQueue(
     client: Client,
@@ -259,7 +260,7 @@ export interface VirtualHost {
    * leader does not wait for it then: a `true` of {@link routable} is provisional too.
    */
   readonly isCurrent: boolean;
-  /** By this process's own clock, in this tick: may it deliver, and acknowledge what clients settle? */
+  /** Whether this replica may deliver and acknowledge in this tick, by this process's own clock. */
   readonly holdsLease: boolean;
   /** While the lease is lapsed: resolves when there is a new one, to whether earlier deliveries are still valid. */
   leaseRestored?(): Promise<boolean>;
@@ -325,11 +326,11 @@ export interface VirtualHost {
     subscriber: Subscriber,
     options: SubscribeOptions,
   ): Promise<Refusal | Subscription>;
-  /** Deliveries of a browser are not to be settled, and say nothing of how often they failed. */
+  /** A browser's deliveries must not be settled, and carry no count of failed deliveries. */
   browse(client: Client, queue: string): Promise<Refusal | Browser>;
   /**
-   * Shows what is published to an exchange with a key that this binding key matches, from now on, whether a queue takes it or
-   * not. Nothing is kept for the watcher.
+   * Shows the messages published to an exchange from now on whose key matches this binding key, whether a queue takes them or
+   * not. Nothing is buffered for the watcher.
    */
   watch(exchange: string, key: string, watcher: Watcher): Promise<Refusal | { close(): void }>;
   /** Takes one ready message, if there is one; `messages` counts the ready ones after it. */
@@ -347,7 +348,7 @@ export interface VirtualHost {
   /** Settles a delivery so that it is not delivered again before a time. Resolves as {@link requeue} does. */
   retryLater?(delivery: Delivery, retry: Retry): Promise<void>;
 
-  /** What it tells about itself. */
+  /** The virtual host's monitoring reports. */
   readonly inspector: Inspector;
 
   /** Registers a front end to be told of JetStream's state. */
@@ -355,9 +356,9 @@ export interface VirtualHost {
   leave(frontEnd: FrontEnd): void;
 }
 
-/** Told of JetStream's state: one a connection, or one a server. */
+/** Receives changes of JetStream's state: one for each connection, or one for each server. */
 export interface FrontEnd {
-  /** Publishes are not accepted now, and why; `undefined`: they are again. */
+  /** Publishes are blocked for this reason; `undefined`: they are accepted again. */
   blocked(reason: string | undefined): void;
   /** {@link VirtualHost.hasCapacity} became true again. */
   writable(): void;

@@ -1,7 +1,7 @@
 /**
  * Calling the topology leader: in this process, or by RPC on another replica.
  *
- * It finds the leader, repeats the call where another one took over, and resolves when the local cache shows the result.
+ * The client finds the leader, repeats the call if another one took over, and resolves when the local cache shows the result.
  * Every operation may be repeated after an unknown outcome.
  */
 import type { Topology } from "@amqp/topology";
@@ -11,8 +11,8 @@ import type { Replicas } from "./replicas.ts";
 import { type LeaderOperations, NoSuchReplica, RemoteError, type ReplicaRpc, RpcTimeout } from "./rpc.ts";
 
 /** The longest wait for one answer of a live leader. */
-const ANSWER = 10_000;
-const PAUSE = 50;
+const CALL_TIMEOUT_MS = 10_000;
+const POLL_INTERVAL_MS = 50;
 
 /** There is no leader in time, or JetStream does not answer it. Replicas of other versions know it by its `name`. */
 class NoLeader extends Error implements JetStreamFailure {
@@ -22,9 +22,15 @@ class NoLeader extends Error implements JetStreamFailure {
 }
 
 /** Errors by which a leader reports that JetStream does not answer it: their names are part of the RPC format. */
-const UNAVAILABLE: ReadonlySet<string> = new Set(["BusError", "BucketSilent", "BusAway", "ApiError", "NoLeader"]);
-/** Those after which the call is repeated. */
-const UNANSWERED: ReadonlySet<string> = new Set(["BusError", "BucketSilent", "BusAway"]);
+const UNAVAILABLE_ERRORS: ReadonlySet<string> = new Set([
+  "BusError",
+  "BucketSilent",
+  "BusAway",
+  "ApiError",
+  "NoLeader",
+]);
+/** The errors after which the call is repeated. */
+const RETRIED_ERRORS: ReadonlySet<string> = new Set(["BusError", "BucketSilent", "BusAway"]);
 
 type Operation = keyof LeaderOperations;
 type Question<V extends Operation> = Parameters<LeaderOperations[V]>[0];
@@ -62,15 +68,15 @@ export class LeaderClient {
   }
 
   /**
-   * Has the leader do it; resolves when the local cache shows the result. `mayWait`: asked while nobody leads; if not, it is
-   * given up.
+   * Runs the operation on the leader; resolves when the local cache shows the result. `mayWait` is called while no replica
+   * leads; false gives the call up.
    */
   async call<V extends Operation>(
     operation: V,
     question: Question<V>,
     mayWait: () => boolean = () => true,
   ): Promise<Answer<V>> {
-    // For a leader to be elected, and for JetStream to answer it.
+    // The time for a leader to be elected, and for JetStream to answer it.
     let end = Date.now() + ELECTION_TIMEOUT;
     const last = end + ELECTION_TIMEOUT;
     for (;;) {
@@ -81,11 +87,11 @@ export class LeaderClient {
         // JSON has no undefined.
         return answered.value ?? (undefined as Answer<V>);
       }
-      // If the leader lost its lease at work, another one is waited for anew: a second server of the cluster may have
+      // If the leader lost its lease during the call, the wait for a leader restarts: a second server of the cluster may have
       // failed.
       if (answered === "deposed") end = Math.min(Date.now() + ELECTION_TIMEOUT, last);
-      if (Date.now() > end || !mayWait()) throw new NoLeader(this.#absence());
-      await new Promise((resolve) => setTimeout(resolve, PAUSE));
+      if (Date.now() > end || !mayWait()) throw new NoLeader(this.#noLeaderReason());
+      await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
       await this.#election.campaign();
     }
   }
@@ -99,7 +105,7 @@ export class LeaderClient {
   }
 
   /** Why there is no answer, for the log and the operator. */
-  #absence(): string {
+  #noLeaderReason(): string {
     const leader = this.#topology.leader();
     if (leader === undefined) return "no replica leads the topology";
     if (leader === this.#replicas.self) return "this replica could not take over the topology in time";
@@ -112,7 +118,7 @@ export class LeaderClient {
     const deposed = new Promise<"deposed">((resolve) => {
       timer = setInterval(() => {
         if (this.#topology.leader() !== leader || this.#isAbandoned()) resolve("deposed");
-      }, PAUSE);
+      }, POLL_INTERVAL_MS);
     });
     try {
       return await Promise.race([answer, deposed]);
@@ -132,7 +138,7 @@ export class LeaderClient {
       if (led) return (await this.serve(operation, question)) as Answered<V>;
       const leader = this.#topology.leader();
       if (leader === undefined || leader === this.#replicas.self) return "nobody";
-      const asked = this.#rpc.call(leader, `lead.${operation}`, question, ANSWER) as Promise<Answered<V>>;
+      const asked = this.#rpc.call(leader, `lead.${operation}`, question, CALL_TIMEOUT_MS) as Promise<Answered<V>>;
       return await this.#whileLeading(leader, asked);
     } catch (error) {
       if (error instanceof NotLeading || (error instanceof RemoteError && error.code === "NotLeading"))
@@ -140,7 +146,7 @@ export class LeaderClient {
       if (error instanceof NoSuchReplica || error instanceof RpcTimeout) return "nobody";
       // The NATS servers may be electing a leader of their own.
       if (isPatient && isUnanswered(error)) return led && !this.#election.isLeader ? "deposed" : "nobody";
-      if (error instanceof RemoteError && UNAVAILABLE.has(error.code))
+      if (error instanceof RemoteError && UNAVAILABLE_ERRORS.has(error.code))
         throw new NoLeader(error.message, { cause: error });
       throw error;
     }
@@ -148,8 +154,8 @@ export class LeaderClient {
 }
 
 function isUnanswered(error: unknown): boolean {
-  if (error instanceof RemoteError) return UNANSWERED.has(error.code);
-  if (!(error instanceof Error && UNANSWERED.has(error.name))) return false;
+  if (error instanceof RemoteError) return RETRIED_ERRORS.has(error.code);
+  if (!(error instanceof Error && RETRIED_ERRORS.has(error.name))) return false;
   const { timeout, isElecting } = error as { timeout?: unknown; isElecting?: unknown };
   return timeout === true || isElecting === true;
 }

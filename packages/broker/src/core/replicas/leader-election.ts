@@ -9,7 +9,7 @@
 import { type Bucket, LEADER_KEY, Lease, type LeaseCheck, type Topology } from "@amqp/topology";
 import type { Log } from "../../logger.ts";
 import { TaskStatus } from "../../util/background.ts";
-import { LEASE_TTL, MAX_LEASE_TTL_MS, type ReplicaLease } from "./replica-lease.ts";
+import { LEASE_TTL_MS, MAX_LEASE_TTL_MS, type ReplicaLease } from "./replica-lease.ts";
 
 /**
  * Thrown to a writer that is not the leader (any more); the call is then repeated on the new one. Part of the RPC
@@ -19,8 +19,8 @@ export class NotLeading extends Error {
   override readonly name: string = "NotLeading";
 }
 
-/** Milliseconds between two attempts to take a free lease, or to reconcile after a failure. */
-const PAUSE = 200;
+/** The delay between two attempts to take a free lease, or to reconcile after a failure. */
+const RETRY_DELAY_MS = 200;
 
 export class LeaderElection {
   readonly #bucket: Bucket;
@@ -99,7 +99,7 @@ export class LeaderElection {
     this.#lease = undefined;
   }
 
-  /** The replica gets a new id: nobody would reach it under the old one, with which it leads. */
+  /** Gives up the lead when the replica gets a new id: the leader's lease names the old id, which no call would reach. */
   async resign(): Promise<void> {
     const lease = this.#lease;
     this.#lease = undefined;
@@ -113,7 +113,7 @@ export class LeaderElection {
     try {
       const value = { replica: this.#replicaLease.id };
       const lease = await Lease.take(this.#bucket, LEADER_KEY, value, {
-        ttl: LEASE_TTL,
+        ttl: LEASE_TTL_MS,
         maxTtl: MAX_LEASE_TTL_MS,
         lapsed: () => this.#lost(),
       });
@@ -124,7 +124,7 @@ export class LeaderElection {
         return;
       }
       if (this.#replicaLease.id !== value.replica) {
-        // It got a new id while it waited for the answer.
+        // The replica got a new id while it waited for the answer.
         await lease.release();
         this.#retryLater();
         return;
@@ -141,7 +141,7 @@ export class LeaderElection {
 
   async #lead(): Promise<void> {
     this.#state = "reconciling";
-    // What earlier leaders wrote must be in the cache before any decision.
+    // The writes of earlier leaders must be in the cache before any decision.
     await this.#topology.sync();
     await this.#reconcile();
     this.requireLease();
@@ -151,7 +151,7 @@ export class LeaderElection {
 
   #retryLater(): void {
     clearTimeout(this.#timer);
-    this.#timer = setTimeout(() => void this.campaign(), PAUSE).unref();
+    this.#timer = setTimeout(() => void this.campaign(), RETRY_DELAY_MS).unref();
   }
 
   #lost(): void {

@@ -12,26 +12,26 @@ import type { Log } from "../../logger.ts";
 import { untilDone } from "../../util/background.ts";
 import { SettingsMismatch } from "../ports/profile.ts";
 
-/** How long a lease lasts without a refresh, milliseconds: what a crash costs before others may take over. */
-export const LEASE_TTL = 3000;
+/** How long a lease lasts without a refresh, and so how long after a crash other replicas may take over. */
+export const LEASE_TTL_MS = 3000;
 /** While renewals are slow, as under overload, leases are extended up to this. */
 export const MAX_LEASE_TTL_MS = 15_000;
 /**
- * The first and the longest pause between two attempts to take a lease again, milliseconds: others wait for it if all replicas
- * lost theirs.
+ * The first and the longest delay between two attempts to take a lease again. If all replicas lost their leases, the others
+ * wait for this one.
  */
-const FIRST_PAUSE = 100;
-const LONGEST_PAUSE = 500;
+const FIRST_RETRY_DELAY_MS = 100;
+const MAX_RETRY_DELAY_MS = 500;
 /**
  * The format of the stream that this version expects, written into each lease: 2 is a stream that the leader trims.
  * Versions before that wrote none, and nothing is trimmed while one of them is alive.
  */
-export const FORMAT = 2;
+export const STREAM_FORMAT = 2;
 /** The `names` of a lease under the RabbitMQ profile. Versions without profiles compare this field, and so refuse to join. */
 export const PROFILE_NAMES = "escaped (AMQP_PROFILE=rabbitmq)";
 export type LeaseNames = NameRule | typeof PROFILE_NAMES;
 /** How many former ids a lease names. */
-const FORMER = 16;
+const MAX_FORMER_IDS = 16;
 
 /** The revisions of the bucket between which a replica had no lease. */
 export interface Absence {
@@ -40,21 +40,21 @@ export interface Absence {
 }
 
 /** How many revisions of {@link Fleet.requeued} are kept. */
-const REQUEUED = 16;
+const MAX_REQUEUED_REVISIONS = 16;
 
 /** Adds a revision to those of {@link Fleet.requeued}. */
 export function withRequeued({ requeued }: Fleet, revision: number): readonly number[] {
-  return [...requeued, revision].slice(-REQUEUED);
+  return [...requeued, revision].slice(-MAX_REQUEUED_REVISIONS);
 }
 
 /** Whether messages that the absent replica held may have been given to others. */
 export function wasRequeued({ requeued }: Fleet, { from, until }: Absence): boolean {
   const since = requeued.filter((revision) => revision > from);
   // If all of them are later, earlier ones may be missing.
-  return since.length === REQUEUED || since.some((revision) => revision < until);
+  return since.length === MAX_REQUEUED_REVISIONS || since.some((revision) => revision < until);
 }
 
-/** Whether that replica is a short-lived program's, which never leads and has no clients of its own. */
+/** Whether that replica is a visitor: it belongs to a short-lived program, never leads and has no clients. */
 export function isVisitor(replica: ReplicaRecord | undefined): boolean {
   return replica?.value.visits === true;
 }
@@ -79,10 +79,10 @@ export class ReplicaLease {
   #listener: ReplicaLeaseListener | undefined;
   #id: string = uniqueId();
   #lease: Lease | undefined;
-  /** The lease was in the bucket up to this revision, so recoveries until then asked this replica what it holds. */
+  /** The lease was in the bucket up to this revision, so recoveries until then asked this replica for its deliveries. */
   #heldAtRevision = 0;
   #state: "taking" | "held" | "lapsed" | "released" = "taking";
-  /** Every former id of this process: other replicas see in its lease that what was theirs is this one's. */
+  /** Every former id of this process. The lease lists them, so that other replicas know who owns their queues now. */
   readonly #former: Set<string> = new Set<string>();
 
   readonly #visits: boolean;
@@ -123,8 +123,8 @@ export class ReplicaLease {
   }
 
   /**
-   * Throws {@link SettingsMismatch} if another replica's clients may use other names: what is declared on the one could not be
-   * used on the other. Versions before this setting had the strict rule.
+   * Throws {@link SettingsMismatch} if another replica has another name rule: a name declared on one replica could not be used
+   * on the other. Versions before this setting had the strict rule.
    */
   requireSameNames(): void {
     for (const [id, { value }] of this.#topology.replicas()) {
@@ -153,14 +153,14 @@ export class ReplicaLease {
       replicaKey(this.#id),
       {
         replica: this.#id,
-        format: FORMAT,
+        format: STREAM_FORMAT,
         names: this.#names,
         pid: process.pid,
-        former: [...this.#former].slice(-FORMER),
+        former: [...this.#former].slice(-MAX_FORMER_IDS),
         ...(this.#visits ? { visits: true } : {}),
       },
       {
-        ttl: LEASE_TTL,
+        ttl: LEASE_TTL_MS,
         maxTtl: MAX_LEASE_TTL_MS,
         lapsed: () => void this.#lapsed(),
       },
@@ -177,10 +177,10 @@ export class ReplicaLease {
   /** JetStream was unavailable, or this process was stopped, for longer than the lease. */
   async #lapsed(): Promise<void> {
     if (this.#state === "held" || this.#state === "lapsed") this.#listener?.lost();
-    // In the state `lapsed` the loop below takes care of it.
+    // In the state `lapsed`, the loop below is already running.
     if (this.#state !== "held") return;
     this.#state = "lapsed";
-    // If a new lease lapses too, what was taken over under it is taken over again.
+    // If a new lease lapses too, everything that it took over is taken over again.
     const former = [this.#id];
     const from = Math.max(this.#lease?.revision ?? 0, this.#heldAtRevision);
     let until = from;
@@ -192,10 +192,10 @@ export class ReplicaLease {
       log: this.#log,
       isWanted: () => !this.#isReleased(),
     };
-    await untilDone({ ...task, delayMs: FIRST_PAUSE, maxDelayMs: LONGEST_PAUSE }, async () => {
+    await untilDone({ ...task, delayMs: FIRST_RETRY_DELAY_MS, maxDelayMs: MAX_RETRY_DELAY_MS }, async () => {
       do {
         if (!this.held()) {
-          // An attempt without an answer may have taken it: repeated under the same id, it leaves no lease that nobody holds.
+          // An unanswered attempt may have taken the lease. Retrying under the same id leaves no lease without a holder.
           if (taken === this.#id) {
             if (!former.includes(taken)) former.push(taken);
             this.#former.add(taken);

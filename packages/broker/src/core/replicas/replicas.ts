@@ -1,6 +1,6 @@
 /**
- * The other replicas: which are alive, calls to all of them, the barrier, and what they have of a queue:
- * subscriptions and unacknowledged deliveries (§6). A single replica calls nobody.
+ * Tracks which other replicas are alive, and calls them: for the barrier, and for their subscriptions and unacknowledged
+ * deliveries of a queue (§6). A single replica makes no calls.
  */
 import type { Owner, Topology } from "@amqp/topology";
 import type { Log } from "../../logger.ts";
@@ -8,21 +8,21 @@ import { atMostUntil } from "../../util/at-most.ts";
 import { isVisitor } from "./replica-lease.ts";
 import { type Holding, NoSuchReplica, RemoteError, type ReplicaRpc, RpcTimeout, UNKNOWN_QUESTION } from "./rpc.ts";
 
-/** One attempt to reach a replica, milliseconds. */
-const ATTEMPT = 1000;
+/** The timeout of the first attempt to reach a replica. */
+const FIRST_ATTEMPT_MS = 1000;
 const MAX_ATTEMPT_MS = 4_000;
-const PAUSE = 25;
-/** How long a replica that lost its lease together with all others may take to return, milliseconds. */
-const RETURN_TIMEOUT = 4_000;
+const RETRY_DELAY_MS = 25;
+/** How long a replica that lost its lease together with all others may take to return. */
+const RETURN_TIMEOUT_MS = 4_000;
 /** How long an expired lease is remembered. */
-const REMEMBERED = 60_000;
-/** How long a count waits for a replica before it is a lower bound. */
-const COUNT_PATIENCE = 2000;
-/** How long requeued messages wait for a replica that is to know how often they have failed. */
-const DISCOUNT_PATIENCE = 250;
+const EXPIRED_LEASE_RETENTION_MS = 60_000;
+/** How long a count waits for a replica before the count is taken as a lower bound. */
+const COUNT_TIMEOUT_MS = 2000;
+/** How long requeued messages wait for another replica to learn their corrected delivery counts. */
+const DISCOUNT_TIMEOUT_MS = 250;
 
-/** How long after a replica's end it is uncertain what its clients received last, milliseconds. */
-const UNCERTAIN = 30_000;
+/** How long after a replica's end the last deliveries to its clients are uncertain. */
+const UNCERTAIN_DELIVERIES_MS = 30_000;
 
 function isUnanswered(error: unknown): boolean {
   return error instanceof NoSuchReplica || error instanceof RpcTimeout || error instanceof RemoteError;
@@ -93,7 +93,7 @@ export class Replicas {
     this.#lostAt = Date.now();
     this.#ended.set(id, this.#lostAt);
     for (const [other, at] of this.#ended) {
-      if (this.#lostAt - at <= REMEMBERED) continue;
+      if (this.#lostAt - at <= EXPIRED_LEASE_RETENTION_MS) continue;
       this.#ended.delete(other);
       this.#visitors.delete(other);
     }
@@ -105,10 +105,10 @@ export class Replicas {
   }
 
   /**
-   * Whether a replica ended for good about when JetStream was restarted: nobody knows what its clients received last.
+   * Whether a replica ended for good about when JetStream was restarted: the last deliveries to its clients are unknown.
    */
   get hasLostCounts(): boolean {
-    if (!this.lostOneLately || Date.now() - this.#restartedAt > UNCERTAIN) return false;
+    if (!this.lostOneLately || Date.now() - this.#restartedAt > UNCERTAIN_DELIVERIES_MS) return false;
     return [...this.#ended.keys()].some((id) => !this.owns(id));
   }
 
@@ -117,9 +117,9 @@ export class Replicas {
     return this.#lostAt > 0;
   }
 
-  /** Whether a replica ended lately: nobody knows what its clients received last. */
+  /** Whether a replica ended recently: the last deliveries to its clients are unknown. */
   get lostOneLately(): boolean {
-    return Date.now() - this.#lostAt < UNCERTAIN;
+    return Date.now() - this.#lostAt < UNCERTAIN_DELIVERIES_MS;
   }
 
   /** An owner is alive if its lease is, or if it has a new lease that names the old id. */
@@ -138,8 +138,8 @@ export class Replicas {
    */
   async untilReturned(): Promise<void> {
     const isMissing = (): boolean => [...this.#ended.keys()].some((id) => !this.owns(id));
-    while (Date.now() - this.#returnedAt < RETURN_TIMEOUT && isMissing())
-      await new Promise((resolve) => setTimeout(resolve, PAUSE));
+    while (Date.now() - this.#returnedAt < RETURN_TIMEOUT_MS && isMissing())
+      await new Promise((resolve) => setTimeout(resolve, RETRY_DELAY_MS));
   }
 
   /** Whether that id is, or was, a live replica's. */
@@ -147,7 +147,7 @@ export class Replicas {
     return this.presentId(id) !== undefined;
   }
 
-  /** The id that the replica which had this one has now; undefined if it has no lease. */
+  /** The current id of the replica that had this id; undefined if it has no lease. */
   presentId(id: string): string | undefined {
     const replicas = this.#topology.replicas();
     // A lapsed lease can stay in the bucket beside its successor.
@@ -157,23 +157,23 @@ export class Replicas {
   }
 
   /**
-   * Calls other live replicas, by default all, each until it answers or its lease expires; no longer than `patience`
-   * milliseconds, if given. Resolves to the answers by replica, and to live replicas that gave none.
+   * Calls other live replicas, by default all, each until it answers or its lease expires, and for at most `timeoutMs` if
+   * given. Resolves to the answers by replica, and to the live replicas that gave none.
    */
   async callAll<T>(
     question: string,
     details: unknown,
-    patience: number = Number.POSITIVE_INFINITY,
+    timeoutMs: number = Number.POSITIVE_INFINITY,
     others: readonly string[] = this.others,
   ): Promise<{ readonly answers: ReadonlyMap<string, T>; readonly unresponsive: readonly string[] }> {
     const answers = new Map<string, T>();
     const unresponsive: string[] = [];
-    const end = Date.now() + patience;
+    const end = Date.now() + timeoutMs;
     await Promise.all(
       others.map(async (replica) => {
         const isGone = (): boolean => !this.#topology.replicas().has(replica);
         // A repeated call starts the work again, so a slow replica gets more time with each attempt.
-        for (let timeout = ATTEMPT; !isGone(); timeout = Math.min(timeout * 2, MAX_ATTEMPT_MS)) {
+        for (let timeout = FIRST_ATTEMPT_MS; !isGone(); timeout = Math.min(timeout * 2, MAX_ATTEMPT_MS)) {
           const left = end - Date.now();
           if (left <= 0) {
             unresponsive.push(replica);
@@ -181,7 +181,7 @@ export class Replicas {
           }
           try {
             const answer = this.#rpc.call(replica, question, details, Math.min(timeout, left));
-            if (timeout > ATTEMPT && !(await settlesBefore(answer, isGone))) return;
+            if (timeout > FIRST_ATTEMPT_MS && !(await settlesBefore(answer, isGone))) return;
             answers.set(replica, (await answer) as T);
             return;
           } catch (error) {
@@ -189,9 +189,9 @@ export class Replicas {
               unresponsive.push(replica);
               return;
             }
-            // Also a replica that lost its connection or its cache: its lease will expire.
+            // Also retried for a replica that lost its connection or its cache: its lease will expire.
             if (!isUnanswered(error)) throw error;
-            await new Promise((resolve) => setTimeout(resolve, PAUSE));
+            await new Promise((resolve) => setTimeout(resolve, RETRY_DELAY_MS));
           }
         }
       }),
@@ -200,9 +200,9 @@ export class Replicas {
   }
 
   /** Asks one replica, once. Undefined: it did not answer, or its version does not know the question. */
-  async ask<T>(replica: string, question: string, details: unknown, patience: number): Promise<T | undefined> {
+  async ask<T>(replica: string, question: string, details: unknown, timeoutMs: number): Promise<T | undefined> {
     try {
-      return (await this.#rpc.call(replica, question, details, patience)) as T;
+      return (await this.#rpc.call(replica, question, details, timeoutMs)) as T;
     } catch (error) {
       if (!isUnanswered(error)) throw error;
       return undefined;
@@ -231,28 +231,28 @@ export class Replicas {
     return all;
   }
 
-  /** What clients of the other replicas have not acknowledged. */
+  /** The sequences that clients of the other replicas have not acknowledged. */
   async unackedElsewhere(queue: string): Promise<ReadonlySet<number>> {
     const all = new Set<number>();
     for (const { held } of (await this.#holdings(queue)).values()) for (const sequence of held) all.add(sequence);
     return all;
   }
 
-  /** What clients of the other replicas have acknowledged lately, above `floor`. */
+  /** The sequences above `floor` that clients of the other replicas have acknowledged recently. */
   async acknowledgedElsewhere(queue: string, floor: number): Promise<readonly number[]> {
     if (this.others.length === 0) return [];
-    const { answers } = await this.callAll<readonly number[]>("acknowledged", { queue, floor }, COUNT_PATIENCE);
+    const { answers } = await this.callAll<readonly number[]>("acknowledged", { queue, floor }, COUNT_TIMEOUT_MS);
     return [...answers.values()].flat();
   }
 
   /** A replica that does not answer counts as having credit. */
   async hasCreditElsewhere(queue: string): Promise<boolean> {
-    const { answers, unresponsive } = await this.callAll<boolean>("credit", { queue }, COUNT_PATIENCE);
+    const { answers, unresponsive } = await this.callAll<boolean>("credit", { queue }, COUNT_TIMEOUT_MS);
     return unresponsive.length > 0 || [...answers.values()].includes(true);
   }
 
   async limitCheckedElsewhere(queue: string): Promise<void> {
-    if (this.others.length > 0) await this.callAll("limitChecked", { queue }, COUNT_PATIENCE);
+    if (this.others.length > 0) await this.callAll("limitChecked", { queue }, COUNT_TIMEOUT_MS);
   }
 
   /** Tells the others of deliveries that do not count as failed. One that does not answer soon may count them. */
@@ -261,12 +261,12 @@ export class Replicas {
     sequences: readonly number[],
     unseen?: readonly (readonly number[])[],
   ): Promise<void> {
-    await this.callAll("discount", { queue, sequences, unseen }, DISCOUNT_PATIENCE);
+    await this.callAll("discount", { queue, sequences, unseen }, DISCOUNT_TIMEOUT_MS);
   }
 
   async #holdings(queue: string): Promise<ReadonlyMap<string, Holding>> {
     if (this.others.length === 0) return new Map();
-    const { answers, unresponsive } = await this.callAll<Holding>("holding", { queue }, COUNT_PATIENCE);
+    const { answers, unresponsive } = await this.callAll<Holding>("holding", { queue }, COUNT_TIMEOUT_MS);
     if (unresponsive.length > 0)
       this.#log.warn({ queue, unresponsive }, "a replica did not answer: the counts of this queue are lower bounds");
     return answers;

@@ -1,5 +1,5 @@
 /**
- * RPC between replicas: the port, and everything that they say to each other.
+ * RPC between replicas: the port, and the types of all calls.
  *
  * The operations of the leader, their names and fields are a format between versions: parameters and results are JSON.
  * Implemented by nats/peers/rpc.ts and nats/peers/replies.ts.
@@ -16,9 +16,9 @@ export type RpcHandler = (question: string, details: unknown) => Promise<unknown
 export interface ReplicaRpc {
   /**
    * Rejects with {@link NoSuchReplica} if no replica has that id, {@link RpcTimeout} if there was no answer within
-   * `patience` milliseconds (it may have been done), {@link RemoteError} if the answer was an error.
+   * `timeoutMs` (the call may have been executed), {@link RemoteError} if the answer was an error.
    */
-  call(replica: string, question: string, details: unknown, patience: number): Promise<unknown>;
+  call(replica: string, question: string, details: unknown, timeoutMs: number): Promise<unknown>;
   /** Answers calls to this id from now on, and to no earlier one. */
   serve(replica: string, answer: RpcHandler): void;
   close(): void;
@@ -31,7 +31,7 @@ export interface Reply {
   readonly body: Uint8Array;
 }
 
-/** Who receives the direct replies to a process. */
+/** The receiver of the direct replies to a process. */
 export interface ReplyReceiver {
   has(client: string): boolean;
   deliver(client: string, reply: Reply): void;
@@ -39,7 +39,7 @@ export interface ReplyReceiver {
 
 /** Carries direct replies, which are not stored. Processes and clients have ids that are valid in a subject. */
 export interface ReplyTransport {
-  /** Receives what is sent to this process, until the returned function is called. */
+  /** Receives the replies sent to this process, until the returned function is called. */
   serve(process: string, receiver: ReplyReceiver): () => void;
   send(process: string, client: string, reply: Reply): void;
   /** Whether that client receives replies; false if nobody answers. */
@@ -67,14 +67,14 @@ export class RemoteError extends Error {
   }
 }
 
-/** Begins the message of the {@link RemoteError} with which every version answers a question of a later one. */
+/** The prefix of the {@link RemoteError} message with which every version answers a call that only later versions know. */
 export const UNKNOWN_QUESTION = "this version does not know the question";
 
 /** A refusal, or undefined if it was done. */
 export type Done = Refusal | undefined;
 
 export interface LeaderOperations {
-  /** Is there a leader? Answered once it has reconciled. */
+  /** Answered once a leader has reconciled. */
   ready(question: null): Promise<true>;
   changeSettings(change: SettingsChange): Promise<Done>;
   declareExchange(spec: ExchangeSpec): Promise<Done>;
@@ -90,11 +90,11 @@ export interface LeaderOperations {
     readonly ifUnused: boolean;
     readonly ifEmpty: boolean;
   }): Promise<Refusal | { readonly messages: number }>;
-  /** A client has got a message of a queue that expires if it is not used, or asked for it. */
+  /** A client has used a queue with `x-expires`, which restarts its idle time. */
   used(question: { readonly queue: string }): Promise<Done>;
   /** Deletes exclusive queues of a connection that was closed. */
   deleteOwned(question: { readonly asker: Owner; readonly names: readonly string[] }): Promise<Done>;
-  /** The replica has a new id, and owns what it owned under the old one. */
+  /** The replica has a new id, and keeps the queues and subscriptions of the old one. */
   renamed(question: { readonly before: string; readonly after: string }): Promise<Done>;
   bind(question: {
     readonly asker: Owner;
@@ -121,7 +121,7 @@ export interface LeaderOperations {
   sweep(question: { readonly queue: string }): Promise<{ readonly written: number }>;
 }
 
-/** What a replica has of a queue. */
+/** A replica's consumers and unacknowledged deliveries of a queue. */
 export interface Holding {
   readonly consumers: number;
   /** Sequences of unacknowledged deliveries, after JetStream has processed all acknowledgements. */
@@ -129,7 +129,7 @@ export interface Holding {
   /** The highest sequence that a client received; absent in older versions. */
   readonly written?: number;
   /**
-   * Whether the replica has its lease: otherwise others may have settled what it holds. Absent in older versions.
+   * Whether the replica has its lease: otherwise others may have settled its deliveries. Absent in older versions.
    */
   readonly isCurrent?: boolean;
 }

@@ -90,7 +90,7 @@ export class Compaction {
     return isMore || bytes > maxBytes * NEARLY_FULL_RATIO;
   }
 
-  /** `wanted`: what the view's consumers may still need. `began`: when reading the view began. */
+  /** `wanted`: the intervals that the view's consumers may still need. `began`: when reading the view began. */
   async run(view: RetentionView, wanted: readonly WantedBy[], began: number): Promise<void> {
     const { stream: read, consumers: states } = view;
     if (this.#afterLastRun?.created !== read.created) {
@@ -107,8 +107,8 @@ export class Compaction {
     );
     const present = await this.#stream.streamState();
     const canPurge = read.canPurge && states.every((state) => state.canPurge !== false);
-    // A purge makes the servers forget the naks of consumers whose filters it meets, and later messages may overtake
-    // those. So while there is time, it spares consumers that may have any.
+    // A purge makes the servers forget the naks of consumers whose filters it overlaps, and later messages may overtake the
+    // nak'd ones. So unless it is urgent, the purge spares consumers that may have naks.
     const isUrgent = this.#isUrgent(present);
     const hasRoom = present.bytes <= present.maxBytes * NEARLY_FULL_RATIO;
     const spared = states.filter((state) =>

@@ -77,7 +77,7 @@ export class ConsumerStates {
   }
 }
 
-/** The consumers for which something may be in the stream: a message, or the record that one is acknowledged. */
+/** The consumers that may have something in the stream: a message, or a transaction's record of an acknowledgement. */
 function matching(
   states: readonly ConsumerState[],
   subjects: ReadonlyMap<string, number>,

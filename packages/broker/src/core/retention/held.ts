@@ -51,7 +51,7 @@ export async function readHeld(context: ReplicaContext, name: string, recover: (
       const after = await holdings("holding");
       if (state === undefined || after === undefined) return undefined;
       const held = heldAt(state, before, after);
-      // Where nobody has acknowledged anything meanwhile, the others were requeued, or lost on their way.
+      // If no client has acknowledged anything meanwhile, the other deliveries were requeued or lost in transit.
       const isStable = after.size === before.size;
       const missing = state.ackPending - held.length;
       const areRead = isStable && missing > 0 && missing <= MAX_REQUEUED_MESSAGES;

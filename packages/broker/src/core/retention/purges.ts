@@ -18,7 +18,7 @@ const BYTE_COST_US = 0.0006;
 /** The filter of a purge of everything. */
 export const EVERYTHING = ">";
 
-/** What it costs to read the stream up to that sequence, microseconds. */
+/** The cost of reading the stream up to that sequence, in microseconds. */
 export function readingCost(
   { messages, bytes, firstSequence }: Pick<StreamState, "messages" | "bytes" | "firstSequence">,
   last: number,

@@ -69,7 +69,7 @@ interface WantedOn extends FirstWanted, FilterOnPath {}
 
 /**
  * @param subjects the stream's subjects with their numbers of messages; whole branches (`a.b.>`) if there are too many
- * @param wants what may be needed of the messages up to `end`
+ * @param wants the messages up to `end` that consumers may need
  * @param old a branch of which something below this sequence is needed is not removed as a whole
  */
 export function removable(

@@ -1,8 +1,8 @@
 /**
- * Removing what a queue has settled above a message that a client holds, for example one that it forgot to acknowledge.
+ * Removes the messages that a queue has settled above one that a client holds, for example because it forgot to acknowledge it.
  *
- * The trim ends at the held message, and a purge of its subject would remove it. So the others are removed one by one, which
- * costs JetStream as much as their acknowledgements did: only where they are many.
+ * The trim ends at the held message, and a purge of its subject would remove it. So the others are removed one by one. That
+ * costs JetStream as much as their acknowledgements did, and is done only if they are many.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { FilterIndex } from "@amqp/translator";
@@ -144,7 +144,7 @@ export class SettledMessages {
       const began = performance.now();
       const messages = await this.#stream.list(filters, above, BATCH_MESSAGES);
       const last = messages.at(-1)?.sequence ?? upTo;
-      // Somebody deleted a message that a client holds: then it is not certain what is settled.
+      // A message that a client holds was deleted, so it is uncertain which messages are settled.
       const stored = new Set(messages.map(({ sequence }) => sequence));
       if ([...held.sequences].some((sequence) => sequence > above && sequence <= last && !stored.has(sequence))) break;
       const settled = messages.filter((message) => message.sequence <= upTo && !isNeeded(message));
@@ -166,8 +166,8 @@ function isNearlyFull({ bytes, maxBytes }: StreamState): boolean {
 }
 
 /**
- * Whether any consumer may need a message. `held` is what is known of some queues; of the others, and of everything that was
- * not delivered yet, `wanted` tells it.
+ * Whether any consumer may need a message. `held` has the exact sequences of some queues. `wanted` decides for the other
+ * queues, and for all undelivered messages.
  */
 export function neededBy(
   states: readonly ConsumerState[],

@@ -1,8 +1,8 @@
 /**
  * When the stream is trimmed, and how much history is kept (AMQP_STREAM_KEEP). Pure.
  *
- * A trim blocks publishes for as long as it takes, which depends on the number of consumers, not on what it removes. So it
- * is done when much can be removed, when the stream is nearly full, and when nothing is published.
+ * A trim blocks publishes while it runs, and its duration depends on the number of consumers, not of removed messages. So it
+ * runs when much can be removed, when the stream is nearly full, and when nothing is published.
  */
 import type { StreamState } from "../ports/jetstream.ts";
 
@@ -94,7 +94,7 @@ export class TrimPace {
   }
 }
 
-/** How much is kept at least: what was published within that time, or that many octets. */
+/** The history that is kept at least: the messages published within that time, or that many bytes. */
 export type Keep = { readonly milliseconds: number } | { readonly octets: number };
 
 interface Sample {

@@ -1,5 +1,5 @@
 /**
- * Trimming the stream: removing from its head what every consumer is done with, native readers' consumers included.
+ * Trims the stream: removes from its head the messages that no consumer needs, including native readers' consumers.
  *
  * `view.ts` proves what may be deleted, and `trim-pace.ts` decides when.
  */
@@ -8,7 +8,7 @@ import { FilterIndex, intersects } from "@amqp/translator";
 import { TaskStatus } from "../../util/background.ts";
 import type { ReplicaContext } from "../host/context.ts";
 import type { ConsumerState, StreamState, TrimmedStream } from "../ports/jetstream.ts";
-import { FORMAT } from "../replicas/replica-lease.ts";
+import { STREAM_FORMAT } from "../replicas/replica-lease.ts";
 import { Compaction, type WantedBy } from "./compaction.ts";
 import { type ConsumerFilters, ConsumerStates } from "./consumer-states.ts";
 import { CONSUMER_COST_US, cheapestPurges, EVERYTHING, isCostlyToRecover, readingCost } from "./purges.ts";
@@ -47,7 +47,7 @@ interface Floor {
   readonly sequence: number;
   /** The consumer that needs the next message; undefined if none does. */
   readonly holder: ConsumerState | undefined;
-  /** What the consumers may still need of the stream as it was read. */
+  /** The intervals that the consumers may still need of the stream as it was read. */
   readonly wanted: readonly WantedBy[];
 }
 
@@ -136,7 +136,7 @@ export class Trim {
     this.#scattered.stop();
     if (isHeld && !mayRemove && !isScanning && !this.#compaction.isDue(await this.#stream.streamState())) return true;
     this.#holder = undefined;
-    // A consumer created after this needs only what lies above it.
+    // A consumer created after this read needs only later messages.
     const stream = await this.#stream.streamState();
     const began = performance.now();
     this.#pace.look(stream, began);
@@ -198,7 +198,7 @@ export class Trim {
   #hasOlderReplicas(): boolean {
     const { topology, log } = this.#context;
     const older = [...topology.replicas(), ...topology.tenantReplicas()]
-      .filter(([, { value }]) => !(Number(value.format) >= FORMAT))
+      .filter(([, { value }]) => !(Number(value.format) >= STREAM_FORMAT))
       .map(([id]) => id);
     if (`${older}` !== this.#olderReplicas && older.length > 0)
       log.warn(
@@ -238,8 +238,8 @@ export class Trim {
   }
 
   /**
-   * Up to where no consumer needs anything. A consumer's own numbers may be behind the stream, so the stream's leader
-   * is asked for the first message of each filter, for the consumer that is least far.
+   * Finds the sequence up to which no consumer needs a message. A consumer's own numbers may lag behind the stream, so the
+   * stream's leader is asked for the first message of each filter, from the position of the consumer that is furthest behind.
    */
   async #findFloor(view: RetentionView): Promise<Floor> {
     const { stream } = view;
@@ -263,7 +263,7 @@ export class Trim {
     const worker = async (): Promise<void> => {
       for (let wanted = left[next++]; wanted !== undefined; wanted = left[next++]) {
         const { filter, above, until = stream.lastSequence, by } = wanted;
-        // Consumers that are further need nothing before that either.
+        // Consumers that are further ahead need nothing before the floor either.
         if (above >= floor.sequence) return;
         const first = await this.#stream.nextAbove(filter, above);
         // The server also answers "no message found" when it cannot read a block.

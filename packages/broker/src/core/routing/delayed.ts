@@ -10,7 +10,7 @@ export interface DelayedAddress {
   /** The exchange that routes it, with these keys. */
   readonly exchange: string;
   readonly keys: readonly string[];
-  /** The subject of the exchange and key that clients are told. */
+  /** The subject of the exchange and routing key that clients see. */
   readonly origin: string;
   /** The `x-delay` for which it has waited. */
   readonly delayMs?: number | undefined;

@@ -24,7 +24,7 @@ export class Delays {
     return this.#opened?.isFull === true;
   }
 
-  /** What to wait for before {@link store}. */
+  /** The promise to await before {@link store}, if any. */
   ready(): Wait | undefined {
     if (this.#state === "closed") this.#state = this.#opening();
     return this.#state instanceof Promise ? this.#state : undefined;

@@ -87,7 +87,7 @@ interface Plan {
   readonly full?: readonly Queue[];
 }
 
-/** Octets that every message leaves free for its origin: the longest exchange and routing key, escaped. */
+/** Bytes that every message leaves free for its origin: the longest exchange and routing key, escaped. */
 export const ORIGIN_RESERVE_BYTES = 1_100;
 
 const ROOM_POLL_INTERVAL_MS = 10;

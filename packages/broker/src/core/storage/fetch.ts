@@ -1,7 +1,7 @@
-/** A pull that takes a number of messages, or what is ready of them, beside those that go to clients. */
+/** Fetches a batch of messages for the broker's own use, on a pull apart from those that serve clients. */
 import type { Pull, PulledMessage, PullSink } from "../ports/jetstream.ts";
 
-/** The result of a fetch. `why` is absent if everything requested arrived. */
+/** The result of a fetch. `reason` is undefined if every requested message arrived. */
 export interface Batch {
   readonly messages: readonly PulledMessage[];
   readonly reason: "empty" | "expired" | "gone" | "lost" | undefined;

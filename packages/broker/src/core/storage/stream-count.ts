@@ -10,7 +10,7 @@ export async function countByConsumers(
   const [first] = segments;
   if (first !== undefined && segments.length === 1) return await jetstream.count(first.filters, first.above);
   const matching = new Map<number, Promise<number>>();
-  /** What the consumer's filters match above the start of that segment; 0 behind the last one. */
+  /** Counts the messages on the consumer's filters above the start of that segment; 0 after the last one. */
   const above = (place: number): Promise<number> => {
     const segment = segments[place];
     if (segment === undefined) return Promise.resolve(0);

@@ -70,7 +70,7 @@ export function segmentsAbove(start: number, intervals: readonly FilterInterval[
 }
 
 /** Filters searched at once: a queue with a thousand bindings must not flood JetStream. */
-const AT_ONCE = 16;
+const SEARCH_CONCURRENCY = 16;
 
 /** Whether a message above `above`, up to `until`, matches one of these filters. */
 export function anyAbove(
@@ -120,7 +120,7 @@ export async function countWithin(
       }
     }
   };
-  for (let at = 0; at < filters.length && found.size < limit; at += AT_ONCE)
-    await Promise.all(filters.slice(at, at + AT_ONCE).map(follow));
+  for (let at = 0; at < filters.length && found.size < limit; at += SEARCH_CONCURRENCY)
+    await Promise.all(filters.slice(at, at + SEARCH_CONCURRENCY).map(follow));
   return Math.min(found.size, limit);
 }

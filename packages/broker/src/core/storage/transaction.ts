@@ -1,18 +1,18 @@
 /**
  * Transactions: messages that are published and deliveries that end, all together or not at all.
  *
- * The stream takes the messages as one (`StreamPublisher.publishAll`), and with them a record of each message that is
- * acknowledged: an empty one on `<root>.$txn.<queue>.<sequence>`, which is in no queue. The acknowledgements follow. If they are
- * lost, with the replica or a server, the queue's recovery finds the records and repeats them. Where the message was given to
- * another client all the same, the transaction of that one fails: a subject takes one record. The trim keeps a record for as long
- * as its queue may need it.
+ * The stream stores the messages as one batch (`StreamPublisher.publishAll`), with a record for each acknowledged message: an
+ * empty message on `<root>.$txn.<queue>.<sequence>`, which is in no queue. The acknowledgements follow. If they are lost with
+ * the replica or a server, the queue's recovery finds the records and repeats them. If the message still went to another
+ * client, that client's transaction fails, because a subject takes only one record. The trim keeps a record for as long as its
+ * queue may need it.
  */
 import { BATCH_MAX, type JetStream, type Publication, type PublishOutcome } from "../ports/jetstream.ts";
 import type { Delivery, Outcome, Properties } from "../ports/message.ts";
 
 /** No exchange has this name, since none contains a `$`. */
-const RECORDS = "$txn";
-const NOTHING = new Uint8Array(0);
+const RECORD_TOKEN = "$txn";
+const NO_PROPERTIES = new Uint8Array(0);
 
 /** How a delivery ends with its transaction. */
 export interface Settlement {
@@ -23,8 +23,9 @@ export interface Settlement {
 }
 
 /**
- * `lost`: one of the deliveries is not the client's any more. `unroutable`: no queue takes one of the messages any more.
- * `not-atomic`: a message is delayed or goes to a stream queue, and a batch cannot span streams. `too-many`: the copies of its messages exceed one batch. Otherwise as of a publish; only `stored` changes anything.
+ * `lost`: the client no longer holds one of the deliveries. `unroutable`: no queue takes one of the messages any more.
+ * `not-atomic`: a message is delayed or goes to a stream queue, and a batch cannot span streams. `too-many`: the copies of the
+ * messages exceed one batch. The other values are as for a publish; only `stored` changes anything.
  */
 export type CommitOutcome = PublishOutcome | "lost" | "unroutable" | "too-many" | "not-atomic";
 
@@ -35,13 +36,13 @@ export async function commit(
   settlements: readonly Settlement[],
 ): Promise<CommitOutcome> {
   if (!holdsLease() || !settlements.every(({ delivery }) => delivery.isPending)) return "lost";
-  // One that is discarded may be dead-lettered first: if that is interrupted, it comes again.
+  // A discarded delivery gets no record: it may be dead-lettered first, and is redelivered if that is interrupted.
   const removed = settlements.filter(({ outcome, delivery }) => outcome === "complete" && !delivery.isRetained);
   // A client may state a delivery's outcome more than once.
   const subjects = new Set(
-    removed.map(({ delivery: { queue, sequence } }) => `${root}.${RECORDS}.${queue}.${sequence}`),
+    removed.map(({ delivery: { queue, sequence } }) => `${root}.${RECORD_TOKEN}.${queue}.${sequence}`),
   );
-  const records = [...subjects].map((subject) => ({ subject, properties: NOTHING, body: [], first: true }));
+  const records = [...subjects].map((subject) => ({ subject, properties: NO_PROPERTIES, body: [], first: true }));
   if (publications.length + records.length > BATCH_MAX) return "too-many";
   if (publications.length + records.length > 0) {
     const outcome = await jetstream.publishAll([...publications, ...records]);
@@ -68,17 +69,17 @@ async function endCommitted(jetstream: JetStream, root: string, settlements: rea
 
 /** The messages of a queue that transactions have acknowledged, as far as there are records. */
 export async function readCommitted(jetstream: JetStream, root: string, queue: string): Promise<ReadonlySet<number>> {
-  const subjects = await jetstream.subjectsOn(`${root}.${RECORDS}.${queue}.*`);
+  const subjects = await jetstream.subjectsOn(`${root}.${RECORD_TOKEN}.${queue}.*`);
   return new Set(subjects.map((subject) => Number(subject.slice(subject.lastIndexOf(".") + 1))));
 }
 
 /** The records of a queue, by the name of its consumer, which begins with the tenant's where there is one: `acme@orders`. */
 export function recordFilter(root: string, consumer: string): string {
   const [queue = "", tenant] = consumer.split("@").reverse();
-  return `${root}${tenant === undefined ? "" : `.@${tenant}`}.${RECORDS}.${queue}.>`;
+  return `${root}${tenant === undefined ? "" : `.@${tenant}`}.${RECORD_TOKEN}.${queue}.>`;
 }
 
 /** All records of a queue, for the subject of one of them; undefined for other subjects. */
 export function recordsLike(subject: string): string | undefined {
-  return subject.includes(`.${RECORDS}.`) ? `${subject.slice(0, subject.lastIndexOf("."))}.>` : undefined;
+  return subject.includes(`.${RECORD_TOKEN}.`) ? `${subject.slice(0, subject.lastIndexOf("."))}.>` : undefined;
 }

@@ -24,7 +24,7 @@ const RETRY_DELAY_MS = 1_000;
 /** How often an idle leader checks that it still leads. */
 const IDLE_CHECK_MS = 1_000;
 const RESTART_CHECK_MS = 10_000;
-/** How much later a message is tried again that a queue at its length limit has rejected. */
+/** The delay before retrying a message that a queue at its length limit has rejected. */
 const POSTPONE_MS = 5_000;
 /** How long a stop waits for messages that are routed to be deleted. */
 const CLOSE_TIMEOUT_MS = 2_000;
@@ -285,8 +285,8 @@ export class DueMessages {
     const isQueueFull = outcome === "full" && this.#parts.jetstream.isFull !== true;
     if (outcome !== "rejected" && outcome !== "refused" && !isQueueFull) return outcome;
     this.#postponing.failed(`a queue of the exchange '${toName(address.exchange)}' answered "${outcome}"`);
-    // Its publisher cannot be told any more, and it must not hold up the others. If there is room, a copy that names the queues
-    // which have it takes its place, so that the next leader does not give it to them again.
+    // The message's publisher cannot be notified any more, and the message must not hold up the others. If there is room, it is
+    // replaced by a copy that names the queues which have it, so that the next leader does not route it to them again.
     const hasNewTargets = excluded.size > (address.excluded?.length ?? 0);
     const copy = { address: { ...address, excluded: [...excluded] }, content };
     if (hasNewTargets && (await routing.delay(copy)) === "stored") return "stored";

@@ -2,7 +2,7 @@
 import type { ServerRun } from "@amqp/topology";
 import fc from "fast-check";
 import { beforeEach, describe, expect, test } from "vitest";
-import { Servers, SILENCE } from "../../../src/core/leader/single-copy.ts";
+import { SERVER_SILENCE_TIMEOUT_MS, Servers } from "../../../src/core/leader/single-copy.ts";
 
 let now: number;
 /** Who answers, and as which run. */
@@ -43,7 +43,7 @@ describe("a server's run", () => {
   test("has ended when it was silent for long, while others answer", () => {
     pass(3_000);
     running.delete("n1");
-    pass(SILENCE);
+    pass(SERVER_SILENCE_TIMEOUT_MS);
     expect(servers.hasEnded(first)).toBe(false);
     pass(2_000);
     expect(servers.hasEnded(first)).toBe(true);
