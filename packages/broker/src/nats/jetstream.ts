@@ -1,5 +1,5 @@
 /**
- * JetStream behind the port of core/: composes the files of this folder, and tells them when a connection is lost or
+ * Implements the JetStream port of core/: composes the parts in the sub-folders, and notifies them when a connection is lost or
  * restored.
  *
  * Publishes have a connection of their own. Deliveries, acknowledgements and API requests share the other one: a request
@@ -125,12 +125,12 @@ const LEVEL_WINDOW_BYTES: number = 8 * 1024 * 1024;
 /** Two inboxes for a queue's pull, and two for purges and recoveries. */
 const SPARE_SUBSCRIPTIONS = 4;
 const NATS_TIMEOUT_MS = 30_000;
-/** Of a write and of a pull request, milliseconds. */
-const TIMEOUT_MS = 2_500;
-/** How long a pull that ends takes what JetStream sends without a pause, milliseconds. */
-const FLOWING_MS = 500;
+/** The default timeout of a write, and expiry of a pull request. */
+const DEFAULT_TIMEOUT_MS = 2_500;
+/** How long an ending pull still takes messages that JetStream sends without a pause. */
+const MAX_DRAIN_MS = 500;
 /** How long a stream is missing before it counts as deleted: a server that has just started may not know it yet. */
-const MISSING_MS = 1_000;
+const MISSING_STREAM_GRACE_MS = 1_000;
 
 /** Checks the server, and opens or creates the stream. Throws `BootError` with one line that names the remedy. */
 export async function openJetStream(options: JetStreamOptions): Promise<NatsJetStream> {
@@ -154,7 +154,7 @@ export class NatsJetStream implements JetStream, TrimmedStream {
   readonly #publisher: Publisher;
   readonly #batches: Batches;
   readonly #pulls: Pulls;
-  /** Of cursors: a login that may read a queue need not be permitted to read the stream. */
+  /** The pulls of cursors: a login that may read a queue need not be permitted to read the stream. */
   readonly #cursorPulls: Pulls;
   readonly #acks: Acks;
   readonly #consumers: Consumers;
@@ -193,7 +193,7 @@ export class NatsJetStream implements JetStream, TrimmedStream {
     delivering.wire.mayWrite = () => listener.mayWrite?.() ?? true;
     const requesting = {
       domain: options.domain,
-      writeTimeout: options.writeTimeout ?? TIMEOUT_MS,
+      writeTimeout: options.writeTimeout ?? DEFAULT_TIMEOUT_MS,
       readTimeout: timeout,
       missing: () => void this.#missing(),
       latency: latencies?.api,
@@ -248,8 +248,8 @@ export class NatsJetStream implements JetStream, TrimmedStream {
       log,
       latency: latencies?.pull,
       inboxPrefix,
-      expires: options.pullExpires ?? TIMEOUT_MS,
-      flowing: () => FLOWING_MS,
+      expires: options.pullExpires ?? DEFAULT_TIMEOUT_MS,
+      flowing: () => MAX_DRAIN_MS,
       nextSubject: (queue: string) => this.#requests.subject(`CONSUMER.MSG.NEXT.${stream}.${queue}`),
       isDeleted,
     };
@@ -581,7 +581,7 @@ export class NatsJetStream implements JetStream, TrimmedStream {
   async #missing(): Promise<void> {
     if (this.#isMissing) return;
     this.#isMissing = true;
-    await sleep(MISSING_MS, undefined, { ref: false });
+    await sleep(MISSING_STREAM_GRACE_MS, undefined, { ref: false });
     const { stream, lost } = this.#options;
     const isThere = await streamExists(this.#requests, stream).catch(() => true);
     if (isThere) this.#isMissing = false;

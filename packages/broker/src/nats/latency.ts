@@ -1,8 +1,8 @@
 /**
  * How long JetStream takes to answer, as histograms: a PubAck, the first answer to a pull request, a call of its API.
  *
- * Used by: publisher, pull-request and api (add), `RunningBroker.statistics` (reads). Of publishes one at a time is timed, so that
- * the others cost nothing; a pull request counts if it does not wait for messages to come.
+ * Only one publish at a time is timed, so that the others cost nothing. A pull request counts only if it does not wait for
+ * messages.
  */
 
 /** The upper bounds of the buckets, seconds; one more bucket has the rest. */
@@ -34,7 +34,7 @@ export class Latency {
   }
 }
 
-/** Those of a process, over all of its connections to NATS. */
+/** The histograms of a process, over all of its connections to NATS. */
 export class Latencies {
   readonly publish: Latency = new Latency();
   readonly pull: Latency = new Latency();

@@ -13,8 +13,8 @@ import {
 } from "../../src/nats/consume/message.ts";
 import {
   type BudgetWaiter,
+  MAX_SHARE_BYTES,
   MessageSizes,
-  MOST_SHARE,
   PULL_OCTETS,
   PullBudget,
 } from "../../src/nats/consume/pull-request.ts";
@@ -158,7 +158,7 @@ describe("the budget", () => {
   it("never gives out more than its sum, starves nobody, and gets everything back", () => {
     fc.assert(
       fc.property(
-        fc.array(fc.record({ appetite: fc.nat(2 * MOST_SHARE), giveBack: fc.nat(3) }), {
+        fc.array(fc.record({ appetite: fc.nat(2 * MAX_SHARE_BYTES), giveBack: fc.nat(3) }), {
           minLength: 1,
           maxLength: 400,
         }),
@@ -174,7 +174,7 @@ describe("the budget", () => {
               granted: (octets) => {
                 granted++;
                 expect(octets).toBeGreaterThanOrEqual(1_024);
-                expect(octets).toBeLessThanOrEqual(MOST_SHARE);
+                expect(octets).toBeLessThanOrEqual(MAX_SHARE_BYTES);
                 out.push(octets);
                 return true;
               },
@@ -233,7 +233,7 @@ describe("the width of a queue's messages", () => {
     fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 1_000_000 }),
-        fc.integer({ min: 1_024, max: MOST_SHARE }),
+        fc.integer({ min: 1_024, max: MAX_SHARE_BYTES }),
         (size, share) => {
           const width = new MessageSizes();
           width.saw(size);
@@ -248,8 +248,8 @@ describe("the width of a queue's messages", () => {
   it("forgets a large one after some hundreds of small ones", () => {
     const width = new MessageSizes();
     width.saw(8_000_000);
-    expect(width.octets).toBeGreaterThan(MOST_SHARE);
+    expect(width.octets).toBeGreaterThan(MAX_SHARE_BYTES);
     for (let i = 0; i < 300; i++) width.saw(100);
-    expect(width.octets).toBeLessThan(MOST_SHARE);
+    expect(width.octets).toBeLessThan(MAX_SHARE_BYTES);
   });
 });

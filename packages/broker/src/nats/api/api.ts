@@ -1,5 +1,5 @@
 /**
- * Requests to JetStream's API: time limits, retries, and what an error means: refused, not done, or unknown.
+ * Requests to JetStream's API: timeouts, retries, and whether an error means refused, not executed, or unknown.
  *
  * A read is repeated until its timeout. A write is repeated only if it was certainly not done. While a gateway boots nobody
  * holds a lease yet, so everything is repeated (`BootRequests`, `retryUnanswered`).
@@ -283,7 +283,7 @@ export function isTransient(code: number): boolean {
   return code === Code.noResponders || isLeaderless(code);
 }
 
-/** What was thrown instead of an answer. */
+/** Converts the error of an unanswered request to a {@link JetStreamError}. */
 export function toBusError(subject: string, error: unknown): JetStreamError {
   if (error instanceof JetStreamError) return error;
   const cause = error instanceof Error ? error.cause : undefined;
@@ -300,26 +300,26 @@ function isPermission(error: unknown): boolean {
   return error instanceof errors.PermissionViolationError;
 }
 
-/** Of one attempt, milliseconds. */
+/** The timeout of one attempt. */
 const ATTEMPT_MS = 2_500;
 
 export class BootRequests extends Requests {
-  readonly #patience: number;
+  readonly #retryTimeoutMs: number;
   readonly #log: Log;
 
-  /** `patience`: how long to repeat requests, milliseconds. */
-  constructor(connection: Connection, domain: string | undefined, patience: number, log: Log) {
+  /** `retryTimeoutMs`: how long requests are repeated. */
+  constructor(connection: Connection, domain: string | undefined, retryTimeoutMs: number, log: Log) {
     super(connection, { domain, writeTimeout: ATTEMPT_MS, readTimeout: ATTEMPT_MS });
-    this.#patience = patience;
+    this.#retryTimeoutMs = retryTimeoutMs;
     this.#log = log;
   }
 
   override read<T>(verb: string, body?: object): Promise<T> {
-    return retryUnanswered(() => super.read<T>(verb, body), this.#patience, this.#log);
+    return retryUnanswered(() => super.read<T>(verb, body), this.#retryTimeoutMs, this.#log);
   }
 
   override write<T>(verb: string, body?: object): Promise<T> {
-    return retryUnanswered(() => super.write<T>(verb, body), this.#patience, this.#log);
+    return retryUnanswered(() => super.write<T>(verb, body), this.#retryTimeoutMs, this.#log);
   }
 }
 
@@ -335,7 +335,7 @@ export async function retryUnanswered<T>(open: () => Promise<T>, milliseconds: n
   return await retry(open, { delayMs: BOOT_RETRY_MS, timeoutMs: milliseconds, shouldRetry });
 }
 
-/** What is missing and may be there in a moment; undefined if waiting does not help. */
+/** Names what the request waits for, for the log; undefined if waiting does not help. */
 function missingFor(error: unknown): string | undefined {
   const chain = [error, error instanceof Error ? error.cause : undefined];
   for (const each of chain) {
@@ -343,14 +343,14 @@ function missingFor(error: unknown): string | undefined {
     if (isUnplaced(code, message)) return "a NATS server that is offline, or has not joined the cluster yet";
     if (isLeaderless(code)) return "the NATS servers to elect a leader";
   }
-  if (isJetStreamFailure(error)) return error.timeout ? SILENCE : undefined;
+  if (isJetStreamFailure(error)) return error.timeout ? AWAITED_ANSWER : undefined;
   const isSilent = chain.some(
     (each) => each instanceof errors.TimeoutError || each instanceof errors.NoRespondersError,
   );
-  return isSilent ? SILENCE : undefined;
+  return isSilent ? AWAITED_ANSWER : undefined;
 }
 
-const SILENCE = "JetStream to answer";
+const AWAITED_ANSWER = "JetStream to answer";
 
 /** The values of JetStream's `err_code`, and statuses, that are handled. */
 export const Code = {
@@ -368,7 +368,7 @@ export const Code = {
   insufficientResources: 10023,
   memoryResources: 10028,
   notEnabledForAccount: 10039,
-  /** Of a deletion: the message is gone already. So does `messageDeleteFailed` say. */
+  /** A deletion's message is gone already. `messageDeleteFailed` can mean the same. */
   sequenceNotFound: 10043,
   storageResources: 10047,
   messageDeleteFailed: 10057,
@@ -383,7 +383,7 @@ export const Code = {
   consumerOffline: 10119,
   /** The server cannot run the consumer, for example after a downgrade. */
   consumerUnsupported: 10195,
-  /** There is a message on a subject where none was expected; the second: or one is being stored. */
+  /** A subject has a message where none was expected. With the second code, one may still be being stored. */
   wrongSequence: 10071,
   wrongSequenceNow: 10164,
   consumerExists: 10148,
@@ -451,7 +451,7 @@ export function hasCode(error: unknown, ...codes: readonly number[]): boolean {
   return error instanceof JetStreamError && codes.includes(error.code);
 }
 
-/** As one line that names the remedy. */
+/** Converts an error at boot to one line that names the remedy. */
 export function toBootError(what: string, error: unknown): Error {
   if (!(error instanceof JetStreamError)) return error instanceof Error ? error : new Error(String(error));
   if (error.code === Code.forbidden) {

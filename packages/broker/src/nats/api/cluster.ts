@@ -1,5 +1,5 @@
 /**
- * What a cluster of NATS servers needs beside a single one: hearing of elections, and waiting for servers that are behind.
+ * Support for a cluster of NATS servers: election advisories, and waiting for servers that lag.
  *
  * A consumer's creation is answered by its leader alone. If that server died before another one had the consumer, the next
  * leader would start it at the stream's end of that time, behind messages that were confirmed meanwhile (docs/operators/cluster.md).
@@ -44,16 +44,16 @@ export class Elections {
   }
 }
 
-const LONGEST_PAUSE_MS = 100;
+const MAX_POLL_INTERVAL_MS = 100;
 /**
  * A consumer usually exists on all servers within milliseconds: until then, the stream's leader is not asked who is
  * connected.
  */
-const SOON_MS = 20;
+const USUAL_CREATION_MS = 20;
 /** How long one answer of a new consumer's leader is waited for. */
-const ANSWER_MS = 500;
-/** Servers send something every second; one that was silent for longer receives nothing of the stream either. */
-const OUT_OF_TOUCH_MS = 3_000;
+const INFO_TIMEOUT_MS = 500;
+/** Servers send something every second; one that was silent for longer is not receiving the stream either. */
+const MAX_SILENCE_MS = 3_000;
 
 /** A Raft group in JetStream's answers; absent on a single server. */
 export interface RaftGroup {
@@ -77,8 +77,8 @@ interface Member {
 }
 
 /**
- * Resolves when the consumer has a leader, and every server that is to keep it, and is in touch, has created it. `created`:
- * the answer to its creation. Throws {@link JetStreamError} where that takes longer than an election.
+ * Resolves when the consumer has a leader, and every reachable server of its group has created it. `created` is the answer to
+ * its creation. Throws {@link JetStreamError} if that takes longer than an election.
  */
 export async function untilCreated(
   requests: Requests,
@@ -90,20 +90,20 @@ export async function untilCreated(
   if (created.cluster === undefined) return;
   const began = performance.now();
   let info = created;
-  for (let pause = 1; ; pause = Math.min(pause * 2, LONGEST_PAUSE_MS)) {
+  for (let pause = 1; ; pause = Math.min(pause * 2, MAX_POLL_INTERVAL_MS)) {
     const { leader, replicas = [] } = info.cluster ?? {};
     const missing = replicas.filter(({ active }) => active === 0).map(({ name }) => name);
     const waited = performance.now() - began;
-    // Only its first leader decides where in the stream it begins.
+    // Only the consumer's first leader decides where in the stream it begins.
     if (leader !== undefined) {
       if (missing.length === 0) return;
-      if (waited > SOON_MS && (await areAway(requests, stream, missing, waited))) return;
+      if (waited > USUAL_CREATION_MS && (await areAway(requests, stream, missing, waited))) return;
     }
     if (waited > ELECTION_TIMEOUT)
       throw new JetStreamError(`a server does not make the consumer ${consumer}`, { code: 0, timeout: true });
     await sleep(pause);
     try {
-      info = await requests.read<RaftGroup>(`CONSUMER.INFO.${stream}.${consumer}`, undefined, ANSWER_MS);
+      info = await requests.read<RaftGroup>(`CONSUMER.INFO.${stream}.${consumer}`, undefined, INFO_TIMEOUT_MS);
     } catch (error) {
       // Deleted meanwhile.
       if (hasCode(error, Code.consumerNotFound)) return;
@@ -113,7 +113,7 @@ export async function untilCreated(
   }
 }
 
-/** Whether none of these servers leads the stream, or receives anything of it. `waited`: milliseconds, so far. */
+/** Whether none of these servers leads the stream or receives its messages. `waited`: milliseconds so far. */
 async function areAway(
   requests: Requests,
   stream: string,
@@ -129,7 +129,7 @@ async function areAway(
     if (member.offline === true) return true;
     // A leader that has just been elected may not have heard of anybody yet.
     const silence = member.active > 0 ? member.active / 1_000_000 : Number.isNaN(led) ? waited : led;
-    return silence > OUT_OF_TOUCH_MS;
+    return silence > MAX_SILENCE_MS;
   });
 }
 
@@ -143,16 +143,15 @@ interface LogInfo {
 }
 
 /**
- * Resolves when the consumer's leader has received what was in the stream at this call, or after the time of an
- * election. False: it learns a moment later that all of it is confirmed. True: it leads the stream too, and knows
- * already.
+ * Resolves when the consumer's leader has received the messages that were in the stream at this call, or after the time of an
+ * election. True: it leads the stream too, and knows that they are confirmed. False: it learns that a moment later.
  */
 export async function untilCaughtUp(requests: Requests, stream: string, consumer: string): Promise<boolean> {
   let first: number | undefined;
   for (
     let pause = 1, end = Date.now() + ELECTION_TIMEOUT;
     Date.now() < end;
-    pause = Math.min(pause * 2, LONGEST_PAUSE_MS)
+    pause = Math.min(pause * 2, MAX_POLL_INTERVAL_MS)
   ) {
     const [log, led] = await Promise.all([
       requests.read<LogInfo>(`STREAM.INFO.${stream}`),

@@ -1,5 +1,5 @@
 /**
- * The NATS servers: whether they can serve this broker at all, and which of them run.
+ * Checks whether the NATS server can serve this broker, and finds out which servers of a cluster are running.
  *
  * At boot each failed check is one line that names the remedy (HIP §5).
  */
@@ -11,10 +11,10 @@ import type { Connection } from "../connection/connection.ts";
 import { SERVER_PING_SUBJECT } from "../connection/peers.ts";
 import { BootError, Code, hasCode, type Requests, toBootError } from "./api.ts";
 
-/** Otherwise only servers answer to which the account has connections. */
-const REQUEST: string = JSON.stringify({ include_unused: true });
-/** How long answers are collected, milliseconds. */
-const LISTENING = 1_000;
+/** Without `include_unused`, only servers with connections of this account answer. */
+const PING_REQUEST: string = JSON.stringify({ include_unused: true });
+/** How long replies to a ping are collected. */
+const PING_WINDOW_MS = 1_000;
 
 interface Answer {
   readonly server?: Partial<ServerRun>;
@@ -27,7 +27,10 @@ export function askServers(connection: Connection, heard: (server: ServerRun) =>
 
 async function listen({ isUp, client }: Connection, heard: (server: ServerRun) => void): Promise<void> {
   if (!isUp) return;
-  const answers = await client.requestMany(SERVER_PING_SUBJECT, REQUEST, { strategy: "timer", maxWait: LISTENING });
+  const answers = await client.requestMany(SERVER_PING_SUBJECT, PING_REQUEST, {
+    strategy: "timer",
+    maxWait: PING_WINDOW_MS,
+  });
   for await (const answer of answers) {
     const { name, id } = answer.json<Answer>().server ?? {};
     if (name !== undefined && id !== undefined) heard({ name, id });
@@ -35,12 +38,12 @@ async function listen({ isUp, client }: Connection, heard: (server: ServerRun) =
 }
 
 /** Since this version, partly overlapping filters deliver a message once. */
-const MINIMUM = [2, 12, 5] as const;
+const MIN_VERSION = [2, 12, 5] as const;
 /**
  * Since this version, a purge by filter does not move consumers that have other filters too past messages that they
  * need; 2.14.3 does (nats-server #8571).
  */
-const EXACT_PURGE = [2, 15, 1] as const;
+const EXACT_PURGE_VERSION = [2, 15, 1] as const;
 /** Faults of supported versions. */
 const KNOWN_FAULTS: readonly { readonly fixedIn: readonly number[]; readonly risk: string }[] = [
   // nats-server #7939
@@ -53,7 +56,7 @@ const KNOWN_FAULTS: readonly { readonly fixedIn: readonly number[]; readonly ris
     risk: "can keep a timer for every released Service Bus session lock, so its CPU time and memory grow",
   },
   {
-    fixedIn: EXACT_PURGE,
+    fixedIn: EXACT_PURGE_VERSION,
     risk: "cannot compact the stream: one waiting message keeps all later ones on disk, even after they are consumed",
   },
 ];
@@ -61,7 +64,7 @@ const KNOWN_FAULTS: readonly { readonly fixedIn: readonly number[]; readonly ris
  * Together with the pulls' 40 MiB, more than this may exceed the 64 MiB at which a server closes a connection as too
  * slow.
  */
-const MOST_PAYLOAD: number = 24 * 1024 * 1024;
+const MAX_SAFE_PAYLOAD_BYTES: number = 24 * 1024 * 1024;
 /** A server that has just started may still be opening its store. */
 const STARTUP_MS = 3_000;
 
@@ -69,7 +72,7 @@ const STARTUP_MS = 3_000;
 export async function checkServer(connection: NatsConnection, requests: Requests, log: Log): Promise<void> {
   const { info } = connection;
   const version = info?.version ?? "unknown";
-  if (!isAtLeast(version, MINIMUM)) {
+  if (!isAtLeast(version, MIN_VERSION)) {
     throw new BootError(
       `nats-server ${version} is too old: 2.12.5 is the least; upgrade it or set NATS_URL to another`,
     );
@@ -78,7 +81,7 @@ export async function checkServer(connection: NatsConnection, requests: Requests
   if (info?.headers !== true) {
     throw new BootError("nats-server refuses headers: remove `no_header_support` from its configuration");
   }
-  if (info.max_payload > MOST_PAYLOAD) {
+  if (info.max_payload > MAX_SAFE_PAYLOAD_BYTES) {
     log.warn({}, `max_payload of ${info.max_payload} octets: raise nats-server's max_pending above 40 MiB plus that`);
   }
   try {
@@ -101,13 +104,13 @@ export async function checkServer(connection: NatsConnection, requests: Requests
 /** The known faults of that version of nats-server, each as a sentence with its remedy. */
 export function versionRisks(version: string): readonly string[] {
   return KNOWN_FAULTS.filter(({ fixedIn }) => !isAtLeast(version, fixedIn)).map(
-    ({ risk }) => `nats-server ${version} ${risk}. Upgrade to ${EXACT_PURGE.join(".")} or newer`,
+    ({ risk }) => `nats-server ${version} ${risk}. Upgrade to ${EXACT_PURGE_VERSION.join(".")} or newer`,
   );
 }
 
 /** Whether the server that answered with this metadata purges as {@link StreamState.canPurge} says. */
 export function canPurge(metadata: Readonly<Record<string, string>> | undefined): boolean {
-  return isAtLeast(metadata?.["_nats.ver"] ?? "0", EXACT_PURGE);
+  return isAtLeast(metadata?.["_nats.ver"] ?? "0", EXACT_PURGE_VERSION);
 }
 
 function isAtLeast(version: string, least: readonly number[]): boolean {

@@ -1,7 +1,7 @@
 /**
  * The NATS connections of a virtual host: whether they are up, and whether a server was restarted.
  *
- * Nothing may be given to the client between `down` and `up`: it drops what it has buffered at each attempt to reconnect.
+ * Nothing may be given to the client between `down` and `up`: it drops its buffer at each attempt to reconnect.
  * JetStream counts as disconnected while any of the connections is down.
  */
 import { type NatsConnection, PermissionViolationError } from "@nats-io/nats-core";
@@ -36,7 +36,7 @@ export interface NatsConnections {
 /** The part of a connection that requests use. */
 export type RequestConnection = Pick<Connection, "client" | "isUp" | "request">;
 
-/** Keeps connections from being used on storage that has lost data. Implemented by ../rollback.ts. */
+/** Keeps connections from being used on storage that has lost data. Implemented by ../stream/rollback.ts. */
 export interface ConnectionGuard {
   /** The highest sequence that the stream is known to have reached. */
   readonly highest: number;
@@ -144,10 +144,10 @@ export interface ConnectionListener {
 }
 
 /**
- * After so many pings without any octet in return, a server of a cluster is left for another one. A single server is waited for
- * as long as the client's options say: a new connection to it would only cost what is under way.
+ * After this many pings without a byte in return, the connection moves to another server of the cluster. A single server is
+ * waited for as long as the client's options say: reconnecting to it would only lose the messages in transit.
  */
-const SILENT_PINGS = 2;
+const MAX_SILENT_PINGS = 2;
 /** A reconnect to a cluster within this time is a failover to a running server, not a restart of all. */
 const FAILOVER_MAX_MS = 2_000;
 
@@ -171,7 +171,7 @@ export class Connection {
   #disconnectedAt = 0;
   #serverId: string;
   #maxPayload: number;
-  /** What the server had sent at the latest ping, and how many pings before it had brought nothing. */
+  /** The bytes received at the latest ping, and how many pings before it had no answer. */
   #received: number | undefined;
   #silentPings = 0;
 
@@ -191,7 +191,7 @@ export class Connection {
     void this.#watch();
   }
 
-  /** What is given to the client now is sent. */
+  /** Whether data given to the client now is sent. */
   get isUp(): boolean {
     return this.#isConnected && !this.client.isClosed();
   }
@@ -211,7 +211,7 @@ export class Connection {
     return this.#maxPayload;
   }
 
-  /** {@link ReplyInbox.request}, after what was published before. While the connection is down nothing is sent. */
+  /** {@link ReplyInbox.request}, ordered after earlier publishes. While the connection is down nothing is sent. */
   request(subject: string, payload: string | Uint8Array, options: RequestOptions): Promise<string> {
     return this.#replies.request(subject, payload, options);
   }
@@ -234,12 +234,12 @@ export class Connection {
     if (!this.#closing) this.#down("close");
   }
 
-  /** The client sends a ping; the one before has been answered if the server is well. */
+  /** The client sends a ping; a healthy server has answered the previous one. */
   #pinged(): void {
     const { received } = this.wire;
     this.#silentPings = received !== undefined && received === this.#received ? this.#silentPings + 1 : 0;
     this.#received = received;
-    if (this.isClustered && this.#silentPings >= SILENT_PINGS) this.leaveServer("is silent");
+    if (this.isClustered && this.#silentPings >= MAX_SILENT_PINGS) this.leaveServer("is silent");
   }
 
   leaveServer(reason: string): void {
@@ -290,7 +290,7 @@ export class Connection {
   }
 }
 
-/** What all users of a connection share. */
+/** The state that all users of a connection share. */
 interface Shared {
   /** It counts the subscriptions. */
   readonly wire: Wire;

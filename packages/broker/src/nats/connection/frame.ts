@@ -23,11 +23,11 @@ export interface Frame {
   /** Whether the header block is that one. */
   hasHead(block: Buffer): boolean;
   readonly body: Uint8Array;
-  /** Octets of subject, reply, headers and payload: what the server counts against a pull's max_bytes. */
+  /** Bytes of subject, reply, headers and payload, which the server counts against a pull's max_bytes. */
   readonly weight: number;
   /** The decimal number at the end of the subject, from that character on. */
   number(from: number): number;
-  /** What `read` makes of the reply: its octets from `start` up to `end`. */
+  /** Calls `read` with the bytes of the reply subject, from `start` up to `end`, and returns its result. */
   inReply<T>(read: (octets: Uint8Array, start: number, end: number) => T): T;
 }
 
@@ -204,12 +204,12 @@ export interface Status {
   readonly description: string;
 }
 
-const NONE: Status = { code: 0, description: "" };
-const LINE = /^NATS\/1\.0[ \t]*(\d{3})?[ \t]*([^\r]*)/;
+const NO_STATUS: Status = { code: 0, description: "" };
+const STATUS_LINE = /^NATS\/1\.0[ \t]*(\d{3})?[ \t]*([^\r]*)/;
 
 export function readStatus(head: Buffer | undefined): Status {
-  const [, code, description] = LINE.exec(head?.toString("latin1") ?? "") ?? [];
-  return code === undefined ? NONE : { code: Number(code), description: (description ?? "").trim() };
+  const [, code, description] = STATUS_LINE.exec(head?.toString("latin1") ?? "") ?? [];
+  return code === undefined ? NO_STATUS : { code: Number(code), description: (description ?? "").trim() };
 }
 
 /** The header's first value, or empty. */

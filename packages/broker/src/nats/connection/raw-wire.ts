@@ -1,10 +1,10 @@
 /**
  * Messages written and read as octets on the NATS client's own socket: PUB and HPUB out, MSG and HMSG in.
  *
- * It gathers the messages of a tick into one write, and takes those of its own subscriptions before the client parses them.
- * All else, and the subscriptions themselves, stay the client's. Measured, this costs a fraction of the client's own calls
- * (docs/operators/performance.md). What it assumes of the client's internals is checked by `clientInternals`; with a version that
- * lacks any of it, `ClientWire` is used:
+ * It gathers the messages of a tick into one write, and takes the messages of its own subscriptions before the client parses
+ * them. The client keeps all other work, including the subscriptions themselves. Measured, this costs a fraction of the
+ * client's own calls (docs/operators/performance.md). `clientInternals` checks these assumptions about the client's internals;
+ * with a version that breaks any of them, `ClientWire` is used:
  *
  *   in:  for await (chunk of transport) this.parser.parse(chunk);     parser is created anew for each connection
  *   out: this.transport.send(this.outbound.drain())                   in flushPending(), while connected
@@ -17,16 +17,16 @@ import { WriteGuard } from "../../write-guard.ts";
 import { type FrameHandler, OctetFrame } from "./frame.ts";
 import { type Outgoing, requireSubject, type Wire, type WireSubscription } from "./wire.ts";
 
-/** With more octets than this, a write leaves before the end of the tick: the server can work on it meanwhile. */
-const EARLY: number = 128 * 1024;
+/** Above this size, a write leaves before the end of the tick, so that the server can work on it meanwhile. */
+const EARLY_FLUSH_BYTES: number = 128 * 1024;
 /**
- * Milliseconds for which a settlement may be written without another look at the leases, of which each virtual host on this connection
- * has its own. A lease is relied upon for 300 ms less than it lasts.
+ * How long a settlement may be written without checking the leases again, of which each virtual host on this connection has its
+ * own. A lease is relied upon for 300 ms less than it lasts.
  */
-const HOLDS = 200;
+const LEASE_RECHECK_MS = 200;
 /** How many subjects' lines are cached. */
-const REMEMBERED = 4_096;
-const DIGITS = 16;
+const MAX_CACHED_SUBJECTS = 4_096;
+const MAX_DIGITS = 16;
 const SPACE = 32;
 const CR = 13;
 const LF = 10;
@@ -40,7 +40,7 @@ export class RawWire implements Wire, SplitterListener {
   readonly #connection: NatsConnection;
   readonly #protocol: ClientProtocol;
   readonly #slab: Slab = new Slab();
-  readonly #writeGuard: WriteGuard = new WriteGuard(() => this.mayWrite(), HOLDS);
+  readonly #writeGuard: WriteGuard = new WriteGuard(() => this.mayWrite(), LEASE_RECHECK_MS);
   readonly #handlers: Map<number, FrameHandler> = new Map<number, FrameHandler>();
   /** `HPUB <subject> <inbox>`, by subject. */
   readonly #lines: Map<string, Buffer> = new Map<string, Buffer>();
@@ -84,9 +84,9 @@ export class RawWire implements Wire, SplitterListener {
 
   publish(subject: string, reply: string, payload: Uint8Array, head?: Uint8Array): void {
     const size = payload.length + (head?.length ?? 0);
-    this.#require(size);
+    this.#requireSendable(size);
     const verb = head === undefined ? PUB : HPUB;
-    const slab = this.#slab.reserve(verb.length + 3 * (subject.length + reply.length) + 2 * DIGITS + 6);
+    const slab = this.#slab.reserve(verb.length + 3 * (subject.length + reply.length) + 2 * MAX_DIGITS + 6);
     let at = this.#slab.end;
     slab.set(verb, at);
     at += verb.length;
@@ -116,9 +116,9 @@ export class RawWire implements Wire, SplitterListener {
   }
 
   send({ subject, head, body, size }: Outgoing, inbox: string, number: number): void {
-    this.#require(size);
+    this.#requireSendable(size);
     const line = this.#line(subject, inbox);
-    const slab = this.#slab.reserve(line.length + 3 * DIGITS + head.length + 6);
+    const slab = this.#slab.reserve(line.length + 3 * MAX_DIGITS + head.length + 6);
     let at = this.#slab.end;
     slab.set(line, at);
     at = putNumber(slab, at + line.length, number);
@@ -139,7 +139,7 @@ export class RawWire implements Wire, SplitterListener {
     if (this.#slab.bytesPending === 0) return;
     if (!this.#writeGuard.mayWrite()) {
       this.#slab.flush(NULL_SINK);
-      // Whatever else was in it is repeated, as after any lost connection.
+      // The other messages of the dropped write are repeated, as after any lost connection.
       void this.#connection.reconnect().catch(() => undefined);
       return;
     }
@@ -158,7 +158,7 @@ export class RawWire implements Wire, SplitterListener {
     return this.#protocol.transport.socket?.bytesRead;
   }
 
-  /** The client would first wait until the server has taken what is written: a silent one never does. */
+  /** The client would first wait until the server has read all pending writes, which a silent server never does. */
   abandon(): void {
     this.#protocol.transport.socket?.destroy();
   }
@@ -210,7 +210,7 @@ export class RawWire implements Wire, SplitterListener {
   }
 
   #line(subject: string, inbox: string): Buffer {
-    if (inbox !== this.#linesInbox || this.#lines.size > REMEMBERED) {
+    if (inbox !== this.#linesInbox || this.#lines.size > MAX_CACHED_SUBJECTS) {
       this.#lines.clear();
       this.#linesInbox = inbox;
     }
@@ -229,15 +229,15 @@ export class RawWire implements Wire, SplitterListener {
     slab[this.#slab.end++] = LF;
   }
 
-  /** The server ends a connection that sends more than it takes. */
-  #require(size: number): void {
+  /** The server closes a connection that sends a message above `max_payload`. */
+  #requireSendable(size: number): void {
     if (this.#connection.isClosed()) throw new Error("the connection to NATS is closed");
     const most = this.#protocol.info?.max_payload ?? Number.POSITIVE_INFINITY;
     if (size > most) throw new Error(`a message of ${size} octets, where NATS takes ${most}`);
   }
 
   #schedule(): void {
-    if (this.#slab.bytesPending > EARLY) this.flush();
+    if (this.#slab.bytesPending > EARLY_FLUSH_BYTES) this.flush();
     if (this.#scheduled) return;
     this.#scheduled = true;
     this.#writeGuard.begin();
@@ -312,8 +312,8 @@ export function clientInternals(connection: NatsConnection): ClientProtocol | un
 
 const H = 72;
 const M = 77;
-/** Octets by which the buffer of an incomplete line grows. */
-const LINE = 1_024;
+/** Bytes by which the buffer of an incomplete line grows. */
+const LINE_GROWTH_BYTES = 1_024;
 
 export interface SplitterListener {
   /** The handler of that subscription; undefined if it is not one of ours. */
@@ -376,7 +376,7 @@ export class Splitter {
   #begin(chunk: Buffer, at: number, needed: number): void {
     this.#length = 0;
     this.#needed = needed;
-    this.#gathered = Buffer.allocUnsafe(needed > 0 ? needed : LINE);
+    this.#gathered = Buffer.allocUnsafe(needed > 0 ? needed : LINE_GROWTH_BYTES);
     this.#append(chunk, at, chunk.length);
   }
 
@@ -405,7 +405,7 @@ export class Splitter {
     const length = this.#length + to - from;
     let gathered = this.#gathered as Buffer;
     if (gathered.length < length || gathered.length < this.#needed) {
-      gathered = Buffer.allocUnsafe(Math.max(this.#needed, length + LINE));
+      gathered = Buffer.allocUnsafe(Math.max(this.#needed, length + LINE_GROWTH_BYTES));
       (this.#gathered as Buffer).copy(gathered, 0, 0, this.#length);
       this.#gathered = gathered;
     }

@@ -1,6 +1,6 @@
 /**
- * Requests to NATS, whose answers all come to one inbox. The client's own `request` makes an error for each answer that comes, to say
- * that it waits no more: with what else it does for a request, that was a sixth of the gateway's time for declaring queues.
+ * Requests to NATS, whose answers all arrive at one inbox. The client's own `request` creates an error object for every answer,
+ * to cancel its wait. With its other overhead, that was a sixth of the gateway's time for declaring queues.
  */
 import { Buffer } from "node:buffer";
 import { createInbox, NoRespondersError, type PermissionViolationError, TimeoutError } from "@nats-io/nats-core";
@@ -16,13 +16,13 @@ interface Waiting {
   failed(error: Error): void;
 }
 
-/** What goes with a request. */
+/** The options of a request. */
 export interface RequestOptions {
   /** Milliseconds. */
   readonly timeout: number;
-  /** Octets are an encoded block. */
+  /** Bytes are an encoded header block. */
   readonly headers?: Readonly<Record<string, string | number>> | Uint8Array | undefined;
-  /** It is written in this tick, with all that was published before; otherwise at its end. */
+  /** Writes the request now, with all earlier publishes, instead of at the end of the tick. */
   readonly atOnce?: boolean;
   /**
    * For a subject that several servers may answer. Called with the first answer; if it returns a promise, that decides the
@@ -92,7 +92,7 @@ export class ReplyInbox {
     });
   }
 
-  /** The server does not permit it, and says so of publishes in their order. */
+  /** Fails the oldest request to the denied subject: the server reports violations in the order of the publishes. */
   denied(violation: PermissionViolationError): void {
     for (const waiting of this.#waiting.values()) {
       if (waiting.subject !== violation.subject) continue;

@@ -17,15 +17,15 @@ export interface Outgoing {
 }
 
 export interface WireSubscription {
-  /** Resolves when nothing more can arrive; what is on its way is still handled before. */
+  /** Resolves when nothing more can arrive; messages in transit are handled first. */
   drain(): Promise<void>;
   unsubscribe(): void;
 }
 
 export interface Wire {
   /**
-   * Asked when acknowledgements are written late in their tick: may they still? If not, the octets of the tick are
-   * dropped, and the connection is opened again. Not asked for the client's own calls.
+   * Whether acknowledgements may still be written late in their tick. If not, the bytes of the tick are dropped, and the
+   * connection is opened again. Not called for the client's own calls.
    */
   mayWrite: () => boolean;
   /** After so many received bytes, other sockets get a turn. Node.js would read up to 2 MiB first. `ClientWire` cannot yield. */
@@ -47,10 +47,10 @@ export interface Wire {
    */
   send(message: Outgoing, inbox: string, number: number): void;
   /**
-   * Writes what was gathered in this tick. To be called before the client sends something that must not overtake it.
+   * Writes the messages gathered in this tick. Call it before the client sends something that must not overtake them.
    */
   flush(): void;
-  /** Writes what the client itself has buffered now, not after the tick's microtasks. */
+  /** Writes the client's own buffer now, not after the tick's microtasks. */
   flushClient(): void;
   /** Octets that this connection has received; undefined if the client does not say. */
   readonly received: number | undefined;
@@ -107,7 +107,7 @@ export class ClientWire implements Wire {
   }
 }
 
-/** @throws where it would split the line of a message; the client refuses it too */
+/** @throws if the subject would split the protocol line of a message; the client refuses it too */
 export function requireSubject(subject: string): void {
   if (subject === "" || /[ \n\r\t]/.test(subject)) throw new Error(`'${subject}' is no subject`);
 }

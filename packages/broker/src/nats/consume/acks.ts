@@ -1,5 +1,5 @@
 /**
- * Acknowledgements: what ack, nak, term and in-progress are on the wire, and the proof that JetStream has processed them.
+ * Sends ack, nak, term and in-progress, and proves that JetStream has processed them.
  */
 import type { Settlement } from "../../core/ports/jetstream.ts";
 import { atMost } from "../../util/at-most.ts";
@@ -43,7 +43,7 @@ export class Acks {
   readonly #stream: string;
   readonly #timeout: number;
   readonly #isDeleted: (queue: string) => Promise<boolean>;
-  /** Sent while disconnected: still valid for every delivery that JetStream remembers. */
+  /** Settlements made while disconnected. They stay valid for every delivery that JetStream remembers. */
   #held: { readonly token: string; readonly how: Settlement }[] = [];
 
   constructor(options: AcksOptions) {

@@ -13,27 +13,27 @@ import { canPurge } from "../api/servers.ts";
 import { createOverLeftovers } from "./consumer-files.ts";
 import { readAckSubject } from "./message.ts";
 
-const SECOND = 1_000_000_000;
+const SECOND_NS = 1_000_000_000;
 /** HIP §2. */
-const ACK_WAIT: number = 300 * SECOND;
-const QUEUE_ID = "amqp-queue-id";
-const REVISION = "amqp-revision";
+const ACK_WAIT_NS: number = 300 * SECOND_NS;
+const QUEUE_ID_KEY = "amqp-queue-id";
+const REVISION_KEY = "amqp-revision";
 /** No word of a queue contains `$`, so no queue has the name of a temporary consumer. */
-const COUNTING = "$count-";
-const CURSOR = "$cursor-";
-const LISTING = "$list-";
-/** How long a server may take to learn that received messages are confirmed, milliseconds. */
-const HEARING = 20;
-/** States read at once: if a server is gone, each of its single copies takes {@link SILENT_MS}. */
-const AT_ONCE = 512;
+const COUNT_PREFIX = "$count-";
+const CURSOR_PREFIX = "$cursor-";
+const LIST_PREFIX = "$list-";
+/** How long a server may take to learn that received messages are confirmed. */
+const COMMIT_LAG_MS = 20;
+/** States read at once: if a server is gone, each of its single copies takes {@link LEADERLESS_TIMEOUT_MS}. */
+const READ_CONCURRENCY = 512;
 /** How long the answer to a deletion is waited for before it is repeated. */
-const SOON_MS = 500;
+const FIRST_DELETE_TIMEOUT_MS = 500;
 /** How long the creation of a single copy may take: on a live server it takes milliseconds. */
-const SINGLE_COPY_MS = 1_000;
+const SINGLE_COPY_TIMEOUT_MS = 1_000;
 /** Enough to outlast an election. The last attempt has the full timeout. */
 const PLACEMENT_ATTEMPTS = 15;
 /** How long a consumer without a leader is waited for in a list. */
-const SILENT_MS = 2_500;
+const LEADERLESS_TIMEOUT_MS = 2_500;
 
 interface ConsumerInfo extends RaftGroup {
   readonly name: string;
@@ -58,8 +58,8 @@ interface ConsumerPage {
   readonly consumers: readonly ConsumerInfo[] | null;
 }
 
-/** Of a consumer without a leader. */
-const NOTHING: Omit<ConsumerState, "queue"> = {
+/** The state of a consumer without a leader. */
+const LEADERLESS_STATE: Omit<ConsumerState, "queue"> = {
   filters: [],
   revision: 0,
   queueId: 0,
@@ -97,7 +97,7 @@ export class Consumers {
 
   async create(spec: ConsumerSpec, leaseCheck?: LeaseCheck): Promise<CreatedConsumer> {
     const request = { stream_name: this.#stream, config: toConfig(spec), action: "create" };
-    const timeout = spec.isSingleCopy === true ? SINGLE_COPY_MS : undefined;
+    const timeout = spec.isSingleCopy === true ? SINGLE_COPY_TIMEOUT_MS : undefined;
     const info = await createOverLeftovers(this.#requests, {
       stream: this.#stream,
       name: spec.queue,
@@ -133,7 +133,7 @@ export class Consumers {
 
   async delete(queue: string, leaseCheck?: LeaseCheck): Promise<boolean> {
     try {
-      await this.#requests.write(this.#verb("DELETE", queue), undefined, leaseCheck, SOON_MS);
+      await this.#requests.write(this.#verb("DELETE", queue), undefined, leaseCheck, FIRST_DELETE_TIMEOUT_MS);
       return true;
     } catch (error) {
       if (hasCode(error, Code.consumerNotFound)) return false;
@@ -149,9 +149,9 @@ export class Consumers {
   }
 
   async state(queue: string, isSingleCopy: boolean = false): Promise<ConsumerState | undefined> {
-    const patience = isSingleCopy ? SILENT_MS : undefined;
+    const timeoutMs = isSingleCopy ? LEADERLESS_TIMEOUT_MS : undefined;
     try {
-      return toState(await this.#requests.read<ConsumerInfo>(this.#verb("INFO", queue), undefined, patience));
+      return toState(await this.#requests.read<ConsumerInfo>(this.#verb("INFO", queue), undefined, timeoutMs));
     } catch (error) {
       if (hasCode(error, Code.consumerNotFound)) return undefined;
       throw error;
@@ -182,31 +182,33 @@ export class Consumers {
         if (state !== undefined) states.push(state);
       }
     };
-    await Promise.all(Array.from({ length: AT_ONCE }, worker));
+    await Promise.all(Array.from({ length: READ_CONCURRENCY }, worker));
     return states;
   }
 
   /** Undefined if there is none, or it is not durable. */
   async stateOrLeaderless(name: string): Promise<ConsumerState | undefined> {
     try {
-      const info = await this.#requests.read<ConsumerInfo>(this.#verb("INFO", name), undefined, SILENT_MS);
+      const info = await this.#requests.read<ConsumerInfo>(this.#verb("INFO", name), undefined, LEADERLESS_TIMEOUT_MS);
       if (info.config.durable_name === undefined) return undefined;
       return { ...toState(info), canPurge: canPurge(info.config.metadata) };
     } catch (error) {
       if (hasCode(error, Code.consumerNotFound)) return undefined;
       if (!(error instanceof JetStreamError)) throw error;
       if (!error.timeout && !isTransient(error.code) && error.code !== Code.consumerUnsupported) throw error;
-      return { ...NOTHING, queue: name };
+      return { ...LEADERLESS_STATE, queue: name };
     }
   }
 
-  /** Of all consumers, also of those that are not durable, except the broker's temporary ones. */
+  /** The names of all consumers, durable or not, except the broker's temporary ones. */
   async names(): Promise<readonly string[]> {
     const names = await readAllPages(async (offset) => {
       const { consumers, total } = await this.#requests.read<NamesPage>(`CONSUMER.NAMES.${this.#stream}`, { offset });
       return { entries: (consumers ?? []).map((name) => [name, true] as const), total };
     });
-    return [...names.keys()].filter((name) => ![COUNTING, CURSOR, LISTING].some((prefix) => name.startsWith(prefix)));
+    return [...names.keys()].filter(
+      (name) => ![COUNT_PREFIX, CURSOR_PREFIX, LIST_PREFIX].some((prefix) => name.startsWith(prefix)),
+    );
   }
 
   /** Possibly incomplete: see {@link durable}. */
@@ -224,11 +226,11 @@ export class Consumers {
   /** One server counts, after it has caught up with the stream's leader. */
   async count(filters: readonly string[], above: number | Date): Promise<number> {
     if (filters.length === 0) return 0;
-    let info = await this.#throwaway(COUNTING, filters, above);
+    let info = await this.#createTemporary(COUNT_PREFIX, filters, above);
     const { name } = info;
     if (this.#isClustered()) {
       const isLeader = await untilCaughtUp(this.#requests, this.#stream, name);
-      if (!isLeader) await sleep(HEARING);
+      if (!isLeader) await sleep(COMMIT_LAG_MS);
       info = await this.#requests.read<ConsumerInfo>(this.#verb("INFO", name));
     }
     // Not awaited: if this fails, the consumer expires by itself.
@@ -238,7 +240,7 @@ export class Consumers {
 
   /** A consumer that reads the stream and acknowledges nothing; resolves to its name. It expires when it is not used. */
   async createCursor(filters: readonly string[], above: number): Promise<string> {
-    return (await this.#throwaway(CURSOR, filters, above, true)).name;
+    return (await this.#createTemporary(CURSOR_PREFIX, filters, above, true)).name;
   }
 
   /** The first `count` messages above `above` on these filters, without their contents. */
@@ -248,7 +250,7 @@ export class Consumers {
 
   /** As {@link list}, with their headers. */
   async listHeaders(filters: readonly string[], above: number, count: number): Promise<readonly ListedMessage[]> {
-    const { name } = await this.#throwaway(LISTING, filters, above);
+    const { name } = await this.#createTemporary(LIST_PREFIX, filters, above);
     const messages = await this.#requests.pull(this.#verb("MSG.NEXT", name), count);
     void this.delete(name).catch(() => false);
     const listed: ListedMessage[] = [];
@@ -261,7 +263,7 @@ export class Consumers {
   }
 
   /** One copy in memory costs a cluster next to nothing. */
-  async #throwaway(
+  async #createTemporary(
     prefix: string,
     filters: readonly string[],
     above: number | Date,
@@ -279,13 +281,13 @@ export class Consumers {
       headers_only: !withBodies,
       num_replicas: 1,
       mem_storage: true,
-      inactive_threshold: 30 * SECOND,
+      inactive_threshold: 30 * SECOND_NS,
     };
     // For minutes, a cluster keeps placing consumers on an unreachable server. Another name may get another server.
     for (let attempt = 1; ; attempt++) {
       const name = prefix + nuid.next();
       const request = { stream_name: this.#stream, config: { name, ...config }, action: "create" };
-      const timeout = this.#isClustered() && attempt < PLACEMENT_ATTEMPTS ? SINGLE_COPY_MS : undefined;
+      const timeout = this.#isClustered() && attempt < PLACEMENT_ATTEMPTS ? SINGLE_COPY_TIMEOUT_MS : undefined;
       try {
         // As safe to repeat as a read: the same consumer may exist already, and a forgotten one expires.
         return await this.#requests.read<ConsumerInfo>(this.#verb("CREATE", name), request, timeout);
@@ -313,26 +315,26 @@ function toConfig(spec: ConsumerSpec): object {
     name: spec.queue,
     durable_name: spec.queue,
     ack_policy: "explicit",
-    ack_wait: ACK_WAIT,
+    ack_wait: ACK_WAIT_NS,
     deliver_policy: spec.deliversAll === true ? "all" : "new",
     replay_policy: "instant",
     max_ack_pending: -1,
     max_deliver: -1,
     ...toFilters(spec.filters),
     ...(spec.isSingleCopy === true ? { num_replicas: 1, mem_storage: true } : {}),
-    metadata: { [QUEUE_ID]: String(spec.queueId), [REVISION]: String(spec.revision) },
+    metadata: { [QUEUE_ID_KEY]: String(spec.queueId), [REVISION_KEY]: String(spec.revision) },
   };
 }
 
 function toState(info: ConsumerInfo): ConsumerState {
   const { config, delivered, ack_floor: floor, num_ack_pending: ackPending } = info;
-  // Repeated deliveries count in the one difference, other queues' messages in the other.
+  // The difference of consumer sequences includes redeliveries; that of stream sequences includes other queues' messages.
   const above = Math.min(delivered.consumer_seq - floor.consumer_seq, delivered.stream_seq - floor.stream_seq);
   return {
     queue: info.name,
     filters: config.filter_subjects ?? (config.filter_subject === undefined ? [] : [config.filter_subject]),
-    revision: Number(config.metadata?.[REVISION] ?? 0),
-    queueId: Number(config.metadata?.[QUEUE_ID] ?? 0),
+    revision: Number(config.metadata?.[REVISION_KEY] ?? 0),
+    queueId: Number(config.metadata?.[QUEUE_ID_KEY] ?? 0),
     isReplicated: (info.cluster?.replicas?.length ?? 0) > 0,
     pending: info.num_pending,
     ackPending,

@@ -54,7 +54,7 @@ class Delivered implements PulledMessage {
   }
 }
 
-const REMEMBERED_BLOCK = 256;
+const MAX_CACHED_BLOCK_BYTES = 256;
 
 /** The last short header block: consecutive messages often have the same, and then the same object for properties. */
 let latest: { readonly block: Buffer; readonly properties: Properties; readonly format: MessageFormat } = {
@@ -82,7 +82,7 @@ export function toPulledMessage(frame: Frame, log: Log): PulledMessage | undefin
     return new Delivered(subject, spilled.properties, format, spilled.body, token, known, routed);
   const properties = readProps(head, format);
   if (properties !== undefined) {
-    if (head.length <= REMEMBERED_BLOCK && routed === undefined)
+    if (head.length <= MAX_CACHED_BLOCK_BYTES && routed === undefined)
       latest = { block: Buffer.from(head), properties, format };
     return new Delivered(subject, properties, format, body, token, known, routed);
   }
@@ -92,7 +92,7 @@ export function toPulledMessage(frame: Frame, log: Log): PulledMessage | undefin
 
 /** Spares the searches in the blocks of Service Bus messages, which only have the headers of their atomic batch. */
 function mayHaveAmqpHeader(block: Buffer): boolean {
-  for (let at = VERSION_LINE; at < block.length; at++) if (block[at] === LETTER_A) return true;
+  for (let at = VERSION_LINE_BYTES; at < block.length; at++) if (block[at] === LETTER_A) return true;
   return false;
 }
 
@@ -100,7 +100,7 @@ const LETTER_A = 0x41;
 const DOT = 46;
 const PREFIX: Buffer = Buffer.from("$JS.ACK.");
 
-/** What an ack subject tells. */
+/** The fields of an ack subject. */
 export interface AckFacts {
   attempts: number;
   sequence: number;
@@ -111,7 +111,7 @@ export interface AckFacts {
   isV2: boolean;
 }
 
-/** One object for all: what {@link readAckSubject} returns holds until its next call. */
+/** One object is reused: the result of {@link readAckSubject} is valid until its next call. */
 const facts: AckFacts = { attempts: 0, sequence: 0, deliverySequence: 0, time: 0, isV2: false };
 
 /** Reads an ack subject in these octets; undefined if it is none. As a string it takes three times as long. */
@@ -142,7 +142,7 @@ function endOfToken(octets: Uint8Array, from: number, end: number): number {
 }
 
 /**
- * An ack subject for a delivery whose own is not known: JetStream accepts any count, time and pending.
+ * An ack subject for a delivery whose own subject is unknown: JetStream accepts any count, time and pending.
  */
 export function toAckSubject(stream: string, queue: string, sequence: number, deliverySequence: number): string {
   return `$JS.ACK.${stream}.${queue}.1.${sequence}.${deliverySequence}.0.0`;
@@ -155,14 +155,14 @@ export const HEADER_NAMES: Readonly<Record<MessageFormat, string>> = {
 };
 const VERSION = "NATS/1.0\r\n";
 const TAIL = "\r\n\r\n";
-/** Without a space after the longer name both are of one length, and so are messages of the greatest size. */
+/** The longer name has no space after it, so both prefixes have the same length, and both formats the same size limit. */
 const HEADS: Readonly<Record<MessageFormat, string>> = {
   "amqp-0-9-1": `${VERSION}Amqp-Props: `,
   "amqp-1.0": `${VERSION}Amqp10-Head:`,
 };
-/** What the header block weighs beyond the base64 of the properties. */
+/** The bytes of a header block beyond the base64 of the properties. */
 export const HEADER_OVERHEAD: number = HEADS["amqp-0-9-1"].length + TAIL.length;
-const VERSION_LINE: number = VERSION.length;
+const VERSION_LINE_BYTES: number = VERSION.length;
 const HYPHEN = 0x2d;
 const COLON = 0x3a;
 const LETTER_P = 0x50;
@@ -177,7 +177,7 @@ export const HEADER_LIMIT = 65_535;
 /** No properties: no flags and an empty list. */
 export const NO_PROPERTIES: Uint8Array = new Uint8Array(2);
 
-const REMEMBERED_LENGTH = 64;
+const MAX_CACHED_PROPERTIES_BYTES = 64;
 
 /** Octets of base64 for so many octets. */
 export function base64Length(octets: number): number {
@@ -196,7 +196,7 @@ export class PropsHeader {
       return routed === undefined ? block : withRouted(block, routed);
     }
     if (routed !== undefined) return withRouted(encode(properties, format), routed);
-    if (properties.length > REMEMBERED_LENGTH) return encode(properties, format);
+    if (properties.length > MAX_CACHED_PROPERTIES_BYTES) return encode(properties, format);
     if (format !== this.#format || !equal(properties, this.#properties)) {
       this.#properties = properties.slice();
       this.#format = format;
@@ -245,18 +245,18 @@ function encode(properties: Uint8Array, format: MessageFormat): Buffer {
   return block;
 }
 
-/** Before the properties, where a look at one octet tells that there is none. */
+/** Puts the origin before the properties, so that a reader can rule it out by checking one byte. */
 function withRouted(block: Buffer, { origin, isDeadLetter, failures }: Routed): Buffer {
   const line = `${ORIGIN}${origin}${isDeadLetter ? DEAD_LETTER : ""}${failures === undefined ? "" : FAILURES + failures}\r\n`;
-  return Buffer.concat([Buffer.from(VERSION + line), block.subarray(VERSION_LINE)]);
+  return Buffer.concat([Buffer.from(VERSION + line), block.subarray(VERSION_LINE_BYTES)]);
 }
 
 /** How the broker has routed a message, if it has. */
 export function readRouted(block: Buffer): Routed | undefined {
-  if (block[VERSION_LINE + 5] !== LETTER_O || block[VERSION_LINE + 4] !== HYPHEN) return undefined;
-  const at = VERSION_LINE + ORIGIN.length;
+  if (block[VERSION_LINE_BYTES + 5] !== LETTER_O || block[VERSION_LINE_BYTES + 4] !== HYPHEN) return undefined;
+  const at = VERSION_LINE_BYTES + ORIGIN.length;
   const end = block.indexOf(13, at);
-  if (end <= at || block.toString("latin1", VERSION_LINE, at) !== ORIGIN) return undefined;
+  if (end <= at || block.toString("latin1", VERSION_LINE_BYTES, at) !== ORIGIN) return undefined;
   const line = block.toString("utf8", at, end);
   const retried = line.indexOf(FAILURES);
   const value = retried < 0 ? line : line.slice(0, retried);
@@ -271,10 +271,10 @@ function equal(a: Uint8Array, b: Uint8Array): boolean {
   return true;
 }
 
-/** Whose properties a header block holds; AMQP 0-9-1's where it holds none. */
+/** The format of the properties in a header block; AMQP 0-9-1 if it has none. */
 export function formatOf(block: Buffer): MessageFormat {
   // Nearly always it is the first header, and `-P` tells it from all others.
-  if (block[VERSION_LINE + 4] === HYPHEN && block[VERSION_LINE + 5] === LETTER_P) return "amqp-0-9-1";
+  if (block[VERSION_LINE_BYTES + 4] === HYPHEN && block[VERSION_LINE_BYTES + 5] === LETTER_P) return "amqp-0-9-1";
   return block.indexOf(`\r\n${HEADER_NAMES["amqp-1.0"]}:`, 0, "latin1") < 0 ? "amqp-0-9-1" : "amqp-1.0";
 }
 
@@ -284,7 +284,7 @@ export function formatOf(block: Buffer): MessageFormat {
  */
 export function readProps(block: Buffer, format: MessageFormat = "amqp-0-9-1"): Uint8Array | undefined {
   const name = HEADER_NAMES[format];
-  let at = VERSION_LINE;
+  let at = VERSION_LINE_BYTES;
   if (block.length <= at + name.length) return NO_PROPERTIES;
   if (block[at + name.length] !== COLON || block.toString("latin1", at, at + name.length) !== name) {
     const found = block.indexOf(`\r\n${name}:`, 0, "latin1");

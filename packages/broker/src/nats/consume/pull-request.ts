@@ -32,7 +32,7 @@ export interface RequestOwner {
   ended(ask: PullRequest, end: RequestEnd): void;
 }
 
-const SLACK_MS = 2_000;
+const EXPIRY_SLACK_MS = 2_000;
 
 export class PullRequest {
   readonly #context: PullContext;
@@ -40,13 +40,13 @@ export class PullRequest {
   readonly #inbox: string;
   readonly #subscription: WireSubscription;
   #deadline = 0;
-  /** When it was sent; 0 once it is answered, and if it waits. */
+  /** When the request was sent; 0 once it is answered, and for a waiting request. */
   #began = 0;
   /** Messages requested and not received. */
   outstanding = 0;
   /** Messages received of the present request. */
   came = 0;
-  /** Octets that it was given. */
+  /** Bytes that the budget granted to the request. */
   width = 0;
   wait: boolean = true;
   /** How long JetStream keeps it, milliseconds. */
@@ -88,7 +88,7 @@ export class PullRequest {
     this.wait = wait;
     const { expiresMs: expires = this.#context.expires, bytes: maxBytes = octets } = this.#owner.limits;
     const now = performance.now();
-    this.#deadline = now + expires + SLACK_MS;
+    this.#deadline = now + expires + EXPIRY_SLACK_MS;
     const isWaiting = wait && !large;
     this.#began = isWaiting ? 0 : now;
     this.expiry = isWaiting ? Math.min(expires, maxExpiry ?? expires) : 0;
@@ -107,12 +107,12 @@ export class PullRequest {
     this.#holds = false; // nothing was taken from the budget
   }
 
-  /** JetStream forgot it: it should have ended by itself. */
+  /** Whether JetStream forgot the request: it should have ended by now. */
   overdue(now: number): boolean {
     return this.outstanding > 0 && now > this.#deadline;
   }
 
-  /** Ends now, after the connection was lost; what is on its way is lost. */
+  /** Ends the request after the connection was lost; messages in transit are lost. */
   drop(): void {
     this.#release();
     this.outstanding = 0;
@@ -126,7 +126,7 @@ export class PullRequest {
     void this.drain();
   }
 
-  /** Ends it; resolves when nothing more can arrive. What is on its way is still handled. */
+  /** Ends the request; resolves when nothing more can arrive. Messages in transit are still handled. */
   async drain(): Promise<void> {
     try {
       await this.#subscription.drain();
@@ -213,11 +213,11 @@ function toEnd(code: number, description: string): RequestEnd | undefined {
 }
 
 export const PULL_OCTETS: number = 40 * 1024 * 1024;
-const LARGE_OCTETS: number = 16 * 1024 * 1024;
-const LEAST_SHARE = 1_024;
-const FIRST_SHARE: number = 256 * 1024;
+const LARGE_RESERVE_BYTES: number = 16 * 1024 * 1024;
+const MIN_SHARE_BYTES = 1_024;
+const MAX_EVEN_SHARE_BYTES: number = 256 * 1024;
 /** The largest share; larger messages take octets of the reserve, one at a time. */
-export const MOST_SHARE: number = 4 * 1024 * 1024;
+export const MAX_SHARE_BYTES: number = 4 * 1024 * 1024;
 
 /** Waits for octets. `granted` may be called much later, and returns whether they are still wanted. */
 export interface BudgetWaiter {
@@ -279,7 +279,7 @@ export class PullBudget {
   }
 
   #deal(): void {
-    while (this.#waiting.length > 0 && this.#free >= LEAST_SHARE) {
+    while (this.#waiting.length > 0 && this.#free >= MIN_SHARE_BYTES) {
       const waiter = this.#waiting.shift();
       if (waiter === undefined) return;
       const share = this.#share(waiter.wanted);
@@ -291,14 +291,14 @@ export class PullBudget {
   #share(appetite: number): number {
     const total = PULL_OCTETS * this.scale;
     const free = this.#free - (PULL_OCTETS - total);
-    const even = Math.min(FIRST_SHARE, Math.floor(total / 2 / Math.max(1, this.pulls)));
-    const wanted = appetite > even ? Math.min(appetite, MOST_SHARE, Math.max(even, free >> 2)) : even;
-    return Math.min(this.#free, Math.max(LEAST_SHARE, wanted));
+    const even = Math.min(MAX_EVEN_SHARE_BYTES, Math.floor(total / 2 / Math.max(1, this.pulls)));
+    const wanted = appetite > even ? Math.min(appetite, MAX_SHARE_BYTES, Math.max(even, free >> 2)) : even;
+    return Math.min(this.#free, Math.max(MIN_SHARE_BYTES, wanted));
   }
 
   #dealLarge(): void {
     // At least one of the largest messages must fit.
-    const reserve = Math.max(LARGE_OCTETS * this.scale, this.#largest);
+    const reserve = Math.max(LARGE_RESERVE_BYTES * this.scale, this.#largest);
     while (this.#waitingLarge.length > 0 && this.#grantedLarge + this.#largest <= reserve) {
       const waiter = this.#waitingLarge.shift();
       if (waiter === undefined) return;
@@ -309,17 +309,18 @@ export class PullBudget {
 }
 
 /**
- * Before the first message, so that the first request is small: there may be requeued messages of an earlier process.
+ * The size assumed before the first message, so that the first request is small: there may be requeued messages of an earlier
+ * process.
  */
-const ASSUMED = 16 * 1024;
-const GROWTH = 8;
-const DECAY = 1 / 256;
-/** The numbers in an ack subject grow. */
-const NUMBERS = 64;
+const ASSUMED_MESSAGE_BYTES = 16 * 1024;
+const GROWTH_FACTOR = 8;
+const DECAY_RATIO = 1 / 256;
+/** Slack for the numbers in an ack subject, which grow. */
+const ACK_SUBJECT_SLACK_BYTES = 64;
 
 export class MessageSizes {
   readonly limits: PullLimits = {};
-  #octets: number = ASSUMED;
+  #octets: number = ASSUMED_MESSAGE_BYTES;
   #seen = false;
   /** The next message is larger than this: it did not fit a request of that size. */
   #above = 0;
@@ -336,16 +337,16 @@ export class MessageSizes {
 
   saw(weight: number): void {
     this.#above = 0;
-    const octets = weight + NUMBERS;
+    const octets = weight + ACK_SUBJECT_SLACK_BYTES;
     if (octets >= this.#octets || !this.#seen) this.#octets = octets;
-    else this.#octets -= (this.#octets - octets) * DECAY;
+    else this.#octets -= (this.#octets - octets) * DECAY_RATIO;
     this.#seen = true;
   }
 
   /** The next message did not fit so many octets. */
   exceeded(octets: number): void {
     this.#above = Math.max(this.#above, octets);
-    this.#octets = Math.max(this.#octets, octets * GROWTH);
+    this.#octets = Math.max(this.#octets, octets * GROWTH_FACTOR);
   }
 
   /** The next message is another one. */
@@ -360,7 +361,7 @@ export class MessageSizes {
   }
 }
 
-/** What a pull and its requests need. */
+/** The dependencies of a pull and its requests. */
 export interface PullContext {
   readonly connection: Connection;
   readonly budget: PullBudget;
@@ -375,7 +376,7 @@ export interface PullContext {
   nextSubject(queue: string): string;
   /** The sizes of the queue's messages, as far as known. */
   sizes(queue: string): MessageSizes;
-  /** The queue was deleted, and what was known of it is void. */
+  /** The queue was deleted: drops its known message sizes. */
   forget(queue: string): void;
   /** Whether there is certainly no such consumer. */
   isDeleted(queue: string): Promise<boolean>;

@@ -1,8 +1,9 @@
 /**
- * Pulls: what a queue asks for becomes few pull requests.
+ * Turns a queue's demand for messages into few pull requests.
  *
- * All that is asked for in one tick is one request. While one is open, the next is sent when at least as much is wanted as
- * is still expected, so a busy queue has two in turn, and a little credit at a time does not make one request a message.
+ * The demand of one tick becomes one request. While one is open, the next is sent when at least as many messages are wanted as
+ * are still expected. So a busy queue has two requests in turn, and credit that trickles in does not cause one request per
+ * message.
  */
 
 import { createInbox } from "@nats-io/nats-core";
@@ -13,8 +14,8 @@ import type { Connection } from "../connection/connection.ts";
 import type { Latency } from "../latency.ts";
 import {
   type BudgetWaiter,
+  MAX_SHARE_BYTES,
   MessageSizes,
-  MOST_SHARE,
   PullBudget,
   type PullContext,
   PullRequest,
@@ -35,7 +36,7 @@ export interface PullsOptions {
 }
 
 /** Octets of a message's subject, ack subject and headers beyond its payload. */
-const LARGEST_SLACK: number = 16 * 1024;
+const MESSAGE_SLACK_BYTES: number = 16 * 1024;
 
 const BUDGET_REDUCTION = 4;
 const MIN_BUDGET_SCALE: number = 1 / 256;
@@ -59,7 +60,7 @@ export class Pulls {
     let generation = 0;
     this.#context = {
       connection: options.connection,
-      budget: new PullBudget(options.connection.maxPayload + LARGEST_SLACK),
+      budget: new PullBudget(options.connection.maxPayload + MESSAGE_SLACK_BYTES),
       log: options.log,
       latency: options.latency,
       expires: options.expires,
@@ -234,8 +235,8 @@ export class NatsPull implements Pull, RequestOwner, BudgetWaiter {
   }
 
   /**
-   * A request that is being answered is not cut off: what the server is about to send when it gets the UNSUB is
-   * requeued by itself, before everything that this process requeues, and counted as delivered (measured: up to several
+   * A request that is being answered is not cut off. Messages that the server is about to send when it gets the UNSUB are
+   * requeued by the server, ahead of those that this process requeues, and counted as delivered (measured: up to several
    * hundred messages in 3 of 100 rounds). After a moment without messages, none is about to be sent.
    */
   #flows(): boolean {
@@ -382,7 +383,7 @@ export class NatsPull implements Pull, RequestOwner, BudgetWaiter {
     queueMicrotask(() => {
       this.#pumping = false;
       if (this.#isDrained || this.#want + this.#wantNow === 0 || !this.#context.connection.isUp) return;
-      if (this.#needLargest || (!this.#idle && this.#sizes.octets > MOST_SHARE)) {
+      if (this.#needLargest || (!this.#idle && this.#sizes.octets > MAX_SHARE_BYTES)) {
         this.#needLargest = true;
         if (this.#awaitingLarge || this.#requests.some((request) => request.active && request.large)) return;
         this.#awaitingLarge = true;

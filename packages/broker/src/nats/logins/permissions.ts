@@ -1,9 +1,9 @@
 /**
- * The permissions of a NATS user, found out by trying them on its own connection.
+ * Finds the permissions of a NATS user by trying them on its own connection.
  *
- * Each attempt can change nothing: a write to the bucket that expects an impossible sequence, a pull for no message, an
- * acknowledgement of a delivery that never was. The server answers where it is permitted, and reports a violation where it
- * is not.
+ * No attempt can change anything: a write to the bucket expects an impossible sequence, a pull has room for no message, and an
+ * acknowledgement names a delivery that never happened. The server answers a permitted attempt, and reports a violation
+ * otherwise.
  */
 import { intersects, isSubset } from "@amqp/translator";
 import {
@@ -19,13 +19,13 @@ import { ELECTION_TIMEOUT, type Permissions } from "../../core/ports/jetstream.t
 import { toAckSubject } from "../consume/message.ts";
 
 /** An impossible last sequence: the highest that the server can read. */
-const NEVER = "18446744073709551615";
-const NOTHING = '{"batch":1,"no_wait":true,"max_bytes":1}';
-/** How long an answer may take before the attempt is repeated, milliseconds: the server that was asked may have failed. */
-const ANSWER = 2_000;
+const IMPOSSIBLE_SEQUENCE = "18446744073709551615";
+const EMPTY_PULL = '{"batch":1,"no_wait":true,"max_bytes":1}';
+/** How long an answer may take before the attempt is repeated: the server that was asked may have failed. */
+const ATTEMPT_TIMEOUT_MS = 2_000;
 
 export interface PermissionsOptions {
-  /** The login's own, and not the one that delivers, where a violation means something else. */
+  /** A connection of the login, but not the one that delivers, where a violation means something else. */
   readonly connection: NatsConnection;
   readonly stream: string;
   readonly bucket: string;
@@ -49,7 +49,7 @@ export class NatsPermissions implements Permissions {
 
   async configure(key: string): Promise<string | undefined> {
     const block = headers();
-    block.set("Nats-Expected-Last-Subject-Sequence", NEVER);
+    block.set("Nats-Expected-Last-Subject-Sequence", IMPOSSIBLE_SEQUENCE);
     const { domain, bucket } = this.#options;
     const subject = `$KV.${bucket}.${key}`;
     return await this.#denied(domain === undefined ? subject : `${this.#api}.${subject}`, "", block);
@@ -59,7 +59,7 @@ export class NatsPermissions implements Permissions {
     if (this.#consumable.has(queue)) return undefined;
     const { stream } = this.#options;
     const denied = await Promise.all([
-      this.#denied(`${this.#api}.CONSUMER.MSG.NEXT.${stream}.${queue}`, NOTHING),
+      this.#denied(`${this.#api}.CONSUMER.MSG.NEXT.${stream}.${queue}`, EMPTY_PULL),
       this.#denied(toAckSubject(stream, queue, Number.MAX_SAFE_INTEGER, 1), "+WPI"),
     ]);
     const subject = denied.find((each) => each !== undefined);
@@ -81,7 +81,8 @@ export class NatsPermissions implements Permissions {
   }
 
   async #denied(subject: string, payload: string, block?: MsgHdrs): Promise<string | undefined> {
-    const options = block === undefined ? { timeout: ANSWER } : { timeout: ANSWER, headers: block };
+    const options =
+      block === undefined ? { timeout: ATTEMPT_TIMEOUT_MS } : { timeout: ATTEMPT_TIMEOUT_MS, headers: block };
     const end = Date.now() + ELECTION_TIMEOUT;
     for (;;) {
       try {

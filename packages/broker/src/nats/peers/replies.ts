@@ -1,8 +1,8 @@
 /**
  * Direct replies as NATS messages that no stream stores: `_AMQP.<bucket>.[@<org>.]$reply.<process>.<client>`.
  *
- * The payload is the body, the properties are in the same header as in the stream. A message without a payload that asks for
- * an answer asks whether the client is there.
+ * The payload is the body, and the properties are in the same header as in the stream. A request without a payload asks whether
+ * the client exists.
  */
 import { Buffer } from "node:buffer";
 import { headers, type NatsConnection } from "@nats-io/nats-core";
@@ -10,8 +10,8 @@ import type { MessageFormat } from "../../core/ports/message.ts";
 import type { Reply, ReplyReceiver, ReplyTransport } from "../../core/replicas/rpc.ts";
 import { HEADER_NAMES, NO_PROPERTIES } from "../consume/message.ts";
 
-/** How long a gateway may take to answer, milliseconds. */
-const PATIENCE = 2_000;
+/** How long a gateway may take to answer. */
+const REPLY_TIMEOUT_MS = 2_000;
 const YES = "1";
 
 export class NatsReplies implements ReplyTransport {
@@ -53,7 +53,9 @@ export class NatsReplies implements ReplyTransport {
 
   async ask(process: string, client: string): Promise<boolean> {
     try {
-      const answer = await this.#connection.request(`${this.#prefix}${process}.${client}`, "", { timeout: PATIENCE });
+      const answer = await this.#connection.request(`${this.#prefix}${process}.${client}`, "", {
+        timeout: REPLY_TIMEOUT_MS,
+      });
       return answer.string() === YES;
     } catch {
       return false; // its gateway has gone, or does not answer

@@ -46,12 +46,12 @@ export class NatsRpc implements ReplicaRpc {
     void this.#watch();
   }
 
-  async call(replica: string, question: string, details: unknown, patience: number): Promise<unknown> {
+  async call(replica: string, question: string, details: unknown, timeoutMs: number): Promise<unknown> {
     const payload = JSON.stringify({ question, details });
     let answer: Answer;
     try {
-      answer = (await this.#request(this.#prefix + replica, payload, patience)).json<Answer>();
-      if (answer.paged !== undefined) answer = await this.#readPages(replica, answer.paged, patience);
+      answer = (await this.#request(this.#prefix + replica, payload, timeoutMs)).json<Answer>();
+      if (answer.paged !== undefined) answer = await this.#readPages(replica, answer.paged, timeoutMs);
     } catch (error) {
       throw unanswered(error, replica, question);
     }
@@ -148,11 +148,11 @@ function unanswered(error: unknown, replica: string, question: string): Error {
 }
 
 /** Names in one message: a name has 200 octets at most, and a message 1 MiB by default. */
-const AT_ONCE = 1_000;
-/** How long a leader may take to find out what is held, milliseconds. */
-const HELD_TIMEOUT = 5_000;
+const MAX_NAMES_PER_MESSAGE = 1_000;
+/** How long a leader may take to find out which messages clients hold. */
+const HELD_TIMEOUT_MS = 5_000;
 
-/** What the leader that trims the stream says to the replicas of all virtual hosts, and asks their leaders. */
+/** The announcements of the leader that trims the stream to the replicas of all virtual hosts, and its calls to their leaders. */
 export class TrimCalls {
   readonly #connection: Connection;
   readonly #trimming: string;
@@ -185,7 +185,7 @@ export class TrimCalls {
       connection.client.subscribe(this.#held, {
         callback: (error, message) => {
           if (error !== null) return;
-          // Only the leader of its virtual host knows.
+          // Only the leader of the consumer's virtual host answers.
           void listener.held?.(message.string()).then(
             (held) => held && respond(message, JSON.stringify(held)),
             () => undefined,
@@ -210,14 +210,14 @@ export class TrimCalls {
   }
 
   announceTrim(names: readonly string[]): void {
-    for (let at = 0; at < names.length; at += AT_ONCE)
-      this.#connection.client.publish(this.#trimmed, JSON.stringify(names.slice(at, at + AT_ONCE)));
+    for (let at = 0; at < names.length; at += MAX_NAMES_PER_MESSAGE)
+      this.#connection.client.publish(this.#trimmed, JSON.stringify(names.slice(at, at + MAX_NAMES_PER_MESSAGE)));
   }
 
   /** Undefined if nobody answers. */
   async held(consumer: string): Promise<Held | undefined> {
     try {
-      return (await this.#connection.client.request(this.#held, consumer, { timeout: HELD_TIMEOUT })).json<Held>();
+      return (await this.#connection.client.request(this.#held, consumer, { timeout: HELD_TIMEOUT_MS })).json<Held>();
     } catch {
       return undefined;
     }

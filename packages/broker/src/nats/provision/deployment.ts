@@ -108,14 +108,14 @@ export interface InspectOptions {
   readonly hasServiceBus?: boolean | undefined;
 }
 
-/** What a broker would find in one stream. Each text is one line. */
+/** The result of inspecting one stream. Each text is one line. */
 export interface StorageReport {
   /** The stream's name; `KV_…` for the bucket. */
   readonly stream: string;
   readonly exists: boolean;
   /** Why the broker would not start. */
   readonly refusal: string | undefined;
-  /** What it would change or warn of. */
+  /** The changes and warnings that a start would cause. */
   readonly warnings: readonly string[];
 }
 

@@ -1,4 +1,4 @@
-/** What the broker needs of its streams. The rules that compare and apply these are in @amqp/topology. */
+/** The specifications of the broker's streams. The rules that compare and apply them are in @amqp/topology. */
 import { bucketSpec, type Deployment, type StreamSpec } from "@amqp/topology";
 
 export interface DeploymentOptions extends Deployment {

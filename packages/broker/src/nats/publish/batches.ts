@@ -1,8 +1,8 @@
 /**
- * Publishing messages as one: the stream stores all of them, one after the other, or none (NATS ADR-50).
+ * Publishes messages atomically: the stream stores all of them contiguously, or none (NATS ADR-50).
  *
- * A batch whose answer was lost is sent again under the same message id, by which JetStream knows whether it has stored it: so
- * the outcome is certain, as long as JetStream answers before the timeout.
+ * A batch whose answer was lost is sent again under the same message id, by which JetStream detects a duplicate. So the outcome
+ * is certain, as long as JetStream answers before the timeout.
  */
 import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
@@ -16,7 +16,7 @@ import { NO_PUB_ACK, type PubAck, parsePubAck } from "./pub-ack.ts";
 import { isFull } from "./publisher.ts";
 
 export interface BatchesOptions {
-  /** The publishes' own, so that a batch comes after what was published before. */
+  /** The connection of the publishes, so that a batch is ordered after earlier ones. */
   readonly connection: Connection;
   /** How long the outcome may be uncertain, milliseconds. */
   readonly timeout: number;
@@ -27,16 +27,16 @@ export interface BatchesOptions {
   readonly log: Log;
 }
 
-/** Milliseconds that one attempt may take, and between two of them. */
-const ATTEMPT = 5_000;
-const PAUSE = 100;
+/** The timeout of one attempt, and the delay between two. */
+const ATTEMPT_TIMEOUT_MS = 5_000;
+const RETRY_DELAY_MS = 100;
 
 /** One attempt's answer: `again`: not stored, and it may work in a moment; `silent`: it may be stored. */
 type Answer = PublishOutcome | "late" | "again" | "silent";
 
-/** Errors after which the batch is sent again; a stream takes so many at a time, which has no code in all versions. */
-const AGAIN: ReadonlySet<number> = new Set([Code.noResponders, Code.duplicateInProcess, Code.batchIncomplete]);
-const TOO_MANY = "too many inflight";
+/** Errors after which the batch is sent again. The limit on concurrent batches has no code in some versions, only a text. */
+const RETRIED_CODES: ReadonlySet<number> = new Set([Code.noResponders, Code.duplicateInProcess, Code.batchIncomplete]);
+const TOO_MANY_BATCHES_TEXT = "too many inflight";
 
 interface EncodedMessage {
   readonly subject: string;
@@ -68,8 +68,8 @@ export class Batches {
         if (answer === "stored") return (await this.#options.sync?.().catch(() => "unknown" as const)) ?? answer;
         if (answer !== "again" && answer !== "silent") return answer;
         if (answer === "silent") isCertain = false;
-        if (Date.now() + PAUSE > end) return isCertain ? "refused" : "unknown";
-        await sleep(PAUSE, undefined, { ref: false });
+        if (Date.now() + RETRY_DELAY_MS > end) return isCertain ? "refused" : "unknown";
+        await sleep(RETRY_DELAY_MS, undefined, { ref: false });
       }
     } finally {
       if (--this.#running === 0) this.#denied.clear();
@@ -95,7 +95,7 @@ export class Batches {
     const last = encoded.pop() as EncodedMessage;
     try {
       for (const { subject, head, payload } of encoded) connection.wire.publish(subject, "", payload, head);
-      const options = { headers: last.head, timeout: ATTEMPT, atOnce: true };
+      const options = { headers: last.head, timeout: ATTEMPT_TIMEOUT_MS, atOnce: true };
       const answer = await connection.request(last.subject, last.payload, options);
       const ack = parsePubAck(answer);
       if (ack === undefined) throw new Error(NO_PUB_ACK.description);
@@ -114,12 +114,12 @@ export class Batches {
     if (error === undefined) return "stored";
     const { code: cause, description } = error;
     if (messages.some(({ subject }) => this.#denied.has(subject))) return "denied";
-    // By an attempt that was not answered: nobody else has its message id.
+    // An earlier, unanswered attempt stored the batch: no other batch has its message id.
     if (cause === Code.batchDuplicate) return "stored";
     if (cause === Code.wrongSequence) return "late";
     // A deposed leader reports its own pending writes as conflicts, while its successor stores the batch.
     if (cause === Code.wrongSequenceNow || wasInterrupted(cause, description)) return "silent";
-    if (isLeaderless(cause) || AGAIN.has(cause) || description.includes(TOO_MANY)) return "again";
+    if (isLeaderless(cause) || RETRIED_CODES.has(cause) || description.includes(TOO_MANY_BATCHES_TEXT)) return "again";
     if (Number.isFinite(batchLimitOf(description)))
       throw new JetStreamError(description, { code: cause, timeout: false });
     if (isFull(cause, description)) {

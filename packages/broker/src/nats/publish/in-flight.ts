@@ -10,21 +10,21 @@ export interface Publish extends Outgoing {
   readonly usesReserve?: boolean;
   /** It is answered at its PubAck, without a disk sync. */
   readonly isTransient?: boolean;
-  /** Of the last time it was sent. */
+  /** Its number when it was last sent. */
   number: number;
   /** The highest stream sequence known when it was sent: it must be stored above that. */
   floor: number;
 }
 
-/** The most in flight, so that the server does not answer 429. */
+/** The most publishes in flight, so that the server does not answer 429. */
 const WINDOW_MESSAGES = 4_000;
 /** Octets of unconfirmed publishes above which publishers are not read, by default. */
 export const WINDOW_OCTETS: number = 32 * 1024 * 1024;
 /** Twice the window: one late answer blocks nothing before as many others have arrived. */
-const RING = 8_192;
+const RING_SLOTS = 8_192;
 
 export class InFlight {
-  readonly #ring: (Publish | undefined)[] = new Array<Publish | undefined>(RING).fill(undefined);
+  readonly #ring: (Publish | undefined)[] = new Array<Publish | undefined>(RING_SLOTS).fill(undefined);
   readonly #windowOctets: number;
   #next = 1;
   #oldest = 1;
@@ -45,17 +45,17 @@ export class InFlight {
     return this.#octets + this.#subjectBytes;
   }
 
-  /** The number that the next one gets. */
+  /** The number that the next publish gets. */
   get next(): number {
     return this.#next;
   }
 
   /** Another publish may be sent: the window is not full, and the slot of the next number is free. */
   get free(): boolean {
-    return this.#ring[this.#next % RING] === undefined && !this.isFull();
+    return this.#ring[this.#next % RING_SLOTS] === undefined && !this.isFull();
   }
 
-  /** Whether they fill the window, or that part of it. */
+  /** Whether the publishes in flight fill the window, or that part of it. */
   isFull(part: number = 1): boolean {
     return this.#count >= WINDOW_MESSAGES * part || this.#octets >= this.#windowOctets * part;
   }
@@ -63,7 +63,7 @@ export class InFlight {
   add(publish: Publish): number {
     const number = this.#next++;
     publish.number = number;
-    this.#ring[number % RING] = publish;
+    this.#ring[number % RING_SLOTS] = publish;
     this.#count++;
     this.#octets += publish.size;
     this.#subjectBytes += publish.subject.length;
@@ -72,12 +72,12 @@ export class InFlight {
 
   /** `undefined` if it was answered or given up before. */
   find(number: number): Publish | undefined {
-    const publish = this.#ring[number % RING];
+    const publish = this.#ring[number % RING_SLOTS];
     return publish !== undefined && publish.number === number ? publish : undefined;
   }
 
   remove(publish: Publish): void {
-    this.#ring[publish.number % RING] = undefined;
+    this.#ring[publish.number % RING_SLOTS] = undefined;
     this.#count--;
     this.#octets -= publish.size;
     this.#subjectBytes -= publish.subject.length;
@@ -85,7 +85,7 @@ export class InFlight {
 
   /** The first unanswered publish to that subject. */
   oldestOn(subject: string): Publish | undefined {
-    for (let number = Math.max(1, this.#next - RING); number < this.#next; number++) {
+    for (let number = Math.max(1, this.#next - RING_SLOTS); number < this.#next; number++) {
       const publish = this.find(number);
       if (publish?.subject === subject) return publish;
     }

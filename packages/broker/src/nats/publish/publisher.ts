@@ -1,8 +1,8 @@
 /**
  * Publishing to the stream: a window of publishes in flight, and their PubAcks. The hot path of every publish.
  *
- * One reply inbox instead of a promise or timer a message. What does not fit the window, or finds no connection or no
- * leader, is held in order:
+ * All PubAcks arrive at one reply inbox, without a promise or timer for each message. A publish that does not fit the window,
+ * or finds no connection or no leader, is held in order:
  *
  *   flowing ──(503 or 429)──► stalled ──(a probe is stored)──► flowing
  *      └──(connection lost)──► away ──(connection back)──► flowing      (stalled likewise goes away)
@@ -30,7 +30,7 @@ import { NO_PUB_ACK, type PubAckError, parsePubAck } from "./pub-ack.ts";
 import { RECORD_BYTES, type StreamSpace } from "./space.ts";
 
 /** There is capacity again below this part of the window. */
-const AGAIN = 0.75;
+const RESUME_RATIO = 0.75;
 const PROBE_MIN_MS = 50;
 const PROBE_MAX_MS = 1_000;
 /** How long a former stream leader may take to answer; an election takes longer. */
@@ -202,7 +202,7 @@ export class Publisher {
     this.#settled(publish, publish.number, "denied");
   }
 
-  /** The stream has a new leader: what was sent to the last one and is not answered soon has an unknown outcome. */
+  /** The stream has a new leader: a publish that was sent to the last one and is not answered soon has an unknown outcome. */
   elected(): void {
     this.#doubt();
   }
@@ -412,7 +412,7 @@ export class Publisher {
   #flush(): void {
     while (this.#held.length > 0 && this.#maySend() && this.#admit(this.#held.peek() as Publish)) this.#held.shift();
     if (this.#hasCapacity || this.#state !== "flowing" || this.#held.length > 0) return;
-    if (this.#inFlight.isFull(AGAIN)) return;
+    if (this.#inFlight.isFull(RESUME_RATIO)) return;
     this.#hasCapacity = true;
     this.#options.listener.writable();
   }

@@ -1,8 +1,8 @@
 /**
  * Keeps large schedules within a small stream that drops its oldest messages.
  *
- * Gateways admit writes without seeing each other's (../space.ts), which the room above the quota absorbs only if they are small. So a
- * large write expects the last sequence of the state that had room for it.
+ * Gateways admit writes without seeing each other's (../publish/space.ts), which the room above the quota absorbs only if they
+ * are small. So a large write expects the last sequence of the state that had room for it.
  */
 import type { PublishOutcome, PublishSink } from "../../core/ports/jetstream.ts";
 import type { GuardedStream } from "../stream/guarded-stream.ts";

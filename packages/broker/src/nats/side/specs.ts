@@ -7,7 +7,7 @@ const DUPLICATE_WINDOW_NS: number = 1_000 * NANOSECONDS_PER_MS;
 
 export interface SideAddress {
   readonly name: string;
-  /** What the stream stores. */
+  /** The subject filter of the stream. */
   readonly subject: string;
 }
 

@@ -1,6 +1,7 @@
 /**
- * What every stream of messages gets while this gateway uses it, whatever its kind: the room rules (space.ts), the provisioning
- * rules (provision/guard.ts), the rollback check (rollback.ts) and a health check. Nothing else creates these for such a stream.
+ * The guards of a message stream of any kind while this gateway uses it: the room rules (../publish/space.ts), the provisioning
+ * rules (../provision/guard.ts), the rollback check (rollback.ts) and a health check. No other code creates these for such a
+ * stream.
  */
 import type { StreamSnapshot, StreamSpec } from "@amqp/topology";
 import type { NatsConnection } from "@nats-io/nats-core";

@@ -39,7 +39,7 @@ export interface RollbackGuardOptions {
 
 type BucketPosition = Pick<Topology, "revision" | "lastChange">;
 
-/** What NATS must still have. */
+/** The positions that NATS must still have. */
 interface Known extends BucketPosition {
   readonly highest: number;
   readonly deliveredSequence: number;
@@ -89,7 +89,7 @@ export class RollbackGuard implements StorageWitness, ConnectionGuard {
     if (this.#parent !== undefined) this.#parent.#sides.delete(this);
   }
 
-  /** The stream reported when it was created. If a side stream is another one than before, all that was seen of it is forgotten. */
+  /** Records the stream's creation time. If a side stream was replaced, forgets its known sequences and returns true. */
   isReplaced(created: string): boolean {
     const before = this.#created ?? created;
     this.#created = created;

@@ -1,5 +1,5 @@
 /**
- * The stream: read, searched and purged. provision/ creates and updates it.
+ * Reads, searches and purges a stream. ../provision/ creates and updates it.
  */
 import { type LeaseCheck, mayHaveDeposedLeader, type StreamLeadership, type StreamSettings } from "@amqp/topology";
 import type { ReadMessage, StreamState } from "../../core/ports/jetstream.ts";
@@ -86,11 +86,11 @@ export async function purgeBelow(
 }
 
 /** Messages removed at once. */
-const REMOVED_AT_ONCE = 200;
+const REMOVE_CONCURRENCY = 200;
 
 /**
- * Removes single messages; those that are gone already do not matter. The requests of a tick are sent together: a late one
- * removes nothing that is needed either.
+ * Removes single messages, and ignores those that are gone already. The requests of a tick are sent together: a late request
+ * removes no needed message either.
  */
 export async function removeMessages(
   requests: Requests,
@@ -105,9 +105,9 @@ export async function removeMessages(
       if (!hasCode(error, Code.sequenceNotFound, Code.messageDeleteFailed)) throw error;
     }
   };
-  for (let at = 0; at < sequences.length; at += REMOVED_AT_ONCE) {
+  for (let at = 0; at < sequences.length; at += REMOVE_CONCURRENCY) {
     leaseCheck();
-    await Promise.all(sequences.slice(at, at + REMOVED_AT_ONCE).map(remove));
+    await Promise.all(sequences.slice(at, at + REMOVE_CONCURRENCY).map(remove));
   }
 }
 
@@ -176,7 +176,7 @@ export class StreamInfoCache {
     this.#read = read;
   }
 
-  /** @param age milliseconds since which an earlier answer will do */
+  /** @param age how old a cached answer may be, in milliseconds */
   async state(age = 0): Promise<StreamState> {
     const now = performance.now();
     if (this.#latest !== undefined && now - this.#asked < age) return this.#latest;

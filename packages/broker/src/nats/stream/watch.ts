@@ -1,6 +1,6 @@
 /**
- * Watches publishes as NATS carries them to the stream: an ordinary subscription, so that no consumer is made and nothing is
- * kept for it.
+ * Watches publishes as NATS carries them to the stream, with an ordinary subscription: no consumer is created, and no message
+ * is kept for the watcher.
  */
 import type { NatsConnection } from "@nats-io/nats-core";
 import type { PublishWatcher } from "../../core/ports/jetstream.ts";
