@@ -1,17 +1,18 @@
 /**
  * Frees the memory of large buffers at once.
  *
- * V8 counts the octets of all buffers, and collects the whole heap whenever some 32 MiB have been added. With bodies of 1 MiB
- * that was half of the gateway's CPU time (docs/operators/performance.md). So what large messages leave behind is not left to it.
+ * V8 counts the bytes of all buffers, and collects the whole heap whenever about 32 MiB have been added. With bodies of 1 MiB
+ * that was half of the gateway's CPU time (docs/operators/performance.md). So the buffers of large messages are freed
+ * explicitly.
  */
 import type { PublishOutcome, PublishSink } from "./core/ports/jetstream.ts";
 
-/** Smaller buffers are not worth it, and Node makes some of them parts of common ones. Octets. */
+/** In bytes. Smaller buffers are not worth freeing, and Node carves some of them from shared pools. */
 export const LEAST_FREED: number = 40 * 1024;
 
 /**
  * Frees a buffer that nobody reads any more: a chunk of a socket, or the payload of a frame that came in several chunks.
- * What is small, or only a part of a buffer, is left to the garbage collector.
+ * A small buffer, or a view of part of a buffer, is left to the garbage collector.
  */
 export function free({ buffer, byteOffset, byteLength }: Uint8Array): void {
   // The octet that ends a frame is gathered with its payload.
@@ -19,7 +20,7 @@ export function free({ buffer, byteOffset, byteLength }: Uint8Array): void {
   if (buffer instanceof ArrayBuffer) buffer.transfer(0);
 }
 
-/** Frees what was published when it is stored. Not for replies, which are told to be stored while they are being sent. */
+/** Frees a published message's buffers once it is stored. Not for replies, which are reported as stored while still being sent. */
 export class Freeing implements PublishSink {
   readonly #sink: PublishSink;
   readonly #published: readonly Uint8Array[];

@@ -1,8 +1,8 @@
 /**
  * @amqp/broker: an AMQP 0-9-1 server whose queues are JetStream consumers.
  *
- * Responsibilities: the package's public API. `openBroker` composes JetStream, the topology, the core and the front end in the
- * order of HIP §5; `apps/gateway` uses it, and so can any other program.
+ * This file is the package's public API. `openBroker` composes JetStream, the topology, the core and the front end in the order
+ * of HIP §5; `apps/gateway` uses it, and so can any other program.
  */
 
 import type { BrokerOptions, RunningBroker } from "./boot/open.ts";

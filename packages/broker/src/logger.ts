@@ -1,7 +1,6 @@
 /**
- * The port to a logger: pino's call shape, so that the gateway passes its own as it is.
- *
- * Used by: everything in the broker. Separate so that the broker depends on no logger.
+ * The port to a logger, so that the broker depends on none. It has pino's call shape, so the gateway passes its logger
+ * unchanged.
  */
 
 /** One level of a log: fields first, then the line. */

@@ -1,7 +1,7 @@
 /**
  * Recognises the limits of NATS in errors, and names their settings.
  *
- * By the server's text, which survives the RPC between replicas; its error code does not.
+ * Errors are matched by the server's text, which survives the RPC between replicas; the error code does not.
  */
 
 import { isJetStreamFailure } from "./core/ports/jetstream.ts";

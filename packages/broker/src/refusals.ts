@@ -1,10 +1,10 @@
 /**
  * Refusals: every error that a client can be answered with, in one table, as values.
  *
- * Responsibilities: name → reply code, scope and a sentence that names the remedy; filling in its details. A refusal is
- * returned, never thrown; what is thrown is a bug. Nobody writes a reply code by hand: core names a refusal and its details,
- * and each front end maps it to its wire. The table of docs/users/clients.md, a unit test (each text fits 255 octets)
- * and a case in e2e/crosswire come from the same rows.
+ * The table maps a name to a reply code, a scope and a sentence that names the remedy. A refusal is returned, never thrown; a
+ * thrown error is a bug. No code writes a reply code by hand: core names a refusal and its details, and each front end maps it
+ * to its wire. The table of docs/users/clients.md, a unit test (each text fits 255 octets) and a case in e2e/crosswire come
+ * from the same rows.
  */
 import { checkKind, type Fault, isFault, toFilters, toName, truncate } from "@amqp/translator";
 
@@ -24,7 +24,7 @@ export interface RefusalRow {
 
 /** Every error that a client can receive, by its name. */
 export const REFUSALS = {
-  // Nothing of that name (AMQP 404).
+  // No queue or exchange of that name (AMQP 404).
   "no-queue": { code: 404, scope: "channel", text: "no queue '{queue}' in vhost '/'" },
   "no-exchange": { code: 404, scope: "channel", text: "no exchange '{exchange}' in vhost '/'" },
   // Owned by another connection, or not permitted (AMQP 405, 403).
@@ -60,7 +60,7 @@ export const REFUSALS = {
     scope: "channel",
     text: "cannot publish to internal exchange '{exchange}' in vhost '/'",
   },
-  // What is there differs from what was asked for, or is in use (AMQP 406).
+  // The existing queue or exchange differs from the declaration, or is in use (AMQP 406).
   "inequivalent-queue": {
     code: 406,
     scope: "channel",
@@ -84,10 +84,10 @@ export const REFUSALS = {
   "queue-in-use": { code: 406, scope: "channel", text: "queue '{queue}' in vhost '/' in use" },
   "queue-not-empty": { code: 406, scope: "channel", text: "queue '{queue}' in vhost '/' not empty" },
   "exchange-in-use": { code: 406, scope: "channel", text: "exchange '{exchange}' in vhost '/' in use" },
-  // What cannot be spelled as a NATS subject: the translator's own sentence.
+  // A name or key that cannot be spelled as a NATS subject, in the translator's own sentence.
   "no-subject": { code: 406, scope: "channel", text: "{text}" },
   "no-filter": { code: 540, scope: "channel", text: "{text}" },
-  // What is not implemented, and what to do instead (HIP §4): always on the channel.
+  // Features that are not implemented, each with its alternative (HIP §4): always on the channel.
   transactions: {
     code: 540,
     scope: "channel",
@@ -133,7 +133,7 @@ export const REFUSALS = {
       class: "exchange, queue, basic",
     },
   },
-  // What a stream queue does not have.
+  // Operations that a stream queue does not support.
   "stream-operation": {
     code: 540,
     scope: "channel",
@@ -144,7 +144,7 @@ export const REFUSALS = {
     scope: "channel",
     text: "consumer prefetch count is not set for stream queue '{queue}' in vhost '/'",
   },
-  // What a command says is wrong (AMQP 404, 406, 311).
+  // Invalid contents of a command (AMQP 404, 406, 311).
   "no-previous-queue": { code: 404, scope: "channel", text: "no previously declared queue" },
   "invalid-queue-type": {
     code: 406,
@@ -212,7 +212,7 @@ export const REFUSALS = {
     scope: "channel",
     text: "properties of {wanted} octets are larger than the maximum ({present}); move them into the body",
   },
-  // More than one connection may have.
+  // Resource limits.
   "too-many": {
     code: 506,
     scope: "channel",
@@ -327,7 +327,7 @@ export const REFUSALS = {
   },
   // AMQP 1.0 alone: a link on which the client broke a rule, in the engine's words.
   "link-error": { code: 503, scope: "channel", text: "{text}" },
-  // This side ends it.
+  // The broker closes the connection.
   forced: {
     code: 320,
     scope: "connection",
@@ -361,7 +361,7 @@ export const REFUSALS = {
   },
 } as const; // that each is a RefusalRow, `refuse` has checked
 
-/** What a sentence may speak of. A queue and an exchange are given by their words, and quoted by their names. */
+/** The details that a text may contain. A queue and an exchange are given by their words, and quoted by their names. */
 export interface Detail {
   readonly queue?: string;
   readonly exchange?: string;
@@ -408,7 +408,7 @@ export function refuseFault(fault: Fault): Refusal {
   return refuse(fault.code === 406 ? "no-subject" : "no-filter", { text: fault.text });
 }
 
-/** A sentence that comes ready from elsewhere is cut with the whole. */
+/** The detail `text` is a whole sentence from elsewhere, so only the limit of the reply text applies to it. */
 function detailOctets(key: string): number {
   return key === "text" ? TEXT_OCTETS : DETAIL_OCTETS;
 }
@@ -427,8 +427,8 @@ export interface NotImplemented {
 }
 
 /**
- * What is not implemented, and what the answer says (HIP §4): the table in docs/users/clients.md, from these rows and two of the
- * translator.
+ * The features that are not implemented, with their answers (HIP §4): the table in docs/users/clients.md, built from these rows
+ * and two of the translator.
  */
 export function notImplemented(): readonly NotImplemented[] {
   const rows: NotImplemented[] = [

@@ -1,22 +1,22 @@
 /**
- * What a client has sent and received, and what it has open: plain integers, to which the front ends add.
+ * Counts a client's messages and its open channels, links and consumers, as plain integers that the front ends increment.
  *
- * A message costs an addition or two; everything else happens when somebody asks (`RunningBroker.statistics`).
+ * A message costs an addition or two; all other work is done on demand (`RunningBroker.statistics`).
  */
 export class Traffic {
-  /** Now: channels or sessions, links of AMQP 1.0, what it publishes on (channels or links), consumers. */
+  /** Currently open: channels or sessions, links of AMQP 1.0, publishing channels or links, and consumers. */
   channels = 0;
   links = 0;
   publishers = 0;
   consumers = 0;
-  /** Since the start, as all that follows: channels or sessions opened. */
+  /** Channels or sessions opened. This count and all below are totals since the start. */
   channelsOpened = 0;
 
-  /** Messages that it has published; those of them that it wants confirmed, and those that were. */
+  /** Messages that the client has published, those that it wants confirmed, and those that were confirmed. */
   received = 0;
   receivedConfirm = 0;
   confirmed = 0;
-  /** Where they went: to a queue or to another client as a reply, to nobody, back to it. */
+  /** Published messages that reached a queue or another client as a reply, were dropped, or were returned. */
   routed = 0;
   unroutableDropped = 0;
   unroutableReturned = 0;
@@ -37,7 +37,7 @@ export class Traffic {
     for (const name of Object.keys(this) as (keyof TrafficCounts)[]) this[name] += more[name];
   }
 
-  /** The client has gone, and what it had open with it. */
+  /** The client has gone: resets the counts of its open channels, links, publishers and consumers. */
   close(): void {
     this.channels = 0;
     this.links = 0;
@@ -46,5 +46,5 @@ export class Traffic {
   }
 }
 
-/** The counts of a {@link Traffic}, as they were when somebody asked. */
+/** A snapshot of the counts of a {@link Traffic}. */
 export type TrafficCounts = Readonly<Omit<Traffic, "add" | "close">>;

@@ -1,42 +1,40 @@
 /**
- * Whether what was gathered in a tick of the event loop may still be written when the tick ends.
+ * Checks whether the writes gathered in a tick of the event loop may still be sent when the tick ends. It lets the outbox of a
+ * client's connection, and the NATS connection that carries acknowledgements, gather writes without knowing about leases.
  *
- * The lease of a replica decides message by message, and what it allows is written at the end of the tick. A process that is
- * stopped in between (SIGSTOP, a long garbage collection) would deliver, and acknowledge, what another replica has recovered
- * and given to other clients meanwhile (measured: up to 296 deliveries, in one of ten stops under load).
- *
- * Used by: the outbox of a client's connection, the connection to NATS that carries acknowledgements. Separate because both
- * gather writes and neither may know leases.
+ * A replica checks its lease for each message, but writes at the end of the tick. A process that is stopped in between
+ * (SIGSTOP, a long garbage collection) would deliver and acknowledge messages that another replica has meanwhile recovered and
+ * given to other clients (measured: up to 296 deliveries, in one of ten stops under load).
  */
 
 export class WriteGuard {
   readonly #holdsLease: () => boolean;
-  readonly #holds: number;
+  readonly #graceMs: number;
   #since = 0;
   #requiresLease: boolean = false;
 
   /**
-   * `holdsLease`: by this process's own clock, as of this tick. `holds`: milliseconds after {@link begin} for which it is not asked;
-   * what was decided before may be a little older.
+   * `holdsLease`: by this process's own clock, as of this tick. `graceMs`: how long after {@link begin} the lease is not
+   * checked again; the check that allowed a write may be a little older.
    */
-  constructor(holdsLease: () => boolean, holds: number = 0) {
+  constructor(holdsLease: () => boolean, graceMs: number = 0) {
     this.#holdsLease = holdsLease;
-    this.#holds = holds;
+    this.#graceMs = graceMs;
   }
 
-  /** The first of what is written together is gathered. */
+  /** Called when the first write of a batch is gathered. */
   begin(): void {
     this.#since = performance.now();
   }
 
-  /** What is gathered next may only be written with the lease. */
+  /** The batch being gathered may be written only with the lease. */
   requireLease(): void {
     this.#requiresLease = true;
   }
 
-  /** Whether what was gathered may be written; asked once for what is written together, right before. */
+  /** Whether the gathered batch may be written. Call it once for each batch, right before the write. */
   mayWrite(): boolean {
-    const isRecent = this.#holds > 0 && performance.now() - this.#since < this.#holds;
+    const isRecent = this.#graceMs > 0 && performance.now() - this.#since < this.#graceMs;
     const may = !this.#requiresLease || isRecent || this.#holdsLease();
     this.#requiresLease = false;
     return may;

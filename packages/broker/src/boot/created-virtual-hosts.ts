@@ -7,7 +7,7 @@ import type { OtherVirtualHosts } from "./open-management.ts";
 
 const FOLLOW_INTERVAL_MS = 1_000;
 
-/** Adds those that the settings of `root` list to the configured ones. `onDemand` opens any name. */
+/** Adds the virtual hosts listed in the settings of `root` to the configured ones. `onDemand` opens any name. */
 export function withCreated(
   root: LocalVirtualHost,
   configured: OtherVirtualHosts,

@@ -18,7 +18,7 @@ import { backgroundFailures } from "../util/background.ts";
 
 /** This process's counters, which are cheap to read. */
 export interface BrokerStatistics extends ConnectionStatistics {
-  /** What clients have sent and received, and have open, by protocol. */
+  /** The clients' traffic and open channels, links and consumers, by protocol. */
   readonly traffic: Readonly<Record<ProtocolName, TrafficCounts>>;
   /** Repeated failures of background tasks in this process, by task. */
   readonly backgroundFailures?: Readonly<Record<string, number>>;
@@ -27,7 +27,7 @@ export interface BrokerStatistics extends ConnectionStatistics {
   readonly latencies: {
     /** Upper bounds of the buckets of all three histograms, in seconds. */
     readonly bounds: readonly number[];
-    /** Until a message was stored (of one publish at a time); until a pull that does not wait was answered; API calls. */
+    /** The time to store a message (sampling one publish at a time), to answer a no-wait pull, and to answer an API call. */
     readonly publish: LatencyCounts;
     readonly pull: LatencyCounts;
     readonly api: LatencyCounts;

@@ -1,6 +1,6 @@
 /**
- * Opens a broker whose users are those of NATS: one virtual host an account, led with the gateway's own login, and beside it
- * one for each client's login, which publishes, pulls and acknowledges over connections of that login.
+ * Opens a broker whose users are NATS users. Each account has one virtual host, led with the gateway's own login. Each client
+ * login gets a further replica of it, which publishes, pulls and acknowledges over that login's connections.
  */
 
 import { type Account, NatsAuthenticator, type NatsLogin, type NatsPair } from "../auth/nats.ts";
@@ -11,7 +11,7 @@ import { NatsPermissions } from "../nats/logins/permissions.ts";
 import { StorageRolledBack } from "../nats/stream/rollback.ts";
 import { atMost } from "../util/at-most.ts";
 import { Monitored } from "./monitor.ts";
-import { type BrokerOptions, losing, type RunningBroker, toRunningBroker, withBootError } from "./open.ts";
+import { type BrokerOptions, createLostSignal, type RunningBroker, toRunningBroker, withBootError } from "./open.ts";
 import { openLogin } from "./open-login.ts";
 import type { VirtualHosts } from "./open-management.ts";
 import { openStorage } from "./open-storage.ts";
@@ -88,7 +88,7 @@ export async function openAccounts(given: AccountsOptions): Promise<RunningBroke
     },
   };
   // An account that is lost is opened again: the broker goes on.
-  const { lost } = losing();
+  const { lost } = createLostSignal();
   return toRunningBroker({
     authenticator,
     log,
@@ -100,7 +100,7 @@ export async function openAccounts(given: AccountsOptions): Promise<RunningBroke
   });
 }
 
-/** An account, with the gateway's own login: its stream, its bucket, its topology, and its leader if no other replica leads. */
+/** Opens an account's stream, bucket and topology with the gateway's own login. It leads if no other replica does. */
 async function openAccount(
   options: AccountsOptions,
   name: string,

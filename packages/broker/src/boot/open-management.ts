@@ -25,7 +25,7 @@ export interface OtherVirtualHosts extends VirtualHosts {
   close(): Promise<void>;
 }
 
-/** A user that is logged in to manage what it may use. */
+/** A user that is logged in to manage its virtual hosts. */
 export interface ManagementUser {
   readonly user: string;
   /** The stored user at the time of the login, with the auth kind `users`. */
@@ -51,7 +51,7 @@ export interface BrokerManagement {
   logIn(credentials: Credentials): Promise<ManagementUser | LoginRefused>;
 }
 
-export function managing(hosts: VirtualHosts, server: Server, users?: Users): BrokerManagement {
+export function toBrokerManagement(hosts: VirtualHosts, server: Server, users?: Users): BrokerManagement {
   return {
     users,
     virtualHosts: () => hosts.names(),

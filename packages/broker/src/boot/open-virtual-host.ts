@@ -20,7 +20,7 @@ import type { Monitored } from "./monitor.ts";
 export interface Storage {
   /** The virtual host that covers the whole stream and bucket. */
   readonly virtualHost: VirtualHostOptions & { readonly jetstream: NatsJetStream };
-  /** How the stream was opened: for another login on the same one. */
+  /** The options with which the stream was opened, for another login on the same stream. */
   readonly streamOptions: Omit<JetStreamOptions, keyof NatsConnections | "listener" | "denied">;
   readonly bucketName: string;
   /** Set if the stream is one virtual host's own. */
@@ -33,7 +33,7 @@ export interface Storage {
   replies(within?: string): NatsReplies;
 }
 
-/** What a virtual host is opened on: all of a stream and a bucket, a namespace's part of them, or one login's view of them. */
+/** The storage of a virtual host: a whole stream and bucket, a namespace's part of them, or one login's view of them. */
 export interface VirtualHostOptions extends Omit<LocalVirtualHostOptions, "health" | "codec"> {
   readonly listener: JetStreamListeners;
   readonly natsTimeout: number;
@@ -41,7 +41,7 @@ export interface VirtualHostOptions extends Omit<LocalVirtualHostOptions, "healt
   readonly vhost: string;
   readonly stream: string;
   readonly monitored: Monitored;
-  /** The stream is this virtual host's own, and its failures are none of the gateway's. */
+  /** The stream is this virtual host's own, and its failures do not make the gateway unready. */
   readonly isTenant?: boolean;
 }
 
@@ -77,7 +77,7 @@ export async function openVirtualHost(options: VirtualHostOptions): Promise<Open
   };
 }
 
-/** One attempt: it fails where the topology is lost before it is open. */
+/** One attempt to open the virtual host. It fails if the topology is lost meanwhile. */
 async function openOnce(options: VirtualHostOptions, health: Health): Promise<LocalVirtualHost> {
   let isOpen = false;
   let lost: Error | undefined;

@@ -34,7 +34,7 @@ import {
   type StreamStorage,
   type VirtualHostStatus,
 } from "./monitor.ts";
-import { type BrokerManagement, managing, type VirtualHosts } from "./open-management.ts";
+import { type BrokerManagement, toBrokerManagement, type VirtualHosts } from "./open-management.ts";
 import { connectTenant, openStorage } from "./open-storage.ts";
 import { Tenants } from "./open-tenants.ts";
 import { openUsers } from "./open-users.ts";
@@ -50,27 +50,27 @@ export interface RunningBroker extends BrokerManagement {
   listen(options: ListenOptions): Promise<Listening>;
   /** AMQP of any version, for connections that come over another protocol of a port: WebSockets. */
   readonly amqp: Protocol;
-  /** What its ports have accepted, refused and carried since it was opened, as plain numbers. */
+  /** The connections, refusals and traffic of the broker's ports since it was opened, as plain numbers. */
   statistics(): BrokerStatistics;
   /** @deprecated Use {@link statistics}. */
   counters(): Counters;
   /**
-   * Why clients cannot be served now, a line each; empty: they can. Asks JetStream for its stream and catches up with the
-   * topology, for two seconds at most; calls that come together share an answer. Never rejects.
+   * The reasons why clients cannot be served now, one line each; empty if they can. Reads the stream's state and catches up
+   * with the topology, for two seconds at most. Concurrent calls share an answer. Never rejects.
    */
   problems(): Promise<readonly string[]>;
-  /** NATS is disconnected, and not only for a moment: what needs it waits until it is back, or for `natsTimeout`. */
+  /** NATS is disconnected for more than a moment. Operations that need it wait until it is back, or for `natsTimeout`. */
   readonly isAway: boolean;
   /**
-   * Its stream, or that of each account, and that of Azure Service Bus. Rejects where JetStream does not answer within two
-   * seconds.
+   * The status of the message stream (one for each account) and of the Azure Service Bus stream. Rejects if JetStream does not
+   * answer within two seconds.
    */
   streams(): Promise<readonly StreamStatus[]>;
   /** Every stream of the deployment with its replicas. `account` is `/`, or one of the NATS accounts that it serves. */
   storage(account: string): Promise<readonly StreamStorage[]>;
   /**
-   * The entities of Azure Service Bus with what they hold, if this gateway leads the virtual host `/`: all gateways together
-   * report each once. Rejects as {@link streams}.
+   * The Azure Service Bus entities with their message counts, if this gateway leads the virtual host `/`: all gateways together
+   * report each entity once. Rejects as {@link streams}.
    */
   entities(): Promise<readonly EntityStatus[]>;
   /**
@@ -78,7 +78,7 @@ export interface RunningBroker extends BrokerManagement {
    * Rejects as {@link streams}.
    */
   led(): Promise<readonly VirtualHostStatus[]>;
-  /** Stops accepting, closes every connection with 320 and `reason`, and requeues what they had not settled. */
+  /** Stops accepting, closes every connection with 320 and `reason`, and requeues their unsettled deliveries. */
   close(reason?: string): Promise<void>;
   /** Entities of Azure Service Bus; undefined where it is not served. */
   readonly serviceBus?: ServiceBusAdministration;
@@ -98,7 +98,7 @@ export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
   if (options.tenantStreams !== undefined && options.connect === undefined)
     throw new BootError("the option tenantStreams needs the option connect");
   const tokens = wanted.kind === "jwt" ? new Tokens(await openKeys(wanted.keys, { log }), wanted) : undefined;
-  const { lost, lose } = losing();
+  const { lost, lose } = createLostSignal();
   const monitored = new Monitored();
   const storage = await openStorage(options, options, log, lose, { vhost: "/", monitored });
   const { virtualHost } = storage;
@@ -163,7 +163,8 @@ export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
       profile: options.profile,
     });
   }
-  // This one has no clients: it trims the stream, which all tenants share. A tenant's is opened when its first user logs in.
+  // This virtual host has no clients: it trims the stream, which all tenants share. A tenant's virtual host is opened when its
+  // first user logs in.
   const leading = await closeOnFailure(withBootError(openVirtualHost(virtualHost)), jetstream);
   const health = new Health(log, natsTimeout);
   listener.join(health);
@@ -266,7 +267,7 @@ export function toRunningBroker(opened: Opened): RunningBroker {
   const server = new Server({ protocols, authenticator, log, profile: opened.profile });
   const monitor = new Monitor(server, monitored, serviceBus);
   return {
-    ...managing(virtualHosts, server, opened.users),
+    ...toBrokerManagement(virtualHosts, server, opened.users),
     amqp: byProtocolHeader(protocols),
     listen: (options) => server.listen({ ...options, limits: upgradeLimits(options.limits) }),
     counters: () => toCounters(monitor.statistics()),
@@ -288,7 +289,7 @@ export function toRunningBroker(opened: Opened): RunningBroker {
   };
 }
 
-/** Turns a timeout into one line for the operator who starts it. */
+/** Turns a timeout or a settings mismatch at the start into a one-line `BootError`. */
 export async function withBootError<T>(opening: Promise<T>): Promise<T> {
   try {
     return await opening;
@@ -298,7 +299,7 @@ export async function withBootError<T>(opening: Promise<T>): Promise<T> {
   }
 }
 
-/** JetStream answered a moment ago, when the stream was opened: it went away, or is slower than leases are. */
+/** JetStream answered a moment ago, when the stream was opened: it has become unavailable, or is too slow for the leases. */
 function toBootError(error: JetStreamFailure): BootError {
   const what = error instanceof Error ? error.message : "JetStream does not answer";
   const remedy = "see the log of the replica that leads, and whether NATS answers within a second; then start again";
@@ -306,7 +307,7 @@ function toBootError(error: JetStreamFailure): BootError {
 }
 
 /** A promise of why the broker cannot go on, and the function that resolves it. */
-export function losing(): { readonly lost: Promise<Error>; readonly lose: (error: Error) => void } {
+export function createLostSignal(): { readonly lost: Promise<Error>; readonly lose: (error: Error) => void } {
   let lose: (error: Error) => void = () => undefined;
   const lost = new Promise<Error>((resolve) => {
     lose = resolve;

@@ -52,8 +52,8 @@ export interface BrokerOptions {
    */
   readonly syncStream?: ((stream: string) => Promise<void>) | undefined;
   /**
-   * For a short-lived program that looks at a broker or works on it: it never leads and creates nothing, opens no port, and
-   * is there whether a gateway runs or not. Only what changes exchanges, queues and bindings needs one.
+   * For a short-lived program that inspects or manages a broker. It never leads, creates nothing and opens no port. It works
+   * without a running gateway, except for changes to exchanges, queues and bindings.
    */
   readonly visits?: boolean;
   /** Set when reopening after a `StorageRolledBack`: any stored message may have been delivered, so all are flagged. */

@@ -11,10 +11,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Account, KnownAccount } from "../auth/nats.ts";
 import type { JetStreamListeners } from "../core/host/health.ts";
 import type { Log } from "../logger.ts";
-import { losing } from "./open.ts";
+import { createLostSignal } from "./open.ts";
 import type { OpenVirtualHost } from "./open-virtual-host.ts";
 
-/** An account as long as it can be served. */
+/** An account while it is being served. */
 export interface OpenAccount {
   readonly account: Account;
   readonly listener: JetStreamListeners;
@@ -68,7 +68,7 @@ export class ServedAccount implements KnownAccount {
     const closing = new Promise<undefined>((resolve) => signal.addEventListener("abort", () => resolve(undefined)));
     let logged: unknown;
     while (!signal.aborted) {
-      const { lost, lose } = losing();
+      const { lost, lose } = createLostSignal();
       try {
         this.opened = await this.#options.open(lose);
       } catch (error) {

@@ -5,7 +5,7 @@ import type { Log } from "../logger.ts";
 /** A fault that lasts at this moment. */
 export interface Alarm {
   readonly kind: "queue-stalled" | "due-message-late" | "stream-unavailable";
-  /** What it concerns: `vhost` with `queue` or `exchange`, a Service Bus `entity`, or a `stream`. */
+  /** The affected object: `vhost` with `queue` or `exchange`, a Service Bus `entity`, or a `stream`. */
   readonly labels: Readonly<Record<string, string>>;
 }
 
@@ -37,7 +37,7 @@ export class AlarmWatch {
   readonly #log: Log;
   readonly #closed: AbortController = new AbortController();
 
-  /** Calls `find` at the interval for what has the fault. If it rejects, the alarms stay as they are. */
+  /** Calls `find` at the interval for the objects that have the fault. If it rejects, the alarms stay as they are. */
   constructor(
     kind: Alarm["kind"],
     log: Log,

@@ -2,7 +2,7 @@
 import { performance } from "node:perf_hooks";
 
 /** The timeout starts again if the event loop was busy for this share of it. */
-const SATURATED = 0.9;
+const SATURATED_RATIO = 0.9;
 const MAX_EXTENSIONS = 5;
 
 export class Deadline {
@@ -15,7 +15,7 @@ export class Deadline {
     this.#timer = setTimeout(() => {
       const busy = busyMs() - busySince;
       busySince += busy;
-      if (busy > milliseconds * SATURATED && extensions++ < MAX_EXTENSIONS) this.#timer.refresh();
+      if (busy > milliseconds * SATURATED_RATIO && extensions++ < MAX_EXTENSIONS) this.#timer.refresh();
       // Timers run before sockets are read, and the answer may be waiting in one.
       else this.#lastRead = setImmediate(expired);
     }, milliseconds);
