@@ -1,15 +1,14 @@
 /**
  * The port to the topology bucket: an ordered log of keys with compare-and-set.
  *
- * A write that rejects has an unknown outcome; one that resolves to "conflict" was not done. Implemented by nats.ts, used by
- * the topology and by leases.
+ * A write that rejects has an unknown outcome; one that resolves to "conflict" was not done. Implemented by nats.ts.
  */
 /** The outcome of a write: the revision it got, or that somebody else was first. */
 export type Written = number | "conflict";
 
 /**
- * The bucket did not answer, or JetStream refused for reasons of its own: the outcome is unknown. Fence, then look.
- * `code` and `timeout` are there so that a broker knows it from a bug without knowing this package's classes.
+ * The bucket did not answer, or JetStream refused for reasons of its own: the outcome is unknown, so sync and read before going
+ * on. `code` and `timeout` let a broker distinguish it from a bug without knowing this package's classes.
  */
 export class BucketSilent extends Error {
   override readonly name: string = "BucketSilent";
@@ -28,11 +27,11 @@ export interface Entry {
   /** Absent when the key was deleted or expired. */
   readonly value: Uint8Array | undefined;
   readonly revision: number;
-  /** Somebody deleted the key. False or absent where it has a value, expired, or went unseen. */
+  /** The key was deleted. False or absent if it has a value, expired, or vanished without a marker. */
   readonly isDeleted?: boolean;
 }
 
-/** Who is told of the bucket's log. Calls come in the order of the stream. */
+/** Receives the entries of the bucket's log, in the order of the stream. */
 export interface BucketListener {
   entry(entry: Entry): void;
   /** The watch is dead and will not come back by itself; the cache is stale from now on. */
@@ -50,8 +49,8 @@ export interface Watch {
 }
 
 /**
- * Asked in the very tick in which a write leaves for JetStream, each time it does; what it throws ends the write, of which
- * nothing was sent then.
+ * Called in the tick in which a write leaves for JetStream, before every attempt. If it throws, the write ends with that error
+ * and the attempt is not sent.
  */
 export type LeaseCheck = () => void;
 

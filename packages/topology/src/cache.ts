@@ -1,5 +1,5 @@
 /**
- * The local cache of the topology: the bucket's entries, applied one by one to what the broker looks things up in (HIP §1).
+ * The local cache of the topology: the bucket's entries, applied one by one to the broker's lookup tables (HIP §1).
  *
  * It does no I/O and never waits: an entry is applied within one call. `topology.ts` feeds it from a watch.
  */
@@ -24,15 +24,15 @@ import { Routes } from "./routes.ts";
 import { type Settings, toSettings } from "./settings.ts";
 
 /**
- * Who is told of changes, after they are in the cache. An entity may be replaced by another life of it in one step
- * (its deletion was superseded before it was seen): compare the ids.
+ * Receives changes after they are in the cache. An entity may be replaced in one step by a new one of the same name (its
+ * deletion was superseded before it was seen): compare the ids.
  */
 export interface TopologyListener {
   queueChanged(name: string, queue: Queue | undefined, before: Queue | undefined): void;
   /** A binding's record changed, or is gone (undefined). */
   bindingChanged?(queue: string, binding: Binding | undefined): void;
   exchangeChanged?(name: string, exchange: Exchange | undefined, before: Exchange | undefined): void;
-  /** A replica's lease appeared, or ended: it expired, or the replica released it. Refreshes are not told. */
+  /** A replica's lease appeared, or ended: it expired, or the replica released it. Refreshes are not reported. */
   replicaChanged?(id: string, alive: boolean, isReleased: boolean): void;
   /** Another replica leads, or none (undefined). */
   leaderChanged?(id: string | undefined): void;
@@ -56,7 +56,7 @@ export interface NamespaceRecords {
 /** The key of an exchange, a queue, a binding or the settings, after an optional tenant prefix. */
 const RECORD_KEY = /^(?:o\.([^.]+)\.)?([xqbec]\..+|settings|stream)$/;
 
-/** A key's latest value, kept to write back what this version does not know. */
+/** A key's latest value, kept to write back the fields that this version does not know. */
 interface Held {
   readonly raw: RawRecord;
   readonly revision: number;
@@ -66,7 +66,7 @@ const NO_BINDINGS: readonly Binding[] = [];
 
 /** The entities of the bucket, as of the last entry applied. */
 export class TopologyCache {
-  /** Told of changes; absent until somebody cares. */
+  /** Receives changes, if set. */
   listener: TopologyListener | undefined;
   /** {@link Topology.lastChange}. */
   lastChange: Entry | undefined;
@@ -160,7 +160,7 @@ export class TopologyCache {
     return bindings === undefined ? NO_BINDINGS : [...bindings.values()];
   }
 
-  /** Asked for with whatever names a client said: those that have no key have no binding either. */
+  /** Accepts any names from a client: a name that is invalid in a key has no binding. */
   binding(place: BindingPlace): Binding | undefined {
     return isWord(place.queue) && isWord(place.exchange) ? this.#bindings.get(bindingKey(place)) : undefined;
   }

@@ -1,5 +1,5 @@
 /**
- * The records of the topology bucket: what is stored of an exchange, a queue, a binding and a replica.
+ * The records of the topology bucket: the stored fields of an exchange, a queue, a binding and a replica.
  *
  * They are a format that replicas of different versions read and write: fields may be added, never renamed.
  */
@@ -11,7 +11,7 @@ export interface AppliedPolicies<Declared> {
   readonly operatorPolicy?: string;
   /** Their merged definitions. */
   readonly definition: Readonly<Record<string, unknown>>;
-  /** What applies again when no policy matches. */
+  /** The declared settings, which apply again when no policy matches. */
   readonly declared?: Declared;
 }
 
@@ -25,13 +25,13 @@ export interface ExchangeRecord {
   readonly internal: boolean;
   /** The declared arguments in a canonical form of the front end's choice; compared, never read. */
   readonly arguments: string;
-  /** The exchange that gets what no queue of this one takes. It need not exist. */
+  /** The exchange that gets the messages which no queue of this one takes. It need not exist. */
   readonly alternate?: string;
   /** Present while a policy matches; `alternate` then includes its effect. */
   readonly applied?: AppliedPolicies<string>;
 }
 
-/** Who holds an exclusive queue: a connection of a replica. An owner whose lease is gone is gone. */
+/** The owner of an exclusive queue: a connection of a replica. It ends with that replica's lease. */
 export interface Owner {
   readonly replica: string;
   readonly connection: string;
@@ -43,22 +43,22 @@ export interface ServerRun {
   readonly id: string;
 }
 
-/** Where a queue sends the messages that it gives up. */
+/** Where a queue sends its dead letters. */
 export interface DeadLetterPolicy {
   /** It need not exist; empty: the default exchange. */
   readonly exchange: string;
-  /** Absent: each keeps its own. */
+  /** Absent: each message keeps its own routing key. */
   readonly key?: string;
 }
 
-/** What the declared arguments of a queue ask for. */
+/** The settings that the declared arguments of a queue ask for. */
 export interface QueuePolicy {
   /** How long a message may stay in the queue, milliseconds. */
   readonly ttl?: number;
   /** How long the queue may be unused before it is deleted, milliseconds. */
   readonly expires?: number;
   readonly deadLetter?: DeadLetterPolicy;
-  /** How often a message may be returned to the queue before it is given up. */
+  /** How often a message may be returned to the queue before it is dead-lettered or dropped. */
   readonly deliveryLimit?: number;
   /** One consumer at a time gets messages; the others wait for its end. */
   readonly isSingleActive?: true;
@@ -80,8 +80,8 @@ export interface QueuePolicy {
 /** A queue as stored under `q.<queue>`. */
 export interface QueueRecord {
   /**
-   * `deleting`: absent to every client, being removed. So is `making`, which only earlier versions wrote: without a
-   * consumer yet.
+   * `deleting`: being removed, and invisible to clients. `making`: has no consumer yet, and is invisible too; only earlier
+   * versions wrote it.
    */
   readonly state: "making" | "ready" | "deleting";
   readonly durable: boolean;
@@ -95,17 +95,20 @@ export interface QueueRecord {
   /** Present while policies or the defaults of the RabbitMQ profile apply; `policy` then includes their effect. */
   readonly applied?: AppliedPolicies<QueuePolicy>;
   /**
-   * An auto-delete queue that had a consumer since the replicas started: it goes with its last one, also where a leader died
+   * An auto-delete queue has had a consumer since the replicas started. It is deleted with its last one, even if a leader died
    * in between.
    */
   readonly consumed: boolean;
   /** The stream sequence above which the implicit binding to the default exchange holds. */
   readonly from: number;
-  /** What is stored at or below it may have been delivered before JetStream lost its count: whoever comes later flags it. */
+  /** Messages up to this sequence may have been delivered before JetStream lost its counts, and are flagged as redelivered. */
   readonly suspect?: number;
   /** The latest purge that moved `from`, which then limits all bindings too. `at` is in milliseconds since the epoch. */
   readonly purged?: { readonly at: number; readonly messages: number };
-  /** The only server that keeps its consumer, in memory: the queue ends with that run. Absent: the stream's servers all do. */
+  /**
+   * The only server that keeps its consumer, in memory: the queue ends with that run. Absent: all of the stream's servers keep
+   * it.
+   */
   readonly server?: ServerRun;
   /** The replica whose consumer gets the messages, if only one does. */
   readonly active?: string;
@@ -116,9 +119,8 @@ export interface QueueRecord {
 }
 
 /**
- * The part of the stream in which a binding holds: sequences above `from`, up to and including `until`
- * (absent while the binding stands). It belongs to one life of its queue and its exchange, named by
- * the revision that created each: a redeclared one revives nothing.
+ * The part of the stream in which a binding applies: sequences above `from`, up to and including `until` (absent while the
+ * binding exists). It names its queue and its exchange by id, so declaring either again does not revive it.
  *
  *   open (no `until`) → closing (`until` and `closing`) → closed (`until` alone)
  */
@@ -126,8 +128,8 @@ export interface Interval {
   readonly from: number;
   readonly until?: number;
   /**
-   * The binding is being undone, and its end is not known yet: it is no less than `until`, and what lies above that is
-   * undecided. Versions before this field take `until` for the end, which is what they would have written.
+   * An unbind is in progress and the end is not known yet: it is at least `until`, and messages above that are undecided.
+   * Versions before this field take `until` for the end, which is what they would have written.
    */
   readonly closing?: true;
   readonly queueId: number;
@@ -142,11 +144,11 @@ export interface BindingRecord {
   readonly intervals: readonly Interval[];
 }
 
-/** What every mirrored entity has beside its record. */
+/** The revision and identity that every cached entity has beside its record. */
 export interface Stored {
-  /** The revision of its latest write: what the next write must expect. */
+  /** The revision of its latest write, which the next write must expect. */
   readonly revision: number;
-  /** The revision that created this life of it: its identity. */
+  /** Distinguishes it from other entities of the same name; by default the revision that created it. */
   readonly id: number;
 }
 
@@ -171,7 +173,7 @@ export interface Binding extends BindingRecord, Stored {
 export interface ReplicaRecord {
   /** The revision of its latest refresh. */
   readonly revision: number;
-  /** What the replica said of itself when it took the lease. */
+  /** The value that the replica wrote when it took the lease. */
   readonly value: Readonly<Record<string, unknown>>;
 }
 
@@ -182,13 +184,13 @@ export interface UnseenMessages {
   readonly upTo: number;
 }
 
-/** What concerns all replicas, as stored under `fleet`. */
+/** The state that all replicas share, as stored under `fleet`. */
 export interface Fleet {
   /** True after a graceful stop of its last replica; false while it serves, and after a crash. */
   readonly clean: boolean;
   /**
-   * The latest revisions at which messages were requeued that no live replica held, ascending: what a replica without a
-   * lease at one of them still holds may have been given to others.
+   * The latest revisions at which messages were requeued that no live replica held, ascending. The deliveries of a replica that
+   * had no lease at one of them may have gone to other clients.
    */
   readonly requeued: readonly number[];
   /** As the last replica knew them at its graceful stop. */

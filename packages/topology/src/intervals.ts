@@ -1,8 +1,8 @@
 /**
- * Which part of the stream is in a queue: the intervals of its bindings, compiled for one lookup a delivery.
+ * Decides which messages of the stream are in a queue: the intervals of its bindings, compiled for one lookup per delivery.
  *
- * A lookup of a known subject is one read of a cache and allocates nothing. Closed intervals count here; `routes.ts` knows
- * only what is bound now, for all queues. Below are the questions that the broker asks of single binding records.
+ * A lookup of a known subject is one read of a cache and allocates nothing. Closed intervals count here; `routes.ts` indexes
+ * only the open bindings, of all queues. The functions at the end query single binding records.
  */
 import { antichain, FilterIndex, implicitFilter, isFault, toFilters, toName } from "@amqp/translator";
 import type { Binding, Exchange, Interval, Queue } from "./entities.ts";
@@ -19,15 +19,15 @@ interface Indexed extends Span {
   readonly closing: boolean;
 }
 
-/** What is known of a subject. */
+/** The cached result for a subject. */
 interface Known {
   readonly spans: readonly Span[];
-  /** Above it, what no span holds may come to be held: the least `until` of what is closing. */
+  /** The lowest `until` of the closing intervals: above it, a message outside every span may still turn out to be held. */
   readonly undecidedAbove: number;
 }
 
-/** How many subjects a queue remembers; beyond that it starts afresh (keys that never repeat must not eat memory). */
-const CACHED_SUBJECTS = 1024;
+/** How many subjects a queue caches before the cache is cleared, so that keys that never repeat use bounded memory. */
+const MAX_CACHED_SUBJECTS = 1024;
 
 /** The filters of one interval; none where its key has no translation (the broker refused such a binding). */
 export function filtersOf(binding: Binding, interval: Interval, root: string): readonly string[] {
@@ -39,13 +39,13 @@ export function filtersOf(binding: Binding, interval: Interval, root: string): r
 export class Intervals {
   readonly #root: string;
   readonly #implicit: string;
-  /** Bucket key → record: every binding of this queue name, also those of an earlier life. */
+  /** Bucket key → record: every binding of this queue name, including those of earlier queues of that name. */
   readonly #bindings = new Map<string, Binding>();
-  /** Every interval of the present life under its filters. */
+  /** Every interval of the current queue, under its filters. */
   #index = new FilterIndex<Indexed>();
   readonly #indexed = new Map<string, readonly (readonly [filter: string, span: Indexed])[]>();
   readonly #cache = new Map<string, Known>();
-  #life: Queue | undefined;
+  #queue: Queue | undefined;
   #filters: string[] | undefined;
   #list: readonly Binding[] | undefined;
 
@@ -56,7 +56,7 @@ export class Intervals {
 
   /** Whether there is neither a queue nor a binding of this name. */
   get empty(): boolean {
-    return this.#life === undefined && this.#bindings.size === 0;
+    return this.#queue === undefined && this.#bindings.size === 0;
   }
 
   get bindings(): readonly Binding[] {
@@ -64,10 +64,10 @@ export class Intervals {
     return this.#list;
   }
 
-  /** The queue's record changed. Another life voids the intervals of the one before. */
+  /** The queue's record changed. A new id invalidates the intervals of the earlier queue. */
   setQueue(queue: Queue | undefined): void {
-    const before = this.#life;
-    this.#life = queue;
+    const before = this.#queue;
+    this.#queue = queue;
     if (before?.from !== queue?.from) this.#cache.clear();
     if (before?.id === queue?.id) return;
     this.#index = new FilterIndex<Indexed>();
@@ -92,7 +92,7 @@ export class Intervals {
 
   /** Whether the message stored at this sequence on this subject was ever put in the queue. */
   holds(subject: string, sequence: number): boolean {
-    const { spans } = this.#cache.get(subject) ?? this.#look(subject);
+    const { spans } = this.#cache.get(subject) ?? this.#lookUp(subject);
     for (let i = 0; i < spans.length; i++) {
       const span = spans[i];
       if (span !== undefined && sequence > span.from && sequence <= span.until) return true;
@@ -100,9 +100,9 @@ export class Intervals {
     return false;
   }
 
-  /** Whether it is not known yet if the queue holds this message: a binding that matches it is being undone. */
+  /** Whether it is not known yet if the queue holds this message: a binding that matches it is closing. */
   isUndecided(subject: string, sequence: number): boolean {
-    const { undecidedAbove } = this.#cache.get(subject) ?? this.#look(subject);
+    const { undecidedAbove } = this.#cache.get(subject) ?? this.#lookUp(subject);
     return sequence > undecidedAbove && !this.holds(subject, sequence);
   }
 
@@ -118,7 +118,7 @@ export class Intervals {
   }
 
   #compile(key: string, binding: Binding): void {
-    const id = this.#life?.id;
+    const id = this.#queue?.id;
     const pairs: (readonly [string, Indexed])[] = [];
     for (const interval of binding.intervals) {
       if (interval.queueId !== id) continue;
@@ -137,16 +137,16 @@ export class Intervals {
     this.#filters = undefined;
   }
 
-  #look(subject: string): Known {
-    if (this.#cache.size >= CACHED_SUBJECTS) this.#cache.clear();
+  #lookUp(subject: string): Known {
+    if (this.#cache.size >= MAX_CACHED_SUBJECTS) this.#cache.clear();
     const found = this.#index.collect(subject, new Set<Indexed>());
     let undecidedAbove = Number.POSITIVE_INFINITY;
     for (const { until, closing } of found) if (closing) undecidedAbove = Math.min(undecidedAbove, until);
-    // Derived, never stored (HIP §2); its beginning stands in the queue's record.
-    if (this.#life !== undefined && subject === this.#implicit) {
-      found.add({ from: this.#life.from, until: Number.POSITIVE_INFINITY, closing: false });
+    // The implicit binding is derived, never stored (HIP §2); its start is in the queue's record.
+    if (this.#queue !== undefined && subject === this.#implicit) {
+      found.add({ from: this.#queue.from, until: Number.POSITIVE_INFINITY, closing: false });
     }
-    const start = this.#life?.purged === undefined ? 0 : this.#life.from;
+    const start = this.#queue?.purged === undefined ? 0 : this.#queue.from;
     const spans = merged([...found].map(({ from, until }) => ({ from: Math.max(from, start), until })));
     const known: Known = { spans, undecidedAbove: Math.max(undecidedAbove, start) };
     this.#cache.set(subject, known);
@@ -167,27 +167,27 @@ function merged(spans: Span[]): readonly Span[] {
   return result;
 }
 
-/** The intervals of this life of the queue: an earlier one's are void. */
+/** The intervals of this queue, without those of earlier queues of the same name. */
 export function living(binding: Binding | undefined, queue: Queue): readonly Interval[] {
   return binding?.intervals.filter((interval) => interval.queueId === queue.id) ?? [];
 }
 
-/** Whether a binding stands: an open interval of this life of the queue. */
+/** Whether the binding is in force: it has an open interval of this queue. */
 export function hasOpen(binding: Binding | undefined, queue: Queue): boolean {
   return living(binding, queue).some((interval) => interval.until === undefined);
 }
 
-/** The open interval of these lives of the queue and the exchange. */
+/** The open interval between exactly this queue and this exchange, by their ids. */
 export function openInterval(binding: Binding | undefined, queue: Queue, exchange: Exchange): Interval | undefined {
   return living(binding, queue).find((interval) => interval.until === undefined && interval.exchangeId === exchange.id);
 }
 
-/** Whether an undoing of it has begun and has not come to its end. */
+/** Whether an unbind of the binding has begun and is not finished. */
 export function hasClosing(binding: Binding | undefined, queue: Queue): boolean {
   return living(binding, queue).some(({ closing }) => closing === true);
 }
 
-/** As {@link hasClosing}, of any life of the queue. */
+/** As {@link hasClosing}, for any queue of that name. */
 export function isClosing({ intervals }: Binding): boolean {
   return intervals.some(({ closing }) => closing === true);
 }

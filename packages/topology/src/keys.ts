@@ -1,12 +1,12 @@
 /**
  * The keys of the topology bucket, encoded and decoded.
  *
- * A key is the identity of an entity, so its spelling never changes, while a record may gain fields. Queues and exchanges
- * are known by their words here and in all records (`toWord` of the translator): one word each, whatever clients call them.
+ * A key is the identity of an entity, so its spelling never changes, while a record may gain fields. Keys and records identify
+ * queues and exchanges by their words (`toWord` of the translator): one subject token each, whatever name clients use.
  */
 import { createHash } from "node:crypto";
 
-/** What identifies a binding (AMQP 0-9-1 counts the arguments in). */
+/** The identity of a binding, which in AMQP 0-9-1 includes the arguments. */
 export interface BindingPlace {
   readonly queue: string;
   readonly exchange: string;
@@ -15,7 +15,7 @@ export interface BindingPlace {
   readonly arguments: string;
 }
 
-/** What a key of the bucket names. The arguments of a binding stand in its record; its key holds their hash. */
+/** The entity that a key of the bucket names. A binding's arguments are in its record; its key has their hash. */
 export type ParsedKey =
   | { readonly kind: "exchange" | "queue" | "replica" | "tenant-replica"; readonly name: string }
   | { readonly kind: "binding"; readonly queue: string; readonly exchange: string; readonly key: string }
@@ -46,8 +46,8 @@ export function queueKey(queue: string): string {
 }
 
 /**
- * The key of a binding: `b.<queue>.<exchange>.k<binding key in base64url>`, and `.<hash>` of its arguments where it has
- * some. The `k` stands there because an empty binding key would leave an empty last word, which is no key.
+ * The key of a binding: `b.<queue>.<exchange>.k<binding key in base64url>`, followed by `.<hash>` of its arguments if it has
+ * any. Without the `k`, an empty binding key would leave an empty last token, which is invalid in a key.
  */
 export function bindingKey(place: BindingPlace): string {
   const key = Buffer.from(place.key, "utf8").toString("base64url");
@@ -60,7 +60,7 @@ export function replicaKey(replica: string): string {
   return `r.${word(replica)}`;
 }
 
-/** What a key names; undefined for one that this version does not know (a newer replica's, or a foreign one). */
+/** Parses a key; undefined for one that this version does not know (a newer replica's, or a foreign one). */
 export function parseKey(key: string): ParsedKey | undefined {
   if (key === FLEET_KEY) return { kind: "fleet" };
   if (key === LEADER_KEY) return { kind: "leader" };
@@ -74,7 +74,7 @@ export function parseKey(key: string): ParsedKey | undefined {
     case "r":
       return second === undefined ? { kind: "replica", name: first } : undefined;
     case "o":
-      // Of a namespace inside this one, whose records are its own.
+      // A key of a tenant's namespace. Only its replica leases are parsed here.
       return second === "r" && third !== undefined ? { kind: "tenant-replica", name: third } : undefined;
     case "b":
       if (second === undefined || third?.startsWith("k") !== true) return undefined;
@@ -89,18 +89,18 @@ export function parseKey(key: string): ParsedKey | undefined {
   }
 }
 
-/** Whether a name can stand in a key: nothing that is stored has another one. */
+/** Whether a name is valid as one token of a key. Every stored name is. */
 export function isWord(name: string): boolean {
   return WORD.test(name);
 }
 
-/** A name with a dot or a wildcard in it would be another entity's key: whoever writes has checked it (HIP §2). */
+/** A name with a dot or a wildcard would make another entity's key. Writers have checked the name before (HIP §2). */
 function word(name: string): string {
   if (!isWord(name)) throw new RangeError(`'${name}' is not one word of a bucket key`);
   return name;
 }
 
-/** 128 bits of SHA-256: enough that no two argument tables meet, short enough for a subject. */
+/** 128 bits of SHA-256: enough that no two argument tables collide, short enough for a subject. */
 function hashOf(args: string): string {
   return createHash("sha256").update(args, "utf8").digest().subarray(0, 16).toString("base64url");
 }

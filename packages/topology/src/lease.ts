@@ -1,8 +1,8 @@
 /**
  * A lease: a key of the bucket that belongs to this process for as long as it keeps renewing it, and expires by itself.
  *
- * Used for the life of a replica (its exclusive queues live as long) and for the leader's election. A lease that has lapsed
- * is never renewed, so two processes never hold one key.
+ * Leases mark a replica as alive (its exclusive queues live as long) and elect the leader. A lease that has lapsed is never
+ * renewed, so two processes never hold one key.
  *
  * States: held → lapsed (its time was up, or another process wrote the key), or held → released.
  */
@@ -15,16 +15,16 @@ export interface LeaseOptions {
   readonly ttl?: number;
   /** While writes to the bucket are slow, the time to live grows up to this many milliseconds. By default it is fixed. */
   readonly maxTtl?: number;
-  /** Told once, when it is lost (not when it is released). It may be somebody else's from now on. */
+  /** Called once, when the lease is lost (not when it is released). Another process may hold the key from now on. */
   lapsed(): void;
 }
 
-const DEFAULT_TTL = 3_000;
-const LEAST_TTL = 1_000;
-const MOST_TTL = 5_000;
+const DEFAULT_TTL_MS = 3_000;
+const MIN_TTL_MS = 1_000;
+const MAX_TTL_MS = 5_000;
 
-/** The part of the time to live that is not relied upon: clocks drift, and what is decided takes a moment to leave. */
-const MARGIN = 0.1;
+/** The part of the time to live that is not relied upon: clocks drift, and an allowed write takes a moment to leave. */
+const SAFETY_MARGIN_RATIO = 0.1;
 
 /** The time to live covers this many of the slowest recent writes. */
 const WRITES_PER_TTL = 10;
@@ -37,7 +37,7 @@ function slowestWrite(bucket: Bucket): number {
   return duration / 2 ** ((performance.now() - at) / SLOW_WRITE_HALF_LIFE_MS);
 }
 
-function currentTtl(bucket: Bucket, { ttl = DEFAULT_TTL, maxTtl = ttl }: LeaseOptions): number {
+function currentTtl(bucket: Bucket, { ttl = DEFAULT_TTL_MS, maxTtl = ttl }: LeaseOptions): number {
   return Math.max(ttl, Math.min(maxTtl, slowestWrite(bucket) * WRITES_PER_TTL));
 }
 
@@ -60,20 +60,20 @@ export class Lease {
     this.#value = value;
     this.#options = options;
     this.#revision = first.revision;
-    this.#deadline = first.sent + first.ttl * (1 - MARGIN);
+    this.#deadline = first.sent + first.ttl * (1 - SAFETY_MARGIN_RATIO);
     this.#wait();
   }
 
   /**
-   * Takes a free key with a time to live and keeps refreshing it; "conflict" where somebody holds it. The value must tell
-   * this holder from every other one (hold an id of its own): it is how a write of unknown outcome is recognised. Rejects
-   * where JetStream does not answer: repeated with the same value, it takes what the first attempt may have written. Throws a
-   * RangeError for a ttl outside 1,000 to 5,000.
+   * Takes a free key with a time to live and keeps refreshing it; "conflict" if another process holds it. The value must be
+   * unique to this holder (include its id), because it identifies a write of unknown outcome. Rejects if JetStream does not
+   * answer; a retry with the same value takes over the key that the first attempt may have written. Throws a RangeError for a
+   * ttl outside 1,000 to 5,000.
    */
   static async take(bucket: Bucket, key: string, value: object, options: LeaseOptions): Promise<Lease | "conflict"> {
-    const ttl = options.ttl ?? DEFAULT_TTL;
-    if (!(ttl >= LEAST_TTL && ttl <= MOST_TTL)) {
-      throw new RangeError(`a lease lives ${LEAST_TTL} to ${MOST_TTL} ms, not ${ttl}`);
+    const ttl = options.ttl ?? DEFAULT_TTL_MS;
+    if (!(ttl >= MIN_TTL_MS && ttl <= MAX_TTL_MS)) {
+      throw new RangeError(`a lease lives ${MIN_TTL_MS} to ${MAX_TTL_MS} ms, not ${ttl}`);
     }
     const octets = encodeRecord(value);
     const sent = performance.now();
@@ -111,7 +111,7 @@ export class Lease {
   }
 
   #wait(): void {
-    const milliseconds = (this.#options.ttl ?? DEFAULT_TTL) / 3;
+    const milliseconds = (this.#options.ttl ?? DEFAULT_TTL_MS) / 3;
     const left = Math.max(0, this.#deadline - performance.now());
     this.#timer = setTimeout(() => this.#wake(), Math.min(milliseconds, left));
     this.#timer.unref();
@@ -129,11 +129,11 @@ export class Lease {
   async #refresh(): Promise<void> {
     const sent = performance.now();
     const ttl = currentTtl(this.#bucket, this.#options);
-    const deadline = sent + ttl * (1 - MARGIN);
+    const deadline = sent + ttl * (1 - SAFETY_MARGIN_RATIO);
     // A shorter time to live takes effect even if its answer is lost.
     this.#deadline = Math.min(this.#deadline, deadline);
     try {
-      // What expired meanwhile is not written again.
+      // A lease that expired meanwhile is not written again.
       const written = await write(this.#bucket, this.#key, this.#value, this.#revision, ttl, () => this.held());
       if (written === "conflict") {
         this.#lapse();
@@ -143,7 +143,7 @@ export class Lease {
         if (this.held()) this.#deadline = deadline;
       }
     } catch {
-      // Unknown: the next one finds out. The deadline stands.
+      // The outcome is unknown, and the next refresh finds it out. The deadline stays.
     }
   }
 
@@ -156,8 +156,7 @@ export class Lease {
 }
 
 /**
- * Writes the key over that revision, or over a later one that is this holder's own: its answer was lost. That only if `mayRepeat`
- * still holds.
+ * Writes the key over that revision. If `mayRepeat` still holds, also over a later write of this holder whose answer was lost.
  */
 async function write(
   bucket: Bucket,

@@ -39,20 +39,20 @@ export interface BucketOptions {
   readonly provision?: boolean;
 }
 
-const DEFAULT_TIMEOUT = 2_000;
+const DEFAULT_TIMEOUT_MS = 2_000;
 
 /** How many deleted keys are remembered, so that writing them again takes one request instead of three. */
-const DELETED = 1_000;
+const MAX_REMEMBERED_DELETIONS = 1_000;
 
-/** Writes under way at once; the refreshes of leases are not counted and wait for nobody. */
-const WRITES = 128;
+/** Writes in flight at once. Lease refreshes are not counted and never wait. */
+const MAX_CONCURRENT_WRITES = 128;
 
 /**
- * Opens the topology bucket, or makes it: file storage, one revision a key, keys that can expire and say so. An existing
- * one without expiry is updated in place. Rejects with an error that names the remedy where the bucket cannot be used.
+ * Opens the topology bucket, or creates it: file storage, one revision per key, and keys that can expire and leave a marker. An
+ * existing bucket without expiry is updated in place. Rejects with an error that names the remedy if the bucket cannot be used.
  */
 export async function openBucket(connection: NatsConnection, options: BucketOptions = {}): Promise<Bucket> {
-  const { name = "amqp", replicas, domain, timeout = DEFAULT_TIMEOUT, send = sendBy(connection) } = options;
+  const { name = "amqp", replicas, domain, timeout = DEFAULT_TIMEOUT_MS, send = sendBy(connection) } = options;
   if (!/^[\w-]+$/.test(name)) throw new Error(`invalid bucket name: ${name}`);
   const client = jetstream(connection, { timeout, ...(domain === undefined ? {} : { domain }) });
   const manager = await client.jetstreamManager();
@@ -81,12 +81,12 @@ class KvBucket implements Bucket {
   readonly #api: string;
   readonly #options: KvBucketOptions;
   readonly #stream: string;
-  /** The part of the bucket that this one is; empty for all of it. */
+  /** The key prefix to which this view is limited; empty for the whole bucket. */
   readonly #within: string;
   readonly #prefix: string;
   /** Where to publish to: in another domain behind its API's prefix. */
   readonly #writePrefix: string;
-  readonly #window = new Window(WRITES);
+  readonly #window = new Window(MAX_CONCURRENT_WRITES);
   /** The keys deleted last by this process, with the revisions of their markers. */
   readonly #deleted = new Map<string, number>();
 
@@ -135,7 +135,7 @@ class KvBucket implements Bucket {
   #remember(key: string, marker: number): void {
     this.#deleted.set(key, marker);
     const [oldest] = this.#deleted.keys();
-    if (this.#deleted.size > DELETED && oldest !== undefined) this.#deleted.delete(oldest);
+    if (this.#deleted.size > MAX_REMEMBERED_DELETIONS && oldest !== undefined) this.#deleted.delete(oldest);
   }
 
   refresh(key: string, value: Uint8Array, revision: number, ttl: number): Promise<Written> {
@@ -183,7 +183,7 @@ class KvBucket implements Bucket {
     return new BucketWatch(watched, listener).start();
   }
 
-  /** Writes over nothing (`revision` 0) also where a marker says that there was something. */
+  /** With `revision` 0, also writes over the marker of a deleted or expired key. */
   async #put(
     key: string,
     value: Uint8Array,

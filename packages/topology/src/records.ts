@@ -34,7 +34,7 @@ export function decodeRecord(value: Uint8Array): RawRecord | undefined {
   }
 }
 
-/** The revision that created this life of an entity: its own until it is updated, carried along from then on. */
+/** An entity's id: the one in its record, or else the revision that created it, which updates then store in the record. */
 export function idOf(raw: RawRecord, revision: number): number {
   return typeof raw.id === "number" && raw.id > 0 ? raw.id : revision;
 }
@@ -111,7 +111,7 @@ const POLICY_NUMBERS = [
   "retainedBytes",
 ] as const;
 
-/** What is no number, or no exchange, is none: the queue stays usable. */
+/** A field of the wrong type counts as absent, so that the queue stays usable. */
 function toPolicy(raw: RawRecord): QueuePolicy {
   const { deadLetter, isSingleActive, keepsDeadLetters, overflow } = raw;
   const { exchange, key } = isObject(deadLetter) ? deadLetter : {};
@@ -160,7 +160,7 @@ function isInterval(value: unknown): value is Interval {
   if (!isObject(value)) return false;
   const { from, until, closing, queueId, exchangeId, kind } = value;
   if (typeof from !== "number" || typeof queueId !== "number" || typeof exchangeId !== "number") return false;
-  // One that is closing has held up to some sequence at least.
+  // A closing interval must have the lower bound of its end.
   if (closing !== undefined && (closing !== true || until === undefined)) return false;
   return isKind(kind) && (until === undefined || typeof until === "number");
 }

@@ -1,5 +1,5 @@
 /**
- * What is bound now: does any ready queue take a message published to this exchange with this subject?
+ * Decides whether any ready queue takes a message that is published now to an exchange with a subject.
  *
  * An index over the open bindings of all queues, for mandatory publishes. `intervals.ts` looks at one queue, and at closed
  * bindings too.
@@ -14,8 +14,8 @@ export interface Open {
   readonly interval: Interval;
 }
 
-/** How many subjects an exchange remembers; beyond that it starts afresh. */
-const CACHED_SUBJECTS = 4096;
+/** How many subjects an exchange caches before the cache is cleared. */
+const MAX_CACHED_SUBJECTS = 4096;
 
 /** The open bindings of all queues by subject. */
 export class Routes {
@@ -26,7 +26,7 @@ export class Routes {
   /** Exchange → subject → the answer. */
   readonly #caches = new Map<string, Map<string, boolean>>();
 
-  /** `counts` says whether an open interval is one of the present, ready life of its queue and its exchange. */
+  /** `counts` says whether an open interval belongs to the current queue and exchange of its names, and both are ready. */
   constructor(root: string, counts: (open: Open) => boolean) {
     this.#root = root;
     this.#counts = counts;
@@ -50,7 +50,7 @@ export class Routes {
     if (pairs.length > 0) this.#indexed.set(key, pairs);
   }
 
-  /** What `counts` says of this exchange's bindings may have changed. */
+  /** The result of `counts` may have changed for this exchange's bindings. */
   forget(exchange: string): void {
     this.#caches.delete(exchange);
   }
@@ -61,7 +61,7 @@ export class Routes {
     const known = cache?.get(subject);
     if (known !== undefined) return known;
     const found = this.#index.some(subject, this.#counts);
-    if (cache === undefined || cache.size >= CACHED_SUBJECTS) {
+    if (cache === undefined || cache.size >= MAX_CACHED_SUBJECTS) {
       cache = new Map();
       this.#caches.set(exchange, cache);
     }

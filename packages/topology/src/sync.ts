@@ -6,15 +6,15 @@
  */
 import { BucketSilent } from "./bucket.ts";
 
-/** How long a bucket may be silent: its servers elect a leader in 5 to 9 s (measured), milliseconds. */
-const SILENCE = 18_000;
-/** How long its leader may know less than was seen and learn nothing: one that was just elected may be reading its log. */
-const BEHIND = 5_000;
-const PAUSE = 100;
+/** How long a bucket may be silent: its servers elect a leader in 5 to 9 s (measured). */
+const ELECTION_TIMEOUT_MS = 18_000;
+/** How long the bucket's leader may stay behind a seen revision without progress: a new leader may be reading its log. */
+const LAGGING_LEADER_TIMEOUT_MS = 5_000;
+const RETRY_DELAY_MS = 100;
 
 /**
- * The bucket's latest revision, in spite of an election among its servers. Less than `seen` is an answer only when it
- * stays so: then the bucket was set back.
+ * The bucket's latest revision, waiting out an election among its servers. A revision below `seen` is returned only if it
+ * persists: then the bucket was rolled back.
  */
 export async function latestRevision(lastRevision: () => Promise<number>, seen: number): Promise<number> {
   const began = performance.now();
@@ -25,22 +25,22 @@ export async function latestRevision(lastRevision: () => Promise<number>, seen: 
       const last = await lastRevision();
       if (last !== known) learnt = performance.now();
       known = last;
-      if (last >= seen || performance.now() - learnt > BEHIND) return last;
+      if (last >= seen || performance.now() - learnt > LAGGING_LEADER_TIMEOUT_MS) return last;
     } catch (error) {
-      if (!(error instanceof BucketSilent) || performance.now() - began > SILENCE) throw error;
+      if (!(error instanceof BucketSilent) || performance.now() - began > ELECTION_TIMEOUT_MS) throw error;
     }
-    await new Promise((resolve) => setTimeout(resolve, PAUSE));
+    await new Promise((resolve) => setTimeout(resolve, RETRY_DELAY_MS));
   }
 }
 
-/** One catch-up at a time; those who ask while one is under way share the next. */
+/** One catch-up at a time; calls made while one is running share the next. */
 export class Sync {
   readonly #catchUp: () => Promise<void>;
-  /** What the callers of this tick wait for; its request is not sent yet. */
+  /** The catch-up that the callers of this tick wait for; its request is not sent yet. */
   #waiting: Promise<void> | undefined;
   #underWay: Promise<unknown> = Promise.resolve();
 
-  /** `catchUp` sends a request and resolves when the cache holds everything the answer speaks of. */
+  /** `catchUp` sends a request and resolves when the cache has reached the revision in the answer. */
   constructor(catchUp: () => Promise<void>) {
     this.#catchUp = catchUp;
   }

@@ -1,8 +1,8 @@
 /**
  * The topology: exchanges, queues and bindings, read from the local cache and written to the bucket.
  *
- * It stores and decides nothing. Every write is a compare-and-set and resolves when the local cache has it, so whoever is
- * answered next sees it (HIP §1).
+ * It only stores; the caller decides. Every write is a compare-and-set and resolves when the local cache has it, so the next
+ * client to be answered sees it (HIP §1).
  */
 import type { ExchangeKind } from "@amqp/translator";
 import { type Bucket, BucketRolledBack, type Entry, type LeaseCheck, type Watch, type Written } from "./bucket.ts";
@@ -25,11 +25,11 @@ import { type RoutedBinding, type RoutedBindings, type RoutedRecord, routedKey }
 import type { Settings } from "./settings.ts";
 import { latestRevision, Sync } from "./sync.ts";
 
-/** Where the topology is, and who is told when it can no longer be followed. */
+/** The topology's subject root, and its callbacks. */
 export interface TopologyOptions {
   /** The first words of every subject: `amqp`, or a namespace's own. */
   readonly root: string;
-  /** Told once: the bucket is gone for good (deleted, set back, connection closed), and the cache is stale from now on. */
+  /** Called once: the bucket is gone for good (deleted, rolled back, connection closed), and the cache is stale from now on. */
   lost(error: Error): void;
   /** A value in the bucket is no record; it counts as absent, and its key stays taken. */
   unreadable?(key: string): void;
@@ -41,7 +41,7 @@ export interface TopologyOptions {
 
 /** The cache of the bucket and the writes to it. */
 export class Topology {
-  /** The first words of every subject, for whoever spells one. */
+  /** The first tokens of every subject. */
   readonly root: string;
   readonly #bucket: Bucket;
   readonly #cache: TopologyCache;
@@ -57,12 +57,12 @@ export class Topology {
     this.#cache = cache;
     this.#watch = watch;
     this.#sync = new Sync(async () => {
-      // Rejects where the watch has ended: then no answer is worth waiting for.
+      // Rejects if the watch has ended: then no answer is worth waiting for.
       await watch.caughtUp(0);
       const seen = cache.revision;
       const last = await latestRevision(() => bucket.lastRevision(), seen);
       if (last < seen) {
-        // What was answered from revisions that no longer exist cannot be taken back: fail closed (HIP §5).
+        // Answers that relied on the lost revisions cannot be taken back: fail closed (HIP §5).
         const error = new BucketRolledBack(
           `the bucket went back from revision ${seen} to ${last}: was its stream restored?`,
         );
@@ -113,7 +113,7 @@ export class Topology {
     return this.#cache.queue(name);
   }
 
-  /** Those that were declared. */
+  /** The declared exchanges, without the predeclared ones. */
   exchanges(): Iterable<Exchange> {
     return this.#cache.exchanges();
   }
@@ -127,12 +127,12 @@ export class Topology {
     return this.#cache.levelsOf(queue);
   }
 
-  /** All binding records of that queue name, those of an earlier life of it included. */
+  /** All binding records of that queue name, including those of earlier queues of that name. */
   bindingsOf(queue: string): readonly Binding[] {
     return this.#cache.bindingsOf(queue);
   }
 
-  /** All binding records of that exchange name, those of an earlier life of it included. */
+  /** All binding records of that exchange name, including those of earlier exchanges of that name. */
   bindingsFrom(exchange: string): readonly Binding[] {
     return this.#cache.bindingsFrom(exchange);
   }
@@ -205,15 +205,15 @@ export class Topology {
     return this.#cache.settings();
   }
 
-  /** What concerns all replicas; not clean where nothing is stored. */
+  /** The state that all replicas share; not clean if nothing is stored. */
   fleet(): Fleet {
     return this.#cache.fleet();
   }
 
   /**
-   * Whether a ready queue takes what is published to this exchange now: by an open interval of the present life of the
-   * queue and of the exchange, or, on the default exchange, by its name. `subject` is the translator's for the same
-   * exchange and key. A `false` is provisional until {@link sync} has passed. Does not allocate for a known subject.
+   * Whether a ready queue takes a message published to this exchange now: by an open interval with the current ids of the queue
+   * and the exchange, or, on the default exchange, by its name. `subject` is the translator's for the same exchange and key. A
+   * `false` is provisional until {@link sync} has passed. Does not allocate for a known subject.
    */
   routes(exchange: string, routingKey: string, subject: string): boolean {
     return this.#cache.routes(exchange, routingKey, subject);
@@ -225,17 +225,17 @@ export class Topology {
   }
 
   /**
-   * Whether the message stored at this sequence on this subject was ever put in this queue: by its implicit binding or
-   * any interval, closed ones included, of its present life. A `false` is provisional until {@link sync} has passed.
-   * Does not allocate for a known subject.
+   * Whether the message stored at this sequence on this subject was ever put in this queue: by its implicit binding, or by any
+   * interval with its current id, closed ones included. A `false` is provisional until {@link sync} has passed. Does not
+   * allocate for a known subject.
    */
   holds(queue: string, subject: string, sequence: number): boolean {
     return this.#cache.holds(queue, subject, sequence);
   }
 
   /**
-   * Whether nobody knows yet if that message is in this queue: no interval holds it, but one may, whose end is not written
-   * yet ({@link Interval.closing}). It is neither to be delivered nor to be dropped. Provisional, as {@link holds}.
+   * Whether it is still unknown if that message is in this queue: no interval holds it, but one whose end is not written yet
+   * may ({@link Interval.closing}). The message must be neither delivered nor dropped. Provisional, as {@link holds}.
    */
   isUndecided(queue: string, subject: string, sequence: number): boolean {
     return this.#cache.isUndecided(queue, subject, sequence);
@@ -275,8 +275,8 @@ export class Topology {
   }
 
   /**
-   * Writes a new exchange. As with every write here: resolves when the own cache has it; "conflict" means that somebody
-   * else was first, and that the cache has caught up with him; a rejection is an unknown outcome (sync, then look).
+   * Writes a new exchange. Like every write here, it resolves when the local cache has the record. "conflict" means that
+   * another writer was first, and that the cache has its write. A rejection is an unknown outcome: sync, then read.
    */
   async createExchange(name: string, record: ExchangeRecord): Promise<Exchange | "conflict"> {
     const stored = await this.#create(exchangeKey(name), record);
@@ -361,8 +361,7 @@ export class Topology {
   }
 
   async #update(key: string, { id, revision }: Stored, change: object): Promise<Stored | "conflict"> {
-    // What this version does not know of the record is written back with it. Where the cache is past the caller's
-    // revision, the bucket is as well.
+    // Fields that this version does not know are written back. If the cache is past the caller's revision, so is the bucket.
     const raw = this.#cache.raw(key, revision);
     if (raw === undefined) return "conflict";
     const value = encodeRecord({ ...raw, ...change, id });
@@ -375,7 +374,7 @@ export class Topology {
     return written === "conflict" ? written : "removed";
   }
 
-  /** A write's outcome once the cache has it; after a conflict, once the cache has what it conflicted with. */
+  /** Resolves to a write's outcome once the cache has the write; after a conflict, once it has the conflicting one. */
   async #applied(write: Promise<Written>): Promise<Written> {
     const written = await write;
     await (written === "conflict" ? this.sync() : this.applied(written));

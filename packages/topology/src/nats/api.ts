@@ -30,7 +30,7 @@ export const ERROR = {
 /** A refusal by JetStream, with the server's own number for it. */
 export class ApiError extends Error {
   readonly code: number;
-  /** It answered: nothing was changed. */
+  /** JetStream answered, so nothing was changed. */
   readonly timeout: boolean = false;
 
   constructor(code: number, description: string) {
@@ -44,11 +44,11 @@ interface Answer extends StreamLeadership {
   readonly error?: { readonly err_code?: number; readonly description?: string };
 }
 
-/** How long to wait before a request that nobody took is sent again. */
-const NO_LEADER_PAUSE = 100;
+/** The delay before a request that found no leader is sent again. */
+const NO_LEADER_RETRY_MS = 100;
 
-/** How long one attempt of a read waits: what is asked while the connection is away is never sent by the client. */
-const READ_ATTEMPT = 400;
+/** The timeout of one attempt of a read: the client never sends a request that is made while it is disconnected. */
+const READ_ATTEMPT_TIMEOUT_MS = 400;
 
 /** Sends a request and resolves to its answer's text; rejects with the errors of the NATS client's own `request`. */
 export type SendRequest = (
@@ -93,7 +93,7 @@ export interface RequestLimits {
   readonly headers?: Readonly<Record<string, string>>;
   /** A read may be asked again while it is not answered; a write whose answer is missing has an unknown outcome. */
   readonly isRead?: boolean;
-  /** Of a write, asked before each attempt. */
+  /** Called before each attempt of a write. */
   readonly leaseCheck?: LeaseCheck | undefined;
 }
 
@@ -113,9 +113,9 @@ export async function request<T>(
     const left = Math.max(1, end - performance.now());
     leaseCheck?.();
     try {
-      // Not a moment later than it was permitted.
+      // Sent in the tick of the lease check.
       const options = {
-        timeout: isRead ? Math.min(left, READ_ATTEMPT) : left,
+        timeout: isRead ? Math.min(left, READ_ATTEMPT_TIMEOUT_MS) : left,
         headers,
         atOnce: leaseCheck !== undefined,
       };
@@ -127,19 +127,19 @@ export async function request<T>(
       if (answer.error === undefined) return answer;
       throw new ApiError(answer.error.err_code ?? 0, answer.error.description ?? "refused by JetStream");
     } catch (error) {
-      const again = isNoResponders(error) || isUnled(error) || (isRead && error instanceof TimeoutError);
-      if (error instanceof ApiError && !isUnled(error)) throw error;
-      if (!again || performance.now() + NO_LEADER_PAUSE >= end) {
+      const again = isNoResponders(error) || isLeaderless(error) || (isRead && error instanceof TimeoutError);
+      if (error instanceof ApiError && !isLeaderless(error)) throw error;
+      if (!again || performance.now() + NO_LEADER_RETRY_MS >= end) {
         const why = error instanceof Error ? error.message : String(error);
         throw new BucketSilent(`JetStream did not answer ${subject}: ${why}`, { cause: error });
       }
     }
-    await new Promise((resolve) => setTimeout(resolve, NO_LEADER_PAUSE));
+    await new Promise((resolve) => setTimeout(resolve, NO_LEADER_RETRY_MS));
   }
 }
 
-/** Nobody leads just now: nothing happened. */
-function isUnled(error: unknown): boolean {
+/** Whether the servers have no leader now, so that the request was not executed. */
+function isLeaderless(error: unknown): boolean {
   return (
     error instanceof ApiError && (error.code === ERROR.clusterNotAvailable || error.code === ERROR.clusterNoLeader)
   );
@@ -166,7 +166,7 @@ export function isGoneBlock(block: string): boolean {
   return /^(?:KV-Operation: *(?:DEL|PURGE)|Nats-Marker-Reason:)/im.test(block);
 }
 
-/** Where a pushed message stands. */
+/** The position of a pushed message. */
 export interface Position {
   /** Its sequence in the stream: the revision. */
   readonly revision: number;

@@ -11,7 +11,7 @@ export class Waiters {
   #waiting: Waiter[] = [];
   #reached = 0;
 
-  /** Everything at or below it has been told. */
+  /** Every entry up to this revision has been reported. */
   get reached(): number {
     return this.#reached;
   }
@@ -21,7 +21,7 @@ export class Waiters {
     return this.#waiting.length === 0;
   }
 
-  /** Resolves at the next {@link reach} that comes so far. */
+  /** Resolves when {@link reach} is called with this revision or a later one. */
   wait(revision: number): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#waiting.push({ revision, resolve, reject });
@@ -36,7 +36,7 @@ export class Waiters {
     for (const waiter of waiting) if (waiter.revision <= this.#reached) waiter.resolve();
   }
 
-  /** Nothing comes any more. */
+  /** Rejects all waiters: no more revisions come. */
   fail(error: Error): void {
     const waiting = this.#waiting;
     this.#waiting = [];

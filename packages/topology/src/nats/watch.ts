@@ -1,16 +1,16 @@
 /**
- * The watch of the bucket: its log in order, by a push consumer that is made anew whenever it may have missed something.
+ * Watches the bucket: reports its log in order, through a push consumer that is recreated whenever it may have missed an entry.
  *
- * Used by: nats.ts. Separate because it is a small machine of its own. The client's ordered consumer is not used: after a
- * restart of the server it notices the loss only by missed heartbeats (ten seconds, later a minute), and it resumes
- * behind the last entry it saw, so that a deletion whose marker has expired meanwhile would never be learnt. Here every
- * new consumer replays the latest entry of each key, and what the replay lacks is told as deleted.
+ * The client's ordered consumer is not used. After a restart of the server it notices the loss only by missed heartbeats (ten
+ * seconds, later a minute), and it resumes after the last entry it saw, so it would miss a deletion whose marker has expired
+ * meanwhile. Here every new consumer replays the latest entry of each key, and keys that the replay lacks are reported as
+ * deleted.
  *
- * A bucket keeps one revision of a key. What is written again before it was sent is skipped, and its successor comes
- * later than entries that are younger than itself; what expired or was purged never comes. So to have seen a revision is
- * not to have been told all before it. The watch is SETTLED while revisions come without a gap; a gap (a replay is one)
- * unsettles it until the stream's leader says that nothing is left behind what was told, or until everything that was
- * in the stream after the last gap has been told.
+ * A bucket keeps one revision of a key. An entry that is overwritten before it was sent is skipped, and its successor arrives
+ * after entries that are newer than the skipped one; an expired or purged entry never arrives. So seeing a revision does not
+ * prove that all earlier changes were reported. The watch is settled while revisions arrive without a gap. A gap (a replay is
+ * one) unsettles it until the stream's leader confirms that no entry is left after the reported ones, or until every entry that
+ * was in the stream after the last gap has been reported.
  *
  * States: unsettled ⇄ settled, unsettled → unsettled (a new consumer), either → ended (stopped, or lost).
  */
@@ -21,30 +21,30 @@ import { latestRevision } from "../sync.ts";
 import { ERROR, isDeleted, isGone, positionOf } from "./api.ts";
 import { Waiters } from "./waiters.ts";
 
-/** What a watch needs to know of its bucket. */
+/** The parts of a bucket that a watch needs. */
 export interface Watched {
   readonly connection: NatsConnection;
   readonly manager: JetStreamManager;
   readonly stream: string;
   /** `$KV.<bucket>.` */
   readonly prefix: string;
-  /** When it was made: tells it from a later one of that name. */
+  /** The bucket's creation time, which distinguishes it from a later one of that name. */
   created(): Promise<string>;
   lastRevision(): Promise<number>;
   /** Whether the stream may still hold anything above this revision, asked of its leader. */
   holdsAbove(revision: number): Promise<boolean>;
 }
 
-const HEARTBEAT = 1_000;
-/** Silence after which the consumer counts as gone, milliseconds. */
-const SILENCE = 3_500;
-const FIRST_PAUSE = 5;
-const LAST_PAUSE = 50;
-const LAST_RETRY = 250;
+const HEARTBEAT_INTERVAL_MS = 1_000;
+/** After this long without a message, the consumer counts as gone. */
+const HEARTBEAT_TIMEOUT_MS = 3_500;
+const FIRST_DELAY_MS = 5;
+const MAX_PROBE_DELAY_MS = 50;
+const MAX_RETRY_DELAY_MS = 250;
 /** For minutes, a cluster keeps placing consumers on an unreachable server. Another consumer may get another server. */
 const PLACEMENT_TIMEOUT_MS = 500;
-/** Every so many attempts, the full timeout applies: the cluster may just be slow. */
-const PATIENT_ATTEMPT = 5;
+/** Every nth attempt has the full timeout: the cluster may just be slow. */
+const FULL_TIMEOUT_EVERY_ATTEMPTS = 5;
 /** A member that is cut off from the stream's leader gets no entries, but its consumer still sends heartbeats. */
 const STALL_TIMEOUT_MS = 1_000;
 
@@ -53,8 +53,8 @@ export class BucketWatch implements Watch {
   readonly #bucket: Watched;
   readonly #listener: BucketListener;
   #state: "unsettled" | "settled" | "ended" = "unsettled";
-  /** The live keys as the listener was told, with their revisions. */
-  readonly #told = new Map<string, number>();
+  /** The live keys as reported to the listener, with their revisions. */
+  readonly #reported = new Map<string, number>();
   /** The keys of this consumer's replay, until it has settled. */
   #replayed: Set<string> | undefined;
   readonly #waiters = new Waiters();
@@ -79,7 +79,7 @@ export class BucketWatch implements Watch {
     this.#listener = listener;
   }
 
-  /** Resolves when the initial replay has been told. */
+  /** Resolves when the initial replay has been reported. */
   async start(): Promise<this> {
     try {
       await this.#open(this.#generation);
@@ -90,8 +90,8 @@ export class BucketWatch implements Watch {
     }
     void this.#followConnection();
     this.#clock = setInterval(() => {
-      if (performance.now() - this.#heard > SILENCE) this.#reopen();
-    }, HEARTBEAT);
+      if (performance.now() - this.#heard > HEARTBEAT_TIMEOUT_MS) this.#reopen();
+    }, HEARTBEAT_INTERVAL_MS);
     this.#clock.unref();
     return this;
   }
@@ -111,7 +111,7 @@ export class BucketWatch implements Watch {
 
   #wait(revision: number): Promise<void> {
     const told = this.#waiters.wait(revision);
-    void this.#probe(FIRST_PAUSE);
+    void this.#probe(FIRST_DELAY_MS);
     return told;
   }
 
@@ -124,7 +124,7 @@ export class BucketWatch implements Watch {
     if (created !== this.#created) throw new BucketGone("the bucket was deleted, and made anew");
     const last = await latestRevision(() => this.#bucket.lastRevision(), reached);
     if (generation !== this.#generation) return;
-    // What was answered from revisions that no longer exist cannot be taken back: fail closed (HIP §5).
+    // Answers that relied on the lost revisions cannot be taken back: fail closed (HIP §5).
     if (last < reached) throw new BucketRolledBack(`the bucket went back from revision ${reached} to ${last}`);
     const inbox = createInbox();
     this.#delivered = 0;
@@ -146,7 +146,7 @@ export class BucketWatch implements Watch {
       replay_policy: ReplayPolicy.Instant,
       filter_subject: `${prefix}>`,
       flow_control: true,
-      idle_heartbeat: nanos(HEARTBEAT),
+      idle_heartbeat: nanos(HEARTBEAT_INTERVAL_MS),
       mem_storage: true,
       num_replicas: 1,
     });
@@ -154,13 +154,13 @@ export class BucketWatch implements Watch {
       await (isHurried && connection.info?.cluster !== undefined ? Promise.race([adding, placementTimeout()]) : adding);
     } catch (error) {
       if (codeOf(error) !== ERROR.clusterNotAvailable) throw error;
-      // A server that is cut off from the cluster's leader refuses what that leader does.
+      // A server that is cut off from the cluster's leader refuses a request that the leader may still execute.
       await elapsed(PLACEMENT_TIMEOUT_MS);
       if (this.#delivered === 0) throw error;
     }
   }
 
-  /** What this consumer sent may not be all: another one replays. Goes on until there is one, or the bucket is gone. */
+  /** Replaces a consumer that may have missed entries. Retries until a new one replays, or the bucket is gone. */
   #reopen(): void {
     if (this.#state === "ended") return;
     this.#state = "unsettled";
@@ -171,9 +171,9 @@ export class BucketWatch implements Watch {
 
   async #retry(generation: number): Promise<void> {
     let attempts = 0;
-    for (let pause = FIRST_PAUSE; generation === this.#generation; pause = Math.min(pause * 2, LAST_RETRY)) {
+    for (let pause = FIRST_DELAY_MS; generation === this.#generation; pause = Math.min(pause * 2, MAX_RETRY_DELAY_MS)) {
       try {
-        await this.#open(generation, ++attempts % PATIENT_ATTEMPT !== 0);
+        await this.#open(generation, ++attempts % FULL_TIMEOUT_EVERY_ATTEMPTS !== 0);
         if (generation === this.#generation) this.#isOpening = false;
         return await this.#probe(0);
       } catch (error) {
@@ -204,7 +204,7 @@ export class BucketWatch implements Watch {
       this.#state = "unsettled";
     }
     this.#position = revision;
-    this.#tell(message, revision);
+    this.#report(message, revision);
     if (this.#state === "settled") this.#waiters.reach(revision);
     else void this.#probe(0);
   }
@@ -218,19 +218,19 @@ export class BucketWatch implements Watch {
     if (last && Number(last) !== this.#delivered) this.#reopen();
   }
 
-  #tell(message: Msg, revision: number): void {
+  #report(message: Msg, revision: number): void {
     const key = message.subject.slice(this.#bucket.prefix.length);
     this.#replayed?.add(key);
     // A member that lags replays keys that were deleted since.
-    if (revision <= (this.#told.get(key) ?? this.#waiters.reached)) return;
+    if (revision <= (this.#reported.get(key) ?? this.#waiters.reached)) return;
     const gone = isGone(message.headers);
-    if (gone) this.#told.delete(key);
-    else this.#told.set(key, revision);
+    if (gone) this.#reported.delete(key);
+    else this.#reported.set(key, revision);
     const value = gone ? undefined : message.data;
     this.#listener.entry({ key, value, revision, isDeleted: isDeleted(message.headers) });
   }
 
-  /** Asks the stream's leader, while somebody waits or the watch is unsettled, what is left to come. */
+  /** Asks the stream's leader whether entries are left, while a caller waits or the watch is unsettled. */
   async #probe(first: number): Promise<void> {
     if (this.#probing) return;
     this.#probing = true;
@@ -242,7 +242,10 @@ export class BucketWatch implements Watch {
         const code = codeOf(error);
         if (code === ERROR.consumerNotFound || code === ERROR.streamNotFound) this.#reopen();
       });
-      pause = position === this.#position ? Math.min(Math.max(pause * 2, FIRST_PAUSE), LAST_PAUSE) : FIRST_PAUSE;
+      pause =
+        position === this.#position
+          ? Math.min(Math.max(pause * 2, FIRST_DELAY_MS), MAX_PROBE_DELAY_MS)
+          : FIRST_DELAY_MS;
     } while (this.#state === "unsettled" || (this.#state === "settled" && !this.#waiters.empty));
     this.#probing = false;
   }
@@ -255,11 +258,11 @@ export class BucketWatch implements Watch {
     const position = this.#position;
     const isSame = (): boolean => generation === this.#generation && this.#state !== "ended";
     if (!isSame()) return;
-    // Nothing was skipped since the question, and what was there at the question has been told.
+    // No entry was skipped since the request, and all entries that existed then have been reported.
     if (this.#replayed === undefined && gaps === this.#gaps && position >= last) {
       this.#settle(position);
     } else if (!(await this.#bucket.holdsAbove(position)) && isSame() && position === this.#position) {
-      // Nothing is left behind what was told: the latest revision of every key has been.
+      // No entry is left after the reported ones, so the latest revision of every key has been reported.
       this.#settle(Math.max(position, last));
     } else if (isSame() && position === this.#position) {
       this.#stalledAt ??= performance.now();
@@ -289,9 +292,9 @@ export class BucketWatch implements Watch {
     const replayed = this.#replayed;
     this.#replayed = undefined;
     if (replayed !== undefined) {
-      for (const key of this.#told.keys()) {
+      for (const key of this.#reported.keys()) {
         if (replayed.has(key)) continue;
-        this.#told.delete(key);
+        this.#reported.delete(key);
         this.#listener.entry({ key, value: undefined, revision });
       }
     }
@@ -305,7 +308,7 @@ export class BucketWatch implements Watch {
     });
     for await (const { type } of connection.status()) {
       if (this.#state === "ended") return;
-      // Whatever server it is now: the consumer may be gone, and what it sent meanwhile is.
+      // On whichever server the client is now, the consumer may be gone, and the entries that it sent meanwhile are lost.
       if (type === "reconnect") this.#reopen();
     }
   }

@@ -23,7 +23,12 @@ export interface StreamSurvey extends StreamPlan {
 }
 
 /** If NATS refuses one of these changes, provisioning fails; any other refusal is a warning. */
-const REQUIRED: readonly string[] = ["retention", "num_replicas", "allow_msg_ttl", "subject_delete_marker_ttl"];
+const REQUIRED_SETTINGS: readonly string[] = [
+  "retention",
+  "num_replicas",
+  "allow_msg_ttl",
+  "subject_delete_marker_ttl",
+];
 
 /** Reads, creates and updates streams by the provisioning rules. */
 export class Provisioner {
@@ -83,7 +88,7 @@ export class Provisioner {
       await this.#api(`STREAM.UPDATE.${name}`, { ...config, ...update });
       this.#report("info", `${label}: ${setting} changed ${text}`);
     } catch (error) {
-      if (codeOf(error) === undefined || REQUIRED.includes(setting)) throw error;
+      if (codeOf(error) === undefined || REQUIRED_SETTINGS.includes(setting)) throw error;
       this.#report("warn", `${label}: ${setting} could not be changed ${text}: ${(error as Error).message}`);
     }
   }
