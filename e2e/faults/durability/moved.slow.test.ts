@@ -1,11 +1,12 @@
 // Power cuts right after a synced message was copied and its original deleted, by the gateway or by nats-server itself.
+import { execFileSync } from "node:child_process";
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { connect as connectNats } from "@nats-io/transport-node";
 import amqplib from "amqplib";
 import { afterEach, expect, it, type TestContext } from "vitest";
-import { type Gateway, startGateway } from "../../harness/gateway.ts";
+import { BIN, type Gateway, startGateway } from "../../harness/gateway.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { mountDisk, whyNoDisk } from "../../harness/power-cut.ts";
@@ -129,4 +130,21 @@ it("keeps the messages of a block that a trim has replaced by an unsynced file",
   await manager.streams.purge("AMQP", { seq: 31 });
   expect(blocksOf("AMQP")).not.toEqual(before);
   await expectAll(await cutPower(), "waiting");
+});
+
+it("keeps a backup and a restored store once their commands have reported success", async (context) => {
+  const { disk, gateway, channel } = await start(context);
+  await channel.assertQueue("saved");
+  for (const text of TEXTS) channel.sendToQueue("saved", Buffer.from(text), { persistent: true });
+  await channel.waitForConfirms();
+  await gateway.stop();
+  const [backup, restored] = [join(disk.path, "..", "backup"), join(disk.path, "..", "restored")];
+  for (const [command, dataDir] of [
+    ["backup", disk.path],
+    ["restore", restored],
+  ] as const) {
+    execFileSync(process.execPath, [BIN, command, backup, "--data-dir", dataDir], { stdio: "ignore" });
+    await disk.cutPower();
+  }
+  await expectAll(await startGateway({ dataDir: restored, env: { AMQP_PROFILE: "rabbitmq" } }), "saved");
 });

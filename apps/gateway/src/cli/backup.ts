@@ -13,6 +13,7 @@ import { readStreamSize } from "../config/config.ts";
 import type { Machine } from "../config/folders.ts";
 import { gatherSettings } from "../config/gather.ts";
 import { addSettings, settingFlags } from "../config/options.ts";
+import { flushTree } from "../nats/embedded/disk/flush.ts";
 import { EmbeddedServer } from "../nats/embedded/embedded.ts";
 import { createIssuerSeed, embeddedLogin } from "../nats/embedded-logins.ts";
 import { findNatsServer } from "../nats/install/nats-server.ts";
@@ -54,7 +55,9 @@ async function runBackup(place: Place, folder: string): Promise<void> {
       `${place.dataDir} has no data`,
       "set --data-dir (AMQP_DATA_DIR) or NATS_URL as for the gateway",
     );
-  printStreams(await runJob("backup", place, folder, backUp));
+  const manifest = await runJob("backup", place, folder, backUp);
+  await flushTree(folder);
+  printStreams(manifest);
   print(`backed up to ${folder}`);
 }
 
@@ -74,6 +77,8 @@ async function runRestore(place: Place, folder: string, wantedReplicas: number |
     await restore(job, manifest, mayBeCluster ? wantedReplicas : 1);
     return count;
   });
+  // nats-server does not sync the files that it restores.
+  if (place.dataDir !== undefined) await flushTree(place.dataDir);
   printStreams(manifest);
   print(`restored the backup of ${manifest.created} with ${replicas} ${replicas === 1 ? "replica" : "replicas"}`);
   if (manifest.hasUsers && place.dataDir === undefined)
