@@ -1,9 +1,7 @@
 /**
- * An AMQP 0-9-1 connection: octets to frames to channels, the methods of channel 0, and its end.
- *
- * Responsibilities: which frame may come in which state; the channels by number; what bounds the connection (read pauses,
- * quota, limits); requeueing and deleting what it leaves, once, whichever side ends it. Used by: the server, by `amqp091`;
- * handshake, channels and outbox know it by the interfaces that they declare. It knows no socket: a transport is handed to it.
+ * An AMQP 0-9-1 connection over a transport: decodes frames, checks them against the state, hands them to channels, runs the
+ * methods of channel 0, and applies read pauses, quota and limits. Whichever side ends it, its deliveries are requeued and its
+ * exclusive queues deleted exactly once.
  *
  *   handshake ─► running ─► closed
  *      │            └─ an error: connection.close sent ─► closing ─ close-ok, or time up ─► closed
@@ -48,7 +46,7 @@ import { dispatch } from "./methods/table.ts";
 import { Outbox } from "./outbox.ts";
 import { type CloseReason, toCloseReason } from "./reply.ts";
 
-const NOTHING: Buffer = Buffer.alloc(0);
+const NO_BYTES: Buffer = Buffer.alloc(0);
 /** What a TLS handshake begins with: a record of type 22, version 3. */
 const TLS: Buffer = Buffer.from([22, 3]);
 const NO_TLS = "the peer speaks TLS, and this port does not: set AMQP_TLS_CERT, or AMQP_TLS_DEVELOPMENT to try it";
@@ -75,7 +73,7 @@ export class Connection
 
   #decoder: FrameDecoder;
   /** The protocol header, as far as it has come. */
-  #header: Buffer = NOTHING;
+  #header: Buffer = NO_BYTES;
   /** The client has sent something. */
   #began: boolean = false;
   #handshakeOctets = 0;
@@ -111,7 +109,7 @@ export class Connection
     services.log.debug(this.#fields(), "connection accepted");
   }
 
-  // What is received.
+  // Input.
 
   receive(chunk: Buffer): void {
     if (this.#state === "closed") return;
@@ -215,7 +213,7 @@ export class Connection
   }
 
   #run(method: Method): Outcome {
-    // While closing, only the end of it counts.
+    // While closing, only connection.close and close-ok are handled.
     if (this.#state === "closing") return this.#runClosing(method);
     switch (method.name) {
       case "connection.start-ok":
@@ -268,7 +266,7 @@ export class Connection
 
   resumeLogin(): void {
     this.#pauses.resume("login");
-    this.receive(NOTHING); // the frames that waited
+    this.receive(NO_BYTES); // the frames that waited
   }
 
   /** Some clients count a frame without the eight octets around its payload, which RabbitMQ accepts too. */
@@ -292,7 +290,7 @@ export class Connection
 
   // LoginOwner.
 
-  /** Told to clients that asked for it, once the connection is open, when it changes. */
+  /** Notifies clients with the connection.blocked capability of each change, once the connection is open. */
   blocked(reason: string | undefined): void {
     if (this.#state !== "running" || !this.#handshake.client.connectionBlocked) return;
     if (this.#blocked === (reason !== undefined)) return;
@@ -374,7 +372,7 @@ export class Connection
     }
   }
 
-  // What is sent.
+  // Output.
 
   drained(): void {
     this.outbox.drained();
@@ -383,7 +381,7 @@ export class Connection
 
   /** DeliveryGateOwner. */
   get mayDeliver(): boolean {
-    // One that ends is owed its answer, and reads no deliveries before it.
+    // A closing connection must get its close-ok, and reads no deliveries before that.
     return this.#client === undefined || this.#ended !== undefined || this.virtualHost.holdsLease;
   }
 
@@ -391,12 +389,12 @@ export class Connection
     return this.virtualHost.leaseRestored?.();
   }
 
-  /** DeliveryGateOwner: delivery tags are used up, so the client starts anew; what it held is requeued as of any lost connection. */
+  /** DeliveryGateOwner: the discarded output used up delivery tags, so the client must reconnect. Its deliveries are requeued. */
   voided(): void {
     this.fail(refuse("stood-still"));
   }
 
-  /** A peer that does not read is not read either; its commands go on when it does. */
+  /** Pauses reading from a peer that does not read its socket, and resumes its commands when it does. */
   #checkUnsent(): void {
     if (this.outbox.congested) {
       this.#pauses.pause("unsent");
@@ -406,11 +404,11 @@ export class Connection
     }
   }
 
-  // Its end.
+  // Closing.
 
   /**
-   * The client settles what it has received, and then learns which of its publishes are stored: so neither comes twice after it has
-   * connected to another gateway. amqplib does not send the acknowledgements that it has written in the turn in which a close arrives.
+   * Waits for the client to settle its deliveries and then to receive its confirms, so that nothing is repeated after it connects
+   * to another gateway. amqplib drops the acknowledgements that it has written in the turn in which a close arrives.
    */
   async settled(): Promise<void> {
     this.outbox.credit.end();
@@ -420,8 +418,8 @@ export class Connection
   }
 
   /**
-   * Closes the connection with an error that the client can read: a refusal, of `method` if there was one; or what was
-   * thrown, which is malformed input, JetStream that did not answer, or a bug (541).
+   * Closes the connection with an error for the client. `cause` is a refusal (of `method`, if given) or an exception: malformed
+   * input, a JetStream timeout, or a bug (541).
    */
   fail(cause: unknown, method?: MethodName): void {
     if (this.#state === "closing" || this.#state === "closed") return;
@@ -451,8 +449,8 @@ export class Connection
   }
 
   /**
-   * The peer has a moment to answer. Everything is requeued and deleted at once; where the close is no fault of the client, what it
-   * settles before its answer counts.
+   * Sends connection.close and gives the peer a moment to answer. Deliveries are requeued and exclusive queues deleted at once,
+   * unless the close is forced: then the client's settlements before its close-ok still apply.
    */
   #close(reason: CloseReason, isForced: boolean = false): void {
     this.#reason = reason.replyText;
@@ -465,12 +463,12 @@ export class Connection
     void this.#end();
     this.outbox.method(0, "connection.close", reason);
     this.outbox.flush();
-    // Whatever paused reading: the answer is to be received, and the rest costs nothing any more.
+    // Clear every read pause: the close-ok must be received, and other frames are cheap now.
     this.#pauses.clear();
     this.#closeTimer = setTimeout(() => this.#closeTransport("destroy"), this.limits.closing);
   }
 
-  /** Answered when everything is requeued and deleted; while JetStream is away, that is done later. */
+  /** Sends close-ok once everything is requeued and deleted. If JetStream is unreachable, that work happens later. */
   async #closeByClient(reason: string): Promise<undefined> {
     this.#reason = reason;
     this.#state = "closing";
@@ -482,8 +480,8 @@ export class Connection
   }
 
   /**
-   * Once; resolves when the connection holds nothing any more. What the client sent before it closed the connection `isFinished`
-   * first.
+   * Releases the connection's resources once, and resolves when that is done. With `isFinished`, the commands that the client
+   * sent before its close run first.
    */
   #end(isFinished = false): Promise<void> {
     if (this.#ended === undefined) {
@@ -500,7 +498,7 @@ export class Connection
     this.#ackTimeout?.stop();
     const finishing = isFinished ? [...this.#channels.values()].flatMap((channel) => channel.finish() ?? []) : [];
     if (finishing.length > 0) await atMost(this.limits.closing, Promise.all(finishing));
-    // All consumers are cancelled before anything is requeued: it goes back in its order, and to others.
+    // Cancel all consumers before requeueing, so that the messages return in order and go to other clients.
     const channels = [...this.#channels.values()];
     const cancelled = channels.map((channel) => channel.stop());
     if (this.#answered !== undefined && channels.some(({ unacked }) => unacked.size > 0)) {
@@ -522,7 +520,7 @@ export class Connection
 
   #closeTransport(how: "end" | "destroy"): void {
     if (this.#state === "closed") return;
-    // A probe of the port, which sends nothing, is no line of the log for RabbitMQ either.
+    // A port probe, which sends nothing, is logged only at debug level. RabbitMQ does not log it either.
     const level = this.#state === "handshake" && !this.#began ? "debug" : "info";
     this.#state = "closed";
     this.#answer();

@@ -1,4 +1,4 @@
-/** A connection of AMQP 0-9-1, as its virtual host shows it to whoever wants to see it. */
+/** The fields of an AMQP 0-9-1 connection that the management API shows. */
 import type { FieldTable } from "@amqp/codec";
 import type { DescribedConnection } from "../core/ports/virtual-host.ts";
 import { tableToJson } from "../message/json.ts";

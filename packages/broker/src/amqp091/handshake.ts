@@ -1,11 +1,10 @@
 /**
- * The handshake of a connection, from the protocol header to connection.open-ok (AMQP 4.2.2, class 10), in the time and by
- * the rules that an unknown client has.
+ * The handshake from the protocol header to connection.open-ok (AMQP 4.2.2, class 10), under the deadline and limits for an
+ * unauthenticated client.
  *
  *   header ─► starting ─► authenticating ─► tuning ─► opening ─► (entering) ─► over
  *
- * Responsibilities: what the server offers, reading the client's login (SASL) and its capabilities, what is negotiated, and
- * how a refused client is told. Used by: connection (one each). Separate because none of it is of use afterwards.
+ * It sends the server's offer, reads the client's SASL login and capabilities, checks the tuning and reports refusals.
  */
 import { decodeTable, type FieldsOf, type FieldTable, type FieldValue, FRAME_MIN_SIZE, getField } from "@amqp/codec";
 import type { LoginRefused } from "../auth/authenticator.ts";
@@ -61,8 +60,8 @@ const CAPABILITIES = [
 ];
 
 /**
- * Said to be it, the server is spoken to as it: kombu, and Celery over it, bound a consumer by `basic.qos` with `global` only
- * where the product is RabbitMQ of 3.3 or later, whose reading of that flag is the one here.
+ * With this product name the server also reports a RabbitMQ version. kombu, and so Celery, limits a consumer by `basic.qos` with
+ * `global` only on RabbitMQ 3.3 or later, whose meaning of that flag this server shares.
  */
 const RABBITMQ = "RabbitMQ";
 const RABBITMQ_VERSION = "4.0.0";
@@ -82,7 +81,7 @@ export class Handshake {
     return this.#state;
   }
 
-  /** What the client sends is to wait for the login, or for its virtual host. */
+  /** Incoming frames must wait until the login is decided or the virtual host is open. */
   get isWaiting(): boolean {
     return this.#state === "authenticating" || this.#state === "entering";
   }
@@ -164,7 +163,7 @@ export class Handshake {
     return refuse("unexpected-method", { present: this.#state === "over" ? "running" : this.#state });
   }
 
-  /** It has succeeded or failed, or the connection has ended. */
+  /** Called when the handshake has succeeded or failed, or the connection has ended. */
   end(): void {
     this.#state = "over";
     this.#timer.cancel();
@@ -206,7 +205,7 @@ export class Handshake {
   }
 }
 
-/** What a client says of itself in start-ok, as far as it changes what it is sent. */
+/** The client's properties from start-ok that affect what it is sent. */
 export interface ClientProperties {
   /** All that it says. */
   readonly all: FieldTable;
@@ -215,7 +214,7 @@ export interface ClientProperties {
   readonly product: string;
   readonly consumerCancelNotify: boolean;
   readonly connectionBlocked: boolean;
-  /** It takes a connection.close for the answer to a refused login (RabbitMQ's extension); others for a lost network. */
+  /** The client understands connection.close as a refused login (RabbitMQ's extension). Others take it for a network failure. */
   readonly authenticationFailureClose: boolean;
 }
 
@@ -244,7 +243,7 @@ function hasCapability(properties: FieldTable, name: string): boolean {
   return capabilities?.type === "table" && getField(capabilities.value, name)?.value === true;
 }
 
-/** What unknown clients call themselves is logged: one line, not too long. */
+/** Makes a name from an unauthenticated client safe to log: one line of limited length. */
 function oneLine(field: FieldValue | undefined): string {
   if (field?.type !== "longstr" || typeof field.value !== "string") return "";
   return field.value.replace(/\p{Cc}/gu, " ").slice(0, 100);

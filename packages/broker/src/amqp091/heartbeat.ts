@@ -1,9 +1,9 @@
 /**
- * Heartbeats, both ways (AMQP 4.2.7): one is sent where nothing else was for half an interval, and a peer that sent no
- * octet for two intervals is dropped.
+ * Heartbeats in both directions (AMQP 4.2.7): one is sent after half an interval without output, and a peer that sends nothing
+ * for two intervals is dropped.
  *
- * Used by: connection. Separate because it has a timer of its own. While this side does not read, the peer does not count as
- * unresponsive; where that is because the peer does not read either, it must at least have taken something from the buffer.
+ * While reading is paused, the peer does not count as unresponsive. If the pause is caused by unsent output, the peer must at
+ * least have read some of it.
  */
 import type { ReadPauses } from "../server/flow-control.ts";
 import type { Outbox } from "./outbox.ts";

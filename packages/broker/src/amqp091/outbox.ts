@@ -1,10 +1,6 @@
 /**
- * What a connection sends: one buffer, and one write a tick of the event loop.
- *
- * Responsibilities: every octet that a connection sends goes through here, in the order of the calls; those of a tick are
- * written together, unless there are deliveries among them that this replica may no longer make; how much is unsent, and the
- * socket's credit. Used by: connection, and everything in channel/ and methods/. Separate because the moment of writing is
- * decided in one place.
+ * A connection's output buffer. All output goes through it in call order and is written once per tick of the event loop, unless
+ * it contains deliveries and this replica has lost its lease. It also tracks the unsent bytes and the socket's credit.
  */
 import { type BodyPieces, type FieldsInput, type MethodName, NULL_SINK, type Shortstr, Writer } from "@amqp/codec";
 import type { Credit } from "../core/ports/credit.ts";
@@ -16,8 +12,8 @@ import type { Limits } from "../server/limits.ts";
 import { SentBodies } from "../server/sent-bodies.ts";
 import type { Transport } from "../server/transport.ts";
 
-/** Octets that are written before the end of their tick. */
-const EARLY = 256 * 1024;
+/** Output beyond this size is written before the tick ends. */
+const EARLY_FLUSH_BYTES = 256 * 1024;
 
 export class Outbox {
   readonly #writer: Writer = new Writer();
@@ -73,7 +69,7 @@ export class Outbox {
     this.#schedule();
   }
 
-  /** Nobody reads its body any more. */
+  /** The delivery is acknowledged, so its body can be freed. */
   acknowledged({ body }: Delivery): void {
     this.#bodies.acknowledged(body);
   }
@@ -125,7 +121,7 @@ export class Outbox {
     this.#bodies.free();
   }
 
-  /** Writes what waits, now. */
+  /** Writes the pending output now. */
   flush(): void {
     if (this.#closed || this.#writer.bytesPending === 0) return;
     if (!this.#gate.mayWrite()) return;
@@ -145,7 +141,7 @@ export class Outbox {
     if (this.#gate.stopHolding()) this.#writer.flush(NULL_SINK);
   }
 
-  /** What waits is written; nothing can be added any more. */
+  /** Writes the pending output and accepts no more. */
   close(): void {
     this.flush();
     this.#closed = true;
@@ -153,7 +149,7 @@ export class Outbox {
 
   #schedule(): void {
     if (this.#scheduled) {
-      if (this.#writer.bytesPending > EARLY) this.flush();
+      if (this.#writer.bytesPending > EARLY_FLUSH_BYTES) this.flush();
       return;
     }
     this.#scheduled = true;

@@ -1,9 +1,6 @@
 /**
- * Errors on this wire: the fields of channel.close and connection.close.
- *
- * Used by: channel, connection. Separate because a refusal knows no wire, and this is the one place where it becomes a reply
- * code, a text with the code's name before it, as RabbitMQ spells them (`NOT_FOUND - no queue 'q' in vhost '/'`), and the
- * class and method that were refused.
+ * Converts a refusal into the fields of channel.close or connection.close: the reply code, the refused class and method, and a
+ * text that starts with the code's name as in RabbitMQ (`NOT_FOUND - no queue 'q' in vhost '/'`).
  */
 import { CodecError, METHODS, type MethodName, ReplyCode, truncateShortstr } from "@amqp/codec";
 import type { Refusal } from "../refusals.ts";

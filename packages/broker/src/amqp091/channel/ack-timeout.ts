@@ -1,13 +1,13 @@
 /**
  * Closes channels whose client holds a delivery for too long (`consumer_timeout` in RabbitMQ).
  *
- * Deliveries have no clock of their own: each look notes the channel's latest delivery tag, and what was already delivered at
- * a look that long ago, and is still not acknowledged, is late. Used by: connection, if there is a timeout.
+ * Deliveries have no timers. Each poll records the channel's latest delivery tag, and a delivery is late if it is still
+ * unacknowledged one timeout after a poll saw it.
  */
 import { type Refusal, refuse } from "../../refusals.ts";
 
-/** A timeout is noticed after at most 1/LOOKS more than its time. */
-const LOOKS = 10;
+/** A timeout is noticed at most 1/POLLS_PER_TIMEOUT of its duration late. */
+const POLLS_PER_TIMEOUT = 10;
 
 /** A channel with its deliveries. */
 export interface AckingChannel {
@@ -21,10 +21,10 @@ export class AckTimeout {
 
   /** `milliseconds`: how long a client may take. */
   constructor(milliseconds: number, channels: () => Iterable<AckingChannel>) {
-    /** The latest tags at the last looks, the oldest one first. */
-    let looks: WeakMap<AckingChannel, number>[] = [];
+    /** Each channel's latest delivery tag at the recent polls, oldest poll first. */
+    let polls: WeakMap<AckingChannel, number>[] = [];
     this.#timer = setInterval(() => {
-      const then = looks.length === LOOKS ? looks[0] : undefined;
+      const then = polls.length === POLLS_PER_TIMEOUT ? polls[0] : undefined;
       const now = new WeakMap<AckingChannel, number>();
       for (const channel of [...channels()]) {
         const { oldestTag, lastTag } = channel.unacked;
@@ -32,8 +32,8 @@ export class AckTimeout {
         if (oldestTag !== undefined && oldestTag <= (then?.get(channel) ?? 0))
           channel.fail(refuse("ack-timeout", { tag: channel.number, present: `${milliseconds}` }));
       }
-      looks = [...looks.slice(1 - LOOKS), now];
-    }, milliseconds / LOOKS);
+      polls = [...polls.slice(1 - POLLS_PER_TIMEOUT), now];
+    }, milliseconds / POLLS_PER_TIMEOUT);
     this.#timer.unref();
   }
 

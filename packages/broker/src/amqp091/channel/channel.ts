@@ -1,9 +1,6 @@
 /**
- * A channel: its commands in order, its consumers and what they have not settled, and the confirms of its publishes.
- *
- * Responsibilities: frames to commands to the functions of methods/, one after another; refusals to channel.close; requeueing
- * what is unsettled when it ends. Used by: connection, and methods/, to which it is the context.
- * Separate from the connection because a channel exception leaves the other channels alone.
+ * A channel: assembles frames into commands, runs them in order through methods/, and tracks its consumers, unsettled deliveries
+ * and confirms. A refusal becomes channel.close, which requeues the unsettled deliveries and leaves other channels alone.
  *
  *   open ──client's close──► closed
  *     └─exception: channel.close sent──► closing ──close-ok──► closed       (in closing, frames are ignored)
@@ -45,11 +42,11 @@ export interface ChannelConnection extends PublisherConnection {
   readonly quota: Quota;
   readonly inbound: InboundLimits;
   readonly limits: Limits;
-  /** Closes the connection for a refusal, for malformed octets, or for whatever was thrown. */
+  /** Closes the connection for a refusal, malformed input or an exception. */
   fail(cause: unknown, method?: MethodName): void;
   /** Logs a line with the connection and its user. */
   info(fields: object, text: string): void;
-  /** A refusal closes that channel. */
+  /** Reports a refusal that closes the channel. */
   channelRefused(channel: Channel, refusal: Refusal): void;
   /** The channel's number may be opened again. */
   channelClosed(channel: Channel): void;
@@ -61,37 +58,38 @@ export type Dispatch = (channel: Channel, method: Method, content: Content) => O
 interface Command {
   readonly method: Method;
   readonly content: Content;
-  /** Found before its turn (a body too large): answered in its turn. */
+  /** A refusal found on arrival (a body too large). It is sent when the command's turn comes. */
   readonly refusal?: Refusal;
 }
 
-/** What is left of a channel that ended. */
+/** The remaining work of a channel that has ended. */
 export interface EndedChannel {
   /** Resolves when its consumers are cancelled and the auto-delete queues that went with them are deleted. */
   readonly cancelled: Promise<unknown>;
-  /** What it had not settled, for the caller to requeue. */
+  /** Its unsettled deliveries, for the caller to requeue. */
   readonly unacked: readonly Delivery[];
 }
 
 /**
- * A message whose body is being discarded. Its client is told when all of that has come, as by RabbitMQ: amqplib uses the channel's
- * number again at once, and what it has still to send would get among the new channel's frames. One that waits is told too.
+ * A message whose body is being discarded. As in RabbitMQ, the refusal is sent once the whole body has arrived: amqplib reuses
+ * the channel number at once, and the rest of the body would mix with the new channel's frames. A client that stops sending is
+ * refused after a timeout.
  */
 interface TooLarge {
   refuse(): void;
   readonly silence: NodeJS.Timeout;
 }
 
-/** How long a client that announced too large a body may send nothing of it before it is told, milliseconds. */
-const SILENCE = 1_000;
+/** How long a client may pause within an oversized body before the refusal is sent anyway. */
+const OVERSIZED_BODY_IDLE_TIMEOUT_MS = 1_000;
 
 const NO_BODY: readonly Uint8Array[] = [];
 const NO_PROPERTIES = new Uint8Array(0);
 const NO_CONTENT: Content = { properties: NO_PROPERTIES, body: NO_BODY, arrival: 0 };
-/** What a client says about its deliveries, and is not answered. */
-const SETTLING: ReadonlySet<MethodName> = new Set(["basic.ack", "basic.nack", "basic.reject"] as const);
-/** Octets that a waiting command costs beside its content. */
-const COMMAND_OCTETS = 128;
+/** The methods that settle deliveries. They have no reply. */
+const SETTLEMENT_METHODS: ReadonlySet<MethodName> = new Set(["basic.ack", "basic.nack", "basic.reject"] as const);
+/** The memory of a waiting command beside its content. */
+const COMMAND_OVERHEAD_BYTES = 128;
 
 export class Channel implements ConsumerChannel, PublisherChannel {
   readonly number: number;
@@ -105,7 +103,7 @@ export class Channel implements ConsumerChannel, PublisherChannel {
   readonly prefetch: Prefetch = new Prefetch();
   readonly confirms: Confirms;
   readonly publisher: ChannelPublisher;
-  /** Of the consumers made from now on: basic.qos without `global`. */
+  /** The limit for consumers created from now on: basic.qos without `global`. */
   prefetchCount = 0;
   /** The last queue declared here, which an empty name means (AMQP queue.declare). */
   lastQueue: string | undefined;
@@ -179,7 +177,10 @@ export class Channel implements ConsumerChannel, PublisherChannel {
         } else {
           this.#assembler.discard();
           const refuse = (): void => this.#push(method, NO_PROPERTIES, NO_BODY, refusal);
-          this.#tooLarge = { refuse, silence: setTimeout(() => this.#refuseTooLarge(), SILENCE) };
+          this.#tooLarge = {
+            refuse,
+            silence: setTimeout(() => this.#refuseTooLarge(), OVERSIZED_BODY_IDLE_TIMEOUT_MS),
+          };
         }
         return;
       }
@@ -210,7 +211,7 @@ export class Channel implements ConsumerChannel, PublisherChannel {
     return name === "" ? (this.lastQueue ?? refuse("no-previous-queue")) : name;
   }
 
-  /** Resolves when JetStream has answered every publish of this channel so far; undefined where it has. */
+  /** Resolves when JetStream has answered all of this channel's publishes so far; undefined if it already has. */
   published(): Promise<void> | undefined {
     return this.confirms.settled();
   }
@@ -224,7 +225,7 @@ export class Channel implements ConsumerChannel, PublisherChannel {
     if (this.consumers.get(consumer.tag) !== consumer) return;
     this.forgetConsumer(consumer.tag);
     if (!this.connection.wantsCancel) return;
-    // Behind the answer of the command that did it (queue.delete): a client expects that first.
+    // Sent after the reply to the command that caused it (queue.delete): clients expect that reply first.
     this.#cancelled.push(consumer.tag);
     if (!this.#commands.pending) this.#sendCancelled();
   }
@@ -238,7 +239,7 @@ export class Channel implements ConsumerChannel, PublisherChannel {
     this.#commands.resume();
   }
 
-  /** The client sends nothing more. Resolves when all that it has sent is done; undefined where it is already. */
+  /** The client will send nothing more. Resolves when its commands are done; undefined if they already are. */
   finish(): Promise<void> | undefined {
     return this.#commands.finish();
   }
@@ -249,8 +250,8 @@ export class Channel implements ConsumerChannel, PublisherChannel {
   }
 
   /**
-   * The client closed it: what is unsettled is requeued; the number can be used again after close-ok. While JetStream is away,
-   * that is done later.
+   * Handles the client's channel.close: requeues the unsettled deliveries and sends close-ok, which frees the number. If
+   * JetStream is unreachable, the requeue happens later.
    */
   async close(): Promise<void> {
     if (this.#commands.stop().some(({ method }) => method.name === "channel.open")) {
@@ -267,14 +268,14 @@ export class Channel implements ConsumerChannel, PublisherChannel {
     this.connection.channelClosed(this);
   }
 
-  /** Cancels its consumers and takes out what is unsettled, for the caller to requeue; no command runs any more. */
+  /** Cancels the consumers and returns the unsettled deliveries for the caller to requeue. No command runs afterwards. */
   end(): EndedChannel {
     return { cancelled: this.stop(), unacked: this.takeUnacked() };
   }
 
   /**
-   * Cancels its consumers; resolves when {@link EndedChannel.cancelled} does. What the client settles still counts until
-   * {@link takeUnacked}; no other command runs any more.
+   * Cancels the consumers; resolves when {@link EndedChannel.cancelled} does. The client's settlements still apply until
+   * {@link takeUnacked}; no other command runs.
    */
   stop(): Promise<unknown> {
     if (this.#state === "open") this.#state = "closed";
@@ -290,13 +291,13 @@ export class Channel implements ConsumerChannel, PublisherChannel {
     return cancelled;
   }
 
-  /** A method that comes after {@link stop}. Nobody can be told of an error in it. */
+  /** Handles a method that arrives after {@link stop}. Errors can no longer be reported. */
   settle(method: Method): void {
     // A worker's acknowledgement must not overtake the result that it published before.
-    if (SETTLING.has(method.name) && !this.publisher.isBlocked) void this.#dispatch(this, method, NO_CONTENT);
+    if (SETTLEMENT_METHODS.has(method.name) && !this.publisher.isBlocked) void this.#dispatch(this, method, NO_CONTENT);
   }
 
-  /** What is unsettled, for the caller to requeue. */
+  /** Removes and returns the unsettled deliveries, for the caller to requeue. */
   takeUnacked(): readonly Delivery[] {
     return this.unacked.takeAll().map(({ delivery }) => delivery);
   }
@@ -304,7 +305,7 @@ export class Channel implements ConsumerChannel, PublisherChannel {
   #push(method: Method, properties: Uint8Array, body: readonly Uint8Array[], refusal?: Refusal, bodySize = 0): void {
     const content: Content = { properties, body, arrival: ++this.arrivals };
     const command: Command = refusal === undefined ? { method, content } : { method, content, refusal };
-    this.#commands.push(command, COMMAND_OCTETS + properties.length + bodySize);
+    this.#commands.push(command, COMMAND_OVERHEAD_BYTES + properties.length + bodySize);
   }
 
   #run(command: Command): Promise<void> | undefined {
@@ -328,7 +329,7 @@ export class Channel implements ConsumerChannel, PublisherChannel {
     }
   }
 
-  /** With its connection, or, where that is being closed already, by itself. */
+  /** Closes the connection. If that is already closing, only this channel's commands stop. */
   #fail(cause: unknown, method?: MethodName): void {
     this.#commands.stop();
     this.connection.fail(cause, method);
@@ -350,7 +351,7 @@ export class Channel implements ConsumerChannel, PublisherChannel {
     void this.virtualHost.requeue(this.end().unacked);
     this.connection.channelRefused(this, refusal);
     this.outbox.method(this.number, "channel.close", toCloseReason(refusal, method, this.connection.vhost));
-    // The client's own channel.close may be among what came before it knew.
+    // The client may have sent its own channel.close before it saw ours.
     if (dropped.some((command) => command.method.name === "channel.close")) this.#answerClose();
   }
 
@@ -368,12 +369,12 @@ export class Channel implements ConsumerChannel, PublisherChannel {
     }
   }
 
-  /** It crossed ours; the client's close-ok still comes. */
+  /** The client's channel.close crossed ours; its close-ok is still to come. */
   #answerClose(): void {
     this.outbox.method(this.number, "channel.close-ok", {});
   }
 
-  /** Once: the rest of the body may still come. */
+  /** Refuses only once, although the rest of the body may still arrive. */
   #refuseTooLarge(): void {
     clearTimeout(this.#tooLarge?.silence);
     this.#tooLarge?.refuse();

@@ -1,9 +1,6 @@
 /**
- * The commands of one channel, run one after another, and how many of them may wait on a connection.
- *
- * Responsibilities: commands stay in order while an earlier one waits for JetStream, and run without a promise while none
- * does. Other channels have queues of their own and go on. Used by: channel (one queue each), connection (one
- * `InboundLimits` over all of its channels).
+ * The command queue of a channel, and the limits on waiting commands across a connection. Commands stay in order while an earlier
+ * one waits for JetStream, and run synchronously otherwise. Other channels have their own queues and continue.
  */
 import { type Refusal, refuse } from "../../refusals.ts";
 import type { ReadPauses } from "../../server/flow-control.ts";
@@ -17,10 +14,10 @@ export interface Content {
   readonly arrival: number;
 }
 
-/** What a command led to: nothing more to do, or a refusal; a promise where JetStream is asked, and the next one waits. */
+/** The result of a command: undefined or a refusal. A promise if JetStream is asked; the next command waits for it. */
 export type Outcome = Refusal | undefined | Promise<Refusal | undefined>;
 
-/** Told of each command that begins (1) or ceases (-1) to wait, with its octets. */
+/** Notified when a command starts (1) or stops (-1) waiting, with its size in bytes. */
 export interface WaitingListener {
   waiting(commands: number, octets: number): void;
 }
@@ -62,7 +59,7 @@ export class CommandQueue<C> {
     return this.#pending;
   }
 
-  /** The next command; `octets` is how much it holds while it waits. */
+  /** Runs or queues a command. `octets` is the memory that it holds while it waits. */
   push(command: C, octets: number): void {
     if (this.#stopped) return;
     if (!this.#pending && !this.#running && this.length === 0 && this.#mayBegin()) {
@@ -74,7 +71,7 @@ export class CommandQueue<C> {
     this.#listener.waiting(1, octets);
   }
 
-  /** Runs what waits, after a pause. */
+  /** Runs the waiting commands after a pause. */
   resume(): void {
     if (this.#running) return;
     while (!this.#pending && !this.#stopped && this.length > 0 && this.#mayBegin()) this.#begin(this.#shift());
@@ -85,7 +82,7 @@ export class CommandQueue<C> {
     return this.#finished !== undefined || !this.#isPaused();
   }
 
-  /** Takes the commands that wait right behind the one that runs, as long as they fit: to be done in one step with it. */
+  /** Removes the commands directly behind the running one while they match `fits`, so that they can run in one step with it. */
   takeNext<D extends C>(fits: (command: C) => command is D): D[] {
     const taken: D[] = [];
     for (let next = this.#waiting[this.#first]; next !== undefined; next = this.#waiting[this.#first]) {
@@ -98,8 +95,8 @@ export class CommandQueue<C> {
   }
 
   /**
-   * No more commands come: those that wait are run, whether there is a pause or not. Resolves when all are done; undefined where
-   * none is left.
+   * No more commands will arrive: runs the waiting ones, even during a pause. Resolves when all are done; undefined if none is
+   * left.
    */
   finish(): Promise<void> | undefined {
     const finished = new Promise<void>((resolve) => {
@@ -109,7 +106,7 @@ export class CommandQueue<C> {
     return this.#pending ? finished : undefined;
   }
 
-  /** Nothing more runs; what waited is dropped, and returned. */
+  /** Stops the queue. Returns the waiting commands, which never run. */
   stop(): C[] {
     this.#stopped = true;
     this.#finished?.();
@@ -142,8 +139,8 @@ export class CommandQueue<C> {
 }
 
 /**
- * What a connection has received and not done, over all of its channels: its socket is not read while too many commands
- * wait, and bodies that are announced and not complete are bounded before they come.
+ * Limits a connection's unprocessed input across all channels. The socket is paused while too many commands wait, and incomplete
+ * bodies are limited by their announced size, before they arrive.
  */
 export class InboundLimits implements WaitingListener {
   readonly #pauses: ReadPauses;
@@ -166,7 +163,7 @@ export class InboundLimits implements WaitingListener {
       this.#pauses.resume("commands");
   }
 
-  /** A body of so many octets is announced; refuses it where that is too much. */
+  /** Counts an announced body. Returns a refusal if the incomplete bodies exceed the limit. */
   announced(octets: number): Refusal | undefined {
     this.#assembling += octets;
     const { assembling } = this.#limits;

@@ -1,16 +1,13 @@
 /**
- * The publishes of a channel, by number, and their confirms.
- *
- * Responsibilities: each publish is confirmed once, in order, one ack a message (HIP §4.1); commands that must come after the
- * channel's publishes can wait until JetStream has answered all of them. Publishes are numbered outside of
- * confirm mode too. Used by: channel, publish. Separate because it is pure, and its law is tested alone.
+ * Numbers a channel's publishes, outside confirm mode too, and confirms each once, in order, with one ack per message (HIP §4.1).
+ * Commands that must follow the publishes can wait until JetStream has answered all of them.
  */
 import type { PublishOutcome, PublishSink } from "../../core/ports/jetstream.ts";
 
 const PENDING = 0;
 const ACK = 1;
 const NACK = 2;
-const LEAST = 64;
+const MIN_CAPACITY = 64;
 /** A channel that never publishes needs no memory. */
 const NO_STATES: Uint8Array = new Uint8Array(0);
 
@@ -39,7 +36,7 @@ export class Confirms implements PublishSink {
     this.#listener = listener;
   }
 
-  /** The channel confirms what is published from now on. Once is enough; again changes nothing. */
+  /** Enters confirm mode for later publishes. Idempotent. */
   select(): void {
     this.blocksWhenFull = false;
     if (this.#from === Number.POSITIVE_INFINITY) this.#from = this.#next;
@@ -66,17 +63,17 @@ export class Confirms implements PublishSink {
   published(number: number, outcome: PublishOutcome, subject = ""): void {
     if (number < this.#base) return; // given up before
     if (outcome === "denied") {
-      this.#know(number, NACK);
+      this.#recordOutcome(number, NACK);
       this.#listener.denied(subject);
       return;
     }
     if (outcome !== "stored" && number < this.#from) this.#listener.notStored(outcome);
-    this.#know(number, outcome === "stored" ? ACK : NACK);
+    this.#recordOutcome(number, outcome === "stored" ? ACK : NACK);
   }
 
   /** It was returned to its publisher, which is no failure to publish (HIP §4.1). */
   returned(number: number): void {
-    this.#know(number, ACK);
+    this.#recordOutcome(number, ACK);
   }
 
   /** Everything unanswered is confirmed as not stored; what JetStream answers later is ignored. */
@@ -88,14 +85,14 @@ export class Confirms implements PublishSink {
     this.#advance();
   }
 
-  /** Resolves when every publish so far is known; undefined where that is so now. */
+  /** Resolves when the outcome of every publish so far is known; undefined if it already is. */
   settled(): Promise<void> | undefined {
     if (this.#base === this.#next) return undefined;
     const before = this.#next;
     return new Promise((resolve) => this.#waiting.push({ before, resolve }));
   }
 
-  #know(number: number, state: number): void {
+  #recordOutcome(number: number, state: number): void {
     this.#states[number & (this.#states.length - 1)] = state;
     if (number === this.#base) this.#advance();
   }
@@ -113,7 +110,7 @@ export class Confirms implements PublishSink {
 
   #grow(): void {
     const before = this.#states;
-    const grown = new Uint8Array(Math.max(before.length * 2, LEAST));
+    const grown = new Uint8Array(Math.max(before.length * 2, MIN_CAPACITY));
     for (let number = this.#base; number < this.#next; number++) {
       grown[number & (grown.length - 1)] = before[number & (before.length - 1)] as number;
     }

@@ -1,10 +1,9 @@
 /**
- * A consumer of a channel: what a queue's deliveries are handed to.
+ * A consumer on a channel. One synchronous call tags a delivery, records it as unacknowledged and appends it to the outbox, so
+ * tags rise in the order of writing (HIP §3).
  *
- * Responsibilities: in one synchronous call a delivery gets its tag, is recorded as unacknowledged, and its octets are
- * appended to the outbox (HIP §3: tags rise in the order of writing). Nothing is delivered before consume-ok: its prefetch
- * starts closed. Used by: channel, methods/basic. Separate because it outlives its subscription: what it was given stays
- * unacknowledged after basic.cancel.
+ * The prefetch starts closed, so nothing is delivered before consume-ok. The consumer outlives its subscription: its deliveries
+ * stay unacknowledged after basic.cancel.
  */
 import { encodeShortstr } from "@amqp/codec";
 import type { Credit } from "../../core/ports/credit.ts";
@@ -65,7 +64,7 @@ export class Consumer implements Subscriber {
     return this.#options.acknowledge ? [outbox.credit, own, prefetch.credit] : [outbox.credit, own];
   }
 
-  /** For whoever wants to see it. */
+  /** The consumer's options and activity, for the management API. */
   describe(): ConsumerOptions & { readonly prefetch: number; readonly activity: ConsumerActivity | undefined } {
     return { ...this.#options, prefetch: this.prefetch.count, activity: this.#subscription?.activity?.() };
   }

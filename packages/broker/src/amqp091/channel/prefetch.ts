@@ -1,13 +1,11 @@
 /**
- * Prefetch: how many deliveries of a consumer or a channel may be unacknowledged.
- *
- * Responsibilities: a limit over a credit that can be changed while deliveries are out (basic.qos with `global` does), and
- * that starts closed (nothing may be delivered before consume-ok). Used by: consumer (its own), channel (the shared one).
- * Separate because its law is tested alone: out + left = limit, whatever the order of calls.
+ * Limits the unacknowledged deliveries of a consumer or a channel. The limit starts closed, since nothing may be delivered before
+ * consume-ok, and may change while deliveries are out (basic.qos with `global`). Invariant: out + left = limit, in any order of
+ * calls.
  */
 import { Credit } from "../../core/ports/credit.ts";
 
-/** No prefetch limit: what the socket takes bounds it. Far above what can be out, far below where numbers stop counting. */
+/** Stands for no limit, leaving only the socket's credit. Far above any real count, far below the largest safe integer. */
 const UNLIMITED = 2 ** 50;
 
 export class Prefetch {
@@ -30,12 +28,12 @@ export class Prefetch {
     return this.#out;
   }
 
-  /** One was delivered: the queue took a credit for it. */
+  /** Counts a delivery, for which the queue has taken one credit. */
   delivered(): void {
     this.#out++;
   }
 
-  /** `count` of those that were out are settled. */
+  /** Counts `count` settled deliveries. */
   settled(count: number): void {
     this.#out -= count;
     // Unlimited credit is not given back one by one: it would wake every subscription for nothing.

@@ -1,12 +1,9 @@
 /**
- * basic.publish, up to JetStream: the hot path, synchronous from the command to the virtual host's publish.
+ * The hot path of basic.publish, synchronous from the command to the virtual host. It finds the route (cached per exchange and
+ * key until the topology changes), applies `CC`, `BCC` and direct reply-to, and returns unroutable mandatory messages.
  *
- * Responsibilities: the route (cached per exchange and key while the topology does not change), what the properties ask for,
- * returning a mandatory message that no queue takes, publishing. Used by: channel (one each), methods/basic.
- * A message may have several routing keys (`CC` and `BCC`), and ask for a direct reply.
- *
- * Negative answers are provisional: the local cache of the topology is brought up to date first, and asked again.
- * Publishes that arrived before that began share it.
+ * A negative routing result is provisional: the topology cache is synced and the lookup repeated. Publishes that arrived before a
+ * sync began share it.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import {
@@ -54,8 +51,8 @@ export interface PublisherChannel {
   readonly replyAddress: string | undefined;
 }
 
-/** What the properties of a message ask for, beyond being stored. */
-interface Asked {
+/** The properties of a message after its `CC`, `BCC` and reply-to were applied. */
+interface PublishProperties {
   /** As they are stored. */
   readonly properties: Uint8Array;
   /** Of `CC` and `BCC`. */
@@ -69,10 +66,10 @@ const HEADERS = 0x2000;
 const WITH_REPLY_TO = 0x0200;
 const EXPIRATION = 0x0100;
 const USER_ID = 0x0010;
-const CHECKED = HEADERS | WITH_REPLY_TO | EXPIRATION | USER_ID;
+const CHECKED_FLAGS = HEADERS | WITH_REPLY_TO | EXPIRATION | USER_ID;
 
 /** Routes cached per channel. */
-const ROUTES_MAX = 4096;
+const MAX_CACHED_ROUTES = 4096;
 const BLOCKED_POLL_INTERVAL_MS = 100;
 
 /** A header's name with its length octet, as it stands in a table. */
@@ -81,18 +78,18 @@ const SENDER_SELECTED = ["CC", "BCC"].map((name) => Buffer.from([name.length, ..
 export class ChannelPublisher {
   /** A publish waits for storage, and the channel's later commands with it. Stays true if the channel ends meanwhile. */
   isBlocked: boolean = false;
-  /** The commands that have piled up are published no faster than they are admitted. */
+  /** After a block, the commands that have piled up are published only as fast as there is capacity. */
   #wasBlocked: boolean = false;
   readonly #channel: PublisherChannel;
   readonly #connection: PublisherConnection;
   readonly #virtualHost: VirtualHost;
   readonly #routes: Map<string, Map<string, Route>> = new Map<string, Map<string, Route>>();
-  /** Those of them that no queue takes: their messages are counted. */
+  /** The cached routes that reach no queue. Their messages are counted as unroutable. */
   readonly #unroutable: Set<Route> = new Set<Route>();
   #cachedRoutes = 0;
   #isPublisher: boolean = false;
   #routesVersion = -1;
-  /** Commands that arrived up to this one are answered from a topology that was brought up to date after them. */
+  /** The topology was synced after all commands up to this arrival number. */
   #upToDate = 0;
 
   constructor(channel: PublisherChannel, connection: PublisherConnection) {
@@ -195,7 +192,7 @@ export class ChannelPublisher {
     else this.#return(fields, properties, body);
   }
 
-  /** Under all of these keys and its own; each queue gets it once. */
+  /** Publishes under the message's own routing key and `keys`. Each queue gets one copy. */
   async #publishToAll(
     fields: Publish,
     properties: Uint8Array,
@@ -235,7 +232,7 @@ export class ChannelPublisher {
 
   #route(exchange: string, routingKey: string): Route | Refusal {
     const version = this.#virtualHost.topologyVersion;
-    if (version !== this.#routesVersion || this.#cachedRoutes >= ROUTES_MAX) {
+    if (version !== this.#routesVersion || this.#cachedRoutes >= MAX_CACHED_ROUTES) {
       this.#routes.clear();
       this.#unroutable.clear();
       this.#cachedRoutes = 0;
@@ -260,10 +257,10 @@ export class ChannelPublisher {
     return route;
   }
 
-  /** Undefined: they ask for nothing, as those of nearly all messages. */
-  #read(properties: Uint8Array): Asked | Refusal | undefined {
+  /** Checks and applies the properties. Undefined if they need no change or extra routing, as for nearly all messages. */
+  #read(properties: Uint8Array): PublishProperties | Refusal | undefined {
     const flags = ((properties[0] ?? 0) << 8) | (properties[1] ?? 0);
-    if ((flags & CHECKED) === 0) return undefined;
+    if ((flags & CHECKED_FLAGS) === 0) return undefined;
     if ((flags & USER_ID) !== 0) {
       const user = peekProperty(properties, "userId") ?? "";
       const refusal = checkUserId(this.#virtualHost, user, this.#connection.user);
@@ -284,9 +281,9 @@ export class ChannelPublisher {
 }
 
 /** The keys in the headers CC and BCC, and the properties without BCC, which receivers do not see. */
-function readKeys(properties: Uint8Array): Asked | Refusal | undefined {
+function readKeys(properties: Uint8Array): PublishProperties | Refusal | undefined {
   const octets = Buffer.from(properties.buffer, properties.byteOffset, properties.byteLength);
-  // A look at the octets spares nearly every message the decoding.
+  // Searching the bytes avoids decoding the headers of nearly every message.
   if (!SENDER_SELECTED.some((name) => octets.includes(name))) return undefined;
   const headers = peekProperty(properties, "headers") ?? [];
   const keys: string[] = [];
@@ -300,7 +297,7 @@ function readKeys(properties: Uint8Array): Asked | Refusal | undefined {
   return { properties: encodeProperties({ ...decodeProperties(properties), headers: visible }), keys };
 }
 
-/** What is no string names no queue, as in RabbitMQ. */
+/** A value that is not a string names no queue, as in RabbitMQ. */
 function textOf(field: FieldValue): readonly string[] {
   return field.type === "longstr" && typeof field.value === "string" ? [field.value] : [];
 }

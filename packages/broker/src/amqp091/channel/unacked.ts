@@ -1,9 +1,6 @@
 /**
- * The unacknowledged deliveries of one channel, by delivery tag.
- *
- * Responsibilities: allocating tags in the order of writing (HIP §3), recording what must be acknowledged, and taking out what
- * an acknowledgement names: one tag, all up to a tag, or all.
- * Used by: channel. Separate because it is pure, and its laws are tested alone.
+ * The unacknowledged deliveries of one channel, by delivery tag. Tags are allocated in the order of writing (HIP §3), and an
+ * acknowledgement removes one tag, all up to a tag, or all.
  *
  * A ring in the order of tags. The place of a tag is at most `tag − first tag` behind the head, exactly that while no tag
  * is missing; where tags are missing (deliveries without acknowledgement take none of the ring, and what is settled in
@@ -11,14 +8,14 @@
  * how long ago the oldest was delivered.
  */
 
-const LEAST = 16;
+const MIN_CAPACITY = 16;
 /** Most channels have no unacknowledged deliveries, and cost nothing here. */
 const NO_TAGS: Float64Array = new Float64Array(0);
 
 export class Unacked<T> {
   #tags: Float64Array = NO_TAGS;
   #items: (T | undefined)[] = [];
-  /** Places count up for ever; `place & mask` is where it stands in the arrays. */
+  /** Ring positions only increase; `place & mask` is the index in the arrays. */
   #head = 0;
   #tail = 0;
   #held = 0;
@@ -126,16 +123,16 @@ export class Unacked<T> {
     return low;
   }
 
-  /** What is taken at the head is passed over. */
+  /** Advances the head past removed items. */
   #dropTaken(): void {
     const mask = this.#items.length - 1;
     while (this.#head < this.#tail && this.#items[this.#head & mask] === undefined) this.#head++;
   }
 
-  /** The ring is full: removes what was taken, and doubles it where that is less than half. */
+  /** Compacts the full ring, and doubles it if more than half of its items are still held. */
   #makeRoom(): void {
     const before = this.#items.length;
-    const length = this.#held > before / 2 ? before * 2 : Math.max(before, LEAST);
+    const length = this.#held > before / 2 ? before * 2 : Math.max(before, MIN_CAPACITY);
     const tags = new Float64Array(length);
     const items = new Array<T | undefined>(length).fill(undefined);
     let kept = 0;

@@ -153,7 +153,7 @@ async function publishInTransaction(
   return channel.transaction?.publish(fields, content);
 }
 
-/** Direct replies come without acknowledgement, and what the client does not read in time is dropped. */
+/** Direct replies need no acknowledgement. Replies that the client does not read in time are dropped. */
 function consumeReplies(channel: Channel, tag: string, fields: FieldsOf<"basic.consume">): Refusal | undefined {
   if (!fields.noAck) return refuse("reply-consumer", { text: "reply consumer cannot acknowledge" });
   if (channel.replyAddress !== undefined) return refuse("reply-consumer", { text: "reply consumer already set" });
@@ -183,8 +183,8 @@ function consumeReplies(channel: Channel, tag: string, fields: FieldsOf<"basic.c
 }
 
 /**
- * `multiple` settles all up to the tag, 0 meaning all there are; that none is left is no error then (HIP §3). A tag that was
- * never given out says that the client has lost count: nothing is settled by it.
+ * `multiple` settles all deliveries up to the tag, or all if it is 0, and it is no error if none is left (HIP §3). A tag that was
+ * never assigned means that the client has lost count, and settles nothing.
  */
 function settleTag(channel: Channel, deliveryTag: bigint, multiple: boolean, how: SettleOutcome): Refusal | undefined {
   const { unacked, transaction } = channel;
@@ -208,8 +208,8 @@ function settleTag(channel: Channel, deliveryTag: bigint, multiple: boolean, how
 }
 
 /**
- * Settles deliveries that were taken out of the channel's unacked ones: the queue is told first and the credit is granted
- * then, so that what is granted next is delivered behind it.
+ * Settles deliveries already removed from the channel's unacked ones. The queue is told before credit is granted, so that the
+ * next deliveries follow any requeued ones.
  */
 export function settle(channel: Channel, unacked: readonly UnackedDelivery[], how: SettleOutcome): void {
   for (const { delivery } of unacked) delivery.settle(how);
@@ -217,7 +217,7 @@ export function settle(channel: Channel, unacked: readonly UnackedDelivery[], ho
     channel.traffic.acknowledged += unacked.length;
     for (const { delivery } of unacked) channel.outbox.acknowledged(delivery);
   }
-  // Those of one consumer mostly stand together: its credit is given back once.
+  // A consumer's deliveries are usually adjacent: return its credit once per run.
   let consumer: Consumer | undefined;
   let together = 0;
   let consumed = 0;

@@ -1,8 +1,6 @@
 /**
- * The type of a class file: one function for each method that a client may send, no more and no less.
- *
- * Used by: the files of methods/. Separate because these types make a class file fail to compile where a client's method is
- * missing or a server-only one is present; they are computed from the codec's table.
+ * The type of the handlers of an AMQP class, computed from the codec's table. A class file fails to compile if it lacks a method
+ * that clients may send, or has a server-only one.
  */
 import type { ClassName, ContentMethodName, FieldsOf, MethodName, MethodsOf } from "@amqp/codec";
 import type { Channel } from "../channel/channel.ts";

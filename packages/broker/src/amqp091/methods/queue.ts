@@ -30,7 +30,7 @@ export const QUEUE: Handlers<"queue"> = {
 
   "queue.bind": async (channel, fields) => {
     await channel.published();
-    // Those that wait right behind it go with it: one update for all.
+    // The binds queued directly behind this one share its topology update.
     const binds = [fields, ...channel.takeBinds().map((method) => method.fields)];
     const specs: BindingSpec[] = [];
     let refusal = channel.connection.quota.forBindings(binds.length);

@@ -1,8 +1,4 @@
-/**
- * Which function handles which method of a channel.
- *
- * Used by: connection, which hands it to its channels. Separate because it is the one place that knows all classes.
- */
+/** Dispatches a channel's methods to the handlers of all classes. */
 import type { ClassName, Method } from "@amqp/codec";
 import { refuse } from "../../refusals.ts";
 import type { Channel } from "../channel/channel.ts";
@@ -26,7 +22,7 @@ const HANDLERS: Handlers<Exclude<ClassName, "connection">> = {
 
 type AnyHandler = (channel: Channel, fields: never, content: Content) => Outcome;
 
-/** Runs a method on its channel. What no client may send there is 503. */
+/** Runs a method on its channel. A method that clients may not send on a channel is refused with 503. */
 export function dispatch(channel: Channel, method: Method, content: Content): Outcome {
   // The handler stands under the method's name, so the fields are its own; TypeScript cannot follow that.
   const handler = (HANDLERS as Readonly<Record<string, AnyHandler | undefined>>)[method.name];
