@@ -1,7 +1,6 @@
-// A connection of AMQP 1.0: the engine between a socket and the virtual host.
-// It feeds the engine what the socket gives and answers its events. Who logs in, how many may, and what they may do is decided
-// where AMQP 0-9-1 asks too. When it ends, in whichever way, its links have given back what they held; then its exclusive
-// queues go, and the client is answered.
+// An AMQP 1.0 connection: feeds the socket's bytes to the engine and handles the engine's events. Logins, connection limits and
+// rights are shared with AMQP 0-9-1. However the connection ends, its links first return their deliveries, then its exclusive
+// queues are deleted, and then the client is answered.
 
 import { createHash } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -42,14 +41,14 @@ import { Transactions } from "./transactions/transactions.ts";
 
 const LOGIN_UNAVAILABLE = "the credentials cannot be checked now";
 
-const NOTHING = new Uint8Array(0);
-/** How long a gateway that stops waits for JetStream to store what a client has sent, milliseconds. */
-const SETTLING = 2_000;
-/** Who a client is that does not say so, as in RabbitMQ. */
+const NO_BYTES = new Uint8Array(0);
+/** How long a stopping gateway waits for JetStream to store a client's messages. */
+const SHUTDOWN_STORE_TIMEOUT_MS = 2_000;
+/** The login of a client that sends no credentials, as in RabbitMQ. */
 const ANONYMOUS = { mechanism: "ANONYMOUS", user: "guest", password: "" } as const;
 /**
- * The RabbitMQ whose addresses and management are served here: its AMQP 1.0 clients go on with no broker whose version is
- * less than 4.0, and use direct reply-to from 4.2. The version of this software stands beside it.
+ * The RabbitMQ version whose addresses and management node are served. RabbitMQ's AMQP 1.0 clients refuse a broker below 4.0, and
+ * use direct reply-to from 4.2. This software's own version is reported as `product-version`.
  */
 const RABBITMQ_VERSION = "4.2.0";
 const LOGIN_REQUIRED: ErrorInput = {
@@ -77,9 +76,9 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
   readonly #began: number = performance.now();
   readonly #handshake: Deadline;
   #ticker: NodeJS.Timeout | undefined;
-  /** What it may use, once it is open; also while what it held is given back. */
+  /** Set once the connection is open, and kept while its resources are released. */
   #opened: { readonly virtualHost: VirtualHost; readonly client: Client } | undefined;
-  /** What the ends of links have yet to finish. */
+  /** Pending cleanup of detached links. */
   readonly #finishing: Set<Promise<unknown>> = new Set<Promise<unknown>>();
   readonly #cleanUps: Map<Link, () => Promise<void>> = new Map<Link, () => Promise<void>>();
   #releaseContainer: (() => void) | undefined;
@@ -87,7 +86,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
   /** The client has no login, so it may use no queue or exchange. */
   #isServiceBusOnly: boolean = false;
   #isClosed: boolean = false;
-  /** Nothing leaves before the close. */
+  /** Output is held back until the close. */
   #isSettling: boolean = false;
   #reason = "the peer dropped the socket";
   #vhost: string = "/";
@@ -174,9 +173,9 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
   }
 
   /**
-   * First the client settles what it has received, which would come again. Then the outcomes leave with the close, so that it sends
-   * nothing after them: Microsoft's clients wait a minute for an outcome that was lost with its connection, and then send the message
-   * again.
+   * Waits first for the client to settle its deliveries, which would otherwise be redelivered. Then the outcomes of its messages
+   * are sent together with the close, so that it sends nothing after them: Microsoft's clients wait a minute for an outcome that
+   * was lost with the connection, and then resend the message.
    */
   async settled(): Promise<void> {
     this.#output.credit.end();
@@ -187,7 +186,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     );
     this.#isSettling = true;
     await atMostUntil(
-      SETTLING,
+      SHUTDOWN_STORE_TIMEOUT_MS,
       () => (this.#engine.unsettled === 0 && !this.#engine.owesReserved) || this.#engine.closed,
     );
   }
@@ -378,13 +377,13 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
         return;
       case "detach":
         this.traffic.links--;
-        // Nobody else tells of it.
+        // An error raised by the engine is logged nowhere else.
         if (event.by === "engine" && event.error !== undefined) this.refused(ofLink(event.error));
         (event.link.context as IncomingLink | OutgoingLink | undefined)?.detached(event);
         this.#cleanUpAfter(event.link);
         return;
       case "close":
-        this.#over(event);
+        this.#onEngineClosed(event);
         return;
       case "begin":
         this.traffic.channels++;
@@ -416,7 +415,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     this.#handleEvents();
   }
 
-  /** Why not, where it is refused. */
+  /** Returns the reason if the login is refused. */
   async #logIn(credentials: Omit<Credentials, "peer">): Promise<string | undefined> {
     if (credentials === ANONYMOUS && this.#nodes !== undefined && this.#login.admitToServiceBus()) {
       this.#isServiceBusOnly = true;
@@ -441,7 +440,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
       this.fail(refuse("login-refused", { wanted: ANONYMOUS.mechanism }));
       return;
     }
-    // Whatever else a client says there is the host's name (AMQP 2.7.1).
+    // Any other value is a DNS host name (AMQP 2.7.1).
     const vhost = hostname.startsWith("vhost:") ? hostname.slice("vhost:".length) : "/";
     this.#vhost = vhost || "/";
     const isThere = await this.#login.enter(vhost);
@@ -486,23 +485,23 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     else if (this.#engine.closed) this.#releaseContainer();
   }
 
-  /** Keeps it alive, and ends it where the client is silent. Runs after the sockets were read. */
+  /** Sends keep-alive frames and enforces the idle timeout. Runs after the sockets were read. */
   #tick(): void {
-    if (this.#pauses.paused) this.#engine.feed(NOTHING); // what it sends is not read
+    if (this.#pauses.paused) this.#engine.feed(NO_BYTES); // what it sends is not read
     const now = performance.now();
     const next = this.#engine.tick(now);
     this.#handleEvents();
     if (next !== undefined) this.#ticker = setTimeout(() => setImmediate(() => this.#tick()), next - now).unref();
   }
 
-  /** The engine has closed: links have given back what they held. */
-  #over({ by, error, cause }: CloseEvent): void {
+  /** The engine has closed, and all links have returned their deliveries. */
+  #onEngineClosed({ by, error, cause }: CloseEvent): void {
     if (cause !== undefined) this.broke(cause);
     if (error !== undefined) this.#reason = `${error.condition} ${error.description ?? ""}`;
     else if (by === "peer") this.#reason = "the client closed it";
     this.keptSubscriptions.ended();
-    // A client that closed is answered when everything is given back; one that is refused learns it now: a gateway that stops ends
-    // the socket as soon as that is done.
+    // A client that closed is answered once everything is released. A refused client is told now, because a stopping gateway ends
+    // the socket as soon as the release is done.
     const end = (): void => this.#closeTransport("end");
     if (by === "host" || by === "engine") this.finish(nextTurn().then(end));
     const released = this.#release();
@@ -541,7 +540,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     this.#services.log.info({ ...this.#fields(), reason: this.#reason, seconds }, "connection closed");
   }
 
-  /** A client that does not read is not read either. */
+  /** Pauses reading from a client that does not read its socket. */
   #watchUnsent(): void {
     if (this.#output.congested) this.#pauses.pause("unsent");
     else this.#pauses.resume("unsent");

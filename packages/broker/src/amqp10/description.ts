@@ -1,5 +1,5 @@
-// A connection of AMQP 1.0, as its virtual host shows it to whoever wants to see it. Its sessions are what channels are in AMQP
-// 0-9-1, and the links on which it receives from queues are the consumers.
+// Describes an AMQP 1.0 connection for the management API. Sessions appear as channels, and links that receive from queues as
+// consumers.
 import { typed } from "@amqp/codec10";
 import type { Engine, Sender, Session } from "@amqp/engine10";
 import type { ConnectionDescription, DescribedConnection } from "../core/ports/virtual-host.ts";

@@ -32,7 +32,7 @@ export function mayReject({ settled, link }: IncomingDelivery): boolean {
   return !settled && (outcomes.length === 0 || outcomes.includes("amqp:rejected:list"));
 }
 
-/** What the engine has ended a link for, in the words that the client was told. */
+/** The refusal for a link that the engine ended, with the text that the client received. */
 export function ofLink({ condition, description = condition }: ErrorInput): Refusal {
   const name = condition === ErrorCondition.MESSAGE_SIZE_EXCEEDED ? "message-too-large" : "link-error";
   return { ...refuse(name), text: description };

@@ -1,4 +1,4 @@
-// What a link needs of its connection, and what the connection tells it.
+// The interfaces between a connection and its links.
 import type { Value } from "@amqp/codec10";
 import type { DetachEvent, IncomingDelivery, Link, OutcomeEvent } from "@amqp/engine10";
 import type { Credit } from "../core/ports/credit.ts";
@@ -15,7 +15,7 @@ export interface LinkConnection {
   readonly client: Client;
   /** The user that is logged in: what a message's user-id must be. */
   readonly user: string;
-  /** Takes a fresh secret of the same user; false where it is none. */
+  /** Replaces the login's secret; false if it is not valid for the same user. */
   renewLogin(secret: string): Promise<boolean>;
   /** How many queues, bindings and consumers the connection may have. */
   readonly quota: Quota;
@@ -27,7 +27,7 @@ export interface LinkConnection {
   readonly keptSubscriptions: KeptSubscriptions;
   /** Tells the messages of this client, by its container-id, from those of others. */
   readonly clientMark: string;
-  /** Its messages are to be marked: one of its links is not to get them. */
+  /** The connection's publishes must carry {@link clientMark}, because one of its links has a no-local filter. */
   isMarking: boolean;
   /** Where responses to management requests go, by the name of their links. */
   readonly responses: Map<string, ResponseLink>;
@@ -37,11 +37,11 @@ export interface LinkConnection {
   readonly socketCredit: Credit;
   /** The client does not read its socket fast enough. */
   readonly isCongested: boolean;
-  /** Octets of a message that the virtual host takes. */
+  /** The largest message that the virtual host accepts, in bytes. */
   readonly messageSize: number;
   /** A delivery with this body was written: it needs the lease when it leaves. */
   delivered(body: Uint8Array): void;
-  /** It is settled for good: nobody reads its body any more. */
+  /** The delivery with this body is acknowledged, so the body can be freed. */
   acknowledged(body: Uint8Array): void;
   /** Resolves when the socket takes more deliveries. */
   ready(): Promise<void>;
@@ -51,19 +51,19 @@ export interface LinkConnection {
   auditDeletion(kind: "queues" | "exchanges", name: string, ...part: string[]): void;
   /** For the log and the statistics: a link was refused or detached with this error. */
   refused(refusal: Refusal): void;
-  /** Something was thrown: JetStream did not answer, or a bug. Logged; returns what the client is told. */
+  /** Logs an exception (a JetStream timeout, or a bug) and returns the refusal for the client. */
   broke(error: unknown): Refusal;
-  /** What the end of a link has yet to do: the connection ends after it. */
+  /** Registers a link's cleanup. The connection waits for it before it ends. */
   finish(work: Promise<unknown>): void;
   /** Runs `cleanUp` as {@link finish} does, when the link has ended or was refused. One for each link. */
   onDetach(link: Link, cleanUp: () => Promise<void>): void;
-  /** Resolves when all that was given to {@link finish} so far is done. */
+  /** Resolves when all work passed to {@link finish} so far is done. */
   idle(): Promise<unknown>;
 }
 
 /** A link on which responses of the management node go. */
 export interface ResponseLink {
-  /** `gone` is called when the response does not wait any more. */
+  /** Calls `gone` once the response is sent or dropped. */
   send(response: Uint8Array, gone: () => void): void;
 }
 

@@ -1,5 +1,5 @@
-// The port to nodes beside queues and exchanges, which have links on the same connections: those of Service Bus.
-// Whoever has them is asked first what an address is. A link that it takes has its own handler as context, like any other.
+// The port for nodes other than queues and exchanges (Service Bus entities), whose links share the same connections. These nodes
+// are offered each attach first. A link that they accept has its own handler as context, like any other.
 import type { Receiver, Sender } from "@amqp/engine10";
 import type { LinkConnection } from "./link-connection.ts";
 

@@ -1,6 +1,5 @@
-// The way out of a connection: the engine's output, one write a turn of the loop.
-// Deliveries among it leave only while this replica still holds the lease under which they were handed out. It knows how much
-// the client has yet to read, and lets the queues deliver accordingly.
+// Writes the engine's output once per turn of the event loop. Deliveries are written only while this replica holds the lease
+// under which they were handed out. The number of unsent bytes sets the credit of the connection's consumers.
 import type { Credit } from "../core/ports/credit.ts";
 import { DeliveryGate, type DeliveryGateOwner } from "../server/delivery-gate.ts";
 import { SocketCredit } from "../server/flow-control.ts";
@@ -8,13 +7,13 @@ import type { Limits } from "../server/limits.ts";
 import { SentBodies } from "../server/sent-bodies.ts";
 import type { Transport } from "../server/transport.ts";
 
-/** Octets gathered in one turn that leave before its end. */
-const EARLY = 256 * 1024;
+/** Output beyond this size is written before the turn ends. */
+const EARLY_FLUSH_BYTES = 256 * 1024;
 
 /** Where the output comes from, and who is told of it. */
 export interface OutputOwner extends DeliveryGateOwner {
   readonly bytesPending: number;
-  /** What is to be written; what else was due in this turn is done before. */
+  /** Handles this turn's pending events, then returns the output. */
   takeOutput(): readonly Uint8Array[];
 }
 
@@ -64,10 +63,10 @@ export class Output {
     this.#gate.requireLease();
     this.#bodies.sending(body, this.#owner.bytesPending);
     this.#socket.delivered(this.#unsent);
-    if (this.#owner.bytesPending > EARLY) this.flush();
+    if (this.#owner.bytesPending > EARLY_FLUSH_BYTES) this.flush();
   }
 
-  /** Nobody reads this body any more. */
+  /** The delivery is acknowledged, so its body can be freed. */
   acknowledged(body: Uint8Array): void {
     this.#bodies.acknowledged(body);
   }
@@ -112,7 +111,7 @@ export class Output {
     this.#moved();
   }
 
-  /** Nothing leaves any more. */
+  /** Wakes the callers that wait in {@link ready}. */
   close(): void {
     for (const resolve of this.#waiting.splice(0)) resolve();
   }

@@ -1,6 +1,6 @@
-// Answers an attach: finds the node that a terminus names, and makes the link's end there (AMQP 2.6.3, 3.5).
-// The answer says what the terminus is, not what was asked for: it lists only the filters that apply.
-// What is not there, or may not be had, is refused by an attach without a terminus and a detach that says why.
+// Answers an attach: finds the node that the terminus names and creates the link's handler (AMQP 2.6.3, 3.5). The answer
+// describes the actual terminus and lists only the filters that apply. A missing or forbidden node is refused by an attach
+// without a terminus, then a detach with the error.
 
 import { ErrorCondition, type FieldsOf, type Source, StdDistMode, TerminusExpiryPolicy } from "@amqp/codec10";
 import { type ErrorInput, errorOf, type Receiver, type Sender } from "@amqp/engine10";
@@ -247,8 +247,8 @@ function answerOf({ address, capabilities, defaultOutcome }: Source, made: strin
 }
 
 /**
- * The queue or exchange that an address means; why there is none, after the topology was caught up with. Where there are both,
- * JMS clients tell by the capability `topic` that they mean the exchange.
+ * Resolves an address to a queue or exchange, syncing the topology before it refuses. If both have the name, JMS clients choose
+ * the exchange by the capability `topic`.
  */
 async function find(
   address: NodeAddress,
@@ -256,13 +256,13 @@ async function find(
   capabilities: readonly string[] = [],
 ): Promise<Node | Refusal> {
   const isTopic = capabilities.includes("topic");
-  const node = look(address, connection, isTopic);
+  const node = findCached(address, connection, isTopic);
   if (!isRefusal(node)) return node;
   await connection.virtualHost.sync();
-  return look(address, connection, isTopic);
+  return findCached(address, connection, isTopic);
 }
 
-function look(address: NodeAddress, { virtualHost }: LinkConnection, isTopic: boolean): Node | Refusal {
+function findCached(address: NodeAddress, { virtualHost }: LinkConnection, isTopic: boolean): Node | Refusal {
   if (address.type === "exchange") {
     const route = virtualHost.route(address.exchange, address.key ?? "");
     return isRefusal(route) ? route : address;

@@ -1,5 +1,5 @@
-// A link on which a client browses a queue (distribution-mode copy): it is sent what is ready and takes none of it.
-// It gets what comes later too, until it drains the link or detaches. Outcomes say nothing here.
+// A link that browses a queue (distribution-mode copy): it sends ready messages without removing them, including later arrivals,
+// until the client drains or detaches it. Outcomes have no effect.
 import { type DetachEvent, errorOf, type OutcomeEvent, type Sender } from "@amqp/engine10";
 import type { Delivery } from "../../core/ports/message.ts";
 import type { Browser } from "../../core/ports/virtual-host.ts";
@@ -7,9 +7,9 @@ import { toError } from "../errors.ts";
 import type { LinkConnection, OutgoingLink } from "../link-connection.ts";
 import { DeliveryEncoder, detachIfOversized } from "./delivered.ts";
 
-/** What is read at once: messages, and about how many octets. */
-const BATCH = 100;
-const OCTETS = 1024 * 1024;
+/** The size of one read. The byte limit is approximate. */
+const MAX_READ_MESSAGES = 100;
+const TARGET_READ_BYTES = 1024 * 1024;
 
 export class BrowsingLink implements OutgoingLink {
   readonly #link: Sender;
@@ -78,7 +78,7 @@ export class BrowsingLink implements OutgoingLink {
       unsent = found.slice(this.#send(found));
       const isAll = isAtEnd && unsent.length === 0;
       const largest = Math.max(1, ...found.map(({ body }) => body.length));
-      batch = Math.max(1, Math.min(BATCH, Math.floor(OCTETS / largest)));
+      batch = Math.max(1, Math.min(MAX_READ_MESSAGES, Math.floor(TARGET_READ_BYTES / largest)));
       if (isAll && draining) this.#link.drained();
       // Where it began to drain meanwhile, the queue is read again.
       else if (isAll && !this.#link.draining) await Promise.race([this.#browser.more(), this.#change()]);

@@ -1,5 +1,5 @@
-// What a client has sent on a link and JetStream has not confirmed yet. Each message is settled when it is stored, and only then
-// the client gets credit for another one.
+// Tracks the messages of a sending client until JetStream confirms them. A message is settled when it is stored, and only then is
+// its credit returned.
 
 import type { ErrorInput, IncomingDelivery, Receiver, StateInput } from "@amqp/engine10";
 import type { PublishOutcome, PublishSink } from "../../core/ports/jetstream.ts";
@@ -8,7 +8,7 @@ import type { LinkConnection } from "../link-connection.ts";
 import { inTransaction } from "../transactions/transactions.ts";
 
 /** Messages that a client may send before the first of them is stored. */
-const CREDIT = 1_000;
+const LINK_CREDIT = 1_000;
 
 const QUEUE_FULL: StateInput = {
   type: "rejected",
@@ -17,7 +17,7 @@ const QUEUE_FULL: StateInput = {
 export const ACCEPTED: StateInput = { type: "accepted" };
 export const RELEASED: StateInput = { type: "released" };
 
-/** Why a message was not stored, but for `unknown`: then it may have been, and the client is to send it again. */
+/** The error for each way a publish fails. `unknown` has none: the message may be stored, and the client should resend it. */
 export type NotStored = Readonly<Record<Exclude<PublishOutcome, "stored" | "unknown" | "rejected">, ErrorInput>> & {
   /** Replaces `denied` by an error that names the missing right. */
   readonly deniedOn?: (subject: string) => ErrorInput;
@@ -31,7 +31,7 @@ export class Confirms implements PublishSink {
   readonly #connection: ConfirmsConnection;
   readonly #unconfirmed: Map<number, IncomingDelivery> = new Map<number, IncomingDelivery>();
   #published = 0;
-  /** Credit that is due to the client. */
+  /** Credit owed to the client and not yet granted. */
   #due = 0;
 
   constructor(link: Receiver, notStored: NotStored, connection: ConfirmsConnection) {
@@ -42,10 +42,10 @@ export class Confirms implements PublishSink {
 
   /** The client may send. */
   start(): void {
-    this.#link.grant(CREDIT);
+    this.#link.grant(LINK_CREDIT);
   }
 
-  /** The tag under which this one is about to be published. */
+  /** Registers a delivery, and returns the tag to publish it with. */
   expect(delivery: IncomingDelivery): number {
     const tag = ++this.#published;
     this.#unconfirmed.set(tag, delivery);
@@ -77,7 +77,7 @@ export class Confirms implements PublishSink {
     if (state === ACCEPTED && !delivery.settled) this.#connection.traffic.confirmed++;
     if (state === RELEASED) this.#failTransaction(delivery, "a message could not be routed to any queue");
     delivery.settle(inTransaction(delivery.state, state));
-    if (++this.#due < CREDIT / 2) return;
+    if (++this.#due < LINK_CREDIT / 2) return;
     // A grant costs a frame: not for each message.
     this.#link.grant(this.#due);
     this.#due = 0;

@@ -13,7 +13,7 @@ import { DeliveryEncoder, detachIfOversized, sizeLimitOf } from "./delivered.ts"
 import { modifiedProperties } from "./modified.ts";
 
 /** Messages that are fetched at once for a link that is drained. */
-const BATCH = 100;
+const MAX_DRAIN_FETCH_MESSAGES = 100;
 /** Upper bounds for encoding a delivery: the growth of converted properties, and the added header and annotations. */
 const PROPERTIES_GROWTH_FACTOR = 4;
 const ANNOTATIONS_MAX_BYTES = 2_048;
@@ -22,7 +22,7 @@ export class Consumer implements OutgoingLink, Subscriber {
   readonly #link: Sender;
   readonly #encoder: DeliveryEncoder = new DeliveryEncoder();
   readonly #connection: LinkConnection;
-  /** What the client still takes; nothing while the link is drained. */
+  /** The client's remaining credit; zero while the link drains. */
   readonly credit: Credit = new Credit(0);
   #subscription: Subscription | undefined;
   #isCancelled: boolean = false;
@@ -59,7 +59,7 @@ export class Consumer implements OutgoingLink, Subscriber {
   credited(): void {
     if (this.#subscription === undefined || this.#isDraining) return;
     if (this.#link.draining) void this.#drain(this.#subscription);
-    else this.#follow();
+    else this.#syncCredit();
   }
 
   /** Subscriber. */
@@ -83,7 +83,7 @@ export class Consumer implements OutgoingLink, Subscriber {
     const { traffic } = this.#connection;
     traffic[this.#link.presettled ? "deliveredConsumeAutoAck" : "deliveredConsumeManualAck"]++;
     if (delivery.redelivered) traffic.redelivered++;
-    if (!this.#isDraining) this.#follow();
+    if (!this.#isDraining) this.#syncCredit();
   }
 
   /** Subscriber: the queue is gone. */
@@ -101,7 +101,7 @@ export class Consumer implements OutgoingLink, Subscriber {
       const error = this.#connection.transactions.settle(event, state, later);
       if (error === undefined) return;
       this.#connection.failTransaction(state.txnId, error.description ?? error.condition);
-      // The client does not hold any more what it has settled.
+      // The client no longer holds deliveries that it has settled.
       if (settled) for (const { context } of deliveries) (context as Delivery).settle("requeue");
       this.#link.detach(error);
       return;
@@ -126,7 +126,7 @@ export class Consumer implements OutgoingLink, Subscriber {
     if (this.#isOver) return;
     this.#isOver = true;
     if (this.#subscription !== undefined) this.#connection.finish(this.#subscription.cancel());
-    // Whoever has detached did not fail; whoever was lost may have, and the count of deliveries tells.
+    // A detach is not a failed delivery. A lost connection may be one, so it raises the delivery count.
     const outcome = by === "transport" ? "requeue" : "release";
     for (const { context } of unsettled) (context as Delivery).settle(outcome);
     this.#connection.quota.consuming(-1);
@@ -162,20 +162,20 @@ export class Consumer implements OutgoingLink, Subscriber {
     });
   }
 
-  /** The subscription's credit is the link's: what the client gave and the session has room for. */
-  #follow(): void {
+  /** Sets the subscription's credit to the link's: the client's grant, limited by the session's window. */
+  #syncCredit(): void {
     const change = this.#link.credit - this.credit.left;
     if (change !== 0) this.credit.grant(change);
   }
 
-  /** Delivers what is there, then gives the rest of the credit back (AMQP 2.6.7). */
+  /** Delivers the available messages, then returns the remaining credit (AMQP 2.6.7). */
   async #drain(subscription: Subscription): Promise<void> {
     this.#isDraining = true;
     this.credit.grant(-this.credit.left);
     let isEmpty = false;
     try {
       while (this.#link.draining && this.#link.credit > 0 && !isEmpty) {
-        const wanted = Math.min(this.#link.credit, BATCH);
+        const wanted = Math.min(this.#link.credit, MAX_DRAIN_FETCH_MESSAGES);
         isEmpty = (await subscription.fetch(wanted)) < wanted;
         await this.#connection.ready();
       }

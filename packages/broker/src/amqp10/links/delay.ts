@@ -13,7 +13,7 @@ const COMMON_PREFIX: Buffer = Buffer.from("x-opt-delivery-");
 /** When the message is due, in milliseconds since the epoch; undefined if it is due now. */
 export function dueTimeOf(message: Message, virtualHost: VirtualHost): number | ErrorInput | undefined {
   const section = message.slice("message-annotations");
-  // A look at the bytes spares nearly every message the decoding.
+  // Searching the bytes avoids decoding the annotations of nearly every message.
   if (section.length === 0 || !Buffer.from(section.buffer, section.byteOffset, section.length).includes(COMMON_PREFIX))
     return undefined;
   try {

@@ -1,5 +1,5 @@
-// What a receiver is sent of a message that a queue hands out: the message, in whichever protocol it was published, under a
-// header that tells of this delivery (AMQP 3.2.1). The body is passed on as it is.
+// Encodes a queue's message, published in either protocol, for an AMQP 1.0 receiver, with a header that describes this delivery
+// (AMQP 3.2.1). The body is passed on unchanged.
 
 import { dataSectionHead, ErrorCondition, encodeMessage, type Header, Message } from "@amqp/codec10";
 import { errorOf, type Sender } from "@amqp/engine10";
@@ -8,14 +8,14 @@ import { toAmqp10 } from "../../message/convert.ts";
 import { type OpenedMessage, openStored } from "../../message/stored-message.ts";
 
 const DEFAULT_PRIORITY = 4;
-const NOTHING = new Uint8Array(0);
+const NO_BYTES = new Uint8Array(0);
 
 /**
- * Encodes the deliveries of a link. What stands before the body is remembered: messages that were published one after another
- * often have the same properties, and then they are the same object.
+ * Encodes the deliveries of a link. The sections before the body are cached, because consecutive messages often share one
+ * properties object.
  */
 export class DeliveryEncoder {
-  #latest: Remembered | undefined;
+  #latest: CachedHead | undefined;
 
   /** The octets of a transfer, in pieces. */
   encode(delivery: Delivery): readonly Uint8Array[] {
@@ -56,14 +56,14 @@ export function detachIfOversized(link: Sender, message: readonly Uint8Array[]):
   return true;
 }
 
-/** All of a delivery on which the octets before its body depend. */
-interface Remembered extends Omit<Delivery, "queue" | "sequence" | "time" | "body" | "isPending" | "settle"> {
+/** The fields of a delivery that determine the bytes before its body. */
+interface CachedHead extends Omit<Delivery, "queue" | "sequence" | "time" | "body" | "isPending" | "settle"> {
   /** Of the body. */
   readonly length: number;
   readonly head: Uint8Array;
 }
 
-function isAlike(one: Delivery, other: Remembered): boolean {
+function isAlike(one: Delivery, other: CachedHead): boolean {
   return (
     one.properties === other.properties &&
     one.body.length === other.length &&
@@ -83,19 +83,19 @@ function open(delivery: Delivery): OpenedMessage {
   } catch {
     // As below.
   }
-  // What another NATS client wrote for properties is malformed: the payload is a message without any.
+  // Another NATS client wrote malformed properties: deliver the payload without any.
   return { front: new Message(encodeMessage({ body })), rest: [] };
 }
 
 function convert({ properties, body, exchange, routingKey }: Delivery): OpenedMessage {
-  const bare = toAmqp10({ properties, body: NOTHING }, exchange, routingKey);
-  // The body itself is encoded: it must be looked at.
+  const bare = toAmqp10({ properties, body: NO_BYTES }, exchange, routingKey);
+  // The body is itself AMQP-encoded, so the conversion needs it.
   if (bare.data === undefined) return { front: toAmqp10({ properties, body }, exchange, routingKey), rest: [] };
   const front = new Message(bare.slice("header", "application-properties"));
   return { front, rest: [dataSectionHead(body.length), body] };
 }
 
-/** Undefined too where what is there is malformed: it is written anew in any case. */
+/** Undefined if the header is missing or malformed; it is rewritten anyway. */
 function headerOf(front: Message): Header | undefined {
   try {
     return front.header;

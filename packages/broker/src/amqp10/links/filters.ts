@@ -38,14 +38,14 @@ interface FilterType {
   readonly name: string;
 }
 
-const NOTHING = new Uint8Array(0);
+const NO_BYTES = new Uint8Array(0);
 
 export interface Filters {
   /** The binding key that the client asks for. */
   readonly key: string | undefined;
   readonly selector: string | undefined;
   readonly noLocal: boolean;
-  /** Those that are taken, as the client wrote them. */
+  /** The filters that apply, as the client wrote them. */
   readonly taken: Entries;
 }
 
@@ -105,7 +105,7 @@ function checkFilter(filter: Described, followsSelector: boolean): ErrorInput | 
   return checkSelector(filter.value);
 }
 
-/** The filters of a subscription, for a client that has not said any. */
+/** Builds the source's filters from a subscription, for a client that sent none. */
 export function toFilters({ selector, noLocal }: Terms): Entries {
   const filter = (code: bigint, value: Value): Value => ({
     type: "described",
@@ -138,8 +138,8 @@ function checkSelector(text: string): ErrorInput | undefined {
 }
 
 /**
- * Which messages a subscription takes, in whichever protocol they were published; undefined: all. `client` is that of its link, as
- * its publishes are marked.
+ * The predicate for a subscription's messages, published in either protocol; undefined if it takes all. `client` is the mark on
+ * the publishes of the link's own client.
  */
 export function toAccepts(
   { selector, noLocal }: Pick<Terms, "selector" | "noLocal">,
@@ -153,15 +153,15 @@ export function toAccepts(
   };
 }
 
-const NONE = new Message(NOTHING);
+const EMPTY_MESSAGE = new Message(NO_BYTES);
 
-/** What stands before the body of a message; nothing where it is malformed, since any NATS client may have written it. */
+/** The sections before a message's body; empty if they are malformed, since any NATS client may have written them. */
 export function frontOf({ format, properties, body, exchange, routingKey }: Published): Message {
   try {
-    if (format === "amqp-0-9-1") return toAmqp10({ properties, body: NOTHING }, exchange, routingKey);
-    return openStored({ head: properties, payload: body })?.front ?? NONE;
+    if (format === "amqp-0-9-1") return toAmqp10({ properties, body: NO_BYTES }, exchange, routingKey);
+    return openStored({ head: properties, payload: body })?.front ?? EMPTY_MESSAGE;
   } catch {
-    return NONE;
+    return EMPTY_MESSAGE;
   }
 }
 

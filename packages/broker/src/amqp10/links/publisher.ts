@@ -1,6 +1,6 @@
-// A link on which a client publishes: to a queue, to an exchange, or where each message says (the anonymous terminus).
-// Messages are published in the order in which they came, each is settled when JetStream has stored it, and only then the
-// client gets credit for another one. Where no queue takes a message it is released, after the topology was caught up with.
+// A link on which a client publishes: to a queue, to an exchange, or to each message's own address (the anonymous terminus).
+// Messages are published in arrival order. Each is settled when JetStream has stored it, and only then is its credit returned. A
+// message that is still unroutable after a topology sync is released.
 import { CodecError, ErrorCondition, lookup, Message, type Typed } from "@amqp/codec10";
 import { type ErrorInput, errorOf, type IncomingDelivery, type Receiver } from "@amqp/engine10";
 import { checkSize } from "../../core/ports/message.ts";
@@ -32,12 +32,12 @@ export class Publisher implements IncomingLink {
   readonly #confirms: Confirms;
   /** Undefined: the address of each message. */
   readonly #target: Address | undefined;
-  /** Messages that wait until the topology is caught up with, and all that came behind them. */
+  /** Messages waiting for a topology sync, and all that arrived after them. */
   #waiting: IncomingDelivery[] = [];
   #isCatchingUp: boolean = false;
   #isStarted: boolean = false;
   #isOver: boolean = false;
-  /** Where the latest message went, and whether a queue took it: as long as the topology stands still. */
+  /** The latest route and whether it reaches a queue. Valid until the topology changes. */
   #latest: { readonly route: Route; readonly isRoutable: boolean; readonly version: number } | undefined;
 
   constructor(link: Receiver, connection: LinkConnection, target: Address | undefined) {
@@ -62,7 +62,7 @@ export class Publisher implements IncomingLink {
     else if (!this.#publish(delivery, false)) this.#connection.finish(this.#catchUp(delivery));
   }
 
-  /** What has come is published all the same: clients that want no outcome send and leave. */
+  /** Messages already received are still published: clients that want no outcome send and leave. */
   detached(): void {
     if (this.#isOver) return;
     this.#isOver = true;
@@ -70,7 +70,7 @@ export class Publisher implements IncomingLink {
     this.#confirms.forget();
   }
 
-  /** True where the message is dealt with. `isCurrent`: the topology was caught up with since the message came. */
+  /** Returns false if the message must wait for a topology sync. `isCurrent`: a sync has happened since it arrived. */
   #publish(delivery: IncomingDelivery, isCurrent: boolean): boolean {
     const { virtualHost } = this.#connection;
     let message: Message;
@@ -198,7 +198,7 @@ export class Publisher implements IncomingLink {
     return isTopic ? refuse("no-exchange", { exchange: name }) : refuse("no-queue", { queue: name });
   }
 
-  /** Publishes what waits, in its order: each message after the topology was caught up with since it came. */
+  /** Publishes the waiting messages in order, each after a topology sync that began after it arrived. */
   async #catchUp(first: IncomingDelivery): Promise<void> {
     this.#isCatchingUp = true;
     this.#waiting.push(first);

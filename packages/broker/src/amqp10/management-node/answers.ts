@@ -1,4 +1,4 @@
-// Answers to a client's requests, on their way to the client: they wait for the credit of the link on which they go.
+// Queues the responses to a client's requests until their link has credit.
 import type { Sender } from "@amqp/engine10";
 
 interface Waiting {
@@ -15,7 +15,7 @@ export class Answers {
     this.#link = link;
   }
 
-  /** `gone` is called when the answer does not wait any more. */
+  /** Calls `gone` once the response is sent or dropped. */
   send(answer: Uint8Array, gone: () => void): void {
     this.#waiting.push({ answer, gone });
     this.credited();

@@ -1,4 +1,4 @@
-// What can be asked of /management, one function for each method and path, as RabbitMQ 4 answers it.
+// The operations of /management, one function per method and path, with RabbitMQ 4's responses.
 
 import { createHash } from "node:crypto";
 import type { FieldTable } from "@amqp/codec";
@@ -47,9 +47,9 @@ const OPERATIONS: Readonly<Record<string, Operation>> = {
   "PUT /auth/tokens": putToken,
 };
 /** Parts of a path that are no names. */
-const WORDS = new Set(["queues", "exchanges", "bindings", "messages", "auth", "tokens"]);
+const PATH_KEYWORDS = new Set(["queues", "exchanges", "bindings", "messages", "auth", "tokens"]);
 
-/** Thrown for a body that is not what a request needs. */
+/** Thrown for an invalid request body. */
 class BadBody extends Error {}
 
 export function badRequest(text: string): Answer {
@@ -60,7 +60,7 @@ export async function answer(connection: LinkConnection, method: string, target:
   const [path = "", query = ""] = target.split("?");
   const parts = path.split("/").slice(1);
   const isName = (part: string, place: number): boolean =>
-    place === 1 && parts[0] !== "auth" ? true : !WORDS.has(part);
+    place === 1 && parts[0] !== "auth" ? true : !PATH_KEYWORDS.has(part);
   const operation =
     OPERATIONS[`${method} /${parts.map((part, place) => (isName(part, place) ? "*" : part)).join("/")}`];
   if (operation === undefined) return { status: 404, body: `there is no ${method} ${path}` };
@@ -202,8 +202,8 @@ async function deleteExchange(connection: LinkConnection, { names: [name = ""] }
 
 // --- bindings ---
 
-/** Arguments of bindings that a connection has sent: only few bindings have any. */
-const REMEMBERED = 1_000;
+/** Limits the binding arguments cached per connection. Few bindings have any. */
+const MAX_CACHED_BINDING_ARGUMENTS = 1_000;
 
 type AnyBinding = BindingSpec | ExchangeBindingSpec;
 
@@ -243,7 +243,7 @@ async function postBinding(connection: LinkConnection, { body }: Request): Promi
   if (refusal !== undefined) return refusal;
   if ("queue" in binding) quota.bound(binding.queue);
   if (binding.arguments !== "") {
-    if (bindingArguments.size >= REMEMBERED) bindingArguments.clear();
+    if (bindingArguments.size >= MAX_CACHED_BINDING_ARGUMENTS) bindingArguments.clear();
     bindingArguments.set(binding.arguments, fields.get("arguments") ?? null);
   }
   return NO_CONTENT;

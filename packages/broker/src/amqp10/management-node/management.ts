@@ -8,10 +8,10 @@ import { Answers } from "./answers.ts";
 import { type Answer, answer, badRequest } from "./management-requests.ts";
 
 /** Requests that a client may send before the first is answered. */
-const CREDIT = 100;
+const LINK_CREDIT = 100;
 
-/** Octets of a request. All gateways keep the arguments of queues in memory; in AMQP 0-9-1 a frame limits them likewise. */
-const REQUEST_MAX = 128 * 1024;
+/** All gateways keep queue arguments in memory, so requests are limited, as the frame size limits them in AMQP 0-9-1. */
+const MAX_REQUEST_BYTES = 128 * 1024;
 
 /** The link on which requests come. */
 export class Requests implements IncomingLink {
@@ -25,7 +25,7 @@ export class Requests implements IncomingLink {
   }
 
   start(): void {
-    this.#link.grant(CREDIT);
+    this.#link.grant(LINK_CREDIT);
   }
 
   delivery(delivery: IncomingDelivery): void {
@@ -47,7 +47,7 @@ export class Requests implements IncomingLink {
       const { messageId, subject: method, to: target } = request.properties ?? {};
       id = messageId;
       const body = request.body;
-      if (octets.length > REQUEST_MAX) answered = badRequest(`a request has at most ${REQUEST_MAX} octets`);
+      if (octets.length > MAX_REQUEST_BYTES) answered = badRequest(`a request has at most ${MAX_REQUEST_BYTES} octets`);
       else if (method === undefined || target === undefined)
         answered = badRequest("a request has its method for subject, and its path for to");
       else answered = await answer(this.#connection, method, target, body?.type === "amqp-value" ? body.value : null);
@@ -59,7 +59,7 @@ export class Requests implements IncomingLink {
       this.#connection.failTransaction(txnId, `a management request was answered with status ${answered.status}`);
     }
     const link = this.#connection.responses.get(this.#link.name);
-    // Not before the response has left: whoever does not read them must not fill the memory with them.
+    // Grant credit only once the response has left, so that a client that reads no responses cannot fill the memory.
     const gone = (): void => this.#link.grant(1);
     if (link === undefined) gone();
     else link.send(toResponse(id, answered), gone);

@@ -48,12 +48,12 @@ import {
 
 type Refused = Refusal | ErrorInput | undefined;
 
-/** What may be asked of a source on an exchange; the page of Qpid spells it differently. */
-const OFFERED = ["SHARED-SUBS", "SHARED_SUB"];
+/** The capability for shared subscriptions, in both spellings: Qpid's documentation uses another one. */
+const OFFERED_CAPABILITIES = ["SHARED-SUBS", "SHARED_SUB"];
 /** What a receiver may answer a delivery with. */
 const OUTCOMES = ["amqp:accepted:list", "amqp:rejected:list", "amqp:released:list", "amqp:modified:list"];
-/** How often it is tried again because other clients attach to the same subscription, or delete it. */
-const ATTEMPTS = 10;
+/** An attach is retried when other clients attach to the same subscription or delete it meanwhile. */
+const MAX_ATTACH_ATTEMPTS = 10;
 
 const IN_USE = errorOf(
   ErrorCondition.RESOURCE_LOCKED,
@@ -73,7 +73,7 @@ export async function attachSubscription(
   const wanted = readWanted(source, exchange, key, route.exchangeKind);
   if ("condition" in wanted) return wanted;
   const { terms, taken } = wanted;
-  for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+  for (let attempt = 0; attempt < MAX_ATTACH_ATTEMPTS; attempt++) {
     const plan = await planFor(link, connection, { expiryPolicy: source.expiryPolicy, terms });
     if (plan.action === "refuse") return refusalOf(plan);
     if (plan.action === "recover") throw new Error("a source was given, and a subscription is recovered");
@@ -81,7 +81,7 @@ export async function attachSubscription(
     const refused = await made.open();
     if (refused === "again") continue;
     if (refused !== undefined) return refused;
-    link.accept({ source: toSource(plan.subscription, source, taken), offeredCapabilities: OFFERED });
+    link.accept({ source: toSource(plan.subscription, source, taken), offeredCapabilities: OFFERED_CAPABILITIES });
     made.start();
     return undefined;
   }
@@ -108,8 +108,8 @@ function readWanted(
 }
 
 /**
- * The client asks for a subscription without a source, which it does to delete one: it is told what there is, and the
- * subscription is deleted when it closes the link.
+ * Handles an attach without a source, which a client uses to delete a subscription: the answer describes the subscription, and
+ * closing the link deletes it.
  */
 export async function recoverSubscription(link: Sender, connection: LinkConnection): Promise<Refused> {
   const plan = await planFor(link, connection, undefined);
@@ -119,19 +119,19 @@ export async function recoverSubscription(link: Sender, connection: LinkConnecti
   const { subscription } = plan;
   link.accept({
     source: toSource(subscription, undefined, toFilters(subscription)),
-    offeredCapabilities: OFFERED,
+    offeredCapabilities: OFFERED_CAPABILITIES,
   });
   return undefined;
 }
 
-type Made = Exclude<SubscriptionPlan, { readonly action: "refuse" | "recover" }>;
+type AttachPlan = Exclude<SubscriptionPlan, { readonly action: "refuse" | "recover" }>;
 
 /** A link that has a subscription: a consumer of its queue, which ends as the subscription's lifetime asks. */
 class SubscriptionLink implements OutgoingLink, Subscriber {
   readonly #link: Sender;
   readonly #connection: LinkConnection;
   readonly #consumer: Consumer;
-  readonly #plan: Made;
+  readonly #plan: AttachPlan;
   #queue = "";
   #subscription: QueueSubscription | undefined;
   /** The link has ended, and its subscription has not: see kept-subscriptions.ts. */
@@ -140,14 +140,14 @@ class SubscriptionLink implements OutgoingLink, Subscriber {
   #left: Promise<void> = Promise.resolve();
   #isOver: boolean = false;
 
-  constructor(link: Sender, connection: LinkConnection, plan: Made) {
+  constructor(link: Sender, connection: LinkConnection, plan: AttachPlan) {
     this.#link = link;
     this.#connection = connection;
     this.#plan = plan;
     this.#consumer = new Consumer(link, connection, () => this.#queue);
   }
 
-  /** Makes what is missing. "again": somebody else has changed the subscription meanwhile. */
+  /** Declares, subscribes and binds. Returns "again" if another client changed the subscription meanwhile. */
   async open(): Promise<Refused | "again"> {
     const { virtualHost, client, quota } = this.#connection;
     const { exchange, keys } = this.#plan.subscription;
@@ -284,7 +284,7 @@ class SubscriptionLink implements OutgoingLink, Subscriber {
     };
   }
 
-  /** Deletes what was made for nothing, unless another link has it by now. */
+  /** Deletes the queue of a failed attach, unless another link uses it by now. */
   async #abandon(refusal: Refusal): Promise<Refused | "again"> {
     const { virtualHost, client } = this.#connection;
     if (refusal.name === "no-queue") return "again";
@@ -317,7 +317,7 @@ class SubscriptionLink implements OutgoingLink, Subscriber {
   }
 }
 
-/** A link without a consumer: it is there to be closed, which deletes the subscription. */
+/** A link without a consumer. Its only use is to be closed, which deletes the subscription. */
 class RecoveredLink implements OutgoingLink {
   readonly #link: Sender;
   readonly #connection: LinkConnection;
@@ -372,12 +372,12 @@ function refusalOf({ why, text }: Extract<SubscriptionPlan, { readonly action: "
   return errorOf(why === "locked" ? ErrorCondition.RESOURCE_LOCKED : ErrorCondition.NOT_FOUND, text);
 }
 
-/** What is refused because another link has the subscription says so in its own words. */
+/** Converts a refusal, with a specific error if another link has the subscription. */
 function toInUse(refusal: Refusal): ErrorInput {
   return refusal.name === "queue-in-use" || refusal.name === "exclusive-use" ? IN_USE : toError(refusal);
 }
 
-/** The source that is: for a client that has given none, in the words of this side. */
+/** The source for the attach's answer. If the client sent none, it is built from the subscription. */
 function toSource(subscription: Subscription, source: Source | undefined, filter: Entries): FieldsOf<"source"> {
   const { isDurable } = subscription;
   return {
@@ -393,7 +393,7 @@ function toSource(subscription: Subscription, source: Source | undefined, filter
   };
 }
 
-/** With what a subscription ends, unless its link is closed before. */
+/** The subscription's expiry policy. Closing its link ends it earlier. */
 function expiryOf({ isDurable }: Subscription, source: Source | undefined): string {
   if (isDurable) return TerminusExpiryPolicy.NEVER;
   const { LINK_DETACH, SESSION_END, CONNECTION_CLOSE } = TerminusExpiryPolicy;

@@ -3,7 +3,7 @@
 import type { Session } from "@amqp/engine10";
 
 export interface KeptSubscription {
-  /** With which it ends; undefined: with the connection. */
+  /** The session that it ends with; undefined if it ends with the connection. */
   readonly session: Session | undefined;
   readonly queue: string;
   /** What the subscription is for: a link that wants something else gets another one. */
@@ -12,7 +12,7 @@ export interface KeptSubscription {
   release(): void;
 }
 
-/** Those of a connection, by the names of their links. */
+/** A connection's kept subscriptions, by link name. */
 export class KeptSubscriptions {
   readonly #kept: Map<string, KeptSubscription> = new Map<string, KeptSubscription>();
 
@@ -27,14 +27,14 @@ export class KeptSubscriptions {
     return kept?.description === description ? kept.queue : undefined;
   }
 
-  /** A link of that name has its subscription again, or another one. */
+  /** Releases the kept subscription of a link name, because a new link of that name has attached. */
   release(link: string): void {
     const kept = this.#kept.get(link);
     this.#kept.delete(link);
     kept?.release();
   }
 
-  /** The session is over; undefined: the connection is. */
+  /** Releases the subscriptions that end with this session, or all of them if the connection has ended. */
   ended(session?: Session): void {
     for (const [link, kept] of this.#kept) if (session === undefined || kept.session === session) this.release(link);
   }

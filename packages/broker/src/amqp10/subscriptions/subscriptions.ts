@@ -1,5 +1,5 @@
-// Which queue a receiving link on an exchange has, and what becomes of one that is there already: the rules of Qpid
-// Broker-J, which docs/users/amqp10-subscriptions.md tells to users. Pure: attach-subscription.ts does what is decided here.
+// Chooses the queue of a receiving link on an exchange, and decides whether an existing one is reused. The rules are Qpid
+// Broker-J's (docs/users/amqp10-subscriptions.md). Pure: attach-subscription.ts carries out the plan.
 //
 //   scope       the container-id, or none for a subscription that is global
 //   name        the link's name; up to its first `|` where the subscription is shared, so that links `s` and `s|2` share it
@@ -15,7 +15,7 @@ export interface SubscriptionRequest {
   readonly link: string;
   /** The source's; where it has none, those that the attach desires. */
   readonly capabilities: readonly string[];
-  /** Undefined where the attach has no source: the client asks for a subscription that there is. */
+  /** Undefined if the attach has no source: the client asks for an existing subscription. */
   readonly source: { readonly expiryPolicy: string; readonly terms: Terms } | undefined;
 }
 
@@ -47,11 +47,11 @@ export type SubscriptionPlan =
   | { readonly action: "create-private"; readonly subscription: Subscription }
   /** `recreate`: delete the queue that is there first, unless a link has it. */
   | { readonly action: "create" | "use" | "recreate"; readonly queue: string; readonly subscription: Subscription }
-  /** Tell what there is; the client may delete it by closing the link. */
+  /** Describe the existing subscription; the client may delete it by closing the link. */
   | { readonly action: "recover"; readonly queue: string; readonly subscription: Subscription }
   | { readonly action: "refuse"; readonly why: "locked" | "not-found"; readonly text: string };
 
-/** `existing` is asked for the subscription of a queue: undefined where there is no such queue, null where it is another's. */
+/** `existing` returns a queue's subscription: undefined if the queue is missing, null if it is not a subscription's. */
 export function planSubscription(
   { container, link, capabilities, source }: SubscriptionRequest,
   existing: (queue: string) => Subscription | null | undefined,
@@ -91,7 +91,7 @@ export function planSubscription(
   return { action: isSame ? "use" : "recreate", queue, subscription };
 }
 
-/** The name of a subscription's queue: names here are one word, and what a client may say is not. */
+/** The name of a subscription's queue: a hash, because a queue name must be one word and the client's names need not be. */
 export function subscriptionQueue({ container, name, isDurable }: Identity): string {
   const identity = JSON.stringify([container ?? null, name, isDurable]);
   return `sub_${base32(createHash("sha256").update(identity).digest()).slice(0, 26)}`;
@@ -105,8 +105,8 @@ export function capabilitiesOf({ container, isShared }: Subscription): string[] 
 const PREFIX = "x-subscription-";
 
 /**
- * A subscription as the arguments of its queue, in the form in which they are compared: a table of strings, sorted by their
- * names. What is equal is written equally.
+ * Encodes a subscription as its queue's canonical arguments: a table of strings, sorted by name. Equal subscriptions have equal
+ * encodings.
  */
 export function describeSubscription(subscription: Subscription): string {
   const { container, name, isDurable, isShared, exchange, keys, selector, noLocal } = subscription;

@@ -8,20 +8,21 @@ import type { IncomingLink, LinkConnection } from "../link-connection.ts";
 import { IN_DOUBT, type Transactions } from "./transactions.ts";
 
 /** Requests that may be under way. */
-const CREDIT = 100;
+const LINK_CREDIT = 100;
 const CAPABILITIES = [
   TxnCapability.LOCAL_TRANSACTIONS,
   TxnCapability.MULTI_TXNS_PER_SSN,
   TxnCapability.MULTI_SSNS_PER_TXN,
 ];
 
-const DOUBT = "JetStream did not answer in time: the transaction may have been committed; look before you repeat it";
+const IN_DOUBT_TEXT =
+  "JetStream did not answer in time: the transaction may have been committed; look before you repeat it";
 
 type Request =
   | { readonly type: "declare" }
   | { readonly type: "discharge"; readonly txnId: Uint8Array; readonly fail: boolean | undefined };
 
-/** Whose transactions they are: a connection's, or those of other nodes on it. */
+/** The owner of the transactions: a connection, or its Service Bus nodes. */
 export interface Transactor extends Pick<LinkConnection, "idle" | "finish" | "broke"> {
   readonly transactions: Pick<Transactions, "declare" | "discharge" | "abandon" | "fail">;
 }
@@ -39,7 +40,7 @@ export class Coordinator implements IncomingLink {
   start(): void {
     this.#link.context = this;
     this.#link.accept({ target: { type: "coordinator", capabilities: CAPABILITIES } });
-    this.#link.grant(CREDIT);
+    this.#link.grant(LINK_CREDIT);
   }
 
   delivery(delivery: IncomingDelivery): void {
@@ -72,8 +73,8 @@ export class Coordinator implements IncomingLink {
       await this.#connection.idle();
       const error = await transactions.discharge(txnId, fail);
       if (error === undefined) delivery.settle({ type: "accepted" });
-      // There is no outcome that would be true: a link that ends before it has one leaves the client in doubt as well.
-      else if (error === IN_DOUBT) this.#link.detach(errorOf(ErrorCondition.INTERNAL_ERROR, DOUBT));
+      // Neither outcome is known to be true. Ending the link without one leaves the client in doubt too.
+      else if (error === IN_DOUBT) this.#link.detach(errorOf(ErrorCondition.INTERNAL_ERROR, IN_DOUBT_TEXT));
       else this.#reject(delivery, error);
     } catch (thrown) {
       const refusal = this.#connection.broke(thrown);

@@ -16,11 +16,11 @@ import type { CommitOutcome, RoutedMessage } from "../../core/ports/virtual-host
 export type TransactionalState = Extract<DeliveryState, { readonly type: "transactional-state" }>;
 
 /** Transactions that a connection may have open. */
-const OPEN_MAX = 256;
+const MAX_OPEN_TRANSACTIONS = 256;
 /** Messages and settlements of a transaction: nats-server's default limit of an atomic batch. */
 const DEFAULT_MAX_STEPS = 1_000;
-/** What all open ones of a connection may hold: they are in memory. */
-const OCTETS_MAX = 32 * 1024 * 1024;
+/** Limits all open transactions of a connection together, since they are held in memory. */
+const MAX_OPEN_TRANSACTION_BYTES = 32 * 1024 * 1024;
 
 /** Why a transaction was rolled back instead. */
 const FAILURES: Readonly<Record<Exclude<CommitOutcome, "stored" | "unknown">, string>> = {
@@ -47,7 +47,7 @@ export type Commit<M, D> = (
 /** What a transaction needs of a delivery. */
 type Endable = Pick<Delivery, "settle">;
 
-/** A delivery that ends with its transaction. */
+/** A settlement that is applied when its transaction commits. */
 interface Step<D> {
   readonly delivery: D;
   readonly outcome: Outcome;
@@ -57,7 +57,7 @@ interface Step<D> {
 }
 
 class Transaction<M, D> {
-  /** Ends it when it ends itself. */
+  /** The transaction is rolled back when this coordinator ends. */
   readonly coordinator: object;
   messages: M[] = [];
   steps: Step<D>[] = [];
@@ -71,10 +71,10 @@ class Transaction<M, D> {
     this.coordinator = coordinator;
   }
 
-  /** False where it would hold too much: then it can only be rolled back. `held`: octets of all open ones. */
+  /** False if the transaction would exceed a limit; it can then only be rolled back. `held`: the bytes of all open ones. */
   hasRoom(octets: number, held: number, maxSteps: number): boolean {
-    if (this.messages.length + this.steps.length >= maxSteps || held + octets > OCTETS_MAX) {
-      const most = `${maxSteps} messages and settlements, and all that are open ${OCTETS_MAX} octets`;
+    if (this.messages.length + this.steps.length >= maxSteps || held + octets > MAX_OPEN_TRANSACTION_BYTES) {
+      const most = `${maxSteps} messages and settlements, and all that are open ${MAX_OPEN_TRANSACTION_BYTES} octets`;
       this.failure ??= errorOf(ErrorCondition.TRANSACTION_ROLLBACK, `a transaction takes at most ${most}`);
     }
     return this.failure === undefined;
@@ -87,10 +87,10 @@ export class Transactions<M = RoutedMessage, D extends Endable = Delivery> {
   readonly #maxSteps: number;
   readonly #timeout: number;
   readonly #timedOut: () => void;
-  /** Of the messages in all of them. */
+  /** The bytes of the messages in all open transactions. */
   #octets = 0;
 
-  /** `timeout`: milliseconds that one may be idle with work in it, 0: for ever; `timedOut` is called when one was. */
+  /** `timeout`: how many milliseconds a used transaction may be idle (0: no limit). `timedOut` is called when one expires. */
   constructor(commit: Commit<M, D>, timeout: number, timedOut: () => void, maxSteps: number = DEFAULT_MAX_STEPS) {
     this.#maxSteps = maxSteps;
     this.#commit = commit;
@@ -98,10 +98,13 @@ export class Transactions<M = RoutedMessage, D extends Endable = Delivery> {
     this.#timedOut = timedOut;
   }
 
-  /** Begins one; an error where there are too many. */
+  /** Starts a transaction and returns its id, or an error if too many are open. */
   declare(coordinator: object, id: Uint8Array = randomBytes(16)): Uint8Array | ErrorInput {
-    if (this.#open.size >= OPEN_MAX) {
-      return errorOf(ErrorCondition.RESOURCE_LIMIT_EXCEEDED, `a connection may have ${OPEN_MAX} transactions open`);
+    if (this.#open.size >= MAX_OPEN_TRANSACTIONS) {
+      return errorOf(
+        ErrorCondition.RESOURCE_LIMIT_EXCEEDED,
+        `a connection may have ${MAX_OPEN_TRANSACTIONS} transactions open`,
+      );
     }
     this.#open.set(keyOf(id), new Transaction<M, D>(coordinator));
     return id;
@@ -112,11 +115,11 @@ export class Transactions<M = RoutedMessage, D extends Endable = Delivery> {
     return this.#open.get(keyOf(txnId))?.isUsed === true;
   }
 
-  /** A message of so many octets is published with its transaction; an error where it is not. */
+  /** Adds a message of `octets` bytes to its transaction. Returns an error if it was not added. */
   publish({ txnId }: TransactionalState, message: M, octets: number): ErrorInput | undefined {
     const transaction = this.#open.get(keyOf(txnId));
     if (transaction === undefined) return unknownId();
-    this.#watch(transaction);
+    this.#restartIdleTimer(transaction);
     if (transaction.hasRoom(octets, this.#octets, this.#maxSteps)) {
       transaction.messages.push(message);
       transaction.octets += octets;
@@ -125,7 +128,7 @@ export class Transactions<M = RoutedMessage, D extends Endable = Delivery> {
     return transaction.failure;
   }
 
-  /** Deliveries end with their transaction; an error where there is none. */
+  /** Adds settlements to their transaction. Returns an error if that does not exist. */
   settle({ deliveries, settled }: OutcomeEvent, state: TransactionalState, outcome: Outcome): ErrorInput | undefined {
     for (const sent of deliveries) {
       const answer = settled ? undefined : (end: StateInput): void => sent.settle(end);
@@ -135,7 +138,7 @@ export class Transactions<M = RoutedMessage, D extends Endable = Delivery> {
     return undefined;
   }
 
-  /** One delivery ends with its transaction; `answer`: as {@link Step.answer}. */
+  /** Adds one settlement to its transaction. `answer`: see {@link Step.answer}. */
   end(
     delivery: D,
     { txnId, outcome: state = { type: "accepted" } }: TransactionalState,
@@ -144,8 +147,9 @@ export class Transactions<M = RoutedMessage, D extends Endable = Delivery> {
   ): ErrorInput | undefined {
     const transaction = this.#open.get(keyOf(txnId));
     if (transaction === undefined) return unknownId();
-    this.#watch(transaction);
-    // Where it holds too much, what the client has settled is still to be given back. The rest it can state again and again.
+    this.#restartIdleTimer(transaction);
+    // Even over the limit, a delivery that the client has settled is recorded, so that the rollback requeues it. Unsettled ones
+    // are not: the client could repeat their state without bound.
     if (transaction.hasRoom(0, 0, this.#maxSteps) || answer === undefined)
       transaction.steps.push({ delivery, outcome, answer, state });
     return undefined;
@@ -161,7 +165,7 @@ export class Transactions<M = RoutedMessage, D extends Endable = Delivery> {
     );
   }
 
-  /** Ends one. Returns why it was rolled back though it was to be committed, if it was. */
+  /** Commits or rolls back. Returns the error if a requested commit failed. */
   async discharge(id: Uint8Array, fail: boolean): Promise<ErrorInput | typeof IN_DOUBT | undefined> {
     const transaction = this.#open.get(keyOf(id));
     if (transaction === undefined) return unknownId();
@@ -188,7 +192,7 @@ export class Transactions<M = RoutedMessage, D extends Endable = Delivery> {
     return undefined;
   }
 
-  /** Rolls back those that a coordinator has declared: it has ended. */
+  /** Rolls back the transactions of a coordinator that has ended. */
   abandon(ended: object): void {
     for (const [id, { coordinator, steps, octets, timer }] of this.#open) {
       if (coordinator !== ended) continue;
@@ -199,8 +203,8 @@ export class Transactions<M = RoutedMessage, D extends Endable = Delivery> {
     }
   }
 
-  /** Something is done in it: its time begins anew. */
-  #watch(transaction: Transaction<M, D>): void {
+  /** Marks the transaction as used, and restarts its idle timeout. */
+  #restartIdleTimer(transaction: Transaction<M, D>): void {
     transaction.isUsed = true;
     if (transaction.timer !== undefined) transaction.timer.refresh();
     else if (this.#timeout > 0) {
@@ -208,7 +212,7 @@ export class Transactions<M = RoutedMessage, D extends Endable = Delivery> {
     }
   }
 
-  /** Gives back all that it holds. It stays there to be refused when the client wants to commit it. */
+  /** Drops the transaction's messages and requeues its deliveries. It stays registered so that its commit is refused. */
   #expire(transaction: Transaction<M, D>): void {
     const { steps, octets } = transaction;
     const text = `nothing was done in the transaction for ${this.#timeout / 1000} s; it was rolled back`;
@@ -231,7 +235,7 @@ export function inTransaction(given: DeliveryState | undefined, outcome: StateIn
   return { type: "transactional-state", txnId: given.txnId, outcome: outcome as Stated };
 }
 
-/** What the client has settled goes back to its queue, and may have failed there; the rest stays with it (AMQP 4.4.2). */
+/** Requeues the deliveries that the client has settled, as failed deliveries. The client keeps the others (AMQP 4.4.2). */
 function rollBack(steps: readonly Step<Endable>[]): void {
   for (const { delivery, answer } of steps) if (answer === undefined) delivery.settle("requeue");
 }
