@@ -1,9 +1,7 @@
 /**
  * Logins without authentication: any user name and password are accepted, to the one flat namespace (HIP, Security
- * Considerations), and to every other virtual host that the operator allows. It is the default, and the gateway serves it on
- * loopback only unless told otherwise.
- *
- * Used by: open. Separate because it is one of the modes.
+ * Considerations) and to every other virtual host that the operator allows. This is the default mode, which the gateway serves
+ * only on loopback unless configured otherwise.
  */
 
 import type { FrontEnd, VirtualHost } from "../core/ports/virtual-host.ts";

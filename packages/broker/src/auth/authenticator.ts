@@ -1,9 +1,7 @@
 /**
- * The port to authentication: credentials to the virtual host that their user may use.
- *
- * Used by: server/login, once a connection. Implemented in this folder, one file a mode. Separate because the decision belongs
- * to NATS or to an issuer of tokens (HIP, Security Considerations), and to no protocol; a connection reaches nothing but the
- * virtual host that it is given.
+ * The authentication port: maps credentials to the virtual host that their user may use. Each mode in this folder implements it,
+ * independently of the protocol, because the decision belongs to NATS or a token issuer (HIP, Security Considerations). A
+ * connection reaches nothing but the virtual host that it is given.
  */
 import type { FrontEnd, VirtualHost } from "../core/ports/virtual-host.ts";
 import type { User } from "./users/user.ts";
@@ -50,7 +48,7 @@ export interface AuthenticatedUser {
 
 /** Checks logins and finds each user's virtual host. */
 export interface Authenticator {
-  /** Lets in who does not say who it is: by SASL's ANONYMOUS, or without SASL. */
+  /** Accepts clients without an identity: SASL ANONYMOUS, or no SASL. */
   readonly acceptsAnonymous?: boolean;
   /** Admits AMQP 1.0 clients without a login, to Service Bus entities only. Their connections are listed in this virtual host. */
   readonly serviceBusHost?: VirtualHost;

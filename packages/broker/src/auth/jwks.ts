@@ -1,22 +1,19 @@
 /**
- * The public keys of an issuer: a JSON Web Key Set behind a URL or in a file, fetched again when it is old or when a
- * token names a key that is not in it (rotation).
- *
- * Used by: open, for jwt. Separate because where keys come from, how long they are cached and how often an unknown key causes
- * a fetch has nothing to do with what a token says.
+ * An issuer's public keys: a JSON Web Key Set from a URL or a file. It is reloaded when it is old, or when a token names an
+ * unknown key (rotation).
  */
 import { readFile, stat } from "node:fs/promises";
 import type { JWTVerifyGetKey } from "jose";
 import type { Log } from "../logger.ts";
 
-/** Milliseconds after which keys behind a URL are fetched again. */
-const AGE = 10 * 60_000;
-/** Milliseconds between two fetches that unknown keys ask for: any client can name any key. */
-const COOLDOWN = 10_000;
-/** Milliseconds that one fetch may take; below the time of a handshake. */
-const FETCH = 5_000;
-/** Milliseconds between two looks at the file. */
-const LOOK = 1_000;
+/** Keys from a URL are fetched again at this age. */
+const MAX_KEY_AGE_MS = 10 * 60_000;
+/** The minimum time between fetches caused by unknown keys, since any client can name any key. */
+const FETCH_COOLDOWN_MS = 10_000;
+/** Shorter than the handshake's timeout. */
+const FETCH_TIMEOUT_MS = 5_000;
+/** The minimum time between checks of the key file. */
+const FILE_POLL_INTERVAL_MS = 1_000;
 
 export interface KeysOptions {
   readonly log: Log;
@@ -32,9 +29,12 @@ export function openKeys(source: string, options: KeysOptions): Promise<JWTVerif
   return /^https?:/i.test(source) ? remoteKeys(source, options) : fileKeys(source, options);
 }
 
-async function remoteKeys(source: string, { log, cooldown = COOLDOWN }: KeysOptions): Promise<JWTVerifyGetKey> {
+async function remoteKeys(
+  source: string,
+  { log, cooldown = FETCH_COOLDOWN_MS }: KeysOptions,
+): Promise<JWTVerifyGetKey> {
   const url = new URL(source);
-  // An error of fetch would show it.
+  // A fetch error would reveal the login.
   if (url.username !== "" || url.password !== "") {
     throw new Error("the key set's URL must not contain a login: correct AMQP_JWT_JWKS");
   }
@@ -43,7 +43,7 @@ async function remoteKeys(source: string, { log, cooldown = COOLDOWN }: KeysOpti
   const keys = createRemoteJWKSet(url, {
     cacheMaxAge: Number.POSITIVE_INFINITY,
     cooldownDuration: Number.POSITIVE_INFINITY,
-    timeoutDuration: FETCH,
+    timeoutDuration: FETCH_TIMEOUT_MS,
   });
   try {
     await keys.reload();
@@ -65,7 +65,7 @@ async function remoteKeys(source: string, { log, cooldown = COOLDOWN }: KeysOpti
     return reloading;
   };
   return async (header, token) => {
-    if (Date.now() - loadedAt >= AGE) await reload();
+    if (Date.now() - loadedAt >= MAX_KEY_AGE_MS) await reload();
     try {
       return await keys(header, token);
     } catch (error) {
@@ -76,27 +76,30 @@ async function remoteKeys(source: string, { log, cooldown = COOLDOWN }: KeysOpti
   };
 }
 
-async function fileKeys(path: string, { log, cooldown = LOOK }: KeysOptions): Promise<JWTVerifyGetKey> {
+async function fileKeys(
+  path: string,
+  { log, cooldown = FILE_POLL_INTERVAL_MS }: KeysOptions,
+): Promise<JWTVerifyGetKey> {
   const { createLocalJWKSet } = await import("jose");
   const read = async (): Promise<JWTVerifyGetKey> => createLocalJWKSet(JSON.parse(await readFile(path, "utf8")));
-  const look = async (): Promise<string> => {
+  const fileVersion = async (): Promise<string> => {
     const { mtimeMs, size, ino } = await stat(path);
     return `${mtimeMs} ${size} ${ino}`;
   };
   let keys: JWTVerifyGetKey;
   let seen: string;
   try {
-    seen = await look();
+    seen = await fileVersion();
     keys = await read();
   } catch (error) {
     throw unreadable(path, error, "write a JSON Web Key Set there, or correct the path");
   }
-  let looked = Date.now();
+  let polledAt = Date.now();
   return async (header, token) => {
-    if (Date.now() - looked >= Math.min(LOOK, cooldown)) {
-      looked = Date.now();
+    if (Date.now() - polledAt >= Math.min(FILE_POLL_INTERVAL_MS, cooldown)) {
+      polledAt = Date.now();
       try {
-        const present = await look();
+        const present = await fileVersion();
         if (present !== seen) {
           keys = await read();
           seen = present;

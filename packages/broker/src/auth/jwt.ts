@@ -2,9 +2,8 @@
  * Logins by token: the password is a JSON Web Token of an OpenID Connect issuer, its organisation is the virtual host, its
  * subject the user (HIP, Security Considerations, option 2). The user name that a client sends beside it means nothing.
  *
- * Responsibilities: signature, algorithm, issuer, audience, times (`jose`), and the two claims that are used; one virtual host
- * for all connections of an organisation. Nothing of a token but the names of its claims is ever logged.
- * Used by: open. Separate because it is one of the modes.
+ * `jose` checks signature, algorithm, issuer, audience and times. All connections of an organisation share one virtual host.
+ * Nothing of a token is logged except the names of its claims.
  */
 import type { JWTPayload, JWTVerifyGetKey } from "jose";
 import type { Health } from "../core/host/health.ts";
@@ -51,8 +50,8 @@ export interface Bearer {
   readonly expiresAt: number;
 }
 
-/** Seconds that the issuer's clock may be ahead of ours: a token is often used in the second it was made. */
-const AHEAD = 5;
+/** How far the issuer's clock may be ahead of ours. A token is often used in the second in which it was issued. */
+const CLOCK_TOLERANCE_SECONDS = 5;
 
 /**
  * Checks signature, algorithm, issuer, audience and times of a token. Resolves to its claims, or to why it is refused; rejects
@@ -63,7 +62,7 @@ export async function verify(
   keys: JWTVerifyGetKey,
   { issuer, audience, algorithms = ALGORITHMS }: Omit<TokenRules, "orgClaim">,
 ): Promise<{ readonly claims: JWTPayload; readonly expiresAt: number } | { readonly refused: string }> {
-  // Only here and where keys are read: brokers without tokens start faster without it.
+  // Imported lazily, here and in jwks.ts, so that brokers without tokens start faster.
   const { errors, jwtVerify } = await import("jose");
   let claims: JWTPayload;
   try {
@@ -72,7 +71,7 @@ export async function verify(
       audience: [...audience],
       algorithms: algorithms.filter((name) => (ALGORITHMS as readonly string[]).includes(name)),
       requiredClaims: ["exp", "sub"],
-      clockTolerance: AHEAD,
+      clockTolerance: CLOCK_TOLERANCE_SECONDS,
     });
     claims = verified.payload;
   } catch (error) {
@@ -81,7 +80,7 @@ export async function verify(
     return { refused: `the token cannot be checked: ${error instanceof Error ? error.message : "unknown"}` };
   }
   const expiresAt = (claims.exp ?? 0) * 1000;
-  // The tolerance is for clocks that are ahead, not for tokens that are over.
+  // The tolerance is for clock skew; it must not extend a token's life.
   return expiresAt <= Date.now() ? { refused: "the token has expired" } : { claims, expiresAt };
 }
 

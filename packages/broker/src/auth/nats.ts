@@ -2,8 +2,7 @@
  * Logins by the users of NATS: a client's credentials are those of its own connections to NATS, and the account that they
  * belong to is its virtual host (HIP, Security Considerations).
  *
- * Responsibilities: which kind of credentials they are, the account they belong to and its proof, and one virtual host for all
- * connections of one login. Used by: open-accounts. Separate because it is one of the modes.
+ * The account is verified by a secret message from inside it. All connections with one login share a virtual host.
  */
 import { createHash, randomBytes } from "node:crypto";
 import {
@@ -68,12 +67,12 @@ class Unreachable extends Error implements JetStreamFailure {
   readonly timeout: boolean = true;
 }
 
-/** Milliseconds for NATS to answer, each time. */
-const TIMEOUT = 2_000;
-/** Milliseconds for another answer to come, after which there is none. */
-const OTHERS = 300;
-/** Milliseconds between two attempts to reach a login's connection from inside its account. */
-const AGAIN = 20;
+/** Applies to each request to NATS. */
+const REQUEST_TIMEOUT_MS = 2_000;
+/** How long to wait for a second, possibly conflicting, reply. */
+const FURTHER_REPLY_TIMEOUT_MS = 300;
+/** The time between attempts to reach a login's connection from inside its account. */
+const PROOF_RETRY_INTERVAL_MS = 20;
 
 export class NatsAuthenticator implements Authenticator {
   readonly #accounts: ReadonlyMap<string, KnownAccount>;
@@ -156,16 +155,15 @@ export class NatsAuthenticator implements Authenticator {
   }
 
   /**
-   * The account that a connection belongs to. The answer may come from another client that subscribes to that subject in the
-   * same account: so all answers must be the same, and the account is proved, by a secret that only a connection inside it can
-   * have sent.
+   * Finds a connection's account. Another client that subscribes to the request's subject in the same account could answer too.
+   * So all answers must agree, and the account is proved by a secret that only a connection inside it can have sent.
    */
   async #accountOf(pair: NatsPair): Promise<Account & { readonly name: string }> {
     const connection = pair.publishing;
     const answers = await connection.requestMany("$SYS.REQ.USER.INFO", "", {
       strategy: "stall",
-      maxWait: TIMEOUT,
-      stall: OTHERS,
+      maxWait: REQUEST_TIMEOUT_MS,
+      stall: FURTHER_REPLY_TIMEOUT_MS,
     });
     const accounts = new Set<string>();
     for await (const answer of answers) {
@@ -193,21 +191,21 @@ export class NatsAuthenticator implements Authenticator {
 async function avoidCutOffServer(connection: NatsConnection): Promise<void> {
   if (!PeerWatch.isCutOff(connection)) return;
   await connection.reconnect();
-  await atMostUntil(TIMEOUT, () => !PeerWatch.isCutOff(connection));
+  await atMostUntil(REQUEST_TIMEOUT_MS, () => !PeerWatch.isCutOff(connection));
   await connection.flush();
 }
 
 /** A proof between two servers may have failed in a partition that is not detected yet. Waits for the detection and repeats it. */
 async function isInAfterMove(inside: NatsConnection, { publishing, delivering }: NatsPair): Promise<boolean> {
   if (inside.info?.server_id === publishing.info?.server_id) return false;
-  await atMostUntil(2 * TIMEOUT, () => PeerWatch.isCutOff(publishing));
+  await atMostUntil(2 * REQUEST_TIMEOUT_MS, () => PeerWatch.isCutOff(publishing));
   await Promise.all([publishing, delivering].map(avoidCutOffServer));
   return await isIn(inside, publishing);
 }
 
 /**
- * Whether two connections are in the same account: what one publishes to a secret subject reaches the other. Published again
- * and again, for on a cluster the server of the one may not know yet that the other subscribes, and drops it.
+ * Whether two connections are in the same account: a message that one publishes to a secret subject reaches the other. The
+ * publish is repeated, because in a cluster the publisher's server drops it until it has learned of the subscription.
  */
 async function isIn(inside: NatsConnection, connection: NatsConnection): Promise<boolean> {
   const inbox = createInbox();
@@ -216,7 +214,7 @@ async function isIn(inside: NatsConnection, connection: NatsConnection): Promise
   let again: NodeJS.Timeout | undefined;
   try {
     return await new Promise<boolean>((resolve, reject) => {
-      late = setTimeout(() => resolve(false), TIMEOUT);
+      late = setTimeout(() => resolve(false), REQUEST_TIMEOUT_MS);
       connection.subscribe(inbox, {
         max: 1,
         callback: (error, message) => {
@@ -233,7 +231,7 @@ async function isIn(inside: NatsConnection, connection: NatsConnection): Promise
       };
       connection.flush().then(() => {
         publish();
-        again = setInterval(publish, AGAIN);
+        again = setInterval(publish, PROOF_RETRY_INTERVAL_MS);
       }, reject);
     });
   } finally {

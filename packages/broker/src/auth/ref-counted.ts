@@ -1,11 +1,9 @@
 /**
- * Resources that several connections share, by key: a tenant's virtual host, a login's connections to NATS. Opened for the
- * first, closed a while after the last.
+ * Resources that connections share by key, such as a tenant's virtual host or a login's NATS connections. A resource is opened
+ * for its first user and closed some time after its last.
  *
  *   opening ──► open, in use ⇄ open, unused ── a while, and nothing would be lost ──► closing ──► (none)
  *      └─ it cannot be opened: all who wait for it are refused, and the next one tries again
- *
- * Used by: jwt, nats. Separate because an authenticator need not know what a resource costs, nor for how long.
  */
 import type { JetStreamFailure } from "../core/ports/jetstream.ts";
 
@@ -55,12 +53,12 @@ export class RefCounted<T extends Resource> {
     return this.#all.size;
   }
 
-  /** Of those that are open. */
+  /** The keys of the open resources. */
   get keys(): readonly string[] {
     return [...this.#entries.keys()];
   }
 
-  /** Uses a resource, and opens it where it is not open. Rejects with what `open` rejects with. */
+  /** Takes a reference to a resource, opening it if necessary. Rejects with the error of `open`. */
   async use(key: string, open: () => Promise<T>): Promise<Reference<T>> {
     for (;;) {
       if (this.#closed) throw new Stopping("the broker is stopping");
@@ -76,7 +74,7 @@ export class RefCounted<T extends Resource> {
     }
   }
 
-  /** It is not given out any more: the next use opens another one. It is closed when its uses have ended. */
+  /** Makes the next use of this key open a new resource. The old one is closed when its uses have ended. */
   drop(key: string): void {
     this.#entries.delete(key);
   }
