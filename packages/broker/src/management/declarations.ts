@@ -1,8 +1,4 @@
-/**
- * Declarations of exchanges, queues and bindings with their arguments as JSON, and what they ask for.
- *
- * Used by: management.ts, which declares, and preview.ts, which only compares.
- */
+/** Converts declarations of exchanges, queues and bindings, with arguments as JSON, into the core's specs. */
 import { type FieldTable, fromPlain, type PlainTable } from "@amqp/codec";
 import { toName } from "@amqp/translator";
 import { type ArgumentRules, exchangeArguments, queueArguments, rulesFor } from "../arguments/arguments.ts";
@@ -101,7 +97,7 @@ export function toTable(args: JsonObject = {}): FieldTable {
   return fromPlain(args as PlainTable);
 }
 
-/** The arguments that apply to a queue beside those that it was declared with: the way back from {@link QueueDeclaration.policy}. */
+/** The arguments that apply to a queue but were not declared: the inverse of {@link QueueDeclaration.policy}. */
 export function queuePolicy(queue: Pick<QueueReport, "policy"> & { readonly arguments: JsonObject }): JsonObject {
   const { policy, arguments: declared } = queue;
   const { ttl, expires, deadLetter, deliveryLimit } = policy ?? {};

@@ -1,9 +1,6 @@
 /**
- * A virtual host for programs that manage it: what it tells about itself, and the operations of its clients, with arguments,
- * headers and properties as JSON.
- *
- * Used by the HTTP API and the command line of the gateway, and by any other program that has a broker. It is a client like
- * others: exclusive queues of connections are closed to it. Separate from the front ends because nobody speaks AMQP here.
+ * A virtual host for programs that manage it, such as the gateway's HTTP API and command line: its reports and client operations,
+ * with arguments, headers and properties as JSON. It is an ordinary client, so it cannot use other connections' exclusive queues.
  */
 import { isDeepStrictEqual } from "node:util";
 import type { Settings } from "@amqp/topology";
@@ -46,7 +43,7 @@ import { AmqpQueueExplorer } from "./explorer.ts";
 import { Previewer } from "./preview.ts";
 import { propertiesFromJson, propertiesToJson, typedHeadersOf } from "./properties.ts";
 
-/** What {@link T} is, with its arguments as JSON. */
+/** {@link T} with its arguments as JSON. */
 export type InJson<T extends { readonly arguments: string }> = Omit<T, "arguments"> & {
   readonly arguments: JsonObject;
 };
@@ -102,7 +99,7 @@ export class NotStored extends Error {}
 
 /** Manages a virtual host and reads and publishes its messages, in JSON. Close it after use. */
 export class Management {
-  /** What it tells about itself; arguments are in their canonical form. */
+  /** The virtual host's reports, with arguments in their canonical form. */
   readonly inspector: Inspector;
   readonly #virtualHost: VirtualHost;
   readonly #client: Client;
@@ -117,7 +114,7 @@ export class Management {
     this.inspector = virtualHost.inspector;
   }
 
-  /** Ends what it consumes, and deletes its exclusive queues. */
+  /** Cancels its consumers and deletes its exclusive queues. */
   async close(): Promise<void> {
     await Promise.all([...this.#consumptions].map((consumption) => consumption.cancel()));
     await this.#virtualHost.closeClient(this.#client);
@@ -257,15 +254,15 @@ export class Management {
     return { routed };
   }
 
-  /** Reads up to `count` ready messages, the oldest first, and leaves them where they are. They have {@link ROOM} at most. */
+  /** Reads up to `count` ready messages, oldest first, without removing them. Stops after {@link MAX_READ_BYTES}. */
   async peek(queue: string, count: number): Promise<Refusal | readonly ManagedMessage[]> {
     const browser = await this.#virtualHost.browse(this.#client, queue);
     if (isRefusal(browser)) return browser;
     try {
       const messages: ManagedMessage[] = [];
-      // So many fit whatever their size is.
-      const atOnce = Math.max(1, Math.floor(ROOM / this.#virtualHost.maxMessageSize));
-      for (let room = ROOM; messages.length < count && room > 0; ) {
+      // This many messages fit, whatever their size.
+      const atOnce = Math.max(1, Math.floor(MAX_READ_BYTES / this.#virtualHost.maxMessageSize));
+      for (let room = MAX_READ_BYTES; messages.length < count && room > 0; ) {
         const wanted = Math.min(atOnce, count - messages.length);
         const read = await browser.read(wanted);
         if (read === undefined) return refuse("no-queue", { queue: toWord("queue", queue) });
@@ -285,8 +282,8 @@ export class Management {
   }
 
   /**
-   * Shows messages as they are published to an exchange with a key that this binding key matches, whether a queue takes them or
-   * not. Nothing is kept for the watcher: what it is too slow for it misses.
+   * Reports messages as they are published to an exchange with a routing key that matches `key`, whether or not a queue takes
+   * them. Nothing is buffered: a slow watcher misses messages.
    */
   watch(
     exchange: string,
@@ -299,12 +296,12 @@ export class Management {
     });
   }
 
-  /** Takes up to `count` ready messages. They have {@link ROOM} at most. */
+  /** Takes up to `count` ready messages. Stops after {@link MAX_READ_BYTES}. */
   async get(queue: string, count: number, after: AfterGet): Promise<Refusal | readonly TakenMessage[]> {
     const taken: Delivery[] = [];
     const messages: TakenMessage[] = [];
     try {
-      for (let room = ROOM; messages.length < count && room > 0; ) {
+      for (let room = MAX_READ_BYTES; messages.length < count && room > 0; ) {
         const got = await this.#virtualHost.get(this.#client, queue, { acknowledge: true });
         if (isRefusal(got)) {
           await this.#virtualHost.requeue(taken);
@@ -334,7 +331,7 @@ export class Management {
   async consume(
     queue: string,
     receive: (message: ManagedMessage) => Promise<void> | void,
-    prefetch: number = PREFETCH,
+    prefetch: number = DEFAULT_PREFETCH,
   ): Promise<Refusal | Consumption> {
     const credit = new Credit(0);
     let end: () => void = () => undefined;
@@ -368,9 +365,9 @@ export class Management {
   }
 }
 
-const PREFETCH = 100;
-/** Octets of the messages that are read at once, but for the last one: whoever wants more asks again. */
-const ROOM = 32 * 1024 * 1024;
+const DEFAULT_PREFETCH = 100;
+/** A read ends with the message that reaches this total; the caller asks again for more. */
+const MAX_READ_BYTES = 32 * 1024 * 1024;
 
 function sizeOf({ properties, body }: Delivery): number {
   return properties.length + body.length;

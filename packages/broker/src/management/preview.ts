@@ -1,8 +1,6 @@
 /**
- * What declarations would do, without doing it: for programs that want to know everything that would be refused before they
- * change anything, such as an import of definitions. It compares with the topology as it was when this was made.
- *
- * Used by: management.ts. Separate because nothing here changes anything.
+ * Predicts the result of declarations without changing anything, so that an import of definitions can find every refusal first.
+ * It compares with the topology as it was when the previewer was created.
  */
 import type { QueuePolicy } from "@amqp/topology";
 import { isFault } from "@amqp/translator";
@@ -46,7 +44,7 @@ export class Previewer {
     this.#bindings = new Set([...inspector.bindings(), ...(inspector.exchangeBindings?.() ?? [])].map(toKey));
   }
 
-  /** Then only arguments are compared. */
+  /** With live policies, only the declared arguments are compared. */
   get #hasLivePolicies(): boolean {
     return this.#virtualHost.profile === "rabbitmq";
   }
