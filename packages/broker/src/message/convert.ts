@@ -385,7 +385,7 @@ function toTypedId(field: FieldValue, property: string | undefined): MessageId |
 function readTypedId({ type, value }: FieldValue): MessageId | undefined {
   if (type === "longstr" || type === "bytes")
     return typeof value === "string" && fitsShortstr(value) ? undefined : value;
-  // Clients that hand headers on write a number in any type.
+  // Clients that forward headers may re-encode the number in any integer type.
   const isInteger = type !== "timestamp" && (typeof value === "bigint" || Number.isInteger(value));
   return isInteger ? typed("ulong", BigInt.asUintN(64, BigInt(value as bigint | number))) : undefined;
 }

@@ -2,7 +2,7 @@
 import { peekProperty } from "@amqp/codec";
 import { type Refusal, refuse } from "../refusals.ts";
 
-const TEN_YEARS = 315_360_000_000;
+const MAX_EXPIRATION_MS = 315_360_000_000;
 const INTEGER = /^([+-]?\d+)(.*)$/su;
 
 /**
@@ -16,11 +16,11 @@ export function checkExpiration(wanted: string): Refusal | undefined {
   if (rest !== "") return refuse("invalid-expiration", { wanted, text: `{leftover_string,"${rest}"}` });
   const value = Number(digits);
   if (value < 0) return refuse("invalid-expiration", { wanted, text: `{value_negative,${value}}` });
-  if (value > TEN_YEARS) return refuse("invalid-expiration", { wanted, text: `{value_too_large,${digits}}` });
+  if (value > MAX_EXPIRATION_MS) return refuse("invalid-expiration", { wanted, text: `{value_too_large,${digits}}` });
   return undefined;
 }
 
-/** The milliseconds that these properties let a message live; undefined for none, or for what only a native publisher writes. */
+/** The `expiration` in milliseconds; undefined if it is missing, or invalid (which only a native NATS publisher can write). */
 export function expirationOf(properties: Uint8Array): number | undefined {
   let wanted: string | undefined;
   try {

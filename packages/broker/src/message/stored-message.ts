@@ -1,8 +1,8 @@
-// An AMQP 1.0 message as it lies in the stream: its octets, cut in two.
-// What stands before the cut goes into the header `Amqp10-Head`, the rest is the payload, and together they are the message
-// that was published, octet for octet, but for the delivery-annotations: they are the broker's own. The cut is made where the
-// content of a single data section or of a string begins, so that a NATS client reads just that; other bodies are the payload
-// with their encoding.
+// How an AMQP 1.0 message is stored: its bytes are split into a head, kept in the header `Amqp10-Head`, and the payload. Together
+// they are the published message byte for byte, except for the delivery-annotations, which belong to the broker.
+//
+// The split is where the content of a single data section or a string begins, so that a NATS client reads just that content. Any
+// other body becomes the payload with its encoding.
 import {
   type Described,
   decodeValue,
@@ -75,7 +75,7 @@ function cut(message: Message): StoredMessage {
   return { head: octets.subarray(0, end), payload: octets.subarray(end) };
 }
 
-/** The last head that {@link ttlOf} was asked for: messages with the same one share the object. */
+/** Caches the last head that {@link ttlOf} read. Messages with equal heads share the object. */
 let latest: { readonly head: Uint8Array; readonly ttl: number | undefined; readonly expiresAt: number } | undefined;
 
 /** A stored message's time to live: see `PropertyCodec.expirationOf`. */
@@ -96,13 +96,13 @@ function expiryTimeOf(head: Uint8Array): number {
   }
 }
 
-/** A stored message for a receiver: what stands before its body, and the rest in pieces. */
+/** A stored message for a receiver: the sections before its body, and the remaining bytes in pieces. */
 export interface OpenedMessage {
   readonly front: Message;
   readonly rest: readonly Uint8Array[];
 }
 
-/** The message that was cut, without a copy of its payload where that is its whole body. Throws as {@link fromStored}. */
+/** Opens a stored message, without copying a payload that is its whole body. Throws like {@link fromStored}. */
 export function openStored(stored: StoredMessage): OpenedMessage | undefined {
   const { head, payload } = stored;
   const start = startOfBody(head, payload.length);
@@ -116,7 +116,7 @@ export function openStored(stored: StoredMessage): OpenedMessage | undefined {
   return { front, rest: [message.slice("body", "footer")] };
 }
 
-/** Where a body begins whose content, of so many octets, was cut off; undefined where none was. */
+/** The offset in `head` of a body section whose `length` bytes of content are the payload; undefined if there is none. */
 function startOfBody(head: Uint8Array, length: number): number | undefined {
   const [short, long] = [head.length - DESCRIPTOR_BYTES - 2, head.length - DESCRIPTOR_BYTES - 5];
   if (length <= 0xff && short >= 0 && head[head.length - 1] === length && isCut(head, short, 0xa0)) return short;
