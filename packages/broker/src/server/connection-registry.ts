@@ -3,9 +3,7 @@
  *
  *   accepted ── opened ──► open ── closed        too many handshakes: the oldest one is dropped
  *
- * Used by: server (one a process), connections. Separate because a connection knows nothing of the others, and a port
- * nothing of the other ports. No port is opened for the statistics (HIP §7): they are logged, and the program that runs the
- * broker reads them from it.
+ * The statistics have no port of their own (HIP §7): they are logged, and the program that runs the broker can read them.
  */
 
 import type { Log } from "../logger.ts";
@@ -45,7 +43,7 @@ export class ConnectionRegistry {
   readonly #origins: Map<string, number> = new Map<string, number>();
   readonly #users: Map<string, number> = new Map<string, number>();
   readonly #refusals: Map<RefusalName, number> = new Map<RefusalName, number>();
-  /** Of the connections that are there, and of all that have gone. */
+  /** The traffic of the current connections, and the totals of the closed ones. */
   readonly #traffic: Map<Traffic, ProtocolName> = new Map<Traffic, ProtocolName>();
   readonly #formerTraffic: Readonly<Record<ProtocolName, Traffic>> = { amqp091: new Traffic(), amqp10: new Traffic() };
   #open = 0;
@@ -63,7 +61,7 @@ export class ConnectionRegistry {
       if (oldest !== undefined) this.#handshakes.delete(oldest);
       oldest?.drop("too many handshakes: the oldest was dropped");
     }
-    // Those that are being closed count too: a peer that answers nothing keeps its socket for a while.
+    // Closing connections count too: a peer that does not answer keeps its socket for a while.
     if (this.#sockets.size >= limits.connections + limits.handshakes) return false;
     this.#sockets.add(connection);
     this.#handshakes.add(connection);
@@ -97,7 +95,7 @@ export class ConnectionRegistry {
     return () => this.#count(origin, user, -1);
   }
 
-  /** Where a connection counts what it carries, until {@link trafficEnded}. */
+  /** Creates the traffic counters of a connection, which it uses until {@link trafficEnded}. */
   countTraffic(protocol: ProtocolName): Traffic {
     const traffic = new Traffic();
     this.#traffic.set(traffic, protocol);
@@ -155,8 +153,8 @@ function add(counts: Map<string, number>, key: string, change: 1 | -1): void {
   else counts.set(key, count);
 }
 
-/** Milliseconds between two looks at the statistics. */
-const LOG_INTERVAL = 60_000;
+/** The time between checks for new refusals. */
+const LOG_INTERVAL_MS = 60_000;
 
 /** Logs the statistics: once a minute while refusals rise, and at the end. */
 export class StatisticsLog {
@@ -169,7 +167,7 @@ export class StatisticsLog {
     this.#registry = registry;
     this.#log = log;
     this.#logged = this.#refused();
-    this.#timer = setInterval(() => this.#check(), LOG_INTERVAL);
+    this.#timer = setInterval(() => this.#check(), LOG_INTERVAL_MS);
     this.#timer.unref();
   }
 
@@ -197,8 +195,8 @@ export class StatisticsLog {
 }
 
 /**
- * The address that limits count for a peer's `address:port`: an IPv4 address also where it is written as IPv6, and of IPv6
- * the first 64 bits, for whoever has one such address has them all.
+ * The address by which limits count a peer's `address:port`: its IPv4 address, even if written as IPv6, or the first 64 bits of
+ * an IPv6 address, because whoever has one address of a /64 has them all.
  */
 export function originOf(remote: string): string {
   const address = remote.slice(0, remote.lastIndexOf(":"));

@@ -1,7 +1,6 @@
 /**
- * The connections of one port, whatever their protocol: accepts them within the limits, counts them, and closes them all.
- *
- * Used by: server. Separate because it needs no socket, so that a connection can be tested without one.
+ * The connections of one port, of any protocol: accepts them within the limits, counts them and closes them all. It needs no
+ * socket, so connections can be tested without one.
  */
 
 import type { Authenticator } from "../auth/authenticator.ts";
@@ -50,7 +49,7 @@ export class Connections {
     return this.#connections.size;
   }
 
-  /** A transport was accepted; undefined where even an answer would cost too much. */
+  /** Creates the connection for a transport. Undefined if too many sockets are open; it is then dropped without an answer. */
   accept(transport: Transport): ProtocolConnection | undefined {
     const { protocol, registry, limits } = this.#options;
     const accepted = new AcceptedConnection(`${++this.#accepted}`, transport.remote, this.#options, (released) => {

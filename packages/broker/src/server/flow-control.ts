@@ -1,9 +1,4 @@
-/**
- * What slows a connection down, in either direction: pauses of reading from its socket, and the credit for deliveries that
- * its socket has.
- *
- * Used by: front ends, one of each a connection. Separate because both are the socket's, whatever is spoken on it.
- */
+/** Flow control of a socket, for any protocol: pauses of reading, and the credit for deliveries. */
 import { Credit } from "../core/ports/credit.ts";
 import type { Transport } from "./transport.ts";
 
@@ -14,7 +9,7 @@ import type { Transport } from "./transport.ts";
 export type PauseReason = "login" | "commands" | "capacity" | "unsent" | "stopping" | "turn";
 
 /** Node.js would read up to 2 MiB from one socket, while PubAcks and other clients wait. */
-const TURN_BYTES: number = 256 * 1024;
+const MAX_BYTES_PER_TURN: number = 256 * 1024;
 
 /** Several parts may want a socket paused at a time: it is read again when the last of them resumes it. */
 export class ReadPauses {
@@ -47,7 +42,7 @@ export class ReadPauses {
   /** Counts received bytes, and pauses for one turn of the event loop after many. */
   received(bytes: number): void {
     this.#bytesSinceTurn += bytes;
-    if (this.#bytesSinceTurn < TURN_BYTES) return;
+    if (this.#bytesSinceTurn < MAX_BYTES_PER_TURN) return;
     this.#bytesSinceTurn = 0;
     this.pause("turn");
     setImmediate(() => this.resume("turn"));
@@ -62,18 +57,18 @@ export class ReadPauses {
 }
 
 /** Deliveries of a connection that may be under way from JetStream. */
-const WINDOW = 1024;
-/** So many times the mark: no more deliveries are written then. */
-const OVERFULL = 16;
+const MAX_DELIVERIES_IN_FLIGHT = 1024;
+/** No delivery is written while the unsent bytes exceed the mark by this factor. */
+const OVERFULL_FACTOR = 16;
 
 /**
- * The credit of a socket, which bounds consumers that nothing else bounds: a window of deliveries, granted again
- * as they leave. Nothing is requested while the socket's buffer is above its mark, and nothing is written to it above a
- * multiple of that. So a slow reader costs bounded memory whatever its prefetch, and one that merely pauses takes what was
- * under way, which would be redelivered otherwise.
+ * A socket's credit: a window of deliveries that is granted again as they are written. It bounds consumers that have no other
+ * limit. No delivery is requested while the socket's buffer is above its mark, and none is written above a multiple of the mark.
+ * So a slow reader costs bounded memory whatever its prefetch, and a reader that only pauses still gets the deliveries in flight,
+ * which would otherwise be redelivered.
  */
 export class SocketCredit {
-  readonly credit: Credit = new Credit(WINDOW, true);
+  readonly credit: Credit = new Credit(MAX_DELIVERIES_IN_FLIGHT, true);
   readonly #mark: number;
   /** Delivered and not granted again. */
   #owed = 0;
@@ -90,19 +85,19 @@ export class SocketCredit {
     return this.#full;
   }
 
-  /** One delivery was written; so many octets wait now. */
+  /** Counts one written delivery. `waiting`: the unsent bytes now. */
   delivered(waiting: number): void {
     this.#owed++;
     if (waiting > this.#mark) this.#shut(waiting);
   }
 
-  /** Octets left, or the buffer drained: so many wait now. */
+  /** Called when bytes were written or the buffer drained. `waiting`: the unsent bytes now. */
   moved(waiting: number): void {
     if (waiting > this.#mark) {
       this.#shut(waiting);
       return;
     }
-    if (!this.#full && this.#owed < WINDOW / 2) return;
+    if (!this.#full && this.#owed < MAX_DELIVERIES_IN_FLIGHT / 2) return;
     const granted = this.#owed + this.#parked;
     this.#owed = 0;
     this.#parked = 0;
@@ -116,7 +111,7 @@ export class SocketCredit {
       this.credit.pause();
     }
     const { left } = this.credit;
-    if (waiting <= this.#mark * OVERFULL || left === 0) return;
+    if (waiting <= this.#mark * OVERFULL_FACTOR || left === 0) return;
     this.#parked += left;
     this.credit.grant(-left);
   }

@@ -1,8 +1,4 @@
-/**
- * The limits of connections and their defaults: each is checked before the memory is spent.
- *
- * Used by: server (takes changes to them) and the front ends. Separate because limits are configuration.
- */
+/** The limits of connections, and their defaults. Each is checked before the memory is allocated. */
 
 export interface Limits {
   /** Milliseconds from accept to connection.open. */

@@ -4,10 +4,9 @@
  *   new ── authenticate ──► logged in ⇄ (renewed) ── leave ──► left
  *                               └─ expired, or its virtual host closes: the owner is told, and ends the connection
  *
- * Responsibilities: asking the authenticator, in time and at most so often; the virtual host, the user and their names;
- * when the login expires; what the virtual host says of its health.
- * Used by: front ends, one `Login` a connection; server, one `LoginRateLimiter` a process. Separate because a login has a
- * life of its own: it may end before the connection does, and a connection may end before it is logged in.
+ * A `Login` asks the authenticator within the time and rate limits, holds the user and its virtual host, tracks the expiry and
+ * relays the virtual host's health. It may end before its connection, and a connection may end before it logs in. A process has
+ * one `LoginRateLimiter`.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { type AuthenticatedUser, type Credentials, isLoginRefused, type LoginRefused } from "../auth/authenticator.ts";
@@ -27,14 +26,14 @@ export interface LoginOwner {
   fail(refusal: Refusal): void;
 }
 
-/** The longest delay of a timer, milliseconds. */
-const LONGEST = 2 ** 31 - 1;
+/** The longest delay that setTimeout accepts. */
+const MAX_TIMER_DELAY_MS = 2 ** 31 - 1;
 
 export const TOO_MANY_FAILED: LoginRefused = {
   refused: "too many logins from its address failed: the client has to wait",
 };
 
-const LEFT: LoginRefused = { refused: "the client has disconnected" };
+const DISCONNECTED: LoginRefused = { refused: "the client has disconnected" };
 
 /**
  * Who a client is by its certificate: SASL's EXTERNAL is offered where there is such a name. A certificate holds no password,
@@ -125,7 +124,7 @@ export class Login implements FrontEnd {
     const answer =
       delay === 0
         ? authenticator.authenticate(credentials)
-        : sleep(delay).then(() => (this.#left ? LEFT : authenticator.authenticate(credentials)));
+        : sleep(delay).then(() => (this.#left ? DISCONNECTED : authenticator.authenticate(credentials)));
     return answer instanceof Promise ? answer.then((late) => this.#accept(late)) : this.#accept(answer);
   }
 
@@ -156,7 +155,7 @@ export class Login implements FrontEnd {
     return undefined;
   }
 
-  /** Everything that the connection held is given back. */
+  /** Called when the connection has released everything. */
   leave(): void {
     this.#left = true;
     clearTimeout(this.#timer);
@@ -192,7 +191,7 @@ export class Login implements FrontEnd {
     }
     if (this.#left) {
       answer.leave();
-      return LEFT;
+      return DISCONNECTED;
     }
     this.#user = answer;
     answer.virtualHost.join(this);
@@ -208,20 +207,20 @@ export class Login implements FrontEnd {
         if (Date.now() < at) this.#expire(at);
         else this.#owner.fail(refuse("login-expired"));
       },
-      Math.min(Math.max(left, 0), LONGEST),
+      Math.min(Math.max(left, 0), MAX_TIMER_DELAY_MS),
     );
     this.#timer.unref();
   }
 }
 
-/** Logins that may fail before anything waits: people mistype, and clients try again. */
-const FREE = 3;
-/** Milliseconds of the first delay; it doubles with each failure. */
-const FIRST = 250;
-/** Milliseconds without a failure after which an address is forgotten. */
-const FORGET = 60_000;
-/** Addresses that are remembered; beyond it the one that failed longest ago is forgotten. */
-const MOST = 10_000;
+/** A few failures are free: people mistype, and clients retry. */
+const FAILURES_BEFORE_DELAY = 3;
+/** Doubles with each further failure. */
+const INITIAL_DELAY_MS = 250;
+/** An address is forgotten after this long without a failure. */
+const FAILURE_RETENTION_MS = 60_000;
+/** Beyond this, the address whose last failure is oldest is forgotten. */
+const MAX_TRACKED_ADDRESSES = 10_000;
 
 interface FailedLogins {
   failures: number;
@@ -231,9 +230,8 @@ interface FailedLogins {
 }
 
 /**
- * How fast an address may try logins after some have failed: each further one is delayed, longer and longer,
- * so that guessing is slow however many sockets are opened at once. It is told the time. A login that succeeds forgives
- * nothing, or whoever knows one password could guess others in between.
+ * Delays the logins of an address after failures, longer each time, so that guessing is slow however many sockets are open. The
+ * caller supplies the time. A successful login resets nothing, or someone with one password could guess others in between.
  */
 export class LoginRateLimiter {
   readonly #longest: number;
@@ -252,7 +250,7 @@ export class LoginRateLimiter {
     address.next = Math.max(address.next, now + this.#step(address));
     this.#addresses.delete(origin);
     this.#addresses.set(origin, address);
-    if (this.#addresses.size > MOST) {
+    if (this.#addresses.size > MAX_TRACKED_ADDRESSES) {
       for (const [oldest] of this.#addresses) {
         this.#addresses.delete(oldest);
         break;
@@ -261,12 +259,12 @@ export class LoginRateLimiter {
   }
 
   /**
-   * Milliseconds that a login from there has to wait, and reserves that time for it; undefined where that is longer than
-   * `atMost`, and then nothing is reserved.
+   * Reserves the address's next login slot and returns the wait in milliseconds. Undefined, and nothing is reserved, if the wait
+   * would exceed `atMost`.
    */
   delay(origin: string, now: number, atMost: number): number | undefined {
     const address = this.#recent(origin, now);
-    if (address === undefined || address.failures < FREE) return 0;
+    if (address === undefined || address.failures < FAILURES_BEFORE_DELAY) return 0;
     const at = Math.max(now, address.next);
     if (at - now > atMost) return undefined;
     address.next = at + this.#step(address);
@@ -274,12 +272,14 @@ export class LoginRateLimiter {
   }
 
   #step({ failures }: FailedLogins): number {
-    return failures < FREE ? 0 : Math.min(FIRST * 2 ** (failures - FREE), this.#longest);
+    return failures < FAILURES_BEFORE_DELAY
+      ? 0
+      : Math.min(INITIAL_DELAY_MS * 2 ** (failures - FAILURES_BEFORE_DELAY), this.#longest);
   }
 
   #recent(origin: string, now: number): FailedLogins | undefined {
     const address = this.#addresses.get(origin);
-    if (address === undefined || now - address.last < FORGET) return address;
+    if (address === undefined || now - address.last < FAILURE_RETENTION_MS) return address;
     this.#addresses.delete(origin);
     return undefined;
   }

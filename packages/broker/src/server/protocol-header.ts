@@ -2,22 +2,22 @@
  * Which protocol a client speaks, by the octets that it sends first: `AMQP` and a version (AMQP 0-9-1 4.2.2, 1.0 2.2), or those
  * of another protocol that shares the port.
  *
- * `AMQP x 1 0 0` is AMQP 1.0 with any protocol id. What no other protocol recognizes is for AMQP 0-9-1, which answers what it does
- * not know, and so is a client that says nothing. Used by: server, open. Separate because none of the protocols knows another.
+ * `AMQP x 1 0 0` is AMQP 1.0 with any protocol id. Unrecognized bytes and silent clients go to AMQP 0-9-1, which answers an
+ * unknown header with its own.
  */
 import type { Refusal } from "../refusals.ts";
 import { Deadline } from "../util/deadline.ts";
 import type { Protocol, ProtocolConnection, Services, SharedProtocol } from "./protocol.ts";
 import type { Transport } from "./transport.ts";
 
-const NAME = Buffer.from("AMQP");
-const LENGTH = 8;
+const PROTOCOL_NAME = Buffer.from("AMQP");
+const HEADER_BYTES = 8;
 const VERSION_1_0 = Buffer.from([1, 0, 0]);
 
 export interface Protocols {
   readonly amqp091: Protocol;
   readonly amqp10: Protocol;
-  /** Asked before it is AMQP. */
+  /** Asked before AMQP is assumed. */
   readonly others?: readonly SharedProtocol[] | undefined;
 }
 
@@ -60,10 +60,10 @@ class UndecidedConnection implements ProtocolConnection {
       const isSpoken = other.recognizes(octets);
       if (isSpoken !== false) return isSpoken && other;
     }
-    const known = Math.min(octets.length, NAME.length);
-    if (!octets.subarray(0, known).equals(NAME.subarray(0, known))) return amqp091;
-    if (octets.length < LENGTH) return undefined;
-    return octets.subarray(NAME.length + 1, LENGTH).equals(VERSION_1_0) ? amqp10 : amqp091;
+    const known = Math.min(octets.length, PROTOCOL_NAME.length);
+    if (!octets.subarray(0, known).equals(PROTOCOL_NAME.subarray(0, known))) return amqp091;
+    if (octets.length < HEADER_BYTES) return undefined;
+    return octets.subarray(PROTOCOL_NAME.length + 1, HEADER_BYTES).equals(VERSION_1_0) ? amqp10 : amqp091;
   }
 
   drained(): void {

@@ -1,8 +1,7 @@
 /**
- * The PROXY protocol, versions 1 and 2: a load balancer says for whom it has connected, before the client's first octet
- * (https://www.haproxy.org/download/3.2/doc/proxy-protocol.txt).
- *
- * Used by: server. Separate because it is over before the connection begins, whose limits count for the client's address.
+ * The PROXY protocol, versions 1 and 2, by which a load balancer names the client before the client's first byte
+ * (https://www.haproxy.org/download/3.2/doc/proxy-protocol.txt). The header is read before the connection is created, so that
+ * limits apply to the client's address.
  */
 import { BlockList, isIP, type Socket, SocketAddress } from "node:net";
 
@@ -54,15 +53,15 @@ export interface ProxyHeader {
 
 const SIGNATURE_1 = Buffer.from("PROXY ");
 const SIGNATURE_2 = Buffer.from("\r\n\r\n\0\r\nQUIT\n");
-/** Octets of the longest line of version 1, its end included. */
-const LONGEST_LINE = 107;
-/** Octets of version 2 before the addresses. */
-const FIXED = 16;
+/** Includes the line ending. */
+const MAX_V1_LINE_BYTES = 107;
+/** The part of a version 2 header before the addresses. */
+const V2_PREFIX_BYTES = 16;
 
 /** `incomplete`: more octets are needed. `malformed`: it is no such header. */
 export function parseProxyHeader(octets: Buffer): ProxyHeader | "incomplete" | "malformed" {
   if (startsAs(SIGNATURE_1, octets)) return octets.length < SIGNATURE_1.length ? "incomplete" : parseLine(octets);
-  if (startsAs(SIGNATURE_2, octets)) return octets.length < FIXED ? "incomplete" : parseBinary(octets);
+  if (startsAs(SIGNATURE_2, octets)) return octets.length < V2_PREFIX_BYTES ? "incomplete" : parseBinary(octets);
   return "malformed";
 }
 
@@ -73,8 +72,8 @@ function startsAs(signature: Buffer, octets: Buffer): boolean {
 
 /** `PROXY TCP4 192.0.2.1 198.51.100.1 50412 5672`: the client first. */
 function parseLine(octets: Buffer): ProxyHeader | "incomplete" | "malformed" {
-  const end = octets.subarray(0, LONGEST_LINE).indexOf("\r\n");
-  if (end < 0) return octets.length < LONGEST_LINE ? "incomplete" : "malformed";
+  const end = octets.subarray(0, MAX_V1_LINE_BYTES).indexOf("\r\n");
+  if (end < 0) return octets.length < MAX_V1_LINE_BYTES ? "incomplete" : "malformed";
   const length = end + 2;
   const [, family, source = "", , port = ""] = octets.toString("latin1", 0, end).split(" ");
   if (family === "UNKNOWN") return { length, client: undefined };
@@ -85,10 +84,10 @@ function parseLine(octets: Buffer): ProxyHeader | "incomplete" | "malformed" {
 /** Version and command, family, length; then the client's address, the balancer's, their ports, and what else it tells. */
 function parseBinary(octets: Buffer): ProxyHeader | "incomplete" | "malformed" {
   const [command, family] = octets.subarray(SIGNATURE_2.length);
-  const length = FIXED + octets.readUInt16BE(SIGNATURE_2.length + 2);
+  const length = V2_PREFIX_BYTES + octets.readUInt16BE(SIGNATURE_2.length + 2);
   if (command !== 0x20 && command !== 0x21) return "malformed";
   if (octets.length < length) return "incomplete";
-  const addresses = octets.subarray(FIXED, length);
+  const addresses = octets.subarray(V2_PREFIX_BYTES, length);
   if (command === 0x21 && family === 0x11) {
     if (addresses.length < 12) return "malformed";
     return { length, client: `${addresses.subarray(0, 4).join(".")}:${addresses.readUInt16BE(8)}` };
@@ -103,8 +102,8 @@ function parseBinary(octets: Buffer): ProxyHeader | "incomplete" | "malformed" {
 }
 
 /**
- * Reads the header of a socket that nobody reads yet, and leaves what follows it. Undefined: it was closed without a word, as by a
- * health check. Rejects where there is no header within so many milliseconds.
+ * Reads the header from a socket that has no other reader yet, and leaves the following bytes unread. Undefined if the socket
+ * closed first, as in a health check. Rejects if no header arrives within `timeout` milliseconds.
  */
 export async function readProxyHeader(socket: Socket, timeout: number): Promise<ProxyHeader | undefined> {
   return await new Promise((resolve, reject) => {

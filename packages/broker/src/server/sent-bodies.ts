@@ -1,24 +1,24 @@
 /**
  * Frees the bodies of acknowledged deliveries, rather than leaving them to V8 (see `free.ts`).
  *
- * Nobody reads them any more, but the socket may: a client can acknowledge what it has not read, and the operating system reads
- * memory that is being written, freed or not. So a body is freed only when the transport holds fewer octets than came after it.
+ * The socket may still need such a body: a client can acknowledge a delivery that it has not read, and the operating system reads
+ * memory that is being written even if it was freed. So a body is freed only once the transport has sent its last byte.
  */
 import type { Transport } from "./transport.ts";
 
-/** A chunk of a socket is no longer: a larger body has come in several, and has a buffer of its own. Octets. */
-const LONGEST_CHUNK: number = 64 * 1024;
+/** A larger body arrived in several chunks, so it has its own buffer. */
+const MAX_SOCKET_CHUNK_BYTES: number = 64 * 1024;
 
 interface SentBody {
   readonly body: Uint8Array;
-  /** How many octets were written to the transport when its last one was. */
+  /** The total of bytes written to the transport, up to this body's last byte. */
   readonly end: number;
 }
 
 export class SentBodies {
   readonly #transport: Pick<Transport, "bufferedOctets">;
   #written = 0;
-  /** The ends of those that are not acknowledged. */
+  /** The {@link SentBody.end} of each unacknowledged body. */
   readonly #ends: WeakMap<Uint8Array, number> = new WeakMap<Uint8Array, number>();
   /** Acknowledged, and not freed yet. */
   #spent: SentBody[] = [];
@@ -27,18 +27,18 @@ export class SentBodies {
     this.#transport = transport;
   }
 
-  /** It ends `pending` octets after what was written until now. */
+  /** Registers a body that ends `pending` bytes after everything written so far. */
   sending(body: Uint8Array, pending: number): void {
-    if (body.length >= LONGEST_CHUNK) this.#ends.set(body, this.#written + pending);
+    if (body.length >= MAX_SOCKET_CHUNK_BYTES) this.#ends.set(body, this.#written + pending);
   }
 
-  /** So many octets are handed to the transport now. */
+  /** Counts bytes handed to the transport. */
   writing(octets: number): void {
     this.#written += octets;
   }
 
   acknowledged(body: Uint8Array): void {
-    if (body.length < LONGEST_CHUNK) return;
+    if (body.length < MAX_SOCKET_CHUNK_BYTES) return;
     const end = this.#ends.get(body);
     if (end === undefined) return;
     this.#ends.delete(body);
@@ -46,7 +46,7 @@ export class SentBodies {
     this.free();
   }
 
-  /** Frees what the transport has handed on. */
+  /** Frees the acknowledged bodies that the transport has sent. */
   free(): void {
     if (this.#spent.length === 0) return;
     const sent = this.#written - this.#transport.bufferedOctets;

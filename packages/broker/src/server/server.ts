@@ -1,9 +1,8 @@
 /**
  * The server: opens ports, accepts sockets, and hands each to its protocol. Only this folder opens sockets.
  *
- * Responsibilities: a port is closed while nobody can be served, so that a readiness check by TCP connect (HIP §7) tells the
- * truth; an accepted socket becomes a connection at once, so that a TLS handshake is under the same limits and the same
- * clock as what follows it. Used by: open, open-accounts, and the package's index, which shows its options.
+ * A port is closed while no client can be served, so that a readiness check by TCP connect (HIP §7) is accurate. An accepted
+ * socket becomes a connection at once, so that the TLS handshake has the same limits and deadline as the AMQP one.
  */
 
 import { createServer, type Server as NetServer, type Socket } from "node:net";
@@ -117,7 +116,7 @@ export class Server {
     return port;
   }
 
-  /** Logs in somebody who has no connection: as of an address with failed logins, it may have to wait. */
+  /** Logs in a client that has no AMQP connection. Failed logins from its address delay it, as they do a connection. */
   async logIn(credentials: Credentials): Promise<AuthenticatedUser | LoginRefused> {
     this.#rateLimiter ??= new LoginRateLimiter(DEFAULT_LIMITS.loginDelay);
     const origin = originOf(credentials.peer);
@@ -154,7 +153,7 @@ export class Server {
 }
 
 /** Milliseconds between two attempts to open a port again. */
-const REOPEN_INTERVAL = 500;
+const REOPEN_INTERVAL_MS = 500;
 
 class Port implements Listening, FrontEnd {
   port: number;
@@ -163,7 +162,7 @@ class Port implements Listening, FrontEnd {
   readonly #isTlsOptional: boolean;
   readonly #proxies: TrustedProxies;
   /** Milliseconds for a proxy's header. */
-  readonly #patience: number;
+  readonly #proxyHeaderTimeoutMs: number;
   readonly #connections: Connections;
   readonly #authenticator: Authenticator;
   readonly #log: Log;
@@ -187,7 +186,7 @@ class Port implements Listening, FrontEnd {
     this.#tls = tls && new Tls(tls);
     this.#isTlsOptional = tlsOptional;
     this.#proxies = new TrustedProxies(trustedProxies);
-    this.#patience = limits?.handshake ?? DEFAULT_LIMITS.handshake;
+    this.#proxyHeaderTimeoutMs = limits?.handshake ?? DEFAULT_LIMITS.handshake;
     this.#connections = connections;
     this.#authenticator = authenticator;
     this.#log = log;
@@ -261,7 +260,7 @@ class Port implements Listening, FrontEnd {
     this.#isReopening = true;
     const task = { name: "listen", failure: `port ${this.port} cannot be opened again yet`, log: this.#log };
     const isWanted = (): boolean => this.#isServing && !this.#isClosed && !this.#server.listening;
-    await untilDone({ ...task, delayMs: REOPEN_INTERVAL, isWanted }, async () => {
+    await untilDone({ ...task, delayMs: REOPEN_INTERVAL_MS, isWanted }, async () => {
       await bind(this.#server, this.#host, this.port);
       if (!this.#isServing || this.#isClosed) this.#server.close();
       else this.#log.info({ port: this.port }, `port ${this.port} is open again`);
@@ -269,14 +268,14 @@ class Port implements Listening, FrontEnd {
     this.#isReopening = false;
   }
 
-  /** The limits are the client's: they count once the proxy has named it. */
+  /** Reads the proxy's header first, so that limits apply to the client's address. */
   async #acceptFromProxy(socket: Socket): Promise<void> {
     const { remoteAddress: proxy } = socket;
     this.#sockets.add(socket);
     socket.once("close", () => this.#sockets.delete(socket));
     socket.on("error", () => undefined);
     try {
-      const header = await readProxyHeader(socket, this.#patience);
+      const header = await readProxyHeader(socket, this.#proxyHeaderTimeoutMs);
       if (header !== undefined && this.#isServing && !this.#isClosed) this.#accept(socket, header.client);
       else socket.destroy();
     } catch (error) {

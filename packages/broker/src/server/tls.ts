@@ -2,8 +2,8 @@
  * TLS on an accepted socket: the handshake, client certificates, and a certificate that can be renewed while
  * connections go on.
  *
- * Used by: server.ts. Separate because the port, its limits and its clocks are the same with TLS and without: a socket
- * is accepted first and secured then. The `tls.Server` here never listens; sockets are handed to it.
+ * A socket is accepted first and secured afterwards, so a port has the same limits and deadlines with and without TLS. The
+ * `tls.Server` here never listens; sockets are handed to it.
  */
 import { randomBytes } from "node:crypto";
 import type { Socket } from "node:net";
@@ -35,13 +35,15 @@ export class HandshakeError extends Error {
 export type Secured = (outcome: TLSSocket | Error) => void;
 
 /** Octets of the keys that encrypt session tickets, as Node defines them. */
-const TICKET_KEYS = 48;
+const TICKET_KEYS_BYTES = 48;
 
 export class Tls {
   readonly #server: Server;
   /** Handshakes that go on, by the peer's address and port. */
   readonly #waiting: Map<string, Secured> = new Map<string, Secured>();
-  /** Of the socket that closed last: Node.js tells right after that of a certificate that it refused, and not whose it was. */
+  /**
+   * The callback of the socket that closed last. Node.js reports a refused certificate right after the close, without its peer.
+   */
   #closed: Secured | undefined;
 
   /** @throws CertificateError */
@@ -55,7 +57,7 @@ export class Tls {
         ...context(options),
         requestCert: requireClientCertificate,
         rejectUnauthorized: requireClientCertificate,
-        handshakeTimeout: HOUR, // the connection's own clock is shorter
+        handshakeTimeout: HANDSHAKE_TIMEOUT_MS, // the connection's own clock is shorter
       }),
     );
     this.#server.on("secureConnection", (socket: TLSSocket) => this.#ended(socket, socket));
@@ -84,7 +86,7 @@ export class Tls {
    */
   renew(options: TlsOptions): void {
     attempt(() => this.#server.setSecureContext(context(options)));
-    this.#server.setTicketKeys(randomBytes(TICKET_KEYS));
+    this.#server.setTicketKeys(randomBytes(TICKET_KEYS_BYTES));
   }
 
   #ended(socket: TLSSocket, outcome: TLSSocket | Error): void {
@@ -96,7 +98,7 @@ export class Tls {
   }
 }
 
-const HOUR = 3_600_000;
+const HANDSHAKE_TIMEOUT_MS = 3_600_000;
 
 function context({ cert, key, ca }: TlsOptions): SecureContextOptions {
   // RFC 8996 deprecates everything below 1.2.
@@ -104,8 +106,8 @@ function context({ cert, key, ca }: TlsOptions): SecureContextOptions {
 }
 
 const NO_TLS = "the client does not speak TLS: connect it to amqps:// or wss://, or to the port without TLS";
-/** What is wrong most often, in words that name the remedy. */
-const EXPLAINED: Readonly<Record<string, string>> = {
+/** The most common handshake errors, with their remedies. */
+const ERROR_EXPLANATIONS: Readonly<Record<string, string>> = {
   ERR_SSL_WRONG_VERSION_NUMBER: NO_TLS,
   ERR_SSL_HTTP_REQUEST: NO_TLS,
   ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE: "the client has no certificate, which AMQP_TLS_VERIFY=require asks for",
@@ -115,7 +117,7 @@ const EXPLAINED: Readonly<Record<string, string>> = {
 
 function explain(error: Error & { readonly code?: string; readonly reason?: string }): Error {
   const { code = "", reason } = error;
-  return reason === undefined ? error : new HandshakeError(EXPLAINED[code] ?? reason, { cause: error });
+  return reason === undefined ? error : new HandshakeError(ERROR_EXPLANATIONS[code] ?? reason, { cause: error });
 }
 
 function peerOf({ remoteAddress, remotePort }: Socket): string {

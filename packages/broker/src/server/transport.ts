@@ -1,9 +1,6 @@
 /**
- * What a connection sees of its socket: octets out, reading paused and resumed, an end.
- *
- * Used by: front ends and flow-control (the port), server (its implementation on a socket). The port is separate from the
- * socket so that a connection can be tested without one, with any octets in any partition, and so that a WebSocket can take
- * its place.
+ * A connection's view of its socket: write, pause, resume and end. The interface lets a WebSocket replace the socket, and lets
+ * tests feed a connection any bytes in any chunks.
  */
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
@@ -32,10 +29,10 @@ export interface Transport extends ByteSink {
 export const LINGER = 2000;
 
 /**
- * Octets above which a socket is given no more until it has written them. Node.js joins all that waits to one write, and keeps each
- * piece until the last one is sent: of large bodies that would be all that a client has credit for.
+ * Above this, further output is queued here until the socket drains. Node.js joins all buffered pieces into one write and keeps
+ * each until the last is sent; with large bodies that would be everything that a client has credit for.
  */
-const AT_ONCE: number = 256 * 1024;
+const MAX_SOCKET_BUFFER_BYTES: number = 256 * 1024;
 
 /** A socket, which may become a TLS one before anything is read. */
 export class SocketTransport implements Transport {
@@ -73,7 +70,7 @@ export class SocketTransport implements Transport {
   write(chunk: Uint8Array): boolean {
     const socket = this.#socket;
     if (!socket.writable) return false;
-    if (this.#waitingOctets === 0 && socket.writableLength < AT_ONCE) return socket.write(chunk);
+    if (this.#waitingOctets === 0 && socket.writableLength < MAX_SOCKET_BUFFER_BYTES) return socket.write(chunk);
     this.#waiting.push(chunk);
     this.#waitingOctets += chunk.length;
     return false;
@@ -81,7 +78,7 @@ export class SocketTransport implements Transport {
 
   /** The socket has written all that it was given. */
   drained(): void {
-    if (this.#waitingOctets > 0) this.#writeWaiting(AT_ONCE);
+    if (this.#waitingOctets > 0) this.#writeWaiting(MAX_SOCKET_BUFFER_BYTES);
   }
 
   cork(): void {
@@ -114,7 +111,7 @@ export class SocketTransport implements Transport {
     this.#socket.destroy();
   }
 
-  /** Until the socket has so many octets. */
+  /** Writes queued chunks until the socket buffers `most` bytes. */
   #writeWaiting(most: number): void {
     const socket = this.#socket;
     let written = 0;
