@@ -20,7 +20,7 @@ import {
   checkName,
   checkSubscriptionName,
   type EntityKind,
-  FIXED,
+  IMMUTABLE_PROPERTIES,
   type Properties,
   readOptions,
   wholeProperties,
@@ -35,7 +35,7 @@ import type { Shared } from "./links/connection.ts";
 import { TooLargeError } from "./nats/batches.ts";
 import { Messaging, type RestMessaging } from "./rest/messaging.ts";
 
-/** Why something is not done: 404, 409, 400, 409 with another one's change under way, and 403 for what is too large. */
+/** The cause of a failure. In order: HTTP 404, 409, 400, 409 for a concurrent change, and 403 for an oversized entity. */
 export type AdministrationFailure = "not-found" | "already-exists" | "invalid" | "conflict" | "quota-exceeded";
 
 /** Its message is a sentence for the client. */
@@ -136,10 +136,10 @@ export interface ServiceBusAdministration {
   authorize(token: string, remote: string, path: string, right: Right | undefined): Promise<string | undefined>;
 }
 
-/** How often it is tried to change what others change too. */
-const ATTEMPTS = 100;
-/** Milliseconds after which a probe has failed. */
-const PROBE = 2_000;
+/** A write is retried when someone else changes the same entity. */
+const MAX_WRITE_ATTEMPTS = 100;
+/** A probe fails if JetStream has not stored its message by then. */
+const PROBE_TIMEOUT_MS = 2_000;
 
 export class Administration implements ServiceBusAdministration {
   readonly #shared: Shared;
@@ -173,7 +173,7 @@ export class Administration implements ServiceBusAdministration {
     return new Messaging(this.#shared.entities, this.#shared.store, this.#pathOf(path));
   }
 
-  /** Where the entity is that clients call so. */
+  /** The namespaced path of an entity, from the path that its clients use. */
   #pathOf(path: string): string {
     const own = pathOf(path);
     if (own !== withoutNamespace(own)) throw missing(path); // another one's
@@ -264,7 +264,7 @@ export class Administration implements ServiceBusAdministration {
       }
       this.#checkLimits(record);
       await this.#checkTargets(record);
-      for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+      for (let attempt = 0; attempt < MAX_WRITE_ATTEMPTS; attempt++) {
         const present = await records.read(this.#pathOf(path));
         if (present?.isEnding === true) await finishDeletion([present], records, store);
         else if (present !== undefined) {
@@ -286,7 +286,7 @@ export class Administration implements ServiceBusAdministration {
   ): Promise<AdministeredEntity> {
     const { records, exchanges } = this.#shared;
     return await this.#checked(async () => {
-      for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+      for (let attempt = 0; attempt < MAX_WRITE_ATTEMPTS; attempt++) {
         const present = await this.#find(path);
         const record = { ...changed(present, properties), ...(authorizationRules && { authorizationRules }) };
         this.#checkLimits(record);
@@ -317,8 +317,8 @@ export class Administration implements ServiceBusAdministration {
     const headers = { "Nats-Rollup": "sub" };
     const message = { subject: `${this.#shared.store.root}.$probe`, headers, payload: new Uint8Array(0) };
     const timeout = new AbortController();
-    const late = sleep(PROBE, undefined, { ref: false, signal: timeout.signal }).then(() => {
-      throw new Error(`JetStream has stored nothing for ${PROBE} ms`);
+    const late = sleep(PROBE_TIMEOUT_MS, undefined, { ref: false, signal: timeout.signal }).then(() => {
+      throw new Error(`JetStream has stored nothing for ${PROBE_TIMEOUT_MS} ms`);
     });
     await Promise.race([this.#shared.store.append([message]), late]).finally(() => timeout.abort());
   }
@@ -392,7 +392,7 @@ export class Administration implements ServiceBusAdministration {
     checkForwarding(record, records);
   }
 
-  /** What is wrong with a description is the client's fault. */
+  /** Reports an invalid or oversized description as the client's error. */
   async #checked<T>(work: () => Promise<T>): Promise<T> {
     try {
       return await work();
@@ -430,7 +430,7 @@ function changed(present: EntityRecord, properties: Properties): EntityRecord {
   const now = Date.now();
   const record: EntityRecord = { ...present, properties, updatedAt: now };
   const [before, after] = [wholeProperties(present), wholeProperties(record)];
-  const fixed = FIXED.find((name) => before[name]?.toLowerCase() !== after[name]?.toLowerCase());
+  const fixed = IMMUTABLE_PROPERTIES.find((name) => before[name]?.toLowerCase() !== after[name]?.toLowerCase());
   if (fixed !== undefined) {
     const kind = present.kind.replace(/^./, (first) => first.toUpperCase());
     // Azure's wording, which programs match.
@@ -453,7 +453,7 @@ function pageOf<T>(all: readonly T[], { skip = 0, top = Number.POSITIVE_INFINITY
   return all.slice(skip, skip + top);
 }
 
-/** A token as it is put at $cbs. */
+/** The token without its HTTP scheme, as clients put it at $cbs. */
 function withoutScheme(header: string): string {
   return header.replace(/^Bearer +/i, "");
 }

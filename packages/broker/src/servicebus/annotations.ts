@@ -1,10 +1,10 @@
-// What the service tells of a message when it hands it out: message annotations, beside those that the message has.
+// The annotations that Service Bus adds to a message on delivery.
 import { type Entries, encodeMessage, Message, symbol, textOf, typed, type Value } from "@amqp/codec10";
 
 export const MessageState = { ACTIVE: 0, DEFERRED: 1, SCHEDULED: 2 } as const;
 export type MessageState = (typeof MessageState)[keyof typeof MessageState];
 
-export interface Told {
+export interface DeliveryFacts {
   readonly sequence: number;
   /** When it was stored, milliseconds since the epoch. */
   readonly time: number;
@@ -45,17 +45,17 @@ const KEY = {
   state: symbol("x-opt-message-state"),
   lockedUntil: symbol("x-opt-locked-until"),
 } as const;
-const OWN: ReadonlySet<string | undefined> = new Set(Object.values(KEY).map(textOf));
+const SERVICE_ANNOTATIONS: ReadonlySet<string | undefined> = new Set(Object.values(KEY).map(textOf));
 
-/** The annotations of a message that has these; an encoded section where it has none and is locked, as most are. */
-export function annotate(present: Entries = [], told: Told): Entries | Uint8Array {
-  const { lockedUntil, state } = told;
+/** The message's annotations plus the service's. Returns an encoded section in the common case: locked, with none of its own. */
+export function annotate(present: Entries = [], facts: DeliveryFacts): Entries | Uint8Array {
+  const { lockedUntil, state } = facts;
   if (present.length === 0 && lockedUntil !== undefined && state === MessageState.ACTIVE)
-    return encodeLocked(told.sequence, told.time, Math.floor(lockedUntil));
-  return [...present.filter(([name]) => !OWN.has(textOf(name))), ...entries(told)];
+    return encodeLocked(facts.sequence, facts.time, Math.floor(lockedUntil));
+  return [...present.filter(([name]) => !SERVICE_ANNOTATIONS.has(textOf(name))), ...entries(facts)];
 }
 
-function entries({ sequence, time, state, lockedUntil }: Told): Entries {
+function entries({ sequence, time, state, lockedUntil }: DeliveryFacts): Entries {
   const own: (readonly [Value, Value])[] = [
     [KEY.sequence, BigInt(sequence)],
     [KEY.enqueueSequence, BigInt(sequence)],
@@ -66,29 +66,33 @@ function entries({ sequence, time, state, lockedUntil }: Told): Entries {
   return own;
 }
 
-/** Numbers of eight octets that nothing else in the section contains. */
-const MARK = { sequence: 0x11_2233_4455_6677, time: 0x12_2334_4556_6778, lockedUntil: 0x13_2435_4657_6879 } as const;
+/** Eight-byte values that occur nowhere else in the section. */
+const PLACEHOLDERS = {
+  sequence: 0x11_2233_4455_6677,
+  time: 0x12_2334_4556_6778,
+  lockedUntil: 0x13_2435_4657_6879,
+} as const;
 const TEMPLATE: Buffer = encodeTemplate();
-const AT = {
-  sequence: TEMPLATE.indexOf(octetsOf(MARK.sequence)),
-  enqueueSequence: TEMPLATE.lastIndexOf(octetsOf(MARK.sequence)),
-  time: TEMPLATE.indexOf(octetsOf(MARK.time)),
-  lockedUntil: TEMPLATE.indexOf(octetsOf(MARK.lockedUntil)),
+const OFFSETS = {
+  sequence: TEMPLATE.indexOf(octetsOf(PLACEHOLDERS.sequence)),
+  enqueueSequence: TEMPLATE.lastIndexOf(octetsOf(PLACEHOLDERS.sequence)),
+  time: TEMPLATE.indexOf(octetsOf(PLACEHOLDERS.time)),
+  lockedUntil: TEMPLATE.indexOf(octetsOf(PLACEHOLDERS.lockedUntil)),
 } as const;
 
 function encodeTemplate(): Buffer {
-  const messageAnnotations = entries({ ...MARK, state: MessageState.ACTIVE });
+  const messageAnnotations = entries({ ...PLACEHOLDERS, state: MessageState.ACTIVE });
   const whole = new Message(encodeMessage({ messageAnnotations, body: new Uint8Array(0) }));
   return Buffer.from(whole.slice("message-annotations"));
 }
 
-/** Only the numbers differ: to encode all of it was a seventh of what it took to hand a message out. */
+/** Patches the numbers into a template. Encoding the whole section took a seventh of the time of a delivery. */
 function encodeLocked(sequence: number, time: number, lockedUntil: number): Buffer {
   const section = Buffer.from(TEMPLATE);
-  put(section, AT.sequence, sequence);
-  put(section, AT.enqueueSequence, sequence);
-  put(section, AT.time, time);
-  put(section, AT.lockedUntil, lockedUntil);
+  put(section, OFFSETS.sequence, sequence);
+  put(section, OFFSETS.enqueueSequence, sequence);
+  put(section, OFFSETS.time, time);
+  put(section, OFFSETS.lockedUntil, lockedUntil);
   return section;
 }
 

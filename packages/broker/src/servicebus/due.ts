@@ -1,5 +1,5 @@
-// Sends on what JetStream publishes to an entity that keeps no messages: scheduled ones whose time has come, for a topic or for
-// a queue that forwards, and what other NATS clients write there. One consumer does so for all entities and replicas.
+// Forwards the messages that arrive for an entity which keeps none (a topic, or a forwarding queue): scheduled messages that are
+// due, and those that other NATS clients write there. One consumer serves all entities and replicas.
 
 import type { Pull, PulledMessage, PullSink } from "../core/ports/jetstream.ts";
 import type { Log } from "../logger.ts";
@@ -12,7 +12,7 @@ import type { Store } from "./nats/store.ts";
 import { type MessageRecord, Records } from "./queue/records.ts";
 
 const CONSUMER = "$due";
-const CONTESTED = "another gateway has received the same message";
+const CONTESTED_TEXT = "another gateway has received the same message";
 /** How long a replica may take for a message before another replica receives it. */
 const ACK_WAIT_MS = 30_000;
 const MAX_PULL_MESSAGES = 50;
@@ -106,12 +106,12 @@ export class DueMessages implements PullSink {
   /** The intent fences the batch of a replica that received the message earlier: see records.ts. */
   async #storeOnce(sequence: number, copies: readonly NewMessage[], record: MessageRecord | undefined): Promise<void> {
     const intent = await this.#records.writeIntent(sequence, 0, record, {});
-    if (intent === undefined) throw new Error(CONTESTED);
+    if (intent === undefined) throw new Error(CONTESTED_TEXT);
     if ((await this.#store.getOrProveGone(sequence)) === undefined) return;
     const all = [...copies, this.#records.toMoved(sequence, intent)];
     // Nearly always one batch.
     for (let from = 0, size = this.#store.maxBatchMessages; from < all.length; from += size) {
-      if ((await this.#store.append(all.slice(from, from + size))) === undefined) throw new Error(CONTESTED);
+      if ((await this.#store.append(all.slice(from, from + size))) === undefined) throw new Error(CONTESTED_TEXT);
     }
   }
 }

@@ -1,6 +1,6 @@
-// A topic also takes what is published to the exchange of its name: by AMQP 0-9-1, by other clients of AMQP 1.0, or on its subjects
-// in NATS. One queue is bound to all such exchanges, and one replica at a time copies its messages to the subscriptions, by their
-// rules and in order. With each it stores that it has done so: a message that comes again, as after a kill, is not copied twice.
+// Feeds a topic from the exchange of the same name, to which clients publish by AMQP 0-9-1, AMQP 1.0 or NATS. One queue is bound
+// to all such exchanges, and one replica at a time copies its messages to the subscriptions, in order and by their rules. A mark
+// is stored with each message's copies, so a redelivery, as after a kill, is not copied twice.
 import { DeliveryEncoder } from "../amqp10/links/delivered.ts";
 import { Credit } from "../core/ports/credit.ts";
 import type { Delivery } from "../core/ports/message.ts";
@@ -39,7 +39,7 @@ interface Sent {
 /** The queue that is bound to the exchanges. */
 const QUEUE = "servicebus-topics";
 /** A routing key that every exchange takes. */
-const ANY = "any";
+const PROBE_ROUTING_KEY = "any";
 const MAX_WAITING_MESSAGES = 200;
 /** The mark of a copied message must outlive any redelivery by JetStream. */
 const COPY_MARK_TTL_MS = 3_600_000;
@@ -58,7 +58,7 @@ export class TopicExchanges implements Subscriber {
   readonly #reported: Set<string> = new Set<string>();
   #subscription: Subscription | undefined;
   #following: Promise<void> = Promise.resolve();
-  /** What was there when it was looked last. */
+  /** The versions of the topology and the records at the last {@link follow}. */
   #seen: string | undefined;
   #isClosed: boolean = false;
 
@@ -79,7 +79,9 @@ export class TopicExchanges implements Subscriber {
     await following;
   }
 
-  /** As {@link follow}, where anything was declared since: other replicas may have made exchanges or the queue. */
+  /**
+   * Calls {@link follow} if the topology or the records have changed: other replicas may have declared exchanges or the queue.
+   */
   async followChanges(): Promise<void> {
     if (this.#seen !== this.#state) await this.follow();
   }
@@ -90,13 +92,13 @@ export class TopicExchanges implements Subscriber {
     const record = records.get(pathOf(name));
     if (record?.kind !== "topic" || record.path !== name || this.#isBound(name)) return;
     await virtualHost.sync();
-    if (!isRefusal(virtualHost.route(name, ANY))) await this.follow();
+    if (!isRefusal(virtualHost.route(name, PROBE_ROUTING_KEY))) await this.follow();
   }
 
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#following;
-    // What has come is copied first: another replica gets the rest as soon as this one has cancelled.
+    // Copy the received messages first: another replica gets the rest as soon as this one has cancelled.
     this.#credit.grant(-this.#credit.left);
     await this.#copying;
     // If no leader answers, the subscription ends with this replica's lease.
@@ -127,7 +129,7 @@ export class TopicExchanges implements Subscriber {
     if (!this.#isClosed) this.#credit.grant(1);
   }
 
-  /** Undefined where no subscription is to have it. */
+  /** Undefined if no subscription gets the message. */
   #read(delivery: Delivery): Sent | undefined {
     const { entities, store, log } = this.#options;
     const { exchange, routingKey, sequence, time } = delivery;
@@ -137,7 +139,7 @@ export class TopicExchanges implements Subscriber {
     const message = withSubject(withId(readMessage(Buffer.concat(this.#encoder.encode(delivery)))), routingKey);
     const { octets } = message;
     if (octets.length > store.largest) {
-      // A NATS client's: an exchange takes less from those of AMQP.
+      // Only a NATS client can publish this much: AMQP clients have a lower limit.
       log.warn({ exchange, octets: octets.length }, "a message was dropped: it is too large for its topic");
       return undefined;
     }
@@ -180,7 +182,7 @@ export class TopicExchanges implements Subscriber {
     return batch;
   }
 
-  /** How many of the first ones can be stored as one. */
+  /** How many of the first waiting messages fit into one batch. */
   #fitting(): number {
     let [count, size] = [0, 0];
     for (const { copies } of this.#waiting) {
@@ -217,7 +219,7 @@ export class TopicExchanges implements Subscriber {
     for (const { kind, path: exchange } of records.all) {
       const status = entities.find(pathOf(exchange))?.settings.options.status;
       if (kind !== "topic" || namespaceOf(exchange) !== "" || status === undefined || !allows(status, "Send")) continue;
-      const route = virtualHost.route(exchange, ANY);
+      const route = virtualHost.route(exchange, PROBE_ROUTING_KEY);
       if (isRefusal(route)) continue; // there is none
       const isGranted = granted === "*" || granted.includes(exchange);
       if (!isGranted || !["topic", "fanout", "headers"].includes(route.exchangeKind)) {

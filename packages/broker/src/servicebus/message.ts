@@ -1,6 +1,5 @@
-// A Service Bus message: how one that a client sends is stored, and what is added when it is handed out.
-// It is stored as its AMQP octets. What the service tells of it (its sequence number, when it came, until when it is locked)
-// are message annotations, which are written anew each time.
+// The stored and the delivered form of a Service Bus message. It is stored as its AMQP bytes. The service's own values (sequence
+// number, enqueued time, lock expiry) are message annotations, written anew for each delivery.
 import { randomUUID } from "node:crypto";
 import {
   CodecError,
@@ -15,19 +14,19 @@ import {
   type Value,
   withFooterLast,
 } from "@amqp/codec10";
-import { annotate, annotateDelivery, MessageState, type Told } from "./annotations.ts";
+import { annotate, annotateDelivery, type DeliveryFacts, MessageState } from "./annotations.ts";
 
 /** The message-format of a batch: each data section is an encoded message. */
 export const BATCH_FORMAT = 0x80013700;
 
-/** What is told of a message when it is handed out. */
-export interface Facts extends Told {
+/** The values that the service adds to a message on delivery. */
+export interface Facts extends DeliveryFacts {
   readonly deliveryCount: number;
   /** For clients that read it there. */
   readonly lockToken?: Uint8Array;
   /** The queue's own limit. */
   readonly timeToLive: number;
-  /** Application properties that were changed when it was handed back. */
+  /** Application properties that a client changed when it returned the message. */
   readonly changed?: Entries | undefined;
 }
 
@@ -37,11 +36,11 @@ const ANNOTATION = {
   deadLetterSource: "x-opt-deadletter-source",
 } as const;
 /** The latest time that JetStream can schedule for: it counts nanoseconds in 63 bits. */
-const LATEST = 9_214_646_400_000n;
-const SESSION_ID_MAX = 128;
-export const SESSION_ID_TOO_LONG: string = `a session id has at most ${SESSION_ID_MAX} characters`;
+const MAX_SCHEDULED_TIME_MS = 9_214_646_400_000n;
+const MAX_SESSION_ID_CHARS = 128;
+export const SESSION_ID_TOO_LONG: string = `a session id has at most ${MAX_SESSION_ID_CHARS} characters`;
 /** A header's time to live has 32 bits. */
-export const LONGEST_TTL = 0xffff_ffff;
+export const MAX_HEADER_TTL_MS = 0xffff_ffff;
 
 /** The end of the year 9999, the latest time that .NET can represent. */
 export const MAX_EXPIRY_MS = 253_402_300_799_999;
@@ -77,14 +76,14 @@ export function messagesOf(octets: Uint8Array, format: number): readonly Uint8Ar
   return body?.type === "data" ? body.value : [];
 }
 
-/** A message all of whose sections are read later on, when nobody can be told that one is malformed. @throws CodecError */
+/** Decodes the sections now, because later no client could be told that one is malformed. @throws CodecError */
 export function readWhole(octets: Uint8Array): Message {
   const message = readSections(octets);
   void [message.deliveryAnnotations, message.messageAnnotations, message.applicationProperties];
   return message;
 }
 
-/** What other NATS clients write there may be no AMQP message: then it is the body of one. */
+/** Reads a stored message. Bytes from another NATS client that are not an AMQP message become the body of one. */
 export function readMessage(octets: Uint8Array): Message {
   try {
     const message = readWhole(octets);
@@ -98,10 +97,10 @@ export function readMessage(octets: Uint8Array): Message {
 
 /** Whether a session can have that id: Azure's limit, and within what a subject of NATS can hold. */
 export function isSessionId(id: string): boolean {
-  return id.length <= SESSION_ID_MAX;
+  return id.length <= MAX_SESSION_ID_CHARS;
 }
 
-/** What a client sends, as it is stored. @throws CodecError */
+/** Converts a client's message to its stored form. @throws CodecError */
 export function toStored(octets: Uint8Array): Message {
   const message = readWhole(octets);
   const { groupId = "" } = message.properties ?? {};
@@ -127,7 +126,7 @@ export function withSubject(message: Message, subject: string): Message {
 /** When a message is to be enqueued, milliseconds since the epoch; undefined for now. @throws CodecError */
 export function scheduledTime(message: Message): number | undefined {
   const time = annotatedTime(message);
-  if (time !== undefined && time > LATEST)
+  if (time !== undefined && time > MAX_SCHEDULED_TIME_MS)
     throw new CodecError("amqp:invalid-field", "it is scheduled for a time after the year 2261");
   return time;
 }
@@ -152,8 +151,8 @@ function annotatedTime(message: Message): number | undefined {
 export function timeToLive(message: Message): number {
   const ttl = message.header?.ttl;
   if (ttl === undefined) return Number.POSITIVE_INFINITY;
-  if (ttl < LONGEST_TTL) return ttl;
-  // A longer one does not fit there.
+  if (ttl < MAX_HEADER_TTL_MS) return ttl;
+  // A longer time to live does not fit into the header.
   const { absoluteExpiryTime, creationTime } = message.properties ?? {};
   if (absoluteExpiryTime === undefined || creationTime === undefined) return Number.POSITIVE_INFINITY;
   return Number(absoluteExpiryTime - creationTime);
@@ -169,7 +168,7 @@ export function toDelivered(message: Message, facts: Facts): readonly Uint8Array
       durable: header?.durable ?? true,
       firstAcquirer: header?.firstAcquirer && facts.deliveryCount === 0,
       priority: header?.priority,
-      ttl: ttl === Number.POSITIVE_INFINITY ? undefined : Math.min(ttl, LONGEST_TTL),
+      ttl: ttl === Number.POSITIVE_INFINITY ? undefined : Math.min(ttl, MAX_HEADER_TTL_MS),
       deliveryCount: facts.deliveryCount,
     },
     messageAnnotations: annotate(message.messageAnnotations, facts),
@@ -187,7 +186,7 @@ export function toDelivered(message: Message, facts: Facts): readonly Uint8Array
   return [...pieces.slice(0, -1), properties, changed.slice("application-properties", "footer")];
 }
 
-/** A message as it goes to the dead-letter queue: it tells why, whence it came, and how often it was delivered there. */
+/** The dead letter of a message, with its reason, source entity and delivery count. */
 export function toDeadLetter(message: Message, source: string, deliveryCount: number, properties: Entries): Message {
   const annotations = (message.messageAnnotations ?? []).filter(
     ([name]) => textOf(name) !== ANNOTATION.deadLetterSource,

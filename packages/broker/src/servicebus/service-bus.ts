@@ -24,9 +24,9 @@
 //   exchanges.ts      copies messages from exchanges to the topics of the same name
 //   maintenance.ts    periodic background work
 //   message.ts        the stored and the delivered form of a message
-//   nats/consume/consumers.ts the JetStream consumers: creation, pulls, acknowledgements
+//   nats/consumers.ts the JetStream consumers: creation, pulls, acknowledgements
 //   nats/store.ts     the stream. Below `amqp-sb.<entity>.`: `m.active`, `m.scheduled.<id>`, `m.due` messages; `r.<sequence>`
-//                     records; `l.<sequence>` leases; `d.<hash>` the ids of messages; `rules` those that clients changed
+//                     records; `l.<sequence>` leases; `d.<hash>` the ids of messages
 import type { ConnectionNodes, NodeConnection, Nodes } from "../amqp10/nodes.ts";
 import type { StreamState } from "../core/ports/jetstream.ts";
 import type { VirtualHost } from "../core/ports/virtual-host.ts";

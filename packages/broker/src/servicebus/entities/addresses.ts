@@ -26,10 +26,7 @@ export function pathOf(address: string): string {
     .toLowerCase();
 }
 
-/**
- * The path of an entity in a namespace of its own: `run-1:orders`. The one that most share has no name, and no entity's name has a
- * colon.
- */
+/** An entity's path within a namespace: `run-1:orders`. The default namespace has no name, and no entity's name has a colon. */
 export function inNamespace(namespace: string, path: string): string {
   return namespace === "" ? path : `${namespace}:${path}`;
 }
@@ -38,7 +35,7 @@ export function namespaceOf(path: string): string {
   return path.slice(0, Math.max(0, path.indexOf(":")));
 }
 
-/** The path as its clients write it, who know one namespace. */
+/** The path as clients write it, who see only their own namespace. */
 export function withoutNamespace(path: string): string {
   return path.slice(path.indexOf(":") + 1);
 }

@@ -1,15 +1,14 @@
-// Takes over the file of entities when a gateway starts. Each record remembers what the file has said of its entity, so that only
-// what has changed in the file since is applied: whatever administration and clients have changed meanwhile stays. An entity that
-// the file names is there after a start, also where it was deleted before; one that it no longer names is not served any more,
-// and keeps its messages.
+// Applies the entity file when a gateway starts. Each record keeps the file's last entry for it, so only changes to the file are
+// applied, and changes made at run time stay. An entity in the file exists after a start, even if it was deleted before. An
+// entity removed from the file is no longer served, but keeps its messages.
 import type { Log } from "../../logger.ts";
 import { pathOf } from "./addresses.ts";
 import { type EntityDescription, wholeProperties } from "./description.ts";
 import type { EntityFile } from "./file.ts";
 import type { EntityRecord, EntityRecords, FileEntry } from "./records.ts";
 
-/** With more changes than this the log has their number only. */
-const LISTED = 100;
+/** Beyond this, only the number of changes is logged. */
+const MAX_LOGGED_CHANGES = 100;
 
 export async function applyFile(
   { entities, warnings = [] }: EntityFile,
@@ -29,7 +28,7 @@ export async function applyFile(
     } else changes.push(...(await renew(entity, present, records)));
   }
   for (const { path } of await records.writeAll(fresh)) {
-    // Another gateway has made it, of its file.
+    // Another gateway has created it from its own file.
     const entity = entities.find((each) => each.path === path);
     const present = await records.read(pathOf(path));
     if (entity !== undefined && present !== undefined) await renew(entity, present, records);
@@ -39,11 +38,11 @@ export async function applyFile(
   await records.remove(unnamed.map(({ path }) => pathOf(path)));
   for (const { path } of unnamed) changes.push(`${path} was removed`);
   if (isFirst || changes.length === 0) return;
-  if (changes.length > LISTED) log.info({}, `${changes.length} changes of entities since the last start`);
+  if (changes.length > MAX_LOGGED_CHANGES) log.info({}, `${changes.length} changes of entities since the last start`);
   else for (const change of changes) log.info({}, `since the last start ${change}`);
 }
 
-/** Applies what the file has changed of an entity, until nobody else has changed it meanwhile; says what. */
+/** Applies the file's changes to an entity, retrying after concurrent writes. Returns the changes for the log. */
 async function renew(entity: EntityDescription, present: EntityRecord, records: EntityRecords): Promise<string[]> {
   for (let record: EntityRecord | undefined = present; record !== undefined; ) {
     const changes = changesOf(entity, record);
@@ -75,7 +74,7 @@ function entryOf({ kind, properties, rules }: EntityDescription): FileEntry {
   return { kind, properties, rules };
 }
 
-/** What the file says now, against what it said when it was applied last. */
+/** The differences between the file's entry and the one that was last applied. */
 export function changesOf(
   entity: EntityDescription,
   { kind, properties, rules, file }: EntityRecord,

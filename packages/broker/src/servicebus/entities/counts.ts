@@ -12,7 +12,7 @@ export interface EntityStatus extends MessageCounts {
   readonly path: string;
 }
 
-/** @param subjects how many messages there are on each; returns what the entity of a token has of them */
+/** Returns a function from an entity's token to its counts. `subjects`: the number of messages on each subject. */
 export function countsIn(subjects: ReadonlyMap<string, number>, root: string): (token: string) => MessageCounts {
   const held = new Map<string, number>();
   for (const [subject, count] of subjects) {

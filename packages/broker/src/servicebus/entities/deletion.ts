@@ -1,14 +1,16 @@
-// Deletes an entity with all that it holds. Its record says first that it ends, so that nobody finds it any more and clients are
-// told; then its consumers go, its messages and all that is kept beside them, and the record last. Whoever finds such a record
-// later, as after a gateway was killed, does the rest: an entity that is made again is empty.
+// Deletes an entity and its contents. Its record is first marked as ending, which hides it and ends its links. Then its
+// consumers, messages and related state are deleted, and the record last. Whoever finds an ending record, for example after a
+// gateway was killed, finishes the deletion, so a recreated entity is empty.
 import type { Store } from "../nats/store.ts";
 import { pathOf, TRANSFER_SUFFIX, tokenIn, tokenOf } from "./addresses.ts";
 import type { EntityRecord, EntityRecords } from "./records.ts";
 
-/** With more entities than these, it is looked first which hold anything: a purge costs more than its line in that answer. */
-const FEW = 10;
+/**
+ * For more tokens than this, the subjects are listed first and empty ones skipped: a purge costs more than an entry in that list.
+ */
+const MAX_BLIND_PURGES = 10;
 
-/** False where there is none; with `mayEnd` also where that is false of its record. */
+/** Returns false if the entity does not exist, or `mayEnd` rejects its record. */
 export async function deleteEntity(
   path: string,
   records: EntityRecords,
@@ -25,7 +27,7 @@ export async function deleteEntity(
   }
 }
 
-/** Deletes these, as they are known here, in as many requests as one needs, where they hold nothing. */
+/** Deletes many entities from their cached records. If they are empty, this takes no more requests than deleting one. */
 export async function deleteEntities(
   present: readonly EntityRecord[],
   records: EntityRecords,
@@ -52,15 +54,15 @@ export async function finishDeletion(
   if (subscriptions.length > 0) await deleteEntities(subscriptions, records, store);
   const tokens = ending.flatMap(tokensOf);
   await Promise.all(tokens.map((token) => store.consumers.delete(token)));
-  // What comes later belongs to whoever makes it again.
+  // Later messages belong to a recreated entity.
   await purge(tokens, store, (await store.state()).lastSequence + 1);
   await records.remove(paths);
 }
 
-/** Deletes what entities hold, below that sequence. */
+/** Deletes the contents of entities; with `before`, only below that sequence. */
 export async function purge(tokens: readonly string[], store: Store, before?: number): Promise<void> {
   let holding = tokens;
-  if (tokens.length > FEW) {
+  if (tokens.length > MAX_BLIND_PURGES) {
     const subjects = [...(await store.subjects(`${store.root}.>`)).keys()];
     const present = new Set(subjects.map((subject) => tokenIn(store.root, subject)));
     holding = tokens.filter((token) => present.has(token));
@@ -68,7 +70,7 @@ export async function purge(tokens: readonly string[], store: Store, before?: nu
   await Promise.all(holding.map((token) => store.purge(`${store.root}.${token}.>`, before)));
 }
 
-/** Where it keeps its messages, and what belongs to them. */
+/** The subject tokens of an entity and its dead-letter queues. */
 export function tokensOf({ kind, path }: EntityRecord): readonly string[] {
   const token = tokenOf(pathOf(path));
   return kind === "topic" ? [token] : [token, `${token}$dlq`, token + TRANSFER_SUFFIX];

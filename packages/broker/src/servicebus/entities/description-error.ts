@@ -1,4 +1,4 @@
-// Separate so that whatever a description consists of can throw it.
+// The error of every module that validates a part of an entity's description.
 
 /** What is wrong with a description, in one line. */
 export class DescriptionError extends Error {

@@ -1,6 +1,6 @@
-// What an entity is told to be, and what that means here. A description has the properties that Azure's administration knows, by
-// their names there and as texts, and is kept as it was sent: whoever reads it again finds what he wrote. The file of entities
-// and administration both make such descriptions; what has an effect is read from them once, when an entity is made or changed.
+// An entity's description, and the options derived from it. A description has Azure's properties, by Azure's names and as
+// strings, and is stored as it was sent, so clients read back what they wrote. It comes from the entity file or from
+// administration. The options are parsed once, when the entity is created or changed.
 import { inNamespace, namespaceOf, pathOf, splitSubscription, withoutNamespace } from "./addresses.ts";
 import { DescriptionError } from "./description-error.ts";
 import { parseDuration } from "./duration.ts";
@@ -24,7 +24,7 @@ export interface EntityDescription {
 
 export type Status = "Active" | "Disabled" | "SendDisabled" | "ReceiveDisabled";
 
-/** What holds for each kind. Times are in milliseconds. */
+/** The options of every kind of entity. Times are in milliseconds. */
 export interface EntityOptions {
   readonly status: Status;
   /** For messages that have no time to live, or a longer one. Infinite: they do not expire. */
@@ -48,7 +48,7 @@ export interface QueueOptions extends EntityOptions {
   readonly maxDeliveryCount: number;
   /** Expired messages go to the dead-letter queue; otherwise they are dropped. */
   readonly deadLetterExpired: boolean;
-  /** So do those for which an action of a subscription fails; otherwise the subscription does not get them. */
+  /** Messages for which a rule's action fails go to the dead-letter queue; otherwise the subscription does not get them. */
   readonly deadLetterFailed: boolean;
   /** Messages are received by sessions. */
   readonly requiresSession: boolean;
@@ -60,31 +60,31 @@ export interface QueueOptions extends EntityOptions {
 
 /** How .NET writes its longest time span. */
 const NEVER = "P10675199DT2H48M5.4775807S";
-const LONGEST_LOCK = 300_000;
-const SHORTEST_IDLE = 300_000;
-const SHORTEST_WINDOW = 20_000;
-const LONGEST_WINDOW = 7 * 86_400_000;
+const MAX_LOCK_DURATION_MS = 300_000;
+const MIN_AUTO_DELETE_IDLE_MS = 300_000;
+const MIN_DUPLICATE_WINDOW_MS = 20_000;
+const MAX_DUPLICATE_WINDOW_MS = 7 * 86_400_000;
 /** The longest name of a queue or topic in Azure. */
-const LONGEST_NAME = 260;
-const LONGEST_SUBSCRIPTION = 50;
+const MAX_NAME_CHARS = 260;
+const MAX_SUBSCRIPTION_NAME_CHARS = 50;
 /** Letters, digits, `.`, `-`, `_` and `/`; the first and the last are letters or digits. */
 const NAME = /^[A-Za-z0-9](?:[A-Za-z0-9._/-]*[A-Za-z0-9])?$/;
 const MAX_DELIVERY_COUNT = 2_147_483_647;
-const METADATA = 1_024;
+const MAX_METADATA_CHARS = 1_024;
 
-const COMMON = {
+const COMMON_DEFAULTS = {
   DefaultMessageTimeToLive: NEVER,
   EnableBatchedOperations: "true",
   Status: "Active",
   AutoDeleteOnIdle: NEVER,
 } as const;
-const RECEIVED = {
+const RECEIVE_DEFAULTS = {
   LockDuration: "PT1M",
   RequiresSession: "false",
   DeadLetteringOnMessageExpiration: "false",
   MaxDeliveryCount: "10",
 } as const;
-const SENT = {
+const SEND_DEFAULTS = {
   MaxSizeInMegabytes: "1024",
   RequiresDuplicateDetection: "false",
   DuplicateDetectionHistoryTimeWindow: "PT10M",
@@ -92,15 +92,19 @@ const SENT = {
   EnableExpress: "false",
 } as const;
 
-/** What a property is that a description leaves out: Azure's defaults; those of its emulator are shorter. */
+/** Azure's defaults. Its emulator has shorter times. */
 const DEFAULTS: Readonly<Record<EntityKind, Properties>> = {
-  queue: { ...COMMON, ...RECEIVED, ...SENT },
-  topic: { ...COMMON, ...SENT },
-  subscription: { ...COMMON, ...RECEIVED, DeadLetteringOnFilterEvaluationExceptions: "true" },
+  queue: { ...COMMON_DEFAULTS, ...RECEIVE_DEFAULTS, ...SEND_DEFAULTS },
+  topic: { ...COMMON_DEFAULTS, ...SEND_DEFAULTS },
+  subscription: { ...COMMON_DEFAULTS, ...RECEIVE_DEFAULTS, DeadLetteringOnFilterEvaluationExceptions: "true" },
 };
 
-/** Cannot be changed once an entity is there, since its messages lie where they say. */
-export const FIXED: readonly string[] = ["RequiresSession", "RequiresDuplicateDetection", "EnablePartitioning"];
+/** Properties that cannot change after creation, because they determine where messages are stored. */
+export const IMMUTABLE_PROPERTIES: readonly string[] = [
+  "RequiresSession",
+  "RequiresDuplicateDetection",
+  "EnablePartitioning",
+];
 
 /** Azure gives each partition one of these sizes, and reports the total, which clients send back in updates. */
 const PARTITION_SIZES_MB: readonly number[] = [1_024, 2_048, 3_072, 4_096, 5_120];
@@ -116,17 +120,17 @@ export function wholeProperties({ kind, properties }: Pick<EntityDescription, "k
 
 /** @throws DescriptionError */
 export function checkName(name: unknown): string {
-  const isOne = typeof name === "string" && name.length <= LONGEST_NAME && NAME.test(name);
+  const isOne = typeof name === "string" && name.length <= MAX_NAME_CHARS && NAME.test(name);
   if (isOne && splitSubscription(name) === undefined) return name;
   const form = "letters, digits, '.', '-', '_' and '/', with a letter or digit at both ends";
-  throw new DescriptionError(`${JSON.stringify(name)} is not a valid entity name: use up to ${LONGEST_NAME} ${form}`);
+  throw new DescriptionError(`${JSON.stringify(name)} is not a valid entity name: use up to ${MAX_NAME_CHARS} ${form}`);
 }
 
 /** @throws DescriptionError */
 export function checkSubscriptionName(name: unknown): string {
   const checked = checkName(name);
-  if (!checked.includes("/") && checked.length <= LONGEST_SUBSCRIPTION) return checked;
-  const form = `use up to ${LONGEST_SUBSCRIPTION} characters, without a '/'`;
+  if (!checked.includes("/") && checked.length <= MAX_SUBSCRIPTION_NAME_CHARS) return checked;
+  const form = `use up to ${MAX_SUBSCRIPTION_NAME_CHARS} characters, without a '/'`;
   throw new DescriptionError(`${JSON.stringify(name)} is not a valid subscription name: ${form}`);
 }
 
@@ -153,7 +157,7 @@ export function readOptions(description: Pick<EntityDescription, "kind" | "path"
   };
 
   const lockDuration = duration("LockDuration");
-  if (properties.LockDuration !== undefined && (lockDuration < 1_000 || lockDuration > LONGEST_LOCK)) {
+  if (properties.LockDuration !== undefined && (lockDuration < 1_000 || lockDuration > MAX_LOCK_DURATION_MS)) {
     fail("LockDuration is at least PT1S and at most PT5M");
   }
   const maxDeliveryCount = Number(properties.MaxDeliveryCount ?? 1);
@@ -165,10 +169,11 @@ export function readOptions(description: Pick<EntityDescription, "kind" | "path"
     fail("MaxMessageSizeInKilobytes is a whole number from 1");
   }
   const idleLimit = duration("AutoDeleteOnIdle");
-  if (idleLimit < SHORTEST_IDLE) fail("AutoDeleteOnIdle is at least PT5M");
+  if (idleLimit < MIN_AUTO_DELETE_IDLE_MS) fail("AutoDeleteOnIdle is at least PT5M");
   const status = STATUSES.find((each) => each === properties.Status) ?? fail(`Status is ${STATUSES.join(", ")}`);
-  if ((properties.UserMetadata ?? "").length > METADATA) fail(`UserMetadata has at most ${METADATA} characters`);
-  // Without duplicate detection it has no effect, but has to be one.
+  if ((properties.UserMetadata ?? "").length > MAX_METADATA_CHARS)
+    fail(`UserMetadata has at most ${MAX_METADATA_CHARS} characters`);
+  // Must be a valid duration even without duplicate detection.
   const duplicateWindow = duration("DuplicateDetectionHistoryTimeWindow");
   const [forwardTo, forwardDeadLettersTo] = [target("ForwardTo"), target("ForwardDeadLetteredMessagesTo")];
   return {
@@ -193,11 +198,11 @@ export function readOptions(description: Pick<EntityDescription, "kind" | "path"
   };
 }
 
-/** What new descriptions have to keep to as well: those that are stored may be older than these limits. @throws DescriptionError */
+/** Further checks for new descriptions only: stored ones may predate these limits. @throws DescriptionError */
 export function checkLimits({ path, properties }: Pick<EntityDescription, "path" | "properties">): void {
   const { DuplicateDetectionHistoryTimeWindow: window, MaxSizeInMegabytes: size } = properties;
-  const milliseconds = window === undefined ? SHORTEST_WINDOW : (parseDuration(window) ?? 0);
-  if (milliseconds < SHORTEST_WINDOW || milliseconds > LONGEST_WINDOW) {
+  const milliseconds = window === undefined ? MIN_DUPLICATE_WINDOW_MS : (parseDuration(window) ?? 0);
+  if (milliseconds < MIN_DUPLICATE_WINDOW_MS || milliseconds > MAX_DUPLICATE_WINDOW_MS) {
     const text = "DuplicateDetectionHistoryTimeWindow is at least PT20S and at most P7D";
     throw new DescriptionError(`${withoutNamespace(path)}: ${text}`);
   }

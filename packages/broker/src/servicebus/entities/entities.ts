@@ -1,5 +1,5 @@
-// The entities that there are, by their addresses, as this replica serves them. They follow their records: what is made is
-// served at once, what is changed changes for the links that are open, and what is deleted ends them.
+// The entities that this replica serves, by address. They follow their records: a new entity is served at once, a change applies
+// to open links, and a deletion ends them.
 import { ErrorCondition } from "@amqp/codec10";
 import { Duplicates } from "../queue/duplicates.ts";
 import { Queue, type QueueContext, type QueueSettings } from "../queue/queue.ts";
@@ -12,7 +12,7 @@ import { Subscription } from "./subscription.ts";
 import type { Target } from "./target.ts";
 import { Topic } from "./topic.ts";
 
-/** What an address names. */
+/** The queue, topic, subscription or dead-letter queue at an address. */
 export interface Node {
   /** Of the entity: a dead-letter queue has those of the queue. */
   readonly settings: { readonly options: EntityOptions };
@@ -49,9 +49,9 @@ export class Entities {
   readonly #context: QueueContext;
   readonly #entities: Map<string, Entity> = new Map<string, Entity>();
   readonly #nodes: Map<string, Node> = new Map<string, Node>();
-  /** By the subjects on which messages come that were scheduled for them. */
+  /** Targets by the subject on which their due messages arrive. */
   readonly #due: Map<string, Target> = new Map<string, Target>();
-  /** Those of each topic, which may be known before it. */
+  /** Subscriptions by topic. A subscription's record may arrive before its topic's. */
   readonly #subscriptions: Map<string, Map<string, Subscription>> = new Map<string, Map<string, Subscription>>();
 
   constructor(records: EntityRecords, context: Omit<QueueContext, "find">) {
@@ -64,7 +64,7 @@ export class Entities {
     return node !== undefined && allows(node.settings.options.status, "Send") ? node.target : undefined;
   }
 
-  /** What has that path, in lower case. */
+  /** @param path in lower case */
   find(path: string): Node | undefined {
     return this.#nodes.get(path);
   }
@@ -91,7 +91,7 @@ export class Entities {
     return [...this.#nodes.values()].flatMap(({ queue }) => queue ?? []);
   }
 
-  /** Takes over what the record of that path says now. */
+  /** Applies the current record of this path. */
   update(path: string): void {
     const record = this.#records.get(path);
     const present = this.#entities.get(path);
@@ -106,7 +106,7 @@ export class Entities {
     if (record?.kind === "topic") for (const each of this.#records.subscriptions(path)) this.#limit(each);
   }
 
-  /** When it was used last here, a topic also through its subscriptions; undefined for never. */
+  /** When the entity was last used on this replica, a topic also through its subscriptions; undefined for never. */
   usedAt(path: string, now: number): number | undefined {
     const used = [path, ...(this.#subscriptions.get(path)?.keys() ?? [])].flatMap((each) => {
       const { links, queue } = this.#entities.get(each) ?? {};
@@ -116,7 +116,7 @@ export class Entities {
     return used.length === 0 ? undefined : Math.max(...used);
   }
 
-  /** How long each entity may be idle that is deleted then, milliseconds. */
+  /** The idle limit in milliseconds of each entity that is deleted when idle. */
   idleLimits(): ReadonlyMap<string, number> {
     const limits = new Map<string, number>();
     for (const [path, { settings, queue }] of this.#entities) {
@@ -283,7 +283,7 @@ export function missing(path: string): string {
   return `The messaging entity '${withoutNamespace(path)}' could not be found.`;
 }
 
-/** What says where messages lie cannot change in an entity that is served: it is another one. */
+/** Whether a change affects where messages are stored, so that the served entity must be replaced. */
 function isOther(before: EntityRecord, after: EntityRecord): boolean {
   if (before.kind !== after.kind) return true;
   const [one, other] = [readOptions(before), readOptions(after)];

@@ -1,5 +1,5 @@
-// The file that says which entities there are: the Config.json of Microsoft's emulator, read as it is.
-// Keys may have any case, and null means absent. Each unknown key yields a warning; an invalid value is an error.
+// Parses the entity file, which is the unchanged Config.json of Microsoft's emulator. Keys may have any case, and null means
+// absent. Each unknown key yields a warning; an invalid value is an error.
 import { SelectorError } from "@amqp/selector";
 import { type JsonFile, parseJsonFile } from "../../util/json-file.ts";
 import { pathOf, splitSubscription, subscriptionPath } from "./addresses.ts";
@@ -168,8 +168,8 @@ function expression(value: unknown, place: string, source: Source): string {
   throw new EntityFileError(`${place} has no SqlExpression`);
 }
 
-/** By the names that the file has for the parts of a filter. */
-const CORRELATION = {
+/** The fields of a correlation filter, by their names in the file. */
+const CORRELATION_FIELDS = {
   ContentType: "contentType",
   CorrelationId: "correlationId",
   Label: "label",
@@ -182,9 +182,9 @@ const CORRELATION = {
 
 function toCorrelation(value: unknown, rule: string, source: Source): CorrelationFilter {
   const place = `${rule}: CorrelationFilter`;
-  const given = fieldsOf(value, place, [...Object.keys(CORRELATION), "Properties"], source);
+  const given = fieldsOf(value, place, [...Object.keys(CORRELATION_FIELDS), "Properties"], source);
   const { Properties: properties = {} } = given;
-  const parts = Object.entries(CORRELATION).flatMap(([name, part]) => {
+  const parts = Object.entries(CORRELATION_FIELDS).flatMap(([name, part]) => {
     const text = given[name];
     if (text === undefined) return [];
     if (typeof text !== "string") throw new EntityFileError(`${place}: ${name} is a text`);

@@ -1,4 +1,4 @@
-// Checks where messages are forwarded to: they have to arrive somewhere.
+// Checks that forwarded messages arrive somewhere: targets must exist and form no cycle.
 import { pathOf, splitSubscription, withoutNamespace } from "./addresses.ts";
 import { type EntityDescription, readOptions } from "./description.ts";
 import { DescriptionError } from "./description-error.ts";
@@ -33,7 +33,7 @@ export function checkForwarding(description: EntityDescription, entities: Descri
   follow(forwardTo, []);
 }
 
-/** Where an entity's messages go on to: a topic's through its subscriptions. */
+/** The entities that an entity forwards to; for a topic, those that its subscriptions forward to. */
 function targetsOf(path: string, entities: Described): readonly string[] {
   const entity = entities.get(path);
   const sources = entity?.kind === "topic" ? [...entities.subscriptions(path)] : [entity];

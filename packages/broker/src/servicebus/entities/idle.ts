@@ -1,8 +1,9 @@
-// Deletes entities that nobody has used for as long as their AutoDeleteOnIdle says. A queue is used by links, by messages that
-// are forwarded to it, and while it has scheduled ones; a topic by its own links and those of its subscriptions; a subscription by
-// links alone, not by what is sent to its topic. What forwards its messages is always used, and a change counts as use. Every
-// replica looks once a minute, and asks the others before it deletes anything: so an entity is never deleted early, and at most
-// two minutes late.
+// Deletes entities that were unused for their AutoDeleteOnIdle. A queue is used by links, by messages forwarded to it, and while
+// it has scheduled messages; a topic by its own links and those of its subscriptions; a subscription only by links, not by sends
+// to its topic. A forwarding entity is always in use, and a change counts as use.
+//
+// Every replica checks once a minute and asks the others before it deletes, so an entity is never deleted early, and at most two
+// minutes late.
 import type { Log } from "../../logger.ts";
 import type { Store } from "../nats/store.ts";
 import { deleteEntity } from "./deletion.ts";
@@ -22,14 +23,14 @@ export const IDLE_SWEEP_INTERVAL_MS = 60_000;
 
 export class IdleEntities {
   readonly #options: IdleOptions;
-  /** Since when each may be idle: from before this replica came nothing is known. */
+  /** The earliest time since which each entity may be idle. Nothing is known from before this replica started. */
   readonly #since: Map<string, number> = new Map<string, number>();
 
   constructor(options: IdleOptions) {
     this.#options = options;
   }
 
-  /** How long an entity was not used here; undefined for always. */
+  /** Milliseconds since the entity was last used on this replica; undefined if it never was. */
   idle(path: string): number | undefined {
     const { entities, now } = this.#options;
     const usedAt = entities.usedAt(path, now());
@@ -52,7 +53,7 @@ export class IdleEntities {
     }
   }
 
-  /** What the others say, and what is still to come. */
+  /** Whether the entity is also idle on the other replicas, and has no scheduled messages. */
   async #isIdle(path: string, limit: number): Promise<boolean> {
     const { store, entities, now } = this.#options;
     const others = await store.idle(path);

@@ -1,12 +1,12 @@
-// The links that clients have to one entity here: they end when it is deleted or disabled, and tell whether it is used.
+// This replica's links to one entity. They are detached when it is deleted or disabled, and show whether it is in use.
 import { errorOf, type Link } from "@amqp/engine10";
 import type { Right } from "../auth/sas.ts";
 
 export class EntityLinks {
   readonly #links: Map<Link, Right> = new Map<Link, Right>();
-  /** At which size those that are detached are forgotten. */
+  /** Detached links are pruned when the map reaches this size. */
   #limit = 16;
-  /** Somebody has used the entity since it was asked last. */
+  /** The entity was used since the last call of {@link usedAt}. */
   #wasUsed: boolean = false;
   #usedAt: number | undefined;
 
@@ -24,7 +24,7 @@ export class EntityLinks {
     this.#wasUsed = true;
   }
 
-  /** When the entity was used last, as far as that was asked often enough; undefined for never. */
+  /** When the entity was last used, as precisely as this method is polled; undefined for never. */
   usedAt(now: number): number | undefined {
     this.#prune();
     if (this.#wasUsed || this.#links.size > 0) this.#usedAt = now;
@@ -32,7 +32,7 @@ export class EntityLinks {
     return this.#usedAt;
   }
 
-  /** Detaches those of a right; all without one. */
+  /** Detaches the links that use `right`, or all links if it is omitted. */
   end(condition: string, text: string, right?: Right): void {
     for (const [link, own] of this.#links) {
       if (right === undefined || own === right) link.detach(errorOf(condition, text));

@@ -1,5 +1,5 @@
-// Namespaces that keys have for themselves, so that test runs which go on at the same time do not meet. One begins with the entities
-// of the file, when it is used first; from then on it has those that its clients make.
+// Gives a key its own namespace, so that concurrent test runs do not interfere. On first use a namespace gets the entities of the
+// file; afterwards it has those that its clients create.
 import { inNamespace, namespaceOf, pathOf } from "./addresses.ts";
 import type { EntityFile } from "./file.ts";
 import type { EntityRecords } from "./records.ts";
@@ -14,7 +14,7 @@ export class Namespaces {
     this.#file = file;
   }
 
-  /** Before anything is done in it. */
+  /** Must be called before the namespace is used. */
   async open(namespace: string): Promise<void> {
     if (namespace === "") return;
     const opening = this.#opened.get(namespace) ?? this.#fill(namespace);
@@ -35,7 +35,7 @@ export class Namespaces {
     if (this.has(namespace)) return;
     const now = Date.now();
     const entities = this.#file?.entities ?? [];
-    // What another gateway has made meanwhile is the same.
+    // If another gateway has filled it meanwhile, its records are the same.
     await this.#records.writeAll(
       entities.map((entity) => ({
         ...entity,

@@ -1,6 +1,6 @@
-// The records of all entities, in the stream: one message for each, which the file of entities and administration write alike.
-// Every replica has them all, and is told when one changes. Of several who change the same one, one does: a record is written
-// only where it is still what its writer has read.
+// The records of all entities: one stream message each, written by both the entity file and administration. Every replica caches
+// all records and is notified of changes. A write succeeds only if the record is still the one that its writer read, so only one
+// of several concurrent writers wins.
 import { BATCH_MAX, type NewMessage } from "../nats/batches.ts";
 import type { Store } from "../nats/store.ts";
 import { pathFromToken, pathOf, splitSubscription, tokenIn, tokenOf } from "./addresses.ts";
@@ -21,7 +21,7 @@ export interface EntityRecord extends EntityDescription {
   readonly createdAt: number;
   readonly updatedAt: number;
   readonly authorizationRules?: readonly AuthorizationRule[] | undefined;
-  /** As it was applied last; absent where administration alone has made the entity. */
+  /** The file's entry as it was last applied; absent if only administration has created the entity. */
   readonly file?: FileEntry;
   /** Locks that began before `until` may last so long, though new ones are shorter. */
   readonly longerLocks?: { readonly duration: number; readonly until: number };
@@ -29,7 +29,7 @@ export interface EntityRecord extends EntityDescription {
   readonly isEnding?: true;
 }
 
-interface Kept {
+interface CachedRecord {
   readonly record: EntityRecord;
   readonly sequence: number;
 }
@@ -37,7 +37,7 @@ interface Kept {
 export class EntityRecords implements Described {
   readonly #store: Store;
   readonly #subject: string;
-  readonly #byPath: Map<string, Kept> = new Map<string, Kept>();
+  readonly #byPath: Map<string, CachedRecord> = new Map<string, CachedRecord>();
   /** The paths of each topic's subscriptions. */
   readonly #byTopic: Map<string, Set<string>> = new Map<string, Set<string>>();
   #version = 0;
@@ -49,7 +49,7 @@ export class EntityRecords implements Described {
     this.#subject = `${store.root}.$entity`;
   }
 
-  /** Reads what there is. */
+  /** Loads all records from the stream. */
   async open(): Promise<void> {
     const paths = new Set(
       [...(await this.#store.subjects(`${this.#subject}.>`)).keys()].map((subject) =>
@@ -70,7 +70,7 @@ export class EntityRecords implements Described {
       }
       if (stored.length === 0) break;
     }
-    // What a server that answers for others did not know yet, and what is gone.
+    // Reads singly the records that a lagging follower did not return, and those that were deleted.
     for (const path of missing) await this.read(path);
     for (const path of this.#byPath.keys()) if (!paths.has(path)) await this.read(path);
   }
@@ -97,7 +97,7 @@ export class EntityRecords implements Described {
     return records.sort((one, other) => compare(pathOf(one.path), pathOf(other.path)));
   }
 
-  /** Those whose deletion nobody may have finished. */
+  /** The records of entities whose deletion may be unfinished. */
   get ending(): readonly EntityRecord[] {
     return [...this.#byPath.values()].flatMap(({ record }) => (record.isEnding === true ? record : []));
   }
@@ -122,7 +122,7 @@ export class EntityRecords implements Described {
     await (path === undefined ? this.open() : this.read(path));
   }
 
-  /** Writes it in place of what was read of that path; false where that is no longer so: read it again. */
+  /** Replaces the record `before`. Returns false if that is no longer current: read it again. */
   async write(record: EntityRecord, before: EntityRecord | undefined): Promise<boolean> {
     const path = pathOf(record.path);
     const kept = this.#byPath.get(path);
@@ -135,7 +135,10 @@ export class EntityRecords implements Described {
     return true;
   }
 
-  /** As {@link write}, for many; returns those that were not written. Without `before`, which has their order, they are new. */
+  /**
+   * Like {@link write} for many records; returns those that were not written. `before` has the same order; without it they are
+   * new.
+   */
   async writeAll(
     records: readonly EntityRecord[],
     before: readonly EntityRecord[] = [],
@@ -182,7 +185,7 @@ export class EntityRecords implements Described {
     if (path !== undefined) await this.#store.announce(others.length === 0 ? path : undefined);
   }
 
-  #keep(kept: Kept): void {
+  #keep(kept: CachedRecord): void {
     const path = pathOf(kept.record.path);
     this.#byPath.set(path, kept);
     this.#version++;

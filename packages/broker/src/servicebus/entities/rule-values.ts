@@ -1,5 +1,5 @@
-// Values in rules. A rule is kept as JSON, which has fewer types than AMQP and administration: what it would change is kept as text
-// with its type. Messages and rules are compared as @amqp/selector does it.
+// The values in rules. A rule is stored as JSON, which has fewer types than AMQP and administration, so a value that JSON would
+// change is stored as text with its type. Messages and rules are compared by @amqp/selector's rules.
 import { type Described, textOf, typed, type Value } from "@amqp/codec10";
 import { DescriptionError } from "./description-error.ts";
 import { parseDuration } from "./duration.ts";
@@ -17,9 +17,9 @@ export type Parameters = Readonly<Record<string, PropertyValue>>;
 
 const INTEGER = /^(unsigned)?(byte|short|int|long)$/i;
 const DECIMAL = /^(float|double|decimal)$/i;
-/** What .NET's client calls its own types: they count units of 100 ns, the date since the year 1. */
-const TICKS = 10_000n;
-const EPOCH = 621_355_968_000_000_000n;
+/** .NET's time types count ticks of 100 ns, and its dates start in the year 1. */
+const TICKS_PER_MS = 10_000n;
+const UNIX_EPOCH_TICKS = 621_355_968_000_000_000n;
 
 /** As @amqp/selector compares it. */
 export function toComparable(value: PropertyValue): unknown {
@@ -55,7 +55,7 @@ function isValue(value: PropertyValue): boolean {
   return typeof comparable !== "number" || Number.isFinite(comparable);
 }
 
-/** What a client's rule has, as it is kept; undefined for what cannot be compared. */
+/** Converts a value in a client's rule to its stored form; undefined if it cannot be compared. */
 export function toPropertyValue(value: Value): PropertyValue | undefined {
   const comparable = comparableOf(value);
   if (comparable instanceof Date) {
@@ -101,14 +101,16 @@ function comparableOfNet(described: Described): unknown {
   const type = textOf(descriptor);
   if (type === "com.microsoft:uri") return textOf(value) ?? described;
   if (typeof value !== "bigint") return described;
-  if (type === "com.microsoft:timespan") return value / TICKS;
-  return type === "com.microsoft:datetime-offset" ? new Date(Number((value - EPOCH) / TICKS)) : described;
+  if (type === "com.microsoft:timespan") return value / TICKS_PER_MS;
+  return type === "com.microsoft:datetime-offset"
+    ? new Date(Number((value - UNIX_EPOCH_TICKS) / TICKS_PER_MS))
+    : described;
 }
 
-/** What an action has computed, or a rule compares with, as an AMQP value. */
+/** Converts an action's result or a rule's operand to an AMQP value. */
 export function toValue(value: unknown): Value {
   if (typeof value === "number") return typed("double", value);
   if (value instanceof Date) return typed("timestamp", BigInt(value.getTime()));
-  // What it cannot compute with it has copied.
+  // An action passes values that it cannot compute with through unchanged.
   return (value ?? null) as Value;
 }

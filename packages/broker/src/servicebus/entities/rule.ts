@@ -1,6 +1,6 @@
-// One rule of a subscription: a filter that says which messages it takes, and an action that may change them.
-// Filters and actions are texts of Service Bus's SQL, which @amqp/selector compiles; a correlation filter compares properties
-// one by one. What they call a property is translated here to a part of an AMQP message, and back.
+// One rule of a subscription: a filter that selects messages, and an action that may change them. @amqp/selector compiles SQL
+// filters and actions; a correlation filter compares properties one by one. This file maps their property names to the parts of
+// an AMQP message, and back.
 import {
   type Entries,
   type FieldsOf,
@@ -48,7 +48,7 @@ export interface Rule {
   readonly act: ((message: Message) => Message) | undefined;
 }
 
-/** What a subscription has that was given no rules. */
+/** The rule of a subscription that was given none. */
 export const DEFAULT_RULE: Omit<RuleDescription, "createdAt"> = { name: "$Default", filter: "1=1" };
 
 /** @throws SelectorError where a text cannot be compiled */
@@ -65,7 +65,7 @@ function toValues(parameters: Parameters = {}): Readonly<Record<string, unknown>
   return Object.fromEntries(Object.entries(parameters).map(([name, value]) => [name, toComparable(value)]));
 }
 
-/** What a new rule has to keep to as well: those that are stored may be older. @throws SelectorError | DescriptionError */
+/** Further checks for new rules only: stored ones may predate them. @throws SelectorError | DescriptionError */
 export function checkRule(rule: RuleDescription): void {
   compileRule(rule);
   const { filter, filterParameters, actionParameters } = rule;
@@ -100,10 +100,10 @@ const annotation =
     comparableOf(lookup(messageAnnotations, name) ?? null) ?? undefined;
 
 /**
- * Those that are in other sections, or known when rules are applied: as the message is about to be enqueued. What it has only then, such as
- * its sequence number, is unknown.
+ * The system properties that come from other sections or are computed. Rules run just before a message is enqueued, so values
+ * that are assigned then, such as its sequence number, are unknown.
  */
-const OTHERS: Readonly<Record<string, ((message: Message) => unknown) | undefined>> = {
+const DERIVED_PROPERTIES: Readonly<Record<string, ((message: Message) => unknown) | undefined>> = {
   PartitionKey: annotation(PARTITION_KEY),
   ViaPartitionKey: annotation("x-opt-via-partition-key"),
   DeadLetterSource: annotation("x-opt-deadletter-source"),
@@ -136,7 +136,7 @@ function propertiesOf(message: Message): Lookup {
       // An id may be a number in AMQP; in Service Bus it is a text.
       return typeof value === "bigint" ? `${value}` : value;
     }
-    return OTHERS[name]?.(message);
+    return DERIVED_PROPERTIES[name]?.(message);
   };
 }
 
@@ -185,8 +185,8 @@ function toText(value: unknown): string | undefined {
   return value === undefined || value === null ? undefined : String(value);
 }
 
-/** By the names of the filter's own parts. */
-const PARTS = {
+/** The system property that each field of a correlation filter compares. */
+const CORRELATION_FIELDS = {
   correlationId: "CorrelationId",
   messageId: "MessageId",
   to: "To",
@@ -198,8 +198,8 @@ const PARTS = {
 } as const;
 
 function correlate(filter: CorrelationFilter): (message: Message) => boolean {
-  const system = Object.entries(PARTS).flatMap(([part, name]): [string, string][] => {
-    const wanted = filter[part as keyof typeof PARTS];
+  const system = Object.entries(CORRELATION_FIELDS).flatMap(([part, name]): [string, string][] => {
+    const wanted = filter[part as keyof typeof CORRELATION_FIELDS];
     return wanted === undefined ? [] : [[name, wanted]];
   });
   const user = Object.entries(filter.properties ?? {}).map(([name, value]): [string, unknown] => [

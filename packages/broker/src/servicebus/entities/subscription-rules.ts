@@ -1,9 +1,9 @@
-// Changes the rules of one subscription, which are part of its record: of several who do so at once, none undoes another.
+// Changes the rules in a subscription's record. Concurrent changes are retried, so none undoes another.
 
 import type { EntityRecords } from "./records.ts";
 import { checkRule, type RuleDescription } from "./rule.ts";
 
-/** What of the rules is to be; undefined where there is nothing to do. */
+/** Returns the new rules; undefined if nothing is to change. */
 type Change = (rules: readonly RuleDescription[]) => readonly RuleDescription[] | undefined;
 
 export class SubscriptionRules {

@@ -25,7 +25,7 @@ export class Subscription {
     this.#rules = rules.map(compileRule);
   }
 
-  /** What is stored of a message that is sent to the topic. */
+  /** The copies to store for a message that is sent to the topic. */
   copies(message: Message, hops: number): readonly NewMessage[] {
     const matching = this.#rules.filter((rule) => rule.matches(message));
     const changed = matching.flatMap((rule) => this.#changed(message, rule, hops));

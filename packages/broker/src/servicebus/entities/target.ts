@@ -1,4 +1,4 @@
-// What clients can send to, and entities forward to: a queue or a topic.
+// A queue or topic, as the destination of sends and of forwarding.
 import type { Message } from "@amqp/codec10";
 import type { NewMessage } from "../nats/batches.ts";
 import { marked, marksOf } from "../nats/marks.ts";
@@ -10,7 +10,7 @@ export interface Target {
   readonly maxMessageSize: number;
   /** Undefined where a message may come twice. */
   readonly duplicates: Duplicates | undefined;
-  /** Where messages lie that are scheduled, each below it. */
+  /** The subject prefix of scheduled messages. */
   readonly scheduled: string;
   /** Where JetStream publishes them when their time has come. */
   readonly due: string;
@@ -19,14 +19,14 @@ export interface Target {
    * be a duplicate here.
    */
   copies(message: Message, hops?: number): readonly NewMessage[];
-  /** A sentence where a client may not send that message. */
+  /** Returns the reason if a client may not send this message. */
   refuses(message: Message): string | undefined;
 }
 
-/** What is stored of a message that comes to a target from outside, with the id by which duplicates are detected. */
+/** The copies to store for a message from outside, with the mark for duplicate detection. */
 export function copiesOf(target: Target, message: Message, maxBatchMessages: number): readonly NewMessage[] {
   const copies = target.copies(message);
-  // Too many for one batch, with two marks more: they are made as if the message had been scheduled.
+  // If the copies and two more marks exceed one batch, the message is stored as due, and due.ts makes the copies.
   const isLarge = copies.length + marksOf(copies).length > maxBatchMessages - 2;
   const stored = isLarge ? [{ subject: target.due, payload: message.octets }] : copies;
   return marked(stored, target.duplicates?.idOf(message));

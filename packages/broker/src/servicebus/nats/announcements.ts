@@ -1,6 +1,6 @@
-// Tells the other replicas what has changed, and waits until they know it: whoever has made an entity through one may use it
-// through any other at once. It also asks them how long an entity was not used. Each replica knows the others by their answers;
-// one that does not answer any more is forgotten.
+// Announces changes to the other replicas and waits until they have applied them, so an entity created through one replica is
+// usable through any other at once. It also asks them how long an entity was idle, and about their locks. A replica learns of the
+// others from their messages, and forgets one that stops answering.
 import { randomBytes } from "node:crypto";
 import { createInbox, type Msg, type NatsConnection, type Subscription } from "@nats-io/nats-core";
 import { atMost } from "../../util/at-most.ts";
@@ -32,7 +32,10 @@ export interface HeldSequences {
   readonly isComplete: boolean;
 }
 
-/** `here`, `gone`: a replica has come, or goes. `changed`: that entity, or any where none is named. `idle`: for how long it is. */
+/**
+ * `here`, `gone`: a replica joins or leaves. `changed`: the entity at `path` changed, or any without one. `idle`: asks its idle
+ * time.
+ */
 interface Announcement {
   readonly from: string;
   readonly says: "here" | "gone" | "changed" | "idle" | "lock" | "holders";
@@ -58,7 +61,7 @@ interface Waiting {
 }
 
 export interface Follower {
-  /** Takes over what another replica has changed; without a path it may be anything. */
+  /** Applies another replica's change. Without a path, any entity may have changed. */
   changed(path: string | undefined): Promise<void>;
   /** Milliseconds since somebody used the entity here; undefined for never. */
   idle(path: string): number | undefined;
@@ -68,8 +71,8 @@ export interface Follower {
 }
 
 const SUBJECT = "amqp-sb-changed";
-/** How long a replica may take to answer, milliseconds: its own requests to NATS take no longer. */
-const PATIENCE = 2_500;
+/** A replica's own requests to NATS take no longer. */
+const REPLY_TIMEOUT_MS = 2_500;
 
 export class Announcements {
   readonly #connection: NatsConnection;
@@ -105,12 +108,12 @@ export class Announcements {
     this.#say({ from: this.#id, says: "here" }, `${this.#inbox}.0`);
   }
 
-  /** Resolves when all others have taken over what has changed. */
+  /** Resolves when all other replicas have applied the change. */
   async announce(path: string | undefined): Promise<void> {
     await this.#ask({ from: this.#id, says: "changed", ...(path !== undefined && { path }) });
   }
 
-  /** How long each of the others has not used an entity, milliseconds; undefined where one of them does not answer. */
+  /** Each other replica's idle time for an entity, in milliseconds; undefined if one of them does not answer. */
   async idle(path: string): Promise<readonly number[] | undefined> {
     const answers = await this.#ask({ from: this.#id, says: "idle", path });
     return answers?.flatMap(({ idle }) => idle ?? []);
@@ -144,7 +147,7 @@ export class Announcements {
     const missing = new Set(this.#others);
     const answered = new Promise<void>((resolve) => this.#waiting.set(number, { missing, answers, resolve }));
     this.#say(announcement, `${this.#inbox}.${number}`);
-    if (missing.size > 0) await atMost(PATIENCE, answered);
+    if (missing.size > 0) await atMost(REPLY_TIMEOUT_MS, answered);
     this.#waiting.delete(number);
     for (const id of missing) this.#others.delete(id);
     return missing.size === 0 ? answers : undefined;
@@ -173,7 +176,7 @@ export class Announcements {
         settled = isDone;
       };
       await atMost(
-        PATIENCE / 2,
+        REPLY_TIMEOUT_MS / 2,
         settling.then(note, () => undefined),
       );
     }

@@ -1,7 +1,8 @@
-// Stores messages in atomic batches of JetStream. The server makes and deletes a folder of files for every batch, which takes it
-// as long as storing a hundred messages. So there is one batch at a time, and all that comes meanwhile shares the next one.
-// Whoever waits is always answered, at once where the connection is lost: what was under way may be stored or not. Only what clients
-// send waits until NATS is there again. All else was decided by somebody who holds a lock, which others may have by then.
+// Stores messages in JetStream's atomic batches. The server creates and deletes a folder for every batch, which takes as long as
+// storing a hundred messages. So one batch is in flight at a time, and all writes that arrive meanwhile share the next.
+//
+// Every caller is answered, at once if the connection is lost; a batch in flight then may or may not be stored. Only clients'
+// sends wait for a reconnect. Every other write was decided under a lock, which another client may hold by then.
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { DEPOSED_LEADER_MS } from "@amqp/topology";
@@ -30,7 +31,7 @@ export function ttlHeader(milliseconds: number): string {
 export interface Terms {
   /** They wait until NATS is there. */
   readonly mayWait?: boolean;
-  /** Milliseconds since the epoch: later others may have what is locked for them. */
+  /** The deadline, in milliseconds since the epoch. After it, another client may hold the locks that the write relies on. */
   readonly before?: number;
   /** They are new messages, which must leave room in a limited stream: see quota.ts. */
   readonly isSend?: boolean;
@@ -71,7 +72,7 @@ interface Unit {
 
 type Write = Pick<Unit, "messages" | "before" | "isSend">;
 
-/** It can never be stored: its message is a sentence for whoever has sent it. */
+/** A message can never be stored. The error's text is meant for its sender. */
 export class TooLargeError extends JetStreamError {
   constructor(size: number, limit: number) {
     super(`${size} bytes exceed the limit (${limit} bytes)`, { code: 0, timeout: false });
@@ -81,16 +82,16 @@ export class TooLargeError extends JetStreamError {
 /** Messages of one caller that an atomic batch takes: nats-server's default limit. */
 export const BATCH_MAX = 1_000;
 /** Messages of several callers, where the server allows it. More would delay deliveries by as much as it saves. */
-const SHARED_BATCH_MAX = 2_000;
-/** Octets from which on nothing more is joined to a batch: the server keeps other messages waiting while it stores one. */
-const ENOUGH = 4_194_304;
+const MAX_SHARED_BATCH_MESSAGES = 2_000;
+/** A batch of this size takes no more units: the server keeps other messages waiting while it stores one. */
+const TARGET_BATCH_BYTES = 4_194_304;
 /**
- * Milliseconds after which a batch holds up the next one no longer: the stream's leader may have died with its answer. Less than
- * JetStream waits longer than a lock lasts.
+ * After this time a batch no longer holds up the next one: the stream's leader may have died before answering. Shorter than the
+ * margin by which JetStream's ack wait exceeds a lock.
  */
-const LATE = 2_500;
+const BATCH_STALL_TIMEOUT_MS = 2_500;
 /** Milliseconds between two attempts. */
-const PAUSE = 100;
+const RETRY_DELAY_MS = 100;
 const NO_HEADERS: Readonly<Record<string, string>> = {};
 
 export class Batches {
@@ -104,9 +105,9 @@ export class Batches {
   #waiting: Unit[] = [];
   #isStoring: boolean = false;
   #oneLeaderFrom = 0;
-  /** How many units may share the next batch: fewer after a refusal, so that what is wrong with one keeps no others out. */
-  #most = BATCH_MAX;
-  /** Each ends the wait for an answer. */
+  /** How many units may share the next batch. Halved after a refusal, so that one bad unit does not block the others. */
+  #maxUnits = BATCH_MAX;
+  /** Each function aborts the wait for one PubAck. */
   readonly #unanswered: Set<() => void> = new Set<() => void>();
 
   constructor({ connection, timeout, knowsLocks, isClustered, barrierSubject, limits }: BatchesOptions) {
@@ -125,11 +126,16 @@ export class Batches {
 
   /** Asks for the server's limit with the last message of a batch that was never begun, which NATS always refuses. */
   async readLimit(subject: string): Promise<void> {
-    const headers = { "Nats-Batch-Id": randomBytes(12).toString("hex"), "Nats-Batch-Sequence": SHARED_BATCH_MAX };
+    const headers = {
+      "Nats-Batch-Id": randomBytes(12).toString("hex"),
+      "Nats-Batch-Sequence": MAX_SHARED_BATCH_MESSAGES,
+    };
     // Without an answer, the first batch that is too large shows the limit.
-    const answer = await this.#connection.request(subject, "", { headers, timeout: LATE }).catch(() => "");
+    const answer = await this.#connection
+      .request(subject, "", { headers, timeout: BATCH_STALL_TIMEOUT_MS })
+      .catch(() => "");
     const isWithinLimit = readPubAck(answer).refusal?.code === Code.batchIncomplete;
-    this.#maxSharedMessages = isWithinLimit ? SHARED_BATCH_MAX : Math.min(BATCH_MAX, batchLimitOf(answer));
+    this.#maxSharedMessages = isWithinLimit ? MAX_SHARED_BATCH_MESSAGES : Math.min(BATCH_MAX, batchLimitOf(answer));
   }
 
   /** See {@link Store.append}. */
@@ -154,10 +160,10 @@ export class Batches {
   /** The connection was lost, or is about to be closed. */
   down(): void {
     for (const end of this.#unanswered) end();
-    this.#waiting = this.#patient(this.#waiting, disconnected());
+    this.#waiting = this.#rejectOverdue(this.#waiting, disconnected());
   }
 
-  /** The stream has a new leader: what the former one does not answer soon has an unknown outcome. */
+  /** The stream has a new leader. Batches that the former one does not answer soon have an unknown outcome. */
   elected(): void {
     this.#oneLeaderFrom = performance.now() + DEPOSED_LEADER_MS;
     for (const end of this.#unanswered) setTimeout(end, LAST_ANSWER_MS).unref();
@@ -166,7 +172,7 @@ export class Batches {
   #start(): void {
     if (this.#isStoring) return;
     this.#isStoring = true;
-    // After what the client has sent with it.
+    // Lets the client's other messages of this tick join the batch.
     queueMicrotask(() => void this.#storeAll());
   }
 
@@ -174,7 +180,7 @@ export class Batches {
     while (this.#waiting.length > 0) {
       const storing = this.#store(this.#next());
       // A batch that is still being admitted would be overtaken.
-      await (this.#limits.mayDrop() ? storing : atMost(LATE, storing));
+      await (this.#limits.mayDrop() ? storing : atMost(BATCH_STALL_TIMEOUT_MS, storing));
     }
     this.#isStoring = false;
   }
@@ -182,7 +188,11 @@ export class Batches {
   #next(): readonly Unit[] {
     let [units, count, octets] = [0, 0, 0];
     for (const { messages } of this.#waiting) {
-      if (units === this.#most || octets >= ENOUGH || (units > 0 && count + messages.length > this.#maxSharedMessages))
+      if (
+        units === this.#maxUnits ||
+        octets >= TARGET_BATCH_BYTES ||
+        (units > 0 && count + messages.length > this.#maxSharedMessages)
+      )
         break;
       units++;
       count += messages.length;
@@ -191,7 +201,7 @@ export class Batches {
     return this.#waiting.splice(0, units);
   }
 
-  /** Stores them in one batch, or puts them back in their place. Never rejects. */
+  /** Stores the units in one batch, or puts them back at the head of the queue. Never rejects. */
   async #store(all: readonly Unit[]): Promise<void> {
     const now = Date.now();
     for (const { before, reject } of all) if (before <= now) reject(late());
@@ -203,30 +213,30 @@ export class Batches {
       const answer = await this.#write(units, this.#isClustered() ? this.#barrier : undefined);
       let last = typeof answer === "number" ? answer : undefined;
       if (last !== undefined || units.length === 1) {
-        this.#most = Math.min(BATCH_MAX, Math.max(this.#most, 2 * units.length));
+        this.#maxUnits = Math.min(BATCH_MAX, Math.max(this.#maxUnits, 2 * units.length));
         for (const { messages, resolve } of [...units].reverse()) {
           resolve(last);
           if (last !== undefined) last -= messages.length;
         }
         return;
       }
-      this.#most = units.length >> 1;
+      this.#maxUnits = units.length >> 1;
     } catch (error) {
       const { code, timeout } = error as JetStreamError;
       if (!timeout && isTransient(code)) {
-        again = this.#patient(units, error);
-        await sleep(PAUSE, undefined, { ref: false });
+        again = this.#rejectOverdue(units, error);
+        await sleep(RETRY_DELAY_MS, undefined, { ref: false });
       } else if (timeout || units.length === 1) {
         for (const { reject } of units) reject(error);
         return;
-      } else this.#most = units.length >> 1;
+      } else this.#maxUnits = units.length >> 1;
     }
     this.#waiting.unshift(...again);
     this.#start();
   }
 
-  /** Those that may wait for NATS; the others are told. */
-  #patient(units: readonly Unit[], error: unknown): Unit[] {
+  /** Rejects the units that may not wait for NATS any longer, and returns the others. */
+  #rejectOverdue(units: readonly Unit[], error: unknown): Unit[] {
     const now = this.#connection.client.isClosed() ? Number.POSITIVE_INFINITY : performance.now();
     for (const { deadline, reject } of units) if (deadline <= now) reject(error);
     return units.filter(({ deadline }) => deadline > now);
@@ -277,7 +287,7 @@ export class Batches {
       return { subject, payload, head: encodeHeaders(headers ?? NO_HEADERS, batch) };
     });
     const largest = Math.max(...encoded.map(({ head, payload }) => head.length + payload.length));
-    // Said before any is sent: the server would wait for the others.
+    // Checked before any message is sent: the server would wait for the rest of the batch.
     if (largest > maxPayload) throw new TooLargeError(largest, maxPayload);
     const last = encoded.pop() as (typeof encoded)[number];
     for (const { subject, payload, head } of encoded) wire.publish(subject, "", payload, head);

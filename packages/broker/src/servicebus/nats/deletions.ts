@@ -1,6 +1,6 @@
-// Deletes messages by their sequences, one or many in a request, many under way at once, on the connection that delivers them.
-// A request is repeated until it is answered, as long as its caller wants, since it has the same effect twice. This is what
-// every settled message costs, so there is no timer, header or object of the NATS client for it.
+// Deletes messages by sequence, one or many per request, with many requests in flight, on the delivering connection. Requests are
+// idempotent, so they are resent until answered or until the caller's timeout. Every settled message needs one, so a request has
+// no timer, header or NATS client object of its own.
 import { createInbox } from "@nats-io/nats-core";
 import type { Log } from "../../logger.ts";
 import { Code, isLeaderless, JetStreamError } from "../../nats/api/api.ts";
@@ -11,7 +11,7 @@ import type { WireSubscription } from "../../nats/connection/wire.ts";
 interface Deletion {
   readonly subject: string;
   readonly request: Buffer;
-  /** By the monotonic clock, as the one below. */
+  /** By the monotonic clock, as is `sentAt`. */
   readonly deadline: number;
   sentAt: number;
   /** False where there was no such message. */
@@ -19,11 +19,11 @@ interface Deletion {
   readonly reject: (error: Error) => void;
 }
 
-/** Milliseconds after which a request is repeated, and between two looks for such requests. */
-const REPEAT = 1_500;
-const INTERVAL = 250;
-/** How the answer ends that says that a message was deleted: `"success":true}`. */
-const DONE = Buffer.from("true}");
+/** An unanswered request is resent after this time. */
+const RESEND_AFTER_MS = 1_500;
+const RESEND_CHECK_INTERVAL_MS = 250;
+/** The end of a successful reply: `"success":true}`. */
+const SUCCESS_SUFFIX = Buffer.from("true}");
 /** `messageDeleteFailed` stands for any error of the store. These mean that the message is not there. */
 const GONE = /no message found|stream store EOF|deleted message/;
 
@@ -46,31 +46,31 @@ export class Deletions {
       (frame) => this.#answered(frame),
       (error) => log.error({}, `answers to deletions: ${error.message}`),
     );
-    this.#tick = setInterval(() => this.#repeat(), INTERVAL).unref();
+    this.#tick = setInterval(() => this.#repeat(), RESEND_CHECK_INTERVAL_MS).unref();
   }
 
-  /** Resolves to whether it was there; rejects where there was no answer within `patience` milliseconds. */
-  remove(sequence: number, patience: number): Promise<boolean> {
-    return this.#request(this.#one, `{"seq":${sequence},"no_erase":true}`, patience);
+  /** Resolves to whether the message existed. Rejects without an answer within `timeoutMs`. */
+  remove(sequence: number, timeoutMs: number): Promise<boolean> {
+    return this.#request(this.#one, `{"seq":${sequence},"no_erase":true}`, timeoutMs);
   }
 
   /** Deletes all messages on a subject up to that one, as {@link remove}. */
-  removeUpTo(subject: string, last: number, patience: number): Promise<boolean> {
-    return this.#request(this.#many, JSON.stringify({ filter: subject, seq: last + 1 }), patience);
+  removeUpTo(subject: string, last: number, timeoutMs: number): Promise<boolean> {
+    return this.#request(this.#many, JSON.stringify({ filter: subject, seq: last + 1 }), timeoutMs);
   }
 
-  #request(subject: string, body: string, patience: number): Promise<boolean> {
+  #request(subject: string, body: string, timeoutMs: number): Promise<boolean> {
     return new Promise((resolve, reject) => {
       const now = performance.now();
       const request = Buffer.from(body);
-      const deletion = { subject, request, deadline: now + patience, sentAt: now, resolve, reject };
+      const deletion = { subject, request, deadline: now + timeoutMs, sentAt: now, resolve, reject };
       const number = ++this.#latest;
       this.#waiting.set(number, deletion);
       this.#send(number, deletion);
     });
   }
 
-  /** Connected again: what was under way may have been lost. */
+  /** Resends all requests after a reconnect, since they may have been lost. */
   up(): void {
     for (const [number, deletion] of this.#waiting) this.#send(number, deletion);
   }
@@ -81,7 +81,7 @@ export class Deletions {
     this.abandon();
   }
 
-  /** Nobody knows what became of those under way: others may have the messages by now. */
+  /** Rejects all pending requests. Their outcome is unknown, and other clients may hold the messages by now. */
   abandon(): void {
     for (const { reject } of this.#waiting.values()) reject(unanswered());
     this.#waiting.clear();
@@ -98,7 +98,7 @@ export class Deletions {
     const deletion = this.#waiting.get(number);
     if (deletion === undefined) return;
     const { body } = frame;
-    const failure = DONE.equals(body.subarray(-DONE.length)) ? undefined : errorOf(body);
+    const failure = SUCCESS_SUFFIX.equals(body.subarray(-SUCCESS_SUFFIX.length)) ? undefined : errorOf(body);
     if (failure === undefined) {
       this.#waiting.delete(number);
       deletion.resolve(true);
@@ -117,7 +117,7 @@ export class Deletions {
       if (now > deletion.deadline) {
         this.#waiting.delete(number);
         deletion.reject(unanswered());
-      } else if (now - deletion.sentAt > REPEAT) this.#send(number, deletion);
+      } else if (now - deletion.sentAt > RESEND_AFTER_MS) this.#send(number, deletion);
     }
   }
 }
@@ -137,7 +137,7 @@ function isGone({ code, description }: Failure): boolean {
   return code === Code.noMessage || code === Code.sequenceNotFound;
 }
 
-/** The error of an answer, undefined where it has none; one without a body says that nobody answers. */
+/** The error in a reply, if any. An empty reply means no responders. */
 function errorOf(body: Uint8Array): Failure | undefined {
   if (body.length === 0) return { code: Code.noResponders, description: "" };
   const { error } = JSON.parse(Buffer.from(body).toString()) as {

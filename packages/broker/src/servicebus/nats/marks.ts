@@ -1,16 +1,16 @@
-// Messages that are to be stored once carry marks: messages of their own, each of which expects to be the first on its subject.
-// A mark is stored with all that carry it. What carries one that is there already was stored before, and is left out.
+// Marks make a write idempotent. A mark is a message that expects to be the first on its subject, and is stored in one batch with
+// the messages that carry it. A message whose mark already exists is a duplicate, and is left out.
 import { type NewMessage, ttlHeader } from "./batches.ts";
 
-const NOTHING = new Uint8Array(0);
+const NO_BYTES = new Uint8Array(0);
 
-/** A message that says by its subject that something was stored; it expires after so many milliseconds. */
+/** Creates a mark on `subject` that expires after `expiry` milliseconds. */
 export function toMark(subject: string, expiry: number): NewMessage {
   const headers = { "Nats-Expected-Last-Subject-Sequence": "0", "Nats-TTL": ttlHeader(expiry) };
-  return { subject, headers, payload: NOTHING };
+  return { subject, headers, payload: NO_BYTES };
 }
 
-/** The same messages, none of which is stored where that mark is there. */
+/** Attaches a mark to the messages, so that none is stored if the mark exists. */
 export function marked(messages: readonly NewMessage[], mark: NewMessage | undefined): readonly NewMessage[] {
   return mark === undefined ? messages : messages.map((each) => ({ ...each, marks: [mark, ...(each.marks ?? [])] }));
 }
@@ -20,7 +20,7 @@ export function marksOf(messages: readonly NewMessage[]): readonly NewMessage[] 
   return [...new Set(messages.flatMap(({ marks = [] }) => marks))];
 }
 
-/** Without those whose mark is on the subject of another one's before them. */
+/** Removes duplicates within the list: messages whose mark has the subject of an earlier message's mark. */
 export function withoutRepeated(messages: readonly NewMessage[]): readonly NewMessage[] {
   const first = new Map<string, NewMessage>();
   return messages.filter(({ marks = [] }) => {
@@ -30,7 +30,7 @@ export function withoutRepeated(messages: readonly NewMessage[]): readonly NewMe
   });
 }
 
-/** Without those that have a mark on one of these subjects. */
+/** Removes the messages that have a mark on one of these subjects. */
 export function withoutMarked(messages: readonly NewMessage[], subjects: ReadonlySet<string>): readonly NewMessage[] {
   return messages.filter(({ marks = [] }) => !marks.some(({ subject }) => subjects.has(subject)));
 }

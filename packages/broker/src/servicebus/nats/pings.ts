@@ -1,9 +1,9 @@
-// Tells how long what arrives may have been on its way. After this process was suspended (SIGSTOP, a paused container) its socket
-// holds messages that the server has given to others since; but they come before the answer to any later ping.
+// Bounds how long an arriving message may have been in transit. After this process was suspended (SIGSTOP, a paused container),
+// its socket holds messages that the server has since given to others; they arrive before the answer to any later ping.
 import type { NatsConnection } from "@nats-io/nats-core";
 
-/** Milliseconds. */
-const INTERVAL = 1_000;
+/** The time between pings. */
+const PING_INTERVAL_MS = 1_000;
 
 export class Pings {
   readonly #client: NatsConnection;
@@ -13,15 +13,15 @@ export class Pings {
 
   constructor(client: NatsConnection) {
     this.#client = client;
-    this.#tick = setInterval(() => void this.#ping(), INTERVAL).unref();
+    this.#tick = setInterval(() => void this.#ping(), PING_INTERVAL_MS).unref();
   }
 
-  /** When the latest ping was sent that is answered, by the monotonic clock. */
+  /** When the latest answered ping was sent, by the monotonic clock. */
   get answered(): number {
     return this.#answered;
   }
 
-  /** Connected anew: what the server had sent before is lost. */
+  /** After a reconnect, nothing that the server sent earlier can arrive. */
   up(): void {
     this.#answered = performance.now();
   }

@@ -8,8 +8,8 @@ import { uuidOf } from "../queue/locks.ts";
 import { type Entity, notFound, OK, type Operation } from "./operation.ts";
 import { LOST } from "./sessions.ts";
 
-/** What receiver-settle-mode says of a client that locks messages. */
-const SECOND = 1;
+/** The receiver-settle-mode of a client that locks messages. */
+const SETTLE_MODE_SECOND = 1;
 
 interface Received {
   readonly held: HeldMessage;
@@ -21,7 +21,7 @@ export const receiveBySequenceNumber: Operation = {
   right: "Listen",
   moves: "Listen",
   async run(body, entity) {
-    const isLocked = body.number("receiver-settle-mode") === SECOND;
+    const isLocked = body.number("receiver-settle-mode") === SETTLE_MODE_SECOND;
     const received: Received[] = [];
     const giveUp = (answer: Answer): Answer => {
       for (const { held } of received) held.queue.settlement.release(held);

@@ -1,5 +1,5 @@
-// Deletes the oldest messages of a queue, which nobody has to receive for that. They are taken from its consumer as a client's are: so
-// what clients hold stays, as do deferred and scheduled messages.
+// Deletes the oldest messages of a queue without delivering them. They are pulled from its consumer like a client's, so locked,
+// deferred and scheduled messages stay.
 
 import type { PulledMessage } from "../../core/ports/jetstream.ts";
 import { Fetch } from "../../core/storage/fetch.ts";
@@ -8,16 +8,16 @@ import { OK, type Operation } from "./operation.ts";
 import { LOST } from "./sessions.ts";
 
 /** Messages of one request, as in Azure's Premium tier. */
-const MOST = 4_000;
+const MAX_DELETE_MESSAGES = 4_000;
 /** Messages that are taken at once. */
-const WINDOW = 100;
+const MAX_FETCH_MESSAGES = 100;
 
 export const batchDeleteMessages: Operation = {
   right: "Listen",
   moves: "Listen",
   isFinal: true,
   async run(body, { receivedFrom }) {
-    const most = Math.min(body.number("message-count", 1), MOST);
+    const most = Math.min(body.number("message-count", 1), MAX_DELETE_MESSAGES);
     const latest = body.has("enqueued-time-utc") ? body.number("enqueued-time-utc") : Number.POSITIVE_INFINITY;
     const queue = receivedFrom(body.text("session-id"));
     if (queue === undefined) return LOST;
@@ -29,9 +29,9 @@ export const batchDeleteMessages: Operation = {
 };
 
 /**
- * Returns how many were deleted.
+ * Returns the number of deleted messages.
  *
- * @param latest when a message was stored at the latest, milliseconds since the epoch
+ * @param latest only messages stored until then are deleted, in milliseconds since the epoch
  */
 async function deleteOldest(queue: Queue, most: number, latest: number): Promise<number> {
   const fetch = new Fetch(
@@ -41,7 +41,7 @@ async function deleteOldest(queue: Queue, most: number, latest: number): Promise
   let count = 0;
   try {
     while (count < most) {
-      const { messages, reason } = await fetch.request(Math.min(WINDOW, most - count));
+      const { messages, reason } = await fetch.request(Math.min(MAX_FETCH_MESSAGES, most - count));
       const old = messages.filter(({ time }) => time <= latest);
       for (const message of messages) if (message.time > latest) queue.settlement.requeue(message);
       const deleted = await Promise.all(old.map((message) => remove(queue, message)));
@@ -56,7 +56,7 @@ async function deleteOldest(queue: Queue, most: number, latest: number): Promise
   return count;
 }
 
-/** False for one that is not to be received: it has expired, or lies elsewhere by now. */
+/** False if the message could not be received, because it has expired or was moved. */
 async function remove(queue: Queue, message: PulledMessage): Promise<boolean> {
   const taken = await queue.take(message);
   return taken !== undefined && (await queue.settlement.complete(taken.held));

@@ -39,7 +39,7 @@ export const updateDisposition: Operation = {
   },
 };
 
-/** As a client says it of a delivery. */
+/** The AMQP outcome that corresponds to a request's disposition-status. */
 function outcomeOf(body: Arguments): Outcome {
   const status = body.text("disposition-status");
   const changed = body.map("properties-to-modify");

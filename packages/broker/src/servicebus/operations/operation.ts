@@ -1,5 +1,5 @@
-// What an operation of $management is, and how it reads the body of its request: a map whose values clients type in different
-// ways, a number as int or uint, several ones as an array or a list.
+// The interface of a $management operation, and the reader of a request's body. The body is a map whose values clients encode in
+// different ways: a number as int or uint, several as an array or a list.
 import { type Entries, elements, lookup, type Outcome, textOf, type Value } from "@amqp/codec10";
 import type { Right } from "../auth/sas.ts";
 import type { EntityOptions } from "../entities/description.ts";
@@ -30,25 +30,25 @@ export interface Entity {
   /** The session of that id, if the client that asks holds it. @throws BadArgument where there are none */
   session(id: string): Session | undefined;
   /**
-   * What that client receives from: a session that it holds, undefined where it does not hold it. @throws BadArgument where it has to
-   * name one, or there are none
+   * The queue that the client receives from: the entity's, or that of the named session. Undefined if the client does not hold
+   * that session. @throws BadArgument if a session is required and not named, or the entity has none
    */
   receivedFrom(session: string | undefined): Queue | undefined;
   /**
-   * Where that client holds a message that it receives by its sequence number: one of a session with the session, undefined where
-   * it does not hold that.
+   * The queue that locks a message received by sequence number: its session's, if it has one. Undefined if the client does not
+   * hold that session.
    */
   readonly holderOf: (message: StoredMessage) => Queue | undefined;
   /** The message that a client holds by this token. */
   find(token: Uint8Array): HeldMessage | undefined;
-  /** Does with a message what its client says, or has the request's transaction do it; false where the lock was lost before. */
+  /** Applies a client's outcome, or adds it to the request's transaction. False if the lock was lost. */
   settle(held: HeldMessage, outcome: Outcome): Promise<boolean>;
 }
 
 export interface Operation {
   /** What the client's token has to allow. */
   readonly right: Right;
-  /** It sends or receives, which the entity must not be disabled for. Clients can always settle what they hold. */
+  /** Set if it sends or receives, which the entity's status must allow. Clients can always settle their locked messages. */
   readonly moves?: "Send" | "Listen";
   /** A transaction could not undo what it does. */
   readonly isFinal?: true;

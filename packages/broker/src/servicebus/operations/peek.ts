@@ -8,9 +8,9 @@ import type { Queue } from "../queue/queue.ts";
 import { BadArgument, OK, type Operation } from "./operation.ts";
 
 /** Messages of one answer. */
-const MOST = 1_000;
-/** Octets of one answer, more or less: a client that does not read has a hundred of them wait. */
-const OCTETS = 1024 * 1024;
+const MAX_PEEK_MESSAGES = 1_000;
+/** An approximate limit, because a hundred replies can wait for a client that does not read. */
+const TARGET_REPLY_BYTES = 1024 * 1024;
 
 export const peekMessage: Operation = {
   right: "Listen",
@@ -18,7 +18,7 @@ export const peekMessage: Operation = {
     const { store, target, options } = entity;
     const queue = entity.isTopic ? undefined : entity.queue;
     let from = body.number("from-sequence-number");
-    const count = Math.min(body.number("message-count", 1), MOST);
+    const count = Math.min(body.number("message-count", 1), MAX_PEEK_MESSAGES);
     const session = body.text("session-id");
     if (!isSessionId(session ?? "")) throw new BadArgument(SESSION_ID_TOO_LONG);
     const filter =
@@ -38,14 +38,14 @@ export const peekMessage: Operation = {
         const shown = omitsBody ? Buffer.from(new Message(message).slice("header", "application-properties")) : message;
         messages.push(typed("map", [["message", shown]]));
         octets += shown.length;
-        if (octets > OCTETS) break;
+        if (octets > TARGET_REPLY_BYTES) break;
       }
     }
     return { ...OK, body: [["messages", messages]] };
   },
 };
 
-/** Undefined for one that is on its way elsewhere. */
+/** Undefined for a message that was moved and awaits deletion. */
 async function show(
   queue: Queue | undefined,
   { subject, sequence, time, payload }: StoredMessage,

@@ -17,10 +17,10 @@ const Descriptor = {
   sqlAction: 0x13700000006n,
 } as const;
 /** The version of the SQL. */
-const COMPATIBILITY = 20;
+const SQL_COMPATIBILITY_LEVEL = 20;
 
-/** By the parts of a correlation filter. */
-const PARTS = {
+/** The fields of a correlation filter, by their names in requests. */
+const CORRELATION_FIELDS = {
   "correlation-id": "correlationId",
   "message-id": "messageId",
   to: "to",
@@ -96,7 +96,7 @@ function filterOf(description: Arguments): RuleDescription["filter"] {
   }
   if (!description.has("correlation-filter")) throw new BadArgument("a rule needs sql-filter or correlation-filter");
   const given = description.arguments("correlation-filter");
-  const parts = Object.entries(PARTS).flatMap(([name, part]) => {
+  const parts = Object.entries(CORRELATION_FIELDS).flatMap(([name, part]) => {
     const text = given.text(name);
     if (text === undefined && given.has(name)) throw new BadArgument(`${name} is not a string`); // else it would take all messages
     return text === undefined ? [] : [[part, text] as const];
@@ -111,7 +111,7 @@ function toProperty(value: Value): PropertyValue {
   throw new BadArgument("a property of a correlation filter is a string, a number, a boolean or a time");
 }
 
-/** What is kept as a text with a type. */
+/** Converts a rule's stored value for a listing. */
 function toListed(value: PropertyValue): Value {
   if (typeof value !== "object") return value;
   return value.type === "duration" ? value.value : toValue(toComparable(value));
@@ -122,19 +122,19 @@ function encode({ name, filter, action, createdAt }: RuleDescription): Value {
     encodeFilter(filter),
     action === undefined
       ? described(Descriptor.emptyAction, [])
-      : described(Descriptor.sqlAction, [action, COMPATIBILITY]),
+      : described(Descriptor.sqlAction, [action, SQL_COMPATIBILITY_LEVEL]),
     name,
     typed("timestamp", BigInt(createdAt)),
   ]);
 }
 
 function encodeFilter(filter: RuleDescription["filter"]): Value {
-  if (typeof filter === "string") return described(Descriptor.sqlFilter, [filter, COMPATIBILITY]);
+  if (typeof filter === "string") return described(Descriptor.sqlFilter, [filter, SQL_COMPATIBILITY_LEVEL]);
   const properties = Object.entries(filter.properties ?? {}).map(([key, value]): Entries[number] => [
     key,
     toListed(value),
   ]);
-  const parts = Object.values(PARTS).map((part): Value => filter[part] ?? null);
+  const parts = Object.values(CORRELATION_FIELDS).map((part): Value => filter[part] ?? null);
   return described(Descriptor.correlationFilter, [...parts, typed("map", properties)]);
 }
 

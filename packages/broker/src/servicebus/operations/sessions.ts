@@ -6,7 +6,7 @@ import type { Session } from "../queue/sessions.ts";
 import { type Arguments, BadArgument, type Entity, OK, type Operation } from "./operation.ts";
 
 /** The time by which clients ask for all sessions that have messages: the end of the year 9999. */
-const ALL = 253_402_300_800_000;
+const ALL_SESSIONS_TIME_MS = 253_402_300_800_000;
 
 export const renewSessionLock: Operation = {
   right: "Listen",
@@ -42,7 +42,7 @@ export const getMessageSessions: Operation = {
   async run(body, { sessions }) {
     const after = body.number("last-updated-time");
     const skip = body.number("skip", 0);
-    const ids = await sessions.list(after >= ALL ? undefined : after);
+    const ids = await sessions.list(after >= ALL_SESSIONS_TIME_MS ? undefined : after);
     const page = ids.slice(skip, skip + body.number("top", 0));
     if (page.length === 0) return { status: 204, description: "there are no more sessions" };
     return {

@@ -1,7 +1,7 @@
 // Converts between AMQP messages and those of Azure's REST interface.
 import { encodeMessage, fields, lookup, type Message, textOf, typed, type Value } from "@amqp/codec10";
 import { comparableOf, toValue } from "../entities/rule-values.ts";
-import { LONGEST_TTL, MAX_EXPIRY_MS, timeToLive } from "../message.ts";
+import { MAX_EXPIRY_MS, MAX_HEADER_TTL_MS, timeToLive } from "../message.ts";
 import { RestError } from "./errors.ts";
 
 /** The value of a custom property in Azure Service Bus's REST interface. Integers are bigint. */
@@ -48,7 +48,7 @@ export function fromRest(
   const [session, partition] = [text("SessionId"), text("PartitionKey")];
   if ((session ?? partition) !== (partition ?? session)) throw invalid("SessionId and PartitionKey must be equal");
   return encodeMessage({
-    header: { durable: true, ttl: ttl && Math.min(ttl, LONGEST_TTL) },
+    header: { durable: true, ttl: ttl && Math.min(ttl, MAX_HEADER_TTL_MS) },
     messageAnnotations: fields({
       "x-opt-partition-key": partition,
       "x-opt-via-partition-key": text("ViaPartitionKey"),
