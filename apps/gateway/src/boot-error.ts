@@ -1,14 +1,13 @@
 /**
- * Why the gateway does not start: one line that says what failed and names the remedy. Thrown by the steps of boot.ts
- * and what they use, logged once by main.ts, which then exits with code 1. Anything else that is thrown is a bug and is
- * logged with its stack.
+ * Why the gateway cannot start: one line with the failure and its remedy. It is logged once, and the process exits with code 1.
+ * Any other error is a bug and is logged with its stack.
  */
 export class BootError extends Error {
   override readonly name = "BootError";
 
   /**
-   * @param what what failed, in the user's words
-   * @param remedy what to do about it; left out only where `what` says so already
+   * @param what the failure, in the user's terms
+   * @param remedy how to fix it; omitted only if `what` already says so
    */
   constructor(what: string, remedy?: string, options?: ErrorOptions) {
     super(remedy === undefined ? oneLine(what) : `${oneLine(what)}: ${oneLine(remedy)}`, options);

@@ -1,6 +1,6 @@
 /**
- * What a program that runs a gateway inside itself needs: its configuration, boot, and the nats-server finder, which the
- * repository's own scripts use too. The program `amqp-gateway` is main.ts.
+ * The API for programs that embed a gateway: configuration, boot, and the nats-server finder, which the repository's scripts
+ * use too. The program `amqp-gateway` is main.ts.
  */
 export { boot, type Gateway } from "./boot/boot.ts";
 export type { Ports } from "./boot/ports.ts";

@@ -1,7 +1,7 @@
-/** What the system answers where a port cannot be opened, as one line with a remedy. Used by all that listens. */
+/** Turns the system's error for a port that cannot be opened into one line with a remedy. */
 import { BootError } from "./boot-error.ts";
 
-/** A port that was to be opened, and what to do where it cannot be. */
+/** A port that could not be opened, and the remedies. */
 export interface WantedPort {
   readonly host: string;
   readonly port: number;
@@ -9,11 +9,11 @@ export interface WantedPort {
   readonly hostSetting: string;
   /** How to choose another port. */
   readonly another: string;
-  /** Where it is taken; by default {@link another}. */
+  /** The remedy if the port is taken; by default {@link another}. */
   readonly taken?: string;
 }
 
-/** @throws BootError, or the error itself where there is nothing to say of it */
+/** @throws BootError, or the original error if it has no known remedy */
 export function refuseListen(error: unknown, { host, port, hostSetting, another, taken = another }: WantedPort): never {
   const because = { cause: error };
   const code = codeOf(error);

@@ -1,6 +1,6 @@
 /**
- * The program `amqp-gateway`: reads the command line and runs the command that it names. What is wrong with either is one
- * line on standard error, and exit code 1. Started by bin/amqp-gateway.js.
+ * The program `amqp-gateway`: reads the command line and runs the command that it names. An error in either is one line on
+ * standard error, and exit code 1. Started by bin/amqp-gateway.js.
  */
 import process from "node:process";
 import { CommanderError } from "commander";
@@ -11,7 +11,7 @@ import { Interrupted } from "./cli/visit.ts";
 import { BadSetting } from "./config/gather.ts";
 import { explainUsage } from "./config/options.ts";
 
-// `| head` reads no further: commands that go on end themselves.
+// `| head` closes the pipe. Long-running commands notice that and stop themselves.
 process.stdout.on("error", () => undefined);
 const line = program();
 try {

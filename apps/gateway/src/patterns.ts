@@ -1,8 +1,6 @@
 /**
- * Regular expressions that users write, and the names that they match.
- *
- * An expression can take for ever, and only another thread can be stopped: so they run there, one request after the other, and hold
- * up neither clients nor the leases of this process. Used by lists of the management API and by policies of definitions.
+ * Matches names against users' regular expressions. An expression can run forever, and only another thread can be stopped, so
+ * they run in a worker, one request at a time, and block neither clients nor this process's leases.
  */
 import { Worker } from "node:worker_threads";
 
@@ -11,10 +9,10 @@ export interface Pattern {
   readonly flags: string;
 }
 
-/** Milliseconds for all patterns of a request with all names. */
-const TIMEOUT = 500;
+/** The time limit for matching all patterns of a request against all names. */
+const MATCH_TIMEOUT_MS = 500;
 
-const MATCH = `
+const WORKER_SOURCE = `
   const { parentPort, workerData: { patterns, names } } = require("node:worker_threads");
   parentPort.postMessage(patterns.map(({ source, flags }) => {
     try {
@@ -26,21 +24,18 @@ const MATCH = `
   }));
 `;
 
-/** Requests that wait for their turn, at most: whoever comes then has waited long enough. */
-const WAITING = 20;
+/** Further requests are refused, since they would wait too long. */
+const MAX_WAITING_REQUESTS = 20;
 
 let last: Promise<unknown> = Promise.resolve();
 let waiting = 0;
 
-/**
- * The names that each pattern matches; undefined where it is no regular expression. Resolves to undefined where all of it takes too
- * long.
- */
+/** The names that each pattern matches; undefined for an invalid pattern. Resolves to undefined after a timeout. */
 export async function matchNames(
   patterns: readonly Pattern[],
   names: readonly string[],
 ): Promise<readonly (ReadonlySet<string> | undefined)[] | undefined> {
-  if (waiting >= WAITING) return undefined;
+  if (waiting >= MAX_WAITING_REQUESTS) return undefined;
   waiting++;
   const found = last.then(() => run(patterns, names));
   last = found.catch(() => undefined).then(() => waiting--);
@@ -51,12 +46,12 @@ async function run(
   patterns: readonly Pattern[],
   names: readonly string[],
 ): Promise<readonly (ReadonlySet<string> | undefined)[] | undefined> {
-  const worker = new Worker(MATCH, { eval: true, workerData: { patterns, names } });
+  const worker = new Worker(WORKER_SOURCE, { eval: true, workerData: { patterns, names } });
   let timer: NodeJS.Timeout | undefined;
   try {
     return await new Promise((resolve, reject) => {
       worker.once("online", () => {
-        timer = setTimeout(resolve, TIMEOUT, undefined);
+        timer = setTimeout(resolve, MATCH_TIMEOUT_MS, undefined);
       });
       worker.once("error", reject);
       worker.once("message", (matched: readonly (readonly string[] | undefined)[]) =>

@@ -1,6 +1,6 @@
 /**
- * The gateway's own version, which its package.json holds alone: `--version` prints it and clients read it in
- * connection.start. Separate because main.ts and boot.ts both tell it, and other files of the package are found from here.
+ * The gateway's version, read from its package.json, and the package's folder. `--version` prints the version, and clients
+ * receive it in connection.start.
  */
 import { readFileSync } from "node:fs";
 

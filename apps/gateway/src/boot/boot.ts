@@ -1,7 +1,6 @@
 /**
- * Boot and stop. The order is HIP §5's: NATS, the stream and the topology's bucket, then the listener, so that a port
- * that accepts is a broker that keeps. A step that fails undoes those before it and throws one line with a remedy. Used
- * by main.ts, by each worker, and by programs that run a gateway inside themselves.
+ * Starts and stops a gateway in the order of HIP §5: NATS, the stream and the topology's bucket, then the listener, so an open
+ * port means that messages can be stored. A failed step undoes the earlier ones and throws one line with a remedy.
  */
 import { type BrokerOptions, openAccounts, openBroker, type RunningBroker } from "@amqp/broker";
 import { loadDefinitions } from "../admin/definitions/load.ts";
@@ -36,19 +35,19 @@ export interface Gateway extends Ports {
   /** @deprecated Use `nats`. */
   readonly bus: readonly string[];
   readonly embedded: boolean;
-  /** Where health checks and metrics are served; undefined: nowhere. */
+  /** The port for health checks and metrics; undefined if they are not served. */
   readonly opsPort: number | undefined;
   /** How many processes serve the port. */
   readonly workers: number;
   /**
-   * Resolves when it can serve no more though nobody asked it to stop (its topology is gone): stop it and start another
-   * one. Its clients are disconnected already. Workers are started anew by themselves.
+   * Resolves when the gateway can no longer serve although no stop was requested (its topology is gone): stop it and start
+   * another. Its clients are already disconnected. Workers are restarted automatically.
    */
   readonly lost: Promise<Error>;
-  /** What its processes tell of themselves, for health checks and metrics. */
+  /** The reports of its processes, for health checks and metrics. */
   readonly reporting: Reporting;
   /**
-   * Stops accepting, closes connections with 320, hands back what they held, drains NATS and stops the embedded
+   * Stops accepting, closes connections with 320, requeues their unacknowledged messages, drains NATS and stops the embedded
    * server, in this order. Any number of calls is one stop; it never rejects.
    */
   stop(): Promise<void>;
@@ -66,14 +65,14 @@ export async function boot(given: Config | LegacyConfig, log: Logger, signal?: A
     const { tls, serviceBus } = config;
     const development = tls?.development;
     if (development !== undefined) await steps.take(() => ensureCertificate(development, log));
-    // Told once it serves: if it cannot, the reason is all that is to be read.
+    // Logged once the gateway serves, so that a failed start prints only its cause.
     const warnings: string[] = [];
     const warn = (text: string): unknown => warnings.push(text);
     const ops = await steps.take(
       async () => config.ops && (await import("../http/ops/listener.ts")).OpsListener.open(config.ops, log, warn),
       async (opened) => opened?.close(),
     );
-    // What is wrong with them is known before anything is started.
+    // Validate these files before anything is started.
     if (tls !== undefined) await steps.take(() => readCertificate(tls));
     if (serviceBus !== undefined) await steps.take(() => readServiceBus(serviceBus));
     const { tenantStreams } = config;
@@ -117,7 +116,9 @@ async function openAndListen(config: ConfigOnNats, told: Told, steps: Steps): Pr
       () => connectNats(nats, log, config.natsTimeout),
       (opened) => opened.close(),
     );
-  const open = await (config.auth.kind === "nats" ? overAccounts(config, told) : overOne(config, told, connect));
+  const open = await (config.auth.kind === "nats"
+    ? openWithAccountLogins(config, told)
+    : openWithOneLogin(config, told, connect));
   const broker = await steps.takeLong(
     () => open().catch(explained(config)),
     (opened) => opened.close(),
@@ -156,8 +157,8 @@ type Connect = (nats: NatsAddress) => Promise<NatsConnections>;
 /** The broker's options that are not settings. */
 type Told = Pick<BrokerOptions, "tracer" | "afterRollback"> & { readonly log: Logger };
 
-/** One login to NATS, and whoever may connect by our own rules. */
-async function overOne({ auth, nats, ...config }: ConfigOnNats, told: Told, connect: Connect): Promise<Open> {
+/** Opens the broker with one NATS login. The gateway authenticates clients itself. */
+async function openWithOneLogin({ auth, nats, ...config }: ConfigOnNats, told: Told, connect: Connect): Promise<Open> {
   if (auth.kind === "nats") throw new Error("in mode nats the gateway has no login of its own");
   const connections = await connect(nats);
   logCommands(connections, config.bucket, told.log);
@@ -185,8 +186,8 @@ async function overOne({ auth, nats, ...config }: ConfigOnNats, told: Told, conn
   return () => openBroker({ ...options, serviceBus });
 }
 
-/** A login in each account, and whoever NATS lets in. */
-async function overAccounts(config: ConfigOnNats, { log, tracer }: Told): Promise<Open> {
+/** Opens the broker with a NATS login for each account. NATS authenticates clients. */
+async function openWithAccountLogins(config: ConfigOnNats, { log, tracer }: Told): Promise<Open> {
   const { auth, nats, natsTimeout } = config;
   if (auth.kind !== "nats") throw new Error("accounts exist only in mode nats");
   const { accountsFile } = auth;
@@ -197,7 +198,7 @@ async function overAccounts(config: ConfigOnNats, { log, tracer }: Told): Promis
     if (login === undefined)
       throw new BootError(`${accountsFile.path} does not name it any more`, "start again without it");
     const connections = await connectNats({ ...nats, login }, log, natsTimeout);
-    // Only now is it known that the server answers.
+    // Checked after the first connect, which shows that the server answers.
     checked ??= checkLogins(nats);
     await checked.catch(async (error: unknown) => {
       await connections.close();
@@ -211,7 +212,7 @@ async function overAccounts(config: ConfigOnNats, { log, tracer }: Told): Promis
   return () => openAccounts({ ...brokerOptions(config, log), accounts, dial: dialer(nats, log), log, tracer });
 }
 
-/** NATS: the servers that were named, or a server of our own, which then is started. */
+/** Returns the configured NATS servers, or starts the embedded one. */
 async function startNats(config: Config, log: Logger, steps: Steps): Promise<ConfigOnNats["nats"]> {
   const { nats } = config;
   if (nats.kind === "servers") return nats;

@@ -1,6 +1,6 @@
 /**
- * The ports that AMQP clients connect to: the plain one, the one with TLS, or both, with the certificate that the latter
- * shows. Used by boot.ts and workers.ts. Separate because a port is opened last, and refused in its own words.
+ * Opens the AMQP ports (plain, TLS or both) as the last step of boot. A port that cannot be opened becomes an error with a
+ * remedy.
  */
 import { findFreePort, type Listening, type ListenOptions, type RunningBroker, type TlsOptions } from "@amqp/broker";
 import { BootError } from "../boot-error.ts";
@@ -12,44 +12,44 @@ import { readVersion } from "../version.ts";
 import { CertificateWatch, readCertificate } from "./certificate/certificate.ts";
 import type { Steps } from "./steps.ts";
 
-/** What is open. */
+/** The open ports. */
 export interface Ports {
-  /** Undefined: nobody is served without TLS. */
+  /** Undefined if there is no plain port. */
   readonly port: number | undefined;
-  /** Undefined: nobody is served with TLS. */
+  /** Undefined if there is no TLS port. */
   readonly tlsPort: number | undefined;
-  /** Reads the certificate again; what cannot be served is logged, and the old one stays. */
+  /** Reloads the certificate. An unusable one is logged, and the old one stays. */
   reload(): Promise<void>;
 }
 
-/** What is known once the ports accept. */
+/** A gateway whose ports accept connections. */
 export interface Served extends Ports {
-  /** Resolves when it can serve no more though nobody asked it to stop. */
+  /** Resolves when the gateway can no longer serve although no stop was requested. */
   readonly lost: Promise<Error>;
   /** For health checks and metrics. */
   readonly reporting: Reporting;
 }
 
-/** What `localhost` is: clients look it up as the one or the other. The second need not exist. */
+/** Clients resolve `localhost` to either address. The second may not exist. */
 const LOOPBACKS = ["127.0.0.1", "::1"] as const;
 
-const PLAIN = "--port (CLOUD_AMQP_PORT)";
-const SECURE = "--tls-port (AMQP_TLS_PORT)";
-const ADMIN = "--servicebus-admin-port (AMQP_SERVICEBUS_ADMIN_PORT)";
+const PLAIN_PORT_SETTING = "--port (CLOUD_AMQP_PORT)";
+const TLS_PORT_SETTING = "--tls-port (AMQP_TLS_PORT)";
+const ADMIN_PORT_SETTING = "--servicebus-admin-port (AMQP_SERVICEBUS_ADMIN_PORT)";
 
-/** Looks whether they can be had, before what takes its time is started for them. @throws BootError */
+/** Checks that the ports are free, before the slow steps of boot. @throws BootError */
 export async function probePorts({ host, port, tls }: Config): Promise<void> {
-  if (tls !== undefined) await free(host, tls.port, SECURE);
-  if (port !== undefined) await free(host, port, PLAIN);
+  if (tls !== undefined) await free(host, tls.port, TLS_PORT_SETTING);
+  if (port !== undefined) await free(host, port, PLAIN_PORT_SETTING);
 }
 
-/** The same ports for several processes: where any free one is wanted, one. @throws BootError */
+/** Replaces each port 0 by a free port, so that several processes share the same ports. @throws BootError */
 export async function fixPorts(config: Config): Promise<Pick<Ports, "port" | "tlsPort"> & Pick<Config, "management">> {
   const { host, port, tls, management } = config;
   return {
     management: management && (await fixManagementPorts(management)),
-    port: port === 0 ? await free(host, port, PLAIN) : port,
-    tlsPort: tls?.port === 0 ? await free(host, tls.port, SECURE) : tls?.port,
+    port: port === 0 ? await free(host, port, PLAIN_PORT_SETTING) : port,
+    tlsPort: tls?.port === 0 ? await free(host, tls.port, TLS_PORT_SETTING) : tls?.port,
   };
 }
 
@@ -66,7 +66,7 @@ async function free(host: string, port: number, setting: string): Promise<number
   return found.port;
 }
 
-/** Opens the port on that address, or on both of `localhost`: on the second as far as this machine has it. */
+/** Opens the port on that address. For `localhost` it also opens the second loopback address, if the machine has it. */
 async function onEach<T extends { readonly port: number }>(
   host: string,
   port: number,
@@ -79,7 +79,7 @@ async function onEach<T extends { readonly port: number }>(
   const also = await open(second, opened.port).catch((error: unknown) => {
     const code = codeOf(error);
     const isMissing = code === "EADDRNOTAVAIL" || code === "EAFNOSUPPORT";
-    // Any free port was wanted, and clients are told the first address.
+    // Port 0 asked for any free port, and clients are given the first address.
     return isMissing || (port === 0 && code === "EADDRINUSE")
       ? undefined
       : refusedPort(second, opened.port, setting)(error);
@@ -87,10 +87,10 @@ async function onEach<T extends { readonly port: number }>(
   return also === undefined ? [opened] : [opened, also];
 }
 
-/** Opens them. @throws BootError */
+/** Opens the AMQP ports. @throws BootError */
 export async function openPorts(config: Config, broker: RunningBroker, log: Logger, steps: Steps): Promise<Ports> {
   const { host, limits, product, tls, trustedProxies } = config;
-  // Most gateways serve no HTTP here: then nothing of it is loaded.
+  // Most gateways serve no HTTP on these ports, so its code is loaded on demand.
   const protocols =
     config.webSocket === undefined
       ? []
@@ -98,7 +98,7 @@ export async function openPorts(config: Config, broker: RunningBroker, log: Logg
   const certificate = tls && (await steps.take(() => readCertificate(tls)));
   const shown: Listening[] = [];
   const listen = async (port: number, setting: string, secured: ListenOptions["tls"]): Promise<number> => {
-    const tlsOptional = setting !== SECURE;
+    const tlsOptional = setting !== TLS_PORT_SETTING;
     const options = { limits, product, trustedProxies, version: readVersion(), protocols, tlsOptional };
     const open = (address: string, wanted: number) =>
       broker.listen({ ...options, host: address, port: wanted, ...(secured && { tls: secured }) });
@@ -106,12 +106,12 @@ export async function openPorts(config: Config, broker: RunningBroker, log: Logg
     if (secured !== undefined) shown.push(...opened);
     return opened[0].port;
   };
-  const tlsPort = tls && (await listen(tls.port, SECURE, certificate));
+  const tlsPort = tls && (await listen(tls.port, TLS_PORT_SETTING, certificate));
   // Where a port is shared, one address serves everything: with TLS too, if there is a certificate.
   const shared = protocols.length > 0 ? certificate : undefined;
-  const plainPort = config.port === undefined ? undefined : await listen(config.port, PLAIN, shared);
+  const plainPort = config.port === undefined ? undefined : await listen(config.port, PLAIN_PORT_SETTING, shared);
   if (config.serviceBus !== undefined)
-    await openAdminPort(config.serviceBus, (port) => listen(port, ADMIN, shared), log);
+    await openAdminPort(config.serviceBus, (port) => listen(port, ADMIN_PORT_SETTING, shared), log);
   const watch = tls && certificate && (await follow(tls, certificate, shown, log, steps));
   return { port: plainPort, tlsPort, reload: async () => watch?.reload() };
 }
@@ -152,7 +152,7 @@ function follow(
   );
 }
 
-/** Puts what the system answered to a listen into one line with a remedy. */
+/** Turns a listen error into one line with a remedy. */
 function refusedPort(host: string, port: number, setting: string): (error: unknown) => never {
   return (error) => {
     const because = { cause: error };

@@ -1,21 +1,20 @@
 /**
- * Steps that are undone in the reverse order: how a gateway boots, and how it stops. Used by boot.ts and workers.ts.
- * Separate because both must leave nothing behind, whether a step fails, a signal comes between two of them, or what was
- * started is stopped in the end.
+ * The steps of a gateway's boot, undone in reverse order to stop it. Nothing is left behind, whether a step fails, a signal
+ * arrives between two steps, or the gateway stops normally.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Logger } from "../telemetry/log.ts";
 
-/** What one undoing may take, in milliseconds: the next ones still have to be done before an orchestrator kills us. */
-const PATIENCE = 10_000;
+/** The time limit for undoing one step. The remaining steps must still be undone before an orchestrator kills the process. */
+const UNDO_TIMEOUT_MS = 10_000;
 /** Each nested step has its own timeout. */
 const NESTED_TIMEOUT_MS = 60_000;
 
-/** What was done so far, and how to undo it. */
+/** The completed steps, and how to undo them. */
 export class Steps {
   readonly #log: Logger;
   readonly #signal: AbortSignal | undefined;
-  readonly #undos: { readonly undo: () => Promise<unknown>; readonly patience: number }[] = [];
+  readonly #undos: { readonly undo: () => Promise<unknown>; readonly timeoutMs: number }[] = [];
   readonly #undoing: AbortController = new AbortController();
   #undone: Promise<void> | undefined;
 
@@ -26,23 +25,23 @@ export class Steps {
   }
 
   /**
-   * Does the next one.
-   * @param undo takes back what `start` resolved to, and may take `patience` milliseconds
+   * Runs the next step.
+   * @param undo releases the result of `start`, within `timeoutMs`
    */
   async take<T>(
     start: () => Promise<T>,
     undo?: (value: T) => Promise<unknown>,
-    patience: number = PATIENCE,
+    timeoutMs: number = UNDO_TIMEOUT_MS,
   ): Promise<T> {
     this.#signal?.throwIfAborted();
     const value = await start();
     // The other steps were undone while this one ran.
     if (this.#undone !== undefined) await undo?.(value);
-    else if (undo !== undefined) this.#undos.push({ undo: () => undo(value), patience });
+    else if (undo !== undefined) this.#undos.push({ undo: () => undo(value), timeoutMs });
     return value;
   }
 
-  /** As {@link take}, of one that may take long: where a signal comes it is not waited for, and undone when it is through. */
+  /** Like {@link take}, for a slow step: an abort does not wait for it, and it is undone when it completes. */
   async takeLong<T>(start: () => Promise<T>, undo: (value: T) => Promise<unknown>): Promise<T> {
     this.#signal?.throwIfAborted();
     const starting = start();
@@ -53,7 +52,7 @@ export class Steps {
     this.#signal?.addEventListener("abort", abort);
     try {
       const value = await Promise.race([starting, aborted]);
-      this.#undos.push({ undo: () => undo(value), patience: PATIENCE });
+      this.#undos.push({ undo: () => undo(value), timeoutMs: UNDO_TIMEOUT_MS });
       return value;
     } catch (error) {
       if (this.#signal?.aborted === true) starting.then(undo).catch(() => undefined);
@@ -67,7 +66,7 @@ export class Steps {
   nested(): Steps {
     const signal = AbortSignal.any([this.#undoing.signal, ...(this.#signal === undefined ? [] : [this.#signal])]);
     const steps = new Steps(this.#log, signal);
-    this.#undos.push({ undo: () => steps.undo(), patience: NESTED_TIMEOUT_MS });
+    this.#undos.push({ undo: () => steps.undo(), timeoutMs: NESTED_TIMEOUT_MS });
     return steps;
   }
 
@@ -75,12 +74,12 @@ export class Steps {
     return this.#signal?.aborted === true;
   }
 
-  /** Throws where a signal came during the last step. */
+  /** Throws if the signal was aborted during the last step. */
   done(): void {
     this.#signal?.throwIfAborted();
   }
 
-  /** Undoes all, the last first; once, and never rejects: what cannot be undone is logged, for the rest still has to be. */
+  /** Undoes all steps once, the last first. Never rejects: a failure is logged, and the remaining steps are still undone. */
   undo(): Promise<void> {
     this.#undoing.abort();
     this.#undone ??= this.#undo();
@@ -89,13 +88,13 @@ export class Steps {
 
   async #undo(): Promise<void> {
     for (let step = this.#undos.pop(); step !== undefined; step = this.#undos.pop()) {
-      const { undo, patience } = step;
+      const { undo, timeoutMs } = step;
       const late = new AbortController();
       try {
         await Promise.race([
           undo(),
-          sleep(patience, undefined, { signal: late.signal }).then(() => {
-            throw new Error(`it took longer than ${patience} ms`);
+          sleep(timeoutMs, undefined, { signal: late.signal }).then(() => {
+            throw new Error(`it took longer than ${timeoutMs} ms`);
           }),
         ]);
       } catch (error) {

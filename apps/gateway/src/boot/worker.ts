@@ -1,7 +1,7 @@
 /**
- * One worker: the program that `node:cluster` runs for each of `--workers`. It is told by its parent what to be and when
- * to stop, and says whether it serves; signals are the parent's (Ctrl-C goes to the whole group). Where its parent is
- * killed it ends at once, as node:cluster has it. Exit codes as of main.ts. Started by workers.ts.
+ * The program that `node:cluster` runs for each of `--workers`. The parent (workers.ts) sends the configuration and the stop
+ * request, and handles signals, since Ctrl-C reaches the whole group. node:cluster ends a worker at once if its parent is
+ * killed. Exit codes are those of main.ts.
  */
 import process from "node:process";
 import { BootError } from "../boot-error.ts";
@@ -58,14 +58,14 @@ async function run(log: Logger): Promise<number> {
   return code;
 }
 
-/** Only once it serves: the parent does not ask before. */
+/** The parent requests reports only after the worker serves. */
 async function answer(id: number, detail: Detail): Promise<void> {
   const [report] = (await gateway?.reporting.reports(detail))?.reports ?? [];
   // Without a report while its broker reopens, so that the parent does not wait for one.
   await say({ kind: "report", id, report });
 }
 
-/** Resolves when it is on its way, so that an exit does not overtake it. */
+/** Resolves when the message has been sent, so that an exit cannot overtake it. */
 function say(message: FromWorker): Promise<void> {
   return new Promise((resolve) => {
     process.send?.(message, undefined, undefined, () => resolve());

@@ -1,12 +1,11 @@
 /**
- * Workers: several processes that share the port (node:cluster), each an ordinary replica on one NATS system. This file is the
- * parent's side: it starts them, replaces one that dies after a growing delay, and stops them all. worker.ts is theirs.
- * Used by boot.ts. Separate because one process alone needs none of it.
+ * Workers: several processes that share the port (node:cluster), each an ordinary replica on one NATS system. This is the
+ * parent's side: it starts the workers (worker.ts), replaces a dead one after a growing delay, and stops them.
  *
  *     starting ──serving──► serving ──exited──► waiting ──delay over──► starting      stop(): from each ──► stopped
  *
- * The first one starts alone: what boot refuses is one line then, and the stream and the bucket are made once. A first
- * start that fails is a boot failure; a later one is tried for ever.
+ * The first worker starts alone, so a boot error is reported once, and the stream and the bucket are created once. A failed
+ * first start fails the boot; later starts are retried forever.
  */
 import cluster, { type Worker } from "node:cluster";
 import { once } from "node:events";
@@ -20,30 +19,30 @@ import type { Logger } from "../telemetry/log.ts";
 import { fixPorts, type Served } from "./ports.ts";
 import type { Steps } from "./steps.ts";
 
-/** What a worker says: it may be told what to be, it serves, or it cannot. */
+/** A worker's messages to its parent. */
 export type FromWorker =
   | { readonly kind: "ready" }
   | { readonly kind: "serving" }
   | { readonly kind: "report"; readonly id: number; readonly report: Report | undefined }
   | { readonly kind: "refused"; readonly text: string };
 
-/** What a worker is told. */
+/** The parent's messages to a worker. */
 export type ToWorker =
   | { readonly kind: "serve"; readonly config: ConfigOnNats; readonly name: string }
   | { readonly kind: "reload" }
   | { readonly kind: "report"; readonly id: number; readonly detail: Detail }
   | { readonly kind: "stop" };
 
-/** The first delay before a worker is replaced, and the longest, in milliseconds. */
-const DELAY = 100;
-const LONGEST_DELAY = 10_000;
-/** After this long a run counts as good, in milliseconds: the next death is replaced soon again. */
-const GOOD_RUN = 30_000;
-/** How long the workers may take to stop, in milliseconds: their own steps and some. */
-const PATIENCE = 20_000;
+/** The first and the longest delay before a worker is replaced. */
+const MIN_RESTART_DELAY_MS = 100;
+const MAX_RESTART_DELAY_MS = 10_000;
+/** A run of this length resets the restart backoff. */
+const STABLE_RUN_MS = 30_000;
+/** Covers a worker's own stop steps, with a margin. */
+const STOP_TIMEOUT_MS = 20_000;
 
-/** How long a worker may take to report, in milliseconds: JetStream's two seconds and some. */
-const REPORT = 3_000;
+/** Covers JetStream's timeout of two seconds, with a margin. */
+const REPORT_TIMEOUT_MS = 3_000;
 
 /** Starts the workers; NATS is connected. */
 export async function bootWorkers(config: ConfigOnNats, log: Logger, steps: Steps): Promise<Served> {
@@ -56,15 +55,15 @@ export async function bootWorkers(config: ConfigOnNats, log: Logger, steps: Step
   );
   cluster.setupPrimary({ exec, args: [], serialization: "advanced" });
   const workers = Array.from({ length: config.workers }, (_, number) => {
-    // The first one manages for all: it is told by the others what they have.
+    // The first worker serves the management API for all, and asks the others for their state.
     const own = number === 0 ? { management } : { management: undefined, definitions: undefined };
-    return new Place(`${number + 1}`, { ...config, port, tls, ops: undefined, ...own }, log);
+    return new WorkerSupervisor(`${number + 1}`, { ...config, port, tls, ops: undefined, ...own }, log);
   });
   const [first, ...others] = workers;
   const started = await steps.take(
     async () => first?.start(),
     () => Promise.all(workers.map((worker) => worker.stop())),
-    PATIENCE + 1000,
+    STOP_TIMEOUT_MS + 1000,
   );
   if (started !== undefined) throw started;
   const refused = (await steps.take(() => Promise.all(others.map((worker) => worker.start())))).find(Boolean);
@@ -81,7 +80,7 @@ export async function bootWorkers(config: ConfigOnNats, log: Logger, steps: Step
   };
 }
 
-async function gather(workers: readonly Place[], detail: Detail): ReturnType<Reporting["reports"]> {
+async function gather(workers: readonly WorkerSupervisor[], detail: Detail): ReturnType<Reporting["reports"]> {
   const reports: Report[] = [];
   const problems: string[] = [];
   await Promise.all(
@@ -94,17 +93,17 @@ async function gather(workers: readonly Place[], detail: Detail): ReturnType<Rep
   return { reports, problems };
 }
 
-/** One of the workers: the process that has this place now, or its successor. */
-class Place {
+/** Supervises one worker: its current process, and each replacement. */
+class WorkerSupervisor {
   readonly name: string;
   #config: ConfigOnNats;
   readonly #log: Logger;
   readonly #stopping = new AbortController();
   #worker: Worker | undefined;
-  #kept: Promise<void> | undefined;
-  /** Questions for a report that are not answered. */
-  readonly #asked: Map<number, (report: Report | undefined) => void> = new Map();
-  #questions = 0;
+  #supervising: Promise<void> | undefined;
+  /** Unanswered report requests. */
+  readonly #pendingReports: Map<number, (report: Report | undefined) => void> = new Map();
+  #lastReportId = 0;
 
   constructor(name: string, config: ConfigOnNats, log: Logger) {
     this.name = name;
@@ -112,38 +111,38 @@ class Place {
     this.#log = log;
   }
 
-  /** Resolves when it serves, or to why it does not. */
+  /** Resolves to undefined when the worker serves, or to the error that prevents it. */
   async start(): Promise<Error | undefined> {
     const { exited, serving } = this.#fork();
     const refused = await serving;
     // A replacement must not undo the changes made since the start.
     this.#config = { ...this.#config, definitions: undefined };
-    if (refused === undefined) this.#kept = this.#keep(exited);
+    if (refused === undefined) this.#supervising = this.#supervise(exited);
     return refused;
   }
 
-  /** Asks it to read its certificate again; one that starts reads it anyway. */
+  /** Asks the worker to reload its certificate. A starting worker reads it anyway. */
   reload(): void {
     if (this.#worker?.isConnected()) this.#worker.send({ kind: "reload" } satisfies ToWorker);
   }
 
-  /** What it tells of itself; undefined: it does not serve, or does not answer. */
+  /** The worker's report; undefined if it does not serve or answer. */
   async report(detail: Detail): Promise<Report | undefined> {
     const worker = this.#worker;
     if (worker?.isConnected() !== true) return undefined;
-    const id = ++this.#questions;
-    const answer = new Promise<Report | undefined>((resolve) => this.#asked.set(id, resolve));
+    const id = ++this.#lastReportId;
+    const answer = new Promise<Report | undefined>((resolve) => this.#pendingReports.set(id, resolve));
     worker.send({ kind: "report", id, detail } satisfies ToWorker);
     const late = new AbortController();
     try {
-      return await Promise.race([answer, sleep(REPORT, undefined, { signal: late.signal })]);
+      return await Promise.race([answer, sleep(REPORT_TIMEOUT_MS, undefined, { signal: late.signal })]);
     } finally {
       late.abort();
-      this.#asked.delete(id);
+      this.#pendingReports.delete(id);
     }
   }
 
-  /** Asks it to stop, and kills it where it does not. */
+  /** Asks the worker to stop, and kills it after a timeout. */
   async stop(): Promise<void> {
     this.#stopping.abort();
     const worker = this.#worker;
@@ -153,22 +152,25 @@ class Place {
       const late = setTimeout(() => {
         this.#log.error({ worker: this.name }, "a worker did not stop in time: killing it");
         worker.process.kill("SIGKILL");
-      }, PATIENCE);
+      }, STOP_TIMEOUT_MS);
       await exited;
       clearTimeout(late);
     }
-    await this.#kept;
+    await this.#supervising;
   }
 
-  /** Has it replaced whenever it ends, until it is to stop. */
-  async #keep(exited: Promise<string>): Promise<void> {
+  /** Replaces the worker whenever it exits, until `stop` is called. */
+  async #supervise(exited: Promise<string>): Promise<void> {
     const { signal } = this.#stopping;
     let delay = 0;
     let since = Date.now();
     for (;;) {
       const how = await exited;
       if (signal.aborted) return;
-      delay = Date.now() - since > GOOD_RUN || delay === 0 ? DELAY : Math.min(delay * 2, LONGEST_DELAY);
+      delay =
+        Date.now() - since > STABLE_RUN_MS || delay === 0
+          ? MIN_RESTART_DELAY_MS
+          : Math.min(delay * 2, MAX_RESTART_DELAY_MS);
       this.#log.warn({ worker: this.name, delay }, `worker ${this.name} ${how}: starting another one in ${delay} ms`);
       await sleep(delay, undefined, { signal }).catch(() => {});
       if (signal.aborted) return;
@@ -193,12 +195,12 @@ class Place {
       worker.on("message", (message: FromWorker) => {
         if (message.kind === "ready") {
           worker.send({ kind: "serve", config: this.#config, name: this.name } satisfies ToWorker);
-        } else if (message.kind === "report") this.#asked.get(message.id)?.(message.report);
+        } else if (message.kind === "report") this.#pendingReports.get(message.id)?.(message.report);
         else resolve(message.kind === "serving" ? undefined : new BootError(message.text));
       });
       void exited.then((how) => resolve(new BootError(`worker ${this.name} ${how} before it served`)));
     });
-    // An answer to a worker that has just died: its exit says so.
+    // A send to a worker that has just died fails. Its exit is reported separately.
     worker.on("error", (error) => this.#log.debug({ err: error, worker: this.name }, "a worker was not reached"));
     this.#log.debug({ worker: this.name, pid: worker.process.pid }, `worker ${this.name} starts`);
     return { exited, serving };

@@ -1,4 +1,4 @@
-/** `amqp-gateway check`: whether a gateway could serve with these settings, and what would fail. */
+/** `amqp-gateway check`: whether a gateway could serve with these settings, and which requirements fail. */
 
 import type { GatewayReport, RunningBroker, Gathered as Told } from "@amqp/broker";
 import { hasServiceBus, readStreamSize } from "../config/config.ts";
@@ -9,7 +9,7 @@ import { checkLogins } from "../nats/nats.ts";
 import { printJson, render } from "./output.ts";
 import { type Place, placesOf, visit, withNats } from "./visit.ts";
 
-/** Prints what was found; resolves to whether a gateway could serve. */
+/** Prints the findings, and resolves to whether a gateway could serve. */
 export async function check(place: Place, given: Gathered, isJson: boolean): Promise<boolean> {
   const { streamReplicas: replicas, streamMaxBytes: maxBytes } = readStreamSize(given);
   const wanted = {

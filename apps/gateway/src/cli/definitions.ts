@@ -46,7 +46,7 @@ export function readDefinitions(file: string, vhost: string): Definitions {
   }
 }
 
-/** Shows what the import changes, and does it unless something is refused. @throws BootError */
+/** Prints the plan, and runs it unless an item is refused. @throws BootError */
 export async function importDefinitions(
   broker: RunningBroker,
   definitions: Definitions,
@@ -104,7 +104,7 @@ function refused(problems: readonly string[]): BootError {
   );
 }
 
-/** Keeps its lines. */
+/** Unlike other boot errors, it keeps its line breaks. */
 class Refused extends BootError {
   constructor(text: string) {
     super("");

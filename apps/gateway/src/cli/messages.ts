@@ -93,7 +93,7 @@ function toHeader(text: string): readonly [string, string] {
   return [text.slice(0, at), text.slice(at + 1)];
 }
 
-/** Shows what is published, until there were `count`. */
+/** Prints published messages, up to `count`. */
 export async function trace(
   management: Management,
   exchange: string,

@@ -1,11 +1,11 @@
 /**
- * What commands print: tables, JSON, colours where the terminal has them (NO_COLOR turns them off), and progress on whatever takes
- * longer than a second. Results go to standard output, all else to standard error.
+ * The output of commands: tables, JSON, colours where the terminal has them (NO_COLOR turns them off), and progress on whatever
+ * takes longer than a second. Results go to standard output, all else to standard error.
  */
 import process from "node:process";
 import { styleText } from "node:util";
 
-/** What users type; without `-s` npm would write into what a command prints. */
+/** The command that users type. Without `-s` npm would add its own lines to the output. */
 export const PROGRAM: string = process.env.npm_lifecycle_event === "start" ? "npm -s start --" : "amqp-gateway";
 
 /** Control characters, line separators, and the characters that reorder text. */
@@ -64,10 +64,10 @@ export function printTable(heads: readonly string[], cells: readonly (readonly (
   for (const row of rows) print(toLine(row));
 }
 
-const DELAY = 1_000;
-const REFRESH = 200;
+const PROGRESS_DELAY_MS = 1_000;
+const PROGRESS_INTERVAL_MS = 200;
 
-/** Shows what is going on while `work` takes longer than a second, if standard error is a terminal. */
+/** Shows progress once `work` has taken a second, if standard error is a terminal. */
 export async function withProgress<T>(what: string, work: (told: (text: string) => void) => Promise<T>): Promise<T> {
   if (!process.stderr.isTTY) return await work(() => undefined);
   const start = Date.now();
@@ -75,10 +75,10 @@ export async function withProgress<T>(what: string, work: (told: (text: string) 
   let isShown = false;
   const timer = setInterval(() => {
     const passed = Date.now() - start;
-    if (passed < DELAY) return;
+    if (passed < PROGRESS_DELAY_MS) return;
     isShown = true;
     process.stderr.write(`\r\x1b[K${what} ${text} (${Math.round(passed / 1000)} s)`);
-  }, REFRESH);
+  }, PROGRESS_INTERVAL_MS);
   try {
     return await work((told) => {
       text = told;

@@ -1,4 +1,4 @@
-/** The commands of `amqp-gateway`, their options and examples. What each does is in the file of its name. */
+/** The commands of `amqp-gateway`, their options and examples. The other files of this folder implement them. */
 import { homedir } from "node:os";
 import process from "node:process";
 import type { Management } from "@amqp/broker";
@@ -73,7 +73,7 @@ export function program(): Command {
   return line.addHelpText("after", () => `\n${ABOUT_SETTINGS}\n\n${server.helpInformation()}`);
 }
 
-/** Help that can be copied. */
+/** Names the program as the user runs it, so that examples can be copied. */
 function asTyped(text: string): string {
   return text.replaceAll("amqp-gateway", PROGRAM);
 }

@@ -1,6 +1,6 @@
 /**
- * `amqp-gateway serve`, the default command: boots, says where it serves, and stops when it is asked to. Exit codes: 0
- * after a stop, 1 where it could not start or something broke.
+ * `amqp-gateway serve`, the default command: boots, logs its addresses, and stops on a signal. Exit codes: 0 after a stop, 1
+ * where it could not start or something broke.
  */
 import process from "node:process";
 import { boot, type Gateway } from "../boot/boot.ts";
@@ -9,8 +9,8 @@ import { BootError } from "../boot-error.ts";
 import type { Config } from "../config/config.ts";
 import { createLog, type Logger } from "../telemetry/log.ts";
 
-/** A stop that takes longer than this is given up, in milliseconds: orchestrators kill at 30 s. */
-const PATIENCE = 25_000;
+/** A longer stop is abandoned, because orchestrators kill the process at 30 s. */
+const STOP_TIMEOUT_MS = 25_000;
 
 /** Serves until a signal comes or it can serve no more; resolves to the exit code. */
 export async function serve(config: Config): Promise<number> {
@@ -22,7 +22,7 @@ export async function serve(config: Config): Promise<number> {
     // The listeners stay: a second Ctrl-C must not kill the drain that the first one began.
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
       process.on(signal, () => {
-        // With a certificate this is a daemon's SIGHUP; without one there is nothing to read again: a terminal went.
+        // With a certificate, SIGHUP asks for a reload, as for any daemon. Without one it means that the terminal has closed.
         if (signal === "SIGHUP" && (config.tls ?? config.management?.tls) !== undefined) {
           log.info(`${signal}: reading the certificate again`);
           void gateway?.reload();
@@ -59,16 +59,16 @@ export async function serve(config: Config): Promise<number> {
   });
   const code = await Promise.race([asked, lost]);
   const late = setTimeout(() => {
-    log.fatal(`the stop takes longer than ${PATIENCE} ms: giving up`);
+    log.fatal(`the stop takes longer than ${STOP_TIMEOUT_MS} ms: giving up`);
     process.exit(1);
-  }, PATIENCE);
+  }, STOP_TIMEOUT_MS);
   await gateway.stop();
   clearTimeout(late);
   log.info("stopped");
   return code;
 }
 
-/** The one line that says it serves; programs wait for it and read its fields. */
+/** Logs the ready line. Programs wait for it and read its fields. */
 function announce({ host, port, tlsPort, opsPort, nats, embedded, workers }: Gateway, log: Logger): void {
   const address = host.includes(":") ? `[${host}]` : host;
   const where = [

@@ -1,4 +1,4 @@
-/** `amqp-gateway servicebus`: takes over what a namespace of Azure Service Bus has. */
+/** `amqp-gateway servicebus export`: writes the entities of an Azure Service Bus namespace as Config.json. */
 import { writeFileSync } from "node:fs";
 import { print, printError, withProgress } from "./output.ts";
 

@@ -36,8 +36,8 @@ import { connectNats, explain, type NatsConnections } from "../nats/nats.ts";
 import { createErrorLog } from "../telemetry/log.ts";
 import { warn } from "./output.ts";
 
-/** The settings that say where a broker is, and what is logged meanwhile. */
-const PLACE: readonly SettingName[] = [
+/** The settings that locate a broker, and the log level. */
+const CONNECTION_SETTINGS: readonly SettingName[] = [
   "config",
   "natsUrl",
   "natsCreds",
@@ -59,12 +59,12 @@ const PLACE: readonly SettingName[] = [
   "logLevel",
 ];
 
-/** How long NATS and the gateways may take to answer, milliseconds. */
-const PATIENCE = 5_000;
+/** How long NATS and the gateways may take to answer. */
+const COMMAND_TIMEOUT_MS = 5_000;
 
 /** Adds the options by which a command finds the broker, at the end of its help. */
 export function addPlace(command: Command): Command {
-  return addSettings(command, PLACE).option(
+  return addSettings(command, CONNECTION_SETTINGS).option(
     "--vhost <NAME>",
     "virtual host, organization, tenant or NATS account",
     "/",
@@ -76,14 +76,14 @@ export interface Place {
   readonly nats: NatsConfig & { readonly kind: "servers" };
   readonly stream: string;
   readonly bucket: string;
-  /** Nobody named the servers: the data folder of the gateway that is looked for. */
+  /** Set if no servers were named: the data folder of the gateway to look for. */
   readonly dataDir?: string;
   /** With `AMQP_AUTH=nats`: the gateway's logins, and the account that `--vhost` names (`/`: none). */
   readonly accounts?: { readonly file: NamedFile; readonly selected: string };
   /** `AMQP_AUTH=users`: the first user can be created on external servers. */
   readonly hasUsers?: boolean;
   readonly logLevel: LogLevel;
-  /** What a command that changes something reports to the audit log. */
+  /** The audit log fields of a command that changes something. */
   readonly audit?: object | undefined;
 }
 
@@ -96,7 +96,7 @@ function locate(command: Command, machine: Machine): Place {
   for (const warning of unknownVariables(machine.env)) warn(warning);
   const gathered = gatherSettings(settingFlags(command), machine.env);
   const [stream, bucket] = [word(required(gathered, "stream")), word(required(gathered, "bucket"))];
-  // What a gateway tells at its start and end is no news of a command.
+  // A gateway's start and stop messages would be noise in a command's output.
   const logLevel = gathered.logLevel?.isDefault ? "warn" : readLogLevel(gathered);
   const nats = readNatsConfig(gathered, machine);
   // An explicit login selects its own account.
@@ -137,7 +137,7 @@ export async function withNats<T>(place: Place, use: (connections: NatsConnectio
   const places = await placesOf(place);
   if (places.size > 1) throw new BootError("the gateway serves several NATS accounts", chooseAccount(places));
   const [{ nats, dataDir, logLevel } = place] = places.values();
-  const connections = await connectNats(nats, createErrorLog(logLevel), PATIENCE).catch((error: unknown) => {
+  const connections = await connectNats(nats, createErrorLog(logLevel), COMMAND_TIMEOUT_MS).catch((error: unknown) => {
     if (dataDir === undefined) throw error;
     const what = `no gateway with an embedded nats-server runs on ${dataDir}`;
     const remedy =
@@ -163,8 +163,8 @@ function syncOf({ dataDir, logLevel }: Place): ((stream: string) => Promise<void
 export async function visit<T>(place: Place, use: (broker: RunningBroker) => Promise<T>): Promise<T> {
   const { nats, stream, bucket, logLevel } = place;
   return await withNats(place, async ({ publishing, delivering }) => {
-    const connect = (): Promise<NatsConnections> => connectNats(nats, createErrorLog(logLevel), PATIENCE);
-    const options = { stream, bucket, natsTimeout: PATIENCE, ...(nats.domain && { domain: nats.domain }) };
+    const connect = (): Promise<NatsConnections> => connectNats(nats, createErrorLog(logLevel), COMMAND_TIMEOUT_MS);
+    const options = { stream, bucket, natsTimeout: COMMAND_TIMEOUT_MS, ...(nats.domain && { domain: nats.domain }) };
     const isEmbedded = place.dataDir !== undefined;
     const hasUsers = isEmbedded ? publishing.info?.auth_required === true : place.hasUsers === true;
     const unlessUsers = !isEmbedded && place.accounts === undefined;
@@ -199,7 +199,10 @@ export async function visit<T>(place: Place, use: (broker: RunningBroker) => Pro
   });
 }
 
-/** A signal came, or nobody reads what is printed. The broker is left in an orderly way first: what was not acknowledged is ready again at once. */
+/**
+ * A signal arrived, or the output pipe was closed. The broker is closed in order first, so unacknowledged messages are requeued
+ * at once.
+ */
 export class Interrupted extends Error {
   readonly exitCode: number;
 
@@ -232,7 +235,7 @@ export async function stoppable(work: (signal: AbortSignal) => Promise<void>): P
 }
 
 async function untilInterrupted<T>(work: Promise<T>): Promise<T> {
-  // It may fail when the broker is closed beneath it.
+  // The work may fail later, when the broker is closed.
   work.catch(() => undefined);
   let fail: (error: Error) => void = () => undefined;
   const interrupted = new Promise<never>((_, reject) => {
@@ -243,7 +246,7 @@ async function untilInterrupted<T>(work: Promise<T>): Promise<T> {
     if (stopping === undefined) fail(error);
     else {
       stopping.abort(error);
-      setTimeout(fail, PATIENCE, error).unref();
+      setTimeout(fail, COMMAND_TIMEOUT_MS, error).unref();
     }
   };
   const unread = (error: Error): void => fail(outputFailure(error));
@@ -294,8 +297,14 @@ export async function visitEntities<T>(
   if (command.opts<{ readonly vhost: string }>().vhost !== "/")
     throw new BootError("Service Bus has no virtual hosts", "write namespace:entity for the namespace of a key");
   return await withNats(place, async ({ publishing, delivering }) => {
-    const options = { stream, bucket, domain: nats.domain, natsTimeout: PATIENCE, log: createErrorLog(logLevel) };
-    const connect = (): Promise<NatsConnections> => connectNats(nats, options.log, PATIENCE);
+    const options = {
+      stream,
+      bucket,
+      domain: nats.domain,
+      natsTimeout: COMMAND_TIMEOUT_MS,
+      log: createErrorLog(logLevel),
+    };
+    const connect = (): Promise<NatsConnections> => connectNats(nats, options.log, COMMAND_TIMEOUT_MS);
     try {
       return await visitServiceBus(
         { ...options, publishing, delivering, connect, syncStream: syncOf(place) },
@@ -310,7 +319,7 @@ export async function visitEntities<T>(
   });
 }
 
-/** What was asked for; a refusal ends the command that {@link manage} runs. */
+/** Returns the result. A refusal ends the command that {@link manage} runs. */
 export function granted<T>(answer: T | Refusal): T {
   if (isRefusal(answer)) throw new Refused(answer);
   return answer;
@@ -325,7 +334,7 @@ class Refused extends Error {
   }
 }
 
-/** For what there is not; the text of other refusals says what to do. */
+/** A hint for a missing queue or exchange. Other refusals contain their own remedy. */
 async function suggestion({ name, text }: Refusal, management: Management): Promise<string | undefined> {
   if (name !== "no-queue" && name !== "no-exchange") return undefined;
   const there = name === "no-queue" ? (await management.queues()).items : management.exchanges();

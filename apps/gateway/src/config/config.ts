@@ -67,10 +67,10 @@ export interface OpsConfig {
   readonly isNamed: boolean;
 }
 
-/** Who may connect. Of `nats` the file is not read yet. */
+/** Who may connect. In mode `nats` the accounts file has not been read yet. */
 export type AuthConfig = BrokerAuth | { readonly kind: "nats"; readonly accountsFile: NamedFile };
 
-/** The files that say what clients of Azure Service Bus find. */
+/** The Service Bus settings, and the files with its entities and keys. */
 export interface ServiceBusConfig {
   /** Undefined: the stored entities are served. */
   readonly entitiesFile: NamedFile | undefined;
@@ -136,7 +136,7 @@ export interface Config {
   readonly product: string;
   /** Copies of stream and bucket; undefined: 1 of new ones, and existing ones keep what they have. */
   readonly streamReplicas: number | undefined;
-  /** Octets at which the stream refuses more; undefined: no limit of ours. */
+  /** The size in bytes at which the stream refuses messages; undefined: the gateway sets no limit. */
   readonly streamMaxBytes: number | undefined;
   /** How much history the stream keeps after queues have consumed it; undefined: none. */
   readonly streamKeep: Keep | undefined;
@@ -144,7 +144,7 @@ export interface Config {
   readonly tenantStreams?: TenantStreamsConfig | undefined;
   /** When the store is synced to disk. By default `confirm` on the embedded server, and `interval` otherwise. */
   readonly sync?: SyncMode;
-  /** Milliseconds that NATS may be away before clients are disconnected. */
+  /** Milliseconds that NATS may be unavailable before clients are disconnected. */
   readonly natsTimeout: number;
   /** @deprecated Use `natsTimeout`. */
   readonly busTimeout?: number;
@@ -344,7 +344,7 @@ function readServers(given: Given): { servers: string[]; secure: boolean; logins
   return { servers, secure, logins };
 }
 
-/** One way to log in; two are a mistake that would hide which one NATS sees. */
+/** Only one login may be set: two would hide which one NATS sees. */
 function readLogin(given: Gathered, fromUrl: readonly Login[]): Login {
   const { natsCreds: creds, natsUser: user, natsPassword: password, natsToken: token, natsNkey: nkey } = given;
   const ways: (readonly [string, Login])[] = [];

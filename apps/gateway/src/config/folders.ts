@@ -1,11 +1,10 @@
 /**
- * The per-user folders: where the embedded server keeps its messages when AMQP_DATA_DIR names no other place, and where
- * a fetched nats-server is kept. Pure, so that every platform's rule is tested on any. Used by config.ts and
- * nats-server.ts.
+ * The per-user folders: where the embedded server keeps its messages when AMQP_DATA_DIR names no other place, and where a
+ * fetched nats-server is kept. Pure, so that every platform's rule is tested on any.
  */
 import { posix, win32 } from "node:path";
 
-/** What the rules depend on: the environment, `process.platform` and `os.homedir()`. */
+/** The inputs of the rules: the environment, `process.platform` and `os.homedir()`. */
 export interface Machine {
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly platform: NodeJS.Platform;
@@ -28,7 +27,7 @@ export function cacheFolder({ env, platform, home }: Machine): string {
   return posix.join(absolute(env.XDG_CACHE_HOME) ?? posix.join(home, ".cache"), NAME);
 }
 
-/** The XDG specification has relative paths ignored. */
+/** The XDG specification says to ignore relative paths. */
 function absolute(path: string | undefined): string | undefined {
   return path !== undefined && posix.isAbsolute(path) ? path : undefined;
 }

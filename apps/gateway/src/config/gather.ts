@@ -1,8 +1,4 @@
-/**
- * Where the values of the settings come from: flag over environment over configuration file over default. Used by
- * config.ts, and by the commands, which need some of the settings only. Separate from settings.ts, the schema, because
- * this half opens a file.
- */
+/** Gathers the values of the settings. A flag wins over the environment, then the configuration file, then the default. */
 import { readFileSync } from "node:fs";
 import { parse, TomlError } from "smol-toml";
 import { decodeText } from "./encoding.ts";
@@ -14,7 +10,7 @@ import { SETTINGS, type Setting, type SettingName } from "./settings.ts";
 export interface Given {
   readonly text: string;
   readonly from: string;
-  /** Nobody gave it. */
+  /** The value is the default. */
   readonly isDefault?: true;
 }
 
@@ -26,7 +22,7 @@ export type Flags = Partial<Record<SettingName, string>>;
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** A value that may not be, as one line: thrown by the readers of settings, caught where a command begins. */
+/** An invalid setting, as one line. The readers of settings throw it, and the command's entry point catches it. */
 export class BadSetting extends Error {}
 
 const entries = Object.entries(SETTINGS) as readonly (readonly [SettingName, Setting])[];
@@ -58,16 +54,17 @@ export function gatherSettings(flags: Flags, env: Environment): Gathered {
  * What Kubernetes and Docker set for a service or a container that is called `amqp` or `amqp-tls`: `AMQP_SERVICE_HOST`,
  * `AMQP_TLS_PORT=tcp://10.0.0.7:5671`, `AMQP_PORT_5672_TCP_ADDR`, `AMQP_NAME=/gateway/amqp`, `AMQP_ENV_PATH`.
  */
-const LINK = /^\w+(_SERVICE_(HOST|PORT)|_PORT=\w+:\/\/|_PORT_\d+_|_NAME=\/|_ENV_)/;
+const SERVICE_LINK_VARIABLE = /^\w+(_SERVICE_(HOST|PORT)|_PORT=\w+:\/\/|_PORT_\d+_|_NAME=\/|_ENV_)/;
 
-/** A user gave it a value, and no platform. */
+/** Whether a user set the variable, rather than Kubernetes or Docker. */
 function isSet(variable: string, value: string | undefined): value is string {
-  return value !== undefined && value !== "" && !LINK.test(`${variable}=${value}`);
+  return value !== undefined && value !== "" && !SERVICE_LINK_VARIABLE.test(`${variable}=${value}`);
 }
 
-/** A warning for each variable that is like a setting and is none. The others are no matter of the gateway: clients read `AMQP_URL`. */
+/** A warning for each variable that resembles a setting. Others are ignored: clients read `AMQP_URL`, for example. */
 export function unknownVariables(env: Environment): readonly string[] {
-  // By the flags, for variables begin differently: AMQP_PORT is CLOUD_AMQP_PORT, and AMQP_NATS_URL is NATS_URL.
+  // Compared by flag name, since variables have different prefixes: AMQP_PORT means CLOUD_AMQP_PORT, and AMQP_NATS_URL means
+  // NATS_URL.
   const variables = new Map(entries.map(([, setting]) => [fileKey(setting), setting.env]));
   const known = new Set(entries.flatMap(([, setting]) => [setting.env, setting.deprecated?.env]));
   return Object.entries(env)

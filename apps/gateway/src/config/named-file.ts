@@ -1,7 +1,4 @@
-/**
- * The files that settings name. What is wrong with one is said with the path that was tried, and with the setting as the user gave it.
- * Used by config.ts and by all that read such a file.
- */
+/** Reads the files that settings name. An error names the path that was tried, and the setting as the user wrote it. */
 import { readFile } from "node:fs/promises";
 import { resolve } from "node:path";
 import { type JsonFile, parseJsonFile } from "@amqp/broker";
@@ -9,7 +6,7 @@ import { BootError } from "../boot-error.ts";
 import { codeOf } from "../listen-error.ts";
 import { type Content, decodeText, jsonContent } from "./encoding.ts";
 
-/** A file, and what names it: `--tls-cert`, `AMQP_TLS_CERT` or `tls-cert in gateway.toml`. */
+/** A file, and the setting that names it: `--tls-cert`, `AMQP_TLS_CERT` or `tls-cert in gateway.toml`. */
 export interface NamedFile {
   /** Absolute. */
   readonly path: string;
@@ -39,7 +36,7 @@ export function unreadable({ path, from }: NamedFile, error: unknown): string {
   return `the file ${path} of ${from} cannot be read (${codeOf(error)}): correct the path, or let this user read it`;
 }
 
-/** The entries of a file that holds one JSON object. `none`: what is wrong where it has none. @throws BootError */
+/** The entries of a file that holds one JSON object. `none` is the error text for a file without entries. @throws BootError */
 export async function readEntries(
   file: NamedFile,
   none: string,

@@ -1,7 +1,4 @@
-/**
- * The settings as options of a command line, read by commander. Its messages become one line each, with a remedy. Used by
- * config.ts and by every command. Separate from settings.ts because that one is data.
- */
+/** Exposes the settings as commander options, and turns commander's errors into one line with a remedy. */
 import { type Command, type CommanderError, Option } from "commander";
 import type { Flags } from "./gather.ts";
 import { nearest } from "./nearest.ts";
@@ -20,7 +17,7 @@ export function addSettings(command: Command, names: readonly SettingName[]): Co
   return command;
 }
 
-/** Has the settings accepted before a command too: `amqp-gateway --config gateway.toml check`. What stands behind it wins. */
+/** Also accepts settings before a command: `amqp-gateway --config gateway.toml check`. A flag after the command wins. */
 export function acceptSettingsFirst(line: Command): Command {
   for (const option of addSettings(line, SETTING_NAMES).options) option.hideHelp();
   return line.enablePositionalOptions().hook("preAction", (_, command) => {
@@ -56,12 +53,12 @@ const BY_FLAG: ReadonlyMap<string, SettingName> = new Map(
   }),
 );
 
-/** What commander says of a wrong command line, as one line with a remedy. */
+/** Turns commander's usage error into one line with a remedy. */
 export function explainUsage({ message }: CommanderError, line?: Command): string {
   const text = message.replace(/^error: /, "").replaceAll("'", "");
   const [, missing = "", form = ""] = /^option (?:-\w, )?(--\S+) <(.+)> argument missing$/.exec(text) ?? [];
   if (missing !== "") return `${missing} needs a value: ${missing} ${form}`;
-  // What is no command was given to the default one.
+  // An unknown command arrives as an argument of the default command.
   const [, word] = /^too many arguments for serve\b.*: ([^,]*).*\.$/.exec(text) ?? [];
   const commands = line?.commands.map((command) => command.name()) ?? [];
   const close = word === undefined ? undefined : nearest(word, commands);

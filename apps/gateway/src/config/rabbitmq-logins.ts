@@ -103,7 +103,7 @@ function readRights(
   return source && { source, tags, permissions: { [vhost]: rights } };
 }
 
-/** Those of AMQP_USERS; undefined if it is no list. */
+/** The users of AMQP_USERS; undefined if it is not a list. */
 function listedUsers({ users }: Gathered): readonly unknown[] | undefined {
   try {
     const list: unknown = JSON.parse(users?.text ?? "[]");

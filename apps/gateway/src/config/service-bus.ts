@@ -1,6 +1,6 @@
 /**
- * The files of Service Bus: which entities there are, and by which keys clients sign their tokens. Used by boot.ts. Separate
- * because what is wrong with either is one line with a remedy, known before anything is started.
+ * Reads the Service Bus files: the entities, and the keys with which clients sign tokens. An invalid file is reported in one
+ * line with a remedy, before anything is started.
  *
  * A key named `*` is for all other names, each with a namespace of its own.
  *
@@ -69,7 +69,7 @@ async function readKeys(file: NamedFile): Promise<readonly Entry[]> {
   return entries.map(([name, entry, location]) => toEntry(location, name, entry));
 }
 
-/** One without a key is an identity. */
+/** An entry without a key is an identity. */
 function toEntry(location: string, name: string, entry: unknown): Entry {
   if (isObject(entry) && ["key,rights", "rights"].includes(Object.keys(entry).sort().join())) {
     const { key, rights } = entry;

@@ -1,7 +1,7 @@
 /**
  * The schema of the settings: each one's environment variable, flag, default and meaning. `--help`, the table in
- * docs/operators/settings.md, the keys of the configuration file and `amqp-gateway config` all come from it. gather.ts finds the
- * values, and config.ts checks them. Separate from both because this half knows nothing of what a value means.
+ * docs/operators/settings.md, the keys of the configuration file and `amqp-gateway config` all come from it. gather.ts finds
+ * the values, and config.ts checks them.
  */
 import { DEFAULT_LIMITS, TOKEN_ALGORITHMS, UNCONFIRMED_OCTETS } from "@amqp/broker";
 
@@ -14,9 +14,9 @@ export interface Setting {
   readonly flag: string;
   /** Its names in an earlier release, which still work. */
   readonly deprecated?: { readonly env: string; readonly flag: string };
-  /** What stands for the value in `--help`; a setting without one is a switch: on by its bare flag. */
+  /** The value's placeholder in `--help`. A setting without one is a switch, which its bare flag turns on. */
   readonly value?: string;
-  /** The value where neither names one; absent: the setting is unset. */
+  /** The default value; absent if the setting is unset by default. */
   readonly fallback?: string;
   /** `amqp-gateway config` does not show its value. */
   readonly secret?: true;

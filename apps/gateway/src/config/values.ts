@@ -1,7 +1,6 @@
 /**
- * The readers of single settings: a word, a number, a switch; what may not be is one line that names the setting and a
- * remedy. Used by config.ts and auth-config.ts, which put them together. Separate because a value's form is one thing and
- * what it does another.
+ * Parses the value of one setting: a word, a number or a switch. An invalid value throws one line with the setting and a
+ * remedy.
  */
 import type { Keep } from "@amqp/broker";
 import { BadSetting, type Gathered, type Given } from "./gather.ts";
@@ -82,7 +81,7 @@ export function quoted({ text }: Given): string {
   return JSON.stringify(text.length > 64 ? `${text.slice(0, 64)}...` : text);
 }
 
-/** The error of a setting: what is wrong, and what to do instead. */
+/** The error for an invalid setting, with its remedy. */
 export function bad(given: Given, what: string, { instead }: { readonly instead: string }): BadSetting {
   return new BadSetting(`${given.from} ${what}: ${instead}`);
 }

@@ -5,8 +5,6 @@
  *   accepted ── a request with a login ──► logged in ⇄ idle ── too long ──► ended
  *       ├─ a request without one: ended after its answer
  *       └─ upgraded: a WebSocket carries AMQP from now on, which ends the connection (websocket.ts)
- *
- * Used by endpoint.ts. Separate because what is answered is no matter of how it comes.
  */
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
@@ -15,7 +13,7 @@ import type { Protocol, ProtocolConnection, Refusal, Services, SharedProtocol, T
 import { createServer } from "./node-http.ts";
 import { TransportStream } from "./transport-stream.ts";
 
-/** What a request is told of its client. */
+/** The client of a request. */
 export interface HttpClient {
   /** `address:port` */
   readonly remote: string;
@@ -24,8 +22,8 @@ export interface HttpClient {
   /** Aborted when the client has left or the gateway stops: a request must not wait any longer. */
   readonly ending: AbortSignal;
   /**
-   * Lets the client in where `check` finds no fault with what it shows, and says why not otherwise. After failed logins from its
-   * address it has to wait, as over AMQP.
+   * Logs the client in if `check` accepts its credentials, or returns the reason for the refusal. After failed logins from its
+   * address the client is delayed, as over AMQP.
    */
   login(user: string, check: () => Promise<string | undefined>): Promise<string | undefined>;
 }
@@ -36,15 +34,15 @@ export interface HttpHandlers {
   readonly upgrade?: (request: IncomingMessage, head: Buffer, connection: HttpConnection) => void;
 }
 
-/** Of HTTP/1.1; no method of AMQP begins so. */
+/** The methods of HTTP/1.1. No AMQP connection begins with these bytes. */
 const METHODS = ["GET", "PUT", "POST", "DELETE", "HEAD", "OPTIONS", "PATCH"].map((method) => Buffer.from(`${method} `));
-/** Milliseconds without a request after which a client that is logged in is disconnected. */
-const IDLE = 60_000;
-const HEADERS = 16 * 1024;
-/** Octets that are read at once before a login: a request that came too early is noticed before hundreds of others are read. */
-const PIECE = 1024;
-/** Octets of the frames around a handshake. */
-const FRAMES = 1024;
+/** A logged-in client is disconnected after this long without a request. */
+const IDLE_TIMEOUT_MS = 60_000;
+const MAX_HEADER_BYTES = 16 * 1024;
+/** Before a login, input is parsed in pieces of this size, so a pipelined request is noticed before hundreds more are parsed. */
+const PRE_LOGIN_CHUNK_BYTES = 1024;
+/** The allowance for WebSocket framing around an AMQP handshake. */
+const HANDSHAKE_FRAMING_BYTES = 1024;
 
 export class HttpProtocol implements SharedProtocol {
   readonly #server: Server;
@@ -52,13 +50,13 @@ export class HttpProtocol implements SharedProtocol {
 
   constructor({ answer, upgrade }: HttpHandlers) {
     // It never listens: connections are handed to it.
-    this.#server = createServer({ maxHeaderSize: HEADERS }, (request, response) => {
+    this.#server = createServer({ maxHeaderSize: MAX_HEADER_BYTES }, (request, response) => {
       this.#connections.get(request.socket)?.requested(request, response, answer);
     });
     if (upgrade !== undefined) {
       this.#server.on("upgrade", (request, stream, head) => {
         const connection = this.#connections.get(stream);
-        // An answer that is still to come would end up between the messages of the WebSocket.
+        // A pending response would be written between the WebSocket's messages.
         if (connection?.isBusy === true) stream.destroy();
         else if (connection !== undefined) upgrade(request, head, connection);
       });
@@ -90,25 +88,25 @@ export class HttpConnection implements ProtocolConnection, HttpClient {
   readonly services: Services;
   #timer: NodeJS.Timeout | undefined;
   readonly #running: Set<Promise<void>> = new Set<Promise<void>>();
-  /** The answer after which the connection ends, unless its request has a login. */
+  /** The response after which the connection ends, unless its request has a login. */
   #last: ServerResponse | undefined;
-  /** Another request came before that answer. It gets none, and nothing more is read. */
-  #isHasty: boolean = false;
+  /** Another request arrived before that answer. It is not answered, and nothing more is read. */
+  #hasPipelined: boolean = false;
   #isLoggedIn: boolean = false;
-  /** The last thing that it showed was right. */
+  /** The client's latest credentials were valid. */
   #isTrusted: boolean = false;
   #isEnding: boolean = false;
   readonly #released: AbortController = new AbortController();
-  /** That it may still send before it is logged in, once it is upgraded. */
-  #octets: number;
-  /** What it was upgraded to. */
+  /** The bytes that an upgraded connection may still send before its login. */
+  #handshakeBytesLeft: number;
+  /** The protocol connection after an upgrade. */
   #upgraded: ProtocolConnection | undefined;
 
   constructor(transport: Transport, services: Services) {
     this.transport = transport;
     this.services = services;
     this.stream = new TransportStream(transport);
-    this.#octets = services.limits.handshakeOctets + FRAMES;
+    this.#handshakeBytesLeft = services.limits.handshakeOctets + HANDSHAKE_FRAMING_BYTES;
     this.stream.on("error", () => undefined); // its end is all that counts
     this.stream.on("finish", () => this.#end());
     this.stream.on("close", () => this.#end());
@@ -129,12 +127,12 @@ export class HttpConnection implements ProtocolConnection, HttpClient {
 
   /** A request has begun. */
   requested(request: IncomingMessage, response: ServerResponse, answer: HttpHandlers["answer"]): void {
-    // Requests that do not wait for answers are cheap to send and costly to answer: no more are read than have come already.
+    // Pipelined requests are cheap to send and costly to answer, so reading pauses until those received are answered.
     if (this.isBusy) this.stream.hold();
     if (this.#isLoggedIn) clearTimeout(this.#timer);
     else if (this.#last === undefined) this.#last = response.setHeader("Connection", "close");
     else {
-      this.#isHasty = true;
+      this.#hasPipelined = true;
       return;
     }
     response.once("close", () => this.#answered());
@@ -157,9 +155,9 @@ export class HttpConnection implements ProtocolConnection, HttpClient {
   }
 
   #answered(): void {
-    // Whoever shows no login keeps no connection.
+    // A connection without a login is not kept alive.
     if (this.#isEnding || !this.#isLoggedIn) this.stream.end();
-    else if (!this.stream.destroyed) this.#expect(IDLE);
+    else if (!this.stream.destroyed) this.#expect(IDLE_TIMEOUT_MS);
   }
 
   async login(user: string, check: () => Promise<string | undefined>): Promise<string | undefined> {
@@ -178,11 +176,11 @@ export class HttpConnection implements ProtocolConnection, HttpClient {
     this.#isLoggedIn = refusal === undefined;
     if (refusal !== undefined) return refusal.text;
     clearTimeout(this.#timer);
-    if (!this.#isHasty) this.#last?.setHeader("Connection", "keep-alive");
+    if (!this.#hasPipelined) this.#last?.setHeader("Connection", "keep-alive");
     return undefined;
   }
 
-  /** From now on the protocol ends the connection, and is told what happens to it. */
+  /** Hands the connection to the protocol, which from now on gets its events and ends it. */
   upgrade(protocol: Protocol, transport: Transport): ProtocolConnection {
     clearTimeout(this.#timer);
     const services = observed(this.services, () => {
@@ -196,12 +194,12 @@ export class HttpConnection implements ProtocolConnection, HttpClient {
 
   receive(chunk: Buffer): void {
     // A message of a WebSocket is gathered before its protocol sees any of it.
-    if (this.#upgraded !== undefined && !this.#isLoggedIn) this.#octets -= chunk.length;
-    if (this.#octets < 0) this.stream.destroy();
+    if (this.#upgraded !== undefined && !this.#isLoggedIn) this.#handshakeBytesLeft -= chunk.length;
+    if (this.#handshakeBytesLeft < 0) this.stream.destroy();
     else if (this.#isLoggedIn || this.#upgraded !== undefined) this.stream.receive(chunk);
     else {
-      for (let at = 0; at < chunk.length && !this.#isHasty; at += PIECE)
-        this.stream.receive(chunk.subarray(at, at + PIECE));
+      for (let at = 0; at < chunk.length && !this.#hasPipelined; at += PRE_LOGIN_CHUNK_BYTES)
+        this.stream.receive(chunk.subarray(at, at + PRE_LOGIN_CHUNK_BYTES));
     }
   }
 
@@ -247,7 +245,7 @@ export class HttpConnection implements ProtocolConnection, HttpClient {
     this.services.closed();
   }
 
-  /** What was begun is finished. */
+  /** Running requests are finished first. */
   #release(): void {
     if (this.ending.aborted) return;
     this.#released.abort();
@@ -255,7 +253,7 @@ export class HttpConnection implements ProtocolConnection, HttpClient {
   }
 }
 
-/** The same services; `opened` is told when the client is logged in. */
+/** Wraps the services so that `opened` is called when the client has logged in. */
 function observed(services: Services, opened: () => void): Services {
   const { id, limits, log, authenticator, version, product, clusterName, profile } = services;
   return {

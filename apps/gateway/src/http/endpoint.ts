@@ -1,6 +1,6 @@
 /**
- * What the gateway serves over HTTP on the ports of AMQP, and only where it is asked for: WebSockets, and for clients of Azure
- * Service Bus its administration and REST messaging. HIP §7: the packages serve no HTTP. Used by ports.ts.
+ * The optional HTTP services on the AMQP ports: WebSockets, and Azure Service Bus administration and REST messaging. They are
+ * in the gateway because the packages serve no HTTP (HIP §7).
  */
 import { DEFAULT_LIMITS, type RunningBroker, type SharedProtocol } from "@amqp/broker";
 import type { Config } from "../config/config.ts";
@@ -26,7 +26,7 @@ export function otherProtocols(
     new HttpProtocol({
       answer: async (request, response, client) => {
         const route = toRestRoute(request);
-        // A queue may have that name too; who asks for one shows a token.
+        // A queue may also be named "health", but a request for a queue carries a token.
         if (request.url === "/health" && request.headers.authorization === undefined) await health.answer(response);
         else if (route !== undefined) await answerRest(serviceBus, route, request, response, client);
         else await administration.answer(request, response, client);

@@ -1,6 +1,6 @@
 /**
- * Node's HTTP module for all that serves HTTP. An `import` of it reads whatever it exports, and one of these, `WebSocket`, loads
- * Node's own HTTP client: up to 14 MiB of memory, for nothing.
+ * Loads Node's HTTP module without an `import`. An import reads every export, and `WebSocket` loads Node's HTTP client, which
+ * wastes up to 14 MiB of memory.
  */
 import type * as Http from "node:http";
 

@@ -1,4 +1,4 @@
-/** A port that serves nothing but HTTP, or HTTPS. Used by the ops listener and the management listener. */
+/** A port that serves only HTTP or HTTPS. */
 import { once } from "node:events";
 import type { RequestListener, Server } from "node:http";
 import type { Server as SecureServer, ServerOptions } from "node:https";

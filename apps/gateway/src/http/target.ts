@@ -1,7 +1,4 @@
-/**
- * What a request asks for, by its first line. Clients write anything there: what is no address ends as an answer, never as an error
- * of the process. Used by everything that answers HTTP. Separate because it is pure.
- */
+/** Parses the target of a request line. A malformed target results in an error response, never in an exception. */
 import type { IncomingMessage } from "node:http";
 
 /** RFC 9112 3.2: a path, or a whole URL as proxies send it. Undefined: neither, such as `*`. */

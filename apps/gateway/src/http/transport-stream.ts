@@ -1,7 +1,4 @@
-/**
- * A connection's transport as a stream of Node, which its HTTP server takes in place of a socket. Used by connection.ts.
- * Separate because the broker hands over octets, and Node's server wants to read and write them.
- */
+/** Wraps the broker's transport, which pushes bytes, as a Node stream, which Node's HTTP server takes in place of a socket. */
 import { Duplex } from "node:stream";
 import type { Transport } from "@amqp/broker";
 
@@ -15,7 +12,7 @@ export class TransportStream extends Duplex {
     this.transport = transport;
   }
 
-  /** Reads nothing more, whoever wants to, until {@link release}. */
+  /** Pauses reading until {@link release}, even if the stream asks for more. */
   hold(): void {
     this.#isHeld = true;
     this.transport.pause();

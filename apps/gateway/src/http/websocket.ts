@@ -1,8 +1,6 @@
 /**
- * AMQP over WebSocket, on the port of AMQP: the protocol that a client speaks is told by its first octets there too. Azure's SDKs
- * ask for the subprotocol AMQPWSB10, others for `amqp` or for none; the path does not matter.
- *
- * Used by endpoint.ts. Separate because a WebSocket is a transport, as a socket is one.
+ * AMQP over WebSocket, on the port of AMQP: as on a socket, the first bytes identify the protocol. Azure's SDKs ask for the
+ * subprotocol AMQPWSB10, others for `amqp` or for none; the path does not matter.
  */
 import type { IncomingMessage } from "node:http";
 import { LINGER, type Protocol, type Transport } from "@amqp/broker";
@@ -18,7 +16,7 @@ const UNSUPPORTED_DATA = 1003;
 
 export interface WebSocketOptions {
   readonly amqp: Protocol;
-  /** Octets of a message: clients put several frames of AMQP into one of the WebSocket. */
+  /** The size limit of a WebSocket message, in bytes. Clients put several AMQP frames into one. */
   readonly maxPayload: number;
   /** Pages that may connect: `https://shop.example`, or `*`. */
   readonly origins: readonly string[];

@@ -1,6 +1,6 @@
 /**
- * Whether NATS can carry a broker: its version and limits, the permissions of the login, the stream and the bucket. It reads, and
- * tries permissions with requests that change nothing. Used by the command `check`.
+ * Whether NATS can carry a broker: its version and limits, the permissions of the login, the stream and the bucket. It reads,
+ * and tries permissions with requests that change nothing.
  */
 import {
   hasSpareSubscriptions,
@@ -21,7 +21,7 @@ export interface Finding {
 
 export type Note = (state: Finding["state"], what: string, text: string) => void;
 
-/** What is to be there. */
+/** The deployment that NATS is checked for. */
 export interface Checked extends Omit<InspectOptions, "domain"> {
   readonly hasTenantStreams?: boolean;
   /** Stream queues and delayed messages can be used. */
@@ -36,7 +36,7 @@ const AMPLE_SUBSCRIPTIONS = 500;
 /** A cluster waits four seconds for a stream without a leader before it answers a list. */
 const LIST_TIMEOUT_MS = 6_000;
 
-/** Notes what it finds; resolves to whether there is a broker already. */
+/** Records its findings, and resolves to whether a broker already exists. */
 export async function checkNats(connection: NatsConnection, checked: Checked, note: Note): Promise<boolean> {
   checkServer(connection, checked, note);
   await checkPermissions(connection, checked, note);
@@ -55,7 +55,7 @@ function checkServer({ info }: NatsConnection, { nats }: Checked, note: Note): v
   note("ok", "message size", `at most ${size(octets)} with its properties (max_payload of NATS)`);
 }
 
-/** Where a gateway writes, with requests that change nothing, and what it subscribes to. */
+/** Tests the subjects that a gateway publishes and subscribes to, with requests that change nothing. */
 async function checkPermissions(
   connection: NatsConnection,
   { bucket, stream, nats, hasServiceBus, hasTenantStreams, hasSideStreams }: Checked,

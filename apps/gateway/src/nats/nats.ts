@@ -92,8 +92,8 @@ export function dialer(address: NatsAddress, log: Logger): (login: NatsLogin) =>
 }
 
 /**
- * Two connections, for publishes and for deliveries. Both at once: one that tries a silent server of a cluster first needs
- * {@link SERVER_TIMEOUT_MS} more, and a client that logs in waits for them. `whose`: goes before their names.
+ * Opens the connections for publishes and deliveries in parallel: trying a silent server of a cluster first costs
+ * {@link SERVER_TIMEOUT_MS}, and a client's login waits for both. `whose` is the prefix of their names.
  */
 async function connectBoth(options: ConnectionOptions, whose: string, log: Logger): Promise<NatsConnections> {
   const open = async (use: string): Promise<NatsConnection> => {
@@ -132,7 +132,7 @@ export async function checkLogins(address: NatsAddress): Promise<void> {
 
 /**
  * Connects, and checks that the server can carry AMQP.
- * @param electionTimeoutMs milliseconds that a cluster may take to elect who answers for JetStream
+ * @param electionTimeoutMs milliseconds that a cluster may take to elect a JetStream leader
  * @throws BootError
  */
 export async function connectNats(address: NatsAddress, log: Logger, electionTimeoutMs = 0): Promise<NatsConnections> {
@@ -188,12 +188,12 @@ async function untilJetStreamAnswers(
 }
 
 /**
- * Puts what NATS answered into one line with a remedy, for the step it was asked in.
+ * Turns a NATS error into one line with a remedy for the step that failed.
  * @param step what was being done, `the stream AMQP`; absent while connecting
  */
 export function explain(error: unknown, servers: readonly string[], step?: string): unknown {
   if (error instanceof BootError) return error;
-  // What the packages refuse at boot names its remedy itself: a class of theirs, or a plain error.
+  // The packages' boot errors, of their own class or plain, already contain a remedy.
   if (error instanceof Error && ["BootError", "Error"].includes(error.name) && step !== undefined) {
     return new BootError(error.message, undefined, { cause: error });
   }

@@ -1,7 +1,4 @@
-/**
- * TLS towards NATS: the NATS client's options, and what went wrong with it in one line. Used by nats.ts. Separate
- * because certificates have faults of their own, each with its own remedy.
- */
+/** TLS for the NATS connections: the client's options, and a one-line remedy for each certificate error. */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import type { TlsOptions } from "@nats-io/nats-core";
 import { BootError } from "../boot-error.ts";
@@ -10,7 +7,7 @@ import { readNamedFile } from "../config/named-file.ts";
 
 /**
  * With TLS demanded, a server that offers none is refused before the login goes out. The client reads the files at each
- * connect, so a renewed certificate counts from the next one on; here they are only looked at. @throws BootError
+ * connect, so a renewed certificate applies from the next connect; here they are only validated. @throws BootError
  */
 export async function busTls(tls: NatsTls | undefined): Promise<{ tls?: TlsOptions }> {
   if (tls === undefined) return {};

@@ -1,7 +1,6 @@
 /**
- * The log: pino, pretty on a terminal and one JSON object a line elsewhere, on standard output. What is logged under a
- * credential's name is cut out, in case somebody logs a whole configuration; config.ts already keeps credentials out of
- * what is shown. Used by main.ts and handed to all that log.
+ * The log: pino, pretty on a terminal and one JSON object a line elsewhere, on standard output. Fields with a credential's name
+ * are redacted, in case somebody logs a whole configuration; config.ts already keeps credentials out of displayed values.
  */
 import { createRequire } from "node:module";
 import process from "node:process";
@@ -11,8 +10,8 @@ import type { LogLevel } from "../config/config.ts";
 
 export type { Logger } from "pino";
 
-/** What a terminal does not show: the text says it already, or only programs read it. */
-const FOR_PROGRAMS = [
+/** Fields that a terminal omits: the message already contains them, or only programs read them. */
+const HIDDEN_ON_TERMINAL = [
   ...["host", "port", "tlsPort", "opsPort", "managementPort", "nats", "embedded", "workers", "pid"],
   ...["dataDir", "syncInterval", "replica", "leader", "connection", "statistics", "queues", "topics", "ca"],
 ];
@@ -46,9 +45,9 @@ export function createLog(level: LogLevel, destination?: DestinationStream): Log
   return pino(options, pino.destination({ fd: 1, sync: true }));
 }
 
-/** Lines of text, one for each event. What writes them is loaded for the first one: most commands log nothing. */
+/** One line of text for each event. The formatter is loaded on first use, since most commands log nothing. */
 function lines(options: PrettyOptions, ...hidden: readonly string[]): DestinationStream {
-  const ignore = [...FOR_PROGRAMS, ...hidden].join();
+  const ignore = [...HIDDEN_ON_TERMINAL, ...hidden].join();
   let stream: DestinationStream | undefined;
   return {
     write: (line) => {

@@ -1,7 +1,7 @@
 /**
  * Distributed tracing by OpenTelemetry: where `OTEL_EXPORTER_OTLP_ENDPOINT` is set, a span for each message that a client
  * publishes, until it is stored, and one for each delivery, since it was stored. They belong to the trace that the publisher
- * named in the message, which goes on unchanged. OpenTelemetry's other variables are its own. Used by boot.ts.
+ * named in the message, which goes on unchanged. OpenTelemetry's other variables are its own.
  */
 import type { Tracer } from "@amqp/broker";
 import { readVersion } from "../version.ts";
@@ -9,11 +9,11 @@ import type { Logger } from "./log.ts";
 
 export interface Tracing {
   readonly tracer: Tracer;
-  /** Sends what is not sent yet. */
+  /** Exports the remaining spans. */
   stop(): Promise<void>;
 }
 
-/** Undefined where nobody asks for traces: then nothing is loaded. */
+/** Undefined if tracing is not configured. Nothing is loaded then. */
 export async function startTracing(env: NodeJS.ProcessEnv, log: Logger): Promise<Tracing | undefined> {
   if (!(env.OTEL_EXPORTER_OTLP_ENDPOINT || env.OTEL_EXPORTER_OTLP_TRACES_ENDPOINT)) return undefined;
   if (env.OTEL_SDK_DISABLED?.trim().toLowerCase() === "true") return undefined;
@@ -63,22 +63,22 @@ export async function startTracing(env: NodeJS.ProcessEnv, log: Logger): Promise
 }
 
 /**
- * Names of the trace's context among the headers (AMQP 0-9-1) or application properties (1.0), the length before them. Azure's
- * SDKs have their own.
+ * The names of the trace context among the headers (AMQP 0-9-1) or application properties (1.0), each after its length byte.
+ * Azure's SDKs use their own.
  */
-const NAMES = ["\x0btraceparent", "\x0dDiagnostic-Id"].map((name) => Buffer.from(name, "latin1"));
+const CONTEXT_HEADER_NAMES = ["\x0btraceparent", "\x0dDiagnostic-Id"].map((name) => Buffer.from(name, "latin1"));
 /** Octets of the value, its type and length included. */
-const VALUE = 60;
+const CONTEXT_VALUE_BYTES = 60;
 
-/** Whose trace a message belongs to (W3C Trace Context 3.2); undefined: nobody's. Both protocols write it as plain text. */
+/** The trace context of a message (W3C Trace Context 3.2), if it has one. Both protocols encode it as plain text. */
 export function readContext(
   properties: Uint8Array,
 ): { readonly traceId: string; readonly spanId: string; readonly traceFlags: number } | undefined {
   const octets = Buffer.from(properties.buffer, properties.byteOffset, properties.byteLength);
-  for (const name of NAMES) {
+  for (const name of CONTEXT_HEADER_NAMES) {
     const at = octets.indexOf(name) + name.length;
     if (at < name.length) continue;
-    const value = octets.toString("latin1", at, at + VALUE);
+    const value = octets.toString("latin1", at, at + CONTEXT_VALUE_BYTES);
     const [, traceId = "", spanId = "", flags = ""] =
       /00-([0-9a-f]{32})-([0-9a-f]{16})-([0-9a-f]{2})/.exec(value) ?? [];
     if (traceId !== "") return { traceId, spanId, traceFlags: Number.parseInt(flags, 16) };

@@ -1,6 +1,6 @@
 /**
- * Exports what was declared as a definitions file that RabbitMQ and `definitions import` read: exchanges, durable queues that
- * belong to no connection, and their bindings. Arguments that apply without being declared become policies again.
+ * Exports the topology as a definitions file that RabbitMQ and `definitions import` read: exchanges, durable queues that belong
+ * to no connection, and their bindings. Arguments that apply without being declared become policies again.
  */
 
 import { type JsonObject, type Management, queuePolicy } from "@amqp/broker";
@@ -18,8 +18,8 @@ export interface Exported {
   readonly bindings: readonly BindingDefinition[];
 }
 
-/** Names that only a broker gives. */
-const RESERVED = "amq.";
+/** The prefix of names that only the broker may assign. */
+const RESERVED_PREFIX = "amq.";
 
 export async function exportDefinitions(vhost: string, management: Management): Promise<Exported> {
   const { settings } = management;
@@ -37,7 +37,7 @@ export async function exportDefinitions(vhost: string, management: Management): 
   const { items } = await management.queues();
   for (const queue of items) {
     const { name, durable, exclusive, autoDelete, arguments: args } = queue;
-    if (!durable || exclusive || name.startsWith(RESERVED)) continue;
+    if (!durable || exclusive || name.startsWith(RESERVED_PREFIX)) continue;
     const type = settings?.metadata.defaultQueueType === "quorum" ? { "x-queue-type": queue.type } : {};
     queues.push({ vhost, name, durable, auto_delete: autoDelete, arguments: { ...type, ...args } });
     addPolicy(
@@ -49,7 +49,7 @@ export async function exportDefinitions(vhost: string, management: Management): 
   const exchanges: ExchangeDefinition[] = [];
   for (const exchange of management.exchanges()) {
     const { name, kind, durable, autoDelete, internal, arguments: args, alternate } = exchange;
-    if (name.startsWith(RESERVED)) continue;
+    if (name.startsWith(RESERVED_PREFIX)) continue;
     exchanges.push({ vhost, name, type: kind, durable, auto_delete: autoDelete, internal, arguments: args });
     const declared = args["alternate-exchange"];
     addPolicy(

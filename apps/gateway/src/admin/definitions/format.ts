@@ -1,6 +1,6 @@
 /**
- * The definitions file of RabbitMQ (`rabbitmqctl export_definitions`, `GET /api/definitions`): its parts that concern exchanges,
- * queues and bindings. A file of one virtual host names none. What is wrong with its form is told all at once.
+ * The definitions file of RabbitMQ (`rabbitmqctl export_definitions`, `GET /api/definitions`): its parts that concern
+ * exchanges, queues and bindings. A file of one virtual host names none. All format errors are reported together.
  */
 import { isDeepStrictEqual } from "node:util";
 import { type JsonFile, type JsonObject, parseJsonFile } from "@amqp/broker";
@@ -54,11 +54,11 @@ export interface Definitions {
   readonly users: readonly (JsonObject & { readonly name: string })[];
   readonly permissions: readonly (JsonObject & { readonly user: string; readonly vhost: string })[];
   readonly topic_permissions: readonly (JsonObject & { readonly user: string; readonly vhost: string })[];
-  /** How many there are of what is no part of this broker: shovels, … */
+  /** The counts of items that this broker does not support, such as shovels. */
   readonly others: ReadonlyMap<string, number>;
 }
 
-/** What cannot be imported, one line each. */
+/** The reasons why a file cannot be imported, one line each. */
 export class BadDefinitions extends Error {
   readonly problems: readonly string[];
 
@@ -68,8 +68,8 @@ export class BadDefinitions extends Error {
   }
 }
 
-/** What describes the file and its broker, and asks for nothing. */
-const ABOUT: ReadonlySet<string> = new Set([
+/** Keys that only describe the file and its broker, and declare nothing. */
+const METADATA_KEYS: ReadonlySet<string> = new Set([
   "rabbit_version",
   "rabbitmq_version",
   "product_name",
@@ -171,7 +171,8 @@ export function parseDefinitions(text: string, vhost: string): Definitions {
   for (const key of ignored) others.set(key, (others.get(key) ?? 0) + 1);
   const limited = definitions.vhosts.filter(({ limits }: JsonObject) => Object.keys(limits ?? {}).length > 0);
   if (limited.length > 0) others.set("limits of vhosts", limited.length);
-  // RabbitMQ exports what it made or named itself too, such as amq.rabbitmq.log and amq.gen-…, and leaves such queues out again.
+  // RabbitMQ also exports objects that it created or named itself, such as amq.rabbitmq.log and amq.gen-…. Its own import skips
+  // such queues.
   const exchanges = definitions.exchanges.filter((exchange) => exchange.name !== "" && isNamedByClient(exchange));
   const queues = definitions.queues.filter(isNamedByClient);
   const bindings = definitions.bindings.filter(
@@ -209,7 +210,7 @@ function isNamedByClient({ name }: { readonly name: string }): boolean {
   return !name.startsWith("amq.");
 }
 
-/** Of two that differ under one name only one could be made, when much of the file is imported already. */
+/** Finds differing definitions of one name. Otherwise the second would fail after much of the file had been imported. */
 function contradictions(part: string, items: readonly { readonly vhost: string; readonly name: string }[]): string[] {
   const first = new Map<string, object>();
   return items.flatMap((item, at) => {
@@ -229,12 +230,12 @@ function withType(type: string, args: JsonObject): JsonObject {
 function countOthers(file: JsonObject, known: object): Map<string, number> {
   const others = new Map<string, number>();
   for (const [part, value] of Object.entries(file)) {
-    if (part in known || ABOUT.has(part) || !Array.isArray(value)) continue;
+    if (part in known || METADATA_KEYS.has(part) || !Array.isArray(value)) continue;
     for (const item of value as readonly unknown[]) {
       const isClusterId =
         part === "global_parameters" && isObject(item) && /cluster_(id|name|tags)$/.test(String(item.name));
       if (isOperatorPolicy(item) || isClusterId) continue;
-      // Parameters are of shovels, federation, …
+      // Parameters belong to components such as shovels and federation.
       const name =
         part === "parameters" && isObject(item) ? `${String(item.component)} parameters` : part.replaceAll("_", " ");
       others.set(name, (others.get(name) ?? 0) + 1);
@@ -250,7 +251,7 @@ interface Source {
   readonly ignored: string[];
 }
 
-/** One definition; notes what is wrong with it. */
+/** Reads one definition and records its problems. */
 class Reader {
   readonly #item: JsonObject;
   readonly #place: string;

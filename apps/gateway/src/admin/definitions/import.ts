@@ -1,6 +1,6 @@
 /**
- * Imports definitions: first a plan of everything that would be made, there already or refused, then, if nothing is refused, the
- * declarations. Used by the command `definitions import`. It only needs `Management`, so that any front end can use it.
+ * Imports definitions in two phases: a plan marks each item as new, present or refused, and the declarations run only if none
+ * is refused. It needs only `Management`, so any front end can use it.
  */
 import { isPlacementKey, isRefusal, type JsonObject, type Management, type Preview, type Users } from "@amqp/broker";
 import { lackOfRoom, type NamespaceLimits } from "../../http/management/quota.ts";
@@ -17,14 +17,14 @@ export interface Plan {
   readonly queues: readonly Step[];
   readonly bindings: readonly Step[];
   readonly users: readonly Step[];
-  /** Why it cannot be done, one line each; empty if it can. */
+  /** Why the import cannot run, one line each; empty if it can. */
   readonly problems: readonly string[];
-  /** What is different here, and what is left out. */
+  /** Notes on items that behave differently here or are left out. */
   readonly notes: readonly string[];
 }
 
-/** How many declarations are sent at once: the leader takes those of one queue together. */
-const AT_ONCE = 64;
+/** Declarations are sent concurrently because the leader batches those of one queue. */
+const MAX_CONCURRENT_DECLARATIONS = 64;
 
 /**
  * @param manage opens a virtual host; undefined: there can be none of that name
@@ -101,7 +101,7 @@ function withDefaultType(queue: QueueDefinition, definitions: Definitions): Queu
   return type ? { ...queue, arguments: { "x-queue-type": type, ...queue.arguments } } : queue;
 }
 
-/** Declares what is new. Resolves to the refusals, which only changes since the plan can bring. */
+/** Declares the new items. Resolves to the refusals, which occur only if the broker has changed since the plan. */
 export async function runImport(
   plan: Plan,
   done: (steps: number, made: Step | undefined) => void,
@@ -118,8 +118,8 @@ export async function runImport(
         done(finished, refusal === undefined ? step : undefined);
       }
     };
-    await Promise.all(Array.from({ length: AT_ONCE }, worker));
-    // What comes next needs these.
+    await Promise.all(Array.from({ length: MAX_CONCURRENT_DECLARATIONS }, worker));
+    // Later steps depend on these.
     if (refused.length > 0) break;
   }
   return refused;
@@ -163,7 +163,7 @@ class VirtualHostPlan {
         };
         return {
           name: `exchange ${name}${this.#where}`,
-          details: `, ${type}${told(definition.arguments, applied)}`,
+          details: `, ${type}${formatArguments(definition.arguments, applied)}`,
           state: toState(previewer.exchange(name, declaration), applied),
           run: () => management.declareExchange(name, declaration),
         };
@@ -178,7 +178,7 @@ class VirtualHostPlan {
         };
         return {
           name: `queue ${name}${this.#where}`,
-          details: told(definition.arguments, applied),
+          details: formatArguments(definition.arguments, applied),
           state: toState(previewer.queue(name, declaration), applied),
           run: async () => {
             const made = await management.declareQueue(name, declaration);
@@ -207,21 +207,21 @@ class VirtualHostPlan {
           return toState(to === "queue" ? previewer.binding(binding, type) : previewer.exchangeBinding(between, type));
         };
         const run: Step["run"] = () => (to === "queue" ? management.bind(binding) : management.bindExchange(between));
-        return { name, details: told(args), state: state(), run };
+        return { name, details: formatArguments(args), state: state(), run };
       }),
     };
   }
 }
 
-/** A refused argument that nobody declared is the policy's. */
+/** A refused argument that the declaration lacks came from the policy. */
 function toState(preview: Preview, { policy, arguments: applied }: Applied = { arguments: {} }): Step["state"] {
   if (!isRefusal(preview)) return preview;
   const isPolicy = Object.keys(applied).some((name) => preview.text.includes(`'${name}'`));
   return { refused: isPolicy ? `policy ${policy}: ${preview.text}` : preview.text };
 }
 
-/** Arguments, and those of the policy that gives them. */
-function told(args: JsonObject, { policy, arguments: applied }: Applied = { arguments: {} }): string {
+/** Formats the declared arguments, and those that a policy adds. */
+function formatArguments(args: JsonObject, { policy, arguments: applied }: Applied = { arguments: {} }): string {
   const list = (all: JsonObject): string =>
     Object.entries(all)
       .map(([name, value]) => `${name}=${typeof value === "object" ? JSON.stringify(value) : String(value)}`)

@@ -1,12 +1,12 @@
 /**
- * Without the RabbitMQ profile: policies as arguments of the queues and exchanges that they match. Of several that match the one with the highest
- * priority applies. They are arguments that a client's declaration need not have, so that clients go on declaring as before.
+ * Without the RabbitMQ profile, policies become arguments of the queues and exchanges that they match; the matching policy with
+ * the highest priority applies. A client's declaration may omit these arguments, so clients can declare as before.
  */
 import { isPlacementKey, type JsonObject } from "@amqp/broker";
 import { matchNames } from "../../patterns.ts";
 import type { PolicyDefinition } from "./format.ts";
 
-/** What a policy asks of a queue or an exchange. */
+/** The arguments that a policy gives a queue or an exchange. */
 export interface Applied {
   /** Absent: none matches. */
   readonly policy?: string;
@@ -14,16 +14,16 @@ export interface Applied {
 }
 
 /** Keys of policies for queues whose argument holds a number: the lower one applies. */
-const NUMBERS: ReadonlySet<string> = new Set([
+const NUMERIC_KEYS: ReadonlySet<string> = new Set([
   "message-ttl",
   "expires",
   "max-length",
   "max-length-bytes",
   "delivery-limit",
 ]);
-const OF_EXCHANGES: ReadonlySet<string> = new Set(["alternate-exchange"]);
+const EXCHANGE_KEYS: ReadonlySet<string> = new Set(["alternate-exchange"]);
 
-/** A delivery limit below zero is none. */
+/** A negative delivery limit means no limit. */
 function toLimit(value: unknown): number {
   const limit = Number(value);
   return limit < 0 ? Number.POSITIVE_INFINITY : limit;
@@ -37,8 +37,8 @@ export class Policies {
   }
 
   /**
-   * @param names of all queues and exchanges that will be asked for
-   * @param problems what is wrong with policies is added here
+   * @param names all queues and exchanges that will be looked up
+   * @param problems receives the errors of invalid policies
    */
   static async read(
     policies: readonly PolicyDefinition[],
@@ -62,7 +62,7 @@ export class Policies {
     );
   }
 
-  /** What applies to a queue that is declared with these arguments. */
+  /** The policy arguments for a queue that is declared with these arguments. */
   ofQueue(vhost: string, name: string, declared: JsonObject): Applied {
     const type = declared["x-queue-type"] ?? "classic";
     const policy = this.#find(vhost, name, [
@@ -74,11 +74,11 @@ export class Policies {
     if (policy === undefined) return { arguments: {} };
     const applied: Record<string, unknown> = {};
     for (const [key, value] of Object.entries(policy.definition)) {
-      if (isPlacementKey(key) || OF_EXCHANGES.has(key)) continue;
+      if (isPlacementKey(key) || EXCHANGE_KEYS.has(key)) continue;
       const own = declared[`x-${key}`];
-      // An argument goes before a policy.
+      // A declared argument takes precedence over a policy.
       if (own === undefined) applied[`x-${key}`] = value;
-      else if (NUMBERS.has(key) && toLimit(value) < toLimit(own)) applied[`x-${key}`] = value;
+      else if (NUMERIC_KEYS.has(key) && toLimit(value) < toLimit(own)) applied[`x-${key}`] = value;
     }
     return { policy: policy.name, arguments: applied };
   }
@@ -86,7 +86,7 @@ export class Policies {
   ofExchange(vhost: string, name: string, declared: JsonObject): Applied {
     const policy = this.#find(vhost, name, ["all", "exchanges"]);
     if (policy === undefined) return { arguments: {} };
-    const asked = Object.entries(policy.definition).filter(([key]) => OF_EXCHANGES.has(key) && !(key in declared));
+    const asked = Object.entries(policy.definition).filter(([key]) => EXCHANGE_KEYS.has(key) && !(key in declared));
     return { policy: policy.name, arguments: Object.fromEntries(asked) };
   }
 

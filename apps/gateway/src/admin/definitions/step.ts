@@ -6,7 +6,7 @@ export interface Step {
   readonly name: string;
   /** Its arguments, and the policy that gives them. */
   readonly details: string;
-  /** `new`: it would be made. `present`: it is there, as declared. */
+  /** `new`: the import would create the item. `present`: it already exists as declared. */
   readonly state: "new" | "present" | { readonly refused: string };
   run(): Promise<Pick<Refusal, "text"> | undefined>;
 }

@@ -47,25 +47,25 @@ function parse<T>({ path, from }: NamedFile, what: string, how: string, read: ()
   }
 }
 
-/** Follows the files of a certificate that is served. */
+/** Watches the files of a served certificate. */
 export class CertificateWatch {
   readonly #files: TlsConfig;
   readonly #log: Logger;
   readonly #serve: (certificate: TlsOptions) => void;
   readonly #timer: NodeJS.Timeout;
   #seen = "";
-  #looking: Promise<void> | undefined;
+  #polling: Promise<void> | undefined;
 
-  /** @param serve takes the new certificate for the connections to come; throws where it cannot be served */
+  /** @param serve installs the certificate for new connections; throws if it is unusable */
   private constructor(files: TlsConfig, log: Logger, serve: (certificate: TlsOptions) => void) {
     this.#files = files;
     this.#log = log;
     this.#serve = serve;
-    this.#timer = setInterval(() => void this.#look(), POLL_INTERVAL_MS);
+    this.#timer = setInterval(() => void this.#poll(), POLL_INTERVAL_MS);
     this.#timer.unref();
   }
 
-  /** Follows the files from now on; `certificate` is what is served now. */
+  /** Starts watching the files. `certificate` is the one currently served. */
   static async start(
     files: TlsConfig,
     certificate: TlsOptions,
@@ -74,13 +74,13 @@ export class CertificateWatch {
   ): Promise<CertificateWatch> {
     const watch = new CertificateWatch(files, log, serve);
     watch.#seen = await fingerprint(files);
-    tell(log, certificate, "the certificate is read");
+    logCertificate(log, certificate, "the certificate is read");
     return watch;
   }
 
-  /** Reads the files now, changed or not. Never rejects: what cannot be served is logged, and the old one stays. */
+  /** Reads the files even if they are unchanged. Never rejects: an unusable certificate is logged, and the old one stays. */
   async reload(): Promise<void> {
-    await this.#looking;
+    await this.#polling;
     this.#seen = await fingerprint(this.#files);
     await this.#read();
   }
@@ -89,11 +89,11 @@ export class CertificateWatch {
     clearInterval(this.#timer);
   }
 
-  async #look(): Promise<void> {
-    if (this.#looking !== undefined) return;
-    this.#looking = this.#readChanged();
-    await this.#looking;
-    this.#looking = undefined;
+  async #poll(): Promise<void> {
+    if (this.#polling !== undefined) return;
+    this.#polling = this.#readChanged();
+    await this.#polling;
+    this.#polling = undefined;
   }
 
   async #readChanged(): Promise<void> {
@@ -107,7 +107,7 @@ export class CertificateWatch {
     try {
       const certificate = await readCertificate(this.#files);
       this.#serve(certificate);
-      tell(this.#log, certificate, "reloaded the certificate for new connections");
+      logCertificate(this.#log, certificate, "reloaded the certificate for new connections");
     } catch (error) {
       // Only one file of the pair may have been written so far; writing the other triggers another reload.
       const why = error instanceof Error ? error.message : String(error);
@@ -123,7 +123,7 @@ async function fingerprint({ cert, key, ca }: TlsConfig): Promise<string> {
   return states.map((state) => (state ? `${state.ino} ${state.size} ${state.mtimeMs}` : "none")).join(",");
 }
 
-function tell(log: Logger, { cert }: TlsOptions, what: string): void {
+function logCertificate(log: Logger, { cert }: TlsOptions, what: string): void {
   const { subject, validTo, fingerprint256 } = new X509Certificate(cert);
   const left = Date.parse(validTo) - Date.now();
   const fields = { subject: subject?.replaceAll("\n", ", "), validTo, fingerprint: fingerprint256 };

@@ -1,12 +1,10 @@
 /**
- * Certificates for development: an authority of this machine's own, made when it is first asked for, and a server certificate that it
- * signs. Clients trust it by one environment variable, and so those that insist on TLS need no change of their code.
+ * Certificates for development: a local CA, created on first use, and a server certificate that it signs. Clients trust the CA
+ * through one environment variable, so those that insist on TLS need no code change.
  *
  *   <folder>/authority.pem   the authority with its key; whoever reads it can pretend to be any server to those who trust it
  *   <folder>/ca.pem          its certificate alone: what clients trust. It stays the same for ten years
- *   <folder>/server.pem      the server's certificate and key, made anew when it ends or lacks a name
- *
- * Used by boot.ts. Separate because everywhere else certificates come from somebody else (certificate.ts).
+ *   <folder>/server.pem      the server's certificate and key, renewed when it expires or lacks a name
  */
 import { generateKeyPairSync, randomBytes, X509Certificate } from "node:crypto";
 import { link, readFile, rename, rm, writeFile } from "node:fs/promises";
@@ -19,19 +17,19 @@ import { isAddress } from "../../config/values.ts";
 import { makeFolder } from "../../make-folder.ts";
 import type { Logger } from "../../telemetry/log.ts";
 
-const DAY = 24 * 3_600_000;
+const DAY_MS = 24 * 3_600_000;
 const AUTHORITY_DAYS = 3650;
-/** Apple's systems take no longer ones. */
+/** Apple's systems reject certificates with a longer validity. */
 const SERVER_DAYS = 825;
-/** It is made anew so many days before it ends. */
-const SPARE_DAYS = 30;
+/** The server certificate is renewed this many days before it expires. */
+const RENEW_BEFORE_DAYS = 30;
 
-/** Makes what is missing. @throws BootError */
+/** Creates the missing files. @throws BootError */
 export async function ensureCertificate({ ca, server, names }: DevelopmentTls, log: Logger): Promise<void> {
   const authorityFile = join(dirname(ca), "authority.pem");
   try {
     makeFolder(dirname(ca), 0o700);
-    // A few milliseconds that a start without certificates does not pay.
+    // Loaded on demand, which saves a start without certificates a few milliseconds.
     const { default: forge } = await import("node-forge");
     let authority = await read(authorityFile);
     if (authority === undefined) {
@@ -61,7 +59,7 @@ function isGood(server: string | undefined, authority: X509Certificate, names: r
   const certificate = new X509Certificate(server);
   const hasName = (name: string): boolean =>
     (isAddress(name) ? certificate.checkIP(name) : certificate.checkHost(name)) !== undefined;
-  const isLasting = Date.parse(certificate.validTo) - Date.now() > SPARE_DAYS * DAY;
+  const isLasting = Date.parse(certificate.validTo) - Date.now() > RENEW_BEFORE_DAYS * DAY_MS;
   return isLasting && certificate.verify(authority.publicKey) && names.every(hasName);
 }
 
@@ -123,8 +121,8 @@ function prepare(forge: Forge, publicKey: pki.rsa.PublicKey, days: number): pki.
   // A number that is positive in DER.
   certificate.serialNumber = `01${randomBytes(15).toString("hex")}`;
   // Clocks of virtual machines are behind now and then.
-  certificate.validity.notBefore = new Date(Date.now() - DAY);
-  certificate.validity.notAfter = new Date(Date.now() + (days - 1) * DAY);
+  certificate.validity.notBefore = new Date(Date.now() - DAY_MS);
+  certificate.validity.notAfter = new Date(Date.now() + (days - 1) * DAY_MS);
   return certificate;
 }
 
@@ -138,14 +136,14 @@ async function read(file: string): Promise<string | undefined> {
   }
 }
 
-/** Nobody sees half of it. */
+/** Replaces the file atomically. */
 async function replace(file: string, text: string, mode: number): Promise<void> {
   const draft = `${file}.${randomBytes(4).toString("hex")}`;
   await writeFile(draft, text, { mode });
   await rename(draft, file);
 }
 
-/** Of several gateways that start together the first one's counts. */
+/** If several gateways start together, the first one's file wins. */
 async function writeOnce(file: string, text: string): Promise<void> {
   const draft = `${file}.${randomBytes(4).toString("hex")}`;
   await writeFile(draft, text, { mode: 0o600 });

@@ -1,7 +1,4 @@
-/**
- * What the management API answers, in the forms of RabbitMQ's: a status with a JSON body, or an error with `error` and `reason`.
- * Used by every file of this folder.
- */
+/** The responses of the management API in RabbitMQ's format: a status with a JSON body, or an error with `error` and `reason`. */
 import type { Refusal } from "@amqp/broker";
 
 export interface Answer {
@@ -41,7 +38,7 @@ export function badRequest(reason: string): Failure {
   return new Failure(400, "bad_request", reason);
 }
 
-/** What a client of AMQP would have been told. */
+/** The HTTP error for an AMQP refusal. */
 export function refused({ code, text }: Refusal): Failure {
   if (code === 404) return notFound(text);
   return code === 403 ? new Failure(403, "not_authorised", text) : badRequest(text);

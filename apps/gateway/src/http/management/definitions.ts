@@ -15,7 +15,7 @@ import type { Session } from "./sessions.ts";
 /** Proxies limit the size of headers; the log has all notes. */
 const MAX_NOTES_CHARS = 2_000;
 
-/** Of all virtual hosts that the user may use, or of one: then they do not name it, so that another one can import them. */
+/** Exports all virtual hosts that the user may use, or one. The export of one omits its name, so another can import it. */
 export async function writeDefinitions(
   session: Session,
   { about: { version }, broker }: UsersApi & { readonly about: About },
@@ -39,7 +39,7 @@ export async function writeDefinitions(
   });
 }
 
-/** Changes nothing unless all of it can be done. The path's virtual host is that of items that name none. */
+/** Imports all items or none. Items without a virtual host get the one in the path. */
 export async function readDefinitions(
   { session, body, audit, names: [vhost = "/"] }: ApiRequest,
   { auth, log, broker, limits }: Api,

@@ -1,9 +1,9 @@
 /**
- * The management listener: RabbitMQ's HTTP API under `/api/`, and the page that is built on it.
+ * The management listener: RabbitMQ's HTTP API under `/api/`, and the page built on it. It is in the gateway because the
+ * packages register no HTTP route (HIP §7).
  *
- * Whoever asks logs in as over AMQP, with each request. Nothing that a browser sends by itself is a login, so another site has
- * nothing to abuse; where no password is needed, a port of this machine answers to this machine's names only. It is the
- * application's: the packages register no HTTP route (HIP §7). Used by boot.ts.
+ * Each request carries a login, checked as over AMQP. Nothing that a browser sends automatically counts as one, so other sites
+ * cannot abuse it. If no password is needed, a loopback port answers only to this machine's host names.
  */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
@@ -40,9 +40,9 @@ import { Sampler } from "./sampler.ts";
 import { Sessions } from "./sessions.ts";
 
 const LIMITS = { connections: 1_000, requestTimeout: 30_000 };
-/** How often it is looked whether NATS is away while an answer takes its time, milliseconds. */
-const LOOK = 100;
-const AWAY = "NATS is disconnected: try again when it is back; a change may still be made then";
+/** How often a pending request checks whether NATS is disconnected. */
+const DISCONNECT_POLL_MS = 100;
+const DISCONNECTED_REASON = "NATS is disconnected: try again when it is back; a change may still be made then";
 const READ_ONLY = "the management API is read-only: unset AMQP_MANAGEMENT_READ_ONLY, or use the command line";
 const LINES_TYPE = "application/x-ndjson";
 const COMMON_HEADERS = { "cache-control": "no-store", "x-content-type-options": "nosniff" } as const;
@@ -165,7 +165,7 @@ export class ManagementListener {
   /** @throws Failure */
   #checkHost({ headers }: IncomingMessage): void {
     const host = URL.parse(`http://${headers.host}`)?.hostname ?? "";
-    // A name that somebody else has made to mean this machine is that of a foreign page.
+    // A foreign host name that resolves to this machine belongs to a foreign page (DNS rebinding).
     if (!isLoopback(this.#host) || isLoopback(host.replace(/^\[|\]$/g, "")) || host === this.#publicUrl?.hostname)
       return;
     const remedy = `ask for localhost, not for ${host}, or name a proxy's address in AMQP_MANAGEMENT_URL`;
@@ -174,7 +174,7 @@ export class ManagementListener {
 
   /** @throws Failure */
   #checkOrigin({ headers }: IncomingMessage): void {
-    // A browser adds the login that its user typed into its dialog to what other sites ask for too.
+    // A browser also adds the login from its password dialog to requests that other sites make.
     const { origin } = headers;
     const isForeign =
       origin !== undefined && origin !== this.#publicUrl?.origin && URL.parse(origin)?.host !== headers.host;
@@ -194,7 +194,7 @@ export class ManagementListener {
     query: URLSearchParams,
   ): Promise<Answer> {
     const { method = "GET", headers, socket } = request;
-    // Without a login: the page tells its users by it what to log in with.
+    // Needs no login: the page uses it to tell users which credentials to enter.
     if (method === "GET" && path === "auth") return ok({ mode: this.#api.auth });
     const peer = `${socket.remoteAddress}:${socket.remotePort}`;
     const ended = new AbortController();
@@ -206,7 +206,7 @@ export class ManagementListener {
     };
     const answering = this.#sessions.run(headers.authorization, peer, async (login) => {
       const { handler, names, route } = findRoute(method, path);
-      // The proxy's word, or the client's own: it is logged, and decides nothing.
+      // A proxy or the client itself sets this header, so it is only logged.
       const forwardedFor = this.#publicUrl && headers["x-forwarded-for"];
       const audit = (change: object): void =>
         this.#log.info({ user: login.user, peer, forwardedFor, ...change }, "audit");
@@ -232,13 +232,13 @@ export class ManagementListener {
     return await this.#unlessAway(answering);
   }
 
-  /** What is known here is answered at once. What is not comes from NATS, and who waits for that learns that it is away. */
+  /** Local state is answered at once. A request that waits for NATS fails with 503 while NATS is disconnected. */
   async #unlessAway(answering: Promise<Answer>): Promise<Answer> {
     let look: NodeJS.Timeout | undefined;
     const away = new Promise<never>((_, reject) => {
       look = setInterval(() => {
-        if (this.#api.broker.isAway) reject(new Failure(503, "internal_server_error", AWAY));
-      }, LOOK);
+        if (this.#api.broker.isAway) reject(new Failure(503, "internal_server_error", DISCONNECTED_REASON));
+      }, DISCONNECT_POLL_MS);
     });
     return await Promise.race([answering, away]).finally(() => clearInterval(look));
   }
@@ -250,7 +250,7 @@ export class ManagementListener {
       const [status, kind] = FAILURES[error.failure];
       return { status, body: { error: kind, reason: error.message } };
     }
-    // What the codec says of values that AMQP cannot carry.
+    // The codec throws these for values that AMQP cannot carry.
     if (error instanceof RangeError || (error instanceof Error && error.name === "CodecError"))
       return { status: 400, body: { error: "bad_request", reason: error.message } };
     if (error instanceof NotStored) return { status: 503, body: { error: "not_stored", reason: error.message } };
@@ -258,7 +258,8 @@ export class ManagementListener {
     if (limit !== undefined)
       return { status: 507, body: { error: "resource_error", reason: `a limit of NATS is reached: ${limit}` } };
     this.#log.error({ err: error, method, url }, "a request to the management API failed");
-    // What the broker throws where JetStream fails says whether that was a time-out or known at once, as while it is disconnected.
+    // The broker's JetStream errors have a `timeout` flag: true after a timeout, false for an immediate failure such as a
+    // disconnect.
     const isUnavailable = error instanceof Error && typeof (error as { timeout?: unknown }).timeout === "boolean";
     const reason = isUnavailable ? "NATS does not answer: try again" : "an error of the gateway: see its log";
     return { status: isUnavailable ? 503 : 500, body: { error: "internal_server_error", reason } };

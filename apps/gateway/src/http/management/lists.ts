@@ -1,21 +1,18 @@
-/**
- * Lists as the query of a request wants them: filtered by name, sorted, in pages, with some columns only. Names and forms are
- * those of RabbitMQ's HTTP API.
- */
+/** Filters, sorts and pages lists and selects their columns, by the query parameters of RabbitMQ's HTTP API. */
 import { matchNames } from "../../patterns.ts";
 import { badRequest, Failure } from "./answer.ts";
 
 type Item = Readonly<Record<string, unknown>>;
 
 const PAGE_SIZE = 100;
-const LARGEST_PAGE = 500;
+const MAX_PAGE_SIZE = 500;
 /** Together they tell an item of a list from any other; the last three are those of bindings. */
-const NAMES = ["vhost", "name", "source", "destination", "routing_key"];
+const IDENTITY_FIELDS = ["vhost", "name", "source", "destination", "routing_key"];
 
-/** A field that takes a while to find out: only those who name it get it. */
+/** A field that is slow to compute, and so is added only if the query names it. */
 export interface Costly {
   readonly field: string;
-  /** The same items in the same order, with it. */
+  /** Returns the same items in the same order, with the field. */
   readonly add: (items: readonly Item[]) => Promise<readonly Item[]>;
 }
 
@@ -33,7 +30,7 @@ export async function toList(all: readonly Item[], query: URLSearchParams, costl
     columns.length === 0 ? items : items.map((item) => pickColumns(item, columns));
   if (page === undefined) return pick(await complete(sorted));
   const size = integerOf(query, "page_size") ?? PAGE_SIZE;
-  if (size > LARGEST_PAGE) throw badRequest(`page_size is ${size}: it is at most ${LARGEST_PAGE}`);
+  if (size > MAX_PAGE_SIZE) throw badRequest(`page_size is ${size}: it is at most ${MAX_PAGE_SIZE}`);
   const pages = Math.max(1, Math.ceil(sorted.length / size));
   if (page > pages) {
     const reason = `page out of range, page: ${page} page size: ${size} len: ${sorted.length}`;
@@ -81,7 +78,7 @@ async function filter(items: readonly Item[], query: URLSearchParams): Promise<r
   return items.filter((_, place) => found.has(names[place] ?? ""));
 }
 
-/** By names where nothing else is asked for, or is alike: pages then repeat nothing and leave nothing out, whichever gateway answers. */
+/** Names are the default order and break ties, so pages neither repeat nor omit items, whichever gateway answers. */
 function sort(items: readonly Item[], by: string | null, isReversed: boolean): readonly Item[] {
   const path = by?.split(".") ?? [];
   const keys = new Map(path.length === 0 ? [] : items.map((item) => [item, valueAt(item, path)]));
@@ -90,14 +87,14 @@ function sort(items: readonly Item[], by: string | null, isReversed: boolean): r
 }
 
 function compareNames(a: Item, b: Item): number {
-  for (const field of NAMES) {
+  for (const field of IDENTITY_FIELDS) {
     const order = compare(a[field], b[field]);
     if (order !== 0) return order;
   }
   return 0;
 }
 
-/** What is absent comes first. */
+/** Absent values sort first. */
 function compare(a: unknown, b: unknown): number {
   if (a === b) return 0;
   if (a === undefined || a === null) return -1;

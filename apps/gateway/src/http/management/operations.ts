@@ -1,7 +1,6 @@
 /**
- * What the management API changes: declarations, deletions, bindings; and messages that are published, read or purged.
- *
- * Used by routes.ts. Each is the operation of AMQP, with its refusals.
+ * The operations of the management API: declare, delete, bind, publish, get and purge. Each is the AMQP operation, with the
+ * same refusals.
  */
 import { isRefusal, type ManagedMessage, type Management } from "@amqp/broker";
 import { type Answer, badRequest, Failure, NO_CONTENT, notFound, ok, refused, unlessRefused } from "./answer.ts";
@@ -171,7 +170,7 @@ export async function publish(management: Management, exchange: string, body: Bo
   return ok(unlessRefused(await management.publish({ exchange, routingKey, properties, body: payload })));
 }
 
-const GET_MOST = 10_000;
+const MAX_GET_MESSAGES = 10_000;
 
 const ACK_MODES = {
   ack_requeue_true: "requeue",
@@ -184,7 +183,7 @@ export async function get(management: Management, queue: string, body: Body): Pr
   const mode = text(body, "ackmode", "ack_requeue_true");
   if (!Object.hasOwn(ACK_MODES, mode))
     throw badRequest(`ackmode is ${JSON.stringify(mode)}: use ${Object.keys(ACK_MODES).join(", ")}`);
-  const most = count({ count: 1, ...body }, "count", { least: 1, most: GET_MOST });
+  const most = count({ count: 1, ...body }, "count", { least: 1, most: MAX_GET_MESSAGES });
   const messages = await management.get(queue, most, ACK_MODES[mode as keyof typeof ACK_MODES]);
   if (isRefusal(messages)) throw refused(messages);
   return ok(messages.map((message) => ({ ...toItem(message, body), message_count: message.left })));

@@ -1,8 +1,6 @@
 /**
- * The files of the management page, as apps/console/build.mjs has made them. Nothing is loaded from elsewhere, and the browser is told to
- * see to that: a name that got into the page as markup could load, run or send nothing.
- *
- * Files are read and compressed when they are first asked for. Used by listener.ts.
+ * Serves the files of the management page, which apps/console/build.mjs builds. They are read and compressed on first request.
+ * The content security policy allows no other source, so a name injected as markup could not load, run or send anything.
  */
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";

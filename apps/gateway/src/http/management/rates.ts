@@ -1,7 +1,4 @@
-/**
- * How fast counts rise: they are remembered when they are asked for, and compared with what they were some seconds before.
- * Nothing is sampled while nobody looks. Used by reports.ts.
- */
+/** Computes rates by comparing counters with their values of a few seconds earlier. Counters are sampled only on request. */
 
 type Counts = Readonly<Record<string, number>>;
 
@@ -10,31 +7,31 @@ interface Sample {
   readonly counts: Counts;
 }
 
-/** Milliseconds over which a rate is taken, and the least. */
-const WINDOW = 5_000;
-const LEAST = 500;
-/** Who asks more seldom gets no rate: the counts of a gateway that has gone are missing by then. */
-const FORGET = 120_000;
-const MOST = 1_000;
+/** The usual and the shortest interval over which a rate is computed. */
+const RATE_WINDOW_MS = 5_000;
+const MIN_INTERVAL_MS = 500;
+/** An older sample gives no rate: the counters of a gateway that has stopped are missing by then. */
+const MAX_SAMPLE_AGE_MS = 120_000;
+const MAX_SERIES = 1_000;
 
 export class Rates {
   readonly #samples: Map<string, Sample[]> = new Map<string, Sample[]>();
 
-  /** How much each count has risen a second. `of` tells whose counts these are. */
+  /** The increase of each counter per second. `of` identifies the set of counters. */
   of(of: string, counts: Counts, now: number = performance.now()): Counts {
     const samples = this.#samples.get(of) ?? [];
-    // The newest of the old ones stays to compare with.
-    while (samples[1] !== undefined && now - samples[1].at >= WINDOW) samples.shift();
+    // Keep the newest sample outside the window as the baseline.
+    while (samples[1] !== undefined && now - samples[1].at >= RATE_WINDOW_MS) samples.shift();
     const [first] = samples;
     const seconds = first === undefined ? 0 : (now - first.at) / 1000;
-    const isFit = first !== undefined && seconds * 1000 >= LEAST && seconds * 1000 < FORGET;
+    const isFit = first !== undefined && seconds * 1000 >= MIN_INTERVAL_MS && seconds * 1000 < MAX_SAMPLE_AGE_MS;
     const latest = samples.at(-1);
-    if (latest === undefined || now - latest.at >= LEAST) samples.push({ at: now, counts });
+    if (latest === undefined || now - latest.at >= MIN_INTERVAL_MS) samples.push({ at: now, counts });
     this.#samples.delete(of);
     this.#samples.set(of, samples);
-    if (this.#samples.size > MOST) this.#samples.delete(this.#samples.keys().next().value ?? "");
+    if (this.#samples.size > MAX_SERIES) this.#samples.delete(this.#samples.keys().next().value ?? "");
     const rise = (name: string, count: number): number =>
-      // They fall where a gateway has gone.
+      // Counters fall when a gateway stops.
       isFit ? Math.max(0, (count - (first.counts[name] ?? 0)) / seconds) : 0;
     return Object.fromEntries(Object.entries(counts).map(([name, count]) => [name, round(rise(name, count))]));
   }

@@ -1,7 +1,6 @@
 /**
- * What a user may see, as RabbitMQ's HTTP API shows it: the same names of fields, without those that this broker has nothing for.
- *
- * A virtual host that is not named means all that the user may use. Used by routes.ts.
+ * The reports of the management API, with RabbitMQ's field names, omitting fields that do not apply to this broker. Without a
+ * named virtual host, a report covers all that the user may use.
  */
 
 import {
@@ -103,8 +102,8 @@ function toQueue(queue: QueueItem, vhost: string, history: QueueHistory): Item {
   };
 }
 
-/** Queues whose oldest message is looked for at a time: those with the most messages. */
-const AGES = 500;
+/** Message ages are looked up for at most this many queues: the longest ones. */
+const MAX_AGE_LOOKUPS = 500;
 
 /** `message_age`: how long the oldest message has been in the queue, seconds. Absent where there is none. */
 export function agesOf(session: Session): Costly {
@@ -112,7 +111,7 @@ export function agesOf(session: Session): Costly {
     const longest = queues
       .filter(({ messages }) => Number(messages) > 0)
       .sort((a, b) => Number(b.messages) - Number(a.messages))
-      .slice(0, AGES);
+      .slice(0, MAX_AGE_LOOKUPS);
     const now = Date.now();
     const ages = new Map<Item, number>();
     const ofVhost = async (vhost: string): Promise<void> => {
@@ -204,7 +203,7 @@ async function queueNames(management: Management): Promise<readonly string[]> {
   return (await management.queues(ALLOW_UNCOUNTED)).items.map(({ name }) => name);
 }
 
-/** What names a binding among those of an exchange and a queue: its key, and its arguments if it has any. */
+/** Identifies a binding between an exchange and a queue: its key, and its arguments if it has any. */
 export function propertiesKey(key: string, args: object): string {
   const isPlain = Object.keys(args).length === 0;
   const escaped = encodeURIComponent(key).replaceAll("~", "%7E");
@@ -358,7 +357,7 @@ function toConsumer(consumer: ConsumerReport, connection: ConnectionReport, conn
 
 // --- the whole ---
 
-/** Of all virtual hosts that the user may use; a process once, also where several of them are on it. */
+/** The gateways of all virtual hosts that the user may use. A process that serves several counts once. */
 async function gateways(session: Session): Promise<readonly GatewayReport[]> {
   const all = await opened(session, undefined);
   return (await Promise.all(all.map(([, { inspector }]) => inspector.gateways()))).flatMap(({ items }) => items);
@@ -427,7 +426,7 @@ export async function overview(session: Session, rates: Rates, { version, cluste
     reports.reduce((sum, report) => sum + report[of], 0);
   return {
     management_version: version,
-    // Tools compare it with the RabbitMQ that they know.
+    // Tools compare this with the RabbitMQ versions that they know.
     rabbitmq_version: "4.0.0",
     product_name: "amqp",
     product_version: version,

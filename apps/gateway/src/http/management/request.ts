@@ -1,4 +1,4 @@
-/** What a handler of the management API is given. */
+/** The arguments of a management API handler. */
 import type { RunningBroker } from "@amqp/broker";
 import type { AuthConfig } from "../../config/config.ts";
 import type { Logger } from "../../telemetry/log.ts";
@@ -12,7 +12,7 @@ import type { Session } from "./sessions.ts";
 
 export interface ApiRequest {
   readonly session: Session;
-  /** What stands for the `*` of the path, decoded. */
+  /** The decoded values of the path's `*` parts. */
   readonly names: readonly string[];
   readonly query: URLSearchParams;
   readonly body: Body;

@@ -55,7 +55,7 @@ const listensOn: Handler = ({ names: [text] }, { about: { listeners } }) => {
     : { status: 503, body: { ...NO_LISTENER, missing: port, ports } };
 };
 
-/** What RabbitMQ's tools call the protocols that the port of AMQP speaks. */
+/** RabbitMQ's names for the protocols of the AMQP port. */
 const AMQP = ["amqp", "amqp091", "amqp10"];
 
 const speaks: Handler = ({ names: [protocol = ""] }, { about: { listeners } }) => {
@@ -91,7 +91,7 @@ const ROUTES: Readonly<Record<string, Handler>> = {
     const [{ inspector }, { id, user }] = await reports.findConnection(session, name);
     if (session.record?.tags.includes("administrator") === false && user !== session.user)
       throw new Failure(403, "not_authorised", "closing another user's connection needs the tag administrator");
-    // NATS has no permission for this, and RabbitMQ lets only administrators close those of others.
+    // NATS has no permission for this, and RabbitMQ lets only administrators close other users' connections.
     if (auth === "nats" && user !== session.user)
       throw new Failure(
         403,
@@ -254,7 +254,7 @@ const TABLE: readonly Route[] = Object.entries(ROUTES).map(([route, handler]) =>
   return { method, parts: path.split("/"), handler };
 });
 
-/** What a request is answered by, and the names in its path. `path` is what follows `/api/`. @throws Failure */
+/** Finds a request's handler and the names in its path. `path` is the part after `/api/`. @throws Failure */
 export function findRoute(
   method: string,
   path: string,

@@ -1,17 +1,15 @@
 /**
- * Who asks: logins by `Authorization`, as AMQP has them, and the virtual hosts that each may manage.
- *
- * A login costs a question to NATS or a signature, and a virtual host may have to be opened: both are kept for a while after the
- * last request. Used by listener.ts.
+ * The logins of the management API, from `Authorization`, and the virtual hosts that each has opened. A login costs a NATS
+ * request or a signature check, so both are cached for a while after the last request.
  */
 import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import { type BrokerManagement, isLoginRefused, type Management, type ManagementUser } from "@amqp/broker";
 import { Failure, notFound } from "./answer.ts";
 
-/** Milliseconds after the last request. */
-const LINGER = 30_000;
-const MOST = 1_000;
+/** How long a session is kept after its last request. */
+const SESSION_IDLE_TIMEOUT_MS = 30_000;
+const MAX_SESSIONS = 1_000;
 
 /** A user with the virtual hosts that it has used. */
 export class Session {
@@ -109,10 +107,7 @@ export class Sessions {
     this.#broker = broker;
   }
 
-  /**
-   * Does something for whoever that header names.
-   * @throws Failure 401
-   */
+  /** Runs `work` in the session of the user that the header names. @throws Failure 401 */
   async run<T>(authorization: string | undefined, peer: string, work: (session: Session) => Promise<T>): Promise<T> {
     const login = readAuthorization(authorization);
     if (login === undefined) throw new Failure(401, "not_authorized", "Login failed");
@@ -131,7 +126,7 @@ export class Sessions {
       if (this.#entries.get(key) === entry) this.#entries.delete(key);
       return await this.run(authorization, peer, work);
     } finally {
-      if (--entry.uses === 0) entry.timer = setTimeout(() => this.#end(key, entry), LINGER).unref();
+      if (--entry.uses === 0) entry.timer = setTimeout(() => this.#end(key, entry), SESSION_IDLE_TIMEOUT_MS).unref();
     }
   }
 
@@ -148,7 +143,7 @@ export class Sessions {
     this.#entries.set(key, entry);
     session.catch(() => this.#entries.delete(key));
     for (const [other, unused] of this.#entries) {
-      if (this.#entries.size <= MOST) break;
+      if (this.#entries.size <= MAX_SESSIONS) break;
       if (unused.uses === 0 && unused !== entry) void this.#end(other, unused);
     }
     return entry;

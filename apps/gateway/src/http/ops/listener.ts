@@ -6,8 +6,8 @@
  *     GET /metrics   Prometheus's text format; ?prefix=rabbitmq for RabbitMQ's own names
  *     GET /metrics/per-object   the same, with the numbers of each queue
  *
- * It opens before anything else is started and closes last, so that a gateway that starts or stops says so. Used by boot.ts.
- * It is the application's: the packages register no HTTP route (HIP §7).
+ * It opens before anything else is started and closes last, so that a gateway that starts or stops says so. It is in the
+ * gateway because the packages register no HTTP route (HIP §7).
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { OpsConfig } from "../../config/config.ts";
@@ -18,10 +18,10 @@ import { targetOf } from "../target.ts";
 import { PREFIX, toText } from "./metrics.ts";
 import { type Detail, processMetrics, type Report } from "./report.ts";
 
-/** Where the gateway stands, beside what its processes report. */
+/** The gateway's lifecycle stage. */
 type Stage = "starting" | "serving" | "stopping";
 
-/** What the listener asks: a report of each process that serves, and what keeps others from it. */
+/** Provides a report from each serving process, and the reasons why others do not serve. */
 export interface Reporting {
   reports(detail: Detail): Promise<{ readonly reports: readonly Report[]; readonly problems: readonly string[] }>;
   /** A process that serves clients itself is in its report already. */
@@ -35,10 +35,10 @@ interface Answer {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-const PLAIN = "text/plain; charset=utf-8";
+const PLAIN_TEXT_TYPE = "text/plain; charset=utf-8";
 /** Prometheus's text format. */
-const METRICS = "text/plain; version=0.0.4; charset=utf-8";
-/** Checks and scrapes are few, and nobody else is to hold many connections. */
+const METRICS_TYPE = "text/plain; version=0.0.4; charset=utf-8";
+/** Health checks and scrapes need few connections, and other clients must not hold many. */
 const LIMITS = { connections: 100, requestTimeout: 10_000 };
 
 export class OpsListener {
@@ -53,8 +53,8 @@ export class OpsListener {
   }
 
   /**
-   * Undefined where the port is taken that nobody named: a second gateway on a machine must start all the same.
-   * @param warn told so then
+   * Undefined if the default port is taken: a second gateway on a machine must still start.
+   * @param warn is called in that case
    * @throws BootError
    */
   static async open(
@@ -85,7 +85,7 @@ export class OpsListener {
     if (this.#stage === "starting") this.#stage = "serving";
   }
 
-  /** From now on load balancers are told to send nobody here. */
+  /** Makes /readyz fail, so that load balancers send no more clients. */
   stopping(): void {
     this.#stage = "stopping";
   }
@@ -102,7 +102,7 @@ export class OpsListener {
       this.#log.error({ err: error, url: request.url }, "a request to the ops listener failed");
       answer = { status: 500, text: "an error of the gateway: see its log\n" };
     }
-    const { status, text, type = PLAIN, headers = {} } = answer;
+    const { status, text, type = PLAIN_TEXT_TYPE, headers = {} } = answer;
     const length = Buffer.byteLength(text);
     response.writeHead(status, {
       "content-type": type,
@@ -141,7 +141,7 @@ export class OpsListener {
   async #problems(): Promise<readonly string[]> {
     if (this.#stage !== "serving" || this.#reporting === undefined) return [`the gateway is ${this.#stage}`];
     const { reports, problems } = await this.#reporting.reports("problems");
-    // The workers of a gateway often have the same.
+    // The workers of a gateway often report the same problem.
     return [...new Set([...problems, ...reports.flatMap((report) => report.problems)])];
   }
 
@@ -152,6 +152,6 @@ export class OpsListener {
     const { reports, problems } = (await reporting?.reports(detail)) ?? { reports: [], problems: [] };
     const own = reporting?.isSeparate === false ? [] : await processMetrics();
     const isReady = this.#stage === "serving" && problems.length === 0;
-    return { status: 200, text: await toText(reports, { own, isReady, prefix }), type: METRICS };
+    return { status: 200, text: await toText(reports, { own, isReady, prefix }), type: METRICS_TYPE };
   }
 }

@@ -1,9 +1,7 @@
 /**
  * Reports as metrics in Prometheus's text format. The names are RabbitMQ's with another prefix, and with `rabbitmq` they are
- * its own, so that dashboards for it work. Pure, but for the process it runs in. Used by listener.ts.
- *
- * What all gateways on a stream see alike is reported by one of them, the topology leader: a sum over gateways, or over the
- * workers of one, is right for every metric.
+ * its own, so that dashboards for it work. Values that all gateways on a stream share are reported only by the topology leader,
+ * so every metric can be summed over gateways or workers.
  */
 import { hostname } from "node:os";
 import type {
@@ -58,11 +56,11 @@ function deliveredOf(traffic: TrafficCounts): number {
   return deliveredConsumeManualAck + deliveredConsumeAutoAck + deliveredGetManualAck + deliveredGetAutoAck;
 }
 
-/** What is told beside the reports. */
+/** The gateway's state beside the reports. */
 export interface Gateway {
   /** The metrics of a process that serves no clients itself. */
   readonly own: readonly object[];
-  /** No process is missing, and none is about to stop. */
+  /** No process is missing or about to stop. */
   readonly isReady: boolean;
   readonly prefix: string;
 }
@@ -71,7 +69,7 @@ export interface Gateway {
 export async function toText(reports: readonly Report[], { own, isReady, prefix }: Gateway): Promise<string> {
   const all = reports.map((report) => [...toMetrics(report, prefix), ...report.process]);
   const here = [...identity(prefix), ...ready(reports, isReady, prefix), ...own];
-  // Their names in RabbitMQ, which has no others.
+  // RabbitMQ has these metrics only under its prefix.
   const renamed = [...all, here].map((metrics) => (prefix === PREFIX ? metrics : metrics.flatMap(alsoAs(prefix))));
   const { AggregatorRegistry } = await import("prom-client");
   return await AggregatorRegistry.aggregate(renamed).metrics();

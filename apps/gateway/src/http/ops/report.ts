@@ -1,7 +1,4 @@
-/**
- * What one serving process tells of itself when it is asked: whether it can serve, and its numbers. Plain data, so that a
- * worker can hand it to its parent. Used by boot.ts and workers.ts (make reports), listener.ts and metrics.ts (read them).
- */
+/** The health and statistics that a serving process reports. They are plain data, so a worker can send them to its parent. */
 import type { BrokerStatistics, EntityStatus, RunningBroker, StreamStatus, VirtualHostStatus } from "@amqp/broker";
 import type { Registry } from "prom-client";
 
@@ -10,7 +7,7 @@ export interface Metric {
   readonly name: string;
   readonly help: string;
   readonly type: "counter" | "gauge" | "histogram";
-  /** How those of several workers become one. */
+  /** How the values of several workers are combined. */
   readonly aggregator: "sum" | "max" | "first";
   readonly values: readonly MetricValue[];
 }
@@ -24,14 +21,14 @@ export interface MetricValue {
 
 /** The health and statistics of one gateway process. */
 export interface Report {
-  /** Why it cannot serve clients now; empty: it can. */
+  /** Why the process cannot serve clients now; empty if it can. */
   readonly problems: readonly string[];
   readonly statistics: BrokerStatistics;
   /** Empty where JetStream does not answer. */
   readonly streams: readonly StreamStatus[];
-  /** Of the virtual hosts that this process leads; empty where it does not answer, and where only problems are asked for. */
+  /** The virtual hosts that this process leads; empty if JetStream does not answer, or only problems were requested. */
   readonly virtualHosts: readonly VirtualHostCounts[];
-  /** Of Azure Service Bus, likewise; only where each queue is asked for. */
+  /** The Service Bus entities, likewise; only for the detail `queues`. */
   readonly entities: readonly EntityStatus[];
   /** Of the process: memory, CPU time, lag of the event loop. */
   readonly process: readonly object[];
@@ -54,21 +51,21 @@ export interface QueueCounts {
   readonly consumers: number;
 }
 
-/** How much is asked: what keeps it from serving, also the numbers, also those of each queue. */
+/** The detail of a report: only problems, also totals, or also the numbers of each queue. */
 export type Detail = "problems" | "totals" | "queues";
 
 /** The numbers of this process as every Node.js program exports them. Gathered from the first call on. */
 export async function processMetrics(): Promise<readonly object[]> {
   own ??= startProcessMetrics();
   const metrics = await (await own).getMetricsAsJSON();
-  // prom-client leaves out what cannot be summed: the start of several processes is that of the first.
+  // prom-client omits metrics that cannot be summed. The start time of several processes is the earliest one.
   return metrics.map((metric) => (metric.aggregator === "omit" ? { ...metric, aggregator: "min" } : metric));
 }
 
 let own: Promise<Registry> | undefined;
 
 async function startProcessMetrics(): Promise<Registry> {
-  // Loaded when somebody asks for the first time: many never do.
+  // Loaded on the first request, since many gateways never get one.
   const { collectDefaultMetrics, Registry } = await import("prom-client");
   const registry = new Registry();
   collectDefaultMetrics({ register: registry });

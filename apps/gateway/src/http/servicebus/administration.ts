@@ -1,12 +1,10 @@
 /**
- * The administration API of Azure Service Bus: HTTP with Atom XML, as `ServiceBusAdministrationClient` speaks it in every language.
- * It authorizes a request, has the broker do what it asks for, and answers as Azure does, whose clients depend on the details.
+ * The administration API of Azure Service Bus: HTTP with Atom XML, as `ServiceBusAdministrationClient` speaks it in every
+ * language. It authorizes a request, runs it on the broker, and answers as Azure does, since clients depend on the details.
  *
  *   resource.ts       what the path names
  *   entity-xml.ts     queues, topics and subscriptions as XML; rule-xml.ts, rules
  *   atom.ts           the documents around them
- *
- * Used by http/endpoint.ts.
  */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
@@ -30,12 +28,12 @@ import { readAuthorizationRules } from "./authorization-xml.ts";
 import { CONNECT, DESCRIPTIONS, entityNode, readProperties, timeOf } from "./entity-xml.ts";
 import { type Resource, toResource } from "./resource.ts";
 import { readRule, ruleNode } from "./rule-xml.ts";
-import { childOf, childrenOf, MOST_TAGS, node, readXml } from "./xml.ts";
+import { childOf, childrenOf, MAX_TAGS, node, readXml } from "./xml.ts";
 
-/** Octets of a request's body: a rule's text has at most a few thousand characters. */
-const LONGEST_BODY = 256 * 1024;
-/** Entities on a page where the client does not say, and at most. */
-const PAGE = 100;
+/** A rule's text has at most a few thousand characters. */
+const MAX_BODY_BYTES = 256 * 1024;
+/** The default and maximum number of entities on a page. */
+const PAGE_SIZE = 100;
 
 interface Answer {
   readonly status: number;
@@ -43,7 +41,7 @@ interface Answer {
   readonly body?: string;
 }
 
-/** An error that the client is told. */
+/** An error response. */
 class Refused extends Error {
   readonly status: number;
 
@@ -61,12 +59,12 @@ interface Audit {
 /** A request, read so far. */
 interface Request {
   readonly resource: Resource;
-  /** Those of the client's namespace. */
+  /** The entities of the client's namespace. */
   readonly entities: ServiceBusAdministration;
   readonly query: URLSearchParams;
   readonly host: string;
   readonly origin: Origin;
-  /** It changes what is there, and creates nothing. */
+  /** The request updates an existing entity and creates none. */
   readonly isUpdate: boolean;
 }
 
@@ -99,7 +97,7 @@ export class AdministrationApi {
         const [failed, prefix] = STATUS["quota-exceeded"];
         return { status: failed, body: writeError(failed, `${prefix} A limit of NATS is reached: ${limit}`) };
       }
-      // Nearly always JetStream, which does not answer: clients try again.
+      // Nearly always JetStream did not answer. Clients retry.
       client.services.log.error({ peer: client.remote, url: message.url, err: error }, "administration failed");
       return { status: 503, body: writeError(503, "The server is busy: try again.") };
     });
@@ -123,7 +121,7 @@ export class AdministrationApi {
       throw new Refused(404, "SubCode=40400. Not Found. Name an entity.");
     const token = headers.authorization ?? "";
     const { remote } = client;
-    // For a test that only wants to begin anew. Web pages name their origin.
+    // A test may reset the namespace without a token. A web page may not, and is recognized by its Origin header.
     const needsToken =
       !isReset(resource) || token !== "" || headers.origin !== undefined || !this.#entities.isOpenTo(remote);
     const path = isReset(resource) ? "" : url.pathname;
@@ -149,8 +147,8 @@ export class AdministrationApi {
     if (method === "GET") return await this.#get(request);
     if (method === "DELETE") return await this.#delete(request);
     if (method !== "PUT") throw new Refused(405, `there is no ${method}: use GET, PUT or DELETE.`);
-    const body = await readBody(message, LONGEST_BODY, client.services.limits.handshake);
-    if (body === undefined) throw new Refused(413, `a description has at most ${LONGEST_BODY} octets.`);
+    const body = await readBody(message, MAX_BODY_BYTES, client.services.limits.handshake);
+    if (body === undefined) throw new Refused(413, `a description has at most ${MAX_BODY_BYTES} octets.`);
     return await this.#put(request, descriptionIn(body), (properties) =>
       this.#checkTargets(properties, message, client.remote, entities),
     );
@@ -241,7 +239,7 @@ export class AdministrationApi {
     };
   }
 
-  /** Whoever forwards messages has to be allowed to send there. @throws Refused */
+  /** Forwarding needs the right to send to the target. @throws Refused */
   async #checkTargets(
     properties: Properties,
     { headers }: IncomingMessage,
@@ -300,7 +298,7 @@ export class AdministrationApi {
   }
 }
 
-/** It is about the whole namespace, and not in Azure. */
+/** A reset applies to the whole namespace. Azure has no such request. */
 function isReset({ kind }: Resource): boolean {
   return kind === "messages" || kind === "everything";
 }
@@ -316,13 +314,13 @@ function needsManage(method: string | undefined, { kind }: Resource): string {
   return `Authorization failed for specified action: Manage,Entity${method === "DELETE" ? "Delete" : "Write"}.`;
 }
 
-/** The property, and the header with the token for what it names. */
+/** Each forwarding property, and the header with the token for its target. */
 const FORWARDING = [
   ["ForwardTo", "servicebussupplementaryauthorization"],
   ["ForwardDeadLetteredMessagesTo", "servicebusdlqsupplementaryauthorization"],
 ] as const;
 
-/** The key that signed it, for the limit of connections that each user may have. */
+/** The name of the key that signed the token, for the per-user connection limit. */
 export function keyNameOf(token: string): string {
   return /(?:^|[ &])skn=([^&]*)/.exec(token)?.[1] ?? "";
 }
@@ -335,14 +333,14 @@ function actorOf(token: string): string {
   return String(oid ?? sub);
 }
 
-/** What the client wants to see, and a function that finds out by one more whether there is a next page. */
+/** The requested page, and a function that detects a next page from one extra item. */
 function pageOf(query: URLSearchParams) {
   const number = (name: string, otherwise: number): number => {
     const text = query.get(name);
     return text !== null && /^\d{1,9}$/.test(text) ? Number(text) : otherwise;
   };
   const skip = number("$skip", 0);
-  const top = Math.min(Math.max(number("$top", PAGE), 1), PAGE);
+  const top = Math.min(Math.max(number("$top", PAGE_SIZE), 1), PAGE_SIZE);
   const next = <T>(found: readonly T[]): { readonly entries: readonly T[]; readonly next: Feed["next"] } => ({
     entries: found.slice(0, top),
     next: found.length > top ? { skip: skip + top, top } : undefined,
@@ -354,7 +352,7 @@ function pageOf(query: URLSearchParams) {
 function descriptionIn(body: string): Element {
   const description = childrenOf(childOf(readXml(body), "content"))[0];
   if (description === undefined)
-    throw invalid(`the body is no Atom entry with a description and ${MOST_TAGS} tags at most`);
+    throw invalid(`the body is no Atom entry with a description and ${MAX_TAGS} tags at most`);
   return description;
 }
 

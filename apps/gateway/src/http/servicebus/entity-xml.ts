@@ -1,6 +1,6 @@
 /**
- * Descriptions of queues, topics and subscriptions as XML, and back: the elements of each in the order in which Azure writes them,
- * which .NET's data contracts rely on. Used by administration.ts. Separate because it is pure.
+ * Descriptions of queues, topics and subscriptions as XML, and back: the elements of each in the order in which Azure writes
+ * them, which .NET's data contracts rely on.
  */
 import type { AdministeredEntity, EntityKind, Properties, RuntimeCounts } from "@amqp/broker";
 import type { Element } from "@xmldom/xmldom";
@@ -49,7 +49,7 @@ const CONSTANTS: Properties = {
   IsClientAffine: "false",
   SupportOrdering: "true",
 };
-/** What a client cannot set, though it sends it back as it was read. */
+/** Properties that a client cannot set, although it sends them back as it read them. */
 const READ_ONLY = [
   ...["SizeInBytes", "MessageCount", "CreatedAt", "UpdatedAt", "AccessedAt", "CountDetails", "SubscriptionCount"],
   ...["EntityAvailabilityStatus", "AuthorizationRules"],
@@ -68,7 +68,7 @@ export function readProperties(description: Element, kind: EntityKind): Properti
   return properties;
 }
 
-/** Names that an address has in a client's eyes: `sb://host:port/name`. */
+/** The client's view of an address: `sb://host:port/name`. */
 export interface Address {
   /** As the client has written it, with the port. */
   readonly host: string;

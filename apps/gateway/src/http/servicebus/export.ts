@@ -1,6 +1,6 @@
 /**
  * Reads the entities of a namespace, in Azure or on another gateway, and writes them as the Config.json that the gateway and
- * Microsoft's emulator read. Used by cli/.
+ * Microsoft's emulator read.
  */
 import { createHmac } from "node:crypto";
 import type { PropertyValue, RuleDescription } from "@amqp/broker";
@@ -13,13 +13,13 @@ import { childOf, childrenOf, readXml, textOf } from "./xml.ts";
 export interface Exported {
   /** The file's content. */
   readonly config: unknown;
-  /** What the file cannot say, a line each. */
+  /** Details that the file cannot express, one line each. */
   readonly notes: readonly string[];
 }
 
 /** Entities that one answer holds. */
-const PAGE = 100;
-const PATIENCE = 60_000;
+const PAGE_SIZE = 100;
+const REQUEST_TIMEOUT_MS = 60_000;
 /** How .NET writes "never". */
 const NEVER = "P10675199DT2H48M5.4775807S";
 
@@ -89,10 +89,10 @@ function reader(connection: string): (path: string) => Promise<readonly Entry[]>
   const signature = encodeURIComponent(createHmac("sha256", key).update(`${resource}\n${expiry}`).digest("base64"));
   const headers = { Authorization: `SharedAccessSignature sr=${resource}&sig=${signature}&se=${expiry}&skn=${name}` };
   const readPage = async (path: string, skip: number): Promise<readonly Entry[]> => {
-    const url = `${base}/${encodeURI(path)}?api-version=2021-05&$skip=${skip}&$top=${PAGE}`;
+    const url = `${base}/${encodeURI(path)}?api-version=2021-05&$skip=${skip}&$top=${PAGE_SIZE}`;
     let text: string;
     try {
-      const response = await fetch(url, { headers, signal: AbortSignal.timeout(PATIENCE) });
+      const response = await fetch(url, { headers, signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
       text = await response.text();
       if (!response.ok) throw new Error(`${response.status} ${textOf(childOf(readXml(text), "Detail")) ?? ""}`);
     } catch (error) {
@@ -112,12 +112,12 @@ function reader(connection: string): (path: string) => Promise<readonly Entry[]>
     for (;;) {
       const page = await readPage(path, entries.length);
       entries.push(...page);
-      if (page.length < PAGE) return entries;
+      if (page.length < PAGE_SIZE) return entries;
     }
   };
 }
 
-/** Those that the file knows, without what goes without saying. */
+/** The properties that the file format has, without empty and default values. */
 function propertiesOf(description: Element, names: readonly string[]): Readonly<Record<string, unknown>> {
   const properties: Record<string, unknown> = {};
   for (const name of names) {

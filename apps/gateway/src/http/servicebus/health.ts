@@ -1,12 +1,12 @@
 /**
- * `GET /health`, as Microsoft's emulator answers it: Testcontainers and others wait for it before they begin. It is healthy where a
- * message that is sent now would be stored, which is found out by storing one. Used by http/endpoint.ts.
+ * `GET /health`, as Microsoft's emulator answers it: Testcontainers and other tools wait for it. The check stores a probe
+ * message.
  */
 import type { ServerResponse } from "node:http";
 import type { RunningBroker, ServiceBusAdministration } from "@amqp/broker";
 
-/** Checks within so many milliseconds share an answer: anybody may ask as often as they like. */
-const AGE = 500;
+/** Checks within this time share one result, because anybody may request them at any rate. */
+const RESULT_CACHE_MS = 500;
 
 export class Health {
   readonly #broker: Pick<RunningBroker, "problems">;
@@ -20,7 +20,7 @@ export class Health {
 
   async answer(response: ServerResponse): Promise<void> {
     const now = performance.now();
-    if (this.#checked === undefined || now - this.#checked.at > AGE)
+    if (this.#checked === undefined || now - this.#checked.at > RESULT_CACHE_MS)
       this.#checked = { at: now, problem: this.#check() };
     const problem = await this.#checked.problem;
     response.writeHead(problem === undefined ? 200 : 503, { "Content-Type": "application/json" });

@@ -1,7 +1,4 @@
-/**
- * What the path of an administration request names. Names of queues and topics may hold slashes, and all are the same in whichever
- * case. Used by administration.ts. Separate because it is pure.
- */
+/** Parses the path of an administration request. Queue and topic names may contain slashes, and all names are case-insensitive. */
 import { subscriptionPath } from "@amqp/broker";
 
 export type Resource =
@@ -18,7 +15,10 @@ export type Resource =
 const SUBSCRIPTION = /^(.+)\/subscriptions(?:\/([^/]+)(?:\/rules(?:\/(.+))?)?)?$/i;
 const RULES = /\/rules$/i;
 
-/** @param pathname of a URL, its characters still encoded; undefined: it names nothing */
+/**
+ * @param pathname a URL's path, still percent-encoded
+ * @returns undefined if it names no resource
+ */
 export function toResource(pathname: string): Resource | undefined {
   let path: string;
   try {

@@ -1,4 +1,4 @@
-/** Azure's REST messaging: routes and authorizes the requests below `/<entity>/messages`. Used by http/endpoint.ts. */
+/** Azure's REST messaging: routes and authorizes the requests below `/<entity>/messages`. */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { unescape as percentDecode } from "node:querystring";
 import { AdministrationError, type LockAction, RestError, type ServiceBusAdministration } from "@amqp/broker";

@@ -1,6 +1,6 @@
 /**
- * Rules of subscriptions as XML, and back. Values keep the type that they were sent with, since clients of other languages read them
- * by it. Used by administration.ts. Separate because it is pure.
+ * Rules of subscriptions as XML, and back. Values keep the type that they were sent with, since clients of other languages read
+ * them by it.
  */
 import type { CorrelationFilter, Parameters, PropertyValue, RuleDescription } from "@amqp/broker";
 import type { Element } from "@xmldom/xmldom";
@@ -20,17 +20,17 @@ const PARTS = [
 ] as const satisfies readonly (readonly [string, keyof CorrelationFilter])[];
 
 /** Filters that take everything or nothing have types of their own. */
-const CONSTANT = { TrueFilter: "1=1", FalseFilter: "1=0" } as const;
+const CONSTANT_FILTERS = { TrueFilter: "1=1", FalseFilter: "1=0" } as const;
 const PAIR = "KeyValueOfstringanyType";
 
-/** A rule as it was sent; a sentence where it is none. @param name what it is called where it does not say */
+/** Reads a rule, or returns why it is invalid. @param name the default name */
 export function readRule(element: Element, name: string | undefined): RuleDescription | string {
   const own = textOf(childOf(element, "Name")) ?? name;
   if (own === undefined || own === "") return "a rule needs a Name";
   const [filter, action] = [childOf(element, "Filter"), childOf(element, "Action")];
   const actionText = textOf(childOf(action, "SqlExpression"));
   const actionParameters = readPairs(childOf(action, "Parameters"));
-  const read = filter === undefined ? { filter: CONSTANT.TrueFilter } : readFilter(filter);
+  const read = filter === undefined ? { filter: CONSTANT_FILTERS.TrueFilter } : readFilter(filter);
   if (typeof read === "string") return read;
   return {
     name: own,
@@ -43,7 +43,7 @@ export function readRule(element: Element, name: string | undefined): RuleDescri
 
 function readFilter(element: Element): Pick<RuleDescription, "filter" | "filterParameters"> | string {
   const type = typeOf(element);
-  if (type === "TrueFilter" || type === "FalseFilter") return { filter: CONSTANT[type] };
+  if (type === "TrueFilter" || type === "FalseFilter") return { filter: CONSTANT_FILTERS[type] };
   if (type === "CorrelationFilter") {
     const parts = PARTS.flatMap(([name, part]) => {
       const text = textOf(childOf(element, name));
@@ -93,7 +93,11 @@ export function ruleNode({
 
 function sqlFilterNode(text: string, parameters: Parameters | undefined): Node {
   const type =
-    text === CONSTANT.TrueFilter ? "TrueFilter" : text === CONSTANT.FalseFilter ? "FalseFilter" : "SqlFilter";
+    text === CONSTANT_FILTERS.TrueFilter
+      ? "TrueFilter"
+      : text === CONSTANT_FILTERS.FalseFilter
+        ? "FalseFilter"
+        : "SqlFilter";
   return node("Filter", sqlNodes(text, parameters), { "i:type": type });
 }
 
@@ -121,10 +125,10 @@ function pairNodes(values: Parameters): readonly Node[] {
   });
 }
 
-const INT = 2 ** 31;
+const INT32_LIMIT = 2 ** 31;
 
 function typed(value: PropertyValue): readonly [type: string, text: string] {
   if (typeof value === "object") return [value.type, value.value];
   if (typeof value !== "number") return [typeof value, String(value)];
-  return [Number.isInteger(value) && Math.abs(value) < INT ? "int" : "double", String(value)];
+  return [Number.isInteger(value) && Math.abs(value) < INT32_LIMIT ? "int" : "double", String(value)];
 }

@@ -1,6 +1,6 @@
 /**
- * XML as trees of plain values to write it, and as elements to read it. Clients have prefixes of their own, so an element is known by
- * its local name. Used by the other files of this folder, which know what Azure's administration writes.
+ * Writes XML from trees of plain values, and reads it as elements. Clients choose their own prefixes, so elements are matched
+ * by local name.
  */
 import { DOMImplementation, DOMParser, type Document, type Element, XMLSerializer } from "@xmldom/xmldom";
 
@@ -25,28 +25,26 @@ export function writeXml(root: Node): string {
 }
 
 /** XML has no way to write the other characters. */
-const NO_CHARACTER = /[^\t\n\r\u0020-\uD7FF\uE000-\uFFFD\u{10000}-\u{10FFFF}]/gu;
+const INVALID_XML_CHARACTERS = /[^\t\n\r\u0020-\uD7FF\uE000-\uFFFD\u{10000}-\u{10FFFF}]/gu;
 
 function toElement({ name, attributes, content }: Node, document: Document): Element {
   const element = document.createElement(name);
   for (const [attribute, value] of Object.entries(attributes)) element.setAttribute(attribute, value);
   if (typeof content !== "string") for (const each of content) element.appendChild(toElement(each, document));
-  else if (content !== "") element.appendChild(document.createTextNode(content.replace(NO_CHARACTER, "\uFFFD")));
+  else if (content !== "")
+    element.appendChild(document.createTextNode(content.replace(INVALID_XML_CHARACTERS, "\uFFFD")));
   return element;
 }
 
 /** XML 1.0 2.11: that of 1.1 would change more characters of a text. */
 const normalizeLineEndings = (source: string): string => source.replace(/\r\n?/g, "\n");
 
-/** Of a document. The parser's time grows with the square of the depth: 250 KB could keep it busy for minutes. */
-export const MOST_TAGS = 4_000;
+/** The limit per document. The parser's time grows with the square of the depth: 250 KB could keep it busy for minutes. */
+export const MAX_TAGS = 4_000;
 
-/**
- * The document's element; undefined where it is no XML, has more than {@link MOST_TAGS}, or declares a type: no client does, and
- * attackers do.
- */
+/** The root element; undefined if the text is not XML, exceeds {@link MAX_TAGS}, or has a DOCTYPE, which only attackers send. */
 export function readXml(text: string): Element | undefined {
-  if (text.split("<", MOST_TAGS + 2).length > MOST_TAGS + 1) return undefined;
+  if (text.split("<", MAX_TAGS + 2).length > MAX_TAGS + 1) return undefined;
   let isBroken = false;
   const onError = (level: string): void => {
     if (level !== "warning") isBroken = true;

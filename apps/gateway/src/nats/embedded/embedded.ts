@@ -1,11 +1,11 @@
 /**
  * The embedded NATS server: one of the gateway's own on the loopback address, for whoever has no NATS yet. It keeps its
  * messages in the data folder, is started again when it dies (on the same port, over the same store), and stops with the
- * gateway. boot.ts starts it before it connects; to all else it is a server like any other.
+ * gateway. The rest of the gateway treats it like any other server.
  *
  *     starting ──ready──► serving ──ended──► waiting ──delay over──► starting      stop(): from each ──► stopped
  *
- * A first start that fails is a boot failure; a later one is tried for ever, with a growing delay.
+ * A failed first start fails the boot; later starts are retried forever, with a growing delay.
  */
 
 import { statfsSync, writeFileSync } from "node:fs";
@@ -71,14 +71,14 @@ export class EmbeddedServer {
   readonly #stopping = new AbortController();
   #serving: Serving;
   #stopped: Promise<void> | undefined;
-  readonly #kept: Promise<void>;
+  readonly #supervising: Promise<void>;
 
   private constructor(options: EmbeddedOptions, claim: Claim, store: SyncedStore, serving: Serving) {
     this.#options = options;
     this.#claim = claim;
     this.#store = store;
     this.#serving = serving;
-    this.#kept = this.#supervise();
+    this.#supervising = this.#supervise();
   }
 
   /**
@@ -157,7 +157,7 @@ export class EmbeddedServer {
     this.#stopping.abort();
     this.#serving.signal("SIGTERM");
     const late = setTimeout(() => this.#serving.signal("SIGKILL"), STOP_TIMEOUT_MS);
-    await this.#kept;
+    await this.#supervising;
     clearTimeout(late);
     await this.#store.close();
     this.#claim.release();

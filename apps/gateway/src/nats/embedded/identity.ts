@@ -1,7 +1,6 @@
 /**
- * Which process a number means. A number alone is reused: after a crash, another process may have it. Together with the
- * moment the process started it names one process for as long as the machine is up. Used by claim.ts for the holder of
- * a data folder and for a nats-server that outlived its gateway.
+ * Identifies a process by its PID and start time. A PID alone is reused after a crash; the pair is unique while the machine is
+ * up.
  */
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
@@ -9,11 +8,11 @@ import { readFileSync } from "node:fs";
 /** One process of this machine. */
 export interface ProcessIdentity {
   readonly pid: number;
-  /** When it started, in whatever form this system tells it; empty where it does not. */
+  /** The start time in this system's format; empty if the system does not report it. */
   readonly started: string;
 }
 
-/** The process that has this number now, or undefined where none has. */
+/** The process that has this PID now, or undefined if there is none. */
 export function identityOf(pid: number): ProcessIdentity | undefined {
   if (!exists(pid)) return undefined;
   try {
@@ -24,7 +23,7 @@ export function identityOf(pid: number): ProcessIdentity | undefined {
   }
 }
 
-/** Does the process still run, and is it that one? Where the system tells no start, the number has to do. */
+/** Whether that same process still runs. If the system reports no start time, only the PID is compared. */
 export function stillRuns(identity: ProcessIdentity): boolean {
   const now = identityOf(identity.pid);
   return now !== undefined && now.started === identity.started;

@@ -1,7 +1,6 @@
 /**
- * One run of the nats-server process: started, ready, ended. It is started in a process group of its own, for Ctrl-C
- * goes to the whole group and would stop NATS under the gateway that is still draining into it. What it says goes to
- * the log: at debug, and at warn what it says as a warning or an error. Used by embedded.ts, which starts it again.
+ * One run of the nats-server process. It gets its own process group, because Ctrl-C reaches the whole group and would stop NATS
+ * while the gateway is still draining. Its warnings and errors are logged at warn, and its other output at debug.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
@@ -16,7 +15,7 @@ import type { Claim } from "./claim.ts";
 export interface Ended {
   /** `ended with code 1` or `was ended by SIGKILL` */
   readonly how: string;
-  /** Its last lines of complaint, oldest first. */
+  /** Its last warning and error lines, oldest first. */
   readonly complaints: readonly string[];
 }
 
@@ -39,21 +38,21 @@ export class NeverReady extends Error {
     this.complaints = ended.complaints;
   }
 
-  /** Did it end because its port is another's? */
+  /** Whether the server exited because its port is taken. */
   get portTaken(): boolean {
     return this.complaints.some((line) => /address already in use|Only one usage of each socket/.test(line));
   }
 }
 
 const DISK_FULL = /no space left on device|dis[ck] quota exceeded|not enough space on the disk/i;
-/** How many complaints are kept. */
-const KEPT = 5;
+/** How many warning and error lines are kept. */
+const MAX_ERROR_LINES = 5;
 /** With so many cores or fewer, the gateway and its clients want the others. */
 const FEW_CORES = 2;
 
 /**
- * The server's environment. On few cores its runtime takes one of them: a fifth less processor time a message, which it
- * spent on waking threads (docs/operators/performance.md). What the user has set stands.
+ * The server's environment. On few cores the Go runtime is limited to one, which saves the fifth of the CPU time per message
+ * that it spent on waking threads (docs/operators/performance.md). The user's own setting takes precedence.
  */
 export function environmentOf(own: NodeJS.ProcessEnv, cores: number): NodeJS.ProcessEnv {
   return cores > FEW_CORES ? own : { GOMAXPROCS: "1", ...own };
@@ -120,7 +119,7 @@ function listen(
     log.warn({ from: "nats-server" }, text);
     if (DISK_FULL.test(text)) onDiskFull();
     complaints.push(text);
-    if (complaints.length > KEPT) complaints.shift();
+    if (complaints.length > MAX_ERROR_LINES) complaints.shift();
   });
 }
 
@@ -148,7 +147,10 @@ async function readPort(folder: string, pid: number, ended: Promise<Ended>): Pro
   }
 }
 
-/** The port of the server that runs on that data folder; undefined if none does. One that was killed may have left its own. */
+/**
+ * The port of the server that runs on that data folder; undefined if none does. A killed server may have left a stale ports
+ * file.
+ */
 export function portServedFrom(folder: string): number | undefined {
   if (!existsSync(folder)) return undefined;
   return portsFiles(folder)

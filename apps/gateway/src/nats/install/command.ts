@@ -1,17 +1,14 @@
-/**
- * A command of the system run to its end, for the sources that fetch: quiet, bounded in time, and its failure is one
- * line. Used by debian.ts, release.ts and the finder.
- */
+/** Runs a system command silently and with a timeout, for the sources of nats-server. A failure is one line. */
 import { execFile } from "node:child_process";
 
-/** How a command is run. `timeout` in milliseconds, two minutes where it is not said. */
+/** How a command is run. `timeout` is in milliseconds, and two minutes by default. */
 export interface CommandOptions {
   readonly cwd?: string;
   readonly env?: NodeJS.ProcessEnv;
   readonly timeout?: number;
 }
 
-/** Gives what the command wrote on standard output; throws with its last line of complaint. */
+/** Returns the command's stdout. Throws with the last line of its stderr. */
 export function command(name: string, args: readonly string[], options: CommandOptions = {}): Promise<string> {
   const { cwd, env = process.env, timeout = 120_000 } = options;
   return new Promise((resolve, reject) => {

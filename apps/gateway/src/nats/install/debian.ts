@@ -1,15 +1,15 @@
 /**
- * nats-server out of Debian's own archive, for machines that have apt: Debian 12 ships 2.9, which is too old, and
- * `testing` a new one that depends on libc6 alone. apt fetches it with state, cache and source list of its own in a
- * temporary folder: no root, nothing of the system's apt changes, and the archive's signature is checked. The mirror is
- * the one this machine's apt is set to, so that no host is named here. Used by the finder.
+ * nats-server out of Debian's own archive, for machines that have apt: Debian 12 ships 2.9, which is too old, and `testing` a
+ * new one that depends on libc6 alone. apt fetches it with state, cache and source list of its own in a temporary folder: no
+ * root, nothing of the system's apt changes, and the archive's signature is checked. The mirror is the one this machine's apt
+ * is set to, so that no host is named here.
  */
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { command } from "./command.ts";
 
-/** What an archive calls its newest suite, where in it nats-server is, and who signs it. */
+/** An archive's newest suite, the component with nats-server, and its signing keys. */
 interface Archive {
   readonly origin: string;
   readonly suite: string;
@@ -109,7 +109,7 @@ async function fetchFrom(source: AptSource, folder: string): Promise<string> {
     "Dir::Cache": join(folder, "cache"),
     "Dir::Etc::sourcelist": join(folder, "sources.list"),
     "Dir::Etc::sourceparts": "-",
-    // As root apt would give its rights up and then not get at this folder.
+    // As root, apt would drop its privileges and then be unable to access this folder.
     "APT::Sandbox::User": "root",
     "Acquire::Languages": "none",
     "Acquire::Retries": "2",

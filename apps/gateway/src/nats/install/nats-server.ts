@@ -1,8 +1,7 @@
 /**
  * Finds a nats-server that is new enough, or fetches one: NATS_SERVER_BIN, PATH, an earlier fetch, the system's own apt,
- * Homebrew, the pinned release archive, in this order. Works from the repository and from an npm install alike; the
- * embedded server uses it, and the repository's scripts for its tests. What was tried and why it would not do is kept
- * for the one error at the end.
+ * Homebrew, the pinned release archive, in this order. Works from the repository and from an npm install alike; the embedded
+ * server uses it, and the repository's scripts for its tests. Each failed attempt is recorded for the one final error.
  */
 import { copyFile, mkdir, mkdtemp, readdir, rename, rm } from "node:fs/promises";
 import { homedir } from "node:os";
@@ -58,8 +57,8 @@ const EXECUTABLE: string = process.platform === "win32" ? "nats-server.exe" : "n
 const REMEDY = "put one on PATH, or set NATS_SERVER_BIN to its path, or set NATS_URL to a running server";
 
 /**
- * Finds one or fetches it.
- * @throws BootError where NATS_SERVER_BIN is set and will not do, or where nothing was found: all that was tried
+ * Finds or fetches a nats-server.
+ * @throws BootError if NATS_SERVER_BIN is unusable, or with every attempt if nothing was found
  */
 export async function findNatsServer(options: FindOptions = {}): Promise<FoundNatsServer> {
   const { env = process.env, tell = () => {}, fetchers = FETCHERS } = options;
@@ -148,7 +147,7 @@ async function keep(binary: string, folder: string, cache: string, version: stri
   return join(place, EXECUTABLE);
 }
 
-/** Homebrew keeps its own copies, so nothing is fetched: what it has installed is used where it stands. */
+/** Returns the binary that Homebrew has installed, without fetching or copying it. */
 async function findInHomebrew(): Promise<string> {
   const prefix = (await command("brew", ["--prefix", "nats-server"])).trim();
   const binary = join(prefix, "bin", "nats-server");

@@ -1,7 +1,4 @@
-/**
- * Versions of nats-server: reading, comparing, and asking a binary for its own. Used by the finder, and by nats.ts for
- * the version a server tells.
- */
+/** Parses and compares nats-server versions, and asks a binary for its version. */
 import { execFile } from "node:child_process";
 
 /**
@@ -18,7 +15,7 @@ function parseVersion(text: string): readonly [number, number, number] | undefin
   return found === null ? undefined : [Number(found[1]), Number(found[2]), Number(found[3])];
 }
 
-/** Below 0 where `a` is older than `b`, above 0 where it is newer. What is no version is older than all. */
+/** Below 0 where `a` is older than `b`, above 0 where it is newer. An invalid version is older than all others. */
 export function compareVersions(a: string, b: string): number {
   const left = parseVersion(a) ?? [-1, 0, 0];
   const right = parseVersion(b) ?? [-1, 0, 0];
@@ -30,7 +27,7 @@ export function newEnough(version: string): boolean {
   return compareVersions(version, MINIMUM_VERSION) >= 0;
 }
 
-/** A nats-server that was asked, or why it is none that can be used. */
+/** A binary's version, or why the binary is unusable. */
 export type Asked = { readonly version: string } | { readonly unusable: string };
 
 /** Runs `path --version` and reads the answer, `nats-server: v2.15.1`. */
