@@ -1,4 +1,4 @@
-/** What only administrators see: users and their permissions, virtual hosts, and definitions. */
+/** The administrators' view: users and their permissions, virtual hosts, and definitions. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { Action } from "./action.tsx";

@@ -1,12 +1,11 @@
 /**
- * What the page asks the management API, with the login of its user.
- *
- * The login is kept for this tab, and sent by the page alone: the browser does not know it, so no other site can use it.
+ * The page's client of the management API. The login is stored for this tab and sent only by the page: the browser never adds
+ * it itself, so no other site can use it.
  */
 
-const KEPT = "login";
+const LOGIN_STORAGE_KEY = "login";
 
-let login = sessionStorage.getItem(KEPT) ?? undefined;
+let login = sessionStorage.getItem(LOGIN_STORAGE_KEY) ?? undefined;
 
 /** The login is missing, wrong or expired. */
 export class NotLoggedIn extends Error {}
@@ -17,7 +16,7 @@ export function isLoggedIn(): boolean {
 
 export function logOut(): void {
   login = undefined;
-  sessionStorage.removeItem(KEPT);
+  sessionStorage.removeItem(LOGIN_STORAGE_KEY);
 }
 
 /** @throws Error that says why not */
@@ -26,7 +25,7 @@ export async function logIn(user: string, password: string): Promise<void> {
   login = btoa(String.fromCharCode(...octets));
   try {
     await get("whoami");
-    sessionStorage.setItem(KEPT, login);
+    sessionStorage.setItem(LOGIN_STORAGE_KEY, login);
   } catch (error) {
     logOut();
     throw error instanceof NotLoggedIn ? new Error("This user and password are not accepted.") : error;
@@ -138,7 +137,7 @@ export interface Queue {
   readonly exclusive: boolean;
   readonly auto_delete: boolean;
   readonly arguments: Arguments;
-  /** What applies beside them. */
+  /** The policy values that apply in addition to the arguments. */
   readonly effective_policy_definition: Arguments;
   readonly messages_ready: number | null;
   readonly messages_unacknowledged: number;

@@ -24,7 +24,7 @@ await build({
 });
 for (const name of ["index.html", "icon.svg"]) copyFileSync(here(name), out(name));
 
-// Their licences ask for it.
+// The libraries' licences require these notices.
 const notices = ["preact", "uplot"].map(
   (name) => `${name}\n\n${readFileSync(here(`node_modules/${name}/LICENSE`), "utf8")}`,
 );

@@ -1,4 +1,4 @@
-/** Rates of messages over the last minutes. What it draws is in figures beside it, for those who do not see it. */
+/** A chart of the last minutes. Screen readers skip it, since the same values are shown as figures beside it. */
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import uPlot from "uplot";
@@ -17,8 +17,8 @@ interface ChartProps {
   readonly data: readonly (readonly number[])[];
 }
 
-/** Seconds from left to right. */
-const LEAST = 60;
+/** The shortest span of the time axis. */
+const MIN_SPAN_SECONDS = 60;
 
 export function Chart({ series, data }: ChartProps): JSX.Element {
   const place = useRef<HTMLDivElement>(null);
@@ -61,11 +61,11 @@ function options(series: readonly Series[], element: HTMLElement): uPlot.Options
     legend: { show: false },
     cursor: { show: false },
     scales: {
-      // Of a single sample uPlot would show years.
+      // With a single sample uPlot would show a span of years.
       x: {
         range: ({ data: [times] }) => {
           const last = times.at(-1) ?? Date.now() / 1000;
-          return [Math.min(times[0] ?? last, last - LEAST), last];
+          return [Math.min(times[0] ?? last, last - MIN_SPAN_SECONDS), last];
         },
       },
       y: { range: (_, __, most) => [0, Math.max(1, most * 1.1)] },

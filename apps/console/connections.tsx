@@ -1,4 +1,4 @@
-/** Who is connected, and what the channels of one connection have in hand. */
+/** The lists of connections and channels, and one connection with its channels. */
 import type { JSX } from "preact";
 import { Action } from "./action.tsx";
 import { type Channel, type Connection, pathOf, send } from "./api.ts";

@@ -1,4 +1,4 @@
-/** The exchanges of a virtual host, and one of them with its bindings and where it would put a key. */
+/** The exchanges of a virtual host, and one exchange with its bindings and a routing key tester. */
 import type { JSX } from "preact";
 import { type Binding, type Exchange, type Page, pathOf } from "./api.ts";
 import { useLive } from "./live.ts";

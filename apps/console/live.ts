@@ -1,13 +1,13 @@
-/** Asks the management API again and again, as long as the page is seen. */
+/** Polls the management API while the page is visible. */
 import { useEffect, useState } from "preact/hooks";
 import { get, NotLoggedIn } from "./api.ts";
 
 export interface Live<T> {
-  /** The latest answer; that of another path is forgotten, but of another query it is kept until the new one is there. */
+  /** The latest response. It is cleared when the path changes, but kept until the next one arrives when only the query changes. */
   readonly data: T | undefined;
-  /** It is the answer to this very query. */
+  /** The data belongs to the current query. */
   readonly isCurrent: boolean;
-  /** Why there is no newer one. */
+  /** Why the latest request failed. */
   readonly error: string | undefined;
 }
 
@@ -18,11 +18,11 @@ export function onLeave(callback: () => void): void {
   leave = callback;
 }
 
-const REFRESH = "refresh";
+const REFRESH_EVENT = "refresh";
 
-/** Makes every view ask again, as after an action. */
+/** Makes every view reload, as after an action. */
 export function refresh(): void {
-  dispatchEvent(new Event(REFRESH));
+  dispatchEvent(new Event(REFRESH_EVENT));
 }
 
 interface Known<T> {
@@ -33,8 +33,8 @@ interface Known<T> {
 
 const stem = (path = ""): string => path.replace(/\?.*/s, "");
 
-/** `every` milliseconds after each answer; once if it is 0. An undefined path asks for nothing. */
-export function useLive<T>(path: string | undefined, every: number): Live<T> {
+/** Polls `intervalMs` milliseconds after each response, or requests once if it is 0. An undefined path makes no request. */
+export function useLive<T>(path: string | undefined, intervalMs: number): Live<T> {
   const [known, setKnown] = useState<Known<T>>({});
   useEffect(() => {
     if (path === undefined) return;
@@ -55,21 +55,21 @@ export function useLive<T>(path: string | undefined, every: number): Live<T> {
         const text = error instanceof Error ? error.message : String(error);
         setKnown((last) => ({ ...(stem(last.path) === stem(path) ? last : {}), path, error: text }));
       }
-      if (every > 0 && !document.hidden && !signal.aborted) timer = setTimeout(() => void ask(), every);
+      if (intervalMs > 0 && !document.hidden && !signal.aborted) timer = setTimeout(() => void ask(), intervalMs);
     };
     const wake = (): void => {
-      if (!document.hidden && every > 0) void ask();
+      if (!document.hidden && intervalMs > 0) void ask();
     };
     void ask();
     document.addEventListener("visibilitychange", wake);
-    addEventListener(REFRESH, ask);
+    addEventListener(REFRESH_EVENT, ask);
     return () => {
-      removeEventListener(REFRESH, ask);
+      removeEventListener(REFRESH_EVENT, ask);
       ending.abort();
       clearTimeout(timer);
       document.removeEventListener("visibilitychange", wake);
     };
-  }, [path, every]);
+  }, [path, intervalMs]);
   const isKept = path !== undefined && stem(known.path) === stem(path);
   const isCurrent = known.path === path;
   return { data: isKept ? known.data : undefined, error: isCurrent ? known.error : undefined, isCurrent };

@@ -1,4 +1,4 @@
-/** The whole broker: rates, totals, gateways, and what clients were refused lately. */
+/** The overview: rates, totals, gateways, and recent refusals of clients. */
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { GatewayNode, Overview as OverviewData, Refusal } from "./api.ts";
@@ -8,9 +8,9 @@ import { useLive } from "./live.ts";
 import { type Column, Table, Totals, Trouble } from "./table.tsx";
 import { count, duration, octets, rate } from "./words.ts";
 
-const EVERY = 2_000;
+const POLL_INTERVAL_MS = 2_000;
 /** Ten minutes. */
-const SAMPLES = 300;
+const MAX_SAMPLES = 300;
 
 /** Each with what it counts in the API's `message_stats`. */
 const RATES: readonly (Series & { readonly of: readonly string[] })[] = [
@@ -33,16 +33,16 @@ function ratesOf({ message_stats: stats }: OverviewData): readonly number[] {
 let history: readonly (readonly number[])[] = [[], ...RATES.map(() => [])];
 
 export function Overview(): JSX.Element {
-  const { data, error } = useLive<OverviewData>("overview", EVERY);
+  const { data, error } = useLive<OverviewData>("overview", POLL_INTERVAL_MS);
   const isMonitor = useCapabilities().tags.some((tag) => tag === "monitoring" || tag === "administrator");
-  const nodes = useLive<readonly GatewayNode[]>(isMonitor ? "nodes" : undefined, 2 * EVERY);
+  const nodes = useLive<readonly GatewayNode[]>(isMonitor ? "nodes" : undefined, 2 * POLL_INTERVAL_MS);
   const [samples, setSamples] = useState(history);
   const answers = useRef(0);
   useEffect(() => {
     // A rate is taken between two requests, so the first answer has none.
     if (data === undefined || ++answers.current === 1) return;
     const now = [Date.now() / 1000, ...ratesOf(data)];
-    history = history.map((values, place) => [...values.slice(1 - SAMPLES), now[place] ?? 0]);
+    history = history.map((values, place) => [...values.slice(1 - MAX_SAMPLES), now[place] ?? 0]);
     setSamples(history);
   }, [data]);
   if (data === undefined) return <Trouble error={error} />;

@@ -110,7 +110,7 @@ function Shell({ leave }: { readonly leave: () => void }): JSX.Element {
   const entered = useRef(place);
   useEffect(() => {
     document.title = `${title} – amqp`;
-    // Those who hear the page are told that it is another one.
+    // Moving the focus tells screen readers that the view has changed.
     if (entered.current !== place) heading.current?.focus();
     entered.current = place;
   }, [title, place]);

@@ -1,4 +1,4 @@
-/** Where the user is: `#/queues/%2F/orders?sort=name`. Separate because links are made and read here only. */
+/** Builds and parses the page's addresses, such as `#/queues/%2F/orders?sort=name`. */
 import { useEffect, useState } from "preact/hooks";
 import { pathOf } from "./api.ts";
 
@@ -31,7 +31,7 @@ export function linkTo(...parts: readonly string[]): string {
   return `#/${pathOf(...parts)}`;
 }
 
-/** The same place with other words in its query; an empty one is left out. It is no step of its own to go back to. */
+/** Changes query parameters without adding a history entry. An empty value removes its parameter. */
 export function change({ parts, query }: Route, words: Readonly<Record<string, string>>): void {
   const next = new URLSearchParams(query);
   for (const [name, value] of Object.entries(words)) {

@@ -22,9 +22,9 @@ interface End {
 
 const MAX_ENDS = 12;
 const MAX_LABEL_CHARS = 22;
-const ROW = 46;
+const ROW_HEIGHT_PX = 46;
 const BOX = { width: 190, height: 32 } as const;
-const GAP = 250;
+const COLUMN_GAP_PX = 250;
 
 export function RoutesDrawing({ vhost, name, incoming, outgoing, alternate, reached }: DrawingProps): JSX.Element {
   const isReached = (end: End): boolean => end.kind === "queue" && reached.includes(end.name);
@@ -35,10 +35,10 @@ export function RoutesDrawing({ vhost, name, incoming, outgoing, alternate, reac
     MAX_ENDS,
   );
   const left = endsOf(incoming, (binding) => [binding.source, "exchange"]).slice(0, MAX_ENDS);
-  const height = ROW * Math.max(1, left.length, right.length);
-  const middle = left.length === 0 ? 1 : 1 + BOX.width + GAP;
-  const width = middle + 2 * BOX.width + GAP + 2;
-  const yOf = (place: number, count: number): number => height / 2 + ROW * (place - (count - 1) / 2);
+  const height = ROW_HEIGHT_PX * Math.max(1, left.length, right.length);
+  const middle = left.length === 0 ? 1 : 1 + BOX.width + COLUMN_GAP_PX;
+  const width = middle + 2 * BOX.width + COLUMN_GAP_PX + 2;
+  const yOf = (place: number, count: number): number => height / 2 + ROW_HEIGHT_PX * (place - (count - 1) / 2);
   const box = (end: Omit<End, "keys">, x: number, y: number): JSX.Element => (
     <a href={linkTo(`${end.kind}s`, vhost, end.name)} aria-label={`${end.kind} ${shorten(end.name)}`}>
       <title>{end.name}</title>
@@ -48,7 +48,7 @@ export function RoutesDrawing({ vhost, name, incoming, outgoing, alternate, reac
       </text>
     </a>
   );
-  const [from, to, center] = [middle + BOX.width, middle + BOX.width + GAP, height / 2];
+  const [from, to, center] = [middle + BOX.width, middle + BOX.width + COLUMN_GAP_PX, height / 2];
   return (
     <section class="scroll drawing" aria-label="Drawing of the routes" tabindex={0}>
       {/* biome-ignore lint/a11y/noSvgWithoutTitle: the section names it, and a title would cover every box as a tooltip */}

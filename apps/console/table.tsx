@@ -35,7 +35,7 @@ export function Table<T>({ caption, columns: all, items, none, sorting }: TableP
   const { read_only: isReadOnly } = useCapabilities();
   const columns = all.filter(({ isAction }) => !(isAction && isReadOnly));
   return (
-    // What scrolls must be reached by keyboard.
+    // A scrolling area must be reachable by keyboard.
     <section class="scroll" aria-label={caption} tabindex={0}>
       <table>
         <caption class="hidden">{caption}</caption>
@@ -80,7 +80,7 @@ function Head<T>({ column, sorting }: { column: Column<T>; sorting: Sorting | un
     );
   const isChosen = sorting.by === sort;
   const order = sorting.isReversed ? "descending" : "ascending";
-  // Of numbers the largest are looked for.
+  // Number columns sort descending first.
   const next = isChosen ? !sorting.isReversed : isNumber;
   return (
     <th scope="col" class={kind} aria-sort={isChosen ? order : undefined}>
@@ -94,9 +94,9 @@ function Head<T>({ column, sorting }: { column: Column<T>; sorting: Sorting | un
 
 interface ListProps<T> {
   readonly route: Route;
-  /** Of the API. */
+  /** The list's path in the API. */
   readonly path: string;
-  /** What the items are: `queues`. */
+  /** The plural noun of the items: `queues`. */
   readonly what: string;
   readonly columns: readonly Column<T>[];
   /** Fields that are asked for: all if absent. */
@@ -109,7 +109,7 @@ interface ListProps<T> {
 }
 
 const PAGE_SIZE = 100;
-const EVERY = 5_000;
+const POLL_INTERVAL_MS = 5_000;
 
 export function List<T>({ route, path, what, columns, fields, none, one, children }: ListProps<T>): JSX.Element {
   const { query } = route;
@@ -124,7 +124,7 @@ export function List<T>({ route, path, what, columns, fields, none, one, childre
     name,
     ...(fields === undefined ? {} : { columns: fields }),
   });
-  const { data, error } = useLive<Page<T>>(`${path}?${asked}`, EVERY);
+  const { data, error } = useLive<Page<T>>(`${path}?${asked}`, POLL_INTERVAL_MS);
   const choose = (sort: string, down: boolean): void => change(route, { sort, down: down ? "1" : "", page: "" });
   const turn = (to: number): void => change(route, { page: to === 1 ? "" : `${to}` });
   return (

@@ -6,7 +6,7 @@ export function count(value: number | null): string {
   return value === null ? "unknown" : NUMBER.format(value);
 }
 
-/** A rate: decimals only where they say something. */
+/** Formats a rate, with a decimal only below 10. */
 export function rate(value: number): string {
   return NUMBER.format(value >= 10 ? Math.round(value) : Math.round(value * 10) / 10);
 }
@@ -41,7 +41,7 @@ export function named(values: Readonly<Record<string, unknown>>): string {
     .join(" ");
 }
 
-/** JSON of what has something in it. */
+/** The object as JSON, or an empty string if it has no keys. */
 export function json(value: object): string {
   return Object.keys(value).length === 0 ? "" : JSON.stringify(value);
 }
