@@ -1,11 +1,9 @@
-// Gathers the body frames of one message into few pieces.
-// The command assembler adds each frame's payload and takes the pieces once the body is whole. Separate because of
-// what it guards: a body sent one octet a frame would otherwise cost a hundred times its size in views.
-// Large payloads are kept as they came (no copy); small ones that follow one another are copied together.
+// Gathers a message's body frames into few pieces, because a body sent one octet per frame would otherwise cost a hundred times
+// its size in views. Large payloads are kept without a copy, and consecutive small ones are copied together.
 
 /** Payloads of fewer octets are copied together, larger ones kept by reference. */
-const SMALL = 2048;
-const GATHERED = 4096;
+const MIN_UNCOPIED_BYTES = 2048;
+const GATHER_BUFFER_BYTES = 4096;
 
 /** The body of a message while its frames arrive. */
 export class Body {
@@ -17,13 +15,13 @@ export class Body {
   add(payload: Uint8Array, remaining: number): void {
     if (payload.length === 0) return;
     const whole = payload.length === remaining && this.#tail === undefined;
-    if (payload.length >= SMALL || whole) {
+    if (payload.length >= MIN_UNCOPIED_BYTES || whole) {
       this.#closeTail();
       this.#pieces.push(payload);
       return;
     }
     if (this.#tail !== undefined && this.#tailLength + payload.length > this.#tail.length) this.#closeTail();
-    this.#tail ??= Buffer.allocUnsafe(Math.min(remaining, GATHERED));
+    this.#tail ??= Buffer.allocUnsafe(Math.min(remaining, GATHER_BUFFER_BYTES));
     this.#tail.set(payload, this.#tailLength);
     this.#tailLength += payload.length;
   }

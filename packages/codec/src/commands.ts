@@ -1,6 +1,5 @@
-// Assembles the frames of one channel into commands: a method alone, or a method with its content (AMQP 4.2.6).
-// Each channel of the broker has one. Pure: no channel, socket or clock is known here, and what the peer did wrong
-// comes back as a value with the texts of RabbitMQ. Separate from frames.ts because its state is the channel's.
+// Assembles the frames of one channel into commands: a method alone, or a method with its content (AMQP 4.2.6). The broker has
+// one assembler per channel. It knows no socket or clock, and returns a peer's protocol error as a value with RabbitMQ's text.
 //
 //   idle ──method with content──► header ──header, size > 0──► body ──last body frame──► idle
 //   idle ──other method──► idle             └─size 0──► idle      └─discard()──► skip ──last body frame──► idle
@@ -13,7 +12,7 @@ import { checkProperties } from "./properties.ts";
 import { asBuffer } from "./reader.ts";
 import type { ContentMethod, Method } from "./types.ts";
 
-/** What a frame led to. */
+/** The result of processing a frame. */
 export type Assembled =
   | { readonly kind: "need-more" }
   /**
@@ -72,25 +71,25 @@ const NEED_MORE: Assembled = { kind: "need-more" };
 const CONTENT_HEADER_SIZE = 12; // class, weight, body size; then property flags and list
 
 /** Longer methods are decoded each time. */
-const LONGEST = 128;
+const MAX_CACHED_METHOD_BYTES = 128;
 
 /** A channel's last method with content. A client publishes many messages in a row with the same names: these are decoded once. */
 class LastMethod {
-  readonly #octets: Uint8Array = new Uint8Array(LONGEST);
+  readonly #octets: Uint8Array = new Uint8Array(MAX_CACHED_METHOD_BYTES);
   #length = 0;
   #method: ContentMethod | undefined;
 
   /** The method, if its payload was the same. */
   match(payload: Uint8Array): ContentMethod | undefined {
     if (payload.length !== this.#length) return undefined;
-    // What differs is mostly at the end.
+    // Differences are mostly at the end.
     for (let at = payload.length - 1; at >= 0; at--) if (payload[at] !== this.#octets[at]) return undefined;
     return this.#method;
   }
 
   remember(payload: Uint8Array, method: ContentMethod): void {
-    if (payload.length > LONGEST) return;
-    // A copy: the payload is a part of what came from the socket.
+    if (payload.length > MAX_CACHED_METHOD_BYTES) return;
+    // Copied, because the payload is a view on the socket's chunk.
     this.#octets.set(payload);
     this.#length = payload.length;
     this.#method = method;
@@ -108,8 +107,9 @@ export class CommandAssembler {
   }
 
   /**
-   * Takes the channel's next frame. A method with a malformed payload, a frame out of its order (505), a malformed
-   * content header (501, 502) and too much of a body (501) are errors; after one the assembler is done with, as the connection is.
+   * Takes the channel's next frame. A method with a malformed payload, a frame out of its order (505), a malformed content
+   * header (501, 502) and too much of a body (501) are errors; after one the assembler is unusable, and the connection must be
+   * closed.
    */
   process(type: FrameType, payload: Uint8Array): Assembled {
     try {

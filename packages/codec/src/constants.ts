@@ -1,6 +1,5 @@
-// The numbers of AMQP 0-9-1: frame types, frame sizes, reply codes and the protocol header.
-// Every other file of this package and the broker's table of refusals read them here. Separate because they are
-// data of the standard (docs/spec/amqp-0-9-1.json is compared with them in a test) and belong to no one part.
+// The numbers of AMQP 0-9-1: frame types, frame sizes, reply codes and the protocol header. A test compares them with
+// docs/spec/amqp-0-9-1.json.
 
 /** The first octet of a frame (AMQP 4.2.3). */
 export const FrameType = { METHOD: 1, HEADER: 2, BODY: 3, HEARTBEAT: 8 } as const;

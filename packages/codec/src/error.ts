@@ -1,6 +1,5 @@
-// The one error that this package throws: octets that are not AMQP, or a value that no octets can carry.
-// Decoders and encoders throw it; the broker answers connection.close with its reply code and text. Separate so that
-// every other file can throw it without importing another's part.
+// The only error that this package throws: for malformed input, or a value that cannot be encoded. The broker answers it with
+// connection.close, using its reply code and text.
 import { ReplyCode } from "./constants.ts";
 
 /** The reply codes that a codec's error carries. */
@@ -18,7 +17,7 @@ const PREFIX: Record<CodecErrorCode, string> = {
 };
 
 // Texts are ASCII, so characters are octets; a shortstr takes 255.
-const TEXT_MAX = 255;
+const MAX_TEXT_BYTES = 255;
 
 /**
  * Thrown for malformed input and for values that cannot be encoded; nothing else is thrown by this package.
@@ -37,7 +36,7 @@ export class CodecError extends Error {
   readonly reason: string;
 
   constructor(replyCode: CodecErrorCode, text: string, classId = 0, methodId = 0) {
-    super(`${PREFIX[replyCode]} - ${text}`.slice(0, TEXT_MAX));
+    super(`${PREFIX[replyCode]} - ${text}`.slice(0, MAX_TEXT_BYTES));
     this.replyCode = replyCode;
     this.reason = text;
     this.classId = classId;
@@ -45,7 +44,7 @@ export class CodecError extends Error {
   }
 }
 
-/** A CodecError 501: octets that are no frame at all. What comes after them is nothing either. */
+/** A CodecError 501 for octets that do not form a frame. The rest of the stream cannot be parsed either. */
 export class NoFrameError extends CodecError {
   constructor(text: string) {
     super(ReplyCode.FRAME_ERROR, text);

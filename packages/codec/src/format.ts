@@ -1,6 +1,5 @@
-// One line of text for each entry of a trace.
-// For people who read a capture; the broker's tests print failures with it. Separate from trace.ts so that a tool can
-// format its own way. What may hold a credential (SASL challenge and response, a new secret) is never printed.
+// Formats each entry of a trace as one line, for reading captures and test failures. Fields that may hold a credential (SASL
+// challenge and response, a new secret) are never printed.
 import { METHODS, type MethodSpec } from "./methods.ts";
 import { PROPERTIES, type Properties } from "./properties.ts";
 import { asBuffer, decodeUtf8 } from "./reader.ts";

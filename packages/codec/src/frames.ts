@@ -1,8 +1,6 @@
-// Splits a byte stream into frames (AMQP 4.2.3), however the stream was cut into chunks.
-// The broker's connection feeds it what the socket gives; the tooling feeds it captured streams. Separate from
-// commands.ts because framing belongs to the connection and assembling to each channel.
-// A payload inside one chunk is a view on it. One that spans chunks is gathered in a buffer that grows with what has
-// come, so a size that lies costs nothing and no chunk is copied twice over.
+// Splits a byte stream into frames (AMQP 4.2.3), however the stream was cut into chunks. A payload inside one chunk is a view
+// on it. One that spans chunks is gathered in a buffer that grows with the received octets, so a false size allocates nothing
+// and no chunk is copied repeatedly.
 import { FRAME_END, FRAME_HEADER_SIZE, FRAME_OVERHEAD, FrameType, PROTOCOL_HEADER, ReplyCode } from "./constants.ts";
 import { CodecError, NoFrameError } from "./error.ts";
 
@@ -15,16 +13,16 @@ export interface FrameDecoderOptions {
   readonly maxFrameSize: number;
 }
 
-const LEAST_CAPACITY = 256;
-// Two or three buffers for the largest usual frame (128 KiB) read in segments; memory stays in step with what came.
-const GROWTH = 16;
-// Small frames beside a large one are copied, so that the chunk, of which they are a fraction, need not stay.
-const LARGE = 32 * 1024;
-const SMALL = 1024;
+const MIN_CAPACITY_BYTES = 256;
+// Two or three buffers for the largest usual frame (128 KiB) read in segments; memory stays in step with the received octets.
+const GROWTH_FACTOR = 16;
+// Small frames that follow a large one in a chunk are copied, so that they do not keep the whole chunk in memory.
+const LARGE_FRAME_BYTES = 32 * 1024;
+const SMALL_FRAME_BYTES = 1024;
 
 /**
- * Splits chunks into frames. After an error, or an exception of the listener, the stream is lost: the decoder is
- * done with and the connection is to be closed.
+ * Splits chunks into frames. After an error, or an exception in the listener, the decoder is unusable and the connection must
+ * be closed.
  */
 export class FrameDecoder {
   #maxFrameSize: number;
@@ -63,7 +61,7 @@ export class FrameDecoder {
   push(chunk: Buffer, onFrame: FrameListener): boolean {
     let isViewed = false;
     let at = 0;
-    const isOfLarge = this.#gatheredLength > 0 && this.#header.readUInt32BE(3) >= LARGE;
+    const isOfLarge = this.#gatheredLength > 0 && this.#header.readUInt32BE(3) >= LARGE_FRAME_BYTES;
     while (at < chunk.length) {
       if (this.#headerLength === 0 && chunk.length - at >= FRAME_HEADER_SIZE) {
         // The common case: header and payload in this chunk, nothing copied.
@@ -76,7 +74,7 @@ export class FrameDecoder {
           const channel = ((chunk[at + 1] as number) << 8) | (chunk[at + 2] as number);
           at = end + 1;
           const payload = chunk.subarray(start, end);
-          const isCopied = isOfLarge && size < SMALL;
+          const isCopied = isOfLarge && size < SMALL_FRAME_BYTES;
           if (!isCopied) isViewed = true;
           onFrame(type, channel, isCopied ? Buffer.from(payload) : payload);
           continue;
@@ -110,12 +108,12 @@ export class FrameDecoder {
     return from + taken;
   }
 
-  /** A buffer with room for `more` octets: `GROWTH` times what has come, at most the `needed` ones. */
+  /** A buffer with room for `more` octets: `GROWTH_FACTOR` times what has come, at most the `needed` ones. */
   #reserve(more: number, needed: number): Buffer {
     const held = this.#gathered;
     const length = this.#gatheredLength + more;
     if (held !== undefined && held.length >= length) return held;
-    const grown = Buffer.allocUnsafe(Math.min(needed, Math.max(length * GROWTH, LEAST_CAPACITY)));
+    const grown = Buffer.allocUnsafe(Math.min(needed, Math.max(length * GROWTH_FACTOR, MIN_CAPACITY_BYTES)));
     held?.copy(grown, 0, 0, this.#gatheredLength);
     this.#gathered = grown;
     return grown;
@@ -145,7 +143,7 @@ function requireFrameEnd(octet: number | undefined): void {
   if (octet !== FRAME_END) throw new NoFrameError(`a frame ends with octet ${octet}, not 206`);
 }
 
-/** That of AMQP 0-9, of which 0-9-1 is a correction: Perl's AnyEvent::RabbitMQ sends it, and RabbitMQ accepts it. */
+/** The header of AMQP 0-9, which 0-9-1 corrects. Perl's AnyEvent::RabbitMQ sends it, and RabbitMQ accepts it. */
 const HEADER_0_9 = [65, 77, 81, 80, 1, 1, 0, 9];
 
 /**

@@ -1,6 +1,4 @@
-// The engine under the method table: payload of a method frame ↔ method, driven by METHODS alone.
-// The broker's channels decode every method through it; the writer encodes all but the hottest ones through it.
-// Separate from the table because it is code and the table is data: a method is added there, never here.
+// Decodes and encodes the payloads of method frames from the METHODS table. A new method is added to the table, never here.
 import { FRAME_END, FRAME_OVERHEAD, FrameType, ReplyCode } from "./constants.ts";
 import { CodecError } from "./error.ts";
 import { METHODS, type MethodSpec, type WireType } from "./methods.ts";
@@ -11,15 +9,15 @@ import type { ContentMethodName, DecodedTypes, FieldsInput, FieldsOf, Method, Me
 
 interface Row extends MethodSpec {
   readonly name: MethodName;
-  /** In place of the engine, where there is one. */
+  /** A specialized reader that replaces the table-driven one. */
   readonly read: ((reader: Reader) => Record<string, DecodedTypes[WireType]>) | undefined;
 }
 
 /**
- * What comes with every message, straight-line; the tests hold it to what the engine writes. In the order and with the names
- * of the table.
+ * Specialized readers for the methods sent with every message, with the table's field order and names. Tests check them against
+ * the table-driven encoder.
  */
-const STRAIGHT: { readonly [N in MethodName]?: (reader: Reader) => FieldsOf<N> } = {
+const FAST_READERS: { readonly [N in MethodName]?: (reader: Reader) => FieldsOf<N> } = {
   "basic.publish": (reader) => {
     const ticket = reader.short();
     const exchange = reader.shortstr();
@@ -33,7 +31,7 @@ const STRAIGHT: { readonly [N in MethodName]?: (reader: Reader) => FieldsOf<N> }
 const ROWS: ReadonlyMap<number, Row> = new Map(
   (Object.keys(METHODS) as MethodName[]).map((name) => {
     const spec: MethodSpec = METHODS[name];
-    return [(spec.classId << 16) | spec.methodId, { ...spec, name, read: STRAIGHT[name] }];
+    return [(spec.classId << 16) | spec.methodId, { ...spec, name, read: FAST_READERS[name] }];
   }),
 );
 

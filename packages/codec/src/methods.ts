@@ -1,7 +1,6 @@
-// THE table: every AMQP 0-9-1 method with its ids, who may send it, and its fields in wire order.
-// The engine (method.ts) reads it to decode and encode, the types (types.ts) are derived from it, and the broker's
-// class files are checked against it; nothing about a method is written anywhere else. It is data only, separate
-// from the code that interprets it, so that it can be compared line by line with docs/spec/amqp-0-9-1.json (a test does).
+// The table of every AMQP 0-9-1 method: its ids, who may send it, and its fields in wire order. The decoder and encoder
+// (method.ts) and the types (types.ts) derive from it, and the broker's class files are checked against it. It is only data, so
+// that a test can compare it with docs/spec/amqp-0-9-1.json.
 /** The name of a wire type (AMQP 4.2.5). */
 export type WireType = "bit" | "octet" | "short" | "long" | "longlong" | "shortstr" | "longstr" | "table" | "timestamp";
 

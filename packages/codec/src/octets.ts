@@ -1,11 +1,10 @@
-// A growing buffer: every primitive wire type, written with its range checked.
-// The counterpart of reader.ts; method.ts, table.ts and properties.ts encode through it. Separate from writer.ts,
-// which lays out whole frames for a socket and never grows a buffer that it has handed over.
+// A growing buffer that writes every primitive wire type with a range check: the counterpart of reader.ts. Growing moves the
+// octets, so output for a socket uses slab.ts instead.
 import { syntaxError } from "./error.ts";
 import { SHORTSTR_MAX } from "./shortstr.ts";
 
 /** The two halves of an unsigned 64-bit number that is a safe integer. */
-const HIGH = 2 ** 32;
+const UINT32_RANGE = 2 ** 32;
 
 function requireRange(value: number, max: number, type: string): void {
   if (!Number.isInteger(value) || value < 0 || value > max) throw syntaxError(`${value} is not a valid ${type}`);
@@ -53,8 +52,8 @@ export class Octets {
   longlong(value: bigint | number): void {
     if (typeof value === "number" && Number.isSafeInteger(value) && value >= 0) {
       const at = this.#reserve(8);
-      this.#buffer.writeUInt32BE(Math.floor(value / HIGH), at);
-      this.#buffer.writeUInt32BE(value % HIGH, at + 4);
+      this.#buffer.writeUInt32BE(Math.floor(value / UINT32_RANGE), at);
+      this.#buffer.writeUInt32BE(value % UINT32_RANGE, at + 4);
       return;
     }
     const exact = toInt64(value, 0n, 0xffff_ffff_ffff_ffffn, "unsigned 64-bit integer");

@@ -1,6 +1,5 @@
-// Field tables as ordinary objects and back, with the natural tags.
-// For callers who want `{ "x-queue-type": "quorum" }` rather than typed entries: tests, tools, management. Separate from
-// table.ts because it is a convenience that forgets types, and the lossless form must not lean on it.
+// Converts field tables to ordinary objects such as `{ "x-queue-type": "quorum" }` and back, with the natural type tags. The
+// conversion loses types, so the lossless form in table.ts must not depend on it.
 import { syntaxError } from "./error.ts";
 import { type FieldTable, type FieldValue, TABLE_DEPTH_MAX } from "./table.ts";
 
@@ -21,7 +20,7 @@ export interface PlainTable {
   readonly [name: string]: PlainValue | undefined;
 }
 
-const LAST_SECOND = 8_640_000_000_000n; // of what a Date can hold
+const MAX_DATE_SECONDS = 8_640_000_000_000n; // of what a Date can hold
 
 /**
  * The table as an object without prototype. Of a repeated name the first value counts, as for `getField`. 64-bit
@@ -54,7 +53,7 @@ function toPlainValue(field: FieldValue): PlainValue {
     case "decimal":
       return field.value.unscaled / 10 ** field.value.scale;
     case "timestamp":
-      return field.value > LAST_SECOND ? field.value : new Date(Number(field.value) * 1000);
+      return field.value > MAX_DATE_SECONDS ? field.value : new Date(Number(field.value) * 1000);
     default:
       return field.value;
   }

@@ -1,8 +1,7 @@
-// The 14 message properties: the property flags and property list of a content header, typed and lossless.
-// The broker carries these octets without decoding them (HIP §2.2) and looks at single ones: peekProperty skips to one,
-// checkProperties refuses malformed ones at the door, before they could reach a consumer. Separate from methods because
-// absent properties take no octets (AMQP 4.2.6.1). `basic` has 14 properties, so the flags never continue: a set
-// continuation bit (0) or the unused bit 1 is a CodecError 502.
+// The 14 message properties: the property flags and property list of a content header, typed and lossless. The broker carries
+// these octets without decoding them (HIP §2.2) and looks at single ones: peekProperty skips to one, checkProperties refuses
+// malformed ones on arrival, before they could reach a consumer. Absent properties take no octets (AMQP 4.2.6.1). `basic` has
+// 14 properties, so the flags never continue: a set continuation bit (0) or the unused bit 1 is a CodecError 502.
 import { syntaxError } from "./error.ts";
 import { Octets } from "./octets.ts";
 import { Reader } from "./reader.ts";
@@ -50,7 +49,10 @@ export const NO_PROPERTIES: Uint8Array = new Uint8Array(2);
 const FIRST_FLAG = 0x8000;
 const UNUSED_FLAGS = 0x0003;
 
-const PLACE = Object.fromEntries(PROPERTIES.map(([name], place) => [name, place])) as Record<PropertyName, number>;
+const INDEX_BY_NAME = Object.fromEntries(PROPERTIES.map(([name], place) => [name, place])) as Record<
+  PropertyName,
+  number
+>;
 
 /**
  * Decodes property flags and list.
@@ -97,16 +99,15 @@ export function encodeProperties(properties: PropertiesInput): Buffer {
 export function peekProperty<N extends PropertyName>(octets: Uint8Array, name: N): PropertyValue<N> | undefined {
   const reader = readerAt(octets, name);
   if (reader === undefined) return undefined;
-  return readProperty(reader, (PROPERTIES[PLACE[name]] as Row)[1]) as unknown as PropertyValue<N>;
+  return readProperty(reader, (PROPERTIES[INDEX_BY_NAME[name]] as Row)[1]) as unknown as PropertyValue<N>;
 }
 
 /** The properties whose type is a short string. */
 export type ShortstrName = Extract<Row, readonly [string, "shortstr"]>[0];
 
 /**
- * The same properties with another text in one that is there; no other octet is read or changed.
- *
- * @throws CodecError 502 where the octets before or of the property are malformed, or the text is longer than 255 octets.
+ * Replaces the text of a property if the message has it; no other octet is read or changed.
+ * @throws CodecError 502 if the property or the octets before it are malformed, or the text is longer than 255 octets.
  */
 export function replaceProperty(octets: Uint8Array, name: ShortstrName, text: string): Uint8Array {
   const reader = readerAt(octets, name);
@@ -118,7 +119,7 @@ export function replaceProperty(octets: Uint8Array, name: ShortstrName, text: st
 
 /** A reader that stands before that property; undefined where the message does not have it. */
 function readerAt(octets: Uint8Array, name: PropertyName): Reader | undefined {
-  const wanted = PLACE[name];
+  const wanted = INDEX_BY_NAME[name];
   const flags = ((octets[0] ?? 0) << 8) | (octets[1] ?? 0);
   if ((flags & (FIRST_FLAG >> wanted)) === 0) return undefined;
   const reader = new Reader(octets, 2);

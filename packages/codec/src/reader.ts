@@ -1,10 +1,9 @@
-// A cursor over octets: every primitive wire type, read with its bounds checked.
-// method.ts, table.ts and properties.ts decode through it. Separate because bounds are checked here and only here:
-// whatever lies about its length ends as a CodecError, never as a RangeError or a read past the end.
+// A cursor that reads every primitive wire type. All bounds are checked here, so a false length results in a CodecError, never
+// in a RangeError or a read past the end.
 import { syntaxError } from "./error.ts";
 
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
-const SHORT_TEXT = 48;
+const MAX_ASCII_SCAN_BYTES = 48;
 const isBuffer = Buffer.isBuffer; // the global is a getter, and this is asked for every frame
 
 /** A view on the same octets as a Buffer, without a copy. */
@@ -14,7 +13,7 @@ export function asBuffer(octets: Uint8Array): Buffer {
 
 /** Text of valid UTF-8, or undefined where the octets are not that. */
 export function decodeUtf8(octets: Buffer, start: number, end: number): string | undefined {
-  if (end - start <= SHORT_TEXT) {
+  if (end - start <= MAX_ASCII_SCAN_BYTES) {
     let i = start;
     while (i < end && (octets[i] as number) < 0x80) i++;
     if (i === end) return octets.toString("latin1", start, end);

@@ -1,7 +1,6 @@
-// Memory for what goes to a socket: written once, handed over, never written again.
-// The writer fills it and flushes it once a turn of the loop. Separate from writer.ts because it knows no frame, and
-// from octets.ts because it may not move octets once they are handed over: the rest of a slab serves the next turn, and
-// a full slab is left to the socket. Pieces of 2 KiB and more go by reference, everything else is copied.
+// The output memory of a socket, flushed once per turn of the event loop. Octets that were handed over are never moved or
+// overwritten: the rest of a slab serves the next turn, and a full slab is left to the socket. Pieces of 2 KiB and more are
+// passed by reference, and smaller ones are copied.
 import { syntaxError } from "./error.ts";
 import { SHORTSTR_MAX } from "./shortstr.ts";
 
@@ -19,11 +18,11 @@ export const NULL_SINK: ByteSink = { write: () => true, cork() {}, uncork() {} }
 /** A short string: its text, or the octets of {@link encodeShortstr}, which are copied as they are. */
 export type Shortstr = string | Uint8Array;
 
-const BY_REFERENCE = 2048; // octets of a piece from which on it is not copied
-const LEAST_SLAB = 1024;
-const MOST_SLAB = 64 * 1024;
-const ASCII_LOOP = 32; // characters up to which a loop beats a call into the runtime
-const HIGH = 2 ** 32;
+const MIN_UNCOPIED_BYTES = 2048; // octets of a piece from which on it is not copied
+const MIN_SLAB_BYTES = 1024;
+const MAX_SLAB_BYTES = 64 * 1024;
+const MAX_ASCII_LOOP_CHARS = 32; // characters up to which a loop beats a call into the runtime
+const UINT32_RANGE = 2 ** 32;
 const NO_SLAB: Buffer = Buffer.alloc(0);
 
 /** A growing run of octets on their way out. */
@@ -34,7 +33,7 @@ export class Slab {
   #start = 0; // where the octets not yet sealed begin
   #sealed: Uint8Array[] = [];
   #sealedLength = 0;
-  #nextSize = LEAST_SLAB;
+  #nextSize = MIN_SLAB_BYTES;
 
   get bytesPending(): number {
     return this.#sealedLength + this.end - this.#start;
@@ -45,7 +44,7 @@ export class Slab {
     if (this.#buffer.length - this.end >= size) return this.#buffer;
     this.#seal();
     this.#buffer = Buffer.allocUnsafeSlow(Math.max(this.#nextSize, size));
-    this.#nextSize = Math.min(MOST_SLAB, this.#nextSize * 2);
+    this.#nextSize = Math.min(MAX_SLAB_BYTES, this.#nextSize * 2);
     this.#start = 0;
     this.end = 0;
     return this.#buffer;
@@ -53,7 +52,7 @@ export class Slab {
 
   /** Adds octets: a large piece by reference, which nobody may write to again, a small one as a copy. */
   add(octets: Uint8Array): void {
-    if (octets.length >= BY_REFERENCE) {
+    if (octets.length >= MIN_UNCOPIED_BYTES) {
       this.#seal();
       this.#sealed.push(octets);
       this.#sealedLength += octets.length;
@@ -63,7 +62,7 @@ export class Slab {
     }
   }
 
-  /** Hands everything over: one `write` where it is one piece, else corked writes. Returns what the last one did. */
+  /** Writes all pending octets to the sink, corked if there are several pieces. Returns the result of the last `write`. */
   flush(sink: ByteSink): boolean {
     const length = this.bytesPending;
     if (length === 0) return true;
@@ -71,8 +70,8 @@ export class Slab {
     const pieces = this.#sealed;
     this.#sealed = [];
     this.#sealedLength = 0;
-    // The next buffer suits what a turn writes; a quiet connection does not keep a large one.
-    this.#nextSize = Math.min(MOST_SLAB, Math.max(LEAST_SLAB, length * 2));
+    // The next buffer is sized by this turn's output, so a quiet connection does not keep a large one.
+    this.#nextSize = Math.min(MAX_SLAB_BYTES, Math.max(MIN_SLAB_BYTES, length * 2));
     if (this.#buffer.length > this.#nextSize * 8) {
       this.#buffer = NO_SLAB;
       this.#start = 0;
@@ -104,7 +103,7 @@ export function putLong(slab: Buffer, at: number, value: number): void {
 
 /** A safe integer as 64 bits: two halves, no bigint. */
 export function putLonglong(slab: Buffer, at: number, value: number): number {
-  putLong(slab, at, Math.floor(value / HIGH));
+  putLong(slab, at, Math.floor(value / UINT32_RANGE));
   putLong(slab, at + 4, value >>> 0);
   return at + 8;
 }
@@ -116,7 +115,7 @@ export function putShortstr(slab: Buffer, at: number, text: Shortstr): number {
     return at + text.length;
   }
   const length = text.length;
-  if (length <= ASCII_LOOP) {
+  if (length <= MAX_ASCII_LOOP_CHARS) {
     let i = 0;
     for (; i < length; i++) {
       const code = text.charCodeAt(i);

@@ -1,7 +1,5 @@
-// A captured byte stream as a sequence of commands: the tooling side of the codec.
-// For debugging, tests and protocol tools, with format.ts to print them; the broker itself does not use it. Separate
-// from commands.ts because it watches a whole connection (all channels, heartbeats, protocol header), and reports what
-// is malformed instead of closing anything.
+// Decodes a captured byte stream into commands, for debugging, tests and protocol tools; format.ts prints them. It covers a
+// whole connection (all channels, heartbeats, protocol header), and reports malformed input instead of throwing.
 import { CommandAssembler } from "./commands.ts";
 import { FrameType, PROTOCOL_HEADER } from "./constants.ts";
 import { CodecError } from "./error.ts";
@@ -27,7 +25,7 @@ export interface TraceOrigin {
   readonly channel: number;
 }
 
-/** What stands in a byte stream, in order. */
+/** One item of a byte stream. */
 export type TraceEntry =
   /** `AMQP` and a version: the start of a connection, or a server's answer to a foreign one. */
   | (TraceOrigin & { readonly kind: "protocol-header"; readonly octets: Uint8Array })

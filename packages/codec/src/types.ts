@@ -1,6 +1,5 @@
-// The types derived from the method table: names, fields, and which side may send what.
-// Everything here is computed from METHODS, so a type cannot drift from the wire; decoders, encoders and the broker's
-// class files share them. Separate from methods.ts, which is data, and from method.ts, which is the engine.
+// The types derived from the method table: names, fields, and which side may send which method. They are computed from METHODS,
+// so they cannot drift from the wire format.
 import type { METHODS, Sender, WireType } from "./methods.ts";
 import type { FieldTable } from "./table.ts";
 

@@ -1,6 +1,5 @@
-// The way out: frames laid one after another into a slab and handed to the socket once a turn of the loop.
-// Each connection of the broker has one; its outbox calls flush. Separate from method.ts, whose engine lays out one
-// method at a time: here the hottest methods are straight-line, and content is cut into frames.
+// Writes a connection's frames into a slab, which is flushed to the socket once per turn of the event loop. The most frequent
+// methods have specialized encoders, and bodies are split into frames.
 import { BASIC_CLASS_ID, FRAME_END, FRAME_OVERHEAD, FrameType } from "./constants.ts";
 import { writeMethod } from "./method.ts";
 import { METHODS } from "./methods.ts";
@@ -28,7 +27,7 @@ export class Writer {
     return this.#slab.bytesPending;
   }
 
-  /** Any method without content, or a content method whose header and body the caller adds himself. */
+  /** Any method without content, or a content method whose header and body the caller adds. */
   methods<N extends MethodName>(channel: number, name: N, fields: FieldsInput<N>): void {
     const payload = new Octets();
     writeMethod(payload, name, fields);

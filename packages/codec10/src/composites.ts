@@ -119,7 +119,7 @@ export type Outcome = Composite<Member<"outcome">>;
 /** The outcome of nearly every delivery. */
 export const ACCEPTED: Composite<"accepted"> = { type: "accepted" };
 
-/** What a frame carries, told apart by `type`. */
+/** The content of a frame, discriminated by `type`. */
 export type Performative = Composite<Member<"frame" | "sasl-frame">>;
-/** What a frame can be written of. */
+/** A performative as the writer takes it. */
 export type PerformativeInput = Input<Member<"frame" | "sasl-frame">>;

@@ -1,6 +1,6 @@
-// One line of text for each entry of a trace, frame or value, in the specification's own names.
-// For people who read a capture. What may hold a credential is never printed: SASL responses and challenges, message
-// bodies (a claims-based token is one), and entries of maps whose key names a token, password or authorization.
+// One line of text for each entry of a trace, frame or value, in the specification's own names. For people who read a capture.
+// Values that may hold a credential are never printed: SASL responses and challenges, message bodies (a claims-based token is
+// one), and entries of maps whose key names a token, password or authorization.
 import type { Performative } from "./composites.ts";
 import type { Frame } from "./frames.ts";
 import { Message } from "./message.ts";
@@ -82,7 +82,7 @@ function formatArray(array: Parameters<typeof elements>[0]): string {
   }
 }
 
-/** The fields that say something: `name=value`, or the name alone for a flag. */
+/** The fields that differ from their defaults: `name=value`, or the name alone for a flag. */
 function fieldsOf(composite: { readonly type: CompositeName }): string[] {
   const values = composite as unknown as Readonly<Record<string, unknown>>;
   const parts: string[] = [];
@@ -105,7 +105,7 @@ function formatField(type: string, value: unknown): string {
   return name !== "" && fields.length === 0 ? name : `${name}{${fields.join(", ")}}`;
 }
 
-/** Where a message goes and what it is, if the frame has all of it. Its body is never shown. */
+/** The message's properties, if the frame holds the whole message. Its body is never shown. */
 function messageOf(performative: Performative, payload: Uint8Array): string {
   if (performative.type !== "transfer" || performative.more || performative.deliveryId === undefined) return "";
   try {

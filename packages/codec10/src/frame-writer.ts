@@ -1,6 +1,6 @@
-// The way out: frames laid one after another, taken once a turn of the loop.
-// An engine has one for each connection. Any performative is written by the table; transfer, flow and disposition also
-// from plain arguments in straight lines, without an object a frame. A large payload is handed on by reference.
+// Writes a connection's frames, which the engine takes once per turn of the event loop. Any performative can be written from
+// the table; transfer, flow and disposition also have specialized encoders that allocate no object per frame. A large payload
+// is passed by reference.
 import type { DeliveryState, Input, PerformativeInput } from "./composites.ts";
 import { DELIVERY_TAG_MAX, FRAME_HEADER_SIZE, FrameType, type ProtocolId } from "./constants.ts";
 import { invalidField } from "./error.ts";
@@ -105,7 +105,7 @@ export class FrameWriter {
     out.begin();
     out.reserve(TRANSFER_HEAD_MAX);
     const { buffer, end: start } = out;
-    let at = putUint(buffer, start + LIST8, handle);
+    let at = putUint(buffer, start + FIELDS_OFFSET, handle);
     at = putUint(buffer, at, deliveryId);
     if (deliveryTag === undefined) buffer[at++] = NULL;
     else {
@@ -136,9 +136,9 @@ export class FrameWriter {
   ): void {
     const out = this.#out;
     out.begin();
-    out.reserve(LIST8 + 8 * 5 + 3);
+    out.reserve(FIELDS_OFFSET + 8 * 5 + 3);
     const { buffer, end: start } = out;
-    let at = putUint(buffer, start + LIST8, nextIncomingId);
+    let at = putUint(buffer, start + FIELDS_OFFSET, nextIncomingId);
     at = putUint(buffer, at, incomingWindow);
     at = putUint(buffer, at, nextOutgoingId);
     at = putUint(buffer, at, outgoingWindow);
@@ -176,9 +176,9 @@ export class FrameWriter {
     }
     const out = this.#out;
     out.begin();
-    out.reserve(LIST8 + 2 * 5 + 7);
+    out.reserve(FIELDS_OFFSET + 2 * 5 + 7);
     const { buffer, end: start } = out;
-    let at = putBoolean(buffer, start + LIST8, role);
+    let at = putBoolean(buffer, start + FIELDS_OFFSET, role);
     at = putUint(buffer, at, first);
     at = putUint(buffer, at, last);
     at = putBoolean(buffer, at, settled);
@@ -192,7 +192,7 @@ export class FrameWriter {
     this.#close(start, at, channel, "disposition", state === undefined ? 4 : 5, 0);
   }
 
-  /** Pads the fields that end at `at` where asked for, and writes what stands before them. */
+  /** Pads the fields that end at `at` if padding is on, and writes the frame and list headers before them. */
   #close(start: number, at: number, channel: number, name: HotFrame, count: number, payload: number): void {
     const { buffer } = this.#out;
     const absent = ABSENT[name];
@@ -204,7 +204,7 @@ export class FrameWriter {
     buffer[start + 9] = 0x53;
     buffer[start + 10] = DESCRIBED[name].code;
     buffer[start + 11] = 0xc0;
-    buffer[start + 12] = end - start - LIST8 + 1;
+    buffer[start + 12] = end - start - FIELDS_OFFSET + 1;
     buffer[start + 13] = fields;
     this.#out.end = end;
   }
@@ -212,7 +212,7 @@ export class FrameWriter {
 
 type HotFrame = "transfer" | "flow" | "disposition";
 
-/** What stands for each field that is absent: false where that is the default, else null. */
+/** The encoding of each absent field: false if that is its default, else null. */
 const ABSENT: Readonly<Record<HotFrame, readonly number[]>> = {
   transfer: DESCRIBED.transfer.fields.map(absentOctet),
   flow: DESCRIBED.flow.fields.map(absentOctet),
@@ -224,7 +224,7 @@ function absentOctet([, , absent]: FieldRow): number {
 }
 
 /** Where the fields of a performative start: after the frame's header, the descriptor and the head of a list8. */
-const LIST8: number = FRAME_HEADER_SIZE + 3 + 3;
+const FIELDS_OFFSET: number = FRAME_HEADER_SIZE + 3 + 3;
 
 function putHead(
   out: Octets,

@@ -1,6 +1,6 @@
-// Splits a stream of octets into frames and decodes their performatives, however the stream was cut (AMQP 2.3).
-// An engine feeds it what the socket gives and takes frames until there is none. A frame inside one chunk is read in
-// place; one that spans chunks is gathered in a buffer that grows with what has come, so a size that lies costs nothing.
+// Splits a stream of octets into frames and decodes their performatives, however the stream was cut (AMQP 2.3). An engine feeds
+// it what the socket gives and takes frames until there is none. A frame inside one chunk is read in place; one that spans
+// chunks is gathered in a buffer that grows with the received octets, so a false size allocates nothing.
 import type { Performative } from "./composites.ts";
 import { FRAME_HEADER_SIZE, FrameType, MIN_MAX_FRAME_SIZE } from "./constants.ts";
 import { CodecError, decodeError } from "./error.ts";
@@ -34,11 +34,11 @@ export interface FrameLimits extends DecodeLimits {
 }
 
 const EMPTY = Buffer.alloc(0);
-const LEAST_CAPACITY = 256;
-const GROWTH = 16; // gathering a large frame from small segments takes a few buffers, never more than it needs
+const MIN_CAPACITY_BYTES = 256;
+const GROWTH_FACTOR = 16; // gathering a large frame from small segments takes a few buffers, never more than it needs
 const AMQP = 0x414d5150;
 
-/** Takes chunks, gives frames. After an error without a channel the stream is lost. */
+/** Splits chunks into frames. After an error without a channel, the rest of the stream cannot be read. */
 export class FrameReader {
   /** The most octets of a whole frame; takes effect with the next frame. */
   maxFrameSize: number;
@@ -139,7 +139,7 @@ export class FrameReader {
     const length = this.#gatheredLength + taken;
     if (length > this.#gathered.length) {
       const larger = Buffer.allocUnsafe(
-        Math.min(Math.max(needed, FRAME_HEADER_SIZE), Math.max(length * GROWTH, LEAST_CAPACITY)),
+        Math.min(Math.max(needed, FRAME_HEADER_SIZE), Math.max(length * GROWTH_FACTOR, MIN_CAPACITY_BYTES)),
       );
       this.#gathered.copy(larger, 0, 0, this.#gatheredLength);
       this.#gathered = larger;

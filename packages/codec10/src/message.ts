@@ -1,6 +1,6 @@
-// A message as its sections (AMQP 3.2), found by their sizes: nothing is decoded before it is asked for.
-// What a broker hands on stays octet for octet what it was; `patched` puts other annotations and another header before
-// it. Sections come in the order of their codes, so a message is seven runs of octets, each of which may be empty.
+// A message as its sections (AMQP 3.2), found by their sizes: nothing is decoded before it is asked for. A forwarded message
+// keeps its exact octets; `patched` replaces only the header and annotations. Sections come in the order of their codes, so a
+// message is seven runs of octets, each of which may be empty.
 import type { FieldsOf, Header, Properties } from "./composites.ts";
 import { decodeError, invalidField } from "./error.ts";
 import { readHeader, readProperties } from "./hot.ts";
@@ -40,7 +40,7 @@ export interface MessagePatch {
   readonly messageAnnotations?: AnnotationsPatch | undefined;
 }
 
-/** What a message can be written of; octets alone are a body of one data section. */
+/** A message as the encoder takes it. Plain octets are a body of one data section. */
 export interface MessageInput {
   readonly header?: FieldsOf<"header"> | undefined;
   readonly deliveryAnnotations?: Entries | undefined;
@@ -55,7 +55,7 @@ const BODY = RUNS.indexOf("body");
 const FIRST_BODY_CODE = DESCRIBED.data.code;
 const FOOTER_CODE = DESCRIBED.footer.code;
 
-/** The sections of an encoded message. What is malformed inside a section shows when the section is decoded. */
+/** The sections of an encoded message. An error inside a section is thrown only when that section is decoded. */
 export class Message {
   readonly octets: Uint8Array;
   /** What the body consists of; undefined where the message has none. */
@@ -278,7 +278,7 @@ function putMapSection(out: Octets, name: DescribedName, entries: Entries): void
   put(out, "map", entries);
 }
 
-/** What stands before the octets of a data section: for a body that is written after it, by reference. */
+/** The octets that precede the content of a data section, for a body that is appended by reference. */
 export function dataSectionHead(length: number): Buffer {
   const head = Buffer.from([0x00, 0x53, DESCRIBED.data.code, 0xb0, 0, 0, 0, 0]);
   if (length > 0xff) {

@@ -1,12 +1,11 @@
-// A growing run of octets on its way out, which never moves what it has handed over or what is complete.
-// Everything is written into one: a value alone, or the frames of a turn. Only the item in progress (from `mark` on) is
-// copied when a buffer is full; large pieces are taken over by reference.
+// A growing output buffer for one value or a turn's frames. Complete items and octets that were handed over never move: only
+// the item in progress (from `mark` on) is copied when the buffer is full. Large pieces are added by reference.
 
-const LEAST = 128;
+const MIN_BUFFER_BYTES = 128;
 const EMPTY: Buffer = Buffer.alloc(0);
-const MOST = 64 * 1024;
-/** Octets of a piece from which on it is not copied. */
-const BY_REFERENCE = 2048;
+const MAX_BUFFER_BYTES = 64 * 1024;
+/** Pieces of this size or more are not copied. */
+const MIN_UNCOPIED_BYTES = 2048;
 
 /** Octets being written: `buffer[end]` is the next one, after `reserve`. */
 export class Octets {
@@ -19,7 +18,7 @@ export class Octets {
   #piecesLength = 0;
   #next: number;
 
-  constructor(capacity: number = LEAST) {
+  constructor(capacity: number = MIN_BUFFER_BYTES) {
     this.buffer = Buffer.allocUnsafe(capacity);
     this.#next = capacity * 2;
   }
@@ -46,7 +45,7 @@ export class Octets {
 
   /** Adds octets: a copy of a small piece; a large one itself, to which nobody may write again. */
   add(octets: Uint8Array): void {
-    if (octets.length < BY_REFERENCE) {
+    if (octets.length < MIN_UNCOPIED_BYTES) {
       this.copy(octets);
       return;
     }
@@ -69,8 +68,8 @@ export class Octets {
     this.mark = this.end;
     const pieces = this.#pieces;
     this.#pieces = [];
-    // The next buffer suits what was written; who writes little does not keep a large one.
-    this.#next = Math.min(MOST, Math.max(LEAST, this.#piecesLength * 2));
+    // The next buffer is sized by this output, so a quiet writer does not keep a large one.
+    this.#next = Math.min(MAX_BUFFER_BYTES, Math.max(MIN_BUFFER_BYTES, this.#piecesLength * 2));
     this.#piecesLength = 0;
     if (this.buffer.length > this.#next * 8) {
       this.buffer = EMPTY;
@@ -94,7 +93,7 @@ export class Octets {
     const larger = Buffer.allocUnsafe(Math.max(this.#next, (open + size) * 2));
     this.buffer.copy(larger, 0, this.mark, this.end);
     this.buffer = larger;
-    this.#next = Math.min(MOST, larger.length * 2);
+    this.#next = Math.min(MAX_BUFFER_BYTES, larger.length * 2);
     this.#start = 0;
     this.mark = 0;
     this.end = open;

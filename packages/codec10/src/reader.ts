@@ -1,6 +1,6 @@
-// A cursor over encoded values: every type read with its bounds checked.
-// Performatives, sections and generic values are decoded through it. Bounds, nesting and the number of values are checked
-// here and only here, so whatever lies about its size ends as a CodecError before memory is spent.
+// A cursor over encoded values: every type read with its bounds checked. Performatives, sections and generic values are decoded
+// through it. Bounds, nesting and the number of values are checked here and only here, so a false size results in a CodecError
+// before memory is allocated.
 //
 // Fields of a list are read one by one after `openList`; a field that the sender left out reads as null.
 import { CodecError, decodeError } from "./error.ts";
@@ -251,7 +251,7 @@ export class Reader {
 
   /** Passes over the next value without looking into it. */
   skip(): void {
-    // Each descriptor stands before two values instead of one: counting them needs no recursion, however they nest.
+    // A described value adds two values to skip. Counting them avoids recursion, however deeply they nest.
     for (let pending = 1; pending > 0; pending--) {
       const code = this.octet();
       if (code === DESCRIBED) pending += 2;
@@ -385,7 +385,7 @@ export class Reader {
         return this.#text(this.octet());
       case 0xb1:
         return this.#text(this.u32());
-      // Symbols are ASCII; what a client sends beyond it keeps its octets this way.
+      // Symbols are ASCII. Decoding as Latin-1 preserves any other octets that a client sends.
       case 0xa3:
         return this.#latin1(this.octet());
       case 0xb3:
@@ -434,7 +434,7 @@ export class Reader {
     return entries;
   }
 
-  /** An array stays encoded, whatever length it claims: only that its elements fill it is looked at. */
+  /** An array stays encoded, whatever length it claims. This only checks that its elements fill it. */
   #array(size: number, length: number): ArrayContent {
     const start = this.position;
     if (requireSize(size) > this.end - start) throw truncated(size, this.end - start);
@@ -500,7 +500,7 @@ export class Reader {
     if (--this.#depth < 0) throw limitExceeded("values nest too deep");
   }
 
-  /** Every value takes an octet at least, so a count beyond the size is a lie. */
+  /** Every value takes at least one octet, so a count above the size is invalid. */
   #requireCompound(size: number, count: number): void {
     if (requireSize(size) > this.end - this.position) throw truncated(size, this.end - this.position);
     if (count > size) throw decodeError(`${count} values in ${size} octets`);

@@ -1,6 +1,5 @@
-// Reads and writes composites by the table: one loop over the rows of a type serves them all.
-// What every message brings has straight-line readers and writers besides (hot.ts, frame-writer.ts); tests hold the two
-// to each other.
+// Reads and writes composites from the table of types. The frequent ones also have specialized readers and writers (hot.ts,
+// frame-writer.ts), which tests check against this code.
 import type { Composite, FieldContent, FieldInput, FieldsOf, Input, MessageId } from "./composites.ts";
 import { type CodecError, decodeError, invalidField } from "./error.ts";
 import type { Octets } from "./octets.ts";
@@ -162,8 +161,8 @@ function isNone(type: string, value: unknown, absent: unknown): boolean {
 }
 
 /**
- * The composite that a described value is, undefined where it is none: for those that stand where any value may, as a
- * declare in a message's body or a lifetime policy in the properties of a dynamic node.
+ * Converts a described value to a composite, or returns undefined. It is for composites in places that take any value, such as
+ * a declare in a message's body or a lifetime policy in a dynamic node's properties.
  */
 export function toComposite(value: Value): Composite<CompositeName> | undefined {
   if (typeof value !== "object" || value === null || !("type" in value) || value.type !== "described") return undefined;

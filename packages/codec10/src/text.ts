@@ -3,7 +3,7 @@
 import { decodeError } from "./error.ts";
 
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
-const SHORT_TEXT = 48;
+const MAX_ASCII_SCAN_BYTES = 48;
 
 /** A view on the same octets as a Buffer, without a copy. */
 export function asBuffer(octets: Uint8Array): Buffer {
@@ -12,7 +12,7 @@ export function asBuffer(octets: Uint8Array): Buffer {
 
 /** UTF-8 from `start` to `end`; malformed text is a decode error. */
 export function decodeText(octets: Buffer, start: number, end: number): string {
-  if (end - start <= SHORT_TEXT) {
+  if (end - start <= MAX_ASCII_SCAN_BYTES) {
     let i = start;
     while (i < end && (octets[i] as number) < 0x80) i++;
     if (i === end) return octets.toString("latin1", start, end);

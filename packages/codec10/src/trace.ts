@@ -14,7 +14,7 @@ export interface TraceOptions {
   readonly maxFrameSize?: number;
 }
 
-/** What stands in a stream, in order. */
+/** One item of a stream. */
 export type TraceEntry = { readonly direction?: Direction } & (
   | { readonly kind: "protocol-header"; readonly header: ProtocolHeader }
   | { readonly kind: "frame"; readonly frame: Frame }

@@ -290,10 +290,10 @@ export const PROVIDERS = {
   "sasl-frame": ["sasl-mechanisms", "sasl-init", "sasl-challenge", "sasl-response", "sasl-outcome"],
 } as const;
 
-/** A set of composites of which one may stand in a place. */
+/** An archetype: a set of composites that may fill the same field. */
 export type Provided = keyof typeof PROVIDERS;
 
-/** A row of {@link DESCRIBED} as code reads it that interprets any of them. */
+/** The general form of a row of {@link DESCRIBED}, for code that interprets any row. */
 export interface DescribedRow {
   readonly code: number;
   readonly fields?: readonly FieldRow[];

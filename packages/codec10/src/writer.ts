@@ -91,12 +91,12 @@ function isTyped(value: Value): value is Typed {
 
 // --- compounds: their head is written last, when size and count are known ---
 
-const HEAD = 9; // format code, size and count of 4 octets each
+const COMPOUND_HEAD_BYTES = 9; // format code, size and count of 4 octets each
 
 /** Leaves room for a compound's head; returns where it goes, for {@link closeCompound}. */
 export function openCompound(out: Octets): number {
-  out.reserve(HEAD);
-  out.end += HEAD;
+  out.reserve(COMPOUND_HEAD_BYTES);
+  out.end += COMPOUND_HEAD_BYTES;
   return out.end - out.mark;
 }
 
@@ -109,15 +109,15 @@ export function closeCompound(out: Octets, from: number, count: number, general:
   const size = out.end - start;
   const { buffer } = out;
   if (size < 0xff && count <= 0xff && (code === undefined || code === general - 0x10)) {
-    buffer[start - HEAD] = general - 0x10;
-    buffer[start - HEAD + 1] = size + 1;
-    buffer[start - HEAD + 2] = count;
+    buffer[start - COMPOUND_HEAD_BYTES] = general - 0x10;
+    buffer[start - COMPOUND_HEAD_BYTES + 1] = size + 1;
+    buffer[start - COMPOUND_HEAD_BYTES + 2] = count;
     buffer.copyWithin(start - 6, start, out.end);
     out.end -= 6;
     return;
   }
   requireGeneral(general, code, size);
-  buffer[start - HEAD] = general;
+  buffer[start - COMPOUND_HEAD_BYTES] = general;
   buffer.writeUInt32BE(size + 4, start - 8);
   buffer.writeUInt32BE(count, start - 4);
 }
