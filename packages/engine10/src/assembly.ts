@@ -1,10 +1,10 @@
-// Puts a message together from the payloads of its transfers (AMQP 2.6.14).
-// A payload that makes up most of its buffer is kept as it is until the message is whole, and copied once. Others are copied into a
-// buffer that grows: a peer that sends octet by octet costs the octets, not a piece and a chunk for each.
+// Puts a message together from the payloads of its transfers (AMQP 2.6.14). A payload that makes up most of its buffer is kept
+// as it is until the message is whole, and copied once. Others are copied into a growing buffer, so a peer that sends octet by
+// octet costs only those octets, not a view and a chunk for each.
 
-const LEAST = 1024;
-/** Octets of a payload that is kept. */
-const KEPT = 4096;
+const MIN_BUFFER_BYTES = 1024;
+/** The smallest payload that is kept without a copy. */
+const MIN_UNCOPIED_BYTES = 4096;
 
 export class Assembly {
   readonly #pieces: Uint8Array[] = [];
@@ -19,7 +19,7 @@ export class Assembly {
 
   add(payload: Uint8Array): void {
     this.#length += payload.length;
-    if (payload.length >= KEPT && payload.length * 2 >= payload.buffer.byteLength) {
+    if (payload.length >= MIN_UNCOPIED_BYTES && payload.length * 2 >= payload.buffer.byteLength) {
       this.#seal();
       this.#pieces.push(payload);
     } else this.#append(payload);
@@ -35,7 +35,7 @@ export class Assembly {
   #append(payload: Uint8Array): void {
     const length = this.#buffered + payload.length;
     if (this.#buffer === undefined || length > this.#buffer.length) {
-      const larger = Buffer.allocUnsafe(Math.max(LEAST, length * 2));
+      const larger = Buffer.allocUnsafe(Math.max(MIN_BUFFER_BYTES, length * 2));
       this.#buffer?.copy(larger, 0, 0, this.#buffered);
       this.#buffer = larger;
     }

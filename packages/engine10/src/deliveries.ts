@@ -1,6 +1,6 @@
-// The unsettled deliveries of a session in one direction, by delivery-id (AMQP 2.6.12).
-// Dispositions name ranges of ids, most of which may be settled or may never have been: what a range costs is bounded by
-// what is there, not by what it says.
+// The unsettled deliveries of a session in one direction, by delivery-id (AMQP 2.6.12). Dispositions name ranges of ids, most
+// of which may be settled or may never have been: the cost of a range is bounded by the number of unsettled deliveries, not by
+// its width.
 import { distance } from "./serial.ts";
 
 /** How many deliveries there are in all sessions of a connection. */
@@ -37,7 +37,7 @@ export class Deliveries<Delivery> {
     return true;
   }
 
-  /** What is unsettled from `first` to `last`, both included, in order; forgotten too, where `settled`. */
+  /** The unsettled deliveries from `first` to `last` inclusive, in order. They are removed if `settled`. */
   range(first: number, last: number, settled: boolean): Delivery[] {
     const found: Delivery[] = [];
     const steps = distance(first, last);

@@ -4,7 +4,7 @@ import type { Attach, Begin, DeliveryState, Input, Payload, Role } from "@amqp/c
 import type { ErrorInput, StateInput } from "./inputs.ts";
 import type { LinkRegistry } from "./registry.ts";
 
-/** What a side says of itself when it attaches; the rest is the engine's. */
+/** The attach fields that the host sets. The engine sets the others. */
 export type AttachFields = Partial<Omit<Input<"attach">, "type" | "name" | "handle" | "role" | "initialDeliveryCount">>;
 
 /** How a message is sent, where it is not the usual way. */
@@ -22,7 +22,7 @@ export interface SendOptions {
 
 /** A session of the connection. */
 export interface Session {
-  /** The host's own: what it wants to find again by the session. */
+  /** For the host's own data about the session. */
   context: unknown;
   /** The channel on which this side sends. */
   readonly channel: number;
@@ -48,7 +48,7 @@ export type Link = Sender | Receiver;
 
 /** What both ends of a link have in common. */
 export interface LinkBase {
-  /** The host's own: what it wants to find again by the link. */
+  /** For the host's own data about the link. */
   context: unknown;
   readonly session: Session;
   readonly name: string;
@@ -61,8 +61,8 @@ export interface LinkBase {
   /** Where the link holds its name, if it was claimed. */
   registry: LinkRegistry | undefined;
   /**
-   * The host answers the peer's detach itself, by {@link LinkBase.detach}, when it has done what the end of the link asks
-   * for. Set it before the peer detaches.
+   * The host answers the peer's detach itself, with {@link LinkBase.detach}, after its own cleanup. Set it before the peer
+   * detaches.
    */
   answersDetach: boolean;
   /** How many deliveries are not settled. */
@@ -72,8 +72,8 @@ export interface LinkBase {
   /** This side has detached: nothing more comes of it. */
   readonly detached: boolean;
   /**
-   * Answers the peer's attach. What is not given is answered as it was asked for: give the terminus that is. Without
-   * effect where the link is over by now.
+   * Accepts the peer's attach. Omitted fields echo the peer's request, so pass the actual terminus. Has no effect if the link
+   * has ended.
    */
   accept(fields?: AttachFields): void;
   /** Answers the peer's attach by a refusal: an attach without a terminus, then a detach (AMQP 2.6.3). */
@@ -99,9 +99,8 @@ export interface Sender extends LinkBase {
   /** Messages are settled by being sent: there are no outcomes. */
   readonly presettled: boolean;
   /**
-   * Sends a message, whose octets nobody writes to again. The tag has up to 32 octets and is unique among what is
-   * unsettled on the link. Undefined where the peer has given no credit for it. What the peer's max-message-size says is
-   * the host's to heed.
+   * Sends a message, whose octets nobody writes to again. The tag has up to 32 octets and is unique among what is unsettled on
+   * the link. Undefined where the peer has given no credit for it. The host must enforce the peer's max-message-size.
    */
   send(tag: Uint8Array, message: Payload, context?: unknown, options?: SendOptions): OutgoingDelivery | undefined;
   /**
@@ -134,7 +133,7 @@ export interface Receiver extends LinkBase {
   readonly available: number;
   /** How many messages the peer may still send. */
   readonly credit: number;
-  /** Lets the peer send so many messages more. It hears of all that is granted in a turn at once. */
+  /** Lets the peer send `count` more messages. All grants of one turn go out in one flow. */
   grant(count: number): void;
   /** Asks the peer to use up its credit at once or to give it back; a `drained` event follows. */
   drain(): void;
@@ -144,20 +143,20 @@ export interface Receiver extends LinkBase {
 export interface OutgoingDelivery {
   readonly link: Sender;
   readonly tag: Uint8Array;
-  /** The host's own: what it wants to find again when the outcome comes. */
+  /** The host's own data, for when the outcome arrives. */
   readonly context: unknown;
   /** The delivery-id; undefined until the first octets go out. */
   id: number | undefined;
   /**
-   * Settles it where its outcome came unsettled (rcv-settle-mode second), and tells what it came to where that is not
-   * what the peer said: a lock may have been lost.
+   * Settles a delivery whose outcome arrived unsettled (rcv-settle-mode second). `state` is the final outcome if it differs
+   * from the peer's, for example after a lost lock.
    */
   settle(state?: StateInput): void;
   /** Reports a provisional state and leaves the delivery unsettled, as a transaction needs until its discharge (AMQP 4.4.2). */
   update(state: StateInput): void;
 }
 
-/** A message that came: the event that tells of it, and what the host settles. */
+/** A received message. It is both the event and the delivery that the host settles. */
 export interface IncomingDelivery {
   readonly type: "delivery";
   readonly link: Receiver;
@@ -170,13 +169,13 @@ export interface IncomingDelivery {
   readonly second: boolean;
   /** The transactional state, where the message belongs to a transaction. */
   readonly state: DeliveryState | undefined;
-  /** The peer sends again what it has sent by this tag before the link was resumed. */
+  /** The peer resends a delivery that had this tag before the link was resumed. */
   readonly resume: boolean;
   /** How many octets the message has. */
   readonly size: number;
   /**
-   * All of them; empty where they are more than the link allows, see {@link Receiver.answersOversized}, and where the host has told
-   * the outcome to a peer that settles second: it may never do so.
+   * The message's octets. Empty if they exceed the link's limit (see {@link Receiver.answersOversized}), and after the host has
+   * sent the outcome to a peer that settles second, since that peer may never settle.
    */
   readonly message: Uint8Array;
   /** Tells the peer the outcome. Without effect where it is settled, or its link is over. */

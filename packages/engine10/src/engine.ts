@@ -1,8 +1,7 @@
-// A connection of AMQP 1.0, for either side: octets in, events and octets out (AMQP 2.4).
-// It has no socket, clock, timer or promise. A host feeds it what the transport gives, takes events until there are none,
-// and writes the output once a turn; what the host decides it says by calls, at once or later. Each event is taken before
-// the next frame is read, so the same events come however the stream is cut. Nothing that a peer sends makes it throw:
-// an error is the last event.
+// A connection of AMQP 1.0, for either side: octets in, events and octets out (AMQP 2.4). It has no socket, clock, timer or
+// promise. A host feeds it the transport's input, takes events until there are none, and writes the output once per turn. The
+// host answers events by calls, at once or later. Each event is taken before the next frame is read, so the same events come
+// however the stream is cut. Nothing that a peer sends makes it throw: an error is the last event.
 import {
   type Begin,
   CodecError,
@@ -25,7 +24,7 @@ import { freeNumber } from "./numbering.ts";
 import { Outbox } from "./outbox.ts";
 import { type Connection, SessionEndpoint } from "./session.ts";
 
-/** What an open says besides what the engine's limits say. */
+/** The open fields that do not come from the engine's limits. */
 export type OpenFields = Partial<Omit<Input<"open">, "type" | "maxFrameSize" | "channelMax" | "idleTimeOut">>;
 
 /** What an {@link Engine} is, and what it requires of its peer. */
@@ -64,14 +63,14 @@ export class Engine {
   readonly #reader: FrameReader;
   readonly #handshake: Handshake;
   readonly #connection: Connection;
-  readonly #heard: IdleTimer = new IdleTimer();
-  readonly #said: IdleTimer = new IdleTimer();
+  readonly #inputTimer: IdleTimer = new IdleTimer();
+  readonly #outputTimer: IdleTimer = new IdleTimer();
   /** By the channels on which this side sends, and by the peer's. */
   readonly #sessions: (SessionEndpoint | undefined)[] = [];
   readonly #peerSessions: (SessionEndpoint | undefined)[] = [];
   #opened = false;
-  /** What the host has asked to open with before that could be. */
-  #toOpen: OpenFields | undefined;
+  /** The fields of an open that the host requested before the handshake allowed it. */
+  #pendingOpen: OpenFields | undefined;
   #closed = false;
   #peerClosed: boolean = false;
   #received = 0;
@@ -143,14 +142,14 @@ export class Engine {
     return this.#sessions.filter((session) => session !== undefined && !session.ended) as Session[];
   }
 
-  // --- what comes ---
+  // --- input ---
 
   /**
-   * Takes a chunk, to which nobody may write again; `next` tells what it led to. An empty one is a sign of life: a host
-   * that has stopped reading gives it, so that the peer is not taken for dead.
+   * Takes a chunk, which nobody may modify afterwards; `next` returns the resulting events. A host that has stopped reading
+   * feeds an empty chunk, so that the peer does not time out.
    */
   feed(chunk: Uint8Array): void {
-    this.#heard.moved++;
+    this.#inputTimer.moved++;
     if (this.#closed || this.#peerClosed || chunk.length === 0) return;
     this.#received += chunk.length;
     this.#reader.push(chunk);
@@ -175,13 +174,15 @@ export class Engine {
    */
   tick(now: number): number | undefined {
     if (this.#closed) return undefined;
-    if (this.#said.silence(now) > 0 && this.#opened) this.#outbox.writer.frame(0);
-    if (this.#heard.silence(now) >= 2) {
+    if (this.#outputTimer.silence(now) > 0 && this.#opened) this.#outbox.writer.frame(0);
+    if (this.#inputTimer.silence(now) >= 2) {
       const { idleTimeOut } = this.#limits;
       this.#fail(errorOf(ErrorCondition.RESOURCE_LIMIT_EXCEEDED, `no frame came for twice ${idleTimeOut} ms`));
       return undefined;
     }
-    const deadlines = [this.#said.deadline, this.#heard.deadline].filter((deadline) => deadline !== undefined);
+    const deadlines = [this.#outputTimer.deadline, this.#inputTimer.deadline].filter(
+      (deadline) => deadline !== undefined,
+    );
     return deadlines.length === 0 ? undefined : Math.min(...deadlines);
   }
 
@@ -190,7 +191,7 @@ export class Engine {
     this.#lost("transport", undefined);
   }
 
-  // --- what the host decides ---
+  // --- calls by the host ---
 
   /** Asks a client that logs in for more; a `sasl-response` event follows. */
   challenge(challenge: Uint8Array): void {
@@ -211,7 +212,7 @@ export class Engine {
   open(fields: OpenFields = {}): void {
     if (this.#opened || this.#closed) return;
     if (!this.#handshake.mayOpen) {
-      this.#toOpen = fields;
+      this.#pendingOpen = fields;
       return;
     }
     const { frameSize, sessions, idleTimeOut } = this.#limits;
@@ -225,7 +226,7 @@ export class Engine {
       ...fields,
     });
     this.#reader.maxFrameSize = frameSize;
-    this.#heard.start(idleTimeOut);
+    this.#inputTimer.start(idleTimeOut);
   }
 
   /** Begins a session, after this side has opened; a `begin` event answers. */
@@ -251,7 +252,7 @@ export class Engine {
   /** All output, in order and in pieces, to which nobody writes again. Take it once a turn of the loop. */
   takeOutput(): readonly Uint8Array[] {
     const pieces = this.#outbox.take();
-    if (pieces.length > 0) this.#said.moved++;
+    if (pieces.length > 0) this.#outputTimer.moved++;
     return pieces;
   }
 
@@ -265,9 +266,9 @@ export class Engine {
       if (frame?.performative !== undefined) this.#receive(frame.performative, frame.channel, frame.payload);
       return frame !== undefined;
     }
-    if (this.#toOpen !== undefined && handshake.mayOpen) this.open(this.#toOpen);
+    if (this.#pendingOpen !== undefined && handshake.mayOpen) this.open(this.#pendingOpen);
     const read = !handshake.held && (this.peer === undefined || this.#opened) && this.#readHandshake();
-    // Counted by what is read and by what cannot be read yet, so that it does not matter how the octets were cut.
+    // Counts both consumed and incomplete octets, so the limit does not depend on how they were split into chunks.
     const held = this.#reader.bytesHeld;
     if ((read ? this.#received - held : held) <= this.#limits.handshakeOctets) return read;
     const limit = `more than ${this.#limits.handshakeOctets} octets before the connection is open`;
@@ -348,8 +349,8 @@ export class Engine {
       return;
     }
     this.#outbox.frameSize = Math.min(maxFrameSize, this.#limits.frameSize);
-    // An interval in which nothing went is followed by an empty frame: 2 of 3 thirds may pass in silence.
-    this.#said.start(idleTimeOut && Math.max(LEAST_INTERVAL, Math.floor(idleTimeOut / 3)));
+    // An interval without output is followed by an empty frame, so silence lasts at most two thirds of the peer's timeout.
+    this.#outputTimer.start(idleTimeOut && Math.max(MIN_KEEPALIVE_INTERVAL_MS, Math.floor(idleTimeOut / 3)));
     this.#outbox.emit({ type: "open", open });
   }
 
@@ -402,7 +403,7 @@ export class Engine {
     this.#close("engine", error, cause);
   }
 
-  /** Says close, after an open where there was none: a peer takes no close without it (AMQP 2.4.3). */
+  /** Sends close, after an open if none was sent: a peer accepts no close without it (AMQP 2.4.3). */
   #close(by: EndedBy, error: ErrorInput | undefined, cause?: unknown): void {
     if (this.#closed) return;
     if (this.#handshake.mayOpen) {
@@ -421,5 +422,5 @@ export class Engine {
   }
 }
 
-/** Milliseconds between two empty frames at least, however small the peer's idle-time-out. */
-const LEAST_INTERVAL = 100;
+/** The shortest interval between empty frames, however small the peer's idle-time-out. */
+const MIN_KEEPALIVE_INTERVAL_MS = 100;

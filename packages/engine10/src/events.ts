@@ -1,7 +1,6 @@
-// What an engine tells its host. The host takes events one by one with `Engine.next`, and answers by calls on the
-// objects that they carry, at once or later.
-// Each link that the host was told of ends with one `detach`, each session with one `end` and the connection with one
-// `close`, which is the last event, whoever ended them: so there is one place each to clean up.
+// The events of an engine. The host takes events one by one with `Engine.next`, and answers by calls on the objects that they
+// carry, at once or later. Each link that the host was told of ends with one `detach`, each session with one `end` and the
+// connection with one `close`, which is the last event, whoever ended them: so there is one place each to clean up.
 import type { Begin, DeliveryState, Open } from "@amqp/codec10";
 import type { IncomingDelivery, OutgoingDelivery, Receiver, Sender, Session } from "./endpoints.ts";
 import type { ErrorInput } from "./inputs.ts";
@@ -66,10 +65,7 @@ export interface DrainedEvent {
   readonly link: Receiver;
 }
 
-/**
- * What became of deliveries that were sent. Where they are not settled by it, the peer waits for
- * {@link OutgoingDelivery.settle}.
- */
+/** The outcome of sent deliveries. If it does not settle them, the peer waits for {@link OutgoingDelivery.settle}. */
 export interface OutcomeEvent {
   readonly type: "outcome";
   readonly link: Sender;
@@ -87,7 +83,7 @@ export interface SettledEvent {
   readonly settled: boolean;
 }
 
-/** A link is over. What it had sent and was not settled is the host's again; the source's default outcome applies. */
+/** A link has ended. Its unsettled outgoing deliveries return to the host, and the source's default outcome applies. */
 export interface DetachEvent {
   readonly type: "detach";
   readonly link: Sender | Receiver;
@@ -117,7 +113,7 @@ export interface CloseEvent {
   readonly type: "close";
   readonly by: EndedBy;
   readonly error: ErrorInput | undefined;
-  /** What was thrown inside the engine, where the error is a defect of it. */
+  /** The exception, if the error is a bug in the engine. */
   readonly cause?: unknown;
 }
 

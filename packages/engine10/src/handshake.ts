@@ -1,6 +1,5 @@
-// From the first octet to the AMQP header of both sides: protocol headers and SASL (AMQP 2.2, 5.3), for either side.
-// A handshake is at one step; the step says what may come next, and what comes leads to another step. What the host must
-// decide holds it up: nothing is read until then.
+// From the first octet to the AMQP header of both sides: protocol headers and SASL (AMQP 2.2, 5.3), for either side. Each step
+// defines what may arrive next. Nothing is read while the host has to decide.
 import {
   ErrorCondition,
   encodeProtocolHeader,
@@ -28,7 +27,7 @@ export interface ClientSecurity {
 }
 
 /**
- * What is waited for: a header that starts everything, a SASL frame, the host, or the AMQP header after SASL. `done`: AMQP
+ * The expected input: a header that starts everything, a SASL frame, the host, or the AMQP header after SASL. `done`: AMQP
  * frames follow. `refused`: nothing does.
  */
 type Step = "start" | Performative["type"] | "host" | "secured" | "done" | "refused";

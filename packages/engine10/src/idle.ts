@@ -1,8 +1,8 @@
-// Keeps a connection alive and notices a dead one, without reading a clock for each chunk (AMQP 2.4.5).
-// What comes and what goes is counted; once an interval `tick` looks whether the counts have moved.
+// Keeps a connection alive and notices a dead one, without reading a clock for each chunk (AMQP 2.4.5). Input and output are
+// counted, and once per interval `tick` checks whether the counts have changed.
 
 export class IdleTimer {
-  /** Rises with all that moves in the direction that is watched. */
+  /** Counts the activity in the watched direction. */
   moved = 0;
   #seen = 0;
   #silent = 0;
@@ -15,12 +15,12 @@ export class IdleTimer {
     this.#due = Number.NaN;
   }
 
-  /** When to look again; undefined: never. */
+  /** When to check again; undefined for never. */
   get deadline(): number | undefined {
     return this.#interval === undefined ? undefined : this.#due;
   }
 
-  /** How many whole intervals have gone by without a move; 0 where none has ended since the last look. */
+  /** The number of whole intervals without activity; 0 if none has ended since the last check. */
   silence(now: number): number {
     if (this.#interval === undefined) return 0;
     if (Number.isNaN(this.#due)) this.#due = now + this.#interval; // the first look since the start

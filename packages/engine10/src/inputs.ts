@@ -1,7 +1,7 @@
-// What is given to be written and is the same for connections, sessions, links and deliveries: errors and outcomes.
+// The input types that connections, sessions, links and deliveries share: errors and delivery states.
 import type { AmqpError, DeliveryState, Input } from "@amqp/codec10";
 
-/** An error as an end of something carries it. */
+/** The error of a detach, end or close. */
 export type ErrorInput = NonNullable<Input<"close">["error"]>;
 
 /** A delivery state as it is given to be written. */

@@ -1,5 +1,5 @@
-// What one connection may use. Each limit is checked before the memory is spent, and what can be announced to the peer
-// is: max-frame-size, channel-max, handle-max, max-message-size, idle-time-out.
+// The resource limits of one connection. Each is checked before memory is allocated. These are announced to the peer:
+// max-frame-size, channel-max, handle-max, max-message-size, idle-time-out.
 
 /** What a peer may use. */
 export interface Limits {

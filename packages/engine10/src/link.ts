@@ -1,6 +1,6 @@
-// What both ends of a link have in common: attach, detach, and the rule that the host hears of its end once (AMQP 2.6).
-// sender.ts and receiver.ts add flow control and deliveries. Each side of a link attaches and detaches for itself; one
-// that has detached drops what still comes, until the other has detached too.
+// The code that both ends of a link share: attach, detach, and the rule that the host hears of its end once (AMQP 2.6).
+// sender.ts and receiver.ts add flow control and deliveries. Each side of a link attaches and detaches for itself; one that has
+// detached drops incoming frames until the other has detached too.
 import {
   type Attach,
   type DeliveryState,
@@ -44,14 +44,14 @@ export interface LinkSession extends Session {
   /** False where the peer takes no frame as large, or the session has ended. */
   write(frame: PerformativeInput): boolean;
   farewell(detach: Input<"detach">): void;
-  /** Writes what was put off until the end of the turn. */
+  /** Writes the frames that were deferred to the end of the turn. */
   writeDeferred(): void;
-  /** The link is over: returns what it had sent, or was to send, and was not settled. */
+  /** Removes an ended link, and returns its unsettled outgoing deliveries, sent or still queued. */
   forget(link: Link): readonly OutgoingDelivery[];
   /** Answers a peer's detach late: its handle is free from now on. */
   answerDetach(detach: Input<"detach">): void;
 
-  // --- where it sends ---
+  // --- for senders ---
 
   /** The session or its connection is about to end. */
   readonly isEnding: boolean;
@@ -62,7 +62,7 @@ export interface LinkSession extends Session {
   updateOutgoing(delivery: OutgoingDelivery, state: StateInput): void;
   settleOutgoing(delivery: OutgoingDelivery, state: StateInput | undefined): void;
 
-  // --- where it receives ---
+  // --- for receivers ---
 
   /** The transaction ids of the connection's unfinished messages, by link. */
   readonly partial: Map<Receiver, Uint8Array>;
@@ -193,16 +193,16 @@ export abstract class LinkEndpoint implements LinkBase {
     detach();
   }
 
-  /** Forgets what is unfinished. */
+  /** Discards a partly received message. */
   drop(): void {}
 
-  /** What the role adds to an attach. */
+  /** The attach fields that depend on the role. */
   protected abstract ownFields(): AttachFields & { readonly initialDeliveryCount?: number };
 
   /** Both sides have attached. */
   protected abstract opened(): void;
 
-  /** Senders and receivers are all ends that there are. */
+  /** Every endpoint is a sender or a receiver. */
   get #link(): Link {
     return this as LinkBase as Link;
   }

@@ -1,6 +1,5 @@
-// What waits in an engine: frames for the peer, events for the host.
-// Everything that an engine, a session or a link has to say goes through here in its order. Sessions put off what can be
-// said once for many deliveries (grants of credit, settlements) until the host takes the output of its turn.
+// An engine's ordered queues: frames for the peer, and events for the host. Sessions defer frames that can cover many
+// deliveries (credit, settlements) until the host takes the turn's output.
 import { encodeFrame, FrameWriter, type Input, type PerformativeInput } from "@amqp/codec10";
 import type { Event } from "./events.ts";
 import type { ErrorInput, StateInput } from "./inputs.ts";
@@ -17,7 +16,7 @@ interface Postponed {
 }
 
 export class Outbox {
-  /** The most octets of a frame that the peer takes; open before it says so, since tokens of more than 512 are common. */
+  /** The peer's frame size limit in octets. It is unlimited until the peer announces one, since tokens often exceed 512. */
   frameSize: number = Number.POSITIVE_INFINITY;
   readonly #writer: FrameWriter;
   readonly #padded: boolean;
@@ -35,9 +34,9 @@ export class Outbox {
     this.#wake = wake;
   }
 
-  /** For transfers, flows and dispositions, and for what is no frame. Whoever asks for it writes. */
+  /** For transfers, flows, dispositions and raw octets. Reading this property wakes the host, so the caller must write. */
   get writer(): FrameWriter {
-    this.#call();
+    this.#wakeHost();
     return this.#writer;
   }
 
@@ -77,7 +76,7 @@ export class Outbox {
   /** Has `writeDeferred` called before the output is taken. The caller asks once until then. */
   defer(deferred: Deferred): void {
     this.#deferred.push(deferred);
-    this.#call();
+    this.#wakeHost();
   }
 
   /** Has the host take an event. After `close` there is none, and no frame either. */
@@ -85,7 +84,7 @@ export class Outbox {
     if (this.#over) return;
     this.#over = event.type === "close";
     this.#events.push(event);
-    this.#call();
+    this.#wakeHost();
   }
 
   /** Runs `action` now if it is ready, otherwise between two events as soon as it is. */
@@ -96,7 +95,7 @@ export class Outbox {
 
   /** Wakes the host if a postponed action may have become ready. */
   recheck(): void {
-    if (this.#postponed.size > 0) this.#call();
+    if (this.#postponed.size > 0) this.#wakeHost();
   }
 
   nextEvent(): Event | undefined {
@@ -121,7 +120,7 @@ export class Outbox {
     return this.#writer.take();
   }
 
-  /** Writes what was put off. */
+  /** Writes the deferred frames. */
   flushDeferred(): void {
     const deferred = this.#deferred;
     if (deferred.length === 0) return;
@@ -137,7 +136,7 @@ export class Outbox {
     }
   }
 
-  #call(): void {
+  #wakeHost(): void {
     if (this.#awake) return;
     this.#awake = true;
     this.#wake();

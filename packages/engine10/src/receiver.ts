@@ -15,7 +15,7 @@ import type { StateInput } from "./inputs.ts";
 import { LinkEndpoint } from "./link.ts";
 import { advance, distance, inOrder } from "./serial.ts";
 
-const NOTHING = new Uint8Array(0);
+const EMPTY_MESSAGE = new Uint8Array(0);
 
 class Incoming implements IncomingDelivery {
   readonly type = "delivery" as const;
@@ -54,8 +54,8 @@ class Incoming implements IncomingDelivery {
   settle(state: StateInput): void {
     this.link.session.settleIncoming(this, state);
     if (!this.second) return;
-    // The peer may never settle: until then its frame, of which both are parts, is not to be held.
-    this.message = NOTHING;
+    // The peer may never settle, so release the frame that the message and the tag are views on.
+    this.message = EMPTY_MESSAGE;
     this.tag = Uint8Array.from(this.tag);
   }
 }
@@ -89,12 +89,12 @@ export class ReceiverEndpoint extends LinkEndpoint implements Receiver {
   grant(count: number): void {
     this.#credit += count;
     this.#drain = false;
-    this.#tell();
+    this.#deferFlow();
   }
 
   drain(): void {
     this.#drain = true;
-    this.#tell();
+    this.#deferFlow();
   }
 
   // --- for the session ---
@@ -104,14 +104,14 @@ export class ReceiverEndpoint extends LinkEndpoint implements Receiver {
     if (this.attached) this.session.writeFlow(this, this.#deliveryCount, this.#credit, this.#drain);
   }
 
-  /** The peer's flow: what it has used up and given back. */
+  /** Applies the peer's flow: the credit that it has used or given back. */
   flowed(deliveryCount: number | undefined, available: number | undefined, echo: boolean): void {
     this.available = available ?? this.available;
     if (deliveryCount !== undefined && inOrder(this.#deliveryCount, deliveryCount)) {
       this.#credit = Math.max(0, this.#credit - distance(this.#deliveryCount, deliveryCount));
       this.#deliveryCount = deliveryCount;
     }
-    if (echo) this.#tell();
+    if (echo) this.#deferFlow();
     if (this.#drain && this.#credit === 0) {
       this.#drain = false;
       this.session.emit({ type: "drained", link: this });
@@ -150,7 +150,7 @@ export class ReceiverEndpoint extends LinkEndpoint implements Receiver {
     return this.#continued(this.#unfinished, transfer, payload);
   }
 
-  /** The link is over: what had begun to come is dropped. */
+  /** Discards a partly received message when the link ends. */
   override drop(): void {
     this.session.discarded(this.#unfinished?.first.state, "a link ended before a message had arrived completely");
     this.#release();
@@ -175,7 +175,7 @@ export class ReceiverEndpoint extends LinkEndpoint implements Receiver {
   protected override opened(): void {
     const count = this.peer?.initialDeliveryCount ?? 0;
     this.#deliveryCount = count;
-    if (this.#credit > 0) this.#tell();
+    if (this.#credit > 0) this.#deferFlow();
   }
 
   #continued(unfinished: Unfinished, transfer: Transfer, payload: Uint8Array): IncomingDelivery | undefined {
@@ -192,22 +192,22 @@ export class ReceiverEndpoint extends LinkEndpoint implements Receiver {
         `the ${changed} differs from that of the delivery's first transfer`,
       );
     }
-    if (!this.#keeps(unfinished, payload)) return undefined;
+    if (!this.#addPayload(unfinished, payload)) return undefined;
     unfinished.settled ||= settled === true;
     if (more) return undefined;
     this.#release();
     return new Incoming(this, id, tag, first, unfinished.settled, unfinished.size, unfinished.message.take());
   }
 
-  /** The peer has given up a message that it had begun: the host, which never saw it, has the room still. */
+  /** The peer aborted a message. The host never saw it, so its credit is restored. */
   #aborted(): undefined {
     this.#release();
     this.#credit++;
-    this.#tell();
+    this.#deferFlow();
   }
 
-  /** Adds what has come of a message, or only counts it where it is too large; false where the link has ended by it. */
-  #keeps(unfinished: Unfinished, payload: Uint8Array): boolean {
+  /** Adds a payload to the message, or only counts it if the message is too large. False if that ended the link. */
+  #addPayload(unfinished: Unfinished, payload: Uint8Array): boolean {
     unfinished.size += payload.length;
     if (this.#isOversized(unfinished.size)) {
       this.session.assemble(-unfinished.message.length);
@@ -238,7 +238,7 @@ export class ReceiverEndpoint extends LinkEndpoint implements Receiver {
     this.fail(condition, description);
   }
 
-  #tell(): void {
+  #deferFlow(): void {
     this.session.deferFlow(this);
   }
 }

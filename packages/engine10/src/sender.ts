@@ -7,7 +7,7 @@ import type { ErrorInput, StateInput } from "./inputs.ts";
 import { LinkEndpoint } from "./link.ts";
 import { advance, remaining } from "./serial.ts";
 
-const USUAL: SendOptions = {};
+const DEFAULT_SEND_OPTIONS: SendOptions = {};
 
 class Outgoing implements OutgoingDelivery {
   readonly link: SenderEndpoint;
@@ -63,7 +63,7 @@ export class SenderEndpoint extends LinkEndpoint implements Sender {
     tag: Uint8Array,
     message: Payload,
     context?: unknown,
-    options: SendOptions = USUAL,
+    options: SendOptions = DEFAULT_SEND_OPTIONS,
   ): OutgoingDelivery | undefined {
     if (tag.length > DELIVERY_TAG_MAX) throw new RangeError(`a delivery-tag of ${tag.length} octets`);
     if (!this.attached || !(options.isReserved || this.#takeCredit())) return undefined;
@@ -157,12 +157,12 @@ export class SenderEndpoint extends LinkEndpoint implements Sender {
     if (!this.#isFlowPostponed || !this.attached) return;
     this.#isFlowPostponed = false;
     if (this.#drain) this.#answerDrain();
-    else this.#tell();
+    else this.#sendFlow();
   }
 
   #react(echo: boolean): void {
     if (this.#drain) this.#answerDrain();
-    else if (echo) this.#tell();
+    else if (echo) this.#sendFlow();
     this.session.emit({ type: "credit", link: this });
   }
 
@@ -170,10 +170,10 @@ export class SenderEndpoint extends LinkEndpoint implements Sender {
   #answerDrain(): void {
     if (!this.#owesDrained || this.#credit > 0) return;
     this.#owesDrained = this.#reserved > 0;
-    this.#tell();
+    this.#sendFlow();
   }
 
-  #tell(): void {
+  #sendFlow(): void {
     if (this.#reserved > 0) this.#isFlowPostponed = true;
     else this.session.transmitFlow(this, this.#deliveryCount, this.#credit, this.available, this.#drain);
   }

@@ -66,7 +66,7 @@ export interface Connection {
   fail(condition: string, description: string): void;
 }
 
-/** What a delivery comes to that is settled without an outcome, where its source names nothing else (AMQP 3.5.3). */
+/** The outcome of a delivery that is settled without one, unless its source names a default (AMQP 3.5.3). */
 const RELEASED: DeliveryState = { type: "released" };
 
 /** An end of a link, with what only its session uses. */
@@ -294,7 +294,7 @@ export class SessionEndpoint implements LinkSession {
     this.#windowDue = false;
   }
 
-  /** Writes what was put off until the end of the turn: settlements, credit, and the renewed window. */
+  /** Writes the frames that were deferred to the end of the turn: settlements, credit, and the renewed window. */
   writeDeferred(): void {
     this.#deferred = false;
     if (this.#ended) return;
@@ -305,7 +305,10 @@ export class SessionEndpoint implements LinkSession {
     this.#windowDue = false;
   }
 
-  /** Goes on where it was held up: opens its window, and lets senders have their credit when half is settled. */
+  /**
+   * Resumes a blocked session: reopens its window, and restores its senders' credit once unsettled deliveries are at half the
+   * limit.
+   */
   relieve(): void {
     const { held, outgoing } = this.#connection;
     held.delete(this);
@@ -519,7 +522,7 @@ export class SessionEndpoint implements LinkSession {
     this.#defer();
   }
 
-  /** Deliveries were settled: whoever was held up by their number may go on. */
+  /** After a settlement, resumes the sessions that the limit of unsettled deliveries had blocked. */
   #settled(): void {
     const { held } = this.#connection;
     if (held.size > 0) for (const session of [...held]) session.relieve();

@@ -1,5 +1,5 @@
-// Dispositions on their way out: deliveries settled one after another with the same state leave as one range.
-// A host settles message by message, as the bus confirms them; the peer gets one frame for a run of them.
+// Dispositions on their way out: deliveries settled one after another with the same state leave as one range. A host settles
+// message by message, as its store confirms them; the peer gets one frame for a run of them.
 import { Role } from "@amqp/codec10";
 import type { StateInput } from "./inputs.ts";
 import type { Outbox } from "./outbox.ts";
@@ -40,7 +40,7 @@ export class Settlements {
     this.#state = state;
   }
 
-  /** Writes what was gathered. */
+  /** Writes the pending range. */
   flush(): void {
     if (!this.#open) return;
     this.#open = false;

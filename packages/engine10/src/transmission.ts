@@ -1,6 +1,6 @@
-// The way of a session's transfers and flows to the wire (AMQP 2.5.6, 2.6.7, 2.7.5).
-// Messages leave in the order in which they were sent, cut to the peer's frames, as far as its session window allows;
-// the rest waits here. The flow of a sender waits behind its messages: an answer to drain must not overtake them.
+// Writes a session's transfers and flows (AMQP 2.5.6, 2.6.7, 2.7.5). Messages leave in the order in which they were sent, cut
+// to the peer's frames, as far as its session window allows; the rest waits here. The flow of a sender waits behind its
+// messages: an answer to drain must not overtake them.
 import { type Payload, TRANSFER_HEAD_MAX } from "@amqp/codec10";
 import type { Deliveries } from "./deliveries.ts";
 import type { Link, OutgoingDelivery, Sender, SendOptions } from "./endpoints.ts";
@@ -11,7 +11,7 @@ import type { Windows } from "./windows.ts";
 /** How many transfers this side may keep in flight: it has no bound of its own. */
 export const OUTGOING_WINDOW: number = 2 ** 31 - 1;
 /** Octets that a transactional state adds to a transfer at most. */
-const STATE_MAX = 64;
+const MAX_STATE_BYTES = 64;
 
 interface Message {
   readonly link: Sender;
@@ -70,7 +70,7 @@ export class Transmission {
 
   /** Whether a message of this size would be written at once. */
   fits(bytes: number): boolean {
-    const frames = Math.ceil(bytes / (this.#outbox.frameSize - TRANSFER_HEAD_MAX - STATE_MAX));
+    const frames = Math.ceil(bytes / (this.#outbox.frameSize - TRANSFER_HEAD_MAX - MAX_STATE_BYTES));
     return this.waiting === 0 && Math.max(1, frames) <= this.#windows.outgoing;
   }
 
@@ -80,7 +80,7 @@ export class Transmission {
     else this.writeFlow(link.handle, deliveryCount, credit, available, drain);
   }
 
-  /** Sends what the window allows by now. */
+  /** Sends the queued frames that the window now allows. */
   resume(): void {
     if (this.waiting === 0) return;
     while (this.#head < this.#queue.length) {
@@ -96,7 +96,7 @@ export class Transmission {
     this.#head = 0;
   }
 
-  /** Takes out what waits of a link, or of all; returns the messages that are not tracked as unsettled. */
+  /** Removes the queued frames of a link, or of all links. Returns the messages that are not tracked as unsettled. */
   drop(link?: Link): OutgoingDelivery[] {
     const dropped: OutgoingDelivery[] = [];
     if (this.waiting === 0) return dropped;
@@ -131,7 +131,7 @@ export class Transmission {
   /** Writes a message's frames; false where the window has closed before the last one. */
   #write(message: Message): boolean {
     const { delivery, payload, length, settled, options } = message;
-    const room = this.#outbox.frameSize - TRANSFER_HEAD_MAX - (options.state === undefined ? 0 : STATE_MAX);
+    const room = this.#outbox.frameSize - TRANSFER_HEAD_MAX - (options.state === undefined ? 0 : MAX_STATE_BYTES);
     while (this.#windows.outgoing > 0) {
       const size = Math.min(room, length - message.sent);
       const more = message.sent + size < length;
@@ -150,7 +150,7 @@ export class Transmission {
     return false;
   }
 
-  /** Delivery-ids are counted as the messages leave, without gaps: some receivers take one for an error. */
+  /** Delivery-ids are assigned as messages are written, without gaps: some receivers treat a gap as an error. */
   #first({ settled, options }: Message, delivery: OutgoingDelivery, more: boolean, part: Payload): void {
     const { tag, link } = delivery;
     const id = this.#nextId;

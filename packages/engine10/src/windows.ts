@@ -28,7 +28,7 @@ export class Windows {
     this.nextOutgoingId = initialOutgoingId;
   }
 
-  /** Takes over what the peer says. It leaves out next-incoming-id where it had no begin yet, and so no transfer. */
+  /** Applies the peer's windows. The peer omits next-incoming-id if it has received no begin, and so no transfer. */
   update({ nextIncomingId, incomingWindow, nextOutgoingId }: PeerWindows): void {
     this.nextIncomingId = nextOutgoingId;
     this.outgoing = remaining(incomingWindow, nextIncomingId ?? this.#initialOutgoingId, this.nextOutgoingId);
