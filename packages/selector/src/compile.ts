@@ -1,6 +1,6 @@
 /**
- * An expression to a function, once; the function runs for every message. What a function returns is a value, or
- * `undefined` for SQL's unknown. Nothing here throws: the parser has refused what cannot be evaluated.
+ * Compiles an expression once into a function that runs for every message and returns a value, or `undefined` for SQL's
+ * unknown. Nothing here throws: the parser has refused every expression that cannot be evaluated.
  */
 import type { Dialect } from "./dialects.ts";
 import type { Expression, Property, Scope, Statement } from "./expression.ts";
@@ -115,7 +115,7 @@ export function compileStatements(statements: readonly Statement[], dialect: Dia
   }));
   return (lookup) => {
     const changes = new Map<string, Change>();
-    // A statement sees what those before it did.
+    // A statement sees the changes of the earlier ones.
     const changed: Lookup = (key, scope) => {
       const change = changes.get(`${scope}.${key}`);
       return change === undefined ? lookup(key, scope) : change.value;

@@ -1,20 +1,19 @@
 /**
- * The one error that this package throws: a text that is no selector, filter or action of its dialect. Whoever takes
- * such texts from a client catches it and refuses with its message. Separate so that the lexer and the parser can
- * throw it without importing each other.
+ * The only error that this package throws: the text is not a valid selector, filter or action of its dialect. Its message is
+ * meant for the client that sent the text.
  */
 
-// Of the client's own text, as much as a message quotes.
-const FOUND_MAX = 40;
+// How much of the client's text a message quotes.
+const MAX_QUOTED_CHARS = 40;
 
 /** Names the place, what was expected there, what was found, and what to write instead. */
 export class SelectorError extends Error {
   override readonly name: string = "SelectorError";
   /** Where in the text, counted in UTF-16 code units from 0, as JavaScript counts. */
   readonly position: number;
-  /** What could have stood there. */
+  /** The expected token. */
   readonly expected: string;
-  /** What to do about it. */
+  /** How to correct the text. */
   readonly remedy: string;
 
   constructor(position: number, expected: string, found: string, remedy: string) {
@@ -25,9 +24,9 @@ export class SelectorError extends Error {
   }
 }
 
-/** Cut, and with what would break a log line or a UTF-8 encoder spelled out. */
+/** Truncates the text, and escapes characters that would break a log line or a UTF-8 encoder. */
 function printable(found: string): string {
-  const points = Array.from(found.slice(0, 2 * FOUND_MAX));
-  const shown = found.length > FOUND_MAX ? `${points.slice(0, FOUND_MAX).join("")}…` : found;
+  const points = Array.from(found.slice(0, 2 * MAX_QUOTED_CHARS));
+  const shown = found.length > MAX_QUOTED_CHARS ? `${points.slice(0, MAX_QUOTED_CHARS).join("")}…` : found;
   return shown.replace(/[\p{C}\u2028\u2029]/gu, (point) => `\\u{${point.codePointAt(0)?.toString(16)}}`);
 }

@@ -1,6 +1,6 @@
 /**
- * The public door of @amqp/selector: a text of one of several dialects of SQL's conditions, compiled once to a function
- * that is asked for each message. What is not listed here is internal.
+ * The public API of @amqp/selector: compiles a condition in one of several SQL dialects into a function that runs for each
+ * message. Everything not listed here is internal.
  */
 import { type Change, compile, compileStatements, type Lookup } from "./compile.ts";
 import { AMQP_SQL, type Dialect, JMS, SERVICE_BUS_ACTION, SERVICE_BUS_FILTER } from "./dialects.ts";

@@ -1,11 +1,8 @@
-/**
- * A text to its tokens, by the rules of a dialect. Used by the parser, which alone knows what may follow what; separate
- * because everything about quotes, numbers and characters ends here.
- */
+/** Splits a text into tokens by the rules of a dialect. All handling of quotes, numbers and characters is here. */
 import type { Dialect } from "./dialects.ts";
 import { SelectorError } from "./error.ts";
 
-/** The longest text that is read: what it costs for each message grows with it. */
+/** The longest accepted text. The cost per message grows with its length. */
 export const LENGTH_MAX = 4096;
 
 /** `text` is the token as it was written, `value` what a literal or a name stands for. */
@@ -30,7 +27,7 @@ const BINARY = /0x(?:[\dA-Fa-f]{2})+/y;
 const PARAMETER = /@[\p{L}_][\p{L}\p{Nd}_]*/uy;
 const SYMBOL = /<>|!=|<=|>=|[=<>+\-*/%(),.;]/y;
 
-// What other languages write for SQL's operators, and "SQL comments are not supported" (Jakarta 3.8.1.3).
+// Operators of other languages and comment marks, each with its remedy: "SQL comments are not supported" (Jakarta 3.8.1.3).
 const MISTAKEN: ReadonlyMap<string, string> = new Map([
   ["==", "write = to compare"],
   ["&&", "write AND"],
@@ -85,7 +82,7 @@ function read(text: string, position: number, dialect: Dialect): Token {
   throw new SelectorError(position, "a name, a literal or an operator", found, remedy);
 }
 
-/** What stands between two delimiters, of which the closing one is doubled where it is part of the value. */
+/** Reads the text between two delimiters. A doubled closing delimiter is part of the value. */
 function delimited(kind: "string" | "name", text: string, position: number, closing: string): Token {
   let end = text.indexOf(closing, position + 1);
   while (end >= 0 && text.charAt(end + 1) === closing) end = text.indexOf(closing, end + 2);

@@ -1,7 +1,6 @@
 /**
- * A text to an expression or to statements, by one grammar for all dialects: what a dialect lacks, its keywords and
- * functions lack. Everything that can be wrong with a text is found here, so that what is compiled never fails. Used by
- * index.ts.
+ * Parses expressions and statements with one grammar; a dialect's keywords and functions select its parts. Every error in a
+ * text is found here, so compiled functions never fail.
  */
 import type { Dialect } from "./dialects.ts";
 import { SelectorError } from "./error.ts";
@@ -34,7 +33,7 @@ const PRODUCTS: ReadonlyMap<string, ArithmeticOperator> = new Map([
   ["%", "%"],
 ]);
 
-/** What may be a number or a string; the rest is true, false or unknown. */
+/** The kinds of expression that can be a number or a string. The others are true, false or unknown. */
 const VALUES: ReadonlySet<Expression["kind"]> = new Set(["literal", "property", "named", "newid", "arithmetic"]);
 
 /** The condition that the whole text is. Throws {@link SelectorError}. */
@@ -320,7 +319,7 @@ class Parser {
     return this.#asCondition(read(), start);
   }
 
-  /** Refuses what is never true or false. Properties may be, which only the message tells. */
+  /** Refuses an expression that is never boolean. A property is accepted, since its type depends on the message. */
   #asCondition(expression: Expression, start: number): Expression {
     const { kind } = expression;
     const truth = kind !== "literal" || typeof expression.value === "boolean" || expression.value === undefined;

@@ -1,14 +1,13 @@
 /**
- * What the operators do with values, in the terms of SQL's three-valued logic: `undefined` is unknown. Exact numbers
- * are bigint, approximate ones number; a Date is its milliseconds. Anything else that a message may hold is there, but
- * equals nothing. Pure functions, called by the compiled ones.
+ * What the operators do with values, in the terms of SQL's three-valued logic: `undefined` is unknown. Exact numbers are
+ * bigint, approximate ones number; a Date is its milliseconds. Any other value of a message exists, but equals nothing.
  */
 import type { Dialect } from "./dialects.ts";
 import type { ArithmeticOperator, ComparisonOperator } from "./expression.ts";
 
 type Ordered = bigint | number | string | boolean;
 
-const HOLDS: Readonly<Record<ComparisonOperator, (left: Ordered, right: Ordered) => boolean>> = {
+const COMPARATORS: Readonly<Record<ComparisonOperator, (left: Ordered, right: Ordered) => boolean>> = {
   "=": (left, right) => left === right,
   "<>": (left, right) => left !== right,
   "<": (left, right) => left < right,
@@ -44,7 +43,7 @@ export function compare(
   dialect: Dialect,
 ): boolean | undefined {
   if (left === undefined || right === undefined) return undefined;
-  const holds = HOLDS[operator];
+  const holds = COMPARATORS[operator];
   const equality = operator === "=" || operator === "<>";
   if (typeof left === "string" && typeof right === "string") {
     return equality || dialect.orderedStrings ? holds(left, right) : dialect.unlikeTypes;
@@ -82,7 +81,7 @@ export function join(decides: boolean, left: unknown, right: unknown): boolean |
   return left === !decides && right === !decides ? !decides : undefined;
 }
 
-/** NOT. What is no truth value is unknown. */
+/** NOT. A value that is not boolean gives unknown. */
 export function negate(value: unknown): boolean | undefined {
   return typeof value === "boolean" ? !value : undefined;
 }

@@ -1,8 +1,6 @@
 /**
- * The smallest set of filters with the same union as far as single filters cover one another: an antichain. JetStream
- * refuses a consumer one of whose filters is a subset of another (error 10138) and accepts filters that overlap in
- * part, so this is what stands between a queue's bindings and its consumer. Separate from `filters` because it is
- * about NATS's sets and knows nothing of AMQP.
+ * Reduces filters to an antichain: the same union, without filters that another one covers. A queue's consumer needs this,
+ * because JetStream refuses a filter that is a subset of another (error 10138), although it accepts partial overlaps.
  */
 
 interface Node {

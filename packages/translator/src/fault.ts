@@ -1,11 +1,11 @@
 /**
- * The refusal VALUE of this package. A name, kind or key that cannot be translated is answered, never thrown:
- * the broker adds the reply code's name in front ("PRECONDITION_FAILED - ") and closes the channel with it.
- * Every text says which rule was broken and what to do instead (HIP §4), and leaves room for that prefix in the
- * 255 octets of an AMQP short string, whatever the client sent. Separate because every other file returns it.
+ * The refusals of this package. An untranslatable name, kind or key is returned as a value, never thrown: the broker adds the
+ * reply code's name in front ("PRECONDITION_FAILED - ") and closes the channel with it. Every text says which rule was broken
+ * and what to do instead (HIP §4), and leaves room for that prefix in the 255 octets of an AMQP short string, whatever the
+ * client sent.
  */
 
-/** A refusal: a value that stands where the translation would have stood. */
+/** A refusal, returned in place of the translation. */
 export interface Fault {
   readonly kind: "fault";
   /** 406 PRECONDITION_FAILED or 540 NOT_IMPLEMENTED, a channel exception either way (HIP §4). */

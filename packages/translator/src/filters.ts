@@ -1,14 +1,13 @@
 /**
- * A binding to the filter subjects that catch exactly its messages: the table of HIP §2.1. What has no exact filter is
- * refused with 540, never approximated: a wrong delivery is worse than a refusal. Used by queue.bind, whose filters
- * join the consumer's (through `antichain`). Separate from `subjects` because a binding key may hold wildcards.
+ * Translates a binding into the filter subjects that match exactly its messages: the table of HIP §2.1. A binding without an
+ * exact filter is refused with 540, never approximated: a wrong delivery is worse than a refusal.
  */
 import { type Fault, isFault, refuse } from "./fault.ts";
 import { type ExchangeKind, isRoutedKind } from "./names.ts";
 import { lengthFault, ROOT, toPrefix, toWords } from "./subjects.ts";
 import { escapeWord, textFault } from "./words.ts";
 
-const WHAT = "binding key ";
+const FAULT_PREFIX = "binding key ";
 
 /**
  * The filters of one binding, sorted, none repeated, none a subset of another: one or two. Their union matches
@@ -27,7 +26,7 @@ export function toFilters(
     return refuse(540, "exchange type ", kind, " has no NATS filters; bind a queue and read that");
   if (kind === "fanout") return withRest(prefix);
   if (bindingKey === "") return [prefix];
-  const fault = textFault(540, WHAT, bindingKey) ?? lengthFault(540, WHAT, bindingKey);
+  const fault = textFault(540, FAULT_PREFIX, bindingKey) ?? lengthFault(540, FAULT_PREFIX, bindingKey);
   if (fault !== undefined) return fault;
   return kind === "direct" ? [`${prefix}.${toWords(bindingKey)}`] : topicFilters(prefix, bindingKey);
 }
@@ -44,7 +43,12 @@ function topicFilters(prefix: string, bindingKey: string): readonly string[] | F
   const fixed = isOpen ? words.slice(0, -1) : words;
   if (fixed.includes("#")) {
     const rule = " has # before its end, and NATS matches a rest-wildcard only in last position";
-    return refuse(540, WHAT, bindingKey, `${rule}; bind a key of * for each depth, or set AMQP_PROFILE=rabbitmq`);
+    return refuse(
+      540,
+      FAULT_PREFIX,
+      bindingKey,
+      `${rule}; bind a key of * for each depth, or set AMQP_PROFILE=rabbitmq`,
+    );
   }
   const filter = [prefix, ...fixed.map((word) => (word === "*" ? word : escapeWord(word)))].join(".");
   return isOpen ? withRest(filter) : [filter];

@@ -1,6 +1,6 @@
 /**
- * The public door of @amqp/translator: AMQP's exchanges, bindings and keys as NATS subjects and filters, and back.
- * Pure functions over strings, and one index; no dependency, no platform API. What is not listed here is internal.
+ * The public API of @amqp/translator: AMQP's exchanges, bindings and keys as NATS subjects and filters, and back. Pure
+ * functions over strings, and one index; no dependency, no platform API. What is not listed here is internal.
  */
 export { antichain, intersects, isDisjoint, isSubset } from "./antichain.ts";
 export { NAME_CHARACTERS } from "./deprecated.ts";

@@ -1,7 +1,6 @@
 /**
- * Who matches whom: NATS's rule for filters and subjects, and AMQP's for binding and routing keys. The two are written
- * without each other, so that the theorem of this package (a filter matches the subject exactly where AMQP matches the
- * key) can be tested and not merely restated.
+ * The two matching rules: NATS's for filters and subjects, and AMQP's for binding and routing keys. They share no code, so that
+ * tests can check this package's invariant: a filter matches the subject exactly when AMQP matches the key.
  */
 import type { ExchangeKind } from "./names.ts";
 

@@ -1,7 +1,6 @@
 /**
- * What HIP §2 and §2.1 allow clients to say: names of one plain word, literal keys to publish with, whole words as
- * wildcards. The rest can be translated as well (`names.ts`, `words.ts`), so these checks are for whoever holds clients to
- * the specification; each refusal names the setting of the gateway that allows more.
+ * Checks names and keys against HIP §2 and §2.1: names of one plain word, literal routing keys, and only whole words as
+ * wildcards. Others can be translated too (`names.ts`, `words.ts`), so each refusal names the gateway setting that allows them.
  */
 import { type Fault, refuse } from "./fault.ts";
 import type { ExchangeKind, Named } from "./names.ts";

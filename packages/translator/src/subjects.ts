@@ -1,7 +1,7 @@
 /**
- * Exchange and routing key to the subject a message is stored under, and back (HIP §2). The map is injective: no two
- * pairs share a subject, which is why names are one word and keys literal. Used at every publish (callers cache the
- * result by pair) and at every delivery.
+ * Exchange and routing key to the subject a message is stored under, and back (HIP §2). The map is injective: no two pairs
+ * share a subject, which is why names are one word and keys literal. It runs at every publish (callers cache the result by
+ * pair) and at every delivery.
  *
  * Lengths: NATS closes the connection on which a subject is longer than its control line (4,096 octets by default). The root,
  * an exchange's word and a key of 255 octets, each spelled by three at most, stay far below. Headers and AMQP 1.0 can carry
@@ -15,7 +15,7 @@ import { escapeWord, isLiteralKey, textFault, unescapeKey } from "./words.ts";
 export const ROOT = "amqp";
 
 /** What a routing key may take on the wire: an AMQP short string (AMQP 4.2.5.3). */
-const KEY_OCTETS = 255;
+const MAX_KEY_OCTETS = 255;
 
 /**
  * The subject that a message published to `exchange` under `routingKey` is stored at: `amqp.<exchange>.<key>`. The
@@ -31,21 +31,21 @@ export function toSubject(exchange: string, routingKey: string, root: string = R
   return textFault(406, "routing key ", routingKey) ?? `${prefix}.${toWords(routingKey)}`;
 }
 
-/** The refusal of a key that no AMQP 0-9-1 client could be told. */
+/** Refuses a key that is too long to deliver to an AMQP 0-9-1 client. */
 export function lengthFault(code: Fault["code"], what: string, key: string): Fault | undefined {
   if (!isTooLong(key)) return undefined;
-  return refuse(code, what, key, ` has more than ${KEY_OCTETS} octets, AMQP's limit; shorten it`);
+  return refuse(code, what, key, ` has more than ${MAX_KEY_OCTETS} octets, AMQP's limit; shorten it`);
 }
 
 function isTooLong(key: string): boolean {
-  return key.length * 3 > KEY_OCTETS && octetsOf(key) > KEY_OCTETS;
+  return key.length * 3 > MAX_KEY_OCTETS && octetsOf(key) > MAX_KEY_OCTETS;
 }
 
 /** The subject of an exchange with an empty key: the root and the exchange's word. */
 export function toPrefix(exchange: string, root: string): string | Fault {
   if (exchange === "") return `${root}._`;
   const word = toWord("exchange", exchange);
-  // A name that is its own word has none of what is refused.
+  // A name that is its own word contains no refused character.
   return word === exchange ? `${root}.${word}` : (textFault(406, "exchange name ", exchange) ?? `${root}.${word}`);
 }
 
