@@ -1,7 +1,9 @@
 /**
- * The JavaScript of one package: a file for each entry point that is named, and one for each part that they share or load
- * later. Node finds, reads and links every file by itself: of 550 files the gateway started in twice the time. Other packages
- * stay outside. tsc writes the declarations. Run by each package's `build`, in its folder: `node ../../scripts/bundle.mjs index`.
+ * Bundles one package's JavaScript: a file for each named entry point, and one for each part that they share or load later.
+ * Node resolves, reads and links every file separately: from 550 files the gateway took twice as long to start. Other packages
+ * stay external, and tsc writes the declarations.
+ *
+ * Each package's `build` runs it in its folder: `node ../../scripts/bundle.mjs index`.
  */
 import { globSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { build } from "esbuild";

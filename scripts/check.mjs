@@ -1,8 +1,8 @@
 /**
- * `npm run check`: everything CI refuses besides failing tests. Format, lint and the import rules (biome), types
- * (tsc -b, tests included), what the packages export (api-reports.mjs), the licences of their dependencies (licenses.mjs), and,
- * for each package, the tarball that would be published (publint, are-the-types-wrong, its licence). Every check runs even when an earlier one failed, so that one run names all there is to do. Used by
- * run.mjs.
+ * `npm run check`: everything CI refuses besides failing tests. Format, lint and the import rules (biome), types (tsc -b, tests
+ * included), what the packages export (api-reports.mjs), the licences of their dependencies (licenses.mjs), and, for each
+ * package, the tarball that would be published (publint, are-the-types-wrong, its licence). Every check runs even when an
+ * earlier one failed, so that one run names all there is to do.
  */
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,7 +1,7 @@
 /**
- * Child processes as run.mjs needs them: output goes straight through, the child's exit code becomes ours, and signals
- * reach it once. Ctrl-C goes to the whole foreground group by itself, so SIGINT is forwarded only to a child that may
- * get it twice; SIGTERM and SIGHUP are sent to one process and are passed on. Used by every other module here.
+ * Child processes as run.mjs needs them: output goes straight through, the child's exit code becomes ours, and signals reach it
+ * once. Ctrl-C goes to the whole foreground group by itself, so SIGINT is forwarded only to a child that may get it twice;
+ * SIGTERM and SIGHUP are sent to one process and are passed on.
  */
 import { spawn } from "node:child_process";
 import { existsSync } from "node:fs";

@@ -1,7 +1,4 @@
-/**
- * The licences of what the packages bring with them: `npm run check` refuses a dependency whose licence is not in the list.
- * Used by check.mjs.
- */
+/** Checks the licences of the packages' dependencies: `npm run check` refuses one whose licence is not in the list. */
 import { output } from "./child.mjs";
 import { SHIPPED } from "./workspace.mjs";
 

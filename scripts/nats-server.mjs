@@ -1,7 +1,6 @@
 /**
- * The nats-server that tests and benches use. The finder itself belongs to the gateway, which has to find one where this
- * repository is not; here it is taken from the build and its answer handed on as NATS_SERVER_BIN.
- * Used by run.mjs, after the build.
+ * Finds the nats-server for tests and benchmarks, and passes it on as NATS_SERVER_BIN. It needs a build, because the finder is
+ * part of the gateway, which must also work outside this repository.
  */
 import { root } from "./child.mjs";
 

@@ -2,8 +2,8 @@
  * Prints the tables that come from the code into the documentation: what is not implemented, the differences from RabbitMQ and
  * the settings.
  *
- * Used by: `node scripts/readme.mjs` after a change of any of them (after a build); e2e/docs/readme/tables.test.ts compares the files
- * with the code. Plain JavaScript, like the other scripts.
+ * Run `node scripts/readme.mjs` after changing any of them and building. e2e/docs/readme/tables.test.ts compares the files with
+ * the code.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { pathToFileURL } from "node:url";

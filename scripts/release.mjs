@@ -1,9 +1,10 @@
 /**
  * `npm run release`: a release from its changesets to its tarballs, in a copy of the last commit. Nothing is published and the
- * repository stays as it is; release/ then has the standalone tarball, the packages that would be published, and a bill of materials.
+ * repository stays as it is; release/ then has the standalone tarball, the packages that would be published, and a bill of
+ * materials.
  *
  * `npm run release -- --publish` does the same here: it also commits the new versions and change logs, tags the commit and
- * publishes the packages. Used by run.mjs.
+ * publishes the packages.
  */
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

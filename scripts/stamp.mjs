@@ -1,6 +1,6 @@
 /**
- * Stamps: a file that holds the hash of what a step was made from, written after the step succeeded. A step whose stamp
- * still matches has nothing to do. Used by toolchain.mjs and workspace.mjs.
+ * A stamp is a file with the hash of a step's inputs, written after the step succeeded. A step whose stamp still matches is
+ * skipped.
  */
 import { createHash } from "node:crypto";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";

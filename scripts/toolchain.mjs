@@ -1,8 +1,8 @@
 /**
  * The pinned toolchain: pnpm always, and Node where the machine's own is older than the packages ask for. Both stand in
- * tools/toolchain/node_modules. Node is conda-forge's build where micromamba is there; else it comes from the npm registry, as pnpm
- * does: by version and sha512 (tools/toolchain/package-lock.json), without install scripts. Not corepack, not pnpm's
- * useNodeVersion: both download from elsewhere. Used by run.mjs.
+ * tools/toolchain/node_modules. Node is conda-forge's build where micromamba is there; else it comes from the npm registry, as
+ * pnpm does: by version and sha512 (tools/toolchain/package-lock.json), without install scripts. Not corepack, not pnpm's
+ * useNodeVersion: both download from elsewhere.
  */
 import { spawnSync } from "node:child_process";
 import { existsSync, symlinkSync } from "node:fs";

@@ -1,7 +1,4 @@
-/**
- * The workspace: its packages installed from the lockfile, and built in the order of their dependencies. Used by run.mjs
- * and, for the list of packages, by check.mjs.
- */
+/** Installs the workspace's packages from the lockfile, and builds them in dependency order. */
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { root, step } from "./child.mjs";
 import { fingerprint, stamp, stamped, unstamp } from "./stamp.mjs";
