@@ -5,18 +5,13 @@
  * The account is verified by a secret message from inside it. All connections with one login share a virtual host.
  */
 import { createHash, randomBytes } from "node:crypto";
-import {
-  AuthorizationError,
-  createInbox,
-  type NatsConnection,
-  UserAuthenticationExpiredError,
-} from "@nats-io/nats-core";
+import { createInbox, type NatsConnection } from "@nats-io/nats-core";
 import type { Health } from "../core/host/health.ts";
 import type { JetStreamFailure } from "../core/ports/jetstream.ts";
 import type { Principal } from "../core/ports/needs.ts";
 import type { FrontEnd, VirtualHost } from "../core/ports/virtual-host.ts";
+import { isAuthorizationError, permissionViolationIn } from "../nats/client-errors.ts";
 import { PeerWatch } from "../nats/connection/peers.ts";
-import { violationOf } from "../nats/logins/permissions.ts";
 import { atMostUntil } from "../util/at-most.ts";
 import type { AuthenticatedUser, Authenticator, Credentials, LoginRefused } from "./authenticator.ts";
 import { RefCounted, type Resource } from "./ref-counted.ts";
@@ -123,7 +118,7 @@ export class NatsAuthenticator implements Authenticator {
 
   async #open(key: string, login: NatsLogin): Promise<OpenLogin> {
     const pair = await this.#dial(login).catch((error: unknown) => {
-      const isDenied = error instanceof AuthorizationError || error instanceof UserAuthenticationExpiredError;
+      const isDenied = isAuthorizationError(error);
       if (isDenied) throw new Denied(`NATS refuses this login: ${error.message}`);
       throw new Unreachable("NATS cannot be reached with a client's login", { cause: error });
     });
@@ -144,7 +139,7 @@ export class NatsAuthenticator implements Authenticator {
       };
     } catch (error) {
       await pair.close();
-      const violation = violationOf(error);
+      const violation = permissionViolationIn(error);
       if (violation !== undefined) {
         throw new Denied(`NATS does not permit this login the ${violation.operation} ${violation.subject}`);
       }

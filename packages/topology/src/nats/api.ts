@@ -2,15 +2,7 @@
  * Requests to JetStream's API as this package needs them: errors, deletion markers, and the position of a message in the
  * stream.
  */
-import {
-  headers,
-  type Msg,
-  type MsgHdrs,
-  type NatsConnection,
-  NoRespondersError,
-  RequestError,
-  TimeoutError,
-} from "@nats-io/nats-core";
+import { headers, type Msg, type MsgHdrs, type NatsConnection } from "@nats-io/nats-core";
 import { BucketSilent, type LeaseCheck } from "../bucket.ts";
 import { hasQuorum, type StreamLeadership } from "./quorum.ts";
 
@@ -127,7 +119,7 @@ export async function request<T>(
       if (answer.error === undefined) return answer;
       throw new ApiError(answer.error.err_code ?? 0, answer.error.description ?? "refused by JetStream");
     } catch (error) {
-      const again = isNoResponders(error) || isLeaderless(error) || (isRead && error instanceof TimeoutError);
+      const again = isNoResponders(error) || isLeaderless(error) || (isRead && hasName(error, "TimeoutError"));
       if (error instanceof ApiError && !isLeaderless(error)) throw error;
       if (!again || performance.now() + NO_LEADER_RETRY_MS >= end) {
         const why = error instanceof Error ? error.message : String(error);
@@ -146,7 +138,12 @@ function isLeaderless(error: unknown): boolean {
 }
 
 function isNoResponders(error: unknown): boolean {
-  return error instanceof NoRespondersError || (error instanceof RequestError && error.isNoResponders());
+  return hasName(error, "NoResponders") || (error instanceof Error && hasName(error.cause, "NoResponders"));
+}
+
+/** Not `instanceof`: an application's connection may come from another copy of the NATS client's package. */
+function hasName(error: unknown, name: string): boolean {
+  return error instanceof Error && error.name === name;
 }
 
 /** Whether a stored message says that its key is gone: deleted, purged, or expired (the server's own marker). */

@@ -6,12 +6,13 @@
  */
 
 import { hasQuorum, type LeaseCheck, type StreamLeadership } from "@amqp/topology";
-import { errors, type Msg } from "@nats-io/nats-core";
+import type { Msg } from "@nats-io/nats-core";
 import { isJetStreamFailure, type JetStreamFailure } from "../../core/ports/jetstream.ts";
 import type { Log } from "../../logger.ts";
 import { limitIn, UNMATCHED_TAGS } from "../../nats-limits.ts";
 import { atMostUntil } from "../../util/at-most.ts";
 import { retry } from "../../util/retry.ts";
+import { isNoResponders, isTimeout, permissionViolationIn } from "../client-errors.ts";
 import type { Connection, RequestConnection } from "../connection/connection.ts";
 import type { Latency } from "../latency.ts";
 import { isBehindLeaf, requestWithinPayload } from "./leaf.ts";
@@ -286,18 +287,13 @@ export function isTransient(code: number): boolean {
 /** Converts the error of an unanswered request to a {@link JetStreamError}. */
 export function toBusError(subject: string, error: unknown): JetStreamError {
   if (error instanceof JetStreamError) return error;
-  const cause = error instanceof Error ? error.cause : undefined;
-  if (error instanceof errors.NoRespondersError || cause instanceof errors.NoRespondersError) {
+  if (isNoResponders(error)) {
     return new JetStreamError(`${subject}: nobody answers`, { code: Code.noResponders, timeout: false, cause: error });
   }
-  if (isPermission(error) || isPermission(cause)) {
+  if (permissionViolationIn(error) !== undefined) {
     return new JetStreamError(`${subject}: no permission`, { code: Code.forbidden, timeout: false, cause: error });
   }
   return new JetStreamError(`${subject}: no answer in time`, { code: 0, timeout: true, cause: error });
-}
-
-function isPermission(error: unknown): boolean {
-  return error instanceof errors.PermissionViolationError;
 }
 
 /** The timeout of one attempt. */
@@ -344,10 +340,7 @@ function missingFor(error: unknown): string | undefined {
     if (isLeaderless(code)) return "the NATS servers to elect a leader";
   }
   if (isJetStreamFailure(error)) return error.timeout ? AWAITED_ANSWER : undefined;
-  const isSilent = chain.some(
-    (each) => each instanceof errors.TimeoutError || each instanceof errors.NoRespondersError,
-  );
-  return isSilent ? AWAITED_ANSWER : undefined;
+  return isTimeout(error) || isNoResponders(error) ? AWAITED_ANSWER : undefined;
 }
 
 const AWAITED_ANSWER = "JetStream to answer";

@@ -4,9 +4,10 @@
  * Nothing may be given to the client between `down` and `up`: it drops its buffer at each attempt to reconnect.
  * JetStream counts as disconnected while any of the connections is down.
  */
-import { type NatsConnection, PermissionViolationError } from "@nats-io/nats-core";
+import type { NatsConnection } from "@nats-io/nats-core";
 import type { JetStreamListener, PulledMessage } from "../../core/ports/jetstream.ts";
 import type { Log } from "../../logger.ts";
+import { permissionViolationIn } from "../client-errors.ts";
 import { PeerWatch } from "./peers.ts";
 import { clientInternals, RawWire } from "./raw-wire.ts";
 import { ReplyInbox, type RequestOptions } from "./reply-inbox.ts";
@@ -250,9 +251,10 @@ export class Connection {
 
   #failed(error: Error): void {
     this.#log.warn({}, `NATS connection (${this.#name}): ${error.message}`);
-    if (!(error instanceof PermissionViolationError) || error.operation !== "publish") return;
-    this.#replies.denied(error);
-    this.#listener.denied(error.subject);
+    const violation = permissionViolationIn(error);
+    if (violation?.operation !== "publish") return;
+    this.#replies.denied(violation);
+    this.#listener.denied(violation.subject);
   }
 
   #down(reason: string): void {

@@ -6,16 +6,9 @@
  * otherwise.
  */
 import { intersects, isSubset } from "@amqp/translator";
-import {
-  headers,
-  type MsgHdrs,
-  type NatsConnection,
-  NoRespondersError,
-  PermissionViolationError,
-  RequestError,
-  TimeoutError,
-} from "@nats-io/nats-core";
+import { headers, type MsgHdrs, type NatsConnection } from "@nats-io/nats-core";
 import { ELECTION_TIMEOUT, type Permissions } from "../../core/ports/jetstream.ts";
+import { isNoResponders, isTimeout, permissionViolationIn } from "../client-errors.ts";
 import { toAckSubject } from "../consume/message.ts";
 
 /** An impossible last sequence: the highest that the server can read. */
@@ -89,12 +82,11 @@ export class NatsPermissions implements Permissions {
         await this.#options.connection.request(subject, payload, options);
         return undefined;
       } catch (error) {
-        const violation = violationOf(error);
+        const violation = permissionViolationIn(error);
         if (violation !== undefined) return violation.subject;
         // No receiver: permitted, and the operation itself will report that.
-        if (error instanceof NoRespondersError || (error instanceof RequestError && error.isNoResponders()))
-          return undefined;
-        if (!(error instanceof TimeoutError) || Date.now() > end) {
+        if (isNoResponders(error)) return undefined;
+        if (!isTimeout(error) || Date.now() > end) {
           const what = `${subject}: NATS did not say whether this login may write to it`;
           throw new PermissionUnknown(what, { cause: error });
         }
@@ -108,11 +100,4 @@ class PermissionUnknown extends Error {
   override readonly name: string = "PermissionUnknown";
   readonly code: number = 0;
   readonly timeout: boolean = true;
-}
-
-/** The server's violation in an error, if there is one. */
-export function violationOf(error: unknown): PermissionViolationError | undefined {
-  if (error instanceof PermissionViolationError) return error;
-  const cause = error instanceof Error ? error.cause : undefined;
-  return cause instanceof PermissionViolationError ? cause : undefined;
 }

@@ -4,16 +4,10 @@
  * All replicas on a stream, of every tenant, also hear the leader that trims it (`_AMQP.<bucket>.$trimming`, `$trimmed` and `$held`).
  */
 import { Buffer } from "node:buffer";
-import {
-  type Msg,
-  type NatsConnection,
-  NoRespondersError,
-  RequestError,
-  type Subscription,
-  TimeoutError,
-} from "@nats-io/nats-core";
+import type { Msg, NatsConnection, Subscription } from "@nats-io/nats-core";
 import type { Held, JetStreamListener } from "../../core/ports/jetstream.ts";
 import { NoSuchReplica, RemoteError, type ReplicaRpc, type RpcHandler, RpcTimeout } from "../../core/replicas/rpc.ts";
+import { isNoResponders, isTimeout } from "../client-errors.ts";
 import type { Connection } from "../connection/connection.ts";
 
 interface Answer {
@@ -141,9 +135,8 @@ function describe(failure: unknown): { name: string; message: string } {
 function unanswered(error: unknown, replica: string, question: string): Error {
   const because = { cause: error };
   const what = `replica ${replica}, asked ${question}`;
-  if (error instanceof NoRespondersError || (error instanceof RequestError && error.isNoResponders()))
-    return new NoSuchReplica(`${what}: nobody answers under that id`, because);
-  if (error instanceof TimeoutError) return new RpcTimeout(`${what}: no answer in time`, because);
+  if (isNoResponders(error)) return new NoSuchReplica(`${what}: nobody answers under that id`, because);
+  if (isTimeout(error)) return new RpcTimeout(`${what}: no answer in time`, because);
   return new RpcTimeout(`${what}: the connection to NATS was lost`, because);
 }
 
