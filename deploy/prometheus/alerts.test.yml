@@ -71,6 +71,7 @@ tests:
       - { series: 'amqp_queue_stalled{instance="b",vhost="/",queue="orders"}', values: "_x3 1x3" }
       - { series: 'amqp_due_message_late{instance="a",entity="jobs"}', values: "_x3 1x3" }
       - { series: 'amqp_stream_unavailable{instance="a",stream="AMQP_DELAY"}', values: "_x3 1x3" }
+      - { series: 'amqp_background_failures_total{instance="a",task="disk-sync"}', values: "_x3 1x3" }
     alert_rule_test:
       - { eval_time: 2m, alertname: AmqpQueueStalled, exp_alerts: [] }
       - eval_time: 4m
@@ -94,3 +95,10 @@ tests:
             exp_annotations:
               summary: The stream AMQP_DELAY does not answer
               description: Most of its NATS servers are down, or cannot reach each other.
+      - eval_time: 4m
+        alertname: AmqpDiskSyncFails
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: a, task: disk-sync }
+            exp_annotations:
+              summary: a cannot sync its store to disk
+              description: It refuses persistent messages.

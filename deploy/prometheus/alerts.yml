@@ -39,6 +39,15 @@ groups:
           summary: "The stream {{ $labels.stream }} does not answer"
           description: "Most of its NATS servers are down, or cannot reach each other."
 
+      - alert: AmqpDiskSyncFails
+        expr: |
+          increase(amqp_background_failures_total{task="disk-sync"}[5m]) > 0
+          or (amqp_background_failures_total{task="disk-sync"} unless amqp_background_failures_total offset 5m)
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} cannot sync its store to disk"
+          description: "It refuses persistent messages."
+
       - alert: AmqpStreamAlmostFull
         expr: amqp_stream_bytes / amqp_stream_max_bytes > 0.85
         for: 5m

@@ -94,7 +94,7 @@ export async function openStorage(
     log,
   );
   const opened = await closeOnFailure(opening, jetstream);
-  const sync = syncOf({ ...options, stream: `KV_${bucketName}` });
+  const sync = syncOf({ ...options, log, stream: `KV_${bucketName}` });
   const bucket = sync === undefined ? opened : withSyncedWrites(opened, sync);
   const rpc = (within: string = scope): NatsRpc => new NatsRpc(publishing, bucketName, within);
   const replies = (within: string = scope): NatsReplies => new NatsReplies(publishing, bucketName, within);

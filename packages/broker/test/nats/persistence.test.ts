@@ -6,6 +6,7 @@ import fc from "fast-check";
 import { expect, it, onTestFinished } from "vitest";
 import { toStored } from "../../src/message/stored-message.ts";
 import { isTransient, withSyncedWrites } from "../../src/nats/publish/persistence.ts";
+import { backgroundFailures } from "../../src/util/background.ts";
 import { bytes, NatsServer, NONE, Outcomes, open, until } from "./harness.ts";
 
 const SUBJECT = "amqp._.q";
@@ -34,6 +35,22 @@ it("answers a persistent message after the sync, and a transient one at once", a
   syncs[1]?.reject(new Error("EIO"));
   await until(() => outcomes.of.size === 3);
   expect([outcomes.of.get(0), outcomes.of.get(1)]).toEqual(["stored", "unknown"]);
+});
+
+it("stores no persistent message while syncs fail, and counts the failures", async () => {
+  const { bus, syncs } = await start();
+  const outcomes = new Outcomes();
+  const failures = backgroundFailures()["disk-sync"] ?? 0;
+  for (const [tag, works] of [false, false, true, true].entries()) {
+    bus.publish(SUBJECT, PERSISTENT, [bytes("x")], outcomes, tag);
+    const sync = await until(() => syncs[tag] ?? false);
+    if (works) sync.resolve();
+    else sync.reject(new Error("EIO"));
+    await until(() => outcomes.of.has(tag));
+  }
+  expect([...outcomes.of.values()]).toEqual(["unknown", "refused", "refused", "stored"]);
+  expect(await bus.lastSequence()).toBe(2);
+  expect(backgroundFailures()["disk-sync"]).toBe(failures + 1);
 });
 
 it("does not report a transaction as stored if its sync fails", async () => {

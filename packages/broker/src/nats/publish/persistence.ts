@@ -1,21 +1,37 @@
 /** Decides which writes wait for the disk, on a NATS server whose files the gateway syncs itself. */
+
 import { peekProperty } from "@amqp/codec";
 import type { Bucket, Written } from "@amqp/topology";
 import type { Routed } from "../../core/ports/jetstream.ts";
 import type { MessageContent } from "../../core/ports/message.ts";
+import type { Log } from "../../logger.ts";
+import { TaskStatus } from "../../util/background.ts";
 
 /** Resolves when everything that the stream has stored so far is on the disk. */
 export type SyncStream = (stream: string) => Promise<void>;
 
-/** The sync of one stream; undefined if the gateway does not sync. */
-export function syncOf({
-  syncStream,
-  stream,
-}: {
+interface SyncOptions {
   readonly syncStream?: SyncStream | undefined;
   readonly stream: string;
-}): (() => Promise<void>) | undefined {
-  return syncStream && (() => syncStream(stream));
+  readonly log: Log;
+}
+
+/** The sync of one stream, with its failures counted for the metrics; undefined if the gateway does not sync. */
+export function syncOf({ syncStream, stream, log }: SyncOptions): (() => Promise<void>) | undefined {
+  if (syncStream === undefined) return undefined;
+  const status = new TaskStatus({ name: "disk-sync", failure: `the stream ${stream} was not synced to disk`, log });
+  let latest: Promise<void> | undefined;
+  return () => {
+    const synced = syncStream(stream);
+    // All messages of a group share one promise.
+    if (synced !== latest)
+      synced.then(
+        () => status.succeeded(),
+        (error: unknown) => status.failed(error),
+      );
+    latest = synced;
+    return synced;
+  };
 }
 
 const PERSISTENT_DELIVERY_MODE = 2;

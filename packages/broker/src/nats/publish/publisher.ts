@@ -88,6 +88,7 @@ export class Publisher {
   /** The publish whose answer is timed, and when it was sent; 0: the next one is. */
   #timed = 0;
   #timedAt = 0;
+  #isSyncFailing: boolean = false;
   /** The stored publishes that wait for the latest sync. */
   #unsynced: { readonly synced: Promise<void>; readonly publishes: Publish[] } | undefined;
 
@@ -237,9 +238,20 @@ export class Publisher {
       this.#timedAt = performance.now();
     }
     if (this.#options.refuses?.() === true) queueMicrotask(() => this.#settled(publish, number, "refused"));
+    else if (this.#isSyncFailing && publish.isTransient !== true) void this.#refuseAndRetrySync(publish);
     else if (isFull) queueMicrotask(() => this.#settled(publish, number, "full"));
     else if (this.#groups === undefined) this.#sendSingle(publish);
     else this.#groups.add(publish);
+  }
+
+  /** Storing a message that cannot be confirmed would add a copy at each retry of a move. */
+  async #refuseAndRetrySync(publish: Publish): Promise<void> {
+    const { number } = publish;
+    this.#isSyncFailing = await Promise.resolve(this.#options.sync?.()).then(
+      () => false,
+      () => true,
+    );
+    this.#settled(publish, number, "refused");
   }
 
   #sendSingle(publish: Publish): void {
@@ -288,6 +300,7 @@ export class Publisher {
   }
 
   #synced(publishes: readonly Publish[], outcome: PublishOutcome): void {
+    this.#isSyncFailing = outcome !== "stored";
     if (this.#unsynced?.publishes === publishes) this.#unsynced = undefined;
     // Some may have been given up meanwhile.
     for (const publish of publishes)

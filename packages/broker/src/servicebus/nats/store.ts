@@ -96,6 +96,7 @@ export class Store {
   /** Of admitted writes in the batches. */
   #pendingBytes = 0;
   readonly #options: StoreOptions;
+  readonly #sync: (() => Promise<void>) | undefined;
   readonly #connections: Connections;
   readonly #requests: Requests;
   readonly #publisher: Publisher;
@@ -118,6 +119,7 @@ export class Store {
 
   constructor(options: StoreOptions) {
     this.#options = options;
+    this.#sync = syncOf(options);
     this.root = options.tenant?.root ?? SERVICE_BUS_ROOT;
     const { publishing, delivering, stream, domain, natsTimeout, log } = options;
     const nothing = (): void => undefined;
@@ -150,7 +152,7 @@ export class Store {
     this.#publisher = new Publisher({
       link,
       listener,
-      sync: syncOf(options),
+      sync: this.#sync,
       inboxPrefix: "_INBOX",
       timeout: natsTimeout,
       log,
@@ -343,7 +345,7 @@ export class Store {
   /** Also syncs if nothing was written: the caller then relies on an earlier write, which may not be synced yet. */
   async #append(messages: readonly NewMessage[], terms: Terms): Promise<number | undefined> {
     const last = await this.#appendUnmarked(messages, terms);
-    await this.#options.syncStream?.(this.stream).catch((cause: unknown) => {
+    await this.#sync?.().catch((cause: unknown) => {
       throw new JetStreamError("the stream was not synced to disk", { code: 0, timeout: true, cause });
     });
     return last;
