@@ -4,8 +4,9 @@ import { join } from "node:path";
 import { connect, nkeyAuthenticator } from "@nats-io/transport-node";
 import { afterAll, expect, it } from "vitest";
 import { blocks, root } from "../docs/readme/documents.ts";
-import { bootGateway } from "../harness/booted.ts";
+import { bootGateway, refusalToBoot } from "../harness/booted.ts";
 import { startGateway } from "../harness/gateway.ts";
+import { startNats } from "../harness/nats-server.ts";
 import { releaseAll, temporaryFolder } from "../harness/owned.ts";
 import { start } from "../operations/cli/run.ts";
 import { Http, managementUrl } from "../operations/management/http.ts";
@@ -170,4 +171,19 @@ it("the NATS port admits only the gateway's key, and users are served after nats
   await expect.poll(() => received).toEqual(["native"]);
   await expect(channel.deleteQueue("invoices")).rejects.toThrow("403");
   await stop();
+});
+
+it("a start that fails at its port leaves the users alone, and one that replaces them logs it", async () => {
+  const { url: NATS_URL } = await startNats();
+  const first = await bootGateway({ env: { NATS_URL, AMQP_USER: "admin:secret" } });
+  const env = { NATS_URL, AMQP_USER: "typo:x" };
+  expect(await refusalToBoot({ env, args: ["--port", `${first.port}`] })).toContain("is taken");
+  await (await login(first.port, { user: "admin", password: "secret" })).close();
+
+  const second = await bootGateway({ env });
+  expect(second.lines.filter(({ msg }) => msg === "audit")).toMatchObject([
+    { audit: "user set", object: "typo" },
+    { audit: "user delete", object: "admin" },
+  ]);
+  await Promise.all([first.stop(), second.stop()]);
 });

@@ -31,6 +31,7 @@ it.each<[string, Env, string]>([
   ["management.load_definitions = $(FILE)", { RABBITMQ_DEFAULT_USER: "ada" }, "users"],
   ["\uFEFFdefault_user = a # comment\r\ndefault_pass = 'b#:c'\r\n", {}, "a:b#:c"],
   ["default_user = a\ndefault_pass = b", { RABBITMQ_DEFAULT_PASS: "c" }, "a:c"],
+  ["# comment\rdefault_user = a\rdefault_pass = b\r", {}, "a:b"],
   ["default_user = a", { AMQP_USER: "own:secret" }, "own:secret"],
 ])("%j with %j gives the login %s", (conf, more, login) => {
   const env = environment(conf, more);

@@ -163,7 +163,7 @@ describe("the audit log", () => {
     await audited(
       () => admin.ask("POST", "definitions", { users }),
       [
-        { user: "admin", audit: "import", object: "user eve" },
+        { user: "admin", audit: "import", object: "user eve", permissions: [] },
         { audit: "POST", object: "definitions", status: 204 },
       ],
     );

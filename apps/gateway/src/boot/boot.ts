@@ -2,6 +2,7 @@
  * Starts and stops a gateway in the order of HIP §5: NATS, the stream and the topology's bucket, then the listener, so an open
  * port means that messages can be stored. A failed step undoes the earlier ones and throws one line with a remedy.
  */
+import cluster from "node:cluster";
 import { type BrokerOptions, openAccounts, openBroker, type RunningBroker } from "@amqp/broker";
 import { loadDefinitions } from "../admin/definitions/load.ts";
 import { BootError } from "../boot-error.ts";
@@ -215,8 +216,10 @@ async function openWithAccountLogins(config: ConfigOnNats, { log, tracer }: Told
 /** Returns the configured NATS servers, or starts the embedded one. */
 async function startNats(config: Config, log: Logger, steps: Steps): Promise<ConfigOnNats["nats"]> {
   const { nats } = config;
+  // A start that fails at its port must not have replaced the users of running gateways. A worker's ports belong to its parent.
+  const changesUsers = config.auth.kind === "users" && cluster.isPrimary;
+  if (nats.kind === "embedded" || changesUsers) await steps.take(() => probePorts(config));
   if (nats.kind === "servers") return nats;
-  await steps.take(() => probePorts(config));
   const found = await steps.take(() => findNatsServer({ tell: (line) => log.info(line) }));
   log.debug({ ...found }, `nats-server ${found.version} from ${found.from}`);
   const start = (isClosed: boolean, within: Steps): Promise<ConfigOnNats["nats"]> =>

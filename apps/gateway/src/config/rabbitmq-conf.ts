@@ -67,7 +67,7 @@ function isFile(path: string): boolean {
 }
 
 function parseConf(text: string, path: string): readonly Entry[] {
-  return text.split("\n").flatMap((line, index): Entry[] => {
+  return text.split(/\r\n?|\n/).flatMap((line, index): Entry[] => {
     if (/^\s*(#|$)/.test(line)) return [];
     const place = `${path}:${index + 1}`;
     const [, included] = /^\s*include\s+([^\s=#]+)\s*(?:#|$)/.exec(line) ?? [];

@@ -81,11 +81,13 @@ export async function openUsers(options: UsersOptions): Promise<OpenUsers> {
 }
 
 /** A gateway whose settings define no user leaves those of the other running gateways alone. */
-async function configure(store: UserStore, { auth, root, broker }: UsersOptions): Promise<void> {
+async function configure(store: UserStore, { auth, root, broker, storage }: UsersOptions): Promise<void> {
   const { users = [], keepsConfigured } = auth;
   const isJoining = users.length === 0 && broker.callout === undefined && root.isServedElsewhere;
   if (keepsConfigured === true || isJoining) return;
-  await store.configure(users).catch((error: unknown) => {
+  const audit = (action: string, name: string): void =>
+    storage.virtualHost.log.info({ source: "settings", audit: `user ${action}`, object: name }, "audit");
+  await store.configure(users, audit).catch((error: unknown) => {
     throw error instanceof InvalidUser ? new BootError(error.message) : error;
   });
 }

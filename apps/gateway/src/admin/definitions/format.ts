@@ -94,7 +94,9 @@ export function parseDefinitions(text: string, vhost: string): Definitions {
   const ignored = json.duplicates.map((duplicate) => `a repeated key (${duplicate})`);
   if (
     !isObject(file) ||
-    !["queues", "exchanges", "bindings", "policies", "vhosts", "users", "permissions"].some((part) => part in file)
+    !["queues", "exchanges", "bindings", "policies", "vhosts", "users", "permissions", "topic_permissions"].some(
+      (part) => part in file,
+    )
   ) {
     throw new BadDefinitions(["this is not a definitions file: it has no exchanges, queues or bindings"]);
   }

@@ -8,5 +8,7 @@ export interface Step {
   readonly details: string;
   /** `new`: the import would create the item. `present`: it already exists as declared. */
   readonly state: "new" | "present" | { readonly refused: string };
+  /** Further fields of its audit line. */
+  readonly audit?: object;
   run(): Promise<Pick<Refusal, "text"> | undefined>;
 }

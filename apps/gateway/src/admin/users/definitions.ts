@@ -55,7 +55,8 @@ export async function planUsers(definitions: Definitions, store: Users | undefin
     try {
       const user = update(existing);
       store.check?.(user, existing);
-      steps.push({ ...step, state: isDeepStrictEqual(user, existing) ? "present" : "new" });
+      const audit = { tags: user.tags, permissions: user.permissions, topicPermissions: user.topicPermissions };
+      steps.push({ ...step, audit, state: isDeepStrictEqual(user, existing) ? "present" : "new" });
       if (user.passwordHash === "") notes.push(`user ${name} has no password and cannot log in`);
       if (name === "guest" && matchesPassword(user.passwordHash, "guest"))
         notes.push("user guest has the default password, and can log in from any address that reaches the port");

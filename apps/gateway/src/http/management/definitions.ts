@@ -65,7 +65,10 @@ export async function readDefinitions(
     throw badRequest(`nothing was imported: ${plan.problems.join("; ")}`);
   }
   for (const name of created) audit({ audit: "import", object: `vhost ${name}` });
-  const refusals = await runImport(plan, (_, made) => made && audit({ audit: "import", object: made.name }));
+  const refusals = await runImport(
+    plan,
+    (_, made) => made && audit({ audit: "import", object: made.name, ...made.audit }),
+  );
   if (refusals.length > 0) throw badRequest(`something changed meanwhile, import it again: ${refusals.join("; ")}`);
   const { notes } = plan;
   if (notes.length === 0) return NO_CONTENT;

@@ -65,11 +65,11 @@ export class UserStore implements Users {
   }
 
   /** Replaces the users that the settings of an earlier start defined. What was added to them at run time stays. */
-  async configure(users: readonly User[]): Promise<void> {
+  async configure(users: readonly User[], changed: (action: "set" | "delete", name: string) => void): Promise<void> {
     for (const user of users) this.check(user, undefined);
     // Written first: a bucket without users would let a gateway without settings start without logins.
-    for (const user of users)
-      await this.#write(user.name, (existing) => {
+    for (const user of users) {
+      const before = await this.#write(user.name, (existing) => {
         const { addedTags, topicPermissions } = existing?.isConfigured ? existing : user;
         const tags = [...new Set([...user.tags, ...(addedTags ?? [])])];
         const added = addedTags?.filter((tag) => !user.tags.includes(tag));
@@ -81,8 +81,13 @@ export class UserStore implements Users {
           isConfigured: true,
         };
       });
-    for (const { name, isConfigured } of await this.list())
-      if (isConfigured && !users.some((user) => user.name === name)) await this.#write(name, () => undefined);
+      if (before?.isConfigured !== true) changed("set", user.name);
+    }
+    for (const { name, isConfigured } of await this.list()) {
+      if (!isConfigured || users.some((user) => user.name === name)) continue;
+      await this.#write(name, () => undefined);
+      changed("delete", name);
+    }
   }
 
   async #write(name: string, update: (existing: User | undefined) => User | undefined): Promise<User | undefined> {
@@ -120,7 +125,10 @@ function keepConfigured(existing: User, user: User | undefined): User {
     user?.passwordHash === existing.passwordHash &&
     isDeepStrictEqual(user.permissions, existing.permissions) &&
     ownTags.every((tag) => user.tags.includes(tag));
-  if (!isKept) throw new InvalidUser(`the gateway's settings define the user ${existing.name}: change it there`);
+  if (!isKept)
+    throw new InvalidUser(
+      `the gateway's settings define the user ${existing.name}: change it there, or delete it by a start with AMQP_AUTH=users whose settings lack it`,
+    );
   const { addedTags: _, ...rest } = user;
   const addedTags = user.tags.filter((tag) => !ownTags.includes(tag));
   return { ...rest, ...(addedTags.length > 0 && { addedTags }), isConfigured: true };
