@@ -52,7 +52,7 @@ it.for([
       // A trim replaces the synced message block with one that is only in the page cache.
       await pass(gateway, queue, 1);
     }
-    if (cut % 3 !== 0) await untilTrimmed(gateway);
+    if (cut % 3 !== 0) await untilTrimmed(gateway, cut);
 
     const before = await connect(gateway, queue);
     await before.publish();
@@ -81,10 +81,15 @@ async function pass(gateway: Gateway, queue: string, batches: number): Promise<v
   await clients.close();
 }
 
-async function untilTrimmed({ natsUrl }: Gateway): Promise<void> {
+/** Empties the stream. A cut undoes the latest acknowledgements, so the queues of earlier cuts may hold messages again. */
+async function untilTrimmed({ url, natsUrl }: Gateway, cut: number): Promise<void> {
+  const connection = await amqplib.connect(url);
+  const channel = await connection.createChannel();
+  const queues = ["warm-up", ...Array.from({ length: cut - 1 }, (_, index) => `orders-${index + 1}`)];
+  for (const queue of queues) await channel.consume(queue, (message) => message !== null && channel.ack(message));
   const bus = await openBus(natsUrl);
   await expect.poll(() => bus.messages(), { message: "messages left in the stream" }).toBe(0);
-  await bus.close();
+  await Promise.all([bus.close(), connection.close()]);
 }
 
 interface Clients {
