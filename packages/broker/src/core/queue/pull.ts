@@ -232,8 +232,9 @@ export class SharedPull {
   subscriptionsReduced(): void {
     this.#batchSize.reset();
     const pull = this.#pull;
-    if (pull !== undefined && pull.outstanding > this.#handler.capacity) this.#begin(pull);
-    if (this.#handler.capacity === 0) this.endProbe();
+    const { capacity } = this.#handler;
+    if (pull !== undefined && pull.outstanding > capacity) this.#begin(pull);
+    if (capacity === 0) this.endProbe();
     this.wanted();
   }
 
