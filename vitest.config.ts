@@ -28,7 +28,7 @@ const RETRIED = [
 
 const slow = {
   globalSetup: "e2e/harness/shared-gateway.ts",
-  maxWorkers: Math.max(3, availableParallelism()),
+  maxWorkers: Math.max(4, availableParallelism()),
   sequence: { groupOrder: 1 },
 };
 
