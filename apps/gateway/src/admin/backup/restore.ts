@@ -9,8 +9,8 @@ import type { Replicated, StreamConfig } from "./nats.ts";
 const UNFINISHED = "(unfinished restore)";
 /** How long replication may make no progress. */
 const STALL_TIMEOUT_MS = 120_000;
-/** A follower is reported as current until it has asked for the restored messages, so one poll is not enough. */
-const CONFIRMING_POLLS = 3;
+/** A follower is reported as current until it has asked for the restored messages. This is its time to ask. */
+const CATCH_UP_START_MS = 3_000;
 
 /** @throws BootError if the account has a stream with a name or subject of the deployment */
 export async function checkTarget(job: Job, manifest: Manifest): Promise<void> {
@@ -52,7 +52,11 @@ export async function restore(job: Job, manifest: Manifest, replicas: number | u
       created.push(config.name);
       await api.upload(subject, tracked(job, config.name, readSnapshot(folder, config.name)));
     }
-    for (const stream of manifest.streams) await untilComplete(job, stream, replicas ?? stream.config.num_replicas);
+    const replicasOf = ({ config }: ArchivedStream): number => replicas ?? config.num_replicas;
+    for (const stream of manifest.streams) await untilComplete(job, stream, replicasOf(stream));
+    const replicated = manifest.streams.filter((stream) => replicasOf(stream) > 1);
+    if (replicated.length > 0) await sleep(CATCH_UP_START_MS, undefined, { signal: job.signal });
+    for (const stream of replicated) await untilComplete(job, stream, replicasOf(stream));
     for (const { config } of manifest.streams.toReversed()) await api.update(configure(config, job.bucket));
   } catch (error) {
     const left: string[] = [];
@@ -69,12 +73,10 @@ export async function restore(job: Job, manifest: Manifest, replicas: number | u
 async function untilComplete(job: Job, stream: ArchivedStream, replicas: number): Promise<void> {
   let previous: string | undefined;
   let changedAt = performance.now();
-  for (let confirmations = 0; ; await sleep(POLL_INTERVAL_MS, undefined, { signal: job.signal })) {
+  for (; ; await sleep(POLL_INTERVAL_MS, undefined, { signal: job.signal })) {
     // Requests fail while leaders are elected.
     const missing = await findMissing(job, stream, replicas).catch((error: Error) => error.message);
-    confirmations = missing === undefined ? confirmations + 1 : 0;
-    if (confirmations === (replicas === 1 ? 1 : CONFIRMING_POLLS)) return;
-    if (missing === undefined) continue;
+    if (missing === undefined) return;
     if (missing !== previous) [previous, changedAt] = [missing, performance.now()];
     if (performance.now() - changedAt > STALL_TIMEOUT_MS) throw new Error(`${stream.config.name}: ${missing}`);
     job.progress(`${stream.config.name}: ${missing}`);
