@@ -132,7 +132,9 @@ describe.skipIf((missingOpenssl() ?? withoutBrowser ?? missing("nginx", [NGINX, 
       own(spawn(NGINX, ["-p", folder, "-c", "nginx.conf", "-e", "stderr"], { stdio: ["ignore", "ignore", "inherit"] }));
       await expect.poll(() => whoami(port, authority)).toBe("200 proxy");
       await workOnPage(url, pair, gateway);
-      expect(gateway.lines.find(({ audit }) => audit)).toMatchObject({ forwardedFor: "127.0.0.1" });
+      expect(gateway.lines.find(({ audit, source }) => audit && source !== "settings")).toMatchObject({
+        forwardedFor: "127.0.0.1",
+      });
       for (const origin of ["https://other.example", `http://mq.example:${port}`])
         expect(await whoami(port, authority, { headers: { origin } })).toBe("403 proxy");
       expect(await new Http(managementUrl(gateway), LOGIN).get("queues")).toMatchObject([{ name: "eu/inbox" }]);

@@ -40,7 +40,7 @@ test("the default user and virtual host, the management port and the log line", 
 });
 
 test("load_definitions brings the topology and the only users", async () => {
-  const gateway = await start({}, `load_definitions = ${join(docker, "../../../examples/definitions.json")}`);
+  const gateway = await start({}, `load_definitions = ${join(docker, "../../examples/definitions.json")}`);
   const connection = await connect(`amqp://reader:change-me-too@127.0.0.1:${gateway.port}`);
   expect(await (await connection.createChannel()).get("invoices")).toBe(false);
   await connection.close();
