@@ -217,6 +217,7 @@ export class NatsJetStream implements JetStream, TrimmedStream {
     this.#publisher = new Publisher({
       windowOctets: options.unconfirmed,
       link: publishing,
+      guard: publishing.guard,
       space: this.#space,
       groupCommit: options.groupCommit,
       sync: syncOf(options),
@@ -253,8 +254,8 @@ export class NatsJetStream implements JetStream, TrimmedStream {
       nextSubject: (queue: string) => this.#requests.subject(`CONSUMER.MSG.NEXT.${stream}.${queue}`),
       isDeleted,
     };
-    this.#pulls = new Pulls({ ...pulling, connection: delivering });
-    this.#cursorPulls = api === delivering ? this.#pulls : new Pulls({ ...pulling, connection: api });
+    this.#pulls = new Pulls({ ...pulling, connection: delivering, guard: delivering.guard });
+    this.#cursorPulls = api === delivering ? this.#pulls : new Pulls({ ...pulling, connection: api, guard: api.guard });
     const isClustered = (): boolean => this.isClustered;
     const full = (): void => void this.#space.read().then(() => this.#space.admit(1, false));
     const sharing = { publishing, api, requesting, pulling, inboxPrefix, timeoutMs: timeout, isClustered, full };

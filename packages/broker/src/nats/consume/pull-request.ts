@@ -12,7 +12,7 @@ import type { PulledMessage } from "../../core/ports/jetstream.ts";
 import type { Log } from "../../logger.ts";
 import { Fifo } from "../../util/fifo.ts";
 import { type PullLimits, pullLimitOf } from "../api/api.ts";
-import type { Connection } from "../connection/connection.ts";
+import type { Connection, ConnectionGuard } from "../connection/connection.ts";
 import { type Frame, readHeader, readStatus } from "../connection/frame.ts";
 import type { WireSubscription } from "../connection/wire.ts";
 import type { Latency } from "../latency.ts";
@@ -364,6 +364,7 @@ export class MessageSizes {
 /** The dependencies of a pull and its requests. */
 export interface PullContext {
   readonly connection: Connection;
+  readonly guard: ConnectionGuard | undefined;
   readonly budget: PullBudget;
   readonly log: Log;
   readonly latency: Latency | undefined;

@@ -10,7 +10,7 @@ import { createInbox } from "@nats-io/nats-core";
 import type { Pull, PulledMessage, PullSink } from "../../core/ports/jetstream.ts";
 import type { Log } from "../../logger.ts";
 import type { PullLimits } from "../api/api.ts";
-import type { Connection } from "../connection/connection.ts";
+import type { Connection, ConnectionGuard } from "../connection/connection.ts";
 import type { Latency } from "../latency.ts";
 import {
   type BudgetWaiter,
@@ -25,6 +25,8 @@ import {
 
 export interface PullsOptions {
   readonly connection: Connection;
+  /** The rollback check that sees every pulled message. It follows the sequences of one stream. */
+  readonly guard: ConnectionGuard | undefined;
   readonly log: Log;
   readonly inboxPrefix: string;
   readonly expires: number;
@@ -60,6 +62,7 @@ export class Pulls {
     let generation = 0;
     this.#context = {
       connection: options.connection,
+      guard: options.guard,
       budget: new PullBudget(options.connection.maxPayload + MESSAGE_SLACK_BYTES),
       log: options.log,
       latency: options.latency,
@@ -251,7 +254,7 @@ export class NatsPull implements Pull, RequestOwner, BudgetWaiter {
     this.#lastActivity = performance.now();
     this.#busyUntil = this.#lastActivity + BUSY_MS;
     this.#sizes.saw(octets);
-    this.#context.connection.guard?.sawMessage(message);
+    this.#context.guard?.sawMessage(message);
     this.#sink.message(message);
     if (this.#want > 0) this.#pump();
   }

@@ -18,7 +18,7 @@ import type { MessageFormat, Properties } from "../../core/ports/message.ts";
 import type { Log } from "../../logger.ts";
 import { Fifo } from "../../util/fifo.ts";
 import { batchLimitOf, Code, isLeaderless } from "../api/api.ts";
-import type { Connection } from "../connection/connection.ts";
+import type { Connection, ConnectionGuard } from "../connection/connection.ts";
 import { type Frame, readStatus } from "../connection/frame.ts";
 import type { WireSubscription } from "../connection/wire.ts";
 import { PropsHeader, toPayload } from "../consume/message.ts";
@@ -46,6 +46,8 @@ export interface PublisherListener {
 
 export interface PublisherOptions {
   readonly link: Connection;
+  /** The rollback check of the stream that stores the publishes. */
+  readonly guard: ConnectionGuard | undefined;
   readonly listener: PublisherListener;
   readonly inboxPrefix: string;
   /** How long a publish may be held or unanswered, milliseconds. */
@@ -231,7 +233,7 @@ export class Publisher {
 
   #send(publish: Publish, isFull: boolean = false): void {
     const number = this.#inFlight.add(publish);
-    publish.floor = this.#options.link.guard?.highest ?? 0;
+    publish.floor = this.#options.guard?.highest ?? 0;
     if (this.#inFlight.isFull()) this.#hasCapacity = false;
     if (this.#timed === 0) {
       this.#timed = number;
@@ -272,11 +274,7 @@ export class Publisher {
     if (publish === undefined) return;
     const batch = this.#groups?.takeBatch(number);
     if (isStored(message.body)) {
-      const isSafe = this.#options.link.guard?.mayConfirm(
-        readSequence(message.body),
-        batch?.length ?? 1,
-        publish.floor,
-      );
+      const isSafe = this.#options.guard?.mayConfirm(readSequence(message.body), batch?.length ?? 1, publish.floor);
       const outcome = isSafe === false ? "unknown" : "stored";
       if (batch === undefined) this.#stored(publish, outcome);
       else for (const each of batch) this.#stored(each, outcome);

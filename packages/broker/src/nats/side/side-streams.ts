@@ -26,7 +26,7 @@ import { OverdueSchedules } from "../stream/overdue.ts";
 import type { RollbackGuard } from "../stream/rollback.ts";
 import { readStreamState, removeMessages, streamExists } from "../stream/stream.ts";
 import { delayAddress, delaySpec, queueAddress, queuePrefixes, queueSpec } from "./specs.ts";
-import { type SideUse, SideWriter, type WriterOptions, withGuard } from "./writer.ts";
+import { type SideUse, SideWriter, type WriterOptions } from "./writer.ts";
 
 const IDLE_WRITER_MS = 30_000;
 const GUARD_RETRY_MS = 2_000;
@@ -69,8 +69,7 @@ export class NatsSideStreams implements SideStreams {
   constructor(options: SideStreamsOptions) {
     // A missing side stream does not mean that the message stream was deleted.
     this.#requests = new Requests(options.api, { ...options.requesting, missing: undefined });
-    // The pulls of all side streams share the connection, so each cursor tells its stream's guard itself.
-    this.#options = { ...options, api: withGuard(options.api, undefined) };
+    this.#options = options;
   }
 
   ofQueue(root: string, queue: Pick<Queue, "name" | "id" | "policy">): QueueStream {
@@ -265,6 +264,8 @@ export class NatsSideStreams implements SideStreams {
     this.#pulls ??= new Pulls({
       ...this.#options.pulling,
       connection: this.#options.api,
+      // All side streams share these pulls, so each cursor tells its stream's guard itself.
+      guard: undefined,
       nextSubject: (cursor) => this.#requests.subject(`CONSUMER.MSG.NEXT.${cursor}`),
       // A reader replaces a cursor that does not answer, which is quicker than asking for its state.
       isDeleted: async () => false,

@@ -2,7 +2,7 @@
 import type { PublishSink } from "../../core/ports/jetstream.ts";
 import type { Log } from "../../logger.ts";
 import { Elections } from "../api/cluster.ts";
-import type { Connection, ConnectionGuard } from "../connection/connection.ts";
+import type { Connection } from "../connection/connection.ts";
 import { type SyncStream, syncOf } from "../publish/persistence.ts";
 import { Publisher } from "../publish/publisher.ts";
 import type { SpaceWriter, StreamSpace } from "../publish/space.ts";
@@ -44,7 +44,8 @@ export class SideWriter {
     this.#space = space;
     this.schedules = new LargeSchedules(guarded);
     this.publisher = new Publisher({
-      link: withGuard(publishing, guarded.rollback),
+      link: publishing,
+      guard: guarded.rollback,
       space: {
         admit: (bytes, usesReserve) => (space.readAt === 0 ? "wait" : space.admit(bytes, usesReserve)),
         admitOverflow: (bytes) => space.admitOverflow(bytes),
@@ -98,14 +99,4 @@ export class SideWriter {
     this.publisher.close();
     this.#release();
   }
-}
-
-/** The guard of a connection follows the sequences of the message stream, and must not see those of another one. */
-export function withGuard(connection: Connection, guard: ConnectionGuard | undefined): Connection {
-  return new Proxy(connection, {
-    get: (target, key) => {
-      const value: unknown = key === "guard" ? guard : Reflect.get(target, key);
-      return typeof value === "function" ? value.bind(target) : value;
-    },
-  });
 }

@@ -100,6 +100,7 @@ export class EntityConsumers {
     connection.wire.mayWrite = () => Date.now() < (this.#writeBefore ?? 0);
     this.#pulls = new Pulls({
       connection,
+      guard: connection.guard,
       log,
       inboxPrefix: "_INBOX",
       expires: REQUEST_TIMEOUT_MS,

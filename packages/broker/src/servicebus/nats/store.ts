@@ -151,6 +151,7 @@ export class Store {
     const listener = { writable: nothing, leaderless: nothing, full: nothing };
     this.#publisher = new Publisher({
       link,
+      guard: link.guard,
       listener,
       sync: this.#sync,
       inboxPrefix: "_INBOX",
