@@ -130,7 +130,7 @@ importers:
   apps/gateway:
     dependencies:
       '@amqp/broker':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../../packages/broker
       '@bomb.sh/tab':
         specifier: 0.0.23
@@ -385,9 +385,6 @@ importers:
       '@amqp/translator':
         specifier: workspace:^
         version: link:../translator
-      '@nats-io/jetstream':
-        specifier: 3.4.0
-        version: 3.4.0
       '@nats-io/nats-core':
         specifier: 3.4.0
         version: 3.4.0
@@ -398,6 +395,9 @@ importers:
         specifier: 3.3.1
         version: 3.3.1
     devDependencies:
+      '@nats-io/jetstream':
+        specifier: 3.4.0
+        version: 3.4.0
       '@nats-io/transport-node':
         specifier: 3.4.0
         version: 3.4.0

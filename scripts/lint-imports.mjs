@@ -23,6 +23,7 @@ const CORE_ROOTS = files("replica", "local-virtual-host");
 const deepImport = forbid(
   "No package reaches into another: import what its index.ts exports.",
   "@amqp/*/**",
+  "!@amqp/broker/internal",
   "**/{codec,codec10,engine10,selector,translator,topology,broker,gateway}/{src,dist}/**",
 );
 const natsClient = forbid("Only files named nats.ts, or inside a folder nats/, know the NATS client.", "@nats-io/**");

@@ -21,7 +21,10 @@ export function assemble(checkout) {
   const manifest = {
     ...{ name, version, description, license, type, engines, bin },
     exports: publishConfig.exports,
-    imports: Object.fromEntries(packages.map((each) => [`#amqp/${each}`, `./packages/${each}/dist/index.js`])),
+    imports: {
+      ...Object.fromEntries(packages.map((each) => [`#amqp/${each}`, `./packages/${each}/dist/index.js`])),
+      "#amqp/broker/internal": "./packages/broker/dist/internal.js",
+    },
     // The root lists the dependencies of all packages, because npm reads its manifest before it builds a git dependency.
     dependencies: manifestIn(checkout).dependencies,
   };

@@ -37,6 +37,8 @@ const cases: readonly (readonly [file: string, from: string, message?: string])[
   ["packages/topology/src/topology.ts", "@amqp/codec", "topology imports the translator"],
   ["packages/topology/src/topology.ts", "@amqp/broker", "topology imports the translator"],
   ["packages/topology/src/nats.ts", "@amqp/broker", "topology imports the translator"],
+  ["apps/gateway/src/boot/boot.ts", "@amqp/broker/internal"],
+  ["packages/topology/src/topology.ts", "@amqp/broker/internal", "topology imports the translator"],
   ["packages/broker/src/core/queue/queue.ts", "@amqp/topology"],
   ["packages/broker/src/core/queue/queue.ts", "@amqp/translator"],
   ["packages/broker/src/amqp091/channel.ts", "@amqp/codec"],

@@ -1,7 +1,7 @@
 /** Users' files as editors and shells save them. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { parseJsonFile } from "@amqp/broker";
+import { parseJsonFile } from "@amqp/broker/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { readDefinitionsFile } from "../src/admin/definitions/load.ts";

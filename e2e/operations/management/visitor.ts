@@ -1,5 +1,6 @@
 // A program of the operator's: it has NATS, no port, and leaves nothing behind.
-import { type Management, openBroker, type RunningBroker } from "@amqp/broker";
+import { openBroker, type RunningBroker } from "@amqp/broker";
+import type { Management } from "@amqp/broker/internal";
 import { connect } from "@nats-io/transport-node";
 
 const quiet = () => undefined;

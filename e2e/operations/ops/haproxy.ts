@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { findFreePort } from "@amqp/broker";
+import { findFreePort } from "@amqp/broker/internal";
 import { expect } from "vitest";
 import { own, temporaryFolder } from "../../harness/owned.ts";
 import { missing } from "../../protocols/clients/script.ts";

@@ -1,5 +1,5 @@
 // Health checks and metrics of a real gateway, while real clients do what is counted.
-import { findFreePort } from "@amqp/broker";
+import { findFreePort } from "@amqp/broker/internal";
 import type { ServiceBusReceivedMessage } from "@azure/service-bus";
 import { connect as connectTo } from "amqplib";
 import { afterAll, describe, expect, it } from "vitest";

@@ -5,7 +5,7 @@ import { generateKeyPairSync } from "node:crypto";
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { findFreePort } from "@amqp/broker";
+import { findFreePort } from "@amqp/broker/internal";
 import { connect } from "amqplib";
 import { validate as checkDockerfile } from "dockerfile-utils";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";

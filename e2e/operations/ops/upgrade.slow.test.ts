@@ -1,7 +1,7 @@
 // A rolling upgrade as Kubernetes makes it: a new gateway is ready before an old one stops, behind HAProxy, which goes by
 // /readyz. Clients that connect again, as their libraries do by themselves, lose nothing.
 import { setTimeout as sleep } from "node:timers/promises";
-import { findFreePort } from "@amqp/broker";
+import { findFreePort } from "@amqp/broker/internal";
 import { Connection } from "rabbitmq-client";
 import { afterAll, expect, it } from "vitest";
 import { type Gateway, startGateway } from "../../harness/gateway.ts";

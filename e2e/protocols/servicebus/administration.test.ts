@@ -1,5 +1,5 @@
 // Entities that are made, changed and deleted while two replicas run: Microsoft's client finds them at once, on either.
-import { AdministrationError, type ServiceBusAdministration } from "@amqp/broker";
+import { AdministrationError, type ServiceBusAdministration } from "@amqp/broker/internal";
 import type { ServiceBusReceivedMessage } from "@azure/service-bus";
 import { beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { openBus } from "../../crosswire/bus.ts";

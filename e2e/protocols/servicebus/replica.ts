@@ -1,7 +1,8 @@
 // A broker with Service Bus inside the test's own process, whose entities are administered by its port.
 
 import { readFileSync } from "node:fs";
-import { openBroker, parseEntityFile, type RunningBroker, type ServiceBusAdministration } from "@amqp/broker";
+import { openBroker, parseEntityFile, type RunningBroker } from "@amqp/broker";
+import type { ServiceBusAdministration } from "@amqp/broker/internal";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { onTestFinished } from "vitest";
 import { connectionString, entityFile } from "./namespace.ts";

@@ -2,7 +2,8 @@
  * Opens the AMQP ports (plain, TLS or both) as the last step of boot. A port that cannot be opened becomes an error with a
  * remedy.
  */
-import { findFreePort, type Listening, type ListenOptions, type RunningBroker, type TlsOptions } from "@amqp/broker";
+import type { Listening, ListenOptions, RunningBroker, TlsOptions } from "@amqp/broker";
+import { findFreePort } from "@amqp/broker/internal";
 import { BootError } from "../boot-error.ts";
 import type { Config, ManagementConfig, ServiceBusConfig, TlsConfig } from "../config/config.ts";
 import type { Reporting } from "../http/ops/listener.ts";

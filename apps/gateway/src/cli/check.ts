@@ -1,6 +1,7 @@
 /** `amqp-gateway check`: whether a gateway could serve with these settings, and which requirements fail. */
 
-import type { GatewayReport, RunningBroker, Gathered as Told } from "@amqp/broker";
+import type { RunningBroker } from "@amqp/broker";
+import type { GatewayReport, Gathered as Told } from "@amqp/broker/internal";
 import { hasServiceBus, readStreamSize } from "../config/config.ts";
 import type { Gathered } from "../config/gather.ts";
 import { readTenantStreamsConfig } from "../config/tenant-streams.ts";

@@ -1,6 +1,7 @@
 /** `amqp-gateway definitions`: exports and imports the definitions file of RabbitMQ. */
 import { readFileSync } from "node:fs";
-import type { Management, RunningBroker, Users } from "@amqp/broker";
+import type { RunningBroker } from "@amqp/broker";
+import type { Management, Users } from "@amqp/broker/internal";
 import { exportDefinitions } from "../admin/definitions/export.ts";
 import { BadDefinitions, type Definitions, parseDefinitions } from "../admin/definitions/format.ts";
 import { type Plan, planImport, runImport } from "../admin/definitions/import.ts";

@@ -1,7 +1,7 @@
 /** The `servicebus` commands for this broker's own entities: `list`, `show`, `send` and `match`. */
 import process from "node:process";
 import { buffer } from "node:stream/consumers";
-import type { ExploredEntity, RestMessage, ServiceBusExplorer } from "@amqp/broker";
+import type { ExploredEntity, RestMessage, ServiceBusExplorer } from "@amqp/broker/internal";
 import type { Command } from "commander";
 import { BootError } from "../boot-error.ts";
 import type { Machine } from "../config/folders.ts";

@@ -9,7 +9,7 @@ import {
   type MoveTarget,
   type QueueExplorer,
   readPage,
-} from "@amqp/broker";
+} from "@amqp/broker/internal";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { BootError } from "../boot-error.ts";
 import type { Machine } from "../config/folders.ts";

@@ -1,6 +1,6 @@
 /** Messages as lines of JSON: `--json` of `consume`, `queue peek` and `trace` writes them, and `publish --json` reads them. */
 import { isUtf8 } from "node:buffer";
-import type { ManagedMessage, MessageProperties, MessageToPublish } from "@amqp/broker";
+import type { ManagedMessage, MessageProperties, MessageToPublish } from "@amqp/broker/internal";
 import { escapeLine } from "./output.ts";
 
 const FIELDS: readonly string[] = [

@@ -6,7 +6,7 @@
 import { isUtf8 } from "node:buffer";
 import process from "node:process";
 import { buffer } from "node:stream/consumers";
-import type { ManagedMessage, Management, MessageProperties, MessageToPublish } from "@amqp/broker";
+import type { ManagedMessage, Management, MessageProperties, MessageToPublish } from "@amqp/broker/internal";
 import { BootError } from "../boot-error.ts";
 import { fromJsonLine, type ShownMessage, splitLines, toJsonLine } from "./message-lines.ts";
 import { escapeLine, PROGRAM, print, printError, render } from "./output.ts";

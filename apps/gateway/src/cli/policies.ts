@@ -1,5 +1,5 @@
 /** `amqp-gateway policy`: the policies of the RabbitMQ profile. */
-import type { JsonObject, PolicyKind } from "@amqp/broker";
+import type { JsonObject, PolicyKind } from "@amqp/broker/internal";
 import { type Command, InvalidArgumentError } from "commander";
 import { BootError } from "../boot-error.ts";
 import type { Machine } from "../config/folders.ts";

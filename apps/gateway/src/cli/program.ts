@@ -1,7 +1,7 @@
 /** The commands of `amqp-gateway`, their options and examples. The other files of this folder implement them. */
 import { homedir } from "node:os";
 import process from "node:process";
-import type { Management } from "@amqp/broker";
+import type { Management } from "@amqp/broker/internal";
 import completion from "@bomb.sh/tab/commander";
 import { Command, Option } from "commander";
 import { BootError } from "../boot-error.ts";

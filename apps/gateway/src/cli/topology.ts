@@ -1,6 +1,6 @@
 /** `amqp-gateway topology`: exchanges, queues with their numbers, and bindings; as JSON by the names of RabbitMQ's HTTP API. */
 
-import { type JsonObject, type Management, queuePolicy } from "@amqp/broker";
+import { type JsonObject, type Management, queuePolicy } from "@amqp/broker/internal";
 import { listedBindings } from "../admin/definitions/bindings.ts";
 import { print, printJson, printTable } from "./output.ts";
 import { warnOfMissing } from "./visit.ts";

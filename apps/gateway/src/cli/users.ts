@@ -1,7 +1,8 @@
 /** `amqp-gateway user`: the stored users. Access to the data folder or to the bucket makes the caller an administrator. */
 import process from "node:process";
 import { text } from "node:stream/consumers";
-import { InvalidUser, permissionIn, readUser, type User, type Users, withPermission } from "@amqp/broker";
+import { InvalidUser, readUser, type User } from "@amqp/broker";
+import { permissionIn, type Users, withPermission } from "@amqp/broker/internal";
 import type { Command } from "commander";
 import { BootError } from "../boot-error.ts";
 import type { Machine } from "../config/folders.ts";

@@ -5,16 +5,15 @@
  */
 
 import process from "node:process";
+import { openBroker, type RunningBroker } from "@amqp/broker";
 import {
   ExplorerError,
   isRefusal,
   type Management,
-  openBroker,
   type Refusal,
-  type RunningBroker,
   type ServiceBusExplorer,
   visitServiceBus,
-} from "@amqp/broker";
+} from "@amqp/broker/internal";
 import type { Command } from "commander";
 import { BootError } from "../boot-error.ts";
 import { readAccounts } from "../config/accounts.ts";

@@ -4,16 +4,8 @@
  */
 
 import { join, resolve } from "node:path";
-import type { Profile } from "@amqp/broker";
-import {
-  type AuthOptions as BrokerAuth,
-  type Keep,
-  type Limits,
-  type NameRule,
-  parseNetwork,
-  type ServiceBusTokens,
-  TOKEN_ALGORITHMS,
-} from "@amqp/broker";
+import type { AuthOptions as BrokerAuth, Keep, Limits, Profile, ServiceBusTokens } from "@amqp/broker";
+import { type NameRule, parseNetwork, TOKEN_ALGORITHMS } from "@amqp/broker/internal";
 import { readAuthMode, readUsers, userWarnings } from "../admin/users/settings.ts";
 import type { BusConfig } from "./bus-config.ts";
 import { dataFolder, type Machine } from "./folders.ts";

@@ -1,7 +1,7 @@
 /** Reads the files that settings name. An error names the path that was tried, and the setting as the user wrote it. */
 import { readFile } from "node:fs/promises";
 import { resolve } from "node:path";
-import { type JsonFile, parseJsonFile } from "@amqp/broker";
+import { type JsonFile, parseJsonFile } from "@amqp/broker/internal";
 import { BootError } from "../boot-error.ts";
 import { codeOf } from "../listen-error.ts";
 import { type Content, decodeText, jsonContent } from "./encoding.ts";

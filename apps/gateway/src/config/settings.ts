@@ -3,7 +3,8 @@
  * docs/operators/settings.md, the keys of the configuration file and `amqp-gateway config` all come from it. gather.ts finds
  * the values, and config.ts checks them.
  */
-import { DEFAULT_LIMITS, TOKEN_ALGORITHMS, UNCONFIRMED_OCTETS } from "@amqp/broker";
+import { DEFAULT_LIMITS } from "@amqp/broker";
+import { TOKEN_ALGORITHMS, UNCONFIRMED_OCTETS } from "@amqp/broker/internal";
 
 /**
  * One setting: the same under an environment variable, a flag, and a key of the configuration file, which is the flag

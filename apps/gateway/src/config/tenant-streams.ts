@@ -1,5 +1,6 @@
 /** The settings that give virtual hosts and Service Bus namespaces streams of their own, and the file with their limits. */
-import type { JsonFile, StreamLimits, TenantStreams } from "@amqp/broker";
+import type { StreamLimits, TenantStreams } from "@amqp/broker";
+import type { JsonFile } from "@amqp/broker/internal";
 import { BootError } from "../boot-error.ts";
 import type { Gathered } from "./gather.ts";
 import { isObject, type NamedFile, readObject, toFile } from "./named-file.ts";

@@ -9,7 +9,7 @@
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Protocol, ProtocolConnection, Refusal, Services, SharedProtocol, Transport } from "@amqp/broker";
+import type { Protocol, ProtocolConnection, Refusal, Services, SharedProtocol, Transport } from "@amqp/broker/internal";
 import { createServer } from "./node-http.ts";
 import { TransportStream } from "./transport-stream.ts";
 

@@ -2,7 +2,8 @@
  * The optional HTTP services on the AMQP ports: WebSockets, and Azure Service Bus administration and REST messaging. They are
  * in the gateway because the packages serve no HTTP (HIP §7).
  */
-import { DEFAULT_LIMITS, type RunningBroker, type SharedProtocol } from "@amqp/broker";
+import { DEFAULT_LIMITS, type RunningBroker } from "@amqp/broker";
+import type { SharedProtocol } from "@amqp/broker/internal";
 import type { Config } from "../config/config.ts";
 import { type HttpHandlers, HttpProtocol } from "./connection.ts";
 import { AdministrationApi } from "./servicebus/administration.ts";

@@ -1,6 +1,6 @@
 /** Wraps the broker's transport, which pushes bytes, as a Node stream, which Node's HTTP server takes in place of a socket. */
 import { Duplex } from "node:stream";
-import type { Transport } from "@amqp/broker";
+import type { Transport } from "@amqp/broker/internal";
 
 export class TransportStream extends Duplex {
   readonly transport: Transport;

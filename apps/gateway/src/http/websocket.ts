@@ -3,7 +3,7 @@
  * subprotocol AMQPWSB10, others for `amqp` or for none; the path does not matter.
  */
 import type { IncomingMessage } from "node:http";
-import { LINGER, type Protocol, type Transport } from "@amqp/broker";
+import { LINGER, type Protocol, type Transport } from "@amqp/broker/internal";
 import { type WebSocket, WebSocketServer } from "ws";
 import type { HttpConnection } from "./connection.ts";
 import { STATUS_CODES } from "./node-http.ts";

@@ -9,7 +9,7 @@ import {
   listDeploymentStreams,
   type StreamList,
   versionRisks,
-} from "@amqp/broker";
+} from "@amqp/broker/internal";
 import { jetstreamManager, type StreamInfo } from "@nats-io/jetstream";
 import { headers, type NatsConnection, PermissionViolationError } from "@nats-io/nats-core";
 

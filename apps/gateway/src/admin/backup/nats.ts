@@ -1,5 +1,5 @@
 /** The JetStream requests of backup and restore. The NATS client has no API for snapshots. */
-import { listDeploymentStreams } from "@amqp/broker";
+import { listDeploymentStreams } from "@amqp/broker/internal";
 import { createInbox, type Msg, type NatsConnection, type ServerInfo } from "@nats-io/nats-core";
 
 const REQUEST_TIMEOUT_MS = 10_000;

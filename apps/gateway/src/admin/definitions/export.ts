@@ -3,7 +3,7 @@
  * to no connection, and their bindings. Arguments that apply without being declared become policies again.
  */
 
-import { type JsonObject, type Management, queuePolicy } from "@amqp/broker";
+import { type JsonObject, type Management, queuePolicy } from "@amqp/broker/internal";
 import { listedBindings } from "./bindings.ts";
 import type { BindingDefinition, ExchangeDefinition, PolicyDefinition, QueueDefinition } from "./format.ts";
 import { fromMetadata } from "./settings.ts";

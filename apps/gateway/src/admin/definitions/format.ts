@@ -3,7 +3,7 @@
  * exchanges, queues and bindings. A file of one virtual host names none. All format errors are reported together.
  */
 import { isDeepStrictEqual } from "node:util";
-import { type JsonFile, type JsonObject, parseJsonFile } from "@amqp/broker";
+import { type JsonFile, type JsonObject, parseJsonFile } from "@amqp/broker/internal";
 import { nearest } from "../../config/nearest.ts";
 
 export interface ExchangeDefinition {

@@ -2,7 +2,14 @@
  * Imports definitions in two phases: a plan marks each item as new, present or refused, and the declarations run only if none
  * is refused. It needs only `Management`, so any front end can use it.
  */
-import { isPlacementKey, isRefusal, type JsonObject, type Management, type Preview, type Users } from "@amqp/broker";
+import {
+  isPlacementKey,
+  isRefusal,
+  type JsonObject,
+  type Management,
+  type Preview,
+  type Users,
+} from "@amqp/broker/internal";
 import { lackOfRoom, type NamespaceLimits } from "../../http/management/quota.ts";
 import { planUsers } from "../users/definitions.ts";
 import type { BindingDefinition, Definitions, ExchangeDefinition, QueueDefinition } from "./format.ts";

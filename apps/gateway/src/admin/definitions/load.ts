@@ -1,5 +1,6 @@
 /** Imports the definitions of AMQP_DEFINITIONS at start, before any client can connect. */
-import type { Management, RunningBroker } from "@amqp/broker";
+import type { RunningBroker } from "@amqp/broker";
+import type { Management } from "@amqp/broker/internal";
 import { BootError } from "../../boot-error.ts";
 import { jsonContent } from "../../config/encoding.ts";
 import { type NamedFile, readNamedFile } from "../../config/named-file.ts";

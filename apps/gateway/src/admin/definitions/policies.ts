@@ -2,7 +2,7 @@
  * Without the RabbitMQ profile, policies become arguments of the queues and exchanges that they match; the matching policy with
  * the highest priority applies. A client's declaration may omit these arguments, so clients can declare as before.
  */
-import { isPlacementKey, type JsonObject } from "@amqp/broker";
+import { isPlacementKey, type JsonObject } from "@amqp/broker/internal";
 import { matchNames } from "../../patterns.ts";
 import type { PolicyDefinition } from "./format.ts";
 

@@ -1,6 +1,6 @@
 /** The policies and virtual hosts of a definitions file, as changes to the settings of the RabbitMQ profile. */
 import { isDeepStrictEqual } from "node:util";
-import { checkSettingsChange, type JsonObject, type Management, type SettingsChange } from "@amqp/broker";
+import { checkSettingsChange, type JsonObject, type Management, type SettingsChange } from "@amqp/broker/internal";
 import type { Definitions } from "./format.ts";
 import type { Step } from "./step.ts";
 

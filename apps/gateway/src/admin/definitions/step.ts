@@ -1,5 +1,5 @@
 /** One declaration of an import. */
-import type { Refusal } from "@amqp/broker";
+import type { Refusal } from "@amqp/broker/internal";
 
 export interface Step {
   /** `queue invoices` */

@@ -1,5 +1,5 @@
 /** Applies RabbitMQ's user tags to the routes of the management API. The virtual host checks the rights to queues and exchanges. */
-import { permissionIn } from "@amqp/broker";
+import { permissionIn } from "@amqp/broker/internal";
 import { Failure } from "../../http/management/answer.ts";
 import type { Session } from "../../http/management/sessions.ts";
 

@@ -1,18 +1,14 @@
 /** The users and permissions of a definitions file: import and export. */
 import { isDeepStrictEqual } from "node:util";
+import { InvalidUser, readUser, type TopicPermission, type User, type UserPermission } from "@amqp/broker";
 import {
   describeUser,
-  InvalidUser,
   matchesPassword,
   permissionIn,
-  readUser,
-  type TopicPermission,
-  type User,
-  type UserPermission,
   type Users,
   withPermission,
   withTopicPermission,
-} from "@amqp/broker";
+} from "@amqp/broker/internal";
 import type { Definitions } from "../definitions/format.ts";
 import type { Step } from "../definitions/step.ts";
 

@@ -1,16 +1,15 @@
 /** The routes of the management API for users and permissions. `access.ts` reserves them for administrators. */
 import { isDeepStrictEqual } from "node:util";
+import { readUser, type User } from "@amqp/broker";
 import {
   type BrokerManagement,
   describeUser,
   permissionIn,
-  readUser,
-  type User,
   type Users,
   withoutTopicPermissions,
   withPermission,
   withTopicPermission,
-} from "@amqp/broker";
+} from "@amqp/broker/internal";
 import { type Answer, badRequest, NO_CONTENT, notFound, ok } from "../../http/management/answer.ts";
 import type { Body } from "../../http/management/body.ts";
 import { toList } from "../../http/management/lists.ts";

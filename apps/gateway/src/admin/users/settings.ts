@@ -1,5 +1,6 @@
 /** Reads the users of the settings, and the auth mode that users or Service Bus keys imply. */
-import { checkEnforceable, type Enforcer, InvalidUser, readUser, type User, withPermission } from "@amqp/broker";
+import { InvalidUser, readUser, type User } from "@amqp/broker";
+import { checkEnforceable, type Enforcer, withPermission } from "@amqp/broker/internal";
 import { BadSetting, type Gathered, type Given } from "../../config/gather.ts";
 import { isObject } from "../../config/named-file.ts";
 import { bad, isLoopback, required, toggle } from "../../config/values.ts";

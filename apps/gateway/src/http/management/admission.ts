@@ -1,6 +1,6 @@
 /** Reads a request's body, but only after the user's rights allow the route, and only as much as the route can use. */
 import type { IncomingMessage } from "node:http";
-import { checkRight } from "@amqp/broker";
+import { checkRight } from "@amqp/broker/internal";
 import { readBytes } from "../body.ts";
 import { Failure, unlessRefused } from "./answer.ts";
 import { type Body, parseBody } from "./body.ts";

@@ -1,5 +1,5 @@
 /** The responses of the management API in RabbitMQ's format: a status with a JSON body, or an error with `error` and `reason`. */
-import type { Refusal } from "@amqp/broker";
+import type { Refusal } from "@amqp/broker/internal";
 
 export interface Answer {
   readonly status: number;

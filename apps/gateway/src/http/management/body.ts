@@ -1,5 +1,5 @@
 /** Fields of a request's JSON body. Tools send numbers and booleans as strings too, as `rabbitmqadmin` does. */
-import type { JsonObject } from "@amqp/broker";
+import type { JsonObject } from "@amqp/broker/internal";
 import { decodeText, jsonContent } from "../../config/encoding.ts";
 import { badRequest } from "./answer.ts";
 

@@ -1,6 +1,6 @@
 /** `definitions` of the management API: RabbitMQ's definitions file, written and read as `amqp-gateway definitions` does. */
 
-import type { Management } from "@amqp/broker";
+import type { Management } from "@amqp/broker/internal";
 import { exportDefinitions } from "../../admin/definitions/export.ts";
 import { BadDefinitions, type Definitions, parseDefinitions } from "../../admin/definitions/format.ts";
 import { planImport, runImport, vhostsIn } from "../../admin/definitions/import.ts";

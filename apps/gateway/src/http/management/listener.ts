@@ -7,15 +7,8 @@
  */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
-import {
-  AdministrationError,
-  ExplorerError,
-  InvalidUser,
-  limitIn,
-  NotStored,
-  type RunningBroker,
-  type TlsOptions,
-} from "@amqp/broker";
+import { InvalidUser, type RunningBroker, type TlsOptions } from "@amqp/broker";
+import { AdministrationError, ExplorerError, limitIn, NotStored } from "@amqp/broker/internal";
 import { authorize } from "../../admin/users/access.ts";
 import { CertificateWatch, readCertificate } from "../../boot/certificate/certificate.ts";
 import type { Ports } from "../../boot/ports.ts";

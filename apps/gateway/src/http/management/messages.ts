@@ -6,7 +6,7 @@ import {
   type MoveTarget,
   type QueueExplorer,
   readPage,
-} from "@amqp/broker";
+} from "@amqp/broker/internal";
 import { badRequest, ok } from "./answer.ts";
 import { type Body, count, onlyFields, optionalText } from "./body.ts";
 import { exchangeNamed, payloadOf } from "./operations.ts";

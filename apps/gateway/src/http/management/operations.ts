@@ -2,7 +2,7 @@
  * The operations of the management API: declare, delete, bind, publish, get and purge. Each is the AMQP operation, with the
  * same refusals.
  */
-import { isRefusal, type ManagedMessage, type Management } from "@amqp/broker";
+import { isRefusal, type ManagedMessage, type Management } from "@amqp/broker/internal";
 import { type Answer, badRequest, Failure, NO_CONTENT, notFound, ok, refused, unlessRefused } from "./answer.ts";
 import { type Body, count, flag, object, text } from "./body.ts";
 import { lackOfRoom, type NamespaceLimits } from "./quota.ts";

@@ -1,5 +1,6 @@
 /** The limits of a namespace, for queues and bindings that are created over HTTP or imported. */
-import { DEFAULT_LIMITS, type Limits, type Management } from "@amqp/broker";
+import { DEFAULT_LIMITS, type Limits } from "@amqp/broker";
+import type { Management } from "@amqp/broker/internal";
 
 export type NamespaceLimits = Partial<Pick<Limits, "namespaceQueues" | "namespaceBindings">>;
 

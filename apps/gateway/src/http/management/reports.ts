@@ -3,16 +3,15 @@
  * named virtual host, a report covers all that the user may use.
  */
 
+import type { QueueReport, TrafficCounts } from "@amqp/broker";
 import {
   type ChannelReport,
   type ConnectionReport,
   type ConsumerReport,
   type GatewayReport,
   type Management,
-  type QueueReport,
   queuePolicy,
-  type TrafficCounts,
-} from "@amqp/broker";
+} from "@amqp/broker/internal";
 import { listedBindings } from "../../admin/definitions/bindings.ts";
 import { fromMetadata } from "../../admin/definitions/settings.ts";
 import { maySeeUser } from "../../admin/users/access.ts";

@@ -2,7 +2,8 @@
  * Keeps a {@link QueueHistory} for each virtual host, and one for Service Bus. Requests record what they read. Between requests
  * it samples `/`, Service Bus, and the virtual hosts that were asked for lately: sampling keeps a virtual host open.
  */
-import type { ExploredEntity, RunningBroker } from "@amqp/broker";
+import type { RunningBroker } from "@amqp/broker";
+import type { ExploredEntity } from "@amqp/broker/internal";
 import type { AuthConfig } from "../../config/config.ts";
 import type { Logger } from "../../telemetry/log.ts";
 import { QueueHistory, type Reading } from "./history.ts";

@@ -1,5 +1,5 @@
 /** The routes of the management API for Service Bus. An entity's path is one percent-encoded part of the URL. */
-import { type RestMessage, type ServiceBusAdministration, splitSubscription } from "@amqp/broker";
+import { type RestMessage, type ServiceBusAdministration, splitSubscription } from "@amqp/broker/internal";
 import { entityToJson, sessionToJson, toRestMessage } from "../servicebus/json.ts";
 import { badRequest, Failure, NO_CONTENT, notFound, ok } from "./answer.ts";
 import { type Body, object, onlyFields, optionalText, parseBody, text } from "./body.ts";

@@ -4,7 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
-import { type BrokerManagement, isLoginRefused, type Management, type ManagementUser } from "@amqp/broker";
+import { type BrokerManagement, isLoginRefused, type Management, type ManagementUser } from "@amqp/broker/internal";
 import { Failure, notFound } from "./answer.ts";
 
 /** How long a session is kept after its last request. */

@@ -1,5 +1,5 @@
 /** The routes of the management API for policies, virtual hosts and feature flags. */
-import { limitIn, type Management, type PolicyKind, type SettingsChange } from "@amqp/broker";
+import { limitIn, type Management, type PolicyKind, type SettingsChange } from "@amqp/broker/internal";
 import { toMetadata } from "../../admin/definitions/settings.ts";
 import { grantCreator, revokeAll } from "../../admin/users/routes.ts";
 import { type Answer, badRequest, NO_CONTENT, notFound, ok, unlessRefused } from "./answer.ts";

@@ -8,17 +8,15 @@
  */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
+import type { EntityKind, Properties, RuleDescription } from "@amqp/broker";
 import {
   type AdministeredEntity,
   AdministrationError,
   type AdministrationFailure,
-  type EntityKind,
   limitIn,
-  type Properties,
-  type RuleDescription,
   type ServiceBusAdministration,
   splitSubscription,
-} from "@amqp/broker";
+} from "@amqp/broker/internal";
 import type { Element } from "@xmldom/xmldom";
 import { readBody } from "../body.ts";
 import type { HttpClient } from "../connection.ts";

@@ -2,7 +2,8 @@
  * Descriptions of queues, topics and subscriptions as XML, and back: the elements of each in the order in which Azure writes
  * them, which .NET's data contracts rely on.
  */
-import type { AdministeredEntity, EntityKind, Properties, RuntimeCounts } from "@amqp/broker";
+import type { EntityKind, Properties } from "@amqp/broker";
+import type { AdministeredEntity, RuntimeCounts } from "@amqp/broker/internal";
 import type { Element } from "@xmldom/xmldom";
 import { authorizationRuleNode } from "./authorization-xml.ts";
 import { childrenOf, type Node, node } from "./xml.ts";

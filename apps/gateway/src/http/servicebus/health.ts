@@ -3,7 +3,8 @@
  * message.
  */
 import type { ServerResponse } from "node:http";
-import type { RunningBroker, ServiceBusAdministration } from "@amqp/broker";
+import type { RunningBroker } from "@amqp/broker";
+import type { ServiceBusAdministration } from "@amqp/broker/internal";
 
 /** Checks within this time share one result, because anybody may request them at any rate. */
 const RESULT_CACHE_MS = 500;

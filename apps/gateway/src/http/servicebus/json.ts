@@ -1,5 +1,5 @@
 /** Service Bus messages, entities and sessions in the JSON of the management API and the command line. */
-import type { ExploredEntity, ExploredSession, RestMessage, RestValue } from "@amqp/broker";
+import type { ExploredEntity, ExploredSession, RestMessage, RestValue } from "@amqp/broker/internal";
 
 /** Each property with its name in Azure's `BrokerProperties`. */
 const BROKER_PROPERTIES: ReadonlyMap<string, string> = new Map([

@@ -1,0 +1,136 @@
+/**
+ * `@amqp/broker/internal`: what the gateway needs beyond the public API. Any release may change or remove these names, so the
+ * gateway depends on the broker of exactly its own version.
+ */
+export type { NameRule } from "@amqp/translator";
+export {
+  type AuthenticatedUser,
+  type Authenticator,
+  type Credentials,
+  isLoginRefused,
+  type LoginRefused,
+} from "./auth/authenticator.ts";
+export { ALGORITHMS as TOKEN_ALGORITHMS } from "./auth/jwt.ts";
+export { checkEnforceable, type Enforcer } from "./auth/users/enforcement.ts";
+export { matchesPassword } from "./auth/users/passwords.ts";
+export { checkRight } from "./auth/users/rights.ts";
+export type { Users } from "./auth/users/store.ts";
+export {
+  describeUser,
+  permissionIn,
+  withoutTopicPermissions,
+  withPermission,
+  withTopicPermission,
+} from "./auth/users/user.ts";
+export {
+  type BrokerManagement,
+  type ManagementUser,
+  type ServiceBusVisit,
+  visitServiceBus,
+} from "./boot/open-management.ts";
+export type {
+  ChannelReport,
+  ConnectionDescription,
+  ConnectionReport,
+  ConsumerActivity,
+  ConsumerReport,
+  DescribedConnection,
+  ExchangeReport,
+  GatewayReport,
+  Gathered,
+  Inspector,
+  QueueDetails,
+  QueueListOptions,
+  RefusalReport,
+} from "./core/monitoring/reports.ts";
+export { checkSettingsChange, isPlacementKey, type PolicyKind, type SettingsChange } from "./core/policies/changes.ts";
+export type { Credit, CreditWaiter } from "./core/ports/credit.ts";
+export type { PublishSink } from "./core/ports/jetstream.ts";
+export type { MessageContent } from "./core/ports/message.ts";
+export type { ExchangeBindingSpec, ExchangeSpec } from "./core/ports/specs.ts";
+export type {
+  BindingSpec,
+  Browser,
+  Client,
+  FrontEnd,
+  Published,
+  QueueCounts,
+  QueueDescription,
+  Retry,
+  Route,
+  RoutedMessage,
+  StreamOffset,
+  SubscribeOptions,
+  Subscriber,
+  Subscription,
+  UserRights,
+  VirtualHost,
+  Watcher,
+} from "./core/ports/virtual-host.ts";
+export type { CommitOutcome, Settlement } from "./core/storage/transaction.ts";
+export type { ExchangeBindingDeclaration } from "./management/declarations.ts";
+export {
+  type BindingDeclaration,
+  type ExchangeDeclaration,
+  type QueueDeclaration,
+  queuePolicy,
+} from "./management/declarations.ts";
+export type {
+  AfterGet,
+  Consumption,
+  InJson,
+  ManagedMessage,
+  Management,
+  MessageProperties,
+  MessageToPublish,
+  TakenMessage,
+} from "./management/management.ts";
+export { NotStored } from "./management/management.ts";
+export type { Preview, Previewer } from "./management/preview.ts";
+export {
+  type BrowsedMessage,
+  type DeadLetterGroup,
+  type DeadLetterGroups,
+  type DeathSummary,
+  ExplorerError,
+  groupDeadLetters,
+  type MessageSelection,
+  type MoveOptions,
+  type MoveProgress,
+  type MoveTarget,
+  type QueueExplorer,
+  readPage,
+} from "./message/explorer.ts";
+export type { JsonObject } from "./message/json.ts";
+export { versionRisks } from "./nats/api/servers.ts";
+export { hasSpareSubscriptions } from "./nats/connection/subscription-limit.ts";
+export { type InspectOptions, inspectStorage, type StorageReport } from "./nats/provision/deployment.ts";
+export { WINDOW_OCTETS as UNCONFIRMED_OCTETS } from "./nats/publish/in-flight.ts";
+export { listDeploymentStreams, type StreamList } from "./nats/stream/deployment-streams.ts";
+export { limitIn } from "./nats-limits.ts";
+export { isRefusal, type Refusal } from "./refusals.ts";
+export type { Protocol, ProtocolConnection, Services, SharedProtocol } from "./server/protocol.ts";
+export { type Network, parseNetwork } from "./server/proxy-protocol.ts";
+export { findFreePort } from "./server/server.ts";
+export { LINGER, type Transport } from "./server/transport.ts";
+export {
+  type AdministeredEntity,
+  AdministrationError,
+  type AdministrationFailure,
+  type Page,
+  type RuntimeCounts,
+  type ServiceBusAdministration,
+} from "./servicebus/administration.ts";
+export { splitSubscription, subscriptionPath } from "./servicebus/entities/addresses.ts";
+export type { AuthorizationRule } from "./servicebus/entities/authorization-rules.ts";
+export type {
+  ExploredEntity,
+  ExploredSession,
+  ServiceBusExplorer,
+  SubscriptionMatch,
+} from "./servicebus/explorer/explorer.ts";
+export type { LockAction } from "./servicebus/nats/announcements.ts";
+export { RestError } from "./servicebus/rest/errors.ts";
+export type { RestMessage, RestValue } from "./servicebus/rest/message.ts";
+export type { RestMessaging } from "./servicebus/rest/messaging.ts";
+export { type JsonFile, parseJsonFile } from "./util/json-file.ts";
