@@ -100,7 +100,7 @@ const broker = zone(
     sockets,
     boot,
   ],
-  exempt("{index,deprecated}.ts", boot, natsClient),
+  exempt("{index,internal,deprecated}.ts", boot, natsClient),
   zone(
     "amqp091",
     frontEnd("amqp091"),

@@ -4,10 +4,14 @@
  * Deprecated keys are not enumerable. A copy such as `{ ...config }` has one only if the caller set it, so a deprecated key
  * can take precedence.
  */
+
+import type { AuthConfig } from "./config/auth-config.ts";
 import type { BusConfig } from "./config/bus-config.ts";
-import type { AuthConfig, Config, NatsConfig, TlsConfig } from "./config/config.ts";
+import type { Config } from "./config/config.ts";
 import { type NamedFile, toFile } from "./config/named-file.ts";
+import type { NatsConfig } from "./config/nats-config.ts";
 import { SETTINGS as CURRENT_SETTINGS, type Setting, type SettingName } from "./config/settings.ts";
+import type { TlsConfig } from "./config/tls-config.ts";
 
 /**
  * A configuration with `bus` in place of `nats`, and files as plain paths.

@@ -5,28 +5,20 @@
 export { boot, type Gateway } from "./boot/boot.ts";
 export type { Ports } from "./boot/ports.ts";
 export { BootError } from "./boot-error.ts";
+export type { AuthConfig } from "./config/auth-config.ts";
 export type { BusConfig } from "./config/bus-config.ts";
-export type {
-  AuthConfig,
-  Config,
-  DevelopmentTls,
-  LOG_LEVELS,
-  Login,
-  LogLevel,
-  ManagementConfig,
-  NatsConfig,
-  NatsTls,
-  OpsConfig,
-  ServiceBusConfig,
-  TlsConfig,
-  WebSocketConfig,
-} from "./config/config.ts";
+export type { Config, LOG_LEVELS, LogLevel } from "./config/config.ts";
 export type { Machine } from "./config/folders.ts";
+export type { OpsConfig, WebSocketConfig } from "./config/listeners.ts";
+export type { ManagementConfig } from "./config/management.ts";
 export type { NamedFile } from "./config/named-file.ts";
+export type { Login, NatsConfig, NatsTls } from "./config/nats-config.ts";
 export { type Command, parseConfig } from "./config/parse.ts";
+export type { ServiceBusConfig } from "./config/service-bus-config.ts";
 export type { Setting, SettingName } from "./config/settings.ts";
 export type { SyncMode } from "./config/sync.ts";
 export type { TenantStreamsConfig } from "./config/tenant-streams.ts";
+export type { DevelopmentTls, TlsConfig } from "./config/tls-config.ts";
 export { type LegacyConfig, type ParsedConfig, SETTINGS } from "./deprecated.ts";
 export type { Reporting } from "./http/ops/listener.ts";
 export type { Detail as ReportDetail, QueueCounts, Report, VirtualHostCounts } from "./http/ops/report.ts";

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { BootError } from "../src/boot-error.ts";
-import type { Login } from "../src/config/config.ts";
+import type { Login } from "../src/config/nats-config.ts";
 import { type Serving, serveNats } from "../src/nats/embedded/process.ts";
 import { findNatsServer } from "../src/nats/install/nats-server.ts";
 import { connectNats } from "../src/nats/nats.ts";

@@ -137,8 +137,6 @@ export {
   /** @deprecated Internal to the gateway. */
   matchesPassword,
   /** @deprecated Internal to the gateway. */
-  type NameRule,
-  /** @deprecated Internal to the gateway. */
   type Network,
   /** @deprecated Internal to the gateway. */
   NotStored,

@@ -5,6 +5,7 @@
 
 import type { BrokerOptions, RunningBroker } from "./boot/open.ts";
 
+export type { NameRule } from "@amqp/translator";
 export type { TokenRules } from "./auth/jwt.ts";
 export { InvalidUser, readUser, type TopicPermission, type User, type UserPermission } from "./auth/users/user.ts";
 export type { BrokerStatistics, StreamStatus, StreamStorage, VirtualHostStatus } from "./boot/monitor.ts";

@@ -2,7 +2,6 @@
  * `@amqp/broker/internal`: what the gateway needs beyond the public API. Any release may change or remove these names, so the
  * gateway depends on the broker of exactly its own version.
  */
-export type { NameRule } from "@amqp/translator";
 export {
   type AuthenticatedUser,
   type Authenticator,

@@ -5,7 +5,10 @@
 import type { Listening, ListenOptions, RunningBroker, TlsOptions } from "@amqp/broker";
 import { findFreePort } from "@amqp/broker/internal";
 import { BootError } from "../boot-error.ts";
-import type { Config, ManagementConfig, ServiceBusConfig, TlsConfig } from "../config/config.ts";
+import type { Config } from "../config/config.ts";
+import type { ManagementConfig } from "../config/management.ts";
+import type { ServiceBusConfig } from "../config/service-bus-config.ts";
+import type { TlsConfig } from "../config/tls-config.ts";
 import type { Reporting } from "../http/ops/listener.ts";
 import { codeOf, refuseListen } from "../listen-error.ts";
 import type { Logger } from "../telemetry/log.ts";

@@ -2,8 +2,9 @@
 
 import type { RunningBroker } from "@amqp/broker";
 import type { GatewayReport, Gathered as Told } from "@amqp/broker/internal";
-import { hasServiceBus, readStreamSize } from "../config/config.ts";
+import { readStreamSize } from "../config/config.ts";
 import type { Gathered } from "../config/gather.ts";
+import { hasServiceBus } from "../config/service-bus-config.ts";
 import { readTenantStreamsConfig } from "../config/tenant-streams.ts";
 import { checkNats, type Finding, type Note } from "../nats/check.ts";
 import { checkLogins } from "../nats/nats.ts";

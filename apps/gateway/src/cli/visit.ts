@@ -17,10 +17,12 @@ import {
 import type { Command } from "commander";
 import { BootError } from "../boot-error.ts";
 import { readAccounts } from "../config/accounts.ts";
-import { type LogLevel, type NatsConfig, readLogLevel, readNats, readNatsConfig } from "../config/config.ts";
+import { readNats } from "../config/auth-config.ts";
+import { type LogLevel, readLogLevel } from "../config/config.ts";
 import type { Machine } from "../config/folders.ts";
 import { gatherSettings, unknownVariables } from "../config/gather.ts";
 import type { NamedFile } from "../config/named-file.ts";
+import { type NatsConfig, readNatsConfig } from "../config/nats-config.ts";
 import { nearest } from "../config/nearest.ts";
 import { addSettings, settingFlags } from "../config/options.ts";
 import type { SettingName } from "../config/settings.ts";

@@ -5,8 +5,8 @@
  *     { "ACME": { "user": "gateway", "password": "…" }, "OTHER": { "creds": "/etc/amqp/other.creds" } }
  */
 import { BootError } from "../boot-error.ts";
-import type { Login } from "./config.ts";
 import { isObject, type NamedFile, readEntries, toFile } from "./named-file.ts";
+import type { Login } from "./nats-config.ts";
 
 const REMEDY = 'write { "<account>": { "user": …, "password": … } }, or creds, nkey or token in their place';
 

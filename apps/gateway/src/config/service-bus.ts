@@ -17,9 +17,9 @@ import {
   type SharedAccessKey,
 } from "@amqp/broker";
 import { BootError } from "../boot-error.ts";
-import type { ServiceBusConfig } from "./config.ts";
 import { jsonContent } from "./encoding.ts";
 import { isObject, type NamedFile, readEntries, readNamedFile } from "./named-file.ts";
+import type { ServiceBusConfig } from "./service-bus-config.ts";
 
 const REMEDY = 'write { "<name>": { "key": "…", "rights": ["Listen", "Send"] } }';
 

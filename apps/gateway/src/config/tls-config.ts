@@ -1,5 +1,9 @@
-/** The configuration of a port with TLS. */
-import type { NamedFile } from "./named-file.ts";
+/** Reads the settings of AMQP over TLS. */
+import { join, resolve } from "node:path";
+import { dataFolder, type Machine } from "./folders.ts";
+import type { Gathered, Given } from "./gather.ts";
+import { type NamedFile, toFile } from "./named-file.ts";
+import { bad, integer, list, quoted, required } from "./values.ts";
 
 /** A port with TLS. The files are PEM. */
 export interface TlsConfig {
@@ -22,4 +26,60 @@ export interface DevelopmentTls {
   readonly server: string;
   /** Host names in addition to localhost and the machine's own name. */
   readonly names: readonly string[];
+}
+
+/** IANA's port of amqps. */
+const AMQPS_PORT = 5671;
+
+/** Undefined where no certificate is named. @throws BadSetting */
+export function readTls(given: Gathered, machine: Machine): TlsConfig | undefined {
+  const development = readDevelopmentTls(given, machine);
+  const { tlsCert: cert = development?.given, tlsKey: key = development?.given, tlsCa: ca, tlsPort: port } = given;
+  const verify = required(given, "tlsVerify");
+  if (verify.text !== "none" && verify.text !== "require") {
+    throw bad(verify, `cannot be ${quoted(verify)}`, { instead: "use none or require" });
+  }
+  const requires = verify.text === "require";
+  if (cert === undefined || key === undefined) {
+    const alone = cert ?? key ?? ca ?? port ?? (requires ? verify : undefined);
+    if (alone === undefined) return undefined;
+    throw bad(alone, "is for TLS, which needs a certificate and its key", {
+      instead: "set AMQP_TLS_CERT and AMQP_TLS_KEY",
+    });
+  }
+  if (requires && ca === undefined) {
+    throw bad(verify, "has no CA to verify client certificates", { instead: "set AMQP_TLS_CA" });
+  }
+  if (!requires && ca !== undefined) {
+    throw bad(ca, "has no effect unless client certificates are required", { instead: "set AMQP_TLS_VERIFY=require" });
+  }
+  return {
+    port: port === undefined ? AMQPS_PORT : integer(port, 0, 65_535),
+    cert: toFile(cert),
+    key: toFile(key),
+    ca: ca && toFile(ca),
+    verify: requires,
+    ...(development && { development: development.tls }),
+  };
+}
+
+/** @throws BadSetting */
+function readDevelopmentTls(
+  { tlsDevelopment: setting, tlsCert, tlsKey, dataDir }: Gathered,
+  machine: Machine,
+): { readonly tls: DevelopmentTls; readonly given: Given } | undefined {
+  if (setting === undefined || setting.text === "0") return undefined;
+  const other = tlsCert ?? tlsKey;
+  if (other !== undefined) {
+    throw bad(setting, `creates a certificate, but ${other.from} is also set`, { instead: "set one of the two" });
+  }
+  const names = setting.text === "1" ? [] : list(setting);
+  if (!names.every((name) => /^[A-Za-z0-9*:][A-Za-z0-9.:-]*$/.test(name))) {
+    throw bad(setting, `cannot be ${quoted(setting)}`, {
+      instead: "use names of this machine, separated by commas, or 1",
+    });
+  }
+  const folder = join(dataDir === undefined ? dataFolder(machine) : resolve(dataDir.text), "tls");
+  const server = join(folder, "server.pem");
+  return { tls: { ca: join(folder, "ca.pem"), server, names }, given: { text: server, from: setting.from } };
 }

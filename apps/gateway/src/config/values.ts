@@ -1,7 +1,3 @@
-/**
- * Parses the value of one setting: a word, a number or a switch. An invalid value throws one line with the setting and a
- * remedy.
- */
 import type { Keep } from "@amqp/broker";
 import { BadSetting, type Gathered, type Given } from "./gather.ts";
 import { SETTINGS, type SettingName } from "./settings.ts";
@@ -95,4 +91,18 @@ export function isLoopback(host: string): boolean {
 /** An IP address as `URL` writes it, and no name. */
 export function isAddress(host: string): boolean {
   return host.includes(":") || /^\d+(\.\d+){3}$/.test(host);
+}
+
+export function needed(given: Gathered, name: SettingName, by = "AMQP_AUTH=jwt"): Given {
+  const found = given[name];
+  if (found !== undefined && found.text.trim() !== "") return found;
+  const setting = SETTINGS[name];
+  throw bad({ text: "", from: setting.env }, "is missing", { instead: `${by} needs it: ${setting.about}` });
+}
+
+export function list(given: Given): string[] {
+  return given.text
+    .split(",")
+    .map((text) => text.trim())
+    .filter((text) => text !== "");
 }

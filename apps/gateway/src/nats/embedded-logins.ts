@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { nkeys } from "@nats-io/nats-core";
 import { SnapshotApi } from "../admin/backup/nats.ts";
 import { BootError } from "../boot-error.ts";
-import type { Login } from "../config/config.ts";
+import type { Login } from "../config/nats-config.ts";
 import type { Logger } from "../telemetry/log.ts";
 import { connectNats, type NatsAddress } from "./nats.ts";
 

@@ -27,8 +27,8 @@ import {
 } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
 import { BootError } from "../boot-error.ts";
-import type { Login, NatsTls } from "../config/config.ts";
 import { readNamedFile } from "../config/named-file.ts";
+import type { Login, NatsTls } from "../config/nats-config.ts";
 import { codeOf } from "../listen-error.ts";
 import type { Logger } from "../telemetry/log.ts";
 import { MINIMUM_VERSION, newEnough } from "./install/version.ts";

@@ -2,8 +2,8 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import type { TlsOptions } from "@nats-io/nats-core";
 import { BootError } from "../boot-error.ts";
-import type { NatsTls } from "../config/config.ts";
 import { readNamedFile } from "../config/named-file.ts";
+import type { NatsTls } from "../config/nats-config.ts";
 
 /**
  * With TLS demanded, a server that offers none is refused before the login goes out. The client reads the files at each

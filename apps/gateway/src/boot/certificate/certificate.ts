@@ -6,8 +6,8 @@ import { createPrivateKey, X509Certificate } from "node:crypto";
 import { stat } from "node:fs/promises";
 import type { TlsOptions } from "@amqp/broker";
 import { BootError } from "../../boot-error.ts";
-import type { TlsConfig } from "../../config/config.ts";
 import { type NamedFile, readNamedFile } from "../../config/named-file.ts";
+import type { TlsConfig } from "../../config/tls-config.ts";
 import type { Logger } from "../../telemetry/log.ts";
 
 /** Each poll is one stat per file. */

@@ -12,7 +12,7 @@ import { hostname } from "node:os";
 import { dirname, join } from "node:path";
 import type { pki } from "node-forge";
 import { BootError } from "../../boot-error.ts";
-import type { DevelopmentTls } from "../../config/config.ts";
+import type { DevelopmentTls } from "../../config/tls-config.ts";
 import { isAddress } from "../../config/values.ts";
 import { makeFolder } from "../../make-folder.ts";
 import type { Logger } from "../../telemetry/log.ts";

@@ -12,7 +12,8 @@ import { AdministrationError, ExplorerError, limitIn, NotStored } from "@amqp/br
 import { authorize } from "../../admin/users/access.ts";
 import { CertificateWatch, readCertificate } from "../../boot/certificate/certificate.ts";
 import type { Ports } from "../../boot/ports.ts";
-import type { AuthConfig, ManagementConfig } from "../../config/config.ts";
+import type { AuthConfig } from "../../config/auth-config.ts";
+import type { ManagementConfig } from "../../config/management.ts";
 import { isLoopback } from "../../config/values.ts";
 import { refuseListen } from "../../listen-error.ts";
 import type { Logger } from "../../telemetry/log.ts";

@@ -1,6 +1,6 @@
 /** The arguments of a management API handler. */
 import type { RunningBroker } from "@amqp/broker";
-import type { AuthConfig } from "../../config/config.ts";
+import type { AuthConfig } from "../../config/auth-config.ts";
 import type { Logger } from "../../telemetry/log.ts";
 import type { Answer } from "./answer.ts";
 import type { Body } from "./body.ts";

@@ -4,7 +4,7 @@
  */
 import type { RunningBroker } from "@amqp/broker";
 import type { ExploredEntity } from "@amqp/broker/internal";
-import type { AuthConfig } from "../../config/config.ts";
+import type { AuthConfig } from "../../config/auth-config.ts";
 import type { Logger } from "../../telemetry/log.ts";
 import { QueueHistory, type Reading } from "./history.ts";
 import type { Session } from "./sessions.ts";

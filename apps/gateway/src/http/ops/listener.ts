@@ -10,7 +10,7 @@
  * gateway because the packages register no HTTP route (HIP §7).
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
-import type { OpsConfig } from "../../config/config.ts";
+import type { OpsConfig } from "../../config/listeners.ts";
 import { codeOf, refuseListen } from "../../listen-error.ts";
 import type { Logger } from "../../telemetry/log.ts";
 import { HttpPort } from "../port.ts";

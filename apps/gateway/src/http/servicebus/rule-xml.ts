@@ -2,8 +2,7 @@
  * Rules of subscriptions as XML, and back. Values keep the type that they were sent with, since clients of other languages read
  * them by it.
  */
-import type { CorrelationFilter, PropertyValue, RuleDescription } from "@amqp/broker";
-import type { Parameters } from "@amqp/broker/internal";
+import type { CorrelationFilter, Parameters, PropertyValue, RuleDescription } from "@amqp/broker";
 import type { Element } from "@xmldom/xmldom";
 import { CONNECT, timeOf } from "./entity-xml.ts";
 import { childOf, childrenOf, type Node, node, textOf, typeOf } from "./xml.ts";

@@ -1,0 +1,122 @@
+import { parseNetwork } from "@amqp/broker/internal";
+import { userWarnings } from "../admin/users/settings.ts";
+import type { AuthConfig } from "./auth-config.ts";
+import type { Gathered, Given } from "./gather.ts";
+import type { ManagementConfig } from "./management.ts";
+import { hasServiceBus } from "./service-bus-config.ts";
+import type { SettingName } from "./settings.ts";
+import type { TlsConfig } from "./tls-config.ts";
+import { bad, integer, isLoopback, list, quoted, required, toggle } from "./values.ts";
+
+/** The listener of health checks and metrics. */
+export interface OpsConfig {
+  readonly host: string;
+  readonly port: number;
+  /** The port was set, and is not merely the default. */
+  readonly isNamed: boolean;
+}
+
+/** AMQP over WebSocket. */
+export interface WebSocketConfig {
+  /** Pages that may connect; `*`: any. */
+  readonly origins: readonly string[];
+}
+
+/** The listen address and its warnings. @throws BadSetting */
+export function readHost(
+  given: Gathered,
+  auth: AuthConfig,
+  plainPort: number | undefined,
+  management: ManagementConfig | undefined,
+): { readonly host: string; readonly warnings: readonly string[] } {
+  const address = required(given, "host");
+  const warnings = [...userWarnings(given), ...exposed(given, address, auth)];
+  const what = auth.kind === "jwt" || auth.kind === "keys" ? "tokens" : "passwords and tokens";
+  if (!isLoopback(address.text) && auth.kind !== "none" && plainPort !== undefined) {
+    warnings.push(
+      `${address.text} is served without TLS (AMQP_AUTH=${auth.kind}): the ${what} of clients can be read on the network; ` +
+        "set AMQP_TLS_CERT and AMQP_TLS_KEY, and CLOUD_AMQP_PORT=none",
+    );
+  }
+  if (management !== undefined && !isLoopback(management.host)) {
+    warnings.push(...exposed(given, required(given, "managementHost"), auth));
+    if (auth.kind !== "none" && management.isTlsOnly !== true && management.url?.startsWith("https:") !== true)
+      warnings.push(
+        `the management API is served on ${management.host} without TLS: the ${what} of its users can be read on the network; ` +
+          "set AMQP_MANAGEMENT_TLS_PORT and AMQP_MANAGEMENT_PORT=none, or put a TLS proxy in front of it (AMQP_MANAGEMENT_URL)",
+      );
+  }
+  if (management?.url !== undefined) {
+    const text = new URL(management.url).hostname.replace(/^\[|\]$/g, "");
+    warnings.push(...exposed(given, { ...required(given, "managementUrl"), text }, auth));
+  }
+  return { host: address.text, warnings: [...new Set(warnings)] };
+}
+
+/** HIP Security: not exposed while nobody is authenticated; loopback is no exposure. @throws BadSetting */
+function exposed(given: Gathered, address: Given, auth: AuthConfig): readonly string[] {
+  const host = address.text;
+  const isAllowed = toggle(required(given, "allowAnonymous"));
+  if (isLoopback(host) || auth.kind !== "none") return [];
+  if (!isAllowed) {
+    throw bad(address, `would serve ${host} to anybody, without authentication`, {
+      instead:
+        "keep a loopback address, set AMQP_USER or AMQP_AUTH, or set AMQP_ALLOW_ANONYMOUS=1 if only trusted clients can reach it",
+    });
+  }
+  return [
+    `${host} is served without authentication (AMQP_ALLOW_ANONYMOUS): every client that reaches it may do everything`,
+  ];
+}
+
+/** The port without TLS; `none` where there is to be none. @throws BadSetting */
+export function readPlainPort(given: Gathered, tls: TlsConfig | undefined): number | undefined {
+  const name: SettingName = "port";
+  const port = required(given, name);
+  if (port.text === "none") {
+    if (tls !== undefined) return undefined;
+    throw bad(port, "is none and TLS is off, so no port would open", {
+      instead: "set AMQP_TLS_CERT and AMQP_TLS_KEY",
+    });
+  }
+  const number = integer(port, 0, 65_535);
+  if (tls !== undefined && number !== 0 && number === tls.port) {
+    throw bad(port, "is also the TLS port", { instead: "set CLOUD_AMQP_PORT or AMQP_TLS_PORT to another" });
+  }
+  return number;
+}
+
+/** @throws BadSetting */
+export function readProxies({ trustedProxies: given }: Gathered): readonly string[] {
+  if (given === undefined) return [];
+  const proxies = given.text.split(",").map((each) => each.trim());
+  const wrong = proxies.find((each) => parseNetwork(each) === undefined);
+  if (wrong === undefined) return proxies;
+  const instead = "use addresses, or networks such as 10.0.0.0/8, separated by commas";
+  throw bad(given, `names ${quoted({ ...given, text: wrong })}`, { instead });
+}
+
+/** Where RabbitMQ serves its metrics. */
+const OPS_PORT = 15_692;
+
+/** @throws BadSetting */
+export function readOps({ opsPort: port, ...given }: Gathered): OpsConfig | undefined {
+  if (port?.text === "none") return undefined;
+  const host = required(given, "opsHost").text;
+  return { host, port: port === undefined ? OPS_PORT : integer(port, 0, 65_535), isNamed: port !== undefined };
+}
+
+/** @throws BadSetting */
+export function readWebSocket(given: Gathered): WebSocketConfig | undefined {
+  const { webSocketOrigins } = given;
+  const isOn = toggle(required(given, "webSocket")) || hasServiceBus(given);
+  if (webSocketOrigins === undefined) return isOn ? { origins: [] } : undefined;
+  if (!isOn) throw bad(webSocketOrigins, "is for WebSockets, which are off", { instead: "set AMQP_WEBSOCKET=1 too" });
+  const origins = list(webSocketOrigins);
+  // As browsers send it: without a path, and without the port that belongs to the scheme.
+  const isOrigin = (text: string): boolean => ["*", "null"].includes(text) || URL.parse(text)?.origin === text;
+  if (origins.length > 0 && origins.every(isOrigin)) return { origins };
+  throw bad(webSocketOrigins, `cannot be ${quoted(webSocketOrigins)}`, {
+    instead: "use origins such as https://shop.example, separated by commas, or *",
+  });
+}
