@@ -1,22 +1,13 @@
 /**
  * A virtual host as this replica serves it: the operations that front ends call (`VirtualHost`).
  *
- * Topology changes go to the leader, wherever it runs; publishing, consuming, get, purge and counts are done here. If the
+ * Topology changes are in `declarations.ts`, and reads of queues in `consuming.ts`; publishing is done here. If the
  * login's permissions are those of its NATS user (`boot/open-accounts.ts`), each operation first asks NATS for them; the server
  * itself checks publishes. Front ends pass queue and exchange names, which are converted here to words, their form as a subject
  * token (`names.ts`).
  */
 
-import { setImmediate as nextTurn } from "node:timers/promises";
-import {
-  type NamespaceRecords,
-  type Owner,
-  type Queue,
-  routedKey,
-  SETTINGS_KEY,
-  type Settings,
-  type Topology,
-} from "@amqp/topology";
+import { type NamespaceRecords, SETTINGS_KEY, type Settings, type Topology } from "@amqp/topology";
 import {
   checkRoutingKey,
   type ExchangeKind,
@@ -28,18 +19,15 @@ import {
   toWord,
 } from "@amqp/translator";
 import { isRefusal, type Refusal, refuse, refuseFault } from "../../refusals.ts";
-import { atMost } from "../../util/at-most.ts";
-import { KeyedMutex } from "../../util/keyed-mutex.ts";
-import { bindingFilters, checkKeyLength, planBinding } from "../leader/bindings.ts";
+import { bindingFilters, planBinding } from "../leader/bindings.ts";
 import type { DescribedConnection, Inspector } from "../monitoring/reports.ts";
 import type { Tracer } from "../monitoring/tracer.ts";
 import type { SettingsChange } from "../policies/changes.ts";
-import { ignoredArguments } from "../ports/difference.ts";
 import type { PublishSink, StreamState } from "../ports/jetstream.ts";
 import type { Delivery, MessageContent, MessageFormat, Properties } from "../ports/message.ts";
 import type { NatsPrincipal } from "../ports/needs.ts";
 import { declaredKind, type Profile } from "../ports/profile.ts";
-import { type ExchangeBindingSpec, toRoutedPlace } from "../ports/specs.ts";
+import type { ExchangeBindingSpec } from "../ports/specs.ts";
 import {
   type BindingSpec,
   type Browser,
@@ -59,25 +47,15 @@ import {
   type VirtualHost,
   type Watcher,
 } from "../ports/virtual-host.ts";
-import type { QueueSubscription } from "../queue/queue.ts";
-import { uniqueId } from "../replicas/replica-lease.ts";
 import type { ReplyTransport } from "../replicas/rpc.ts";
 import { ORIGIN_RESERVE_BYTES } from "../routing/routing.ts";
 import { type CommitOutcome, commit, type Settlement } from "../storage/transaction.ts";
-import { retryLater } from "../streams/retry.ts";
-import { Access, bindingNeeds } from "./access.ts";
-import { queueLock, usableQueue } from "./context.ts";
+import { Access } from "./access.ts";
+import { Consuming } from "./consuming.ts";
+import { Declarations } from "./declarations.ts";
 import { Names } from "./names.ts";
 import { Replica, type ReplicaOptions } from "./replica.ts";
 import { Replies } from "./replies.ts";
-
-/** The delay before the deletion of a closed connection's exclusive queues is retried. */
-const CLOSE_RETRY_DELAY_MS = 2_000;
-
-/** How long a closing channel or connection waits for JetStream to requeue its deliveries. */
-const REQUEUE_TIMEOUT_MS = 4_000;
-
-const MAX_LOGGED_ARGUMENTS = 1_000;
 
 export interface LocalVirtualHostOptions extends ReplicaOptions {
   /** The prefix of its queues in consumer names; absent where it has the whole stream. */
@@ -88,26 +66,14 @@ export interface LocalVirtualHostOptions extends ReplicaOptions {
   readonly principal?: NatsPrincipal;
 }
 
-interface NamedSubscription {
-  readonly queue: Queue;
-  readonly subscriber: Subscriber;
-  readonly subscription: QueueSubscription;
-}
-
 export class LocalVirtualHost implements VirtualHost {
   readonly #replica: Replica;
   readonly #access: Access;
   readonly #names: Names;
   readonly #replies: Replies;
+  readonly #declarations: Declarations;
+  readonly #consuming: Consuming;
   readonly #tracer: Tracer | undefined;
-  /** Client → its exclusive queues, which are deleted with it. */
-  readonly #exclusive: Map<string, Set<string>> = new Map<string, Set<string>>();
-  /** Orders this replica's subscribes and cancels on a queue. Distinct from the leader's mutex, which each of them waits for. */
-  readonly #mutex: KeyedMutex = new KeyedMutex();
-  /** Subscriptions that have a name, by queue and name. */
-  readonly #named: Map<string, NamedSubscription> = new Map<string, NamedSubscription>();
-  /** The ignored arguments that were logged. */
-  readonly #logged: Set<string> = new Set();
 
   /** Called when a client has declared an exchange, before it is answered. */
   declared: (exchange: string) => Promise<void> = () => Promise.resolve();
@@ -126,8 +92,8 @@ export class LocalVirtualHost implements VirtualHost {
     this.#access = new Access(permissions, replica.routing, principal);
     this.#names = new Names(replica.context.names, consumerPrefix, replica.context.profile);
     this.#replies = new Replies(replies);
-    replica.displace = (queue, name) => this.#displace(queue, name);
-    replica.reportCancelled = (queue) => this.#mutex.run(queueLock(queue.name), () => this.#cancelled(queue));
+    this.#declarations = new Declarations(replica, this.#access, this.#names, (exchange) => this.declared(exchange));
+    this.#consuming = new Consuming(replica, this.#access, this.#names);
   }
 
   /** As {@link Replica.close}. */
@@ -203,8 +169,8 @@ export class LocalVirtualHost implements VirtualHost {
     return this.settings.metadata.defaultQueueType;
   }
 
-  async changeSettings(change: SettingsChange): Promise<Refusal | undefined> {
-    return (await this.#access.mayConfigure(SETTINGS_KEY)) ?? this.#replica.leaderClient.call("changeSettings", change);
+  changeSettings(change: SettingsChange): Promise<Refusal | undefined> {
+    return this.#declarations.changeSettings(change);
   }
 
   async purgeDelayed(): Promise<Refusal | undefined> {
@@ -239,20 +205,8 @@ export class LocalVirtualHost implements VirtualHost {
     return { isLeader: context.election.isLeader, heldBy: leader.streamHeldBy };
   }
 
-  async closeClient(client: Client): Promise<void> {
-    this.#replica.clients.close(client.id);
-    const names = [...(this.#exclusive.get(client.id) ?? [])];
-    this.#exclusive.delete(client.id);
-    if (names.length === 0) return;
-    try {
-      const isThere = (): boolean => !this.isAway;
-      await this.#replica.leaderClient.call("deleteOwned", { asker: this.#asker(client), names }, isThere);
-    } catch (error) {
-      // JetStream does not answer. While this replica lives, only it can delete them.
-      this.#exclusive.set(client.id, new Set(names));
-      setTimeout(() => void this.closeClient(client).catch(() => undefined), CLOSE_RETRY_DELAY_MS).unref();
-      throw error;
-    }
+  closeClient(client: Client): Promise<void> {
+    return this.#declarations.closeClient(client);
   }
 
   checkNew(what: Named, name: string): Refusal | undefined {
@@ -264,150 +218,51 @@ export class LocalVirtualHost implements VirtualHost {
     return isRefusal(filters) ? filters : undefined;
   }
 
-  async declareExchange(spec: ExchangeSpec): Promise<Refusal | undefined> {
-    const refusal = spec.name === "" ? undefined : this.#names.checkNew("exchange", spec.name);
-    const name = toWord("exchange", spec.name);
-    const alternate = spec.alternate === undefined ? {} : { alternate: toWord("exchange", spec.alternate) };
-    const forwardsTo = alternate.alternate;
-    const refused =
-      refusal ??
-      (await this.#access.mayConfigureExchange(name)) ??
-      (await this.#access.mayForward(
-        "exchange",
-        name,
-        forwardsTo === undefined ? undefined : { exchange: forwardsTo },
-      )) ??
-      (await this.#replica.leaderClient.call("declareExchange", { ...spec, name, ...alternate }));
-    if (refused !== undefined) return refused;
-    this.#logIgnored("exchange", spec);
-    await this.declared(spec.name);
-    return undefined;
+  declareExchange(spec: ExchangeSpec): Promise<Refusal | undefined> {
+    return this.#declarations.declareExchange(spec);
   }
 
-  async checkExchange(name: string): Promise<Refusal | undefined> {
-    const refusal = name === "" ? undefined : this.#names.check("exchange", name);
-    return refusal ?? this.#replica.leader.exchanges.check(toWord("exchange", name));
+  checkExchange(name: string): Promise<Refusal | undefined> {
+    return this.#declarations.checkExchange(name);
   }
 
-  async deleteExchange(name: string, { ifUnused }: { readonly ifUnused: boolean }): Promise<Refusal | undefined> {
-    const word = toWord("exchange", name);
-    return (
-      this.#names.checkDeletion(name) ??
-      (await this.#access.mayConfigureExchange(word)) ??
-      this.#replica.leaderClient.call("deleteExchange", { name: word, ifUnused })
-    );
+  deleteExchange(name: string, options: { readonly ifUnused: boolean }): Promise<Refusal | undefined> {
+    return this.#declarations.deleteExchange(name, options);
   }
 
-  async declareQueue(client: Client, spec: QueueSpec): Promise<Refusal | QueueCounts> {
-    const isGenerated = spec.name === "";
-    const name = isGenerated ? this.#names.generatedPrefix + uniqueId() : spec.name;
-    const word = toWord("queue", name);
-    // Recorded first: a connection that closes before the answer must not leave the queue behind.
-    if (spec.exclusive) this.#own(client, word);
-    const refusal = isGenerated ? undefined : this.#names.checkNew("queue", name);
-    const denied =
-      refusal ??
-      (await this.#access.mayConfigureQueue(word)) ??
-      (await this.#access.mayForward("queue", word, spec.policy?.deadLetter));
-    if (denied !== undefined) return denied;
-    const question = { asker: this.#asker(client), spec: { ...spec, name: word } };
-    try {
-      for (;;) {
-        const declared = await this.#replica.leaderClient.call("declareQueue", question);
-        if (isRefusal(declared)) return declared;
-        this.#logIgnored("queue", spec);
-        if (declared.made) return { name, messages: 0, consumers: 0 };
-        const counts = await this.checkQueue(client, name);
-        // Somebody may have deleted it since: then it is declared anew.
-        if (!isRefusal(counts) || counts.name !== "no-queue") return counts;
-      }
-    } finally {
-      if (spec.exclusive && this.#replica.clients.find(client.id) === undefined) {
-        // The client left before the answer: the leader may have deleted its queues before this one existed.
-        this.#own(client, word);
-        await this.closeClient(client).catch(() => undefined); // tries again
-      }
-    }
+  declareQueue(client: Client, spec: QueueSpec): Promise<Refusal | QueueCounts> {
+    return this.#declarations.declareQueue(client, spec);
   }
 
-  async checkQueue(client: Client, name: string): Promise<Refusal | QueueCounts> {
-    const { context } = this.#replica;
-    const queue = await this.#usableQueue(client, name);
-    if (isRefusal(queue)) return queue;
-    const localQueue = queue.type === "stream" ? undefined : context.localQueues.of(queue);
-    const [messages, elsewhere] = await Promise.all([
-      localQueue?.ready() ?? context.streamQueues.count(queue),
-      context.replicas.subscriptionsElsewhere(queue.name),
-    ]);
-    return {
-      name,
-      messages,
-      consumers: (localQueue?.subscriptionCount ?? context.streamQueues.consumerCount(queue.name)) + elsewhere,
-    };
+  checkQueue(client: Client, name: string): Promise<Refusal | QueueCounts> {
+    return this.#declarations.checkQueue(client, name);
   }
 
-  async deleteQueue(
+  deleteQueue(
     client: Client,
     name: string,
     options: { readonly ifUnused: boolean; readonly ifEmpty: boolean },
   ): Promise<Refusal | { readonly messages: number }> {
-    const word = toWord("queue", name);
-    const refusal = await this.#access.mayConfigureQueue(word);
-    const question = { asker: this.#asker(client), name: word, ...options };
-    return refusal ?? this.#replica.leaderClient.call("deleteQueue", question);
+    return this.#declarations.deleteQueue(client, name, options);
   }
 
-  async purgeQueue(client: Client, name: string): Promise<Refusal | { readonly messages: number }> {
-    const refusal = await this.#access.mayRead(name);
-    if (refusal !== undefined) return refusal;
-    const queue = await this.#usableQueue(client, name);
-    if (isRefusal(queue)) return queue;
-    if (queue.type === "stream") return refuse("stream-operation", { text: "queue.purge", queue: queue.name });
-    return { messages: await this.#replica.context.localQueues.of(queue).purge() };
+  purgeQueue(client: Client, name: string): Promise<Refusal | { readonly messages: number }> {
+    return this.#declarations.purgeQueue(client, name);
   }
 
-  async bind(
+  bind(
     client: Client,
     bindings: readonly BindingSpec[],
   ): Promise<{ readonly done: number; readonly refusal: Refusal | undefined }> {
-    const refusals = await Promise.all(bindings.map((binding) => this.#mayBind(binding)));
-    const first = refusals.findIndex((refusal) => refusal !== undefined);
-    if (first === 0) return { done: 0, refusal: refusals[0] };
-    // In this order, up to the first refusal.
-    const permitted = first < 0 ? bindings : bindings.slice(0, first);
-    const { done, refusal } = await this.#replica.leaderClient.call("bind", {
-      asker: this.#asker(client),
-      bindings: permitted.map(toWords),
-    });
-    return { done, refusal: refusal ?? refusals[first] };
+    return this.#declarations.bind(client, bindings);
   }
 
-  async unbind(client: Client, binding: BindingSpec): Promise<Refusal | undefined> {
-    const inWords = toWords(binding);
-    const refusal = await this.#access.mayConfigureBinding(inWords);
-    return refusal ?? this.#replica.leaderClient.call("unbind", { asker: this.#asker(client), binding: inWords });
+  unbind(client: Client, binding: BindingSpec): Promise<Refusal | undefined> {
+    return this.#declarations.unbind(client, binding);
   }
 
-  async changeExchangeBinding(change: "bind" | "unbind", spec: ExchangeBindingSpec): Promise<Refusal | undefined> {
-    if (this.profile !== "rabbitmq") return refuse("exchange-binding");
-    if (spec.source === "" || spec.destination === "") return refuse("default-exchange");
-    const binding = {
-      ...spec,
-      source: toWord("exchange", spec.source),
-      destination: toWord("exchange", spec.destination),
-    };
-    const refusal =
-      this.#names.check("exchange", spec.source) ??
-      this.#names.check("exchange", spec.destination) ??
-      checkKeyLength(spec.key) ??
-      (await this.#access.mayConfigure(
-        routedKey(toRoutedPlace(binding)),
-        ...bindingNeeds("exchange", binding.destination, binding.source),
-      )) ??
-      (change === "bind"
-        ? await this.#access.mayForward("exchange", binding.source, { exchange: binding.destination })
-        : undefined);
-    return refusal ?? this.#replica.leaderClient.call(`${change}Exchange`, binding);
+  changeExchangeBinding(change: "bind" | "unbind", spec: ExchangeBindingSpec): Promise<Refusal | undefined> {
+    return this.#declarations.changeExchangeBinding(change, spec);
   }
 
   describeQueue(name: string): QueueDescription | undefined {
@@ -545,34 +400,17 @@ export class LocalVirtualHost implements VirtualHost {
     return this.#replica.routing.hasCapacity;
   }
 
-  async subscribe(
+  subscribe(
     client: Client,
     queue: string,
     subscriber: Subscriber,
     options: SubscribeOptions,
   ): Promise<Refusal | Subscription> {
-    const refusal = await this.#access.mayRead(queue);
-    if (refusal !== undefined) return refusal;
-    const { name } = options;
-    if (name === undefined) return await this.#subscribeInTurn(client, queue, subscriber, options);
-    for (let isRepeated = false; ; isRepeated = true) {
-      const hasDisplaced = await this.#displaceAll(toWord("queue", queue), name);
-      const subscription = await this.#subscribeInTurn(client, queue, subscriber, options);
-      // Another replica may have subscribed by that name at the same time.
-      const mayHelp = isRefusal(subscription) && subscription.name === "exclusive-use" && (hasDisplaced || !isRepeated);
-      if (!mayHelp) return subscription;
-    }
+    return this.#consuming.subscribe(client, queue, subscriber, options);
   }
 
-  async browse(client: Client, name: string): Promise<Refusal | Browser> {
-    const refusal = await this.#access.mayRead(name);
-    if (refusal !== undefined) return refusal;
-    const { context } = this.#replica;
-    const queue = await this.#usableQueue(client, name);
-    if (isRefusal(queue)) return queue;
-    if (queue.type === "stream") return context.streamQueues.browse(queue);
-    const localQueue = context.localQueues.of(queue);
-    return await localQueue.withinLimit(async () => localQueue.browse());
+  browse(client: Client, name: string): Promise<Refusal | Browser> {
+    return this.#consuming.browse(client, name);
   }
 
   async watch(exchange: string, key: string, watcher: Watcher): Promise<Refusal | { close(): void }> {
@@ -592,55 +430,20 @@ export class LocalVirtualHost implements VirtualHost {
     });
   }
 
-  async get(
+  get(
     client: Client,
     name: string,
     options: { readonly acknowledge: boolean; readonly isWanted?: () => boolean },
   ): Promise<Refusal | { readonly delivery: Delivery | undefined; readonly messages: number }> {
-    const refusal = await this.#access.mayRead(name);
-    if (refusal !== undefined) return refusal;
-    const queue = await this.#usableQueue(client, name);
-    if (isRefusal(queue)) return queue;
-    if (queue.type === "stream") return refuse("stream-operation", { text: "basic.get", queue: queue.name });
-    const localQueue = this.#replica.context.localQueues.of(queue);
-    if (!(await localQueue.mayPull())) return refuse("subscription-limit", { queue: queue.name });
-    if (options.acknowledge && localQueue.isOutOfMemory) return refuse("too-much-unacked", { queue: queue.name });
-    const delivery = await localQueue.withinLimit(() => localQueue.get());
-    if (delivery === undefined) return { delivery, messages: 0 };
-    try {
-      const messages = localQueue.readyBehind(delivery) ?? (await localQueue.ready(true));
-      if (!delivery.isPending || !this.#replica.holdsLease) {
-        // The lease lapsed meanwhile, so another client may have the message by now. If not, it is requeued.
-        delivery.settle("release");
-        return await this.get(client, name, options);
-      }
-      if (!options.acknowledge && options.isWanted?.() !== false) localQueue.complete(delivery);
-      return { delivery, messages };
-    } catch (error) {
-      delivery.settle("requeue");
-      throw error;
-    }
+    return this.#consuming.get(client, name, options);
   }
 
-  async requeue(deliveries: readonly Delivery[]): Promise<void> {
-    // Deliveries that are requeued in one tick return in stream order.
-    for (const delivery of deliveries) delivery.settle("requeue");
-    const queues = new Set(deliveries.map(({ queue }) => queue));
-    await Promise.all([...queues].map((queue) => this.#untilReturned(queue)));
+  requeue(deliveries: readonly Delivery[]): Promise<void> {
+    return this.#consuming.requeue(deliveries);
   }
 
-  async retryLater(delivery: Delivery, retry: Retry): Promise<void> {
-    const { context, routing } = this.#replica;
-    await atMost(REQUEUE_TIMEOUT_MS, retryLater(context.topology, routing, delivery, retry));
-  }
-
-  /** Resolves when the queue's requeued messages are ready for every replica, or after a timeout if JetStream is unavailable. */
-  async #untilReturned(name: string): Promise<void> {
-    const { topology, localQueues, replicas } = this.#replica.context;
-    const localQueue = localQueues.find(name);
-    // Local reads of the queue wait for the requeue anyway, and an exclusive queue has no client on other replicas.
-    if (localQueue === undefined || replicas.others.length === 0 || topology.queue(name)?.exclusive !== null) return;
-    await atMost(REQUEUE_TIMEOUT_MS, localQueue.returned());
+  retryLater(delivery: Delivery, retry: Retry): Promise<void> {
+    return this.#consuming.retryLater(delivery, retry);
   }
 
   join(frontEnd: FrontEnd): void {
@@ -650,173 +453,6 @@ export class LocalVirtualHost implements VirtualHost {
   leave(frontEnd: FrontEnd): void {
     this.#replica.health.leave(frontEnd);
   }
-
-  async #subscribeInTurn(
-    client: Client,
-    queue: string,
-    subscriber: Subscriber,
-    options: SubscribeOptions,
-  ): Promise<Refusal | Subscription> {
-    return await this.#mutex.run(queueLock(toWord("queue", queue)), async () => {
-      for (;;) {
-        const subscription = await this.#subscribe(client, queue, subscriber, options);
-        if (subscription !== "again") return subscription;
-      }
-    });
-  }
-
-  async #subscribe(
-    client: Client,
-    called: string,
-    subscriber: Subscriber,
-    options: SubscribeOptions,
-  ): Promise<Refusal | Subscription | "again"> {
-    const { context, leaderClient } = this.#replica;
-    const queue = await this.#usableQueue(client, called);
-    if (isRefusal(queue)) return queue;
-    const { name } = queue;
-    const unfit = options.check?.(queue.type);
-    if (unfit !== undefined) return unfit;
-    if (queue.type === "stream") {
-      if (options.exclusive) return refuse("exclusive-use", { queue: name });
-      return (await context.streamQueues.subscribe(queue, subscriber, options)) ?? "again";
-    }
-    const localQueue = context.localQueues.of(queue);
-    if (!(await localQueue.mayPull())) return refuse("subscription-limit", { queue: name });
-    const isSingleActive = queue.policy?.isSingleActive === true;
-    // A queue with a single active consumer allows no exclusive one, as in RabbitMQ.
-    const isDenied = options.exclusive && (isSingleActive || localQueue.subscriptionCount > 0);
-    if (localQueue.hasExclusive || isDenied) return refuse("exclusive-use", { queue: name });
-    // The leader is told of each replica's first and last subscription, and of a change of its highest priority.
-    const priority = localQueue.rankOf(options);
-    const { subscribedReports } = context.localQueues;
-    if (localQueue.subscriptionCount === 0 || priority > localQueue.candidatePriority) {
-      const refusal = await leaderClient.call("consume", {
-        asker: this.#asker(client),
-        queue: name,
-        exclusive: options.exclusive,
-        priority,
-      });
-      if (refusal !== undefined) return refusal;
-    }
-    await localQueue.enforceLimit()?.catch(() => undefined);
-    // The queue may have been deleted meanwhile: then this LocalQueue has ended and would never cancel the subscription. If the
-    // queue was declared again, the checks above were out of date.
-    const present = context.topology.queue(name);
-    if (present?.state !== "ready") return refuse("no-queue", { queue: name });
-    if (present.id !== queue.id) return "again";
-    // A new leader, or the leader after a lapse of the lease, was told of the subscriptions without this one.
-    if (subscribedReports !== context.localQueues.subscribedReports) return "again";
-    const subscription = localQueue.subscribe(subscriber, options);
-    const key = options.name === undefined ? undefined : nameKey(name, options.name);
-    const named = { queue, subscriber, subscription };
-    if (key !== undefined) this.#named.set(key, named);
-    const isSole = options.exclusive || isSingleActive;
-    return {
-      cancel: () => {
-        if (key !== undefined && this.#named.get(key) === named) this.#named.delete(key);
-        return this.#cancel(queue, subscription, isSole);
-      },
-      fetch: (count) => subscription.fetch(count),
-      activity: () => subscription.activity(),
-    };
-  }
-
-  /** `isSole`: another replica's subscription may wait for the end of this one. */
-  async #cancel(queue: Queue, subscription: QueueSubscription, isSole: boolean): Promise<void> {
-    subscription.cancel();
-    const returned = this.#untilReturned(queue.name);
-    // The next subscription begins when the leader is notified, and must first get the messages that this one requeues.
-    if (isSole) await returned;
-    await Promise.all([this.#mutex.run(queueLock(queue.name), () => this.#cancelled(queue)), returned]);
-  }
-
-  /**
-   * Notifies the leader if the cancelled subscription was this replica's last on the queue, or may have had its highest
-   * priority.
-   */
-  async #cancelled(queue: Queue): Promise<void> {
-    const { context, leaderClient, id } = this.#replica;
-    const present = context.topology.queue(queue.name);
-    if (present?.state !== "ready" || present.id !== queue.id) return;
-    const { subscriptionCount, candidatePriority: priority } = context.localQueues.of(present);
-    if (subscriptionCount === 0)
-      await leaderClient.call("consumed", { replica: id, queue: queue.name, queueId: queue.id });
-    else if (this.profile === "rabbitmq" && present.type === "quorum" && present.policy?.isSingleActive === true)
-      await leaderClient.call("consume", {
-        asker: { replica: id, connection: "" },
-        queue: queue.name,
-        exclusive: false,
-        priority,
-      });
-  }
-
-  /** Ends the subscription of that name on every replica. Not under the queue's mutex: two replicas may do it at once. */
-  async #displaceAll(queue: string, name: string): Promise<boolean> {
-    const [here, elsewhere] = await Promise.all([
-      this.#displace(queue, name),
-      this.#replica.context.replicas.callAll<boolean>("displace", { queue, name }),
-    ]);
-    return here || [...elsewhere.answers.values()].includes(true);
-  }
-
-  /** Resolves when another replica may subscribe. */
-  #displace(queue: string, name: string): Promise<boolean> {
-    return this.#mutex.run(queueLock(queue), async () => {
-      const named = this.#named.get(nameKey(queue, name));
-      if (named === undefined) return false;
-      this.#named.delete(nameKey(queue, name));
-      named.subscription.cancel();
-      named.subscriber.displaced?.();
-      // The displaced subscriber's connection requeues its deliveries at the end of this turn.
-      await nextTurn();
-      await this.#untilReturned(queue);
-      await this.#cancelled(named.queue);
-      return true;
-    });
-  }
-
-  #logIgnored(kind: Named, spec: ExchangeSpec | QueueSpec): void {
-    for (const argument of ignoredArguments(spec.arguments)) {
-      if (this.#logged.has(argument) || this.#logged.size >= MAX_LOGGED_ARGUMENTS) continue;
-      this.#logged.add(argument);
-      this.#replica.context.log.warn({ argument, [kind]: spec.name }, "an argument is stored but has no effect");
-    }
-  }
-
-  #asker(client: Client): Owner {
-    return { replica: this.#replica.id, connection: client.id };
-  }
-
-  #own(client: Client, queue: string): void {
-    const names = this.#exclusive.get(client.id) ?? new Set<string>();
-    this.#exclusive.set(client.id, names.add(queue));
-  }
-
-  /** The queue of that name, if this client may use it. */
-  async #usableQueue(client: Client, name: string): Promise<Queue | Refusal> {
-    const refusal = this.#names.check("queue", name);
-    if (refusal !== undefined) return refusal;
-    const queue = await usableQueue(this.#replica.context, client.id, toWord("queue", name));
-    if (!isRefusal(queue) && queue.policy?.expires !== undefined)
-      // Not awaited: if the call is lost, the queue is either used again or allowed to expire.
-      void this.#replica.leaderClient.call("used", { queue: queue.name }).catch(() => undefined);
-    return queue;
-  }
-
-  async #mayBind(binding: BindingSpec): Promise<Refusal | undefined> {
-    const { queue, exchange } = binding;
-    const refusal = exchange === "" ? undefined : this.#names.check("exchange", exchange);
-    return refusal ?? this.#names.check("queue", queue) ?? (await this.#access.mayConfigureBinding(toWords(binding)));
-  }
-}
-
-function nameKey(queue: string, name: string): string {
-  return `${queue} ${name}`;
-}
-
-function toWords(binding: BindingSpec): BindingSpec {
-  return { ...binding, queue: toWord("queue", binding.queue), exchange: toWord("exchange", binding.exchange) };
 }
 
 /** A sink that tells the tracer first. */

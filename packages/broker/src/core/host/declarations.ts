@@ -1,0 +1,228 @@
+import { routedKey, SETTINGS_KEY } from "@amqp/topology";
+import { type Named, toWord } from "@amqp/translator";
+import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
+import { checkKeyLength } from "../leader/bindings.ts";
+import type { SettingsChange } from "../policies/changes.ts";
+import { ignoredArguments } from "../ports/difference.ts";
+import { type ExchangeBindingSpec, toRoutedPlace } from "../ports/specs.ts";
+import type { BindingSpec, Client, ExchangeSpec, QueueCounts, QueueSpec } from "../ports/virtual-host.ts";
+import { uniqueId } from "../replicas/replica-lease.ts";
+import { type Access, bindingNeeds } from "./access.ts";
+import type { Names } from "./names.ts";
+import type { Replica } from "./replica.ts";
+import { toAsker, useQueue } from "./use-queue.ts";
+
+/** The delay before the deletion of a closed connection's exclusive queues is retried. */
+const CLOSE_RETRY_DELAY_MS = 2_000;
+
+const MAX_LOGGED_ARGUMENTS = 1_000;
+
+export class Declarations {
+  readonly #replica: Replica;
+  readonly #access: Access;
+  readonly #names: Names;
+  readonly #declared: (exchange: string) => Promise<void>;
+  /** Client → its exclusive queues, which are deleted with it. */
+  readonly #exclusive: Map<string, Set<string>> = new Map<string, Set<string>>();
+  /** The ignored arguments that were logged. */
+  readonly #logged: Set<string> = new Set();
+
+  /** `declared` is called when a client has declared an exchange, before it is answered. */
+  constructor(replica: Replica, access: Access, names: Names, declared: (exchange: string) => Promise<void>) {
+    this.#replica = replica;
+    this.#access = access;
+    this.#names = names;
+    this.#declared = declared;
+  }
+
+  async changeSettings(change: SettingsChange): Promise<Refusal | undefined> {
+    return (await this.#access.mayConfigure(SETTINGS_KEY)) ?? this.#replica.leaderClient.call("changeSettings", change);
+  }
+
+  async closeClient(client: Client): Promise<void> {
+    this.#replica.clients.close(client.id);
+    const names = [...(this.#exclusive.get(client.id) ?? [])];
+    this.#exclusive.delete(client.id);
+    if (names.length === 0) return;
+    try {
+      const isThere = (): boolean => !this.#replica.health.isAway;
+      await this.#replica.leaderClient.call("deleteOwned", { asker: toAsker(this.#replica, client), names }, isThere);
+    } catch (error) {
+      // JetStream does not answer. While this replica lives, only it can delete them.
+      this.#exclusive.set(client.id, new Set(names));
+      setTimeout(() => void this.closeClient(client).catch(() => undefined), CLOSE_RETRY_DELAY_MS).unref();
+      throw error;
+    }
+  }
+
+  async declareExchange(spec: ExchangeSpec): Promise<Refusal | undefined> {
+    const refusal = spec.name === "" ? undefined : this.#names.checkNew("exchange", spec.name);
+    const name = toWord("exchange", spec.name);
+    const alternate = spec.alternate === undefined ? {} : { alternate: toWord("exchange", spec.alternate) };
+    const forwardsTo = alternate.alternate;
+    const refused =
+      refusal ??
+      (await this.#access.mayConfigureExchange(name)) ??
+      (await this.#access.mayForward(
+        "exchange",
+        name,
+        forwardsTo === undefined ? undefined : { exchange: forwardsTo },
+      )) ??
+      (await this.#replica.leaderClient.call("declareExchange", { ...spec, name, ...alternate }));
+    if (refused !== undefined) return refused;
+    this.#logIgnored("exchange", spec);
+    await this.#declared(spec.name);
+    return undefined;
+  }
+
+  async checkExchange(name: string): Promise<Refusal | undefined> {
+    const refusal = name === "" ? undefined : this.#names.check("exchange", name);
+    return refusal ?? this.#replica.leader.exchanges.check(toWord("exchange", name));
+  }
+
+  async deleteExchange(name: string, { ifUnused }: { readonly ifUnused: boolean }): Promise<Refusal | undefined> {
+    const word = toWord("exchange", name);
+    return (
+      this.#names.checkDeletion(name) ??
+      (await this.#access.mayConfigureExchange(word)) ??
+      this.#replica.leaderClient.call("deleteExchange", { name: word, ifUnused })
+    );
+  }
+
+  async declareQueue(client: Client, spec: QueueSpec): Promise<Refusal | QueueCounts> {
+    const isGenerated = spec.name === "";
+    const name = isGenerated ? this.#names.generatedPrefix + uniqueId() : spec.name;
+    const word = toWord("queue", name);
+    // Recorded first: a connection that closes before the answer must not leave the queue behind.
+    if (spec.exclusive) this.#own(client, word);
+    const refusal = isGenerated ? undefined : this.#names.checkNew("queue", name);
+    const denied =
+      refusal ??
+      (await this.#access.mayConfigureQueue(word)) ??
+      (await this.#access.mayForward("queue", word, spec.policy?.deadLetter));
+    if (denied !== undefined) return denied;
+    const question = { asker: toAsker(this.#replica, client), spec: { ...spec, name: word } };
+    try {
+      for (;;) {
+        const declared = await this.#replica.leaderClient.call("declareQueue", question);
+        if (isRefusal(declared)) return declared;
+        this.#logIgnored("queue", spec);
+        if (declared.made) return { name, messages: 0, consumers: 0 };
+        const counts = await this.checkQueue(client, name);
+        // Somebody may have deleted it since: then it is declared anew.
+        if (!isRefusal(counts) || counts.name !== "no-queue") return counts;
+      }
+    } finally {
+      if (spec.exclusive && this.#replica.clients.find(client.id) === undefined) {
+        // The client left before the answer: the leader may have deleted its queues before this one existed.
+        this.#own(client, word);
+        await this.closeClient(client).catch(() => undefined); // tries again
+      }
+    }
+  }
+
+  async checkQueue(client: Client, name: string): Promise<Refusal | QueueCounts> {
+    const { context } = this.#replica;
+    const queue = await useQueue(this.#replica, this.#names, client, name);
+    if (isRefusal(queue)) return queue;
+    const localQueue = queue.type === "stream" ? undefined : context.localQueues.of(queue);
+    const [messages, elsewhere] = await Promise.all([
+      localQueue?.ready() ?? context.streamQueues.count(queue),
+      context.replicas.subscriptionsElsewhere(queue.name),
+    ]);
+    return {
+      name,
+      messages,
+      consumers: (localQueue?.subscriptionCount ?? context.streamQueues.consumerCount(queue.name)) + elsewhere,
+    };
+  }
+
+  async deleteQueue(
+    client: Client,
+    name: string,
+    options: { readonly ifUnused: boolean; readonly ifEmpty: boolean },
+  ): Promise<Refusal | { readonly messages: number }> {
+    const word = toWord("queue", name);
+    const refusal = await this.#access.mayConfigureQueue(word);
+    const question = { asker: toAsker(this.#replica, client), name: word, ...options };
+    return refusal ?? this.#replica.leaderClient.call("deleteQueue", question);
+  }
+
+  async purgeQueue(client: Client, name: string): Promise<Refusal | { readonly messages: number }> {
+    const refusal = await this.#access.mayRead(name);
+    if (refusal !== undefined) return refusal;
+    const queue = await useQueue(this.#replica, this.#names, client, name);
+    if (isRefusal(queue)) return queue;
+    if (queue.type === "stream") return refuse("stream-operation", { text: "queue.purge", queue: queue.name });
+    return { messages: await this.#replica.context.localQueues.of(queue).purge() };
+  }
+
+  async bind(
+    client: Client,
+    bindings: readonly BindingSpec[],
+  ): Promise<{ readonly done: number; readonly refusal: Refusal | undefined }> {
+    const refusals = await Promise.all(bindings.map((binding) => this.#mayBind(binding)));
+    const first = refusals.findIndex((refusal) => refusal !== undefined);
+    if (first === 0) return { done: 0, refusal: refusals[0] };
+    // In this order, up to the first refusal.
+    const permitted = first < 0 ? bindings : bindings.slice(0, first);
+    const { done, refusal } = await this.#replica.leaderClient.call("bind", {
+      asker: toAsker(this.#replica, client),
+      bindings: permitted.map(toWords),
+    });
+    return { done, refusal: refusal ?? refusals[first] };
+  }
+
+  async unbind(client: Client, binding: BindingSpec): Promise<Refusal | undefined> {
+    const inWords = toWords(binding);
+    const refusal = await this.#access.mayConfigureBinding(inWords);
+    return (
+      refusal ?? this.#replica.leaderClient.call("unbind", { asker: toAsker(this.#replica, client), binding: inWords })
+    );
+  }
+
+  async changeExchangeBinding(change: "bind" | "unbind", spec: ExchangeBindingSpec): Promise<Refusal | undefined> {
+    if (this.#replica.context.profile !== "rabbitmq") return refuse("exchange-binding");
+    if (spec.source === "" || spec.destination === "") return refuse("default-exchange");
+    const binding = {
+      ...spec,
+      source: toWord("exchange", spec.source),
+      destination: toWord("exchange", spec.destination),
+    };
+    const refusal =
+      this.#names.check("exchange", spec.source) ??
+      this.#names.check("exchange", spec.destination) ??
+      checkKeyLength(spec.key) ??
+      (await this.#access.mayConfigure(
+        routedKey(toRoutedPlace(binding)),
+        ...bindingNeeds("exchange", binding.destination, binding.source),
+      )) ??
+      (change === "bind"
+        ? await this.#access.mayForward("exchange", binding.source, { exchange: binding.destination })
+        : undefined);
+    return refusal ?? this.#replica.leaderClient.call(`${change}Exchange`, binding);
+  }
+
+  #logIgnored(kind: Named, spec: ExchangeSpec | QueueSpec): void {
+    for (const argument of ignoredArguments(spec.arguments)) {
+      if (this.#logged.has(argument) || this.#logged.size >= MAX_LOGGED_ARGUMENTS) continue;
+      this.#logged.add(argument);
+      this.#replica.context.log.warn({ argument, [kind]: spec.name }, "an argument is stored but has no effect");
+    }
+  }
+
+  #own(client: Client, queue: string): void {
+    const names = this.#exclusive.get(client.id) ?? new Set<string>();
+    this.#exclusive.set(client.id, names.add(queue));
+  }
+
+  async #mayBind(binding: BindingSpec): Promise<Refusal | undefined> {
+    const { queue, exchange } = binding;
+    const refusal = exchange === "" ? undefined : this.#names.check("exchange", exchange);
+    return refusal ?? this.#names.check("queue", queue) ?? (await this.#access.mayConfigureBinding(toWords(binding)));
+  }
+}
+
+function toWords(binding: BindingSpec): BindingSpec {
+  return { ...binding, queue: toWord("queue", binding.queue), exchange: toWord("exchange", binding.exchange) };
+}

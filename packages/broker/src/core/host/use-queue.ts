@@ -1,0 +1,24 @@
+/** The first steps of a client's operation on a queue. */
+import type { Owner, Queue } from "@amqp/topology";
+import { toWord } from "@amqp/translator";
+import { isRefusal, type Refusal } from "../../refusals.ts";
+import type { Client } from "../ports/virtual-host.ts";
+import { usableQueue } from "./context.ts";
+import type { Names } from "./names.ts";
+import type { Replica } from "./replica.ts";
+
+/** The queue of that name, if this client may use it. The use postpones the queue's expiry. */
+export async function useQueue(replica: Replica, names: Names, client: Client, name: string): Promise<Queue | Refusal> {
+  const refusal = names.check("queue", name);
+  if (refusal !== undefined) return refusal;
+  const queue = await usableQueue(replica.context, client.id, toWord("queue", name));
+  if (!isRefusal(queue) && queue.policy?.expires !== undefined)
+    // Not awaited: if the call is lost, the queue is either used again or allowed to expire.
+    void replica.leaderClient.call("used", { queue: queue.name }).catch(() => undefined);
+  return queue;
+}
+
+/** The client as the leader knows it. */
+export function toAsker(replica: Replica, client: Client): Owner {
+  return { replica: replica.id, connection: client.id };
+}
