@@ -1,4 +1,4 @@
-/** Names that only the gateway needs, and that stay at the package's root because a release exported them there. */
+/** Names that only the gateway needs, and that stay at the package's root because a release exported them, or a signature with them. */
 export {
   /** @deprecated Internal to the gateway. */
   type AdministeredEntity,
@@ -54,6 +54,10 @@ export {
   type DeadLetterGroups,
   /** @deprecated Internal to the gateway. */
   type DeathSummary,
+  /** @deprecated Internal to the gateway. */
+  type DelayedQuery,
+  /** @deprecated Internal to the gateway. */
+  type DelayedReport,
   /** @deprecated Internal to the gateway. */
   type DescribedConnection,
   /** @deprecated Internal to the gateway. */
@@ -122,6 +126,8 @@ export {
   type ManagementUser,
   /** @deprecated Internal to the gateway. */
   type MessageContent,
+  /** @deprecated Internal to the gateway. */
+  type MessageEdit,
   /** @deprecated Internal to the gateway. */
   type MessageProperties,
   /** @deprecated Internal to the gateway. */
@@ -199,6 +205,8 @@ export {
   /** @deprecated Internal to the gateway. */
   readPage,
   /** @deprecated Internal to the gateway. */
+  type SearchOptions,
+  /** @deprecated Internal to the gateway. */
   type ServiceBusAdministration,
   /** @deprecated Internal to the gateway. */
   type ServiceBusExplorer,
@@ -246,6 +254,8 @@ export {
   type VirtualHost,
   /** @deprecated Internal to the gateway. */
   visitServiceBus,
+  /** @deprecated Internal to the gateway. */
+  type WaitingMessage,
   /** @deprecated Internal to the gateway. */
   type Watcher,
   /** @deprecated Internal to the gateway. */

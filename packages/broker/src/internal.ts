@@ -33,6 +33,8 @@ export type {
   ConnectionReport,
   ConsumerActivity,
   ConsumerReport,
+  DelayedQuery,
+  DelayedReport,
   DescribedConnection,
   ExchangeReport,
   GatewayReport,
@@ -41,6 +43,7 @@ export type {
   QueueDetails,
   QueueListOptions,
   RefusalReport,
+  WaitingMessage,
 } from "./core/monitoring/reports.ts";
 export { checkSettingsChange, isPlacementKey, type PolicyKind, type SettingsChange } from "./core/policies/changes.ts";
 export type { Credit, CreditWaiter } from "./core/ports/credit.ts";
@@ -86,6 +89,7 @@ export type {
 } from "./management/management.ts";
 export { NotStored } from "./management/management.ts";
 export type { Preview, Previewer } from "./management/preview.ts";
+export type { MessageEdit } from "./message/edit.ts";
 export {
   type BrowsedMessage,
   type DeadLetterGroup,
@@ -99,6 +103,8 @@ export {
   type MoveTarget,
   type QueueExplorer,
   readPage,
+  repairMessage,
+  type SearchOptions,
 } from "./message/explorer.ts";
 export type { JsonObject } from "./message/json.ts";
 export { versionRisks } from "./nats/api/servers.ts";

@@ -1,14 +1,18 @@
-/** The commands that browse and move the messages of an AMQP queue or a Service Bus entity: `queue peek`, `dead-letters`, `move`. */
+/** The commands that search, move and repair the messages of an AMQP queue or a Service Bus entity. */
+import { readFile } from "node:fs/promises";
 import process from "node:process";
+import { buffer } from "node:stream/consumers";
 import {
   type BrowsedMessage,
   ExplorerError,
   groupDeadLetters,
+  type JsonObject,
   type MessageSelection,
   type MoveProgress,
   type MoveTarget,
   type QueueExplorer,
   readPage,
+  repairMessage,
 } from "@amqp/broker/internal";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { BootError } from "../boot-error.ts";
@@ -28,6 +32,9 @@ interface Options extends Omit<MessageSelection, "sequences"> {
   readonly to?: string;
   readonly exchange?: string;
   readonly key?: string;
+  readonly body?: string;
+  readonly bodyFile?: string;
+  readonly properties?: JsonObject;
 }
 
 const BAR_WIDTH = 20;
@@ -41,20 +48,25 @@ export function addExploring(group: Command, machine: Machine, examples: (...lin
       command
         .option("--servicebus", "the queue is a Service Bus entity")
         .option("--dead-letters", "the dead-letter queue of a Service Bus entity; implies --servicebus"),
-    ).action((queue: string, options: Options) =>
-      explore(command, machine, queue, options, (explorer) => run(explorer, options, queue)),
-    );
+    ).action((queue: string) => {
+      const options = command.opts<Options>();
+      return explore(command, machine, queue, options, (explorer) => run(explorer, options, queue));
+    });
   add(
     addSelection(group.command("peek <queue>"))
       .option("-n, --count <count>", "how many messages", toCount, 10)
       .option("--offset <count>", "skip this many messages", (text) => (text === "0" ? 0 : toCount(text)))
       .option("--json", "print a line of JSON for each"),
-    peek,
+    (explorer, options, queue) => stoppable((signal) => peek(explorer, options, queue, signal)),
   )
-    .description("show the next ready messages, and leave them where they are")
+    .description("show or search the ready messages, and leave them where they are")
     .addHelpText(
       "after",
-      examples("amqp-gateway queue peek invoices --count 1", "amqp-gateway queue peek orders --dead-letters"),
+      examples(
+        "amqp-gateway queue peek invoices --count 1",
+        "amqp-gateway queue peek dead --text A-1042",
+        "amqp-gateway queue peek orders --dead-letters",
+      ),
     );
   add(group.command("dead-letters <queue>").option("--json", "print JSON"), showGroups)
     .description("count the dead letters in a queue by reason and origin")
@@ -63,12 +75,9 @@ export function addExploring(group: Command, machine: Machine, examples: (...lin
       examples("amqp-gateway queue dead-letters dead", "amqp-gateway queue dead-letters orders --dead-letters"),
     );
   add(
-    addSelection(group.command("move <queue>"))
-      .option("-n, --count <count>", "move at most this many", toCount)
-      .option("--to <queue>", "the target queue, or Service Bus entity")
-      .addOption(new Option("--exchange <name>", "publish to this exchange instead").conflicts("to"))
-      .option("--key <key>", "the routing key for --exchange; by default the message's original key")
-      .option("--json", "print the result as JSON"),
+    addTarget(
+      addSelection(group.command("move <queue>")).option("-n, --count <count>", "move at most this many", toCount),
+    ),
     (explorer, options, queue) => stoppable((signal) => move(explorer, options, queue, signal)),
   )
     .description("send dead letters back to the queues where they died, or move any messages elsewhere")
@@ -80,10 +89,40 @@ export function addExploring(group: Command, machine: Machine, examples: (...lin
         "amqp-gateway queue move events/Subscriptions/billing --dead-letters",
       ),
     );
+  add(
+    addTarget(
+      group
+        .command("repair <queue>")
+        .requiredOption("--sequence <number>", "the message, as queue peek shows it", toSequences)
+        .option("--body <text>", "the new body")
+        .addOption(new Option("--body-file <file>", "a file with the new body; - is standard input").conflicts("body"))
+        .option("--properties <json>", "the properties and headers to change; null removes one", toProperties),
+    ),
+    (explorer, options) => stoppable((signal) => repair(explorer, options, signal)),
+  )
+    .description("edit a dead letter and send it back, or edit any message and move it")
+    .addHelpText(
+      "after",
+      examples(
+        "amqp-gateway queue repair dead --sequence 42 --body-file fixed.json",
+        `amqp-gateway queue repair orders --dead-letters --sequence 42 --properties '{"headers":{"region":"eu"}}'`,
+      ),
+    );
+}
+
+function addTarget(command: Command): Command {
+  return command
+    .option("--to <queue>", "the target queue, or Service Bus entity")
+    .addOption(new Option("--exchange <name>", "publish to this exchange instead").conflicts("to"))
+    .option("--key <key>", "the routing key for --exchange; by default the message's original key")
+    .option("--json", "print the result as JSON");
 }
 
 function addSelection(command: Command): Command {
   return command
+    .option("--message-id <id>", "only messages with this id")
+    .option("--header <name[=value]>", "only messages with this header", toSearchTerm)
+    .option("--text <text>", "only messages whose body contains this text", toSearchTerm)
     .option("--reason <reason>", "only dead letters with this reason")
     .option("--origin <queue>", "only dead letters from this queue")
     .option("--sequence <numbers>", "only the messages with these sequence numbers, separated by commas", toSequences)
@@ -102,8 +141,30 @@ function toSequences(text: string, earlier: readonly number[] = []): readonly nu
   return [...earlier, ...text.split(",").map(Number)];
 }
 
-function toSelection({ sequence, reason, origin, state, session, count }: Options): MessageSelection {
-  return { sequences: sequence && new Set(sequence), reason, origin, state, session, count };
+/** An empty term, as from an unset variable, must not select every message. */
+function toSearchTerm(text: string, earlier?: string): string {
+  if (earlier !== undefined) throw new InvalidArgumentError("give this option once");
+  if (text === "") throw new InvalidArgumentError("give the text to search for");
+  return text;
+}
+
+function toProperties(text: string): JsonObject {
+  try {
+    const value: unknown = JSON.parse(text, toExactInteger);
+    if (typeof value === "object" && value !== null && !Array.isArray(value)) return { ...value };
+  } catch {
+    // As any other value that is no object.
+  }
+  throw new InvalidArgumentError(`use a JSON object, such as '{"headers":{"region":"eu"}}'`);
+}
+
+function toExactInteger(_: string, value: unknown, { source = "" }: { readonly source?: string } = {}): unknown {
+  return /^-?\d+$/.test(source) && !Number.isSafeInteger(value) ? BigInt(source) : value;
+}
+
+function toSelection(options: Options): MessageSelection {
+  const { sequence, reason, origin, state, session, messageId, header, text, count } = options;
+  return { sequences: sequence && new Set(sequence), reason, origin, state, session, messageId, header, text, count };
 }
 
 async function explore(
@@ -131,10 +192,21 @@ async function explore(
   await manage(command, machine, (management) => use(management.explore(queue)));
 }
 
-async function peek(explorer: QueueExplorer, options: Options, queue: string): Promise<void> {
-  const messages = await readPage(explorer, toSelection(options), options.offset);
+async function peek(explorer: QueueExplorer, options: Options, queue: string, signal: AbortSignal): Promise<void> {
+  const { count, ...filters } = toSelection(options);
+  const selection = { ...filters, count: Math.min(count ?? 1, filters.sequences?.size ?? Number.POSITIVE_INFINITY) };
+  let matches = 0;
+  const messages = await withProgress("peek:", (tell) => {
+    const onProgress = (scanned: number, found: readonly BrowsedMessage[]): void => {
+      matches += found.length;
+      tell(`read ${scanned}, found ${matches}; Ctrl-C stops`);
+    };
+    return readPage(explorer, selection, options.offset, { signal, onProgress });
+  });
   for (const message of messages) process.stdout.write(format(message, options.json === true));
-  if (messages.length === 0) printError(`${queue} has no ready messages`);
+  if (messages.length > 0 || signal.aborted) return;
+  const isSearch = Object.values(filters).some((value) => value !== undefined);
+  printError(isSearch ? `no ready message in ${queue} matches` : `${queue} has no ready messages`);
 }
 
 function format(message: BrowsedMessage, isJson: boolean): string {
@@ -176,13 +248,36 @@ async function move(explorer: QueueExplorer, options: Options, queue: string, si
   if (moved < total || skipped.length > 0) process.exitCode = 1;
 }
 
+async function repair(explorer: QueueExplorer, options: Options, signal: AbortSignal): Promise<void> {
+  const { sequence: [sequence = 0, ...others] = [], properties } = options;
+  if (others.length > 0) throw new BootError("a repair changes one message", "give one --sequence");
+  const body = await readBody(options);
+  if ((body ?? properties) === undefined)
+    throw new BootError("there is nothing to change", "give --body, --body-file or --properties, or use queue move");
+  const result = await withProgress("repair:", (tell) => {
+    const onProgress = (progress: MoveProgress): void => tell(toBar(progress));
+    return repairMessage(explorer, sequence, toTarget(options), { edit: { body, properties }, signal, onProgress });
+  });
+  if (options.json) printJson(result);
+  else print(result.moved > 0 ? `repaired message ${sequence}` : `message ${sequence} is unchanged`);
+}
+
+async function readBody({ body, bodyFile }: Options): Promise<Uint8Array | undefined> {
+  if (bodyFile === undefined) return body === undefined ? undefined : Buffer.from(body);
+  if (bodyFile === "-") return await buffer(process.stdin);
+  return await readFile(bodyFile).catch(({ message }: Error) => {
+    throw new ExplorerError("invalid", `cannot read --body-file: ${message}`);
+  });
+}
+
 function toTarget({ to, exchange, key }: Options): MoveTarget {
   if (exchange !== undefined) return { kind: "exchange", name: exchange, routingKey: key };
   if (key !== undefined) throw new BootError("--key needs --exchange");
   return to === undefined ? { kind: "back" } : { kind: "queue", name: to };
 }
 
-function toBar({ phase, moved, total }: MoveProgress): string {
-  if (phase === "counting") return `counted ${total}`;
-  return `[${"#".repeat(Math.floor((BAR_WIDTH * moved) / Math.max(1, total))).padEnd(BAR_WIDTH, ".")}] ${moved} of ${total}`;
+function toBar({ phase, moved, total, passed }: MoveProgress): string {
+  const others = passed === undefined ? "" : `, passed ${passed} others`;
+  if (phase === "counting") return `counted ${total}${others}`;
+  return `[${"#".repeat(Math.floor((BAR_WIDTH * moved) / Math.max(1, total))).padEnd(BAR_WIDTH, ".")}] ${moved} of ${total}${others}`;
 }

@@ -7,11 +7,11 @@ import type { Command } from "commander";
 import type { Logger } from "../telemetry/log.ts";
 import type { NatsConnections } from "./nats.ts";
 
-const CHANGES = ["set", "delete", "grant", "revoke", "purge", "move", "import"];
+const CHANGES = ["set", "delete", "grant", "revoke", "purge", "move", "repair", "import"];
 /** Passwords and NATS credentials are not among them. */
 const LOGGED_OPTIONS = [
   ...["vhost", "tags", "configure", "write", "read", "operator", "servicebus", "deadLetters", "to", "exchange", "key"],
-  ...["count", "reason", "origin", "sequence", "state", "session"],
+  ...["count", "reason", "origin", "sequence", "messageId", "header", "text", "state", "session"],
 ];
 
 const subjectOf = (bucket: string): string => `_AMQP.${bucket}.$audit`;

@@ -59,6 +59,7 @@ export function describing(
           acknowledge: !link.presettled,
           exclusive: false,
           prefetch: link.credit,
+          unacked: link.unsettled,
           activity: link.context instanceof Consumer ? link.context.activity : undefined,
         })),
       ),

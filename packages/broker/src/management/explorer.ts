@@ -5,6 +5,7 @@
  * place. Each batch is one transaction that stores the copies and acknowledges the originals: a kill loses nothing and
  * duplicates nothing. Messages keep their format, whichever protocol published them.
  */
+import { peekProperty } from "@amqp/codec";
 import { toName } from "@amqp/translator";
 import type { PublishOutcome } from "../core/ports/jetstream.ts";
 import { checkSize, type Delivery } from "../core/ports/message.ts";
@@ -17,9 +18,12 @@ import {
 } from "../core/ports/virtual-host.ts";
 import { contentOf } from "../message/content.ts";
 import { asMoved } from "../message/dead-letter.ts";
+import type { MessageEdit } from "../message/edit.ts";
+import { checkExpiration } from "../message/expiration.ts";
 import {
   type BrowsedMessage,
   ExplorerError,
+  editing,
   isSelected,
   type MessageSelection,
   type MoveOptions,
@@ -30,6 +34,7 @@ import {
 } from "../message/explorer.ts";
 import type { JsonObject } from "../message/json.ts";
 import { isRefusal, type Refusal } from "../refusals.ts";
+import { applyEdit, type StoredContent } from "./edit.ts";
 import { propertiesToJson, typedHeadersOf } from "./properties.ts";
 
 const MAX_BATCH_MESSAGES = 256;
@@ -91,13 +96,15 @@ export class AmqpQueueExplorer implements QueueExplorer {
     if (target.kind === "queue" && this.#virtualHost.describeQueue(target.name) === undefined)
       throw new ExplorerError("not-found", `there is no queue '${target.name}' to move messages to`);
     const plan: Planner = (delivery) => {
+      if (selection.sequences?.has(delivery.sequence) === false) return undefined;
       const message = toBrowsed(delivery);
-      return isSelected(message, selection) ? this.#plan(delivery, message, target) : undefined;
+      return isSelected(message, selection) ? this.#plan(delivery, message, target, options.edit) : undefined;
     };
     const tally = new MoveTally(options);
     const extent = await this.#count(plan, selection.count ?? selection.sequences?.size, tally);
     for (const [queue, load] of extent.loads) if (queue !== this.#queue) await this.#checkRoom(queue, load);
     tally.phase = "moving";
+    tally.passed = 0;
     const held = new Set<Delivery>();
     try {
       await this.#transfer(plan, extent, held, tally);
@@ -138,12 +145,13 @@ export class AmqpQueueExplorer implements QueueExplorer {
       if (typeof step === "string") tally.skip(step);
       if (typeof step !== "object") {
         passedBytes += sizeOf(delivery);
+        tally.passed++;
         continue;
       }
       [span, heldBytes, lastSequence] = [position, passedBytes, Math.max(lastSequence, delivery.sequence)];
       for (const queue of (step.copy && this.#virtualHost.queuesReached?.(step.copy.route, step.copy)) ?? []) {
         const { messages = 0, bytes = 0 } = loads.get(queue) ?? {};
-        loads.set(queue, { messages: messages + 1, bytes: bytes + delivery.body.length });
+        loads.set(queue, { messages: messages + 1, bytes: bytes + (step.copy?.body[0]?.length ?? 0) });
       }
       if (++tally.total === most) break;
     }
@@ -197,6 +205,7 @@ export class AmqpQueueExplorer implements QueueExplorer {
         if (typeof step === "object") steps.push(step);
         else heldBytes += sizeOf(delivery);
       }
+      tally.passed += batch.length - steps.length;
       await this.#commit(steps, held, tally);
       // Consumers have taken the rest.
       if (batch.length === 0 || (taken >= span && batch.every(({ sequence }) => sequence > lastSequence))) return;
@@ -260,7 +269,18 @@ export class AmqpQueueExplorer implements QueueExplorer {
     if (failed !== undefined) throw notStored(failed);
   }
 
-  #plan(delivery: Delivery, message: BrowsedMessage, target: MoveTarget): Step | string {
+  #edited(delivery: Delivery, edit: MessageEdit): StoredContent {
+    const edited = editing(() => applyEdit(delivery, edit));
+    const { properties } = contentOf(edited);
+    const [userId, expiration] = [peekProperty(properties, "userId"), peekProperty(properties, "expiration")];
+    if (expiration !== undefined) granted(checkExpiration(expiration));
+    // Consumers trust that the named user wrote the content.
+    if (userId !== undefined && this.#virtualHost.rights?.checkUserId(userId) !== undefined)
+      throw new ExplorerError("forbidden", `an edited message cannot keep the user_id '${userId}': remove it`);
+    return edited;
+  }
+
+  #plan(delivery: Delivery, message: BrowsedMessage, target: MoveTarget, edit: MessageEdit | undefined): Step | string {
     if (target.kind === "discard") return { delivery };
     const queue = target.kind === "queue" ? target.name : message.death?.origin;
     const address = (target.kind === "queue" ? undefined : addressBeforeDeath(message.properties)) ?? delivery;
@@ -269,10 +289,10 @@ export class AmqpQueueExplorer implements QueueExplorer {
     if (key === undefined) return "no x-death header names a queue to go back to";
     const route = permittedRoute(this.#virtualHost, exchange, key);
     if (isRefusal(route)) return route.text;
-    const { body, format = "amqp-0-9-1" } = delivery;
+    const { properties: own, body, format = "amqp-0-9-1" } = edit ? this.#edited(delivery, edit) : delivery;
     const mayCycle =
       delivery.isDeadLetter === true && message.death !== undefined && message.death.reason !== "rejected";
-    const properties = mayCycle ? asMoved({ properties: delivery.properties, body, format }) : delivery.properties;
+    const properties = mayCycle ? asMoved({ properties: own, body, format }) : own;
     const content = { properties, body: [body], format };
     if (route.isReply === true || !this.#virtualHost.routable(route, content))
       return exchange === "" ? `there is no queue '${key}'` : `no queue is bound to '${exchange}' for the key '${key}'`;

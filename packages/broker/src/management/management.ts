@@ -5,7 +5,15 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Settings } from "@amqp/topology";
 import { toWord } from "@amqp/translator";
-import type { ExchangeReport, Gathered, Inspector, QueueDetails, QueueReport } from "../core/monitoring/reports.ts";
+import type {
+  DelayedQuery,
+  DelayedReport,
+  ExchangeReport,
+  Gathered,
+  Inspector,
+  QueueDetails,
+  QueueReport,
+} from "../core/monitoring/reports.ts";
 import { Credit } from "../core/ports/credit.ts";
 import type { PublishOutcome } from "../core/ports/jetstream.ts";
 import { checkSize, type Delivery } from "../core/ports/message.ts";
@@ -142,6 +150,11 @@ export class Management {
   /** Deletes the delayed messages that are not due yet. */
   async purgeDelayed(): Promise<Refusal | undefined> {
     return await this.#virtualHost.purgeDelayed?.();
+  }
+
+  /** The delayed messages that wait for an exchange or a queue, without their content. */
+  async readDelayed(query: DelayedQuery): Promise<Refusal | DelayedReport> {
+    return (await this.#virtualHost.readDelayed?.(query)) ?? { count: 0, next: [], scanned: 0, isComplete: true };
   }
 
   exchanges(): readonly InJson<ExchangeReport>[] {

@@ -24,8 +24,9 @@ export function typedHeadersOf(octets: Uint8Array): Uint8Array | undefined {
 /** @throws RangeError for an unknown property, CodecError for an invalid value */
 export function propertiesFromJson({ headers, timestamp, ...others }: JsonObject, typedHeaders?: Uint8Array): Buffer {
   const named = Object.entries(others).map(([name, value]) => {
-    const property = name.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase());
-    if (!PROPERTIES.some(([known]) => known === property)) throw new RangeError(`'${name}' is not a message property`);
+    const property = toPropertyName(name);
+    const isText = PROPERTIES.some(([known, type]) => known === property && type === "shortstr");
+    if (isText && value !== undefined && typeof value !== "string") throw new RangeError(`${name} must be a string`);
     return [property, value];
   });
   return encodeProperties({
@@ -33,6 +34,13 @@ export function propertiesFromJson({ headers, timestamp, ...others }: JsonObject
     headers: headers === undefined ? undefined : restoreTypes(headers as JsonObject, typedHeaders),
     timestamp: timestamp === undefined ? undefined : BigInt(Number(timestamp)),
   });
+}
+
+/** The codec's name of a property. @throws RangeError for an unknown one */
+export function toPropertyName(name: string): string {
+  const property = name.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase());
+  if (!PROPERTIES.some(([known]) => known === property)) throw new RangeError(`'${name}' is not a message property`);
+  return property;
 }
 
 /** Takes each header from `typedHeaders` unless it was edited in the JSON. */

@@ -179,7 +179,8 @@ const TO_091: ReadonlyMap<PrimitiveName, FieldType> = new Map(
   [...VALUE_TYPES].reverse().map(([old, type]) => [type, old]),
 );
 
-function toValue(field: FieldValue): Value {
+/** A value of a field table as one of AMQP 1.0. */
+export function toValue(field: FieldValue): Value {
   switch (field.type) {
     case "timestamp":
       return typed("timestamp", toMilliseconds(field.value));

@@ -1,4 +1,5 @@
 /** The port for browsing and moving the messages of a queue, and what its AMQP and Service Bus implementations share. */
+import type { MessageEdit } from "./edit.ts";
 import type { JsonObject } from "./json.ts";
 
 /** Why a message was last dead-lettered, and from which queue or entity. */
@@ -32,6 +33,11 @@ export interface MessageSelection {
   readonly sequences?: ReadonlySet<number> | undefined;
   readonly reason?: string | undefined;
   readonly origin?: string | undefined;
+  readonly messageId?: string | undefined;
+  /** `name` for any value, or `name=value`. A value that is no string is compared as JSON. */
+  readonly header?: string | undefined;
+  /** The body contains this text, in UTF-8. */
+  readonly text?: string | undefined;
   /** Only for Service Bus. */
   readonly state?: string | undefined;
   readonly session?: string | undefined;
@@ -51,6 +57,8 @@ export interface MoveProgress {
   readonly phase: "counting" | "moving" | "done";
   readonly total: number;
   readonly moved: number;
+  /** While a phase runs: the unselected messages that it has read to reach the selected ones, if any. */
+  readonly passed?: number;
   /** Selected messages that stay in the queue, by cause. They are not part of `total`. */
   readonly skipped: readonly { readonly cause: string; readonly count: number }[];
 }
@@ -59,12 +67,14 @@ export interface MoveProgress {
 export interface MoveOptions {
   readonly onProgress?: ((progress: MoveProgress) => void) | undefined;
   readonly signal?: AbortSignal | undefined;
+  /** Changes the copy of each message. */
+  readonly edit?: MessageEdit | undefined;
 }
 
 /** Reads and moves the messages of one queue. Methods reject with an {@link ExplorerError}. */
 export interface QueueExplorer {
-  /** The messages in delivery order, read in batches. */
-  scan(): AsyncIterable<BrowsedMessage>;
+  /** The messages in delivery order, read in batches. Those that cannot match the selection may be left out. */
+  scan(selection?: MessageSelection): AsyncIterable<BrowsedMessage>;
   /** Moves the selected messages that are in the queue at the start. A message is removed only after its copy is stored. */
   move(selection: MessageSelection, target: MoveTarget, options?: MoveOptions): Promise<MoveProgress>;
 }
@@ -82,33 +92,88 @@ export class ExplorerError extends Error {
 
 /** Ignores {@link MessageSelection.count}. */
 export function isSelected(message: BrowsedMessage, selection: MessageSelection): boolean {
-  const { sequences, reason, origin, state, session } = selection;
+  const { sequences, reason, origin, state, session, messageId, header, text } = selection;
   return (
     (sequences === undefined || sequences.has(message.sequence)) &&
     (reason === undefined || reason === message.death?.reason) &&
     (origin === undefined || origin === message.death?.origin) &&
     (state === undefined || state === message.state) &&
-    (session === undefined || session === message.properties.session_id)
+    (session === undefined || session === message.properties.session_id) &&
+    (messageId === undefined || messageId === message.properties.message_id) &&
+    (header === undefined || hasHeader(message, header)) &&
+    (text === undefined || hasText(message, text))
   );
 }
 
-const MAX_PAGE_BYTES: number = 32 * 1024 * 1024;
+/** Both a name and a value may contain `=`. */
+function hasHeader({ properties }: BrowsedMessage, wanted: string): boolean {
+  return Object.entries(properties.headers ?? {}).some(
+    ([name, value]) =>
+      wanted.startsWith(name) &&
+      (wanted === name || wanted === `${name}=${typeof value === "string" ? value : JSON.stringify(value)}`),
+  );
+}
 
-/** The selected messages after the first `offset`. A page ends early after 32 MiB. */
+function hasText({ body }: BrowsedMessage, text: string): boolean {
+  return Buffer.from(body.buffer, body.byteOffset, body.length).includes(text);
+}
+
+const MAX_PAGE_BYTES: number = 32 * 1024 * 1024;
+const PROGRESS_INTERVAL_MS = 100;
+
+/** Follows a search, and stops it. */
+export interface SearchOptions {
+  /** Called from time to time with the number of messages read, and the matches since the last call. */
+  readonly onProgress?: ((scanned: number, found: readonly BrowsedMessage[]) => void) | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** The selected messages after the first `offset`. A page ends early after 32 MiB, or when the search is stopped. */
 export async function readPage(
   explorer: QueueExplorer,
   selection: MessageSelection,
   offset: number = 0,
+  { onProgress, signal }: SearchOptions = {},
 ): Promise<readonly BrowsedMessage[]> {
   const page: BrowsedMessage[] = [];
-  let [position, bytes] = [0, 0];
-  for await (const message of explorer.scan()) {
+  let [scanned, position, bytes, reported, reportedAt] = [0, 0, 0, 0, performance.now()];
+  for await (const message of explorer.scan(selection)) {
+    if (signal?.aborted === true) break;
+    if (performance.now() - reportedAt >= PROGRESS_INTERVAL_MS) {
+      onProgress?.(scanned, page.slice(reported));
+      [reported, reportedAt] = [page.length, performance.now()];
+    }
+    scanned++;
     if (!isSelected(message, selection) || position++ < offset) continue;
     page.push(message);
     bytes += message.body.length;
     if (page.length === selection.count || bytes >= MAX_PAGE_BYTES) break;
   }
   return page;
+}
+
+/** Moves one message with an edit. Rejects unless its copy was stored and the original removed. */
+export async function repairMessage(
+  explorer: QueueExplorer,
+  sequence: number,
+  target: MoveTarget,
+  options: MoveOptions & { readonly edit: MessageEdit },
+): Promise<MoveProgress> {
+  const result = await explorer.move({ sequences: new Set([sequence]) }, target, options);
+  if (result.moved > 0 || options.signal?.aborted === true) return result;
+  const [skipped] = result.skipped;
+  if (skipped !== undefined) throw new ExplorerError("invalid", `the message stays unchanged: ${skipped.cause}`);
+  throw new ExplorerError("not-found", `no ready message has the sequence ${sequence}: a consumer may have taken it`);
+}
+
+/** Runs an edit, and reports a property or value that the message cannot have as an invalid request. */
+export function editing<T>(edit: () => T): T {
+  try {
+    return edit();
+  } catch (error) {
+    if (!(error instanceof RangeError || (error instanceof Error && error.name === "CodecError"))) throw error;
+    throw new ExplorerError("invalid", `the edit is invalid: ${error.message}`);
+  }
 }
 
 /** The dead letters that have one reason and origin. Times are in milliseconds since the epoch. */
@@ -157,13 +222,14 @@ export async function groupDeadLetters(
 }
 
 const MAX_SKIP_CAUSES = 20;
-const PROGRESS_INTERVAL_MS = 100;
 
 /** Counts the messages of one move, and reports its progress. */
 export class MoveTally {
   phase: MoveProgress["phase"] = "counting";
   total: number = 0;
   moved: number = 0;
+  /** See {@link MoveProgress.passed}. */
+  passed: number = 0;
   readonly #options: MoveOptions;
   readonly #skipped: Map<string, number> = new Map();
   #reportedAt: number = performance.now();
@@ -199,6 +265,7 @@ export class MoveTally {
 
   get #progress(): MoveProgress {
     const skipped = [...this.#skipped].map(([cause, count]) => ({ cause, count }));
-    return { phase: this.phase, total: this.total, moved: this.moved, skipped };
+    const { phase, total, moved, passed } = this;
+    return { phase, total, moved, ...(phase !== "done" && passed > 0 && { passed }), skipped };
   }
 }

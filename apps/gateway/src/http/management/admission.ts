@@ -14,12 +14,18 @@ const MAX_BODY_BYTES = 32 * 1024 * 1024;
 /** Parsed JSON needs memory for each value, however short it is. Real definitions of the largest size have fewer. */
 const MAX_DEFINITIONS_VALUES = 2_000_000;
 
-const MESSAGE_ROUTES = ["POST exchanges/*/*/publish", "POST servicebus/*/send"];
+const MESSAGE_ROUTES = [
+  "POST exchanges/*/*/publish",
+  "POST servicebus/*/send",
+  "POST queues/*/*/repair",
+  "POST servicebus/*/repair",
+];
 type Need = readonly [right: "configure" | "write" | "read", kind: "queue" | "exchange"];
 
 /** For the routes whose bodies are costly to convert: the right on each object that the path names after its virtual host. */
 const NEEDS: Readonly<Record<string, readonly Need[]>> = {
   "PUT queues/*/*": [["configure", "queue"]],
+  "POST queues/*/*/repair": [["read", "queue"]],
   "PUT exchanges/*/*": [["configure", "exchange"]],
   "POST exchanges/*/*/publish": [["write", "exchange"]],
   "POST bindings/*/e/*/q/*": [

@@ -11,7 +11,11 @@ const LOGGED_FIELDS = [
   ...[
     "ackmode",
     "count",
+    "sequence",
     "sequences",
+    "message_id",
+    "header",
+    "text",
     "reason",
     "origin",
     "state",
@@ -38,7 +42,7 @@ export function describeChange(route: string, names: readonly string[], body: Bo
     status: answer.status,
     ...(Object.keys(request).length > 0 && { request }),
     ...(("password" in body || "password_hash" in body) && { setsPassword: true }),
-    ...(answer.status === 200 && /\/(move|discard)$/.test(route) && { result: cut(answer.body) }),
+    ...(answer.status === 200 && /\/(move|discard|repair)$/.test(route) && { result: cut(answer.body) }),
   };
 }
 

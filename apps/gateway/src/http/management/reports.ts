@@ -344,6 +344,7 @@ function toConsumer(consumer: ConsumerReport, connection: ConnectionReport, conn
     ack_required: consumer.acknowledge,
     exclusive: consumer.exclusive,
     prefetch_count: consumer.prefetch,
+    messages_unacknowledged: consumer.unacked ?? null,
     channel_details: {
       name: `${name} (${consumer.channel})`,
       number: consumer.channel,

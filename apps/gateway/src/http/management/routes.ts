@@ -6,6 +6,7 @@
 import { USER_ROUTES } from "../../admin/users/routes.ts";
 import { badRequest, Failure, NO_CONTENT, notFound, ok } from "./answer.ts";
 import { readDefinitions, writeDefinitions } from "./definitions.ts";
+import { DELAYED_ROUTES } from "./delayed.ts";
 import { toItem, toList } from "./lists.ts";
 import { messageRoutes } from "./messages.ts";
 import * as operations from "./operations.ts";
@@ -205,6 +206,7 @@ const ROUTES: Readonly<Record<string, Handler>> = {
 
   // Not of RabbitMQ.
   ...SERVICE_BUS_ROUTES,
+  ...DELAYED_ROUTES,
   "GET storage": showStorage,
   "GET capabilities": async (request, api) => {
     const { session } = request;

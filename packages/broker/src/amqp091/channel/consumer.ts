@@ -8,7 +8,7 @@
 import { encodeShortstr } from "@amqp/codec";
 import type { Credit } from "../../core/ports/credit.ts";
 import type { Delivery } from "../../core/ports/message.ts";
-import type { ConsumerActivity, Subscriber, Subscription } from "../../core/ports/virtual-host.ts";
+import type { ConsumerReport, Subscriber, Subscription } from "../../core/ports/virtual-host.ts";
 import type { Traffic } from "../../traffic.ts";
 import type { Outbox } from "../outbox.ts";
 import { Prefetch } from "./prefetch.ts";
@@ -65,8 +65,9 @@ export class Consumer implements Subscriber {
   }
 
   /** The consumer's options and activity, for the management API. */
-  describe(): ConsumerOptions & { readonly prefetch: number; readonly activity: ConsumerActivity | undefined } {
-    return { ...this.#options, prefetch: this.prefetch.count, activity: this.#subscription?.activity?.() };
+  describe(): ConsumerOptions & Pick<ConsumerReport, "prefetch" | "unacked" | "activity"> {
+    const { count: prefetch, out: unacked } = this.prefetch;
+    return { ...this.#options, prefetch, unacked, activity: this.#subscription?.activity?.() };
   }
 
   /** Its queue no longer exists: nothing more comes. */

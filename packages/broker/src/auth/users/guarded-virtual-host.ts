@@ -112,6 +112,10 @@ export class GuardedVirtualHost implements Host, UserRights {
     return (await this.#checkAdministrator()) ?? this.#host.purgeDelayed();
   }
 
+  async readDelayed(...[query]: Args<"readDelayed">): Result<"readDelayed"> {
+    return (await this.#check("read", query.kind, query.name)) ?? this.#host.readDelayed(query);
+  }
+
   async declareExchange(...[spec]: Args<"declareExchange">): Result<"declareExchange"> {
     const exists = (): boolean => this.#host.exchangeType(spec.name) !== undefined;
     return (

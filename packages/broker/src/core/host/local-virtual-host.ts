@@ -20,7 +20,7 @@ import {
 } from "@amqp/translator";
 import { isRefusal, type Refusal, refuse, refuseFault } from "../../refusals.ts";
 import { bindingFilters, planBinding } from "../leader/bindings.ts";
-import type { DescribedConnection, Inspector } from "../monitoring/reports.ts";
+import type { DelayedQuery, DelayedReport, DescribedConnection, Inspector } from "../monitoring/reports.ts";
 import type { Tracer } from "../monitoring/tracer.ts";
 import type { SettingsChange } from "../policies/changes.ts";
 import type { PublishSink, StreamState } from "../ports/jetstream.ts";
@@ -50,6 +50,7 @@ import {
 import type { ReplyTransport } from "../replicas/rpc.ts";
 import { ORIGIN_RESERVE_BYTES } from "../routing/routing.ts";
 import { type CommitOutcome, commit, type Settlement } from "../storage/transaction.ts";
+import { readWaiting } from "../streams/waiting.ts";
 import { Access } from "./access.ts";
 import { Consuming } from "./consuming.ts";
 import { Declarations } from "./declarations.ts";
@@ -178,6 +179,18 @@ export class LocalVirtualHost implements VirtualHost {
     const refusal = await this.#access.mayConfigure(SETTINGS_KEY);
     if (refusal === undefined) await jetstream.sideStreams.ofDelays(topology.root).purge();
     return refusal;
+  }
+
+  async readDelayed(query: DelayedQuery): Promise<Refusal | DelayedReport> {
+    const { jetstream, topology, log } = this.#replica.context;
+    const { kind, name } = query;
+    // NATS has no permission to read an exchange's delayed messages. The default exchange has those of every queue.
+    const refusal = await (kind === "queue"
+      ? this.#access.mayRead(name)
+      : name === ""
+        ? this.#access.mayConfigure(SETTINGS_KEY)
+        : this.#access.mayConfigureExchange(toWord("exchange", name)));
+    return refusal ?? (await readWaiting(jetstream.sideStreams.ofDelays(topology.root), query, log));
   }
 
   /** Whether another replica serves clients. */

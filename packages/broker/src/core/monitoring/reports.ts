@@ -22,6 +22,8 @@ export interface ConsumerReport {
   readonly exclusive: boolean;
   /** The limit on unacknowledged messages; 0 = unlimited. In AMQP 1.0, the remaining link credit. */
   readonly prefetch: number;
+  /** Absent from a gateway of an earlier version. */
+  readonly unacked?: number | undefined;
   /** `up` if absent. */
   readonly activity?: ConsumerActivity | undefined;
 }
@@ -155,6 +157,35 @@ export interface QueueReport extends Omit<QueueSpec, "policy"> {
 export interface QueueDetails extends QueueReport {
   /** When the oldest message that is ready or unacknowledged was published, milliseconds since the epoch. */
   readonly oldest: number | undefined;
+}
+
+/** Asks for the delayed messages of an exchange, or for those addressed to a queue. */
+export interface DelayedQuery {
+  readonly kind: "exchange" | "queue";
+  readonly name: string;
+  /** How many of the virtual host's delayed messages are read; fewer large ones. */
+  readonly limit: number;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** A delayed message that no queue has yet. */
+export interface WaitingMessage {
+  /** Milliseconds since the epoch. */
+  readonly dueAt: number;
+  readonly routingKey: string;
+  /** The size of its body. */
+  readonly bytes: number;
+  /** A consumer has returned it with a delay. */
+  readonly isRetry: boolean;
+}
+
+/** The matches among the first `scanned` delayed messages of a virtual host. */
+export interface DelayedReport {
+  readonly count: number;
+  /** The twenty that are due first. */
+  readonly next: readonly WaitingMessage[];
+  readonly scanned: number;
+  readonly isComplete: boolean;
 }
 
 /** The combined answers of the gateways. */

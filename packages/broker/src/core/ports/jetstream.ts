@@ -393,6 +393,8 @@ export interface QueueStream extends SideStream {
 
 /** A virtual host's delayed messages. Its reader sees only those that are due. */
 export interface DelayStream extends SideStream {
+  /** Reads all its messages, due or not. */
+  readonly waiting: SideReader;
   exists(): Promise<boolean>;
   /** `dueAt` is in milliseconds since the epoch. `published`: the content, if it comes from a publisher and not from a queue. */
   schedule(

@@ -8,7 +8,13 @@
 import type { Settings } from "@amqp/topology";
 import type { ExchangeKind, Named } from "@amqp/translator";
 import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
-import type { ConsumerActivity, DescribedConnection, Inspector } from "../monitoring/reports.ts";
+import type {
+  ConsumerActivity,
+  DelayedQuery,
+  DelayedReport,
+  DescribedConnection,
+  Inspector,
+} from "../monitoring/reports.ts";
 import type { SettingsChange } from "../policies/changes.ts";
 import type { CommitOutcome, Settlement } from "../storage/transaction.ts";
 import type { Credit } from "./credit.ts";
@@ -17,7 +23,7 @@ import type { Delivery, MessageContent, MessageFormat, Properties } from "./mess
 import type { Profile } from "./profile.ts";
 import type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "./specs.ts";
 
-export type { ConnectionDescription, DescribedConnection } from "../monitoring/reports.ts";
+export type { ConnectionDescription, ConsumerReport, DescribedConnection } from "../monitoring/reports.ts";
 export { parseAge } from "../policies/age.ts";
 export type { SettingsChange } from "../policies/changes.ts";
 export type { CommitOutcome, Settlement } from "../storage/transaction.ts";
@@ -205,6 +211,7 @@ export interface VirtualHost {
   changeSettings?(change: SettingsChange): Promise<Refusal | undefined>;
   /** Deletes the delayed messages that are not due yet. */
   purgeDelayed?(): Promise<Refusal | undefined>;
+  readDelayed?(query: DelayedQuery): Promise<Refusal | DelayedReport>;
   /** `connection` describes the client for monitoring, on demand; absent for an in-process client. */
   openClient(connection?: DescribedConnection): Client;
   /** Deletes its exclusive queues. Its front end has cancelled its subscriptions and requeued its deliveries before. */

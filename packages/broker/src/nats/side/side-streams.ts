@@ -149,6 +149,7 @@ export class NatsSideStreams implements SideStreams {
     const writers = this.#writers;
     return {
       ...this.#reader(side, due),
+      waiting: this.#reader(side, address.subject),
       get isFull() {
         return writers.get(name)?.isFull === true;
       },

@@ -5,6 +5,7 @@ import { lookup, type Message, textOf } from "@amqp/codec10";
 import {
   type BrowsedMessage,
   ExplorerError,
+  editing,
   isSelected,
   type MessageSelection,
   type MoveOptions,
@@ -22,6 +23,7 @@ import type { Store, StoredMessage } from "../nats/store.ts";
 import type { Queue } from "../queue/queue.ts";
 import type { MessageRecord } from "../queue/records.ts";
 import { toRest } from "../rest/message.ts";
+import { applyEdit } from "./edit.ts";
 
 const BATCH_MESSAGES = 200;
 /** A record outlives its message, so that a concurrent move that has already read the message cannot copy it again. */
@@ -51,8 +53,8 @@ export class EntityExplorer implements QueueExplorer {
     this.#node = node;
   }
 
-  async *scan(): AsyncIterable<BrowsedMessage> {
-    for await (const batch of this.#batches())
+  async *scan(selection: MessageSelection = {}): AsyncIterable<BrowsedMessage> {
+    for await (const batch of this.#batches(firstOf(selection)))
       for (const entry of batch) if (entry.record?.state !== "moved") yield this.#toBrowsed(entry, messageOf(entry));
   }
 
@@ -67,13 +69,18 @@ export class EntityExplorer implements QueueExplorer {
       if (entry.record?.state === "moved") return undefined;
       const message = messageOf(entry);
       const browsed = this.#toBrowsed(entry, message);
-      return isSelected(browsed, selection) ? this.#copiesOf(message, browsed, target) : undefined;
+      if (!isSelected(browsed, selection)) return undefined;
+      const { edit } = options;
+      const edited = edit ? editing(() => applyEdit(message, browsed.properties, edit)) : message;
+      return this.#copiesOf(edited, browsed, target);
     };
     const tally = new MoveTally(options);
-    const last = await this.#count(plan, selection.count ?? selection.sequences?.size, tally);
+    const first = firstOf(selection);
+    const last = await this.#count(plan, first, selection.count ?? selection.sequences?.size, tally);
     tally.phase = "moving";
+    tally.passed = 0;
     try {
-      for await (const batch of this.#batches(last)) {
+      for await (const batch of this.#batches(first, last)) {
         if (!tally.proceed()) break;
         await this.#transfer(queue, batch, plan, tally);
       }
@@ -84,10 +91,10 @@ export class EntityExplorer implements QueueExplorer {
   }
 
   /** A topic has only scheduled messages. */
-  async *#batches(last: number = Number.POSITIVE_INFINITY): AsyncIterable<readonly Entry[]> {
+  async *#batches(first: number, last: number = Number.POSITIVE_INFINITY): AsyncIterable<readonly Entry[]> {
     const { queue, target } = this.#node;
     const recorded = await queue?.records.list();
-    for (let next = 1; next <= last; ) {
+    for (let next = first; next <= last; ) {
       const read = await this.#store.browse(queue?.all ?? `${target?.scheduled}.*`, next, BATCH_MESSAGES);
       const end = read.at(-1);
       if (end === undefined) return;
@@ -101,13 +108,14 @@ export class EntityExplorer implements QueueExplorer {
   }
 
   /** Counts the selected messages, and resolves to the sequence at which the move ends. */
-  async #count(plan: Planner, most: number | undefined, tally: MoveTally): Promise<number> {
+  async #count(plan: Planner, first: number, most: number | undefined, tally: MoveTally): Promise<number> {
     let last = 0;
-    for await (const batch of this.#batches((await this.#store.state()).lastSequence)) {
+    for await (const batch of this.#batches(first, (await this.#store.state()).lastSequence)) {
       if (!tally.proceed()) break;
       for (const entry of batch) {
         const copies = plan(entry);
         if (typeof copies === "string") tally.skip(copies);
+        if (copies === undefined) tally.passed++;
         if (typeof copies === "object" || entry.record?.state === "moved") last = entry.stored.sequence;
         if (typeof copies === "object" && ++tally.total === most) return last;
       }
@@ -121,6 +129,7 @@ export class EntityExplorer implements QueueExplorer {
       const copies = plan(entry);
       return typeof copies === "object" ? { ...entry, copies } : [];
     });
+    tally.passed += batch.length - steps.length;
     const store = async (part: typeof steps): Promise<void> => {
       const messages = part.flatMap(({ stored, record, copies }) => [
         queue.records.toMoved(stored.sequence, record),
@@ -215,6 +224,11 @@ export class EntityExplorer implements QueueExplorer {
         origin === undefined ? undefined : { reason: String(userProperties.get("DeadLetterReason") ?? ""), origin },
     };
   }
+}
+
+/** The sequence at which a read for the selection starts. */
+function firstOf({ sequences }: MessageSelection): number {
+  return [...(sequences ?? [])].sort((a, b) => a - b).find((sequence) => sequence > 0) ?? 1;
 }
 
 function messageOf({ stored, record }: Entry): Message {

@@ -1,0 +1,45 @@
+/** Reports the delayed messages that wait for an exchange or a queue, by reading the stream of delayed messages. */
+import { toWord } from "@amqp/translator";
+import type { Log } from "../../logger.ts";
+import type { DelayedQuery, DelayedReport, WaitingMessage } from "../monitoring/reports.ts";
+import type { DelayStream, PulledMessage } from "../ports/jetstream.ts";
+import { type DelayedAddress, decodeDelayed } from "../routing/delayed.ts";
+import { Tail } from "./tail.ts";
+
+const LISTED_MESSAGES = 20;
+/** A large message counts against the limit as several, because it takes longer to read. */
+const BYTES_PER_SCANNED_MESSAGE: number = 16 * 1024;
+
+export async function readWaiting(stream: DelayStream, query: DelayedQuery, log: Log): Promise<DelayedReport> {
+  const { limit, signal } = query;
+  const next: WaitingMessage[] = [];
+  let [count, scanned, cost] = [0, 0, 0];
+  if (!(await stream.exists())) return { count, next, scanned, isComplete: true };
+  const tail = new Tail(stream.waiting, 0, () => undefined, log);
+  const close = (): void => tail.close();
+  signal?.addEventListener("abort", close);
+  try {
+    while (signal?.aborted !== true && (await tail.hasMore())) {
+      if (cost >= limit) return { count, next, scanned, isComplete: false };
+      const { body } = tail.take() as PulledMessage;
+      scanned++;
+      cost += Math.max(1, body.length / BYTES_PER_SCANNED_MESSAGE);
+      const { address, content } = decodeDelayed(body) ?? {};
+      if (address === undefined || !isFor(address, query)) continue;
+      count++;
+      const { dueAt, keys, retry } = address;
+      const message = { dueAt, routingKey: keys[0] ?? "", bytes: content?.body[0]?.length ?? 0, isRetry: !!retry };
+      next.splice(next.findLastIndex((each) => each.dueAt <= dueAt) + 1, 0, message);
+      next.length = Math.min(next.length, LISTED_MESSAGES);
+    }
+    return { count, next, scanned, isComplete: signal?.aborted !== true };
+  } finally {
+    signal?.removeEventListener("abort", close);
+    close();
+  }
+}
+
+/** A queue's messages wait for the default exchange. */
+function isFor({ exchange, keys }: DelayedAddress, { kind, name }: DelayedQuery): boolean {
+  return kind === "queue" ? exchange === "" && keys.includes(name) : exchange === toWord("exchange", name);
+}
