@@ -7,7 +7,7 @@ import { useCapabilities } from "./capabilities.ts";
 import { Field } from "./fields.tsx";
 import { useLive } from "./live.ts";
 import { linkTo } from "./route.ts";
-import { type Column, Table, Trouble } from "./table.tsx";
+import { type Column, noneOf, Table, Trouble } from "./table.tsx";
 import { Remove } from "./topology-actions.tsx";
 
 interface User {
@@ -76,7 +76,7 @@ function Users({ vhosts }: { readonly vhosts: readonly string[] }): JSX.Element 
           <EditUser />
         </div>
         <Trouble error={users.error} />
-        <Table caption="Users" columns={userColumns} items={users.data ?? []} none="There are none." />
+        <Table caption="Users" columns={userColumns} items={users.data ?? []} none={noneOf(users, "There are none.")} />
       </section>
       <section>
         <div class="tools">
@@ -88,7 +88,7 @@ function Users({ vhosts }: { readonly vhosts: readonly string[] }): JSX.Element 
           caption="Permissions"
           columns={permissionColumns}
           items={permissions.data ?? []}
-          none="There are none."
+          none={noneOf(permissions, "There are none.")}
         />
       </section>
     </>

@@ -66,28 +66,55 @@ export async function checkIsNew(list: string, noun: string, name: string): Prom
     throw new Error(`The ${noun} ${name} already exists: edit it, or choose another name.`);
 }
 
-/** Reads an answer of JSON lines, and resolves to the one whose phase is `done`. */
+/** Reads an answer of JSON lines, and resolves to the last. Undefined if the answer ends before `isLast`. */
+async function readLines<Last, Step>(
+  path: string,
+  init: RequestInit,
+  isLast: (line: Record<string, unknown>) => boolean,
+  onProgress: (step: Step) => void,
+): Promise<Last | undefined> {
+  const response = await request(path, init, "application/x-ndjson");
+  const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
+  for (let rest = "", isEnded = false; !isEnded; ) {
+    const chunk = await reader?.read().catch(() => undefined);
+    if (chunk === undefined) break;
+    isEnded = chunk.done;
+    // A line can have many megabytes, so only the new chunk is searched for its end.
+    const lines = (chunk.value ?? "\n").split("\n");
+    lines[0] = rest + lines[0];
+    rest = lines.pop() ?? "";
+    for (const text of lines.filter(Boolean)) {
+      const line = JSON.parse(text) as Record<string, unknown>;
+      if (line.reason !== undefined) throw new Error(String(line.reason));
+      if (isLast(line)) return line as Last;
+      onProgress(line as Step);
+    }
+  }
+  return undefined;
+}
+
+/** Resolves to the line whose phase is `done`. */
 export async function postWithProgress<T extends { readonly phase: string }>(
   path: string,
   body: object,
   signal: AbortSignal,
   onProgress: (step: T) => void,
 ): Promise<T> {
-  const response = await request(path, { method: "POST", body: JSON.stringify(body), signal }, "application/x-ndjson");
-  const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
-  for (let rest = "", isEnded = false; !isEnded; ) {
-    const chunk = (await reader?.read().catch(() => undefined))?.value;
-    isEnded = chunk === undefined;
-    const lines = (rest + (chunk ?? "\n")).split("\n");
-    rest = lines.pop() ?? "";
-    for (const line of lines.filter((each) => each.endsWith("}"))) {
-      const step = JSON.parse(line) as T & { readonly reason?: string };
-      if (step.reason !== undefined) throw new Error(step.reason);
-      if (step.phase === "done") return step;
-      onProgress(step);
-    }
-  }
+  const init = { method: "POST", body: JSON.stringify(body), signal };
+  const result = await readLines<T, T>(path, init, ({ phase }) => phase === "done", onProgress);
+  if (result !== undefined) return result;
   throw new Error("The connection to the gateway ended. No message is lost: repeat the action for the rest.");
+}
+
+/** Resolves to the list that follows the lines of progress. */
+export async function getWithProgress<Item, Step>(
+  path: string,
+  signal: AbortSignal,
+  onProgress: (step: Step) => void,
+): Promise<readonly Item[]> {
+  const result = await readLines<readonly Item[], Step>(path, { signal }, Array.isArray, onProgress);
+  if (result !== undefined) return result;
+  throw new Error("The connection to the gateway ended.");
 }
 
 /** A path of names, each encoded as one part. */
@@ -131,6 +158,7 @@ export interface GatewayNode {
 type Arguments = Readonly<Record<string, unknown>>;
 
 export interface Queue {
+  readonly vhost: string;
   readonly name: string;
   readonly type: string;
   readonly durable: boolean;
@@ -154,6 +182,7 @@ export interface Consumer {
   readonly consumer_tag: string;
   readonly ack_required: boolean;
   readonly prefetch_count: number;
+  readonly messages_unacknowledged: number | null;
   readonly queue: { readonly name: string };
   readonly channel_details: { readonly connection_name: string; readonly number: number; readonly user: string };
 }

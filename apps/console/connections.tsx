@@ -4,7 +4,7 @@ import { Action } from "./action.tsx";
 import { type Channel, type Connection, pathOf, send } from "./api.ts";
 import { useLive } from "./live.ts";
 import { linkTo, type Route } from "./route.ts";
-import { type Column, List, Table, Trouble } from "./table.tsx";
+import { type Column, List, noneOf, Table, Trouble, Waiting } from "./table.tsx";
 import { count, duration, json } from "./words.ts";
 
 interface ListedProps {
@@ -117,7 +117,7 @@ export function ConnectionPage({ vhost, name }: { readonly vhost: string; readon
   const path = pathOf("connections", name);
   const { data, error } = useLive<Connection>(path, 5_000);
   const channels = useLive<readonly Channel[]>(`${path}/channels`, 2_000);
-  if (data === undefined) return <Trouble error={error} />;
+  if (data === undefined) return <Waiting error={error} />;
   const { user, protocol, node, connected_at: since, client_properties: properties } = data;
   return (
     <>
@@ -149,7 +149,7 @@ export function ConnectionPage({ vhost, name }: { readonly vhost: string; readon
           caption="Channels"
           columns={[{ title: "Number", isNumber: true, cell: ({ number }) => number }, ...CHANNEL]}
           items={channels.data ?? []}
-          none="It has opened none."
+          none={noneOf(channels, "It has opened none.")}
         />
       </section>
       <section>

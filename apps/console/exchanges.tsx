@@ -1,11 +1,13 @@
 /** The exchanges of a virtual host, and one exchange with its bindings and a routing key tester. */
 import type { JSX } from "preact";
 import { type Binding, type Exchange, type Page, pathOf } from "./api.ts";
+import { Badges } from "./badges.tsx";
+import { Delayed } from "./delayed.tsx";
 import { useLive } from "./live.ts";
 import { ExchangeLink } from "./queues.tsx";
 import { change, linkTo, type Route } from "./route.ts";
 import { RoutesDrawing } from "./routes-drawing.tsx";
-import { type Column, List, Table, Trouble } from "./table.tsx";
+import { type Column, List, noneOf, Table, Trouble, Waiting } from "./table.tsx";
 import { Bind, DeclareExchange, Publish, Remove, Unbind } from "./topology-actions.tsx";
 import { count, json, named } from "./words.ts";
 
@@ -18,7 +20,7 @@ export function Exchanges({ route, vhost }: ExchangesProps): JSX.Element {
   const columns: readonly Column<Exchange>[] = [
     { title: "Name", sort: "name", cell: ({ name }) => <ExchangeLink vhost={vhost} name={name} /> },
     { title: "Type", sort: "type", cell: ({ type }) => type },
-    { title: "Features", cell: (exchange) => <span class="long">{features(exchange)}</span> },
+    { title: "Features", cell: (exchange) => <Badges flags={flagsOf(exchange)} values={exchange.arguments} /> },
   ];
   return (
     <List route={route} path={pathOf("exchanges", vhost)} what="exchanges" columns={columns} none="">
@@ -27,10 +29,8 @@ export function Exchanges({ route, vhost }: ExchangesProps): JSX.Element {
   );
 }
 
-function features({ durable, internal, auto_delete: autoDelete, arguments: args }: Exchange): string {
-  return [durable ? "" : "transient", internal ? "internal" : "", autoDelete ? "auto-delete" : "", named(args)]
-    .filter(Boolean)
-    .join(", ");
+function flagsOf({ durable, internal, auto_delete: autoDelete }: Exchange): Readonly<Record<string, boolean>> {
+  return { transient: !durable, internal, "auto-delete": autoDelete };
 }
 
 export function ExchangePage({ route, vhost, name }: ExchangesProps & { readonly name: string }): JSX.Element {
@@ -42,14 +42,17 @@ export function ExchangePage({ route, vhost, name }: ExchangesProps & { readonly
   const key = route.query.get("key") ?? undefined;
   const asked = key === undefined ? undefined : `${path}/route?${new URLSearchParams({ routing_key: key })}`;
   const routed = useLive<{ readonly queues: readonly string[] }>(asked, 0);
-  if (data === undefined) return <Trouble error={error} />;
+  if (data === undefined) return <Waiting error={error} />;
   const reached = routed.isCurrent ? routed.data?.queues : undefined;
   const { page_count: pages = 1, items = [] } = bindings.data ?? {};
   return (
     <>
       <Trouble error={error} />
       <div class="tools">
-        <span>{[data.type, features(data), data.policy && `policy ${data.policy}`].filter(Boolean).join(", ")}</span>
+        <span>
+          {[data.type, named(data.arguments), data.policy && `policy ${data.policy}`].filter(Boolean).join(", ")}
+        </span>
+        <Badges flags={flagsOf(data)} values={{}} />
         <div class="actions end">
           {!data.internal && <Publish vhost={vhost} exchange={name} />}
           {!name.startsWith("amq.") && (
@@ -74,6 +77,7 @@ export function ExchangePage({ route, vhost, name }: ExchangesProps & { readonly
           reached={reached ?? []}
         />
       </section>
+      <Delayed path={path} isExpected={data.type === "x-delayed-message"} />
       <Routing route={route} vhost={vhost} reached={reached} error={routed.error} />
       <section>
         <div class="tools">
@@ -110,7 +114,7 @@ export function ExchangePage({ route, vhost, name }: ExchangesProps & { readonly
             { title: "Actions", isAction: true, cell: (binding) => <Unbind vhost={vhost} binding={binding} /> },
           ]}
           items={items}
-          none="No queue is bound: what is published here is dropped, or returned to its publisher."
+          none={noneOf(bindings, "No queue is bound: what is published here is dropped, or returned to its publisher.")}
         />
       </section>
     </>

@@ -13,7 +13,7 @@ interface Sample {
 
 type Line = Series & { readonly of: string };
 
-const DEPTH: readonly Line[] = [
+export const DEPTH: readonly Line[] = [
   { label: "Ready", of: "ready", color: "--blue" },
   { label: "Unacknowledged", of: "unacked", color: "--amber", dash: [6, 4] },
 ];

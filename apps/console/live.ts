@@ -18,7 +18,13 @@ export function onLeave(callback: () => void): void {
   leave = callback;
 }
 
-const REFRESH_EVENT = "refresh";
+/** The text of a failed request. A login that is not accepted any more also leaves the page. */
+export function failureOf(error: unknown): string {
+  if (error instanceof NotLoggedIn) leave();
+  return error instanceof Error ? error.message : String(error);
+}
+
+export const REFRESH_EVENT = "refresh";
 
 /** Makes every view reload, as after an action. */
 export function refresh(): void {

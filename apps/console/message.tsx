@@ -2,9 +2,11 @@
 import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import type { Message } from "./api.ts";
+import { useCapabilities } from "./capabilities.ts";
 import { formatJson } from "./format-json.ts";
 import { useLive } from "./live.ts";
 import type { Source } from "./move.tsx";
+import { Repair } from "./repair.tsx";
 import { type Column, Pairs, Table, Trouble } from "./table.tsx";
 import { dateTime, octets, plain } from "./words.ts";
 
@@ -29,6 +31,7 @@ export function MessageDetails({ message, source }: { message: Message; source: 
   const recorded = headers["x-death"];
   const deaths = Array.isArray(recorded) && death !== undefined ? recorded.map((each): Fields => each ?? {}) : [];
   const facts = {
+    sequence: message.sequence,
     ...(exchange === undefined ? { state } : { exchange: exchange || "(default)", routing_key: key, redelivered }),
     ...others,
     ...(typeof timestamp === "number" && { timestamp: dateTime(1000 * timestamp) }),
@@ -54,7 +57,7 @@ export function MessageDetails({ message, source }: { message: Message; source: 
         {shownHeaders.length > 0 && <h3>{source.isServiceBus ? "Application properties" : "Headers"}</h3>}
         <Pairs pairs={shownHeaders} />
       </div>
-      <Payload preview={message} path={source.path} />
+      <Payload preview={message} source={source} />
     </div>
   );
 }
@@ -71,10 +74,16 @@ const DEATHS: readonly Column<Fields>[] = [
   { title: "Routing keys", cell: ({ "routing-keys": keys }) => <code>{[keys].flat().map(plain).join(", ")}</code> },
 ];
 
-function Payload({ preview, path }: { preview: Message; path: string }): JSX.Element {
+function Payload({ preview, source }: { preview: Message; source: Source }): JSX.Element {
   const [isWanted, setWanted] = useState(false);
-  const whole = useLive<readonly Message[]>(isWanted ? `${path}/peek?sequences=${preview.sequence}` : undefined, 0);
-  const { payload, payload_encoding: encoding, payload_bytes: size } = whole.data?.[0] ?? preview;
+  const whole = useLive<readonly Message[]>(
+    isWanted ? `${source.path}/peek?sequences=${preview.sequence}` : undefined,
+    0,
+  );
+  const message = whole.data?.[0] ?? preview;
+  const { payload, payload_encoding: encoding, payload_bytes: size } = message;
+  const isCut = size > PREVIEW_BYTES && message === preview;
+  const isEditable = !useCapabilities().read_only && !source.isFixed && preview.state !== "scheduled";
   const formatted = useMemo(() => (encoding === "string" ? formatJson(payload) : undefined), [payload, encoding]);
   return (
     <div>
@@ -87,11 +96,14 @@ function Payload({ preview, path }: { preview: Message; path: string }): JSX.Ele
       </h3>
       <pre class="payload">{formatted ?? payload}</pre>
       <Trouble error={whole.data?.length === 0 ? "The message has left the queue." : whole.error} />
-      {size > PREVIEW_BYTES && whole.data === undefined && (
-        <button type="button" onClick={() => setWanted(true)}>
-          Show the whole payload
+      {isCut && whole.data === undefined && (
+        <button type="button" disabled={isWanted && whole.error === undefined} onClick={() => setWanted(true)}>
+          {isWanted && whole.error === undefined
+            ? "Loading…"
+            : `Show the whole payload${isEditable ? ", to edit it" : ""}`}
         </button>
       )}
+      {!isCut && isEditable && <Repair message={message} source={source} />}
     </div>
   );
 }

@@ -1,19 +1,22 @@
-/** Browses the messages of a queue or Service Bus entity in pages, with its dead letters grouped by reason and origin. */
+/** Browses and searches the messages of a queue or Service Bus entity in pages, with its dead letters grouped by reason and origin. */
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
 import type { Message } from "./api.ts";
 import { useCapabilities } from "./capabilities.ts";
 import { refresh, useLive } from "./live.ts";
 import { MessageDetails, PREVIEW_BYTES } from "./message.tsx";
 import { MoveActions, type Source } from "./move.tsx";
 import { change, type Route } from "./route.ts";
+import { type Search, SearchForm, usePeek } from "./search.tsx";
 import { type Column, Table, Trouble } from "./table.tsx";
 import { count, dateTime, messages, plain } from "./words.ts";
 
 const PAGE_SIZE = 20;
 const SUMMARY_CHARS = 200;
 /** The filters in the page's address. Each value starts with `=`, because a reason or a session id can be empty. */
-const FILTERS = ["reason", "origin", "state", "session"] as const;
+const FILTERS = ["reason", "origin", "state", "session", "message_id", "header", "text"] as const;
+
+const EMPTY_LIST = { reading: "Reading…", stopped: "None so far.", done: "No messages.", failed: "Unknown." } as const;
 
 type Filter = Readonly<Partial<Record<(typeof FILTERS)[number], string>>>;
 
@@ -36,25 +39,47 @@ export function Messages({ route, source }: { readonly route: Route; readonly so
     offset: `${offset}`,
     truncate: `${PREVIEW_BYTES}`,
   });
-  const { data, error, isCurrent } = useLive<readonly Message[]>(`${source.path}/peek?${asked}`, 0);
+  const { found, state, scanned, error, stop } = usePeek(`${source.path}/peek?${asked}`);
   const [picked, setPicked] = useState<ReadonlySet<number>>(new Set());
   const isReadOnly = useCapabilities().read_only || source.isFixed;
-  const page = data?.slice(0, PAGE_SIZE) ?? [];
+  const page = found.slice(0, PAGE_SIZE);
   const selected = page.filter(({ sequence }) => picked.has(sequence));
   const hasDeaths = page.some(({ death }) => death !== undefined);
+  // The groups stay while a search has found nothing yet.
+  const hadDeaths = useRef(false);
+  if (hasDeaths || (state === "done" && Object.keys(filter).length === 0)) hadDeaths.current = hasDeaths;
   const back = hasDeaths ? "where they died" : undefined;
-  const filterText = Object.entries(filter).map(([name, value]) => `${name} “${value}”`);
+  const filterText = Object.entries(filter).map(([name, value]) => `${name.replace("_", " ")} “${value}”`);
   const all = filterText.length === 0 ? "all messages" : `all messages with ${filterText.join(" and ")}`;
   // The API ends a page of large messages early.
-  const hasNext = (data?.length ?? 0) > PAGE_SIZE || page.reduce((sum, each) => sum + each.payload_bytes, 0) >= 2 ** 25;
+  const hasNext = found.length > PAGE_SIZE || page.reduce((sum, each) => sum + each.payload_bytes, 0) >= 2 ** 25;
   const turn = (to: number): void => change(route, { offset: to <= 0 ? "" : `${to}` });
+  const search = (terms: Search): void => {
+    const { message_id: _id, header: _header, text: _text, ...others } = filter;
+    const next = { ...others, ...terms };
+    // The address does not change for the same search.
+    if (offset === 0 && JSON.stringify(next) === JSON.stringify(filter)) refresh();
+    else showOnly(route, next);
+  };
   const toggle = (sequence: number): void =>
     setPicked(new Set(picked.has(sequence) ? [...picked].filter((each) => each !== sequence) : [...picked, sequence]));
   return (
     <>
-      {hasDeaths && <DeadLetters route={route} source={source} />}
+      {hadDeaths.current && <DeadLetters route={route} source={source} />}
       <section>
         <h2>Messages</h2>
+        <div class="tools">
+          <SearchForm search={filter} submit={search} />
+          {state === "reading" && scanned > 0 && (
+            <span>
+              Searched {messages(scanned)}…{" "}
+              <button type="button" onClick={stop}>
+                Stop
+              </button>
+            </span>
+          )}
+          {state === "stopped" && <span>Stopped after {messages(scanned)}.</span>}
+        </div>
         <div class="tools">
           <button type="button" onClick={refresh}>
             Refresh
@@ -91,7 +116,7 @@ export function Messages({ route, source }: { readonly route: Route; readonly so
               <button type="button" disabled={offset === 0} onClick={() => turn(offset - PAGE_SIZE)}>
                 Previous
               </button>
-              <span>{page.length > 0 && isCurrent && `${count(offset + 1)} to ${count(offset + page.length)}`}</span>
+              <span>{page.length > 0 && `${count(offset + 1)} to ${count(offset + page.length)}`}</span>
               <button type="button" disabled={!hasNext} onClick={() => turn(offset + page.length)}>
                 Next
               </button>
@@ -99,7 +124,7 @@ export function Messages({ route, source }: { readonly route: Route; readonly so
           )}
         </div>
         <Trouble error={error} />
-        <ul class="messages" aria-label="Messages" aria-busy={!isCurrent}>
+        <ul class="messages" aria-label="Messages" aria-busy={state === "reading"}>
           {page.map((message) => (
             <li key={message.sequence}>
               {!isReadOnly && (
@@ -113,9 +138,7 @@ export function Messages({ route, source }: { readonly route: Route; readonly so
               <Row message={message} source={source} />
             </li>
           ))}
-          {page.length === 0 && (
-            <li class="none">{data !== undefined ? "No messages." : error === undefined ? "Reading…" : "Unknown."}</li>
-          )}
+          {page.length === 0 && <li class="none">{EMPTY_LIST[state]}</li>}
         </ul>
       </section>
     </>

@@ -20,6 +20,7 @@ interface Progress {
   readonly phase: "counting" | "moving" | "done";
   readonly total: number;
   readonly moved: number;
+  readonly passed?: number;
   readonly skipped: readonly { readonly cause: string; readonly count: number }[];
 }
 
@@ -80,12 +81,13 @@ function targetOf(form: Form): object {
   return { [form.text("kind") === "exchange" ? "to_exchange" : "to_queue"]: form.text("target"), ...key };
 }
 
-async function transfer(path: string, body: object, verb: string, running: Running): Promise<string> {
+export async function transfer(path: string, body: object, verb: string, running: Running): Promise<string> {
   running.progress("Counted 0 messages");
   const { moved, total, skipped } = await postWithProgress<Progress>(path, body, running.signal, (step) => {
-    if (step.phase === "counting") running.progress(`Counted ${messages(step.total)}`);
-    else
-      running.progress(`${verb} ${count(step.moved)} of ${messages(step.total)}`, step.moved / Math.max(1, step.total));
+    const others = step.passed === undefined ? "" : `, passed ${count(step.passed)} others`;
+    const fraction = step.moved / Math.max(1, step.total);
+    if (step.phase === "counting") running.progress(`Counted ${messages(step.total)}${others}`);
+    else running.progress(`${verb} ${count(step.moved)} of ${messages(step.total)}${others}`, fraction || undefined);
   });
   const result = moved === total ? `${verb} ${messages(moved)}.` : `${verb} ${count(moved)} of ${messages(total)}.`;
   return [result, ...skipped.map(({ cause, count: left }) => `${messages(left)} stayed: ${cause}.`)].join(" ");

@@ -4,8 +4,9 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import type { GatewayNode, Overview as OverviewData, Refusal } from "./api.ts";
 import { useCapabilities } from "./capabilities.ts";
 import { Chart, type Series } from "./chart.tsx";
+import { DEPTH, History } from "./history.tsx";
 import { useLive } from "./live.ts";
-import { type Column, Table, Totals, Trouble } from "./table.tsx";
+import { type Column, noneOf, Table, Totals, Trouble, Waiting } from "./table.tsx";
 import { count, duration, octets, rate } from "./words.ts";
 
 const POLL_INTERVAL_MS = 2_000;
@@ -32,11 +33,20 @@ function ratesOf({ message_stats: stats }: OverviewData): readonly number[] {
 /** The latest samples, oldest first: times, and the values of each rate. */
 let history: readonly (readonly number[])[] = [[], ...RATES.map(() => [])];
 
+let depths: readonly Readonly<Record<string, number>>[] = [];
+
 export function Overview(): JSX.Element {
   const { data, error } = useLive<OverviewData>("overview", POLL_INTERVAL_MS);
   const isMonitor = useCapabilities().tags.some((tag) => tag === "monitoring" || tag === "administrator");
   const nodes = useLive<readonly GatewayNode[]>(isMonitor ? "nodes" : undefined, 2 * POLL_INTERVAL_MS);
   const [samples, setSamples] = useState(history);
+  const [points, setPoints] = useState(depths);
+  useEffect(() => {
+    const { messages_ready: ready, messages_unacknowledged: unacked = 0 } = data?.queue_totals ?? {};
+    if (typeof ready !== "number") return;
+    depths = [...depths.slice(1 - MAX_SAMPLES), { time: Date.now(), ready, unacked }];
+    setPoints(depths);
+  }, [data]);
   const answers = useRef(0);
   useEffect(() => {
     // A rate is taken between two requests, so the first answer has none.
@@ -45,7 +55,7 @@ export function Overview(): JSX.Element {
     history = history.map((values, place) => [...values.slice(1 - MAX_SAMPLES), now[place] ?? 0]);
     setSamples(history);
   }, [data]);
-  if (data === undefined) return <Trouble error={error} />;
+  if (data === undefined) return <Waiting error={error} />;
   const rates = ratesOf(data);
   const { queue_totals: messages, object_totals: things } = data;
   const totals: readonly (readonly [string, number | null])[] = [
@@ -59,6 +69,7 @@ export function Overview(): JSX.Element {
   return (
     <>
       <Trouble error={error} />
+      <div class="tools">amqp {data.product_version}</div>
       <Totals totals={totals.map(([name, value]) => [name, count(value)])} />
       <section>
         <h2>Messages a second</h2>
@@ -75,6 +86,9 @@ export function Overview(): JSX.Element {
         </div>
       </section>
       <section>
+        <History title="Depth of all queues" lines={DEPTH} points={points} />
+      </section>
+      <section>
         <h2>Recent refusals</h2>
         <Table
           caption="Recent refusals"
@@ -87,7 +101,7 @@ export function Overview(): JSX.Element {
         <section>
           <h2>Gateways</h2>
           <Trouble error={nodes.error} />
-          <Table caption="Gateways" columns={NODES} items={nodes.data ?? []} none="None answers." />
+          <Table caption="Gateways" columns={NODES} items={nodes.data ?? []} none={noneOf(nodes, "None answers.")} />
         </section>
       )}
     </>

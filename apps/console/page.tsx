@@ -14,7 +14,7 @@ import { QueuePage, Queues } from "./queues.tsx";
 import { linkTo, type Route, useRoute } from "./route.ts";
 import { Entities, EntityPage } from "./servicebus.tsx";
 import { Storage } from "./storage.tsx";
-import { Trouble } from "./table.tsx";
+import { Trouble, Waiting } from "./table.tsx";
 
 function App(): JSX.Element {
   const [isIn, setIn] = useState(isLoggedIn());
@@ -97,6 +97,7 @@ function Shell({ leave }: { readonly leave: () => void }): JSX.Element {
   const { title: all = "Nothing is here", one, hasVhost = false } = VIEWS.find(({ path }) => path === view) ?? {};
   const [chosen, name] = hasVhost ? rest : [undefined, ...rest];
   const { data: known } = useLive<Capabilities>("capabilities", 30_000);
+  const { data: me } = useLive<{ readonly name: string }>("whoami", 0);
   const capabilities = known ?? NO_CAPABILITIES;
   const { data: vhosts, error } = useLive<readonly { readonly name: string }[]>("vhosts?columns=name", 0);
   const [last, setLast] = useState<string>();
@@ -134,33 +135,28 @@ function Shell({ leave }: { readonly leave: () => void }): JSX.Element {
             ),
           )}
         </nav>
-        {vhosts !== undefined && vhosts.length > 1 && hasVhost && (
-          <label>
-            Virtual host{" "}
-            <select
-              value={vhost}
-              onChange={({ currentTarget }) => {
-                location.hash = linkTo(view, currentTarget.value);
-              }}
-            >
-              {vhosts.map((each) => (
-                <option key={each.name}>{each.name}</option>
-              ))}
-            </select>
-          </label>
-        )}
-        {vhosts?.length === 1 && vhost !== "/" && hasVhost && <span>Virtual host {vhost}</span>}
         {known?.read_only === true && <span class="badge">read-only</span>}
+        <span class="user" title={me?.name}>
+          <span class="hidden">Logged in as </span>
+          {me?.name}
+        </span>
         <button type="button" onClick={leave}>
           Log out
         </button>
       </header>
       <main>
-        <h1 ref={heading} tabindex={-1}>
-          {title}
-        </h1>
+        <div class="title">
+          <h1 ref={heading} tabindex={-1}>
+            {title}
+          </h1>
+          {hasVhost && vhosts !== undefined && vhost !== undefined && (
+            <VhostMenu route={route} vhost={vhost} vhosts={vhosts.map((each) => each.name)} />
+          )}
+        </div>
         <Trouble error={error} />
-        {(vhost !== undefined || !hasVhost) && (
+        {vhost === undefined && hasVhost ? (
+          <Waiting error={undefined} />
+        ) : (
           <View
             key={place}
             route={route}
@@ -180,6 +176,27 @@ interface ViewProps {
   readonly vhost: string;
   readonly vhosts: readonly string[];
   readonly name: string | undefined;
+}
+
+function VhostMenu({ route, vhost, vhosts }: Omit<ViewProps, "name">): JSX.Element | null {
+  const [view = ""] = route.parts;
+  if (vhosts.length <= 1) return vhost === "/" ? null : <span>Virtual host {vhost}</span>;
+  return (
+    <label>
+      Virtual host{" "}
+      <select
+        value={view === "queues" && route.query.has("all") ? "" : vhost}
+        onChange={({ currentTarget: { value } }) => {
+          location.hash = value === "" ? `${linkTo(view, vhost)}?all=1` : linkTo(view, value);
+        }}
+      >
+        {view === "queues" && <option value="">(all)</option>}
+        {vhosts.map((each) => (
+          <option key={each}>{each}</option>
+        ))}
+      </select>
+    </label>
+  );
 }
 
 function View({ route, vhost, vhosts, name }: ViewProps): JSX.Element {

@@ -4,7 +4,7 @@ import { Action } from "./action.tsx";
 import { checkIsNew, pathOf, send } from "./api.ts";
 import { Field } from "./fields.tsx";
 import { useLive } from "./live.ts";
-import { type Column, Table, Trouble } from "./table.tsx";
+import { type Column, noneOf, Table, Trouble } from "./table.tsx";
 import { Remove } from "./topology-actions.tsx";
 import { named } from "./words.ts";
 
@@ -41,7 +41,7 @@ function describe({ vhost, isOperator }: Kind): { path: string; noun: string; ta
 
 function PolicyTable(kind: Kind): JSX.Element {
   const { path, noun, tag } = describe(kind);
-  const { data = [], error } = useLive<readonly Policy[]>(path, 10_000);
+  const { data, error } = useLive<readonly Policy[]>(path, 10_000);
   const columns: readonly Column<Policy>[] = [
     { title: "Name", cell: ({ name }) => name },
     { title: "Pattern", cell: ({ pattern }) => <code>{pattern}</code> },
@@ -65,7 +65,12 @@ function PolicyTable(kind: Kind): JSX.Element {
         <EditPolicy kind={kind} />
       </div>
       <Trouble error={error} />
-      <Table caption={`Each ${noun}`} columns={columns} items={data} none="There are none." />
+      <Table
+        caption={`Each ${noun}`}
+        columns={columns}
+        items={data ?? []}
+        none={noneOf({ data, error }, "There are none.")}
+      />
     </>
   );
 }

@@ -2,14 +2,16 @@
 import type { JSX } from "preact";
 import { Action } from "./action.tsx";
 import { type Binding, type Consumer, pathOf, type Queue, type QueueDetails, send } from "./api.ts";
+import { Badges } from "./badges.tsx";
 import { ConnectionLink } from "./connections.tsx";
+import { Delayed } from "./delayed.tsx";
 import { QueueHistory } from "./history.tsx";
 import { useLive } from "./live.ts";
 import { Messages } from "./messages.tsx";
 import { linkTo, type Route } from "./route.ts";
-import { type Column, List, Table, Totals, Trouble } from "./table.tsx";
+import { type Column, List, noneOf, Pairs, Table, Totals, Trouble, Waiting } from "./table.tsx";
 import { Bind, DeclareQueue, Publish, Remove, Unbind } from "./topology-actions.tsx";
-import { count, duration, json, messages, named, rate } from "./words.ts";
+import { count, duration, json, messages, rate } from "./words.ts";
 
 type Listed = Queue & { readonly message_age?: number };
 
@@ -25,9 +27,21 @@ function rateColumn(title: string, of: string): Column<Listed> {
   return { title, sort: `message_stats.${of}_details.rate`, isNumber: true, cell };
 }
 
+const VHOST: Column<Listed> = {
+  title: "Virtual host",
+  sort: "vhost",
+  cell: ({ vhost }) => <span class="whole">{vhost}</span>,
+};
+
 export function Queues({ route, vhost }: { readonly route: Route; readonly vhost: string }): JSX.Element {
+  const isOfAll = route.query.has("all");
   const columns: readonly Column<Listed>[] = [
-    { title: "Name", sort: "name", cell: ({ name }) => <a href={linkTo("queues", vhost, name)}>{name}</a> },
+    {
+      title: "Name",
+      sort: "name",
+      cell: (queue) => <a href={linkTo("queues", queue.vhost, queue.name)}>{queue.name}</a>,
+    },
+    ...(isOfAll ? [VHOST] : []),
     { title: "Ready", sort: "messages_ready", isNumber: true, cell: (queue) => count(queue.messages_ready) },
     {
       title: "Unacknowledged",
@@ -44,41 +58,44 @@ export function Queues({ route, vhost }: { readonly route: Route; readonly vhost
       isNumber: true,
       cell: ({ message_age: age }) => (age === undefined ? "" : duration(1000 * age)),
     },
-    { title: "Features", cell: (queue) => <span class="long">{features(queue)}</span> },
+    { title: "Features", cell: (queue) => <Features queue={queue} /> },
   ];
   return (
     <List
       route={route}
-      path={pathOf("queues", vhost)}
+      path={isOfAll ? "queues" : pathOf("queues", vhost)}
       what="queues"
       columns={columns}
       fields={FIELDS}
-      none={`There are no queues in virtual host ${vhost} yet: clients declare them.`}
+      none={`There are no queues${isOfAll ? "" : ` in virtual host ${vhost}`} yet: clients declare them.`}
     >
-      <DeclareQueue vhost={vhost} />
+      {!isOfAll && <DeclareQueue vhost={vhost} />}
     </List>
   );
 }
 
 const FIELDS =
-  "name,type,durable,exclusive,auto_delete,arguments,effective_policy_definition,messages_ready,messages_unacknowledged,consumers,message_stats,message_age";
+  "name,vhost,type,durable,exclusive,auto_delete,arguments,effective_policy_definition,messages_ready,messages_unacknowledged,consumers,message_stats,message_age";
 
-/** With the arguments that an imported policy gives it. */
-function features({ durable, exclusive, auto_delete: autoDelete, ...queue }: Queue): string {
+/** The declared arguments, and the values that a policy gives the queue. */
+function argumentsOf(queue: Queue): Readonly<Record<string, unknown>> {
   const declared = Object.entries(queue.arguments).filter(
     ([name, value]) => name !== "x-queue-type" || value !== "classic",
   );
-  const applied = named({ ...Object.fromEntries(declared), ...queue.effective_policy_definition });
-  return [durable ? "" : "transient", exclusive ? "exclusive" : "", autoDelete ? "auto-delete" : "", applied]
-    .filter(Boolean)
-    .join(", ");
+  return { ...Object.fromEntries(declared), ...queue.effective_policy_definition };
+}
+
+function Features({ queue }: { readonly queue: Queue }): JSX.Element {
+  const { durable, exclusive, auto_delete: autoDelete } = queue;
+  return <Badges flags={{ transient: !durable, exclusive, "auto-delete": autoDelete }} values={argumentsOf(queue)} />;
 }
 
 export function QueuePage({ route, vhost, name }: { route: Route; vhost: string; name: string }): JSX.Element {
   const path = pathOf("queues", vhost, name);
   const { data, error } = useLive<QueueDetails>(path, 2_000);
   const bindings = useLive<readonly Binding[]>(`${path}/bindings`, 10_000);
-  if (data === undefined) return <Trouble error={error} />;
+  if (data === undefined) return <Waiting error={error} />;
+  const settings = Object.entries(argumentsOf(data));
   const numbers: readonly (readonly [string, string])[] = [
     ["Ready", count(data.messages_ready)],
     ["Unacknowledged", count(data.messages_unacknowledged)],
@@ -89,7 +106,8 @@ export function QueuePage({ route, vhost, name }: { route: Route; vhost: string;
     <>
       <Trouble error={error} />
       <div class="tools">
-        <span>{features(data) || `${data.type} queue`}</span>
+        <span>{data.type} queue</span>
+        <Features queue={data} />
         <div class="actions end">
           <Publish vhost={vhost} exchange="amq.default" queue={name} />
           {data.type !== "stream" && (
@@ -126,13 +144,19 @@ export function QueuePage({ route, vhost, name }: { route: Route; vhost: string;
           linkToOrigin: (origin) => linkTo("queues", vhost, origin),
         }}
       />
+      <Delayed path={path} />
       <section>
         <div class="tools">
           <h2>Bindings</h2>
           <Bind vhost={vhost} queue={name} />
         </div>
         <Trouble error={bindings.error} />
-        <Table caption="Bindings" columns={bindingColumns(vhost)} items={bindings.data ?? []} none="There are none." />
+        <Table
+          caption="Bindings"
+          columns={bindingColumns(vhost)}
+          items={bindings.data ?? []}
+          none={noneOf(bindings, "There are none.")}
+        />
       </section>
       <section>
         <h2>Consumers</h2>
@@ -143,6 +167,12 @@ export function QueuePage({ route, vhost, name }: { route: Route; vhost: string;
           none="Nobody consumes this queue: its messages wait."
         />
       </section>
+      {settings.length > 0 && (
+        <section>
+          <h2>Arguments and policy</h2>
+          <Pairs pairs={settings} />
+        </section>
+      )}
     </>
   );
 }
@@ -168,6 +198,7 @@ function consumerColumns(vhost: string): readonly Column<Consumer>[] {
       title: "Connection",
       cell: ({ channel_details: { connection_name: name } }) => <ConnectionLink vhost={vhost} name={name} />,
     },
+    { title: "Unacknowledged", isNumber: true, cell: (consumer) => count(consumer.messages_unacknowledged) },
     { title: "Prefetch", isNumber: true, cell: ({ prefetch_count: most }) => (most === 0 ? "unlimited" : count(most)) },
     { title: "Acknowledges", cell: ({ ack_required: acknowledges }) => (acknowledges ? "yes" : "no") },
   ];

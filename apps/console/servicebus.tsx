@@ -8,7 +8,7 @@ import { useLive } from "./live.ts";
 import { filterOf, Messages, showOnly } from "./messages.tsx";
 import { linkTo, type Route } from "./route.ts";
 import { CreateEntity, EditEntity, EditRule, PROPERTIES_HINT, Send } from "./servicebus-actions.tsx";
-import { type Column, List, Pairs, Table, Totals, Trouble } from "./table.tsx";
+import { type Column, List, noneOf, Pairs, Table, Totals, Trouble, Waiting } from "./table.tsx";
 import { Remove } from "./topology-actions.tsx";
 import { count, plain } from "./words.ts";
 
@@ -86,7 +86,7 @@ const DEPTH = [
 export function EntityPage({ route, name }: { readonly route: Route; readonly name: string }): JSX.Element {
   const path = pathOf("servicebus", name);
   const { data, error } = useLive<EntityDetails>(path, 3_000);
-  if (data === undefined) return <Trouble error={error} />;
+  if (data === undefined) return <Waiting error={error} />;
   const { kind, properties } = data;
   const isTopic = kind === "topic";
   // An entity in a key's own namespace can be changed only with that key.
@@ -236,7 +236,12 @@ function Sessions({ route, path }: { readonly route: Route; readonly path: strin
     <section>
       <h2>Sessions</h2>
       <Trouble error={error} />
-      <Table caption="Sessions" columns={columns} items={data?.items ?? []} none="No session has messages or state." />
+      <Table
+        caption="Sessions"
+        columns={columns}
+        items={data?.items ?? []}
+        none={noneOf({ data, error }, "No session has messages or state.")}
+      />
       {data !== undefined && data.page_count > 1 && <p>These are the largest of {count(data.total_count)} sessions.</p>}
     </section>
   );

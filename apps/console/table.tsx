@@ -2,7 +2,7 @@
 import type { ComponentChildren, JSX } from "preact";
 import type { Page } from "./api.ts";
 import { useCapabilities } from "./capabilities.ts";
-import { useLive } from "./live.ts";
+import { type Live, useLive } from "./live.ts";
 import { change, type Route } from "./route.ts";
 import { plain } from "./words.ts";
 
@@ -160,7 +160,7 @@ export function List<T>({ route, path, what, columns, fields, none, one, childre
           </nav>
         )}
       </div>
-      <Trouble error={error} />
+      {data === undefined ? <Waiting error={error} /> : <Trouble error={error} />}
       {error !== undefined && query.has("page") && (
         <button type="button" onClick={() => turn(1)}>
           First page
@@ -185,6 +185,16 @@ export function Trouble({ error }: { readonly error: string | undefined }): JSX.
       {error}
     </p>
   );
+}
+
+/** Stands in for a view whose data has not arrived. */
+export function Waiting({ error }: { readonly error: string | undefined }): JSX.Element {
+  return error === undefined ? <p class="faint">Loading…</p> : <Trouble error={error} />;
+}
+
+/** The text of a table without rows, which is `none` only once its data has arrived. */
+export function noneOf({ data, error }: Pick<Live<unknown>, "data" | "error">, none: string): string {
+  return data !== undefined ? none : error === undefined ? "Loading…" : "Unknown.";
 }
 
 export function Totals({ totals }: { readonly totals: readonly (readonly [string, string])[] }): JSX.Element {

@@ -223,7 +223,7 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
     const page = await open("queues/%2F/dead", {}, http.url);
     await page.getByText("read-only").waitFor();
     await page.getByRole("button", { name: "rejected" }).waitFor();
-    expect(await page.getByRole("button").allInnerTexts()).toEqual(["Log out", "rejected", "Refresh"]);
+    expect(await page.getByRole("button").allInnerTexts()).toEqual(["Log out", "rejected", "Search", "Refresh"]);
     await page.close();
   });
 });
