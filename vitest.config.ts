@@ -1,5 +1,6 @@
 import { availableParallelism } from "node:os";
 import { defaultExclude, defineConfig } from "vitest/config";
+import { BaseSequencer, type TestSpecification } from "vitest/node";
 import { PATIENCE } from "./e2e/harness/patience.ts";
 
 // Tests read the packages' sources through the "@amqp/source" condition: no build is needed before them.
@@ -26,6 +27,23 @@ const RETRIED = [
   "e2e/docs/readme/commands.slow.test.ts",
 ];
 
+/** The torture test needs most of the machine. It runs after the other files, beside those that only build and have a low priority. */
+const LAST = [
+  "e2e/random/torture/torture.slow.test.ts",
+  "scripts/test/{install,packages,totals}.slow.test.ts",
+  "packages/*/test/pack.slow.test.ts",
+];
+
+/** Long files start first, so that no worker is left with one at the end. */
+const LONG = /(torture|overload|partitions|doors|differential|page|tools|attack-flood)\.slow/;
+
+class LongFirst extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const rank = ({ moduleId }: TestSpecification): number => (LONG.test(moduleId) ? 0 : 1);
+    return (await super.sort(files)).toSorted((one, other) => rank(one) - rank(other));
+  }
+}
+
 const slow = {
   globalSetup: "e2e/harness/shared-gateway.ts",
   maxWorkers: Math.max(4, availableParallelism()),
@@ -44,6 +62,7 @@ export default defineConfig({
     setupFiles: "e2e/harness/each-file.ts",
     // What a run has made of the sources, the next one takes.
     fsModuleCache: true,
+    sequence: { sequencer: LongFirst },
     projects: [
       {
         extends: true,
@@ -69,11 +88,22 @@ export default defineConfig({
       },
       {
         extends: true,
-        test: { ...slow, name: "slow", include: [SLOW], exclude: [...defaultExclude, ...RETRIED] },
+        test: { ...slow, name: "slow", include: [SLOW], exclude: [...defaultExclude, ...RETRIED, ...LAST] },
       },
       {
         extends: true,
         test: { ...slow, name: "slow-retried", include: RETRIED, retry: process.env.CI === undefined ? 0 : 1 },
+      },
+      {
+        extends: true,
+        test: {
+          name: "slow-last",
+          include: LAST,
+          setupFiles: "e2e/harness/low-priority.ts",
+          testTimeout: 8 * PATIENCE,
+          maxWorkers: 2,
+          sequence: { groupOrder: 2 },
+        },
       },
     ],
   },

@@ -12,7 +12,7 @@ import { step } from "./child.mjs";
 import { packageFolders } from "./workspace.mjs";
 
 /**
- * @param {...(pass: Function) => Promise<void>} groups the checks to run: `lint`, `types`, `published`
+ * @param {...(pass: Function) => Promise<void>} groups the checks to run side by side: `lint`, `types`, `reports`, `published`
  * @returns {Promise<number>} the exit code: 0 when every check passed
  */
 export async function check(env, ...groups) {
@@ -26,7 +26,7 @@ export async function check(env, ...groups) {
       console.error(`check: ${error.message}`);
     }
   };
-  for (const group of groups) await group(pass);
+  await Promise.all(groups.map((group) => group(pass)));
   console.log(failed.length === 0 ? "check: all passed" : `check: failed: ${failed.join(", ")}`);
   return failed.length === 0 ? 0 : 1;
 }
@@ -42,9 +42,12 @@ export async function types(pass) {
   await pass("tsc of the page", "pnpm", "exec", "tsc", "-p", "apps/console");
 }
 
-export async function published(pass) {
+export async function reports(pass) {
   await pass("exports", "node", "scripts/api-reports.mjs", "--check");
   await pass("licences", "node", "scripts/licenses.mjs");
+}
+
+export async function published(pass) {
   for (const folder of packageFolders()) {
     const path = fileURLToPath(folder);
     const name = basename(path);

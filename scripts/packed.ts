@@ -5,12 +5,21 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
+import { temporaryFolder } from "../e2e/harness/owned.ts";
 
 const ROOT = fileURLToPath(new URL("../", import.meta.url));
 const TSC = join(dirname(createRequire(import.meta.url).resolve("typescript/package.json")), "bin", "tsc");
-const STRICT = ["--strict", "--module", "nodenext", "--target", "es2023", "--noUncheckedIndexedAccess"];
+const STRICT = [
+  "--strict",
+  "--module",
+  "nodenext",
+  "--target",
+  "es2023",
+  "--noUncheckedIndexedAccess",
+  "--skipDefaultLibCheck",
+];
 const NODE_TYPES = ["--types", "node", "--typeRoots", join(ROOT, "node_modules/@types")];
 
 /** An example of a README: its code, and what the README says that it prints. */
@@ -28,12 +37,8 @@ export class Packed {
   constructor(source: string) {
     this.#source = source;
     this.folder = mkdtempSync(join(tmpdir(), "amqp-packed-"));
-    const tarballs = join(this.folder, "tarballs");
     const { folders, others } = needsOf(source);
-    for (const cwd of folders) {
-      execFileSync("pnpm", ["pack", "--pack-destination", tarballs], { cwd, stdio: "pipe" });
-    }
-    const packed = readdirSync(tarballs).map((tarball) => join(tarballs, tarball));
+    const packed = [...folders].map(tarballOf);
     writeFileSync(join(this.folder, "package.json"), JSON.stringify({ name: "alone", private: true, type: "module" }));
     const quiet = [others ? "--prefer-offline" : "--offline", "--ignore-scripts", "--no-audit", "--no-fund"];
     execFileSync("npm", ["install", ...quiet, ...packed], { cwd: this.folder, stdio: "pipe" });
@@ -74,6 +79,20 @@ export class Packed {
   #run(file: string): string {
     return execFileSync(process.execPath, [file], { cwd: this.folder, encoding: "utf8" });
   }
+}
+
+const tarballs: Map<string, string> = new Map();
+
+/** Packs each package once in this process. */
+function tarballOf(source: string): string {
+  const cwd = resolve(source);
+  const known = tarballs.get(cwd);
+  if (known !== undefined) return known;
+  const folder = temporaryFolder("amqp-tarball");
+  execFileSync("pnpm", ["pack", "--pack-destination", folder], { cwd, stdio: "pipe" });
+  const tarball = join(folder, ...readdirSync(folder));
+  tarballs.set(cwd, tarball);
+  return tarball;
 }
 
 interface Manifest {

@@ -5,7 +5,7 @@
  */
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { check, lint, published, types } from "./check.mjs";
+import { check, lint, published, reports, types } from "./check.mjs";
 import { root, run, stopWithParent } from "./child.mjs";
 import { natsServer } from "./nats-server.mjs";
 import { release } from "./release.mjs";
@@ -44,7 +44,7 @@ const verbs = {
   /** What CI refuses besides failing tests: format and lint, types, and packages that would publish broken. */
   async check({ env }) {
     await buildPackages(env);
-    return check(env, lint, types, published);
+    return check(env, lint, types, reports, published);
   },
 
   lint: ({ env }) => check(env, lint),

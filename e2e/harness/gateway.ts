@@ -1,6 +1,5 @@
 // The built product as a child process: what `npm start` runs, on free ports and a data folder of its own.
-// The suites of e2e/ use it wherever the behaviour of the whole counts (boot, crash, restart). Separate from target.ts,
-// which only asks "where is a broker to test".
+// The suites of e2e/ use it wherever the behaviour of the whole counts (boot, crash, restart).
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
@@ -139,7 +138,8 @@ function launch(options: GatewayOptions, dataDir: string): Launch {
   const flags = [...ports, "--data-dir", dataDir, ...(options.args ?? [])];
   const [program, ...first] = options.program ?? [process.execPath, BIN];
   const child = spawn(program, [...first, ...flags], {
-    env: { ...process.env, LOG_LEVEL: "debug", ...options.env },
+    // Gateways trust only the CAs that their test names. Loading a machine's bundle takes a tenth of a start.
+    env: { ...process.env, NODE_EXTRA_CA_CERTS: undefined, LOG_LEVEL: "debug", ...options.env },
     stdio: ["ignore", "pipe", "pipe"],
   });
   own(child);

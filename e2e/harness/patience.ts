@@ -6,13 +6,18 @@ import { setTimeout as sleep } from "node:timers/promises";
 /** Milliseconds that one wait may take. */
 export const PATIENCE = 120_000;
 
+const MIN_POLL_MS = 5;
+const MAX_POLL_MS = 50;
+
 /** Waits until the condition holds, and resolves with what it returned: anything but false. */
 export async function until<T>(condition: () => T | false | Promise<T | false>): Promise<T> {
-  const end = performance.now() + PATIENCE;
+  const start = performance.now();
   for (;;) {
     const value = await condition();
     if (value !== false) return value;
-    if (performance.now() > end) throw new Error(`not within ${PATIENCE} ms: ${condition}`);
-    await sleep(5);
+    const waited = performance.now() - start;
+    if (waited > PATIENCE) throw new Error(`not within ${PATIENCE} ms: ${condition}`);
+    // A condition may ask a server. Asked every 5 ms through a long wait, it takes the CPU from what it waits for.
+    await sleep(Math.min(MIN_POLL_MS + waited / 20, MAX_POLL_MS));
   }
 }

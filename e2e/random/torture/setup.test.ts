@@ -1,22 +1,10 @@
 // The drawing of setups, and the coverage of the seeds that CI runs.
 import { expect, it } from "vitest";
-import {
-  CI_SEEDS,
-  OWN_STREAM_SEED,
-  PARTITION_SEED,
-  PARTITION_SETUP,
-  SERVICE_BUS_CI_SEEDS,
-  SERVICE_BUS_PARTITION_SEED,
-} from "./seeds.ts";
+import { CI_RUNS } from "./seeds.ts";
 import { DIMENSIONS, describeSetup, drawSetup, SERVICE_BUS_DIMENSIONS, type Setup } from "./setup.ts";
 
-const setups = Object.values(CI_SEEDS)
-  .flat()
-  .map((seed) => drawSetup(DIMENSIONS, { seed }))
-  .concat(
-    drawSetup(DIMENSIONS, { seed: PARTITION_SEED, servers: 3, set: PARTITION_SETUP }),
-    drawSetup(DIMENSIONS, { seed: OWN_STREAM_SEED, servers: 3 }),
-  );
+const setups = CI_RUNS.amqp.map((run) => drawSetup(DIMENSIONS, run));
+const serviceBusSetups = CI_RUNS.serviceBus.map((run) => drawSetup(SERVICE_BUS_DIMENSIONS, run));
 
 it.each(Object.keys(DIMENSIONS) as (keyof Setup)[])("CI covers the dimension %s", (name) => {
   // Counts are covered by the thresholds that they exceed: for queues, the page sizes.
@@ -26,14 +14,12 @@ it.each(Object.keys(DIMENSIONS) as (keyof Setup)[])("CI covers the dimension %s"
 });
 
 it.each(["namespace", "settle", "storage", "outage"] as const)("CI covers Service Bus's dimension %s", (name) => {
-  const drawn = SERVICE_BUS_CI_SEEDS.map((seed) => drawSetup(SERVICE_BUS_DIMENSIONS, { seed })[name]);
+  const drawn = serviceBusSetups.map((setup) => setup[name]);
   expect(new Set(drawn)).toEqual(new Set(SERVICE_BUS_DIMENSIONS[name]));
 });
 
 it("CI covers Service Bus under partitions", () => {
-  expect(drawSetup(SERVICE_BUS_DIMENSIONS, { seed: SERVICE_BUS_PARTITION_SEED, servers: 3 }).serverFault).toBe(
-    "partition",
-  );
+  expect(serviceBusSetups.map(({ serverFault }) => serverFault)).toContain("partition");
 });
 
 it("a setup survives a new dimension, and its description reproduces it", () => {

@@ -1,5 +1,77 @@
-// Torture runs in which gateways and nats-server are killed, suspended and restarted.
-import { CI_SEEDS } from "./seeds.ts";
-import { testSeeds } from "./suite.ts";
+// All torture runs, one at a time: their clients do not slow down with the broker, so two runs at once starve each other.
+// AMQP_TORTURE_SEED is added to every seed and adds the long runs. AMQP_TORTURE_SECONDS replaces the durations.
+import { afterEach, expect, it } from "vitest";
+import { releaseAll } from "../../harness/owned.ts";
+import { PATIENCE } from "../../harness/patience.ts";
+import { whyNoDisk } from "../../harness/power-cut.ts";
+import { missingWork } from "./coverage.ts";
+import { tortureProfile } from "./profile/run.ts";
+import { report, torture } from "./run.ts";
+import { argumentsOf, type RunOptions } from "./schedule.ts";
+import { CI_RUNS, LONG_RUNS, PROFILE_RUNS } from "./seeds.ts";
+import { tortureServiceBus } from "./servicebus/run.ts";
+import { DIMENSIONS, drawSetup, SERVICE_BUS_DIMENSIONS } from "./setup.ts";
+import { whyUnsupported } from "./storage.ts";
 
-testSeeds(CI_SEEDS.processFaults, 30);
+const { AMQP_TORTURE_SEED: offset, AMQP_TORTURE_SECONDS: seconds } = process.env;
+const lists = offset === undefined ? [CI_RUNS] : [CI_RUNS, LONG_RUNS];
+
+afterEach(releaseAll);
+
+function testRuns<Run extends RunOptions>(
+  name: string,
+  runs: readonly Run[],
+  whySkipped: (options: Run) => Promise<string | undefined>,
+  test: (options: Run) => Promise<void>,
+): void {
+  for (const run of runs) {
+    const options = { ...run, seed: run.seed + Number(offset ?? 0), seconds: Number(seconds ?? run.seconds) };
+    const timeout = 2 * options.seconds * 1_000 + 4 * PATIENCE;
+    it(`keeps every law of ${name} with ${argumentsOf(options)}`, { timeout }, async ({ skip }) => {
+      const reason = await whySkipped(options);
+      skip(reason !== undefined, reason);
+      await test(options);
+    });
+  }
+}
+
+testRuns(
+  "AMQP",
+  lists.flatMap(({ amqp }) => amqp),
+  (options) => whyUnsupported(drawSetup(DIMENSIONS, options)),
+  async (options) => {
+    const setup = drawSetup(DIMENSIONS, options);
+    const result = await torture(options);
+    expect(result.violations.length, report(options, result)).toBe(0);
+
+    // A run in which nothing happened says nothing.
+    const { history } = result;
+    expect(missingWork(history, setup, options.seconds)).toEqual([]);
+    expect(history.storageFailure !== undefined).toBe(setup.storage !== "none");
+    expect(history.drained.size).toBeGreaterThan(setup.parkedQueues);
+    expect(history.faults.length).toBeGreaterThan(0);
+    if (setup.nativeReader) expect(history.reading?.trims).toBeGreaterThan(0);
+  },
+);
+
+testRuns(
+  "Service Bus",
+  lists.flatMap(({ serviceBus }) => serviceBus),
+  (options) => whyUnsupported(drawSetup(SERVICE_BUS_DIMENSIONS, options)),
+  async (options) => {
+    const { violations, summary } = await tortureServiceBus(options);
+    const command = `node e2e/random/torture/servicebus/main.ts ${argumentsOf(options)}`;
+    expect(violations.slice(0, 20), `${summary}\n${command}`).toEqual([]);
+  },
+);
+
+testRuns(
+  "the RabbitMQ profile",
+  PROFILE_RUNS,
+  async ({ set }) => (set?.includes("power-cut") ? await whyNoDisk() : undefined),
+  async (options) => {
+    const { violations, summary } = await tortureProfile(options, options.scenarios);
+    const command = `node e2e/random/torture/profile/main.ts ${argumentsOf(options)}`;
+    expect(violations.slice(0, 20), `${summary}\n${command}`).toEqual([]);
+  },
+);

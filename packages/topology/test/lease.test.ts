@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { until } from "../../../e2e/harness/patience.ts";
 import type { Bucket } from "../src/bucket.ts";
 import { Lease } from "../src/lease.ts";
@@ -14,11 +14,13 @@ function held(lease: Lease | "conflict"): Lease {
   return lease;
 }
 
-describe("Lease", () => {
+// NATS expires a lease's key by its own clock, so these tests take real time. They run side by side, each with its own key.
+describe.concurrent("Lease", () => {
   let server: NatsServer;
   let bucket: Bucket;
   let watching: Topology;
-  let seen: (string | boolean)[] = [];
+  const seen: string[] = [];
+  const seenOf = (id: string) => seen.filter((event) => event.startsWith(`${id} `));
 
   beforeAll(async () => {
     server = await NatsServer.start();
@@ -29,12 +31,9 @@ describe("Lease", () => {
     watching = await Topology.open(await openBucket(await server.connect()), { root: "amqp", lost });
     watching.listen({
       queueChanged: () => {},
-      replicaChanged: (id, alive, isReleased) => seen.push(id, alive ? "alive" : isReleased ? "released" : "expired"),
+      replicaChanged: (id, alive, isReleased) =>
+        seen.push(`${id} ${alive ? "alive" : isReleased ? "released" : "expired"}`),
     });
-  });
-  beforeEach(async () => {
-    await watching.sync();
-    seen = [];
   });
   afterAll(async () => {
     await watching.close();
@@ -54,8 +53,8 @@ describe("Lease", () => {
     expect(lease.held()).toBe(false);
     await released;
     await watching.sync();
-    expect(watching.replicas().size).toBe(0);
-    expect(seen).toEqual(["a", "alive", "a", "released"]);
+    expect(watching.replicas().has("a")).toBe(false);
+    expect(seenOf("a")).toEqual(["a alive", "a released"]);
     expect(lapsed).toBe(0);
     await lease.release();
     const again = held(await Lease.take(bucket, "r.a", { id: "a2" }, { ttl: 1_000, lapsed: () => {} }));
@@ -75,7 +74,7 @@ describe("Lease", () => {
     }
     expect(lapsed).toBe(1);
     await until(() => !watching.replicas().has("c"));
-    expect(seen).toEqual(["c", "alive", "c", "expired"]);
+    expect(seenOf("c")).toEqual(["c alive", "c expired"]);
     expect(lapsed).toBe(1);
   });
 
@@ -150,7 +149,9 @@ describe("Lease", () => {
     await expect(Lease.take(bucket, "r.g", {}, { ttl: 5_001, lapsed })).rejects.toThrow(RangeError);
   });
 
-  it("outlives a restart of the server that is shorter than it, and not one that is longer", async () => {
+  it("outlives a restart of the server that is shorter than it, and not one that is longer", {
+    concurrent: false,
+  }, async () => {
     let lapsed = 0;
     const take = async (): Promise<Lease> =>
       held(await Lease.take(bucket, "r.h", { id: "h" }, { ttl: 4_000, lapsed: () => lapsed++ }));
