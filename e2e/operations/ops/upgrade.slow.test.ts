@@ -1,10 +1,11 @@
 // A rolling upgrade as Kubernetes makes it: a new gateway is ready before an old one stops, behind HAProxy, which goes by
 // /readyz. Clients that connect again, as their libraries do by themselves, lose nothing.
+// AMQP_UPGRADE_FROM names the `amqp-gateway.js` of a release for the old gateways, as `.ci/long` does. Otherwise they are this build too.
 import { setTimeout as sleep } from "node:timers/promises";
 import { findFreePort } from "@amqp/broker/internal";
 import { Connection } from "rabbitmq-client";
 import { afterAll, expect, it } from "vitest";
-import { type Gateway, startGateway } from "../../harness/gateway.ts";
+import { BIN, type Gateway, startGateway } from "../../harness/gateway.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { missingHaproxy, startHaproxy } from "./haproxy.ts";
@@ -26,13 +27,13 @@ it.skipIf(missingHaproxy())("loses no message while two gateways are replaced un
       ops: await findFreePort("127.0.0.1"),
     })),
   );
-  const start = async ({ port, ops }: (typeof places)[number]): Promise<Gateway> => {
+  const start = async ({ port, ops }: (typeof places)[number], file: string = BIN): Promise<Gateway> => {
     const args = ["--port", `${port}`, "--ops-port", `${ops}`, "--trusted-proxies", "127.0.0.1"];
-    const gateway = await startGateway({ env: { NATS_URL: nats.url }, args });
+    const gateway = await startGateway({ env: { NATS_URL: nats.url }, args, program: [process.execPath, file] });
     await expect.poll(async () => (await ask(ops, "/readyz")).status).toBe(200);
     return gateway;
   };
-  const gateways = await Promise.all(places.slice(0, 2).map(start));
+  const gateways = await Promise.all(places.slice(0, 2).map((place) => start(place, process.env.AMQP_UPGRADE_FROM)));
   const port = await startHaproxy([
     "option httpchk GET /readyz",
     "default-server check inter 100 send-proxy-v2",
