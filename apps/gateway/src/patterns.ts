@@ -1,28 +1,17 @@
 /**
- * Matches names against users' regular expressions. An expression can run forever, and only another thread can be stopped, so
- * they run in a worker, one request at a time, and block neither clients nor this process's leases.
+ * Matches names against users' regular expressions, one request at a time. An expression can run until its time limit and blocks
+ * the process meanwhile, so a pause in proportion follows each one.
  */
-import { Worker } from "node:worker_threads";
+import { setTimeout as sleep } from "node:timers/promises";
+import { allMatches } from "@amqp/broker/internal";
 
 export interface Pattern {
   readonly source: string;
   readonly flags: string;
 }
 
-/** The time limit for matching all patterns of a request against all names. */
-const MATCH_TIMEOUT_MS = 500;
-
-const WORKER_SOURCE = `
-  const { parentPort, workerData: { patterns, names } } = require("node:worker_threads");
-  parentPort.postMessage(patterns.map(({ source, flags }) => {
-    try {
-      const pattern = new RegExp(source, flags);
-      return names.filter((name) => pattern.test(name));
-    } catch {
-      return undefined;
-    }
-  }));
-`;
+/** Matching takes at most a fifth of the time. */
+const PAUSE_RATIO = 4;
 
 /** Further requests are refused, since they would wait too long. */
 const MAX_WAITING_REQUESTS = 20;
@@ -46,20 +35,21 @@ async function run(
   patterns: readonly Pattern[],
   names: readonly string[],
 ): Promise<readonly (ReadonlySet<string> | undefined)[] | undefined> {
-  const worker = new Worker(WORKER_SOURCE, { eval: true, workerData: { patterns, names } });
-  let timer: NodeJS.Timeout | undefined;
+  const found: (ReadonlySet<string> | undefined)[] = [];
+  for (const pattern of patterns.map(compile)) {
+    const start = performance.now();
+    const matched = pattern && allMatches(pattern, names);
+    await sleep((performance.now() - start) * PAUSE_RATIO);
+    if (pattern !== undefined && matched === undefined) return undefined;
+    found.push(matched && new Set(matched));
+  }
+  return found;
+}
+
+function compile({ source, flags }: Pattern): RegExp | undefined {
   try {
-    return await new Promise((resolve, reject) => {
-      worker.once("online", () => {
-        timer = setTimeout(resolve, MATCH_TIMEOUT_MS, undefined);
-      });
-      worker.once("error", reject);
-      worker.once("message", (matched: readonly (readonly string[] | undefined)[]) =>
-        resolve(matched.map((each) => each && new Set(each))),
-      );
-    });
-  } finally {
-    clearTimeout(timer);
-    await worker.terminate();
+    return new RegExp(source, flags);
+  } catch {
+    return undefined;
   }
 }

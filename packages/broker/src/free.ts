@@ -5,10 +5,11 @@
  * that was half of the gateway's CPU time (docs/operators/performance.md). So the buffers of large messages are freed
  * explicitly.
  */
-import type { PublishOutcome, PublishSink } from "./core/ports/jetstream.ts";
+import type { PublishSink } from "./core/ports/jetstream.ts";
+import { SinkWrapper } from "./core/ports/sink-wrapper.ts";
 
 /** In bytes. Smaller buffers are not worth freeing, and Node carves some of them from shared pools. */
-export const LEAST_FREED: number = 40 * 1024;
+export const MIN_FREED_BYTES: number = 40 * 1024;
 
 /**
  * Frees a buffer that nobody reads any more: a chunk of a socket, or the payload of a frame that came in several chunks.
@@ -16,31 +17,15 @@ export const LEAST_FREED: number = 40 * 1024;
  */
 export function free({ buffer, byteOffset, byteLength }: Uint8Array): void {
   // The octet that ends a frame is gathered with its payload.
-  if (byteLength < LEAST_FREED || byteOffset > 0 || buffer.byteLength > byteLength + 1) return;
+  if (byteLength < MIN_FREED_BYTES || byteOffset > 0 || buffer.byteLength > byteLength + 1) return;
   if (buffer instanceof ArrayBuffer) buffer.transfer(0);
 }
 
 /** Frees a published message's buffers once it is stored. Not for replies, which are reported as stored while still being sent. */
-export class Freeing implements PublishSink {
-  readonly #sink: PublishSink;
-  readonly #published: readonly Uint8Array[];
-
-  constructor(sink: PublishSink, published: readonly Uint8Array[]) {
-    this.#sink = sink;
-    this.#published = published;
-  }
-
-  get publisher(): unknown {
-    return this.#sink.publisher ?? this.#sink;
-  }
-
-  get blocksWhenFull(): boolean | undefined {
-    return this.#sink.blocksWhenFull;
-  }
-
-  published(tag: number, outcome: PublishOutcome, subject?: string): void {
-    // Otherwise it may still be on its way to NATS.
-    if (outcome === "stored") this.#published.forEach(free);
-    this.#sink.published(tag, outcome, subject);
-  }
+export function freeing(sink: PublishSink, buffers: readonly Uint8Array[]): PublishSink {
+  return new SinkWrapper(sink, (tag, outcome, subject) => {
+    // Otherwise the message may still be on its way to NATS.
+    if (outcome === "stored") buffers.forEach(free);
+    sink.published(tag, outcome, subject);
+  });
 }

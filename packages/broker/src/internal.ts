@@ -2,6 +2,8 @@
  * `@amqp/broker/internal`: what the gateway needs beyond the public API. Any release may change or remove these names, so the
  * gateway depends on the broker of exactly its own version.
  */
+
+export { apiPrefix, type StreamApi, type StreamLeadership, streamApi } from "@amqp/topology";
 export {
   type AuthenticatedUser,
   type Authenticator,
@@ -46,6 +48,7 @@ export type {
   WaitingMessage,
 } from "./core/monitoring/reports.ts";
 export { checkSettingsChange, isPlacementKey, type PolicyKind, type SettingsChange } from "./core/policies/changes.ts";
+export { allMatches } from "./core/policies/patterns.ts";
 export type { Credit, CreditWaiter } from "./core/ports/credit.ts";
 export type { PublishSink } from "./core/ports/jetstream.ts";
 export type { MessageContent } from "./core/ports/message.ts";
@@ -108,16 +111,17 @@ export {
 } from "./message/explorer.ts";
 export type { JsonObject } from "./message/json.ts";
 export { versionRisks } from "./nats/api/servers.ts";
+export { findMessage, LIST_TIMEOUT_MS, type StreamList, streamNames } from "./nats/api/streams.ts";
 export { hasSpareSubscriptions } from "./nats/connection/subscription-limit.ts";
 export { type InspectOptions, inspectStorage, type StorageReport } from "./nats/provision/deployment.ts";
 export { WINDOW_OCTETS as UNCONFIRMED_OCTETS } from "./nats/publish/in-flight.ts";
-export { listDeploymentStreams, type StreamList } from "./nats/stream/deployment-streams.ts";
+export { deploymentStreams, listDeploymentStreams } from "./nats/stream/deployment-streams.ts";
 export { limitIn } from "./nats-limits.ts";
 export { isRefusal, type Refusal } from "./refusals.ts";
 export type { Protocol, ProtocolConnection, Services, SharedProtocol } from "./server/protocol.ts";
 export { type Network, parseNetwork } from "./server/proxy-protocol.ts";
 export { findFreePort } from "./server/server.ts";
-export { LINGER, type Transport } from "./server/transport.ts";
+export { CLOSE_LINGER_MS, CLOSE_LINGER_MS as LINGER, type Transport } from "./server/transport.ts";
 export {
   type AdministeredEntity,
   AdministrationError,
@@ -138,4 +142,5 @@ export type { LockAction } from "./servicebus/nats/announcements.ts";
 export { RestError } from "./servicebus/rest/errors.ts";
 export type { RestMessage, RestValue } from "./servicebus/rest/message.ts";
 export type { RestMessaging } from "./servicebus/rest/messaging.ts";
+export { forEachConcurrently } from "./util/concurrently.ts";
 export { type JsonFile, parseJsonFile } from "./util/json-file.ts";

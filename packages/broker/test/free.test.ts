@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { free, LEAST_FREED } from "../src/free.ts";
+import { free, MIN_FREED_BYTES } from "../src/free.ts";
 
 test("frees large buffers, and leaves alone what may share its memory with others", () => {
-  const size = LEAST_FREED;
+  const size = MIN_FREED_BYTES;
   const whole = Buffer.allocUnsafeSlow(size);
   const payload = Buffer.allocUnsafeSlow(size + 1).subarray(0, size);
   const small = Buffer.allocUnsafeSlow(size - 1);

@@ -47,7 +47,7 @@ export {
   TENANT_STREAM_KEY,
 } from "./keys.ts";
 export { Lease, type LeaseOptions } from "./lease.ts";
-export { type SendRequest, type StreamApi, streamApi } from "./nats/api.ts";
+export { apiPrefix, type SendRequest, type StreamApi, streamApi } from "./nats/api.ts";
 export { DEPOSED_LEADER_MS, hasQuorum, mayHaveDeposedLeader, type StreamLeadership } from "./nats/quorum.ts";
 export { type BucketOptions, openBucket } from "./nats.ts";
 export { bucketSpec } from "./provision/bucket-spec.ts";

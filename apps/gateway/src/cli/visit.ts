@@ -238,10 +238,7 @@ export async function stoppable(work: (signal: AbortSignal) => Promise<void>): P
 async function untilInterrupted<T>(work: Promise<T>): Promise<T> {
   // The work may fail later, when the broker is closed.
   work.catch(() => undefined);
-  let fail: (error: Error) => void = () => undefined;
-  const interrupted = new Promise<never>((_, reject) => {
-    fail = reject;
-  });
+  const { promise: interrupted, reject: fail } = Promise.withResolvers<never>();
   const interrupt = (signal: keyof typeof SIGNALS): void => {
     const error = new Interrupted(signal);
     if (stopping === undefined) fail(error);

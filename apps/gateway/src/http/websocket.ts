@@ -3,7 +3,7 @@
  * subprotocol AMQPWSB10, others for `amqp` or for none; the path does not matter.
  */
 import type { IncomingMessage } from "node:http";
-import { LINGER, type Protocol, type Transport } from "@amqp/broker/internal";
+import { CLOSE_LINGER_MS, type Protocol, type Transport } from "@amqp/broker/internal";
 import { type WebSocket, WebSocketServer } from "ws";
 import type { HttpConnection } from "./connection.ts";
 import { STATUS_CODES } from "./node-http.ts";
@@ -101,7 +101,7 @@ class WebSocketTransport implements Transport {
     const socket = this.#socket;
     socket.resume(); // so that the peer's end is seen
     socket.close();
-    const timer = setTimeout(() => socket.terminate(), LINGER);
+    const timer = setTimeout(() => socket.terminate(), CLOSE_LINGER_MS);
     timer.unref();
     socket.once("close", () => clearTimeout(timer));
   }

@@ -3,11 +3,13 @@
  * and tries permissions with requests that change nothing.
  */
 import {
+  apiPrefix,
+  deploymentStreams,
   hasSpareSubscriptions,
   type InspectOptions,
   inspectStorage,
-  listDeploymentStreams,
-  type StreamList,
+  LIST_TIMEOUT_MS,
+  streamApi,
   versionRisks,
 } from "@amqp/broker/internal";
 import { jetstreamManager, type StreamInfo } from "@nats-io/jetstream";
@@ -33,8 +35,6 @@ export interface Checked extends Omit<InspectOptions, "domain"> {
 const LEASE_BYTES = 1_024;
 const MIN_SUBSCRIPTIONS = 20;
 const AMPLE_SUBSCRIPTIONS = 500;
-/** A cluster waits four seconds for a stream without a leader before it answers a list. */
-const LIST_TIMEOUT_MS = 6_000;
 
 /** Records its findings, and resolves to whether a broker already exists. */
 export async function checkNats(connection: NatsConnection, checked: Checked, note: Note): Promise<boolean> {
@@ -65,7 +65,7 @@ async function checkPermissions(
   // No subject ever has this sequence, so that nothing is stored.
   block.set("Nats-Expected-Last-Subject-Sequence", "18446744073709551615");
   const isClustered = connection.info?.cluster !== undefined;
-  const api = apiPrefix(nats);
+  const api = apiPrefix(nats.domain);
   const written = [
     "amqp.$check",
     `${api}.STREAM.INFO.${stream}`,
@@ -135,7 +135,7 @@ async function checkStreams(connection: NatsConnection, checked: Checked, note: 
     note(state, "JetStream", "the account's storage is nearly full: consume messages, or raise its max_file");
   }
   const reports = await inspectStorage(connection, { ...checked, domain: nats.domain });
-  const all = await listDeploymentStreams<StreamInfo>(checked, (offset) => listStreams(connection, nats, offset));
+  const all = await deploymentStreams<StreamInfo>(streamApi(connection, nats.domain, LIST_TIMEOUT_MS), checked);
   for (const { stream: name, exists, refusal, warnings } of reports) {
     const isBucket = name === `KV_${bucket}`;
     const what = isBucket ? bucket : name;
@@ -151,23 +151,6 @@ async function checkStreams(connection: NatsConnection, checked: Checked, note: 
       noteUsage(connection, all, name, false, (state, text) => note(state, name, text));
   }
   return reports.slice(0, 2).every(({ exists }) => exists);
-}
-
-/** The NATS client's own list omits the streams that do not answer. */
-async function listStreams(
-  connection: NatsConnection,
-  nats: Checked["nats"],
-  offset: number,
-): Promise<StreamList<StreamInfo>> {
-  const options = { timeout: LIST_TIMEOUT_MS };
-  const reply = await connection.request(`${apiPrefix(nats)}.STREAM.LIST`, JSON.stringify({ offset }), options);
-  const page = reply.json<StreamList<StreamInfo> & { readonly error?: { readonly description: string } }>();
-  if (page.error !== undefined) throw new Error(page.error.description);
-  return page;
-}
-
-function apiPrefix({ domain }: Checked["nats"]): string {
-  return domain === undefined ? "$JS.API" : `$JS.${domain}.API`;
 }
 
 function noteUsage(

@@ -8,7 +8,7 @@ import { fields, type Open, SaslCode, type Value } from "@amqp/codec10";
 import { type CloseEvent, Engine, type ErrorInput, type Event, type Link, type SaslInitEvent } from "@amqp/engine10";
 import type { Credentials } from "../auth/authenticator.ts";
 import type { Credit } from "../core/ports/credit.ts";
-import { BATCH_MAX } from "../core/ports/jetstream.ts";
+import { MAX_TRANSACTION_MESSAGES } from "../core/ports/jetstream.ts";
 import type { Client, VirtualHost } from "../core/ports/virtual-host.ts";
 import { toRefusal } from "../nats-limits.ts";
 import { type Refusal, refuse } from "../refusals.ts";
@@ -112,7 +112,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
             ),
       limits.transactionTimeout,
       () => services.log.warn(this.#fields(), "a transaction was idle for too long, and rolled back"),
-      BATCH_MAX,
+      MAX_TRANSACTION_MESSAGES,
     );
     const isAnonymous =
       authenticator.acceptsAnonymous === true || (nodes !== undefined && authenticator.serviceBusHost !== undefined);

@@ -118,13 +118,13 @@ export interface Tenant extends Resource {
 }
 
 /** Milliseconds for which a virtual host stays open after its last connection. */
-export const LINGER = 30_000;
+export const TENANT_LINGER_MS = 30_000;
 
 export class JwtAuthenticator implements Authenticator {
   readonly #tokens: Tokens;
   readonly #open: (namespace: Namespace) => Promise<Tenant>;
   readonly #health: Health;
-  readonly #tenants: RefCounted<Tenant> = new RefCounted<Tenant>(LINGER);
+  readonly #tenants: RefCounted<Tenant> = new RefCounted<Tenant>(TENANT_LINGER_MS);
 
   /** `open` opens the virtual host of an organisation; `health` is that of NATS, whichever tenants there are. */
   constructor(tokens: Tokens, open: (namespace: Namespace) => Promise<Tenant>, health: Health) {

@@ -2,7 +2,7 @@
 import type { FindVirtualHost } from "../auth/anonymous.ts";
 import type { LocalVirtualHost } from "../core/host/local-virtual-host.ts";
 import type { Log } from "../logger.ts";
-import { TaskStatus } from "../util/background.ts";
+import { openEventually } from "../util/tenant-opening.ts";
 import type { OtherVirtualHosts } from "./open-management.ts";
 
 const FOLLOW_INTERVAL_MS = 1_000;
@@ -16,29 +16,18 @@ export function withCreated(
 ): OtherVirtualHosts {
   const open = async (name: string): Promise<Awaited<ReturnType<FindVirtualHost>>> =>
     await (configured.find(name) ?? onDemand.find(name));
-  const held = new Map<string, ReturnType<typeof open>>();
-  const statuses = new Map<string, TaskStatus>();
+  const held = new Map<string, { readonly attempts: AbortController; readonly opening: ReturnType<typeof open> }>();
   const timer = setInterval(() => {
     const listed = new Set(root.settings.vhosts);
     for (const name of listed) {
-      const failed = (err: unknown): undefined => {
-        if (!held.delete(name)) return;
-        const task = {
-          name: "vhost-open",
-          failure: "a virtual host could not be opened",
-          fields: { vhost: name },
-          log,
-        };
-        const status = statuses.get(name) ?? new TaskStatus(task);
-        statuses.set(name, status);
-        status.failed(err);
-      };
-      if (!held.has(name)) held.set(name, open(name).catch(failed));
+      if (held.has(name)) continue;
+      const attempts = new AbortController();
+      held.set(name, { attempts, opening: openEventually("vhost", name, { log, signal: attempts.signal }, open) });
     }
-    for (const name of statuses.keys()) if (!listed.has(name)) statuses.delete(name);
-    for (const [name, opening] of held) {
+    for (const [name, { attempts, opening }] of held) {
       if (listed.has(name)) continue;
       held.delete(name);
+      attempts.abort();
       void opening.then((reference) => reference?.leave());
     }
   }, FOLLOW_INTERVAL_MS).unref();
@@ -47,7 +36,7 @@ export function withCreated(
     find: (name) => (root.settings.vhosts.includes(name) ? open(name) : configured.find(name)),
     close: async () => {
       clearInterval(timer);
-      held.clear();
+      for (const { attempts } of held.values()) attempts.abort();
       await Promise.all([...new Set([configured, onDemand])].map((hosts) => hosts.close()));
     },
   };

@@ -11,7 +11,7 @@ import { NatsPermissions } from "../nats/logins/permissions.ts";
 import { StorageRolledBack } from "../nats/stream/rollback.ts";
 import { atMost } from "../util/at-most.ts";
 import { Monitored } from "./monitor.ts";
-import { type BrokerOptions, createLostSignal, type RunningBroker, toRunningBroker, withBootError } from "./open.ts";
+import { type BrokerOptions, type RunningBroker, toRunningBroker, withBootError } from "./open.ts";
 import { openLogin } from "./open-login.ts";
 import type { VirtualHosts } from "./open-management.ts";
 import { openStorage } from "./open-storage.ts";
@@ -88,7 +88,7 @@ export async function openAccounts(given: AccountsOptions): Promise<RunningBroke
     },
   };
   // An account that is lost is opened again: the broker goes on.
-  const { lost } = createLostSignal();
+  const { promise: lost } = Promise.withResolvers<Error>();
   return toRunningBroker({
     authenticator,
     log,

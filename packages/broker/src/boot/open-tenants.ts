@@ -1,7 +1,7 @@
 /** Opens the virtual hosts beside `/`: each on its part of the shared stream, or on a stream and connections of its own. */
 import { TENANT_STREAM_KEY } from "@amqp/topology";
 import { toName } from "@amqp/translator";
-import { LINGER, type Tenant } from "../auth/jwt.ts";
+import { TENANT_LINGER_MS, type Tenant } from "../auth/jwt.ts";
 import { RefCounted } from "../auth/ref-counted.ts";
 import type { LocalVirtualHost } from "../core/host/local-virtual-host.ts";
 import { type Namespace, toNamespace, withOwnStream } from "../core/storage/namespace.ts";
@@ -9,7 +9,8 @@ import { childLogger } from "../logger.ts";
 import { BootError, retryUnanswered } from "../nats/api/api.ts";
 import { type Placement, type Tenancy, type TenantStream, tenantStreamName } from "../nats/provision/placement.ts";
 import { atMost } from "../util/at-most.ts";
-import { untilDone } from "../util/background.ts";
+import { forEachConcurrently } from "../util/concurrently.ts";
+import { BOOT_WAIT_MS, openEventually } from "../util/tenant-opening.ts";
 import type { OtherVirtualHosts } from "./open-management.ts";
 import { connectTenant, openStorage } from "./open-storage.ts";
 import {
@@ -35,10 +36,7 @@ export interface TenantsOptions {
   lose(error: Error): void;
 }
 
-/** How long a configured virtual host may delay the start. After that, its stream affects only its own clients. */
-const BOOT_WAIT_MS = 5_000;
 const OPEN_CONCURRENCY = 8;
-const REOPEN_DELAY_MS = 1_000;
 
 export class Tenants {
   readonly #options: TenantsOptions;
@@ -59,7 +57,7 @@ export class Tenants {
 
   /** Virtual hosts of any name, each open while it is in use. */
   any(): OtherVirtualHosts {
-    const opened = new RefCounted<OpenTenant>(LINGER);
+    const opened = new RefCounted<OpenTenant>(TENANT_LINGER_MS);
     return {
       names: () => this.names(opened.keys),
       find: (name) => {
@@ -91,18 +89,12 @@ export class Tenants {
       const opening = Promise.resolve(find(vhost));
       opening.catch((error: unknown) => {
         failure = error;
-        const task = { name: "vhost-open", failure: "a virtual host could not be opened", fields: { vhost } };
-        const retries = { delayMs: REOPEN_DELAY_MS, signal: closed.signal, log: broker.log };
-        void untilDone({ ...task, ...retries }, async () => await find(vhost));
+        void openEventually("vhost", vhost, { log: broker.log, signal: closed.signal }, async () => await find(vhost));
       });
       await atMost(BOOT_WAIT_MS, opening);
       if (failure !== undefined) throw failure;
     };
-    const waiting = names.values();
-    const worker = async (): Promise<void> => {
-      for (const name of waiting) await hold(name);
-    };
-    await closeOnFailure(Promise.all(Array.from({ length: OPEN_CONCURRENCY }, worker)), hosts);
+    await closeOnFailure(forEachConcurrently(names, OPEN_CONCURRENCY, hold), hosts);
     return hosts;
   }
 

@@ -98,7 +98,7 @@ export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
   if (options.tenantStreams !== undefined && options.connect === undefined)
     throw new BootError("the option tenantStreams needs the option connect");
   const tokens = wanted.kind === "jwt" ? new Tokens(await openKeys(wanted.keys, { log }), wanted) : undefined;
-  const { lost, lose } = createLostSignal();
+  const { promise: lost, resolve: lose } = Promise.withResolvers<Error>();
   const monitored = new Monitored();
   const storage = await openStorage(options, options, log, lose, { vhost: "/", monitored });
   const { virtualHost } = storage;
@@ -304,13 +304,4 @@ function toBootError(error: JetStreamFailure): BootError {
   const what = error instanceof Error ? error.message : "JetStream does not answer";
   const remedy = "see the log of the replica that leads, and whether NATS answers within a second; then start again";
   return new BootError(`${what}: ${remedy}`, { cause: error });
-}
-
-/** A promise of why the broker cannot go on, and the function that resolves it. */
-export function createLostSignal(): { readonly lost: Promise<Error>; readonly lose: (error: Error) => void } {
-  let lose: (error: Error) => void = () => undefined;
-  const lost = new Promise<Error>((resolve) => {
-    lose = resolve;
-  });
-  return { lost, lose };
 }

@@ -11,7 +11,6 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Account, KnownAccount } from "../auth/nats.ts";
 import type { JetStreamListeners } from "../core/host/health.ts";
 import type { Log } from "../logger.ts";
-import { createLostSignal } from "./open.ts";
 import type { OpenVirtualHost } from "./open-virtual-host.ts";
 
 /** An account while it is being served. */
@@ -46,11 +45,9 @@ export class ServedAccount implements KnownAccount {
 
   constructor(options: ServedAccountOptions) {
     this.#options = options;
-    let tried: (failure?: unknown) => void = () => undefined;
-    this.tried = new Promise((resolve) => {
-      tried = resolve;
-    });
-    this.#served = this.#serve(tried);
+    const { promise, resolve } = Promise.withResolvers<unknown>();
+    this.tried = promise;
+    this.#served = this.#serve(resolve);
   }
 
   get account(): Account | undefined {
@@ -62,13 +59,13 @@ export class ServedAccount implements KnownAccount {
     await this.#served;
   }
 
-  async #serve(tried: (failure?: unknown) => void): Promise<void> {
+  async #serve(tried: (failure: unknown) => void): Promise<void> {
     const { name, log } = this.#options;
     const { signal } = this.#closing;
     const closing = new Promise<undefined>((resolve) => signal.addEventListener("abort", () => resolve(undefined)));
     let logged: unknown;
     while (!signal.aborted) {
-      const { lost, lose } = createLostSignal();
+      const { promise: lost, resolve: lose } = Promise.withResolvers<Error>();
       try {
         this.opened = await this.#options.open(lose);
       } catch (error) {
@@ -82,7 +79,7 @@ export class ServedAccount implements KnownAccount {
       log.info({}, `the account ${name} is served`);
       logged = undefined;
       this.#follow(this.opened);
-      tried();
+      tried(undefined);
       const error = await Promise.race([lost, closing]);
       const { opened } = this;
       this.opened = undefined;

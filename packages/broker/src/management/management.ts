@@ -17,20 +17,18 @@ import type {
 import { Credit } from "../core/ports/credit.ts";
 import type { PublishOutcome } from "../core/ports/jetstream.ts";
 import { checkSize, type Delivery } from "../core/ports/message.ts";
-import type {
-  BindingSpec,
-  Client,
-  Published,
-  QueueCounts,
-  SettingsChange,
-  Subscriber,
-  VirtualHost,
-} from "../core/ports/virtual-host.ts";
 import {
+  type BindingSpec,
+  type Client,
   changeExchangeBinding,
   type ExchangeBindingSpec,
+  type Published,
   permittedRoute,
+  type QueueCounts,
   refuseDenied,
+  type SettingsChange,
+  type Subscriber,
+  type VirtualHost,
 } from "../core/ports/virtual-host.ts";
 import { contentOf } from "../message/content.ts";
 import { checkExpiration } from "../message/expiration.ts";
@@ -347,10 +345,7 @@ export class Management {
     prefetch: number = DEFAULT_PREFETCH,
   ): Promise<Refusal | Consumption> {
     const credit = new Credit(0);
-    let end: () => void = () => undefined;
-    const ended = new Promise<void>((resolve) => {
-      end = resolve;
-    });
+    const { promise: ended, resolve: end } = Promise.withResolvers<void>();
     const take = async (delivery: Delivery): Promise<void> => {
       try {
         await receive(toMessage(delivery));

@@ -8,30 +8,31 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { LeaseCheck, ServerRun } from "@amqp/topology";
-import type {
-  ConsumerSpec,
-  ConsumerState,
-  CreatedConsumer,
-  Held,
-  JetStream,
-  JetStreamListener,
-  Publication,
-  PublishOutcome,
-  PublishSink,
-  PublishWatcher,
-  Pull,
-  PullSink,
-  ReadMessage,
-  Routed,
-  Settlement,
-  StoredMessage,
-  StreamCursor,
-  StreamState,
-  TrimmedStream,
+import {
+  type ConsumerSpec,
+  type ConsumerState,
+  type CreatedConsumer,
+  type Held,
+  isLevelSubject,
+  type JetStream,
+  type JetStreamListener,
+  namesLevel,
+  type Publication,
+  type PublishOutcome,
+  type PublishSink,
+  type PublishWatcher,
+  type Pull,
+  type PullSink,
+  type ReadMessage,
+  type Routed,
+  type Settlement,
+  type StoredMessage,
+  type StreamCursor,
+  type StreamState,
+  type TrimmedStream,
 } from "../core/ports/jetstream.ts";
-import { isLevelSubject, namesLevel } from "../core/ports/jetstream.ts";
-import type { MessageFormat, Properties } from "../core/ports/message.ts";
-import { PROFILE_PROPERTIES_MAX_BYTES } from "../core/ports/message.ts";
+import { type MessageFormat, PROFILE_PROPERTIES_MAX_BYTES, type Properties } from "../core/ports/message.ts";
+import { SinkWrapper } from "../core/ports/sink-wrapper.ts";
 import type { Log } from "../logger.ts";
 import { BootRequests, Requests } from "./api/api.ts";
 import { Elections } from "./api/cluster.ts";
@@ -371,15 +372,12 @@ export class NatsJetStream implements JetStream, TrimmedStream {
 
   #inLevelWindow(sink: PublishSink, bytes: number): PublishSink {
     this.#pendingLevelBytes += bytes;
-    return {
-      blocksWhenFull: sink.blocksWhenFull,
-      published: (tag, outcome, subject) => {
-        const hadCapacity = this.hasCapacity;
-        this.#pendingLevelBytes -= bytes;
-        sink.published(tag, outcome, subject);
-        if (!hadCapacity && this.hasCapacity) this.#options.listener.writable();
-      },
-    };
+    return new SinkWrapper(sink, (tag, outcome, subject) => {
+      const hadCapacity = this.hasCapacity;
+      this.#pendingLevelBytes -= bytes;
+      sink.published(tag, outcome, subject);
+      if (!hadCapacity && this.hasCapacity) this.#options.listener.writable();
+    });
   }
 
   /** NATS permissions cannot name a queue's priority levels. The gateway's login uses them, after core has checked the client's. */

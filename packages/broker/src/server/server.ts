@@ -32,7 +32,7 @@ import type { ProtocolConnection, SharedProtocol } from "./protocol.ts";
 import { byProtocolHeader, type Protocols } from "./protocol-header.ts";
 import { readProxyHeader, TrustedProxies } from "./proxy-protocol.ts";
 import { HandshakeError, Tls, type TlsOptions } from "./tls.ts";
-import { LINGER, SocketTransport } from "./transport.ts";
+import { CLOSE_LINGER_MS, SocketTransport } from "./transport.ts";
 
 /** A port to open. */
 export interface ListenOptions {
@@ -227,7 +227,7 @@ class Port implements Listening, FrontEnd {
     for (const socket of this.#sockets) socket.destroySoon();
     const timer = setTimeout(() => {
       for (const socket of this.#sockets) socket.destroy();
-    }, LINGER);
+    }, CLOSE_LINGER_MS);
     await closed;
     clearTimeout(timer);
   }

@@ -26,7 +26,7 @@ export interface Transport extends ByteSink {
 }
 
 /** Milliseconds for the peer to take what was written before its socket is destroyed. */
-export const LINGER = 2000;
+export const CLOSE_LINGER_MS = 2000;
 
 /**
  * Above this, further output is queued here until the socket drains. Node.js joins all buffered pieces into one write and keeps
@@ -102,7 +102,7 @@ export class SocketTransport implements Transport {
     this.#writeWaiting(Number.POSITIVE_INFINITY);
     socket.resume(); // so that the peer's end is seen
     socket.end();
-    const timer = setTimeout(() => socket.destroy(), LINGER);
+    const timer = setTimeout(() => socket.destroy(), CLOSE_LINGER_MS);
     timer.unref();
     socket.once("close", () => clearTimeout(timer));
   }

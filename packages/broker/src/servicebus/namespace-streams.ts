@@ -6,7 +6,7 @@ import type { NatsConnections } from "../nats/connection/connection.ts";
 import { decodePlacement, type Placement, tenantStreamName } from "../nats/provision/placement.ts";
 import { NAMESPACE_ROOT } from "../nats/provision/specs.ts";
 import { atMost } from "../util/at-most.ts";
-import { untilDone } from "../util/background.ts";
+import { BOOT_WAIT_MS, openEventually } from "../util/tenant-opening.ts";
 import { pathFromToken, tokenOf } from "./entities/addresses.ts";
 import { EntityStream, type EntityStreamOptions } from "./entity-stream.ts";
 
@@ -17,9 +17,6 @@ export interface NamespaceStreamsOptions {
 }
 
 const KEY_PREFIX = "n.";
-/** How long the namespaces may delay the start. After that, a stream affects only its own clients. */
-const BOOT_WAIT_MS = 5_000;
-const REOPEN_DELAY_MS = 1_000;
 
 export class NamespaceStreams {
   readonly #options: EntityStreamOptions & NamespaceStreamsOptions;
@@ -42,14 +39,11 @@ export class NamespaceStreams {
   /** Opens the existing streams, and from now on those that other gateways create. */
   async follow(): Promise<void> {
     const { bucket, log } = this.#options;
-    const task = { name: "servicebus-namespace", failure: "a namespace could not be opened", delayMs: REOPEN_DELAY_MS };
+    const { signal } = this.#closed;
     this.#watch = await bucket.within(KEY_PREFIX).watch({
       entry: ({ key, value }) => {
         if (value === undefined || decodePlacement(value) === undefined) return;
-        const namespace = pathFromToken(key);
-        void untilDone({ ...task, fields: { namespace }, log, signal: this.#closed.signal }, () =>
-          this.open(namespace),
-        );
+        void openEventually("namespace", pathFromToken(key), { log, signal }, (name) => this.open(name));
       },
       // The watch of the topology, on the same bucket, reports it.
       lost: () => undefined,

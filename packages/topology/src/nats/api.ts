@@ -68,12 +68,17 @@ export function sendBy(connection: NatsConnection): SendRequest {
   };
 }
 
+/** The prefix of the subjects of JetStream's API in a domain. */
+export function apiPrefix(domain: string | undefined): string {
+  return domain === undefined ? "$JS.API" : `$JS.${domain}.API`;
+}
+
 /** Sends a request to JetStream's API. A refusal rejects with its `err_code` as `code`, and with `timeout: false`. */
 export type StreamApi = <T>(verb: string, body?: object) => Promise<T>;
 
 /** JetStream's API through the NATS client's own calls; `timeout` is in milliseconds. */
 export function streamApi(connection: NatsConnection, domain: string | undefined, timeout: number): StreamApi {
-  const prefix = domain === undefined ? "$JS.API" : `$JS.${domain}.API`;
+  const prefix = apiPrefix(domain);
   const send = sendBy(connection);
   return (verb, body) =>
     request(send, `${prefix}.${verb}`, body === undefined ? "" : JSON.stringify(body), { timeout });

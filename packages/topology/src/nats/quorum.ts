@@ -10,15 +10,26 @@ export const DEPOSED_LEADER_MS = 20_000;
 const MAX_SILENCE_MS = 3_000;
 const NS_PER_MS = 1_000_000;
 
-/** What an answer to `STREAM.INFO` says about the stream's servers. */
+/** What an answer to `STREAM.INFO` or `CONSUMER.INFO` says about its Raft group. */
 export interface StreamLeadership {
   /** The time of the answer, by the server's clock. */
   readonly ts?: string;
+  /** Absent on a single server. */
   readonly cluster?: {
     readonly leader?: string;
     readonly leader_since?: string;
-    /** The other members. `active`: nanoseconds since the leader heard that member, 0 if never. `pending`: it has not joined yet. */
-    readonly replicas?: readonly { readonly active: number; readonly pending?: boolean }[];
+    /** The other members, as the leader sees them. */
+    readonly replicas?: readonly {
+      readonly name?: string;
+      /** Nanoseconds since the leader heard from the member; 0 if it never has. */
+      readonly active: number;
+      /** The member has not joined yet. */
+      readonly pending?: boolean;
+      readonly offline?: boolean;
+      readonly current?: boolean;
+      /** Entries that the member has not acknowledged; absent if there are none. */
+      readonly lag?: number;
+    }[];
   };
 }
 

@@ -1,5 +1,12 @@
 /** The JetStream requests of backup and restore. The NATS client has no API for snapshots. */
-import { listDeploymentStreams } from "@amqp/broker/internal";
+import {
+  apiPrefix,
+  deploymentStreams,
+  findMessage,
+  type StreamApi,
+  type StreamLeadership,
+  streamNames,
+} from "@amqp/broker/internal";
 import { createInbox, type Msg, type NatsConnection, type ServerInfo } from "@nats-io/nats-core";
 
 const REQUEST_TIMEOUT_MS = 10_000;
@@ -7,7 +14,6 @@ const REQUEST_TIMEOUT_MS = 10_000;
 const TRANSFER_TIMEOUT_MS = 300_000;
 const CHUNK_TIMEOUT_MS = 60_000;
 const STREAM_NOT_FOUND = 10059;
-const MESSAGE_NOT_FOUND = 10037;
 
 export interface StreamConfig {
   readonly name: string;
@@ -22,14 +28,7 @@ export interface StreamDescription {
   readonly state: { readonly messages: number; readonly bytes: number; readonly last_seq: number };
 }
 
-export interface Replicated {
-  readonly cluster?: {
-    readonly leader?: string;
-    readonly replicas?: readonly { readonly current: boolean; readonly lag?: number }[];
-  };
-}
-
-export interface Consumer extends Replicated {
+export interface Consumer extends StreamLeadership {
   readonly name: string;
   readonly config: { readonly inactive_threshold?: number; readonly mem_storage?: boolean };
 }
@@ -47,29 +46,28 @@ export class SnapshotApi {
   readonly server: ServerInfo;
   readonly #connection: NatsConnection;
   readonly #prefix: string;
+  readonly #api: StreamApi = (verb, body) => this.#request(verb, body);
 
   constructor(connection: NatsConnection, domain: string | undefined) {
     if (connection.info === undefined) throw new Error("the connection to NATS is closed");
     this.server = connection.info;
     this.#connection = connection;
-    this.#prefix = domain === undefined ? "$JS.API" : `$JS.${domain}.API`;
+    this.#prefix = apiPrefix(domain);
   }
 
-  info(stream: string): Promise<(StreamDescription & Replicated) | undefined> {
+  info(stream: string): Promise<(StreamDescription & StreamLeadership) | undefined> {
     return ignoring(STREAM_NOT_FOUND, this.#request(`STREAM.INFO.${stream}`, {}));
   }
 
   /** The names of a deployment's streams: the message stream, the bucket, and then the others. */
   async streamsOf(deployment: { readonly stream: string; readonly bucket: string }): Promise<readonly string[]> {
-    const streams = await listDeploymentStreams<StreamDescription>(deployment, (offset) =>
-      this.#request("STREAM.LIST", { offset }),
-    );
+    const streams = await deploymentStreams<StreamDescription>(this.#api, deployment);
     const first = [deployment.stream, `KV_${deployment.bucket}`].filter((name) => streams.has(name));
     return [...new Set([...first, ...streams.keys()])];
   }
 
-  async streamsOn(subject: string): Promise<readonly string[]> {
-    return (await this.#request<{ streams: string[] | null }>("STREAM.NAMES", { subject })).streams ?? [];
+  streamsOn(subject: string): Promise<readonly string[]> {
+    return streamNames(this.#api, subject);
   }
 
   async update(config: StreamConfig): Promise<void> {
@@ -94,12 +92,10 @@ export class SnapshotApi {
   /** The entries of a bucket after a revision whose keys match a filter. Deleted and expired keys have no value. */
   async *entries(bucket: string, filter: string, after: number): AsyncIterable<{ readonly hasValue: boolean }> {
     for (let seq = after + 1; ; ) {
-      type Found = { message: { seq: number; data?: string } };
-      const request = { seq, next_by_subj: `$KV.${bucket}.${filter}` };
-      const found = await ignoring(MESSAGE_NOT_FOUND, this.#request<Found>(`STREAM.MSG.GET.KV_${bucket}`, request));
+      const found = await findMessage(this.#api, `KV_${bucket}`, { seq, next_by_subj: `$KV.${bucket}.${filter}` });
       if (found === undefined) return;
-      yield { hasValue: Boolean(found.message.data) };
-      seq = found.message.seq + 1;
+      yield { hasValue: found.payload.length > 0 };
+      seq = found.sequence + 1;
     }
   }
 

@@ -1,9 +1,10 @@
 /** Restores a verified backup into a NATS account without a deployment, and deletes the new streams after a failure. */
 import { setTimeout as sleep } from "node:timers/promises";
+import type { StreamLeadership } from "@amqp/broker/internal";
 import { BootError } from "../../boot-error.ts";
 import { type ArchivedStream, type Manifest, readSnapshot } from "./archive.ts";
 import { type Job, OWNER_BUCKET, OWNER_STREAM, POLL_INTERVAL_MS, tracked } from "./job.ts";
-import type { Replicated, StreamConfig } from "./nats.ts";
+import type { StreamConfig } from "./nats.ts";
 
 /** Owns the streams until all are complete, so that gateways refuse them even if this process is killed. */
 const UNFINISHED = "(unfinished restore)";
@@ -103,7 +104,7 @@ async function findMissing(
   return waiting.length === 0 ? undefined : `${waiting.length} consumers are not ready`;
 }
 
-function isCurrent({ cluster }: Replicated): boolean {
+function isCurrent({ cluster }: StreamLeadership): boolean {
   if (cluster?.replicas === undefined) return true;
   return cluster.leader !== undefined && cluster.replicas.every(({ current, lag }) => current && !lag);
 }

@@ -3,6 +3,7 @@
  * is refused. It needs only `Management`, so any front end can use it.
  */
 import {
+  forEachConcurrently,
   isPlacementKey,
   isRefusal,
   type JsonObject,
@@ -116,16 +117,13 @@ export async function runImport(
   const refused: string[] = [];
   let finished = 0;
   for (const steps of [plan.settings, plan.exchanges, plan.queues, plan.bindings, plan.users]) {
-    const left = steps.filter(({ state }) => state === "new").values();
-    const worker = async (): Promise<void> => {
-      for (const step of left) {
-        const refusal = await step.run();
-        if (refusal !== undefined) refused.push(`${step.name}: ${refusal.text}`);
-        finished += 1;
-        done(finished, refusal === undefined ? step : undefined);
-      }
-    };
-    await Promise.all(Array.from({ length: MAX_CONCURRENT_DECLARATIONS }, worker));
+    const missing = steps.filter(({ state }) => state === "new");
+    await forEachConcurrently(missing, MAX_CONCURRENT_DECLARATIONS, async (step) => {
+      const refusal = await step.run();
+      if (refusal !== undefined) refused.push(`${step.name}: ${refusal.text}`);
+      finished += 1;
+      done(finished, refusal === undefined ? step : undefined);
+    });
     // Later steps depend on these.
     if (refused.length > 0) break;
   }

@@ -79,10 +79,7 @@ export async function serveNats(
     stdio: ["ignore", "ignore", "pipe", claim?.serverLock ?? "ignore"],
   });
   const complaints: string[] = [];
-  let onDiskFull = (): void => undefined;
-  const diskFull = new Promise<void>((resolve) => {
-    onDiskFull = resolve;
-  });
+  const { promise: diskFull, resolve: onDiskFull } = Promise.withResolvers<void>();
   const ready = new Promise<"ready">((resolve) => listen(child, log, complaints, () => resolve("ready"), onDiskFull));
   const ended = endOf(child, complaints);
   // A start on a full disk can skip streams, or never write the ports file.

@@ -17,7 +17,7 @@ import {
 import type { PublishOutcome } from "../../core/ports/jetstream.ts";
 import { checkSize } from "../../core/ports/message.ts";
 import { checkUserId, permittedRoute, REPLY_TO, type Route, type VirtualHost } from "../../core/ports/virtual-host.ts";
-import { Freeing, LEAST_FREED } from "../../free.ts";
+import { freeing, MIN_FREED_BYTES } from "../../free.ts";
 import { checkExpiration } from "../../message/expiration.ts";
 import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
 import type { Limits } from "../../server/limits.ts";
@@ -164,8 +164,8 @@ export class ChannelPublisher {
   #publish(route: Route, properties: Uint8Array, body: Content["body"], isRouted: boolean): void {
     const { confirms } = this.#channel;
     this.#count(isRouted ? "routed" : "unroutableDropped");
-    const isFreed = (body[0]?.length ?? 0) >= LEAST_FREED && route.isReply !== true;
-    const sink = isFreed ? new Freeing(confirms, body) : confirms;
+    const isFreed = (body[0]?.length ?? 0) >= MIN_FREED_BYTES && route.isReply !== true;
+    const sink = isFreed ? freeing(confirms, body) : confirms;
     this.#virtualHost.publish(route, properties, body, sink, confirms.open());
     this.#connection.published();
   }

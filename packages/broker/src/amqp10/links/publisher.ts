@@ -5,7 +5,7 @@ import { CodecError, ErrorCondition, lookup, Message, type Typed } from "@amqp/c
 import { type ErrorInput, errorOf, type IncomingDelivery, type Receiver } from "@amqp/engine10";
 import { checkSize } from "../../core/ports/message.ts";
 import { checkUserId, permittedRoute, type Route, refuseDenied } from "../../core/ports/virtual-host.ts";
-import { Freeing, LEAST_FREED } from "../../free.ts";
+import { freeing, MIN_FREED_BYTES } from "../../free.ts";
 import { type Address, isAddress, parseAddress, queueNamed } from "../../message/addresses.ts";
 import { type StoredMessage, toStored } from "../../message/stored-message.ts";
 import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
@@ -132,8 +132,8 @@ export class Publisher implements IncomingLink {
       else this.#confirms.reject(delivery, error);
       return true;
     }
-    const isFreed = payload.length >= LEAST_FREED && route.isReply !== true;
-    const sink = isFreed ? new Freeing(this.#confirms, [delivery.message]) : this.#confirms;
+    const isFreed = payload.length >= MIN_FREED_BYTES && route.isReply !== true;
+    const sink = isFreed ? freeing(this.#confirms, [delivery.message]) : this.#confirms;
     virtualHost.publish(route, head, [payload], sink, this.#confirms.expect(delivery), "amqp-1.0");
     this.#connection.published();
     return true;

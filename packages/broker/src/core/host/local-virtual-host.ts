@@ -27,6 +27,7 @@ import type { PublishSink, StreamState } from "../ports/jetstream.ts";
 import type { Delivery, MessageContent, MessageFormat, Properties } from "../ports/message.ts";
 import type { NatsPrincipal } from "../ports/needs.ts";
 import { declaredKind, type Profile } from "../ports/profile.ts";
+import { SinkWrapper } from "../ports/sink-wrapper.ts";
 import type { ExchangeBindingSpec } from "../ports/specs.ts";
 import {
   type BindingSpec,
@@ -476,12 +477,8 @@ function traced(
   sink: PublishSink,
 ): PublishSink {
   const ended = tracer.published({ exchange: toName(exchange), routingKey, properties });
-  return {
-    publisher: sink.publisher ?? sink,
-    blocksWhenFull: sink.blocksWhenFull,
-    published: (tag, outcome, subject) => {
-      ended(outcome);
-      sink.published(tag, outcome, subject);
-    },
-  };
+  return new SinkWrapper(sink, (tag, outcome, subject) => {
+    ended(outcome);
+    sink.published(tag, outcome, subject);
+  });
 }

@@ -4,12 +4,11 @@
  *
  * A filter is removed only when every message of its closed interval is acknowledged.
  */
-import type { Binding, Interval, Queue } from "@amqp/topology";
-import { living } from "@amqp/topology";
+import { type Binding, type Interval, living, type Queue } from "@amqp/topology";
 import { isFault, toFilters, toName } from "@amqp/translator";
 import { TaskStatus, untilDone } from "../../util/background.ts";
 import { leaderTask, queueLock, type ReplicaContext, retryConflicts } from "../host/context.ts";
-import { type ConsumerState, ELECTION_TIMEOUT } from "../ports/jetstream.ts";
+import { type ConsumerState, ELECTION_TIMEOUT_MS } from "../ports/jetstream.ts";
 import { ownConsumers } from "../storage/namespace.ts";
 import { anyAbove } from "../storage/stream-search.ts";
 import type { ConsumerFilters, IntervalCloser } from "./bindings.ts";
@@ -65,8 +64,8 @@ export class Cleanup {
     clearTimeout(this.#search);
     const task = leaderTask(this.#context, "orphans", "looking for consumers without a queue failed");
     this.#search = setTimeout(
-      () => void untilDone({ ...task, delayMs: ELECTION_TIMEOUT }, () => this.#searchOrphans()),
-      ELECTION_TIMEOUT,
+      () => void untilDone({ ...task, delayMs: ELECTION_TIMEOUT_MS }, () => this.#searchOrphans()),
+      ELECTION_TIMEOUT_MS,
     ).unref();
   }
 

@@ -11,6 +11,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import type { Queue } from "@amqp/topology";
 import { TaskStatus } from "../../util/background.ts";
+import { forEachConcurrently } from "../../util/concurrently.ts";
 import type { ReplicaContext } from "../host/context.ts";
 import { dropHeadLimit } from "../policies/effective.ts";
 import { visibleQueue } from "../policies/priorities.ts";
@@ -268,13 +269,10 @@ export class Expiry {
 
   async #first({ filters }: ConsumerState, above: number): Promise<ReadMessage | undefined> {
     let first: ReadMessage | undefined;
-    for (let at = 0; at < filters.length; at += SEARCH_CONCURRENCY) {
-      const some = filters
-        .slice(at, at + SEARCH_CONCURRENCY)
-        .map((filter) => this.#context.jetstream.messageAbove(filter, above));
-      for (const found of await Promise.all(some))
-        if (found !== undefined && found.sequence < (first?.sequence ?? Number.POSITIVE_INFINITY)) first = found;
-    }
+    await forEachConcurrently(filters, SEARCH_CONCURRENCY, async (filter) => {
+      const found = await this.#context.jetstream.messageAbove(filter, above);
+      if (found !== undefined && found.sequence < (first?.sequence ?? Number.POSITIVE_INFINITY)) first = found;
+    });
     return first;
   }
 }

@@ -17,7 +17,7 @@ import { firstDifference } from "../ports/difference.ts";
 import {
   type ConsumerSpec,
   type CreatedConsumer,
-  ELECTION_TIMEOUT,
+  ELECTION_TIMEOUT_MS,
   isRejection,
   isUnanswered,
   NameClash,
@@ -83,7 +83,7 @@ export class Queues {
           if (error instanceof NameClash) return error.refusal;
           if (topology.queue(name) !== undefined) return "conflict";
           // There may be a consumer without a record, or the record still comes: servers that elect a leader keep requests.
-          this.#cleanup.scheduleLater(name, ELECTION_TIMEOUT);
+          this.#cleanup.scheduleLater(name, ELECTION_TIMEOUT_MS);
           if (spec.type === "stream") this.#cleanup.searchOrphansLater();
           throw error;
         }
@@ -107,7 +107,7 @@ export class Queues {
           if (made === "conflict") return made;
           return isRefusal(made) ? made.text : undefined;
         } catch (error) {
-          this.#cleanup.scheduleLater(name, ELECTION_TIMEOUT);
+          this.#cleanup.scheduleLater(name, ELECTION_TIMEOUT_MS);
           if (isRejection(error)) return String(error);
           throw error;
         }

@@ -6,9 +6,9 @@
  * are left to `cleanup.ts`: the record may still come.
  */
 
-import type { Queue } from "@amqp/topology";
-import { hasOpen } from "@amqp/topology";
+import { hasOpen, type Queue } from "@amqp/topology";
 import { untilDone } from "../../util/background.ts";
+import { forEachConcurrently } from "../../util/concurrently.ts";
 import { leaderTask, queueLock, type ReplicaContext } from "../host/context.ts";
 import { type ConsumerState, isUnanswered } from "../ports/jetstream.ts";
 import type { Subscribed } from "../replicas/rpc.ts";
@@ -46,7 +46,7 @@ export async function reconcile(parts: ReconcileParts, starting: boolean): Promi
   /** Exchanges that lost a binding here. */
   const unbound = new Set<string>();
   const states = new Map((await ownConsumers(context.jetstream)).map((state) => [state.queue, state]));
-  await eachOf([...context.topology.queues()], async (queue) => {
+  await forEachConcurrently(context.topology.queues(), RECONCILE_CONCURRENCY, async (queue) => {
     const state = states.get(queue.name);
     try {
       if (state?.isLeaderless !== true)
@@ -158,12 +158,4 @@ function wasBound(context: ReplicaContext, exchange: string): boolean {
       return queue !== undefined && hasOpen(binding, queue);
     })
   );
-}
-
-async function eachOf<T>(items: readonly T[], work: (item: T) => Promise<void>): Promise<void> {
-  let next = 0;
-  const worker = async (): Promise<void> => {
-    for (let item = items[next++]; item !== undefined; item = items[next++]) await work(item);
-  };
-  await Promise.all(Array.from({ length: RECONCILE_CONCURRENCY }, worker));
 }

@@ -7,6 +7,7 @@
  */
 
 import { untilDone } from "../../util/background.ts";
+import { forEachConcurrently } from "../../util/concurrently.ts";
 import { leaderTask, type ReplicaContext, readyQueue } from "../host/context.ts";
 import { withRequeued } from "../replicas/replica-lease.ts";
 import type { Holding } from "../replicas/rpc.ts";
@@ -80,14 +81,10 @@ export class Recovery {
   async recoverEach(names: readonly string[]): Promise<void> {
     const recoveries = new Map(names.map((name) => [name, once(() => this.recover(name))]));
     for (const [name, recover] of recoveries) this.#due.set(name, recover);
-    const left = recoveries.entries();
-    const worker = async (): Promise<void> => {
-      for (const [name, recover] of left) {
-        await recover();
-        if (this.#due.get(name) === recover) this.#due.delete(name);
-      }
-    };
-    await Promise.all(Array.from({ length: RECOVERY_CONCURRENCY }, worker));
+    await forEachConcurrently(recoveries, RECOVERY_CONCURRENCY, async ([name, recover]) => {
+      await recover();
+      if (this.#due.get(name) === recover) this.#due.delete(name);
+    });
   }
 
   /**

@@ -48,10 +48,7 @@ export class BacklogSkip {
 
   async #whilePaused(queue: Queue, request: Request): Promise<number> {
     const { replicas, localQueues, mutex } = this.#context;
-    let resume = (): void => undefined;
-    const resumed = new Promise<void>((resolve) => {
-      resume = resolve;
-    });
+    const { promise: resumed, resolve: resume } = Promise.withResolvers<void>();
     try {
       const [{ answers }] = await Promise.all([
         replicas.callAll("freeze", { queue: queue.name, id: replicas.self }, REPLICA_TIMEOUT_MS),

@@ -4,7 +4,7 @@
  */
 import { type Queue, StreamRefused } from "@amqp/topology";
 import type { ReplicaContext } from "../host/context.ts";
-import { ELECTION_TIMEOUT, isRejection } from "../ports/jetstream.ts";
+import { ELECTION_TIMEOUT_MS, isRejection } from "../ports/jetstream.ts";
 
 export async function createStream(
   { jetstream, topology, election }: ReplicaContext,
@@ -39,7 +39,7 @@ export async function deleteOrphanStreams({ jetstream, topology, election, log }
   const isRecordedNow = (id: number): boolean => [...topology.queues()].some((queue) => queue.id === id);
   for (const id of ids) {
     // An id is the time of the declaration in microseconds.
-    if (recorded.has(id) || Date.now() - id / 1_000 < ELECTION_TIMEOUT) continue;
+    if (recorded.has(id) || Date.now() - id / 1_000 < ELECTION_TIMEOUT_MS) continue;
     if (await sideStreams.wasUsed(topology.root, id))
       log.warn({ queueId: id }, "a stream queue has no record; its stream is kept until the bucket is restored");
     else if (!isRecordedNow(id)) await sideStreams.delete(topology.root, id, election.leaseCheck);

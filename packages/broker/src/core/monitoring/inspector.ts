@@ -10,9 +10,9 @@ import { hostname } from "node:os";
 import { hasOpen, type Queue } from "@amqp/topology";
 import { isFault, toName, toWord } from "@amqp/translator";
 import { atMost } from "../../util/at-most.ts";
+import { forEachConcurrently } from "../../util/concurrently.ts";
 import type { ReplicaContext } from "../host/context.ts";
-import type { ConsumerState, StreamState } from "../ports/jetstream.ts";
-import { namesLevel } from "../ports/jetstream.ts";
+import { type ConsumerState, namesLevel, type StreamState } from "../ports/jetstream.ts";
 import { declaredKind } from "../ports/profile.ts";
 import type { ExchangeBindingSpec } from "../ports/specs.ts";
 import type { BindingSpec } from "../ports/virtual-host.ts";
@@ -213,19 +213,15 @@ export class ReplicaInspector implements Inspector {
 
   async oldest(queues: readonly string[]): Promise<ReadonlyMap<string, number>> {
     const found = new Map<string, number>();
-    let next = 0;
-    const worker = async (): Promise<void> => {
-      for (let name = queues[next++]; name !== undefined; name = queues[next++]) {
-        const queue = this.#context.topology.queue(toWord("queue", name));
-        // Nobody waits for the oldest message of a stream queue.
-        if (queue?.state !== "ready" || queue.type === "stream") continue;
-        const levels = this.#withLevels(queue);
-        const states = await Promise.all(levels.map((level) => this.#context.jetstream.consumerState(level.name)));
-        const time = await this.#oldestAmong(levels, states);
-        if (time !== undefined) found.set(name, time);
-      }
-    };
-    await Promise.all(Array.from({ length: SEARCH_CONCURRENCY }, worker));
+    await forEachConcurrently(queues, SEARCH_CONCURRENCY, async (name) => {
+      const queue = this.#context.topology.queue(toWord("queue", name));
+      // Nobody waits for the oldest message of a stream queue.
+      if (queue?.state !== "ready" || queue.type === "stream") return;
+      const levels = this.#withLevels(queue);
+      const states = await Promise.all(levels.map((level) => this.#context.jetstream.consumerState(level.name)));
+      const time = await this.#oldestAmong(levels, states);
+      if (time !== undefined) found.set(name, time);
+    });
     return found;
   }
 
@@ -398,17 +394,14 @@ export class ReplicaInspector implements Inspector {
   async #countStreams(): Promise<ReadonlyMap<number, StreamState>> {
     const { topology, streamQueues } = this.#context;
     const retained = new Map<number, StreamState>();
-    const left = [...topology.queues()].filter(({ type, state }) => type === "stream" && state === "ready").values();
-    const worker = async (): Promise<void> => {
-      for (const queue of left) {
-        const counted = streamQueues
-          .streamOf(queue)
-          .state()
-          .then((state) => retained.set(queue.id, state));
-        await atMost(GATEWAY_TIMEOUT_MS, counted);
-      }
-    };
-    await Promise.all(Array.from({ length: SEARCH_CONCURRENCY }, worker));
+    const streams = [...topology.queues()].filter(({ type, state }) => type === "stream" && state === "ready");
+    await forEachConcurrently(streams, SEARCH_CONCURRENCY, async (queue) => {
+      const counted = streamQueues
+        .streamOf(queue)
+        .state()
+        .then((state) => retained.set(queue.id, state));
+      await atMost(GATEWAY_TIMEOUT_MS, counted);
+    });
     return retained;
   }
 

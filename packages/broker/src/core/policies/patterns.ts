@@ -1,9 +1,10 @@
-/** The regular expressions of policies. They run under a time limit, because one can backtrack for years. */
+/** Users' regular expressions: policies, permissions and searches. They run under a time limit, because one can backtrack for years. */
 import process from "node:process";
 import { type Context, createContext, Script } from "node:vm";
 
 const MATCH_TIMEOUT_MS = 100;
-const MATCH: Script = new Script("patterns.findIndex((pattern) => pattern.test(name))");
+const FIRST_MATCH: Script = new Script("patterns.findIndex((pattern) => pattern.test(name))");
+const ALL_MATCHES: Script = new Script("names.filter(RegExp.prototype.test, pattern)");
 /** PCRE syntax that JavaScript would silently read as plain characters. */
 const PCRE_ONLY = /(?<!\\)(?:\\\\)*\\[AZzQEGKRhHpP]|\[\[:\w+:\]/;
 
@@ -25,15 +26,31 @@ export class PatternTooSlow extends Error {}
 /** The index of the first pattern that matches, or -1. @throws PatternTooSlow */
 export function firstMatch(patterns: readonly RegExp[], name: string): number {
   if (patterns.length === 0) return -1;
-  context = Object.assign(context ?? createContext({}), { patterns, name });
+  const index = runInTime<number>(FIRST_MATCH, { patterns, name });
+  if (index === undefined) throw new PatternTooSlow(`a policy pattern takes too long to match '${name}'; simplify it`);
+  return index;
+}
+
+/** The names that the pattern matches; undefined if that takes too long. */
+export function allMatches(pattern: RegExp, names: readonly string[]): readonly string[] | undefined {
+  try {
+    return runInTime(ALL_MATCHES, { pattern, names });
+  } finally {
+    // The context would keep a long list alive.
+    delete context?.names;
+  }
+}
+
+function runInTime<T>(script: Script, variables: object): T | undefined {
+  context = Object.assign(context ?? createContext({}), variables);
   const before = process.cpuUsage();
   // The timeout is in wall-clock time, which also passes while this process gets no CPU.
   while (process.cpuUsage(before).user < MATCH_TIMEOUT_MS * 1_000) {
     try {
-      return MATCH.runInContext(context, { timeout: MATCH_TIMEOUT_MS }) as number;
+      return script.runInContext(context, { timeout: MATCH_TIMEOUT_MS }) as T;
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== "ERR_SCRIPT_EXECUTION_TIMEOUT") throw error;
     }
   }
-  throw new PatternTooSlow(`a policy pattern takes too long to match '${name}'; simplify it`);
+  return undefined;
 }

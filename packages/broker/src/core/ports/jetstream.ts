@@ -261,14 +261,14 @@ export interface StreamPublisher {
     routed?: Routed,
   ): void;
   /**
-   * Publishes all of these messages contiguously, or none: at most {@link BATCH_MAX}. Resolves when their outcome is certain,
+   * Publishes all of these messages contiguously, or none: at most {@link MAX_TRANSACTION_MESSAGES}. Resolves when their outcome is certain,
    * or to `unknown` after the timeout. `late`: one of them was not the {@link Publication.first} on its subject.
    */
   publishAll(messages: readonly Publication[]): Promise<PublishOutcome | "late">;
 }
 
 /** Enough to receive and send 10,000 messages in one transaction. The server's `limits.batch.max_msgs` may be lower. */
-export const BATCH_MAX = 20_000;
+export const MAX_TRANSACTION_MESSAGES = 20_000;
 
 /** Implemented by nats/consume/pull.ts. */
 export interface QueuePulls {
@@ -504,7 +504,7 @@ export interface Permissions {
  * How long an operation waits for another leader, of the topology or of a Raft group, milliseconds. An election of NATS
  * servers takes 5 to 9 s (measured); then leases are taken and the topology is reconciled.
  */
-export const ELECTION_TIMEOUT = 18_000;
+export const ELECTION_TIMEOUT_MS = 18_000;
 
 /**
  * How long a cluster must report a lower sequence before data counts as lost. The state of a leader without a quorum is never

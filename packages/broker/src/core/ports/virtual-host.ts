@@ -311,7 +311,7 @@ export interface VirtualHost {
   /** Whether a client receives replies at that address. */
   hearsReplies(address: string): Promise<boolean>;
   /**
-   * Publishes all of these messages and ends all of these deliveries, or does nothing; {@link BATCH_MAX} of both together.
+   * Publishes all of these messages and ends all of these deliveries, or does nothing; {@link MAX_TRANSACTION_MESSAGES} of both together.
    * Resolves when JetStream has stored it.
    */
   commit(messages: readonly RoutedMessage[], settlements: readonly Settlement[]): Promise<CommitOutcome>;

@@ -11,7 +11,7 @@ import type { DeadLetterPolicy, Queue, Topology } from "@amqp/topology";
 import { isFault, toName, toWord } from "@amqp/translator";
 import type { Log } from "../../logger.ts";
 import { untilDone } from "../../util/background.ts";
-import { ELECTION_TIMEOUT, type PublishOutcome } from "../ports/jetstream.ts";
+import { ELECTION_TIMEOUT_MS, type PublishOutcome } from "../ports/jetstream.ts";
 import type { DeathReason, MessageContent, PastDeath, PropertyCodec } from "../ports/message.ts";
 import type { Route } from "../ports/virtual-host.ts";
 import type { Routing } from "../routing/routing.ts";
@@ -109,7 +109,7 @@ export class DeadLetters {
     const { properties, format = "amqp-0-9-1", isDeadLetter = false } = message;
     const address = { exchange: toName(route.exchange), routingKey: route.routingKey };
     const dying = { ...address, properties, format, isDeadLetter, body: Buffer.concat(message.body) };
-    const end = performance.now() + ELECTION_TIMEOUT;
+    const end = performance.now() + ELECTION_TIMEOUT_MS;
     await this.send(name, policy.deadLetter, dying, "maxlen", () => performance.now() < end);
   }
 

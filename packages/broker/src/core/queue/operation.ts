@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Topology } from "@amqp/topology";
 import {
   type ConsumerState,
-  ELECTION_TIMEOUT,
+  ELECTION_TIMEOUT_MS,
   type JetStream,
   JetStreamUnavailable,
   type StreamReader,
@@ -89,7 +89,7 @@ export function isAvailable({ jetstream, options }: QueueParts): boolean {
  */
 export async function untilAvailable(parts: QueueParts, ready: () => boolean = () => true): Promise<void> {
   const serves = (): boolean => isAvailable(parts) && ready();
-  for (const end = performance.now() + ELECTION_TIMEOUT; !serves(); await sleep(PAUSE)) {
+  for (const end = performance.now() + ELECTION_TIMEOUT_MS; !serves(); await sleep(PAUSE)) {
     if (performance.now() > end)
       throw new JetStreamUnavailable(
         `queue '${parts.name}' cannot be read: JetStream is unavailable, or this replica has no lease`,
@@ -101,7 +101,7 @@ export async function untilAvailable(parts: QueueParts, ready: () => boolean = (
  * A single server's consumer is milliseconds behind. On a cluster, what only the last leader knew to be confirmed is
  * applied after the next election.
  */
-const LONGEST = ELECTION_TIMEOUT;
+const LONGEST = ELECTION_TIMEOUT_MS;
 const LONGEST_PAUSE = 250;
 /** A search that took longer included an election of the consumer's own: its new leader gets as much time again. */
 const LONG_LOOK = 1_000;

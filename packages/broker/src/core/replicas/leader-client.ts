@@ -5,7 +5,7 @@
  * Every operation may be repeated after an unknown outcome.
  */
 import type { Topology } from "@amqp/topology";
-import { ELECTION_TIMEOUT, type JetStreamFailure } from "../ports/jetstream.ts";
+import { ELECTION_TIMEOUT_MS, type JetStreamFailure } from "../ports/jetstream.ts";
 import { type LeaderElection, NotLeading } from "./leader-election.ts";
 import type { Replicas } from "./replicas.ts";
 import { type LeaderOperations, NoSuchReplica, RemoteError, type ReplicaRpc, RpcTimeout } from "./rpc.ts";
@@ -77,8 +77,8 @@ export class LeaderClient {
     mayWait: () => boolean = () => true,
   ): Promise<Answer<V>> {
     // The time for a leader to be elected, and for JetStream to answer it.
-    let end = Date.now() + ELECTION_TIMEOUT;
-    const last = end + ELECTION_TIMEOUT;
+    let end = Date.now() + ELECTION_TIMEOUT_MS;
+    const last = end + ELECTION_TIMEOUT_MS;
     for (;;) {
       if (this.#isAbandoned()) throw new NoLeader("NATS has lost data");
       const answered = await this.#try(operation, question, Date.now() < end);
@@ -89,7 +89,7 @@ export class LeaderClient {
       }
       // If the leader lost its lease during the call, the wait for a leader restarts: a second server of the cluster may have
       // failed.
-      if (answered === "deposed") end = Math.min(Date.now() + ELECTION_TIMEOUT, last);
+      if (answered === "deposed") end = Math.min(Date.now() + ELECTION_TIMEOUT_MS, last);
       if (Date.now() > end || !mayWait()) throw new NoLeader(this.#noLeaderReason());
       await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
       await this.#election.campaign();

@@ -6,6 +6,7 @@
  * docs/contributors/design-notes.md.
  */
 import { FilterIndex, intersects } from "@amqp/translator";
+import { forEachConcurrently } from "../../util/concurrently.ts";
 import type { ReplicaContext } from "../host/context.ts";
 import type { ConsumerState, StreamState, TrimmedStream } from "../ports/jetstream.ts";
 import { recordFilter, recordsLike } from "../storage/transaction.ts";
@@ -133,16 +134,10 @@ export class Compaction {
   /** For each filter, the first stored message that a consumer needs. */
   async #wants({ lastSequence }: StreamState, wanted: readonly WantedBy[]): Promise<readonly FirstWanted[]> {
     const wants: FirstWanted[] = [];
-    for (let at = 0; at < wanted.length; at += SEARCH_CONCURRENCY) {
-      const some = wanted
-        .slice(at, at + SEARCH_CONCURRENCY)
-        .map(async ({ filter, above, until = lastSequence, by }) => {
-          const first = await this.#stream.nextAbove(filter, above);
-          if (first !== undefined && first <= Math.min(until, lastSequence))
-            wants.push({ filter, first, by: by.queue });
-        });
-      await Promise.all(some);
-    }
+    await forEachConcurrently(wanted, SEARCH_CONCURRENCY, async ({ filter, above, until = lastSequence, by }) => {
+      const first = await this.#stream.nextAbove(filter, above);
+      if (first !== undefined && first <= Math.min(until, lastSequence)) wants.push({ filter, first, by: by.queue });
+    });
     return wants;
   }
 

@@ -7,6 +7,7 @@
  */
 import type { Queue } from "@amqp/topology";
 import { FilterIndex } from "@amqp/translator";
+import { forEachConcurrently } from "../../util/concurrently.ts";
 import type { ReplicaContext } from "../host/context.ts";
 import type { ConsumerState, StreamState, TrimmedStream } from "../ports/jetstream.ts";
 import { recordFilter, recordsLike } from "../storage/transaction.ts";
@@ -60,13 +61,10 @@ export class ConsumerStates {
       else left.push(name);
     }
     if (left.length > names.length * SELECTIVE_READ_MAX_RATIO) return undefined;
-    const worker = async (): Promise<void> => {
-      for (let name = left.pop(); name !== undefined; name = left.pop()) {
-        const state = await this.#stream.durableConsumer(name);
-        if (state !== undefined) states.push(state);
-      }
-    };
-    await Promise.all(Array.from({ length: READ_CONCURRENCY }, worker));
+    await forEachConcurrently(left, READ_CONCURRENCY, async (name) => {
+      const state = await this.#stream.durableConsumer(name);
+      if (state !== undefined) states.push(state);
+    });
     return states;
   }
 

@@ -27,10 +27,7 @@ export async function readHeld(context: ReplicaContext, name: string, recover: (
   const queue = await readyQueue(context, name);
   if (queue === undefined) return undefined;
   const localQueue = localQueues.of(queue);
-  let resume = (): void => undefined;
-  const resumed = new Promise<void>((resolve) => {
-    resume = resolve;
-  });
+  const { promise: resumed, resolve: resume } = Promise.withResolvers<void>();
 
   /** The sequences held by clients of all replicas; undefined if a replica cannot report them. */
   async function holdings(question: "pause" | "holding"): Promise<ReadonlySet<number> | undefined> {

@@ -6,6 +6,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { FilterIndex, intersects } from "@amqp/translator";
 import { TaskStatus } from "../../util/background.ts";
+import { forEachConcurrently } from "../../util/concurrently.ts";
 import type { ReplicaContext } from "../host/context.ts";
 import type { ConsumerState, StreamState, TrimmedStream } from "../ports/jetstream.ts";
 import { STREAM_FORMAT } from "../replicas/replica-lease.ts";
@@ -259,21 +260,17 @@ export class Trim {
       left = left.filter(({ filter }) => present.has(filter));
     }
     let floor: Floor = { sequence: stream.lastSequence, holder: undefined, wanted: left };
-    let next = 0;
-    const worker = async (): Promise<void> => {
-      for (let wanted = left[next++]; wanted !== undefined; wanted = left[next++]) {
-        const { filter, above, until = stream.lastSequence, by } = wanted;
-        // Consumers that are further ahead need nothing before the floor either.
-        if (above >= floor.sequence) return;
-        const first = await this.#stream.nextAbove(filter, above);
-        // The server also answers "no message found" when it cannot read a block.
-        if (first === undefined && areListed && above < stream.firstSequence)
-          throw new IncompleteView(`JetStream lists messages on ${filter} but cannot read them`);
-        if (first !== undefined && first <= Math.min(until, floor.sequence))
-          floor = { ...floor, sequence: first - 1, holder: by };
-      }
-    };
-    await Promise.all(Array.from({ length: SEARCH_CONCURRENCY }, worker));
+    await forEachConcurrently(left, SEARCH_CONCURRENCY, async (wanted) => {
+      const { filter, above, until = stream.lastSequence, by } = wanted;
+      // Consumers that are further ahead need nothing before the floor either.
+      if (above >= floor.sequence) return;
+      const first = await this.#stream.nextAbove(filter, above);
+      // The server also answers "no message found" when it cannot read a block.
+      if (first === undefined && areListed && above < stream.firstSequence)
+        throw new IncompleteView(`JetStream lists messages on ${filter} but cannot read them`);
+      if (first !== undefined && first <= Math.min(until, floor.sequence))
+        floor = { ...floor, sequence: first - 1, holder: by };
+    });
     return floor;
   }
 

@@ -1,6 +1,6 @@
 /** Holds messages that cannot be routed yet, and the later messages of the same publisher. Other publishers do not wait. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { ELECTION_TIMEOUT } from "../ports/jetstream.ts";
+import { ELECTION_TIMEOUT_MS } from "../ports/jetstream.ts";
 
 /** Above this size, front ends stop reading from publishers. */
 const MAX_BACKLOG_BYTES: number = 32 * 1024 * 1024;
@@ -63,7 +63,7 @@ export class Backlog {
         await wait;
       } catch (error) {
         await sleep(RETRY_DELAY_MS, undefined, { ref: false });
-        const oldest = performance.now() - ELECTION_TIMEOUT;
+        const oldest = performance.now() - ELECTION_TIMEOUT_MS;
         while ((line[done]?.since ?? oldest) < oldest) line[done++]?.fail(error);
       }
       for (wait = undefined; done < line.length; done++) {

@@ -2,6 +2,7 @@
 import type { Queue, Topology } from "@amqp/topology";
 import { implicitFilter, toName } from "@amqp/translator";
 import type { JetStream, PublishSink, QueueStream } from "../ports/jetstream.ts";
+import { SinkWrapper } from "../ports/sink-wrapper.ts";
 
 const WINDOW_BYTES: number = 8 * 1024 * 1024;
 const MESSAGE_OVERHEAD_BYTES = 1_024;
@@ -45,15 +46,12 @@ export class SideTargets {
     const bytes = messageBytes + MESSAGE_OVERHEAD_BYTES;
     this.#pendingBytes += bytes;
     if (this.#pendingBytes >= WINDOW_BYTES) this.hasCapacity = false;
-    return {
-      blocksWhenFull: sink.blocksWhenFull,
-      published: (tag, outcome, subject) => {
-        this.#pendingBytes -= bytes;
-        sink.published(tag, outcome, subject);
-        if (this.hasCapacity || this.#pendingBytes > WINDOW_BYTES * RESUME_RATIO) return;
-        this.hasCapacity = true;
-        this.#writable();
-      },
-    };
+    return new SinkWrapper(sink, (tag, outcome, subject) => {
+      this.#pendingBytes -= bytes;
+      sink.published(tag, outcome, subject);
+      if (this.hasCapacity || this.#pendingBytes > WINDOW_BYTES * RESUME_RATIO) return;
+      this.hasCapacity = true;
+      this.#writable();
+    });
   }
 }

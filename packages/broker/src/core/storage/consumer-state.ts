@@ -1,7 +1,7 @@
 /** The state of a queue's consumer, for answers to clients: a missing consumer does not mean that the queue is empty. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Topology } from "@amqp/topology";
-import { type ConsumerState, ELECTION_TIMEOUT, type JetStream, JetStreamUnavailable } from "../ports/jetstream.ts";
+import { type ConsumerState, ELECTION_TIMEOUT_MS, type JetStream, JetStreamUnavailable } from "../ports/jetstream.ts";
 
 const RETRY_DELAY_MS = 20;
 
@@ -20,7 +20,7 @@ export async function readConsumerState(
   const after = topology.queue(name);
   if (after?.state !== "ready" || after.id !== before.id) return undefined;
   // A purge is replacing the consumer.
-  if (Math.abs(Date.now() - (after.purged?.at ?? 0)) < ELECTION_TIMEOUT)
+  if (Math.abs(Date.now() - (after.purged?.at ?? 0)) < ELECTION_TIMEOUT_MS)
     return await sleep(RETRY_DELAY_MS).then(() => readConsumerState({ jetstream, topology }, name));
   throw new ConsumerMissing(`queue '${name}' cannot be read: its consumer is missing in JetStream`);
 }

@@ -7,7 +7,7 @@
  * client, that client's transaction fails, because a subject takes only one record. The trim keeps a record for as long as its
  * queue may need it.
  */
-import { BATCH_MAX, type JetStream, type Publication, type PublishOutcome } from "../ports/jetstream.ts";
+import { type JetStream, MAX_TRANSACTION_MESSAGES, type Publication, type PublishOutcome } from "../ports/jetstream.ts";
 import type { Delivery, Outcome, Properties } from "../ports/message.ts";
 
 /** No exchange has this name, since none contains a `$`. */
@@ -43,7 +43,7 @@ export async function commit(
     removed.map(({ delivery: { queue, sequence } }) => `${root}.${RECORD_TOKEN}.${queue}.${sequence}`),
   );
   const records = [...subjects].map((subject) => ({ subject, properties: NO_PROPERTIES, body: [], first: true }));
-  if (publications.length + records.length > BATCH_MAX) return "too-many";
+  if (publications.length + records.length > MAX_TRANSACTION_MESSAGES) return "too-many";
   if (publications.length + records.length > 0) {
     const outcome = await jetstream.publishAll([...publications, ...records]);
     if (outcome === "late") {

@@ -5,7 +5,7 @@
  * holds a lease yet, so everything is repeated (`BootRequests`, `retryUnanswered`).
  */
 
-import { hasQuorum, type LeaseCheck, type StreamLeadership } from "@amqp/topology";
+import { apiPrefix, hasQuorum, type LeaseCheck, type StreamLeadership } from "@amqp/topology";
 import type { Msg } from "@nats-io/nats-core";
 import { isJetStreamFailure, type JetStreamFailure } from "../../core/ports/jetstream.ts";
 import type { Log } from "../../logger.ts";
@@ -52,7 +52,7 @@ export class Requests {
   constructor(connection: RequestConnection, options: RequestsOptions) {
     this.#connection = connection;
     this.#options = options;
-    this.#prefix = options.domain === undefined ? "$JS.API" : `$JS.${options.domain}.API`;
+    this.#prefix = apiPrefix(options.domain);
   }
 
   /** The subject of an API request, for callers that publish to it (pulls). */
@@ -137,7 +137,7 @@ export class Requests {
         messages.push(answer);
       }
     } catch (error) {
-      throw toBusError(verb, error);
+      throw toJetStreamError(verb, error);
     }
     return messages;
   }
@@ -166,7 +166,7 @@ export class Requests {
     const payload = body === undefined ? "" : JSON.stringify(body);
     const send = (): Promise<string> => this.#send(this.subject(verb), payload, deadline, leaseCheck);
     const sendInTime = (): Promise<string> =>
-      Date.now() <= deadline ? send() : Promise.reject(toBusError(verb, undefined));
+      Date.now() <= deadline ? send() : Promise.reject(toJetStreamError(verb, undefined));
     const reply = await (verb.startsWith("STREAM.MSG.GET.") ? this.#messageReads.run(sendInTime) : send());
     try {
       return parse(verb, JSON.parse(reply) as ApiReply);
@@ -179,11 +179,9 @@ export class Requests {
   async #send(subject: string, payload: string, deadline: number, leaseCheck?: LeaseCheck): Promise<string> {
     await this.#untilUp(subject, deadline);
     leaseCheck?.();
-    let wake = (): void => {};
-    const lost = new Promise<never>((_, reject) => {
-      wake = (): void =>
-        reject(new JetStreamError(`${subject}: the connection to NATS was lost`, { code: 0, timeout: true }));
-    });
+    const { promise: lost, reject } = Promise.withResolvers<never>();
+    const wake = (): void =>
+      reject(new JetStreamError(`${subject}: the connection to NATS was lost`, { code: 0, timeout: true }));
     this.#waiting.add(wake);
     try {
       const timeout = Math.max(1, deadline - Date.now());
@@ -198,7 +196,7 @@ export class Requests {
       this.#options.latency?.answered(began);
       return answered;
     } catch (error) {
-      throw toBusError(subject, error);
+      throw toJetStreamError(subject, error);
     } finally {
       this.#waiting.delete(wake);
     }
@@ -285,7 +283,7 @@ export function isTransient(code: number): boolean {
 }
 
 /** Converts the error of an unanswered request to a {@link JetStreamError}. */
-export function toBusError(subject: string, error: unknown): JetStreamError {
+export function toJetStreamError(subject: string, error: unknown): JetStreamError {
   if (error instanceof JetStreamError) return error;
   if (isNoResponders(error)) {
     return new JetStreamError(`${subject}: nobody answers`, { code: Code.noResponders, timeout: false, cause: error });

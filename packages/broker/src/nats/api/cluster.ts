@@ -6,8 +6,9 @@
  * Without permission for the advisories, elections are noticed later, by the pulls.
  */
 import { setTimeout as sleep } from "node:timers/promises";
+import type { StreamLeadership } from "@amqp/topology";
 import type { NatsConnection, Subscription } from "@nats-io/nats-core";
-import { ELECTION_TIMEOUT } from "../../core/ports/jetstream.ts";
+import { ELECTION_TIMEOUT_MS } from "../../core/ports/jetstream.ts";
 import { Code, hasCode, isTransient, JetStreamError, type Requests } from "./api.ts";
 
 export interface ElectionsOptions {
@@ -55,27 +56,6 @@ const INFO_TIMEOUT_MS = 500;
 /** Servers send something every second; one that was silent for longer is not receiving the stream either. */
 const MAX_SILENCE_MS = 3_000;
 
-/** A Raft group in JetStream's answers; absent on a single server. */
-export interface RaftGroup {
-  /** The server's clock. */
-  readonly ts?: string;
-  readonly cluster?: {
-    readonly leader?: string;
-    readonly leader_since?: string;
-    readonly replicas?: readonly Member[];
-  };
-}
-
-/** A server of the group, as the group's leader sees it. */
-interface Member {
-  readonly name: string;
-  readonly offline?: boolean;
-  /** Nanoseconds since the leader heard from it; 0: never. */
-  readonly active: number;
-  /** Messages of the stream that it has not acknowledged yet; absent: none. */
-  readonly lag?: number;
-}
-
 /**
  * Resolves when the consumer has a leader, and every reachable server of its group has created it. `created` is the answer to
  * its creation. Throws {@link JetStreamError} if that takes longer than an election.
@@ -84,7 +64,7 @@ export async function untilCreated(
   requests: Requests,
   stream: string,
   consumer: string,
-  created: RaftGroup,
+  created: StreamLeadership,
 ): Promise<void> {
   // A stream on a single server, elsewhere.
   if (created.cluster === undefined) return;
@@ -99,11 +79,11 @@ export async function untilCreated(
       if (missing.length === 0) return;
       if (waited > USUAL_CREATION_MS && (await areAway(requests, stream, missing, waited))) return;
     }
-    if (waited > ELECTION_TIMEOUT)
+    if (waited > ELECTION_TIMEOUT_MS)
       throw new JetStreamError(`a server does not make the consumer ${consumer}`, { code: 0, timeout: true });
     await sleep(pause);
     try {
-      info = await requests.read<RaftGroup>(`CONSUMER.INFO.${stream}.${consumer}`, undefined, INFO_TIMEOUT_MS);
+      info = await requests.read<StreamLeadership>(`CONSUMER.INFO.${stream}.${consumer}`, undefined, INFO_TIMEOUT_MS);
     } catch (error) {
       // Deleted meanwhile.
       if (hasCode(error, Code.consumerNotFound)) return;
@@ -117,10 +97,10 @@ export async function untilCreated(
 async function areAway(
   requests: Requests,
   stream: string,
-  servers: readonly string[],
+  servers: readonly (string | undefined)[],
   waited: number,
 ): Promise<boolean> {
-  const { ts = "", cluster } = await requests.read<RaftGroup>(`STREAM.INFO.${stream}`);
+  const { ts = "", cluster } = await requests.read<StreamLeadership>(`STREAM.INFO.${stream}`);
   if (cluster?.leader === undefined) return false;
   const led = Date.parse(ts) - Date.parse(cluster.leader_since ?? "");
   return servers.every((server) => {
@@ -133,13 +113,8 @@ async function areAway(
   });
 }
 
-interface Led {
-  readonly cluster?: { readonly leader?: string };
-}
-
-interface LogInfo {
+interface LogInfo extends StreamLeadership {
   readonly state: { readonly last_seq: number };
-  readonly cluster?: { readonly leader?: string; readonly replicas?: readonly Member[] };
 }
 
 /**
@@ -149,13 +124,13 @@ interface LogInfo {
 export async function untilCaughtUp(requests: Requests, stream: string, consumer: string): Promise<boolean> {
   let first: number | undefined;
   for (
-    let pause = 1, end = Date.now() + ELECTION_TIMEOUT;
+    let pause = 1, end = Date.now() + ELECTION_TIMEOUT_MS;
     Date.now() < end;
     pause = Math.min(pause * 2, MAX_POLL_INTERVAL_MS)
   ) {
     const [log, led] = await Promise.all([
       requests.read<LogInfo>(`STREAM.INFO.${stream}`),
-      requests.read<Led>(`CONSUMER.INFO.${stream}.${consumer}`).catch(unlessGone),
+      requests.read<StreamLeadership>(`CONSUMER.INFO.${stream}.${consumer}`).catch(unlessGone),
     ]);
     if (led === undefined) return false;
     const { cluster } = led;

@@ -302,7 +302,8 @@ interface Shared {
 
 const shared: WeakMap<NatsConnection, Shared> = new WeakMap<NatsConnection, Shared>();
 
-function sharedBy(connection: NatsConnection): Shared {
+/** The wire is the fastest implementation that works with this version of the client. */
+export function sharedBy(connection: NatsConnection): Shared {
   let found = shared.get(connection);
   if (found === undefined) {
     const seams = clientInternals(connection);
@@ -322,9 +323,4 @@ export function unguarded(client: NatsConnection, isWanted: () => boolean = () =
     },
     request: (subject, payload, options) => sharedBy(client).replies.request(subject, payload, options),
   };
-}
-
-/** The fastest implementation that works with this version of the client. */
-export function wireOf(connection: NatsConnection): Wire {
-  return sharedBy(connection).wire;
 }

@@ -10,7 +10,8 @@ import { toAckSubject } from "./message.ts";
 const encoder = new TextEncoder();
 const ACK = encoder.encode("+ACK");
 const TERM = encoder.encode("+TERM");
-const PROGRESS = encoder.encode("+WPI");
+export const IN_PROGRESS = "+WPI";
+const PROGRESS = encoder.encode(IN_PROGRESS);
 const NAK = encoder.encode("-NAK");
 /**
  * A nak with a delay is written into the consumer's state, so the message is due after a restart too; the plain nak that
@@ -19,10 +20,15 @@ const NAK = encoder.encode("-NAK");
  */
 const NAK_LATER = encoder.encode('-NAK {"delay":1000000000}');
 
-/**
- * A sequence that no stream reaches: in-progress on it changes nothing. (The server does not answer it for sequence 0.)
- */
-export const NEVER_PENDING: number = Number.MAX_SAFE_INTEGER;
+/** The ack subject of a sequence that no stream reaches, so in-progress on it changes nothing. Sequence 0 would get no answer. */
+export function probeSubject(stream: string, consumer: string): string {
+  return toAckSubject(stream, consumer, Number.MAX_SAFE_INTEGER, 1);
+}
+
+/** JetStream answers a probe after every acknowledgement that was sent before it. False if it has not answered in time. */
+export function probeAcks(requests: Requests, stream: string, consumer: string, timeoutMs: number): Promise<boolean> {
+  return requests.answered(probeSubject(stream, consumer), IN_PROGRESS, timeoutMs);
+}
 
 const ATTEMPT_MS = 1_000;
 const FIRST_PROBE_TIMEOUT_MS = 10_000;
@@ -72,14 +78,14 @@ export class Acks {
   }
 
   /**
-   * JetStream answers a probe after everything sent before it. Resolves to whether the first probe was answered, however late:
+   * Resolves to whether the first probe was answered, however late:
    * otherwise the caller repeats its acknowledgements, which would make a slow server slower still.
    */
   async settled(queue: string): Promise<boolean> {
-    const subject = toAckSubject(this.#stream, queue, NEVER_PENDING, 1);
+    const probe = (timeoutMs: number): Promise<boolean> => probeAcks(this.#requests, this.#stream, queue, timeoutMs);
     const deadline = Date.now() + this.#timeout;
     let isFirstAnswered = false;
-    const first = this.#requests.answered(subject, "+WPI", FIRST_PROBE_TIMEOUT_MS).then((isAnswered) => {
+    const first = probe(FIRST_PROBE_TIMEOUT_MS).then((isAnswered) => {
       isFirstAnswered = isAnswered;
     });
     await atMost(ATTEMPT_MS, first);
@@ -88,7 +94,7 @@ export class Acks {
       if (await this.#isDeleted(queue)) return true;
       if (Date.now() >= deadline)
         throw new JetStreamError(`settlements of ${queue}: no answer`, { code: 0, timeout: true });
-      if (await this.#requests.answered(subject, "+WPI", ATTEMPT_MS)) break;
+      if (await probe(ATTEMPT_MS)) break;
     }
     return isFirstAnswered;
   }

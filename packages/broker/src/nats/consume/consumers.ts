@@ -3,11 +3,12 @@
  * messages, or read them beside the queues.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { LeaseCheck } from "@amqp/topology";
+import type { LeaseCheck, StreamLeadership } from "@amqp/topology";
 import { type MsgHdrs, nuid } from "@nats-io/nats-core";
 import type { ConsumerSpec, ConsumerState, CreatedConsumer, StoredMessage } from "../../core/ports/jetstream.ts";
+import { forEachConcurrently } from "../../util/concurrently.ts";
 import { Code, hasCode, isTransient, JetStreamError, type Requests } from "../api/api.ts";
-import { type RaftGroup, untilCaughtUp, untilCreated } from "../api/cluster.ts";
+import { untilCaughtUp, untilCreated } from "../api/cluster.ts";
 import { readAllPages } from "../api/paging.ts";
 import { canPurge } from "../api/servers.ts";
 import { createOverLeftovers } from "./consumer-files.ts";
@@ -35,7 +36,7 @@ const PLACEMENT_ATTEMPTS = 15;
 /** How long a consumer without a leader is waited for in a list. */
 const LEADERLESS_TIMEOUT_MS = 2_500;
 
-interface ConsumerInfo extends RaftGroup {
+interface ConsumerInfo extends StreamLeadership {
   readonly name: string;
   readonly num_pending: number;
   readonly num_ack_pending: number;
@@ -175,14 +176,10 @@ export class Consumers {
       this.#isClustered() || this.#requests.isBehindLeaf ? new Map<string, ConsumerInfo>() : await this.#listStates();
     const names = all.filter((name) => !listed.has(name));
     const states = [...listed.values()].filter(({ config }) => config.durable_name !== undefined).map(toState);
-    let next = 0;
-    const worker = async (): Promise<void> => {
-      for (let name = names[next++]; name !== undefined; name = names[next++]) {
-        const state = await this.stateOrLeaderless(name);
-        if (state !== undefined) states.push(state);
-      }
-    };
-    await Promise.all(Array.from({ length: READ_CONCURRENCY }, worker));
+    await forEachConcurrently(names, READ_CONCURRENCY, async (name) => {
+      const state = await this.stateOrLeaderless(name);
+      if (state !== undefined) states.push(state);
+    });
     return states;
   }
 

@@ -5,11 +5,13 @@
  * acknowledgement names a delivery that never happened. The server answers a permitted attempt, and reports a violation
  * otherwise.
  */
+
+import { apiPrefix } from "@amqp/topology";
 import { intersects, isSubset } from "@amqp/translator";
 import { headers, type MsgHdrs, type NatsConnection } from "@nats-io/nats-core";
-import { ELECTION_TIMEOUT, type Permissions } from "../../core/ports/jetstream.ts";
+import { ELECTION_TIMEOUT_MS, type Permissions } from "../../core/ports/jetstream.ts";
 import { isNoResponders, isTimeout, permissionViolationIn } from "../client-errors.ts";
-import { toAckSubject } from "../consume/message.ts";
+import { IN_PROGRESS, probeSubject } from "../consume/acks.ts";
 
 /** An impossible last sequence: the highest that the server can read. */
 const IMPOSSIBLE_SEQUENCE = "18446744073709551615";
@@ -37,7 +39,7 @@ export class NatsPermissions implements Permissions {
 
   constructor(options: PermissionsOptions) {
     this.#options = options;
-    this.#api = options.domain === undefined ? "$JS.API" : `$JS.${options.domain}.API`;
+    this.#api = apiPrefix(options.domain);
   }
 
   async configure(key: string): Promise<string | undefined> {
@@ -53,7 +55,7 @@ export class NatsPermissions implements Permissions {
     const { stream } = this.#options;
     const denied = await Promise.all([
       this.#denied(`${this.#api}.CONSUMER.MSG.NEXT.${stream}.${queue}`, EMPTY_PULL),
-      this.#denied(toAckSubject(stream, queue, Number.MAX_SAFE_INTEGER, 1), "+WPI"),
+      this.#denied(probeSubject(stream, queue), IN_PROGRESS),
     ]);
     const subject = denied.find((each) => each !== undefined);
     if (subject === undefined) this.#consumable.add(queue);
@@ -62,7 +64,7 @@ export class NatsPermissions implements Permissions {
 
   /** Reads the login's permissions from the server, because native subscribers would receive a trial publish. */
   async publish(filter: string): Promise<string | undefined> {
-    const asking = this.#options.connection.request("$SYS.REQ.USER.INFO", "", { timeout: ELECTION_TIMEOUT });
+    const asking = this.#options.connection.request("$SYS.REQ.USER.INFO", "", { timeout: ELECTION_TIMEOUT_MS });
     const answer = await asking.catch((cause: unknown) => {
       throw new PermissionUnknown(`${filter}: NATS did not report the permissions of this login`, { cause });
     });
@@ -76,7 +78,7 @@ export class NatsPermissions implements Permissions {
   async #denied(subject: string, payload: string, block?: MsgHdrs): Promise<string | undefined> {
     const options =
       block === undefined ? { timeout: ATTEMPT_TIMEOUT_MS } : { timeout: ATTEMPT_TIMEOUT_MS, headers: block };
-    const end = Date.now() + ELECTION_TIMEOUT;
+    const end = Date.now() + ELECTION_TIMEOUT_MS;
     for (;;) {
       try {
         await this.#options.connection.request(subject, payload, options);

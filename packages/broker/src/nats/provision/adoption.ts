@@ -7,6 +7,7 @@
 import { type Deployment, FLEET_KEY, foreignOwner, type StreamApi, StreamRefused } from "@amqp/topology";
 import { isJetStreamFailure } from "../../core/ports/jetstream.ts";
 import { Code } from "../api/api.ts";
+import { findMessage, streamNames } from "../api/streams.ts";
 
 /** No queue has `$` in its consumer's name. */
 const LOCK_CONSUMER = "$adoption";
@@ -76,13 +77,7 @@ export async function withAdoptionLock(
 }
 
 async function bucketNames(api: StreamApi): Promise<readonly string[]> {
-  const names: string[] = [];
-  for (;;) {
-    const request = { subject: `$KV.*.${FLEET_KEY}`, offset: names.length };
-    const { streams, total } = await api<{ streams: readonly string[] | null; total: number }>("STREAM.NAMES", request);
-    names.push(...(streams ?? []));
-    if (names.length === request.offset || names.length >= total) break;
-  }
+  const names = await streamNames(api, `$KV.*.${FLEET_KEY}`);
   return names.filter((name) => name.startsWith("KV_")).map((name) => name.slice("KV_".length));
 }
 
@@ -130,20 +125,17 @@ async function readRecord(
   bucket: string,
   key: string,
 ): Promise<{ readonly id: number; readonly clean?: unknown } | undefined> {
-  const request = { last_by_subj: `$KV.${bucket}.${key}` };
-  const found = await ifPresent(
-    api<{ message: { seq: number; data?: string } }>(`STREAM.MSG.GET.KV_${bucket}`, request),
-  );
-  if (found?.message.data === undefined) return undefined;
+  const found = await ifPresent(findMessage(api, `KV_${bucket}`, { last_by_subj: `$KV.${bucket}.${key}` }));
+  if (found === undefined || found.payload.length === 0) return undefined;
   try {
-    return { id: found.message.seq, ...(JSON.parse(Buffer.from(found.message.data, "base64").toString()) as object) };
+    return { id: found.sequence, ...(JSON.parse(found.payload.toString()) as object) };
   } catch {
     return undefined; // another application's value
   }
 }
 
 async function ifPresent<T>(reading: Promise<T>): Promise<T | undefined> {
-  const absent: readonly number[] = [Code.streamNotFound, Code.consumerNotFound, Code.noMessage];
+  const absent: readonly number[] = [Code.streamNotFound, Code.consumerNotFound];
   try {
     return await reading;
   } catch (error) {

@@ -13,8 +13,8 @@ import { nuid } from "@nats-io/nats-core";
 import type { DelayStream, PublishSink, QueueStream, SideReader, SideStreams } from "../../core/ports/jetstream.ts";
 import { untilDone } from "../../util/background.ts";
 import { Code, hasCode, Requests, type RequestsOptions } from "../api/api.ts";
-import { readAllPages } from "../api/paging.ts";
 import { withOwnFolder } from "../api/store-names.ts";
+import { streamNames } from "../api/streams.ts";
 import type { ConnectionUse } from "../connection/connection.ts";
 import { Consumers } from "../consume/consumers.ts";
 import { PropsHeader, toPayload } from "../consume/message.ts";
@@ -114,14 +114,8 @@ export class NatsSideStreams implements SideStreams {
 
   async queueIds(root: string): Promise<readonly number[]> {
     const { name: prefix, subject } = queuePrefixes(this.#options.stream, root);
-    const names = await readAllPages(async (offset) => {
-      const { streams, total } = await this.#requests.read<{ streams: readonly string[] | null; total: number }>(
-        "STREAM.NAMES",
-        { subject: `${subject}>`, offset },
-      );
-      return { entries: (streams ?? []).map((name) => [name, true] as const), total };
-    });
-    const ids = [...names.keys()].flatMap((name) => (name.startsWith(prefix) ? Number(name.slice(prefix.length)) : []));
+    const names = await streamNames((verb, body) => this.#requests.read(verb, body), `${subject}>`);
+    const ids = names.flatMap((name) => (name.startsWith(prefix) ? Number(name.slice(prefix.length)) : []));
     return ids.filter(Number.isSafeInteger);
   }
 

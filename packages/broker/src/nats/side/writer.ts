@@ -1,5 +1,6 @@
 /** Publishes to one side stream, with a window of its own: its elections hold up no other stream. */
 import type { PublishSink } from "../../core/ports/jetstream.ts";
+import { SinkWrapper } from "../../core/ports/sink-wrapper.ts";
 import type { Log } from "../../logger.ts";
 import { Elections } from "../api/cluster.ts";
 import type { Connection } from "../connection/connection.ts";
@@ -77,13 +78,10 @@ export class SideWriter {
   track(sink: PublishSink): PublishSink {
     this.#unanswered++;
     this.#isUsed = true;
-    return {
-      blocksWhenFull: sink.blocksWhenFull,
-      published: (tag, outcome, subject) => {
-        this.#unanswered--;
-        sink.published(tag, outcome, subject);
-      },
-    };
+    return new SinkWrapper(sink, (tag, outcome, subject) => {
+      this.#unanswered--;
+      sink.published(tag, outcome, subject);
+    });
   }
 
   /** Whether nothing was published since the last call, and nothing waits. */

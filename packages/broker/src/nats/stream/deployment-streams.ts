@@ -1,30 +1,24 @@
 /** Decides which streams of a NATS account belong to a deployment, for backups, checks and storage reports. */
-import { type Deployment, ownerOf, type StreamSettings } from "@amqp/topology";
-import { readAllPages } from "../api/paging.ts";
+import { type Deployment, ownerOf, type StreamApi, type StreamSettings } from "@amqp/topology";
+import { listStreams, type StreamList } from "../api/streams.ts";
 import { serviceBusStream } from "../provision/specs.ts";
 
-/** A page of JetStream's `STREAM.LIST`. */
-export interface StreamList<Info> {
-  readonly total: number;
-  readonly streams: readonly Info[] | null;
-  /** Streams whose servers did not answer. */
-  readonly missing?: readonly string[];
+/** The streams of a deployment by name. The value is undefined for a stream that does not answer. */
+export async function deploymentStreams<Info extends { readonly config: { readonly name: string } }>(
+  api: StreamApi,
+  { stream, bucket }: { readonly stream: string; readonly bucket: string },
+): Promise<ReadonlyMap<string, Info | undefined>> {
+  const all = await listStreams<Info>(api);
+  return new Map([...all].filter(([name, info]) => belongsTo({ stream, bucket }, name, info?.config)));
 }
 
-/**
- * The streams of a deployment by name. The value is undefined for a stream that does not answer.
- * `readPage` requests `STREAM.LIST`.
- */
-export async function listDeploymentStreams<Info extends { readonly config: { readonly name: string } }>(
-  { stream, bucket }: { readonly stream: string; readonly bucket: string },
+/** As {@link deploymentStreams}, with a function that requests a page of `STREAM.LIST`. */
+export function listDeploymentStreams<Info extends { readonly config: { readonly name: string } }>(
+  deployment: { readonly stream: string; readonly bucket: string },
   readPage: (offset: number) => Promise<StreamList<Info>>,
 ): Promise<ReadonlyMap<string, Info | undefined>> {
-  const all = await readAllPages<Info | undefined>(async (offset) => {
-    const { streams, missing = [], total } = await readPage(offset);
-    const known = (streams ?? []).map((info) => [info.config.name, info] as const);
-    return { entries: [...known, ...missing.map((name) => [name, undefined] as const)], total };
-  });
-  return new Map([...all].filter(([name, info]) => belongsTo({ stream, bucket }, name, info?.config)));
+  const api = (_verb: string, { offset }: { readonly offset: number }): Promise<StreamList<Info>> => readPage(offset);
+  return deploymentStreams(api as StreamApi, deployment);
 }
 
 function belongsTo({ stream, bucket }: Deployment, name: string, config: StreamSettings | undefined): boolean {

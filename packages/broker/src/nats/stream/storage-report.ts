@@ -1,9 +1,16 @@
 /** Reports every stream of a deployment: its size, its limit, and the health of its replicas. */
 import { statfs } from "node:fs/promises";
-import type { AccountLimits, Deployment, StreamSettings } from "@amqp/topology";
+import {
+  type AccountLimits,
+  type Deployment,
+  type StreamLeadership,
+  type StreamSettings,
+  streamApi,
+} from "@amqp/topology";
 import type { NatsConnection } from "@nats-io/nats-core";
+import { LIST_TIMEOUT_MS } from "../api/streams.ts";
 import { accountUsage, orUnlimited } from "../publish/room.ts";
-import { listDeploymentStreams } from "./deployment-streams.ts";
+import { deploymentStreams } from "./deployment-streams.ts";
 
 /** One copy of a stream on a NATS server. */
 export interface StreamReplica {
@@ -31,7 +38,7 @@ export interface StoredStream {
   readonly replicas: readonly StreamReplica[];
 }
 
-interface StreamInfo {
+interface StreamInfo extends StreamLeadership {
   readonly config: StreamSettings & { readonly name: string };
   readonly state: {
     readonly messages: number;
@@ -39,21 +46,10 @@ interface StreamInfo {
     readonly first_ts: string;
     readonly consumer_count: number;
   };
-  readonly cluster?: {
-    readonly leader?: string;
-    readonly replicas?: readonly {
-      readonly name: string;
-      readonly current: boolean;
-      readonly offline?: boolean;
-      readonly lag?: number;
-    }[];
-  };
 }
 
 /** Stream queues and delayed messages have the size limit of their message stream, whose name theirs starts with. */
 const SIDE_STREAM = /^([^@]+)_(?:DELAY(?:@.+)?|Q(?:@.+)?_\d+)$/;
-/** A cluster waits four seconds for a stream without a leader before it answers a list. */
-const REQUEST_TIMEOUT_MS = 6_000;
 
 /** `storeDir` is the store directory of a NATS server on this machine. */
 export async function readStorage(
@@ -61,15 +57,9 @@ export async function readStorage(
   deployment: Deployment,
   { domain, storeDir }: { readonly domain?: string | undefined; readonly storeDir?: string | undefined },
 ): Promise<readonly StoredStream[]> {
-  const request = async <T>(verb: string, body?: object): Promise<T> => {
-    const subject = `${domain === undefined ? "$JS" : `$JS.${domain}`}.API.${verb}`;
-    const reply = await connection.request(subject, JSON.stringify(body) ?? "", { timeout: REQUEST_TIMEOUT_MS });
-    const answer = reply.json<T & { readonly error?: { readonly description: string } }>();
-    if (answer.error !== undefined) throw new Error(answer.error.description);
-    return answer;
-  };
-  const listed = await listDeploymentStreams<StreamInfo>(deployment, (offset) => request("STREAM.LIST", { offset }));
-  const account = await request<AccountLimits>("INFO");
+  const api = streamApi(connection, domain, LIST_TIMEOUT_MS);
+  const listed = await deploymentStreams<StreamInfo>(api, deployment);
+  const account = await api<AccountLimits>("INFO");
   const disk = storeDir === undefined ? undefined : await statfs(storeDir);
   return [...listed].map(([name, info]) => {
     const replicas = Number(info?.config.num_replicas ?? Number.NaN);
@@ -104,7 +94,7 @@ export async function readStorage(
 function replicasOf({ cluster }: StreamInfo, ownServer: string): readonly StreamReplica[] {
   const leader = cluster === undefined ? ownServer : cluster.leader;
   if (!leader) return [];
-  const followers = (cluster?.replicas ?? []).map(({ name, current, offline, lag = 0 }): StreamReplica => {
+  const followers = (cluster?.replicas ?? []).map(({ name = "", current = false, offline, lag = 0 }): StreamReplica => {
     return { server: name, state: offline === true ? "offline" : current ? "current" : "behind", lag };
   });
   return [{ server: leader, state: "leader", lag: 0 }, ...followers];

@@ -1,7 +1,7 @@
 // The records of all entities: one stream message each, written by both the entity file and administration. Every replica caches
 // all records and is notified of changes. A write succeeds only if the record is still the one that its writer read, so only one
 // of several concurrent writers wins.
-import { BATCH_MAX, type NewMessage } from "../nats/batches.ts";
+import { MAX_BATCH_MESSAGES, type NewMessage } from "../nats/batches.ts";
 import type { Store } from "../nats/store.ts";
 import { pathFromToken, pathOf, splitSubscription, tokenIn, tokenOf } from "./addresses.ts";
 import type { AuthorizationRule } from "./authorization-rules.ts";
@@ -58,7 +58,7 @@ export class EntityRecords implements Described {
     );
     const missing = new Set(paths);
     for (let next = 1; missing.size > 0; ) {
-      const stored = await this.#store.browse(`${this.#subject}.>`, next, BATCH_MAX);
+      const stored = await this.#store.browse(`${this.#subject}.>`, next, MAX_BATCH_MESSAGES);
       for (const { payload, sequence } of stored) {
         next = sequence + 1;
         const record = JSON.parse(payload.toString()) as EntityRecord;

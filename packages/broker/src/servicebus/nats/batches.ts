@@ -6,7 +6,14 @@
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { DEPOSED_LEADER_MS } from "@amqp/topology";
-import { batchLimitOf, Code, isTransient, JetStreamError, toBusError, wasInterrupted } from "../../nats/api/api.ts";
+import {
+  batchLimitOf,
+  Code,
+  isTransient,
+  JetStreamError,
+  toJetStreamError,
+  wasInterrupted,
+} from "../../nats/api/api.ts";
 import type { Connection } from "../../nats/connection/connection.ts";
 import { encodeHeaders, type RequestOptions } from "../../nats/connection/reply-inbox.ts";
 import { LAST_ANSWER_MS } from "../../nats/publish/publisher.ts";
@@ -80,7 +87,7 @@ export class TooLargeError extends JetStreamError {
 }
 
 /** Messages of one caller that an atomic batch takes: nats-server's default limit. */
-export const BATCH_MAX = 1_000;
+export const MAX_BATCH_MESSAGES = 1_000;
 /** Messages of several callers, where the server allows it. More would delay deliveries by as much as it saves. */
 const MAX_SHARED_BATCH_MESSAGES = 2_000;
 /** A batch of this size takes no more units: the server keeps other messages waiting while it stores one. */
@@ -95,7 +102,7 @@ const RETRY_DELAY_MS = 100;
 const NO_HEADERS: Readonly<Record<string, string>> = {};
 
 export class Batches {
-  #maxSharedMessages: number = BATCH_MAX;
+  #maxSharedMessages: number = MAX_BATCH_MESSAGES;
   readonly #connection: Connection;
   readonly #timeout: number;
   readonly #knowsLocks: () => boolean;
@@ -106,7 +113,7 @@ export class Batches {
   #isStoring: boolean = false;
   #oneLeaderFrom = 0;
   /** How many units may share the next batch. Halved after a refusal, so that one bad unit does not block the others. */
-  #maxUnits = BATCH_MAX;
+  #maxUnits = MAX_BATCH_MESSAGES;
   /** Each function aborts the wait for one PubAck. */
   readonly #unanswered: Set<() => void> = new Set<() => void>();
 
@@ -121,7 +128,7 @@ export class Batches {
 
   /** The most that one caller may append. */
   get maxMessages(): number {
-    return Math.min(BATCH_MAX, this.#maxSharedMessages);
+    return Math.min(MAX_BATCH_MESSAGES, this.#maxSharedMessages);
   }
 
   /** Asks for the server's limit with the last message of a batch that was never begun, which NATS always refuses. */
@@ -135,7 +142,9 @@ export class Batches {
       .request(subject, "", { headers, timeout: BATCH_STALL_TIMEOUT_MS })
       .catch(() => "");
     const isWithinLimit = readPubAck(answer).refusal?.code === Code.batchIncomplete;
-    this.#maxSharedMessages = isWithinLimit ? MAX_SHARED_BATCH_MESSAGES : Math.min(BATCH_MAX, batchLimitOf(answer));
+    this.#maxSharedMessages = isWithinLimit
+      ? MAX_SHARED_BATCH_MESSAGES
+      : Math.min(MAX_BATCH_MESSAGES, batchLimitOf(answer));
   }
 
   /** See {@link Store.append}. */
@@ -143,7 +152,7 @@ export class Batches {
     messages: readonly NewMessage[],
     { mayWait = false, isSend = false, before = Number.POSITIVE_INFINITY }: Terms,
   ): Promise<number | undefined> {
-    if (messages.length > BATCH_MAX) throw new RangeError(`a batch of ${messages.length} messages`);
+    if (messages.length > MAX_BATCH_MESSAGES) throw new RangeError(`a batch of ${messages.length} messages`);
     if (messages.length === 0) throw new RangeError("a batch of no messages");
     return new Promise((resolve, reject) => {
       const deadline = mayWait ? performance.now() + this.#timeout : 0;
@@ -213,7 +222,7 @@ export class Batches {
       const answer = await this.#write(units, this.#isClustered() ? this.#barrier : undefined);
       let last = typeof answer === "number" ? answer : undefined;
       if (last !== undefined || units.length === 1) {
-        this.#maxUnits = Math.min(BATCH_MAX, Math.max(this.#maxUnits, 2 * units.length));
+        this.#maxUnits = Math.min(MAX_BATCH_MESSAGES, Math.max(this.#maxUnits, 2 * units.length));
         for (const { messages, resolve } of [...units].reverse()) {
           resolve(last);
           if (last !== undefined) last -= messages.length;
@@ -314,7 +323,7 @@ export class Batches {
       const options = { headers, timeout: this.#timeout, atOnce: true, choose };
       answer = await Promise.race([lost, this.#connection.request(subject, payload, options)]);
     } catch (error) {
-      throw toBusError(subject, error);
+      throw toJetStreamError(subject, error);
     } finally {
       this.#unanswered.delete(end);
     }

@@ -6,7 +6,7 @@ import type { PullSink, StreamState } from "../../core/ports/jetstream.ts";
 import type { Log } from "../../logger.ts";
 import { Code, hasCode, type Requests } from "../../nats/api/api.ts";
 import type { Connections } from "../../nats/connection/connection.ts";
-import { NEVER_PENDING } from "../../nats/consume/acks.ts";
+import { IN_PROGRESS, probeAcks } from "../../nats/consume/acks.ts";
 import { createOverLeftovers } from "../../nats/consume/consumer-files.ts";
 import { Consumers } from "../../nats/consume/consumers.ts";
 import { toAckSubject } from "../../nats/consume/message.ts";
@@ -242,8 +242,7 @@ export class EntityConsumers {
    */
   async flush(token: string): Promise<void> {
     if (this.#connection.isClustered || !this.#connection.isUp) return;
-    const subject = toAckSubject(this.#options.stream, consumerName(token), NEVER_PENDING, 1);
-    await this.#requests.answered(subject, "+WPI", FLUSH_TIMEOUT_MS).catch(() => false);
+    await probeAcks(this.#requests, this.#options.stream, consumerName(token), FLUSH_TIMEOUT_MS).catch(() => false);
   }
 
   /**
@@ -297,7 +296,7 @@ export class EntityConsumers {
 
   /** Restarts the ack wait; false if JetStream did not confirm in time. */
   async renew(ackSubject: string): Promise<boolean> {
-    return await this.#requests.answered(ackSubject, "+WPI", REQUEST_TIMEOUT_MS);
+    return await this.#requests.answered(ackSubject, IN_PROGRESS, REQUEST_TIMEOUT_MS);
   }
 
   #info(name: string): Promise<ConsumerInfo> {

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { NatsServer } from "../../../../topology/test/nats-server.ts";
 import {
   type ConsumerState,
-  ELECTION_TIMEOUT,
+  ELECTION_TIMEOUT_MS,
   type JetStream,
   JetStreamUnavailable,
 } from "../../../src/core/ports/jetstream.ts";
@@ -118,7 +118,7 @@ test("a replica whose lease lapses while it waits for a leader waits no longer, 
   await expect
     .poll(() => rig.broker.declareQueue(rig.broker.openClient(), queueSpec("q")))
     .toMatchObject({ name: "q" });
-  expect(performance.now() - since).toBeLessThan(ELECTION_TIMEOUT);
+  expect(performance.now() - since).toBeLessThan(ELECTION_TIMEOUT_MS);
   await rig.close();
 });
 

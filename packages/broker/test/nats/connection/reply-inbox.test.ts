@@ -2,10 +2,12 @@ import { Buffer } from "node:buffer";
 import { type NatsConnection, NoRespondersError, PermissionViolationError, TimeoutError } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
 import { afterEach, describe, expect, it } from "vitest";
-import { Connection, wireOf } from "../../../src/nats/connection/connection.ts";
+import { Connection, sharedBy } from "../../../src/nats/connection/connection.ts";
 import { ReplyInbox } from "../../../src/nats/connection/reply-inbox.ts";
 import { ClientWire, type Wire } from "../../../src/nats/connection/wire.ts";
 import { Lines, NatsServer } from "../harness.ts";
+
+const wireOf = (connection: NatsConnection) => sharedBy(connection).wire;
 
 const ends: (() => Promise<void>)[] = [];
 afterEach(async () => {

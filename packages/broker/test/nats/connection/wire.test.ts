@@ -4,12 +4,14 @@ import type { NatsConnection } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
 import fc from "fast-check";
 import { afterEach, describe, expect, it } from "vitest";
-import { wireOf } from "../../../src/nats/connection/connection.ts";
+import { sharedBy } from "../../../src/nats/connection/connection.ts";
 import { readHeader, readStatus } from "../../../src/nats/connection/frame.ts";
 import { RawWire, Splitter } from "../../../src/nats/connection/raw-wire.ts";
 import { ClientWire, type Wire } from "../../../src/nats/connection/wire.ts";
 import { standStill } from "../../still.ts";
 import { NatsServer, sleep, until } from "../harness.ts";
+
+const wireOf = (connection: NatsConnection) => sharedBy(connection).wire;
 
 interface Seen {
   readonly subject: string;
