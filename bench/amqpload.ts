@@ -1,6 +1,5 @@
 // The load generators: compiled once a run, started once a sample, their JSON line read. amqpload drives brokers, and
 // natsload, which takes the same options, nats-server alone.
-// Used by rows and by own rows. Separate because it is the only thing here that knows their options and output.
 import { spawn } from "node:child_process";
 import { basename, dirname } from "node:path";
 import { fileURLToPath } from "node:url";

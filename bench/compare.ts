@@ -1,5 +1,4 @@
 // One table: each row in interleaved rounds on our gateway, on the reference, and on the bus alone.
-// Used by main. Separate from it because one server and three of each are compared in the same way.
 import type { Amqpload } from "./amqpload.ts";
 import type { Effort, Row } from "./row.ts";
 import { HEADER, type Round, toLine } from "./table.ts";

@@ -1,6 +1,4 @@
 // What processes use: CPU seconds, resident memory, and who descends from whom, read from /proc.
-// Used by targets (the gateway's workers and its nats-server count with it) and by the rows that amqpload does not measure.
-// Separate because it is the one place that needs Linux.
 import { readdirSync, readFileSync } from "node:fs";
 
 /** A process and everything it started. */

@@ -1,5 +1,4 @@
 // The two kinds of rows: one that is measured on both brokers and judged by ratios, and one that is ours alone.
-// Used by rows/*, own/* and main. Separate because it is the contract between them.
 import type { Amqpload, Sample } from "./amqpload.ts";
 import type { Target } from "./targets.ts";
 

@@ -1,5 +1,4 @@
 // The table: what our rows come to, min, median and max of the ratios of their rounds, and a verdict.
-// Used by compare. Separate because it is pure: samples in, lines out.
 import type { Sample } from "./amqpload.ts";
 import { type Bounds, median, type Row } from "./row.ts";
 

@@ -1,5 +1,5 @@
 // What a message over AMQP 1.0 costs as connections or bodies grow: libqpid-proton sends, each message with its outcome, and then
-// receives. Separate from growth.ts, whose load is of AMQP 0-9-1 and does both at once.
+// receives.
 import type { ProtonLoad } from "../../e2e/protocols/amqp10/proton-c/client.ts";
 import { residentKib } from "../processes.ts";
 import { sendAndReceive } from "../rows/amqp10.ts";

@@ -1,5 +1,4 @@
-// A curve as SVG: a logarithmic x axis, a y axis from zero, one line a series. Used by main.
-// Separate because it is drawing; nothing here knows what is measured.
+// A curve as SVG: a logarithmic x axis, a y axis from zero, one line a series.
 
 /** One line of a curve. */
 export interface Series {

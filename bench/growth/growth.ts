@@ -1,5 +1,4 @@
 // What a message costs, and what memory is held, as one thing grows: connections, queues, bindings, body, workers.
-// Used by main. Separate because each is a loop over one number on a fresh gateway, and says nothing of RabbitMQ.
 import type { Amqpload } from "../amqpload.ts";
 import { residentKib } from "../processes.ts";
 import { startOurs, type Target } from "../targets.ts";

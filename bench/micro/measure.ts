@@ -1,5 +1,4 @@
 // Nanoseconds of a call, as the median of several runs long enough to mean something.
-// Used by micro/codec and micro/translator. Separate because both measure the same way.
 import { median } from "../row.ts";
 
 const RUNS = 5;

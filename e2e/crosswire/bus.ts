@@ -1,6 +1,4 @@
 // The gateway's bus seen by a program that knows NATS and nothing of AMQP: its stream, its bucket, its consumers.
-// Used by e2e/crosswire, and by the model and durability tests to ask whether anything is left in the stream. Separate
-// so that the names of stream and bucket (HIP §1) are written once.
 import { setTimeout as sleep } from "node:timers/promises";
 import {
   type ConsumerConfig,

@@ -1,6 +1,4 @@
 // The declarations that several refused clients begin with, and contents that are announced and never come.
-// Used by not-implemented.ts, wrong.ts and connection-refusals.ts; separate because a case should say only what is wrong
-// with it.
 import { FrameType } from "@amqp/codec";
 import type { AmqpSocket } from "../harness/socket.ts";
 import type { Scene } from "./refused.ts";

@@ -1,4 +1,4 @@
-// Compiles the C programs that tests and benchmarks run. Separate because several need a compiler and none owns it.
+// Compiles the C programs that tests and benchmarks run.
 import { spawnSync } from "node:child_process";
 import { basename, join } from "node:path";
 import { temporaryFolder } from "./owned.ts";

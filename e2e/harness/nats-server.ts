@@ -1,6 +1,4 @@
 // A real nats-server with JetStream as a child process: the bus of tests that need it apart from a gateway.
-// Used by e2e/crosswire and by tests of outages (kill, restart). Separate from gateway.ts: here the bus outlives or
-// dies without the gateway.
 import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

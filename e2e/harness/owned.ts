@@ -1,6 +1,6 @@
 // What the harness has started and must take away: child processes, temporary folders, and what helpers open in a test.
 // gateway.ts and nats-server.ts register here; each-file.ts calls `releaseAll` after each test file, and the exit hook
-// does the same without waiting where a run ends early. Separate so that no starter needs its own clean-up.
+// does the same without waiting where a run ends early.
 import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";

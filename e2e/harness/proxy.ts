@@ -1,5 +1,4 @@
 // A TCP proxy that a test can break: how a client library's reconnecting is tried without stopping the broker.
-// Used by e2e/protocols/clients. Separate because it knows nothing of AMQP.
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 

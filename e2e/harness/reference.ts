@@ -1,5 +1,4 @@
 // Whether the tests run against RabbitMQ: AMQP_REFERENCE_URL names one.
-// Separate from target.ts, which only test files can import.
 
 /** `amqp://user:password@host:port` of a RabbitMQ, or undefined. */
 export const REFERENCE_URL: string | undefined = process.env.AMQP_REFERENCE_URL || undefined;

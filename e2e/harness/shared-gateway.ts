@@ -1,5 +1,5 @@
 // The gateway that the tests of clients share: vitest starts it before the first file that may ask for it, and stops it after
-// the last. target.ts says where it is. Separate because this runs in vitest's own process (`globalSetup`).
+// the last. target.ts says where it is.
 import type { TestProject } from "vitest/node";
 import { type Gateway, startGateway } from "./gateway.ts";
 import { isReference } from "./reference.ts";

@@ -1,6 +1,5 @@
 // A raw AMQP client on @amqp/codec: says exactly what a test wants to say, wrong things included, and reports every
-// frame that comes back. Used by the wire-level tests. Separate from client libraries because those never send what
-// the specification forbids.
+// frame that comes back.
 import { connect, type Socket } from "node:net";
 import {
   decodeMethod,

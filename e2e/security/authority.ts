@@ -1,5 +1,5 @@
 // A certificate authority for one test: issues certificates for servers and clients with the system's openssl, into a
-// folder that goes with the test. Used by the tests of TLS. Separate because no key is committed to the repository.
+// folder that goes with the test.
 import { execFileSync, spawnSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,5 +1,5 @@
 // The bus that docs/operators/security.md documents for the mode `nats`, word by word, on a real nats-server, and what a gateway
-// is told of it. Used by the tests of that mode. Separate because its users come and go under gateways that are there.
+// is told of it.
 import { writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { type ConnectionOptions, connect, type NatsConnection } from "@nats-io/transport-node";

@@ -1,5 +1,4 @@
-// Connections of client libraries under any login, closed after the test. Used by the tests of who may connect.
-// Separate from clients/session.ts, which knows one broker and one login.
+// Connections of client libraries under any login, closed after the test.
 import { type ChannelModel, type ConfirmChannel, connect as connectTo } from "amqplib";
 import { afterTest } from "../harness/owned.ts";
 

@@ -1,5 +1,5 @@
 // An operator of a NATS system made in the test: accounts and users whose JWTs are signed here, and the server's
-// configuration that believes them. Used by the tests of logins by a user's JWT.
+// configuration that believes them.
 import { nkeys } from "@nats-io/nats-core";
 
 type KeyPair = ReturnType<typeof nkeys.createUser>;

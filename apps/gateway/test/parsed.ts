@@ -1,4 +1,4 @@
-/** What the configuration makes of a command line and an environment. Used by the tests of the settings. */
+/** What the configuration makes of a command line and an environment. */
 
 import type { Config } from "../src/config/config.ts";
 import type { Machine } from "../src/config/folders.ts";

@@ -1,7 +1,4 @@
-/**
- * The built program as a process of its own, and what tests look for in it. Used by the tests of boot and of
- * workers. Separate from them because both start the same thing and must leave nothing behind.
- */
+/** The built program as a process of its own, and what tests look for in it. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { connect as connectTcp } from "node:net";

@@ -1,7 +1,6 @@
 /**
  * A folder for each test of a file, and what runs in it: gateways as processes of their own, nats-servers, ports that are
- * taken. Nothing of it outlives its test. Used by the tests of the program. Separate from program.ts because this one
- * registers hooks.
+ * taken. Nothing of it outlives its test.
  */
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";

@@ -1,6 +1,6 @@
 // Clients that go on while servers of the cluster die: a confirming publisher, a consumer that acknowledges and hands
 // back, a client that declares, binds, unbinds and deletes, and the owner of an exclusive queue with its consumer.
-// Each writes down what it saw and how long it stood still. Separate from the test, which kills and judges.
+// Each writes down what it saw and how long it stood still.
 import { setTimeout as sleep } from "node:timers/promises";
 import amqplib, { type Channel, type ChannelModel, type ConfirmChannel } from "amqplib";
 import { ownTime } from "../../harness/own-time.ts";

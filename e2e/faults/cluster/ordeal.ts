@@ -1,5 +1,4 @@
-// What clients go through when a server of the cluster is killed, and what must hold for them meanwhile and afterwards. Used by
-// the tests that kill leaders, whoever the clients are.
+// What clients go through when a server of the cluster is killed, and what must hold for them meanwhile and afterwards.
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
 import type { Load } from "./load.ts";

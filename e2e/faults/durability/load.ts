@@ -1,6 +1,4 @@
 // Publishing and reading by the thousand over a raw socket: what the durability tests put in and look for again.
-// Separate from the tests because each of them needs the same three things: many confirmed messages, all that a queue
-// still holds, and a gateway together with the nats-server that it started.
 import { readFileSync } from "node:fs";
 import type { PropertiesInput } from "@amqp/codec";
 import type { Gateway } from "../../harness/gateway.ts";

@@ -1,6 +1,5 @@
 // Several gateways, each a process of its own, on one nats-server: what must look like one broker.
-// Every test of e2e/faults/replicas starts its fleet here and speaks to its replicas by their number. Separate from the harness
-// because only these tests have more than one gateway.
+// Every test of e2e/faults/replicas starts its fleet here and speaks to its replicas by their number.
 import type { Socket } from "node:net";
 import {
   type Channel,

@@ -1,5 +1,4 @@
 // A consumer that remembers what it was given, for tests of deliveries with amqplib.
-// Separate from session.ts: that is about connections and names, this about one subscription.
 import type { Channel, ConsumeMessage, Options } from "amqplib";
 import { until } from "./session.ts";
 

@@ -1,6 +1,6 @@
 // What our gateway does otherwise than RabbitMQ, on purpose: one row each, with the clause that asks for it.
 // Tests ask `differs("…")` to choose what to expect of the target; differences.test.ts fails for a row no test asks
-// about. Separate so that the whole list can be read, and argued with, in one place.
+// about.
 import { isReference } from "../../harness/reference.ts";
 
 interface Difference {

@@ -1,6 +1,5 @@
 // What the broker closed a channel or a connection with, seen through amqplib.
-// Tests of errors use it to state code, text and method at once. Separate from session.ts because amqplib reports a
-// refusal in up to three places, and only this file should know them.
+// Tests of errors use it to state code, text and method at once.
 import type { EventEmitter } from "node:events";
 import { type MethodName, methodName } from "@amqp/codec";
 import type { Channel } from "amqplib";

@@ -1,5 +1,4 @@
 // Runs a script of another language against the target and reads the checks that it prints, a JSON line each.
-// Used by the tests of Python and PHP clients. Separate because it knows processes, and the tests know libraries.
 import { spawn, spawnSync } from "node:child_process";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";

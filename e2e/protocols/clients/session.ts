@@ -1,6 +1,5 @@
 // amqplib connections and names for one test: opened by it, closed and deleted after it.
-// Every amqplib test uses these, so that a shared reference broker is left as it was found. Separate from refusal.ts,
-// which is about errors only.
+// Every amqplib test uses these, so that a shared reference broker is left as it was found.
 import { randomBytes } from "node:crypto";
 import type { Socket } from "node:net";
 import { type Channel, type ChannelModel, type ConfirmChannel, connect as connectTo, type Message } from "amqplib";

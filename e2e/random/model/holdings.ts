@@ -1,5 +1,4 @@
-// What each channel holds: deliveries under the broker's tags, in the order in which they came. Used by pair.ts; separate
-// because tags are the broker's and the model knows none.
+// What each channel holds: deliveries under the broker's tags, in the order in which they came.
 import type { Held } from "./model.ts";
 
 /** A delivery and its tag. */

@@ -1,5 +1,5 @@
 // A broker and the model side by side: does one operation to both and compares all that the broker says of it with what
-// the model says. Used by runner.ts, which runs a history. Separate because here is the wire, and only here.
+// the model says.
 import type { FieldsOf, MethodName } from "@amqp/codec";
 import { AmqpSocket } from "../../harness/socket.ts";
 import { Holdings, type Tagged } from "./holdings.ts";

@@ -1,5 +1,4 @@
 // Runs a history on a broker and on the model at once, from nothing to nothing, and says at which step they differ.
-// Used by bindings.test.ts. Separate from pair.ts because this knows no wire.
 import type { Operation } from "./operations.ts";
 import { Pair, type Place } from "./pair.ts";
 

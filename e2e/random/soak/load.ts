@@ -1,6 +1,5 @@
 // The soak's clients: a steady stream through a durable queue, RPC over exclusive reply queues, subscribers that come and
-// go with auto-delete queues and bindings, and connections that open and end in every way. Separate from soak.ts, which
-// watches what all of this costs; here nothing is measured but how much was done.
+// go with auto-delete queues and bindings, and connections that open and end in every way.
 import { setTimeout as sleep } from "node:timers/promises";
 import type { FieldsInput, FieldsOf, MethodName } from "@amqp/codec";
 import { Peer, type PeerListener } from "../torture/peer.ts";

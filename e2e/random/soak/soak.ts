@@ -1,6 +1,4 @@
 // The soak: mixed load with churn on a fleet in which nothing fails, for as long as one likes, and what it left behind.
-// Used by main.ts and soak.slow.test.ts. Separate from the torture, which asks whether crashes are survived: this asks whether
-// ordinary life is paid back to the last key, and whether memory stays flat.
 import { setTimeout as sleep } from "node:timers/promises";
 import { freePort } from "../../harness/free-ports.ts";
 import { startNats } from "../../harness/nats-server.ts";

@@ -1,5 +1,5 @@
 // What a fleet keeps while clients come and go: memory of its processes, and the bus's connections, subscriptions,
-// consumers, keys and messages. Used by soak.ts. Separate because it only looks.
+// consumers, keys and messages.
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { openBus } from "../../crosswire/bus.ts";

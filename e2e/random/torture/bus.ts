@@ -1,5 +1,5 @@
 // What a torture run is on: one nats-server, or three to five with three copies of everything, and how a part of it dies and comes
-// back. Separate from processes.ts, which knows that something can be killed and not what.
+// back.
 import { setTimeout as sleep } from "node:timers/promises";
 import { PARTITIONS } from "../../faults/cluster/network.ts";
 import { type ClusterServer, NatsCluster } from "../../faults/cluster/servers.ts";

@@ -1,5 +1,4 @@
-// A client of AMQP 1.0 for the torture: one connection with one link, on the engine's client role. Separate from the actors
-// because none of this decides anything.
+// A client of AMQP 1.0 for the torture: one connection with one link, on the engine's client role.
 import { connect, type Socket } from "node:net";
 import { type AttachFields, Engine, type Event, type Receiver, type Sender } from "@amqp/engine10";
 import { until } from "../../harness/patience.ts";

@@ -1,6 +1,5 @@
 // One life of a consumer as its client sees it: what comes is written down, and so is how it ended, with the broker's last
-// word or without. Used by every actor that consumes. Separate from them because they differ in what they do with what
-// they are given, and in nothing here.
+// word or without.
 import { type Delivery, type Life, now } from "./history.ts";
 import type { Answer, Peer, PeerListener } from "./peer.ts";
 import { idOf } from "./publisher.ts";

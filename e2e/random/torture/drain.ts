@@ -1,5 +1,5 @@
 // The end of a torture run: empties what is left through an ordinary client, deletes everything, and looks at what the
-// bus still keeps. Separate from the consumers, whose work is to be unpredictable.
+// bus still keeps.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Bus } from "../../crosswire/bus.ts";

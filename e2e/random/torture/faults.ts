@@ -1,5 +1,4 @@
-// When what is done to which process: a schedule that the seed decides, played against the processes. Separate from
-// processes.ts so that the same blows can be dealt by a test at moments of its own.
+// When what is done to which process: a schedule that the seed decides, played against the processes.
 import type { Processes } from "./processes.ts";
 import type { Random } from "./random.ts";
 import type { World } from "./world.ts";

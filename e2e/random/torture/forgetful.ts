@@ -1,5 +1,5 @@
 // An actor that consumes a little and acknowledges nothing for long, while others empty the queue: what they settle is removed
-// from the stream around the messages that it holds. Separate from the consumers, who settle what they are given.
+// from the stream around the messages that it holds.
 import { Consuming, WAYS } from "./consuming.ts";
 import type { Random } from "./random.ts";
 import { LASTING_QUEUES, type World } from "./world.ts";

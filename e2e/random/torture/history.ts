@@ -1,6 +1,5 @@
 // What happened in a torture run, as its clients saw it: every operation with when it was sent and when it was answered.
-// Written by the actors, read by the laws (laws/), which know nothing of sockets. Separate because it is the one thing
-// that both sides share; times are milliseconds of ONE clock, that of the process of the clients.
+// Written by the actors, read by the laws (laws/), which know nothing of sockets.
 
 /** How a client's question ended. `unknown`: its connection was lost first, so it may have been done or not. */
 export type Outcome = "ok" | "refused" | "unknown";

@@ -1,5 +1,5 @@
 // An actor that moves messages from one queue to another in transactions of AMQP 1.0, and commits or rolls back. It ends without
-// a word at any moment: on its own, or with its gateway. Separate from actors10.ts, whose deliveries and messages end one by one.
+// a word at any moment: on its own, or with its gateway.
 import { Message } from "@amqp/codec10";
 import type { Receiver } from "@amqp/engine10";
 import { type Taken, Transactor } from "../../protocols/amqp10/transactor.ts";

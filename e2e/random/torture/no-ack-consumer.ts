@@ -1,6 +1,5 @@
 // An actor that consumes without acknowledgement, by basic.consume or one basic.get after another: what is sent to it is
-// settled, whether it reads it or not. Separate from the other consumer because it settles nothing, and because what may
-// be lost with it is what the laws must know.
+// settled, whether it reads it or not.
 import { Consuming, WAYS, WAYS_IN_ORDER } from "./consuming.ts";
 import { type Life, now } from "./history.ts";
 import type { Peer } from "./peer.ts";

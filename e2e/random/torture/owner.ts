@@ -1,6 +1,6 @@
 // An actor that owns an exclusive queue for a while, server-named or under a name for which others contend: it consumes it,
 // while strangers knock on any gateway, and ends by closing, deleting or crashing; then it is watched until the queue is
-// gone. Separate from the other consumers because its queue lives and dies with its connection.
+// gone.
 
 import { work } from "./consumer.ts";
 import { Consuming, WAYS } from "./consuming.ts";

@@ -1,6 +1,5 @@
 // A client of the torture: one connection whose answers, deliveries and confirms are sorted as they come, so that an
-// actor can ask, publish and be delivered to at once. On the harness's raw socket. Separate from the actors because
-// none of this decides anything.
+// actor can ask, publish and be delivered to at once. On the harness's raw socket.
 import { type FieldsInput, type FieldsOf, fromPlain, type MethodName, PROTOCOL_HEADER } from "@amqp/codec";
 import { AmqpSocket, type Received } from "../../harness/socket.ts";
 

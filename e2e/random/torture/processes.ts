@@ -1,5 +1,4 @@
-// The processes of a torture run: some gateways on one bus, and what may be done to them. Used by the run and by
-// the soak. Separate from the faults' schedule, which only decides when.
+// The processes of a torture run: some gateways on one bus, and what may be done to them.
 import { setTimeout as sleep } from "node:timers/promises";
 import { BIN, type Gateway, startGateway } from "../../harness/gateway.ts";
 import type { BusProcesses } from "./bus.ts";

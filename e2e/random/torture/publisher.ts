@@ -1,8 +1,6 @@
 // An actor that publishes with confirms, a batch at a time, and writes down what became of each message. One publisher is
-// one channel after another: where its connection is lost, what was not answered is unknown. Separate from the other
-// actors because its lane never waits for the topology.
-import type { Publish } from "./history.ts";
-import { now } from "./history.ts";
+// one channel after another: where its connection is lost, what was not answered is unknown.
+import { now, type Publish } from "./history.ts";
 import type { Peer, PeerListener } from "./peer.ts";
 import type { Random } from "./random.ts";
 import { EXCHANGES, QUEUES, type World } from "./world.ts";

@@ -1,6 +1,5 @@
 // An actor that purges. It alone consumes its queue, so that the laws know when nobody holds anything of it: consume for a
-// while, leave, wait, purge, sometimes twice at once. Now and then it purges a queue that others consume. Separate from
-// the topologists, who change what nobody's messages depend on.
+// while, leave, wait, purge, sometimes twice at once. Now and then it purges a queue that others consume.
 
 import { work } from "./consumer.ts";
 import { Consuming, WAYS_IN_ORDER } from "./consuming.ts";

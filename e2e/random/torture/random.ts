@@ -1,6 +1,5 @@
 // Random numbers that a seed decides: every actor of a torture run draws from a stream of its own, so that what one of
-// them does never depends on how fast another one is. Used by every actor and by the faults' schedule. Separate
-// because reproducibility is exactly this.
+// them does never depends on how fast another one is.
 
 /** A stream of random numbers. */
 export interface Random {

@@ -1,9 +1,7 @@
 // A native reader of the stream, which knows nothing of AMQP: a durable consumer of everything, up to some seconds behind. The
 // sequences of a stream have no gaps but what was removed: so it shows whether the trim ever took something that was wanted.
-// Used by run.ts. Separate from the consumers, whose messages one cannot count so exactly.
 import { setTimeout as sleep } from "node:timers/promises";
-import type { JsMsg } from "@nats-io/jetstream";
-import { AckPolicy, DeliverPolicy } from "@nats-io/jetstream";
+import { AckPolicy, DeliverPolicy, type JsMsg } from "@nats-io/jetstream";
 import type { Bus } from "../../crosswire/bus.ts";
 import type { Reading } from "./history.ts";
 import type { Random } from "./random.ts";

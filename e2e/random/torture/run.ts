@@ -1,5 +1,4 @@
-// One torture run from beginning to end: processes, actors, faults, drain, verdict. Used by main.ts and torture.slow.test.ts,
-// which differ in how long they let it run and how they report. Separate so that both are the same run.
+// One torture run from beginning to end: processes, actors, faults, drain, verdict.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { openBus } from "../../crosswire/bus.ts";

@@ -1,5 +1,5 @@
 // An actor that changes the topology: binds, unbinds, declares and deletes on any gateway, while others publish and
-// consume. Separate from the other actors because its operations are what decides where messages belong.
+// consume.
 
 import type { Operation, OperationKind } from "./history.ts";
 import type { Answer, Peer } from "./peer.ts";

@@ -1,5 +1,4 @@
 // What the actors of a torture run share: names, the history they write, where the gateways are, and when to stop.
-// Separate from the run, which makes it and lets the actors loose.
 import { setTimeout as sleep } from "node:timers/promises";
 import { emptyHistory, type History, now, type Operation, type OperationKind } from "./history.ts";
 import type { Namespace } from "./namespaces.ts";

@@ -1,5 +1,5 @@
 // How much memory a process takes, asked of the system. The hostile tests hold the gateway to a bound while it is
-// attacked. Separate because the question has another answer on each system.
+// attacked.
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 

@@ -1,7 +1,6 @@
 """The checks of one script: each prints one JSON line, {"check": ..., "ok": ..., "detail": ...}.
 
-Used by the scripts beside it, which script.ts runs and judges by these lines. Separate so that each script is only
-what a user of its library would write.
+script.ts runs the scripts and judges them by these lines.
 """
 import json
 import os

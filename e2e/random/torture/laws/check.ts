@@ -1,5 +1,4 @@
-// All laws over one history, and the part of it that concerns one breach. Used by the torture's run and by the laws' own
-// tests. Separate so that a history that was written to a file can be judged again.
+// All laws over one history, and the part of it that concerns one breach.
 import type { History, Operation } from "../history.ts";
 import {
   allMissing,

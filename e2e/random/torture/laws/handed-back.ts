@@ -1,6 +1,5 @@
 // The law of what a client had and did not settle for good: requeued, or held when its channel, its connection or its
-// gateway ended, it comes again; a purge meanwhile spares it. Used by check.ts. Separate from settlement.ts, whose
-// messages are done with.
+// gateway ended, it comes again; a purge meanwhile spares it.
 import type { History } from "../history.ts";
 import { lastDeletion } from "./delivery.ts";
 import { heldUntil, type Losses } from "./lives.ts";

@@ -1,5 +1,4 @@
-// Small constructed histories for the laws' tests: a right one, and its parts with one thing changed. Separate because
-// both test files differ from the same right history.
+// Small constructed histories for the laws' tests: a right one, and its parts with one thing changed.
 import {
   type Delivery,
   emptyHistory,

@@ -1,7 +1,5 @@
 // The laws of queue.purge: it takes what is ready and was confirmed before it began; it spares what clients hold, what is
-// published after it, and says how many it took. What was published meanwhile may go either way. Used by check.ts and,
-// to know what a purge explains, by the laws of delivery. Separate because a purge is the one command that makes
-// confirmed messages vanish.
+// published after it, and says how many it took. What was published meanwhile may go either way.
 import type { History, Operation, Publish } from "../history.ts";
 import { goneBy, HEALED, isOfBus, NOTICED } from "./lives.ts";
 import { LATE } from "./spans.ts";

@@ -1,5 +1,5 @@
 // The laws of what happens to a message after it was delivered: settled is settled, a second delivery says so, order is
-// kept, and in the end nothing is left. Used by check.ts. Separate from delivery.ts, which asks whether it came at all.
+// kept, and in the end nothing is left.
 import type { Delivery, Fault, History, Publish } from "../history.ts";
 import { PRIORITY_QUEUES } from "../world.ts";
 import { byId } from "./delivery.ts";

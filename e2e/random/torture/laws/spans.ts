@@ -1,6 +1,5 @@
 // The reference model of AMQP's bindings under uncertainty: when a queue, an exchange or a binding CERTAINLY stood, and
 // when it POSSIBLY stood, from operations of which only the moments of asking and of being answered are known.
-// Used by the laws. Separate because every law leans on these two, and they are pure.
 import type { History, Operation } from "../history.ts";
 
 /** From and until, both included. */

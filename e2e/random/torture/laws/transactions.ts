@@ -1,7 +1,5 @@
 // The law of transactions, all or nothing: either every message that one published is delivered and what it acknowledged never
-// comes again, or none is and all of that does. Where the client never learnt the outcome, one message that came tells it. Used by
-// check.ts. Separate from settlement.ts, which judges each message alone, and only where it is certain that the bus was told: a
-// transaction is stored with what it acknowledged, whatever happens to its gateway.
+// comes again, or none is and all of that does. Where the client never learnt the outcome, one message that came tells it.
 import type { Delivery, History, Transaction } from "../history.ts";
 import { forgottenUntil, isDisturbed } from "./lives.ts";
 import { grouped } from "./settlement.ts";

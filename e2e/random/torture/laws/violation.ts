@@ -1,4 +1,4 @@
-// What a law says when it is broken. Separate so that laws and reports share it and nothing else.
+// What a law says when it is broken.
 
 import type { Publish } from "../history.ts";
 

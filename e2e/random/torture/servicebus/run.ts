@@ -1,5 +1,4 @@
-// One run of the Service Bus torture: gateways on one nats-server or three, clients, faults, drain, verdict. Separate from the
-// torture of AMQP because its clients have locks instead of deliveries, and its laws are about these.
+// One run of the Service Bus torture: gateways on one nats-server or three, clients, faults, drain, verdict.
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ErrorInput } from "@amqp/engine10";
 import { ServiceBusClient } from "@azure/service-bus";

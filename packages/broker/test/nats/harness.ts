@@ -1,8 +1,4 @@
-/**
- * A real nats-server and a bus on it, for the tests of this folder.
- *
- * Used by: every test here. Separate because each of them kills, restarts and watches the same things.
- */
+/** A real nats-server and a bus on it, for the tests of this folder. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";

@@ -1,8 +1,4 @@
-/**
- * Replicas on one bus, and a queue of which a binding is being undone: what the tests of that share.
- *
- * Used by: the tests of closing. Separate from rig because it registers hooks: a file sets its stage once.
- */
+/** Replicas on one bus, and a queue of which a binding is being undone: what the tests of that share. */
 import type { Bucket, BucketListener } from "@amqp/topology";
 import { afterAll, afterEach, beforeAll, expect } from "vitest";
 import { NatsServer } from "../../../../topology/test/nats-server.ts";

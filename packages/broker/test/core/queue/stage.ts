@@ -1,8 +1,4 @@
-/**
- * A queue of its own, with a cursor, for each test of a file, on the file's one site.
- *
- * Used by: the queue's tests. Separate from the site because this one registers hooks: a file sets its stage once.
- */
+/** A queue of its own, with a cursor, for each test of a file, on the file's one site. */
 import { afterAll, afterEach, beforeAll, beforeEach } from "vitest";
 import type { Delivery } from "../../../src/core/ports/message.ts";
 import type { LocalQueue } from "../../../src/core/queue/queue.ts";
