@@ -113,6 +113,7 @@ describe("a bad value is an error that names it", () => {
     [[], { LOG_LEVEL: "loud" }, "LOG_LEVEL"],
     [[], { AMQP_ALLOW_ANONYMOUS: "maybe" }, "AMQP_ALLOW_ANONYMOUS"],
     [[], { NATS_URL: "http://bus:4222" }, "NATS_URL"],
+    [[], { NATS_URL: "nats://ada:100%@a" }, "%25"],
     [[], { NATS_URL: " , " }, "NATS_URL"],
     [[], { NATS_CREDS: "a.creds" }, "NATS_CREDS is for a NATS server that runs elsewhere"],
     [[], { NATS_URL: "nats://a", NATS_PASSWORD: "hunter2" }, "NATS_USER"],

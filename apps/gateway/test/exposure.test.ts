@@ -48,6 +48,8 @@ describe("who may connect", () => {
 
   it("keys come a safe way only, and no algorithm of a shared secret is taken", () => {
     expect(error([], { ...jwt, AMQP_JWT_JWKS: "http://issuer.test/keys" })).toMatch(/not a secure URL/);
+    const local = "http://[::1]:8080/keys";
+    expect(config([], { ...jwt, AMQP_JWT_JWKS: local }).auth).toMatchObject({ keys: local });
     const login = error([], { ...jwt, AMQP_JWT_JWKS: "https://user:hidden@issuer.test/keys" });
     expect(login).toMatch(/login/);
     expect(login).not.toContain("hidden");

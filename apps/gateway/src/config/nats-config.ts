@@ -75,11 +75,22 @@ function readServers(given: Given): { servers: string[]; secure: boolean; logins
     }
     if (url.protocol === "tls:") secure = true;
     servers.push(`${url.protocol}//${url.hostname}:${url.port || "4222"}`);
-    const [user, password] = [decodeURIComponent(url.username), decodeURIComponent(url.password)];
+    const [user, password] = [decoded(given, url.username), decoded(given, url.password)];
     if (user !== "") logins.push(password === "" ? { kind: "token", token: user } : { kind: "user", user, password });
   }
   if (servers.length === 0) throw bad(given, "names no server", { instead: "write nats://host:4222" });
   return { servers, secure, logins };
+}
+
+/** A part of a URL's login. @throws BadSetting */
+function decoded(given: Given, part: string): string {
+  try {
+    return decodeURIComponent(part);
+  } catch {
+    throw bad(given, "has a % in its login that starts no escape", {
+      instead: "write it as %25, or use NATS_PASSWORD",
+    });
+  }
 }
 
 /** Only one login may be set: two would hide which one NATS sees. */

@@ -84,7 +84,7 @@ export function bad(given: Given, what: string, { instead }: { readonly instead:
 
 /** 127.0.0.0/8, ::1, localhost: only this machine reaches them. */
 export function isLoopback(host: string): boolean {
-  const name = URL.parse(`http://${host.includes(":") ? `[${host}]` : host}`)?.hostname ?? "";
+  const name = URL.parse(`http://${host.includes(":") && !host.startsWith("[") ? `[${host}]` : host}`)?.hostname ?? "";
   return name === "localhost" || name === "[::1]" || /^127(\.\d+){3}$/.test(name);
 }
 

@@ -130,8 +130,8 @@ export class Health implements JetStreamListener {
   full(full: boolean): void {
     if (this.#isFull === full) return;
     this.#isFull = full;
-    if (full)
-      this.#log.warn({}, "the stream is full; publishes are refused until there is room (AMQP_STREAM_MAX_BYTES)");
+    // The stream has logged which limit it has reached.
+    if (full) this.#log.warn({}, "the stream is full; publishes are refused until there is room");
     else this.#log.info({}, "the stream has room again");
     this.#reportBlocked();
   }
