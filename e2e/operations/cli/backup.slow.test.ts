@@ -7,6 +7,7 @@ import amqp from "amqplib";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { NatsCluster } from "../../faults/cluster/servers.ts";
 import { type Gateway, startGateway } from "../../harness/gateway.ts";
+import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { connectionString } from "../../protocols/servicebus/entity-file.ts";
@@ -134,6 +135,19 @@ it("moves every message from the embedded server to three servers", { timeout: T
   expect((await run("consume", "work", "-n", "1", "--vhost", "shop", "--data-dir", dataDir)).out).toContain("\nshop\n");
   await single.stop();
 });
+
+it.each(["max_consumers: 1000", "max_file: 4GB, max_bytes_required: true"])(
+  "restores into an account with %s",
+  async (limit) => {
+    const account = `accounts { A { jetstream { ${limit} }, users: [{ user: a, password: a }] } }`;
+    const nats = await startNats({ conf: `max_payload: 8MB\n${account}\nno_auth_user: a` });
+    expect(await run("restore", archive, "--nats-url", nats.url)).toMatchObject(DONE);
+    const gateway = await startGateway({ env: { ...SETTINGS, NATS_URL: nats.url } });
+    await expectAllMessages(gateway);
+    await gateway.stop();
+    await nats.stop();
+  },
+);
 
 it("restores the users of a killed gateway", async () => {
   const [source, target, users] = [join(folder, "killed"), join(folder, "new"), join(folder, "users")];

@@ -3,7 +3,14 @@
  * gateway depends on the broker of exactly its own version.
  */
 
-export { apiPrefix, type StreamApi, type StreamLeadership, streamApi } from "@amqp/topology";
+export {
+  type AccountLimits,
+  apiPrefix,
+  fitToAccount,
+  type StreamApi,
+  type StreamLeadership,
+  streamApi,
+} from "@amqp/topology";
 export {
   type AuthenticatedUser,
   type Authenticator,
@@ -114,6 +121,7 @@ export { versionRisks } from "./nats/api/servers.ts";
 export { findMessage, LIST_TIMEOUT_MS, type StreamList, streamNames } from "./nats/api/streams.ts";
 export { hasSpareSubscriptions } from "./nats/connection/subscription-limit.ts";
 export { type InspectOptions, inspectStorage, type StorageReport } from "./nats/provision/deployment.ts";
+export { requiredSizeOf } from "./nats/provision/specs.ts";
 export { WINDOW_OCTETS as UNCONFIRMED_OCTETS } from "./nats/publish/in-flight.ts";
 export { deploymentStreams, listDeploymentStreams } from "./nats/stream/deployment-streams.ts";
 export { limitIn } from "./nats-limits.ts";

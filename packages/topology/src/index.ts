@@ -56,6 +56,7 @@ export {
   type AccountLimits,
   creationRefusal,
   type Deployment,
+  fitToAccount,
   foreignOwner,
   ownerOf,
   planStream,

@@ -139,6 +139,22 @@ export function initialSettings(spec: StreamSpec, account: AccountLimits): Strea
   };
 }
 
+/** The settings with which a stream of a backup fits an account's limits, and drops none of its `storedBytes`. */
+export function fitToAccount(
+  config: StreamSettings,
+  storedBytes: number,
+  requiredSize: StreamSpec["requiredSize"],
+  account: AccountLimits,
+): StreamSettings {
+  const replicas = config.num_replicas ?? 1;
+  const allowed = consumerLimit(account, replicas);
+  const required = requiredBytes({ requiredSize }, account, replicas);
+  return {
+    ...(limitOf(config.max_consumers) > allowed && { max_consumers: allowed }),
+    ...(required > 0 && (config.max_bytes ?? -1) <= 0 && { max_bytes: Math.max(required, storedBytes * 2) }),
+  };
+}
+
 /** Applies the rules to an existing stream. */
 export function planStream(spec: StreamSpec, { config, state }: StreamSnapshot, account: AccountLimits): StreamPlan {
   const { label, owner, replicas, maxBytes } = spec;
@@ -259,7 +275,11 @@ function belowReserve(limit: number, reserve: number): number {
 }
 
 /** -1 unless the account requires a size. */
-function requiredBytes({ requiredSize }: StreamSpec, account: AccountLimits, replicas: number): number {
+function requiredBytes(
+  { requiredSize }: Pick<StreamSpec, "requiredSize">,
+  account: AccountLimits,
+  replicas: number,
+): number {
   const { limits } = account.tiers?.[`R${replicas}`] ?? account;
   if (limits?.max_bytes_required !== true) return -1;
   const unreserved = unreservedBytes(account, replicas);

@@ -1,5 +1,6 @@
 /** The JetStream requests of backup and restore. The NATS client has no API for snapshots. */
 import {
+  type AccountLimits,
   apiPrefix,
   deploymentStreams,
   findMessage,
@@ -53,6 +54,10 @@ export class SnapshotApi {
     this.server = connection.info;
     this.#connection = connection;
     this.#prefix = apiPrefix(domain);
+  }
+
+  account(): Promise<AccountLimits> {
+    return this.#request("INFO");
   }
 
   info(stream: string): Promise<(StreamDescription & StreamLeadership) | undefined> {

@@ -1,6 +1,6 @@
 /** Restores a verified backup into a NATS account without a deployment, and deletes the new streams after a failure. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { StreamLeadership } from "@amqp/broker/internal";
+import { fitToAccount, requiredSizeOf, type StreamLeadership } from "@amqp/broker/internal";
 import { BootError } from "../../boot-error.ts";
 import { type ArchivedStream, type Manifest, readSnapshot } from "./archive.ts";
 import { type Job, OWNER_BUCKET, OWNER_STREAM, POLL_INTERVAL_MS, tracked } from "./job.ts";
@@ -46,11 +46,16 @@ export async function restore(job: Job, manifest: Manifest, replicas: number | u
     deny_purge: false,
     metadata: { ...config.metadata, [OWNER_STREAM]: job.stream, [OWNER_BUCKET]: owner },
   });
-  const created: string[] = [];
+  const created: StreamConfig[] = [];
   try {
     for (const { config, state } of manifest.streams) {
-      const subject = await api.beginRestore({ config: configure(config, UNFINISHED), state });
-      created.push(config.name);
+      const wanted = configure(config, UNFINISHED);
+      const fitted = {
+        ...wanted,
+        ...fitToAccount(wanted, state.bytes, requiredSizeOf(config.name, job), await api.account()),
+      };
+      const subject = await api.beginRestore({ config: fitted, state });
+      created.push(fitted);
       await api.upload(subject, tracked(job, config.name, readSnapshot(folder, config.name)));
     }
     const replicasOf = ({ config }: ArchivedStream): number => replicas ?? config.num_replicas;
@@ -58,10 +63,10 @@ export async function restore(job: Job, manifest: Manifest, replicas: number | u
     const replicated = manifest.streams.filter((stream) => replicasOf(stream) > 1);
     if (replicated.length > 0) await sleep(CATCH_UP_START_MS, undefined, { signal: job.signal });
     for (const stream of replicated) await untilComplete(job, stream, replicasOf(stream));
-    for (const { config } of manifest.streams.toReversed()) await api.update(configure(config, job.bucket));
+    for (const config of created.toReversed()) await api.update(configure(config, job.bucket));
   } catch (error) {
     const left: string[] = [];
-    for (const name of created.toReversed()) await api.delete(name).catch(() => left.push(name));
+    for (const { name } of created.toReversed()) await api.delete(name).catch(() => left.push(name));
     const { message } = error as Error;
     const notes = [left.length === 0 ? "nothing was restored" : `delete ${left.join(", ")} before the next attempt`];
     if (message.includes("maximum payload")) notes.push("raise max_payload of NATS to that of the source");

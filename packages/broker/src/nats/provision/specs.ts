@@ -20,11 +20,20 @@ export const SERVICE_BUS_ROOT = "amqp-sb";
 /** The first token of the subjects of a Service Bus namespace with its own stream. */
 export const NAMESPACE_ROOT = "amqp-sbn";
 
+const MESSAGES_SIZE = { share: 1 / 2 } as const;
+const SERVICE_BUS_SIZE = { share: 3 / 4 } as const;
 const TENANT_SIZE = { share: 1 / 16 } as const;
 const REMEDY = "use another NATS account, or set AMQP_STREAM to another name if the subjects do not overlap";
 /** Queues would inherit an `inactive_threshold`, and be deleted while idle. */
 const NO_CONSUMER_LIMITS = { consumer_limits: {} } as const;
 const NO_EXPIRY = { retention: "limits", max_age: 0, max_msgs_per_subject: -1 } as const;
+
+/** The size that a start gives a stream of the deployment in an account that requires one. */
+export function requiredSizeOf(name: string, deployment: Deployment): StreamSpec["requiredSize"] {
+  if (name === deployment.stream) return MESSAGES_SIZE;
+  if (name === serviceBusStream(deployment.stream)) return SERVICE_BUS_SIZE;
+  return name === `KV_${deployment.bucket}` ? topologySpec({ ...deployment, root: "" }).requiredSize : TENANT_SIZE;
+}
 
 export function messageSpec({ stream, bucket, root, replicas, maxBytes, tenant }: DeploymentOptions): StreamSpec {
   return {
@@ -36,7 +45,7 @@ export function messageSpec({ stream, bucket, root, replicas, maxBytes, tenant }
     replicas,
     maxBytes,
     tags: tenant?.tags,
-    requiredSize: tenant === undefined ? { share: 1 / 2 } : TENANT_SIZE,
+    requiredSize: tenant === undefined ? MESSAGES_SIZE : TENANT_SIZE,
     maxConsumers: 100_000,
     // NATS refuses to lift the limit per subject while discard_new_per_subject is set.
     protective: { discard_new_per_subject: false, ...NO_EXPIRY, discard: "new" },
@@ -78,7 +87,7 @@ export function serviceBusSpec(
     owner,
     replicas,
     tags,
-    requiredSize: root === SERVICE_BUS_ROOT ? { share: 3 / 4 } : TENANT_SIZE,
+    requiredSize: root === SERVICE_BUS_ROOT ? SERVICE_BUS_SIZE : TENANT_SIZE,
     maxConsumers: 1_000_000,
     protective: NO_EXPIRY,
     corrected: { ...features, no_ack: false, ...NO_CONSUMER_LIMITS },
