@@ -3,21 +3,24 @@
 import type { RunningBroker } from "@amqp/broker";
 import type { GatewayReport, Gathered as Told } from "@amqp/broker/internal";
 import { readStreamSize } from "../config/config.ts";
+import type { Machine } from "../config/folders.ts";
 import type { Gathered } from "../config/gather.ts";
 import { hasServiceBus } from "../config/service-bus-config.ts";
 import { readTenantStreamsConfig } from "../config/tenant-streams.ts";
 import { checkNats, type Finding, type Note } from "../nats/check.ts";
 import { checkLogins } from "../nats/nats.ts";
 import { printJson, render } from "./output.ts";
+import { noteRisks } from "./risks.ts";
 import { type Place, placesOf, visit, withNats } from "./visit.ts";
 
 /** Prints the findings, and resolves to whether a gateway could serve. */
-export async function check(place: Place, given: Gathered, isJson: boolean): Promise<boolean> {
+export async function check(place: Place, given: Gathered, machine: Machine, isJson: boolean): Promise<boolean> {
   const { streamReplicas: replicas, streamMaxBytes: maxBytes } = readStreamSize(given);
   const wanted = {
     replicas,
     maxBytes,
     storeDir: place.dataDir,
+    isSynced: given.sync?.text === "always",
     hasServiceBus: hasServiceBus(given),
     hasSideStreams: given.profile?.text === "rabbitmq",
     hasTenantStreams: readTenantStreamsConfig(given) !== undefined,
@@ -41,6 +44,7 @@ export async function check(place: Place, given: Gathered, isJson: boolean): Pro
       note("failed", "NATS", error.message);
     }
   }
+  await noteRisks(given, machine, (state, what, text) => findings.push({ state, what, text }));
   if (isJson) printJson(findings);
   else {
     const width = Math.max(...findings.map(({ what }) => what.length));

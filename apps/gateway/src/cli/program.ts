@@ -107,11 +107,11 @@ function addCheck(line: Command): void {
     "serviceBusConfig",
   ] as const;
   addPlace(addSettings(line.command("check").option("--json", "print JSON"), storage))
-    .description("check the NATS setup: version, limits, permissions, stream; exit code 1 on failure")
+    .description("check NATS and the settings: version, limits, permissions, streams, risks; exit code 1 on failure")
     .addHelpText("after", examples("NATS_URL=nats://nats:4222 NATS_CREDS=gateway.creds amqp-gateway check"))
     .action(async ({ json }: Json, command: Command) => {
       const given = gatherSettings(settingFlags(command), machine.env);
-      if (!(await check(readPlace(command, machine), given, json === true))) process.exitCode = 1;
+      if (!(await check(readPlace(command, machine), given, machine, json === true))) process.exitCode = 1;
     });
 }
 

@@ -26,6 +26,8 @@ export type Note = (state: Finding["state"], what: string, text: string) => void
 /** The deployment that NATS is checked for. */
 export interface Checked extends Omit<InspectOptions, "domain"> {
   readonly hasTenantStreams?: boolean;
+  /** The operator has declared that NATS syncs every write, which a client cannot see. */
+  readonly isSynced?: boolean;
   /** Stream queues and delayed messages can be used. */
   readonly hasSideStreams?: boolean;
   readonly nats: { readonly servers: readonly string[]; readonly domain: string | undefined };
@@ -149,6 +151,12 @@ async function checkStreams(connection: NatsConnection, checked: Checked, note: 
   for (const name of all.keys()) {
     if (!reports.some(({ stream }) => stream === name))
       noteUsage(connection, all, name, false, (state, text) => note(state, name, text));
+  }
+  const isSingleCopy = (all.get(checked.stream)?.config.num_replicas ?? checked.replicas ?? 1) === 1;
+  // The embedded server's gateway syncs by itself.
+  if (isSingleCopy && checked.storeDir === undefined && checked.isSynced !== true) {
+    const remedy = "use three servers with AMQP_STREAM_REPLICAS=3, or sync_interval: always with AMQP_SYNC=always";
+    note("warning", "durability", `a power cut can lose confirmed messages of the only copy: ${remedy}`);
   }
   return reports.slice(0, 2).every(({ exists }) => exists);
 }

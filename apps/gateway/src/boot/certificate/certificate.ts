@@ -123,11 +123,18 @@ async function fingerprint({ cert, key, ca }: TlsConfig): Promise<string> {
   return states.map((state) => (state ? `${state.ino} ${state.size} ${state.mtimeMs}` : "none")).join(",");
 }
 
-function logCertificate(log: Logger, { cert }: TlsOptions, what: string): void {
-  const { subject, validTo, fingerprint256 } = new X509Certificate(cert);
+/** Undefined unless the certificate has expired, or will soon. */
+export function expiryWarning({ cert }: TlsOptions): string | undefined {
+  const { validTo } = new X509Certificate(cert);
   const left = Date.parse(validTo) - Date.now();
+  if (left < 0) return `the certificate expired on ${validTo}: clients will refuse it; renew it`;
+  return left < EXPIRY_WARNING_MS ? `the certificate expires on ${validTo}: renew it` : undefined;
+}
+
+function logCertificate(log: Logger, options: TlsOptions, what: string): void {
+  const { subject, validTo, fingerprint256 } = new X509Certificate(options.cert);
   const fields = { subject: subject?.replaceAll("\n", ", "), validTo, fingerprint: fingerprint256 };
   log.info(fields, what);
-  if (left < 0) log.warn(fields, `the certificate expired on ${validTo}: clients will refuse it`);
-  else if (left < EXPIRY_WARNING_MS) log.warn(fields, `the certificate expires on ${validTo}: renew it`);
+  const warning = expiryWarning(options);
+  if (warning !== undefined) log.warn(fields, warning);
 }
