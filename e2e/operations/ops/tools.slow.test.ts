@@ -2,7 +2,7 @@
 // Dockerfile runs is run without it.
 import { spawn, spawnSync } from "node:child_process";
 import { generateKeyPairSync } from "node:crypto";
-import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, globSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { findFreePort } from "@amqp/broker/internal";
@@ -31,6 +31,14 @@ function run(program: string, args: readonly string[], options: object = {}): st
   return `${stdout}${stderr}`;
 }
 
+/** A copy of deploy/production with its secrets. */
+function withSecrets(): string {
+  const folder = temporaryFolder("production");
+  cpSync(join(root, "deploy/production"), folder, { recursive: true, filter: (path) => basename(path) !== "secrets" });
+  run("sh", [join(folder, "create-secrets.sh"), "localhost"]);
+  return folder;
+}
+
 describe.skipIf(missing("promtool (e2e/operations/ops/install.sh)", [promtool, "--version"]))("promtool", () => {
   let gateway: Gateway;
   beforeAll(async () => {
@@ -50,15 +58,30 @@ describe.skipIf(missing("promtool (e2e/operations/ops/install.sh)", [promtool, "
 
   it("accepts the alert rules, which fire when they should", () => {
     run(promtool, ["check", "rules", "deploy/prometheus/alerts.yml"]);
+    run(promtool, ["check", "config", "deploy/production/prometheus.yml"]);
     run(promtool, ["test", "rules", "deploy/prometheus/alerts.test.yml"]);
   });
 });
 
 describe.skipIf(missing("shellcheck", ["shellcheck", "--version"]))("shellcheck", () => {
   it("has nothing against the scripts of the image", () => {
-    run("shellcheck", ["deploy/docker/build.sh", "deploy/docker/entrypoint.sh", "e2e/operations/ops/install.sh"]);
+    run("shellcheck", [
+      "deploy/docker/build.sh",
+      "deploy/docker/entrypoint.sh",
+      "e2e/operations/ops/install.sh",
+      "deploy/production/create-secrets.sh",
+    ]);
   });
 });
+
+describe.skipIf(missing("actionlint (e2e/operations/ops/install.sh)", [join(tools, "actionlint"), "--version"]))(
+  "actionlint",
+  () => {
+    it("has nothing against the workflows", () => {
+      expect(run(join(tools, "actionlint"), globSync(".github/workflows/*.yml", { cwd: root }))).toBe("");
+    });
+  },
+);
 
 describe.skipIf(missing("systemd-analyze", ["systemd-analyze", "--version"]))("systemd", () => {
   it("accepts the unit", () => {
@@ -75,6 +98,7 @@ describe.skipIf(missing("Docker Compose (e2e/operations/ops/install.sh)", [compo
   () => {
     it("accepts its file", () => {
       expect(run(compose, ["-f", "deploy/docker/compose.yaml", "config", "--quiet"])).toBe("");
+      expect(run(compose, ["-f", join(withSecrets(), "compose.yaml"), "config", "--quiet"])).toBe("");
     });
   },
 );
@@ -127,6 +151,8 @@ describe.skipIf(missing("Kubernetes (e2e/operations/ops/install.sh)", [kubectl, 
       const access = await startKubernetes();
       const args = ["apply", "--dry-run=server", "--validate=strict", "-f", "deploy/kubernetes/gateway.yaml"];
       expect(run(kubectl, [...access, ...args])).toContain("deployment.apps/amqp-gateway created");
+      const production = run(kubectl, [...access, ...args.slice(0, 3), "-k", withSecrets()]);
+      expect(production).toContain("statefulset.apps/nats created");
     });
   },
 );

@@ -1,0 +1,224 @@
+# Three NATS servers and two gateways. Apply it through kustomization.yaml, which adds the configuration and the secrets.
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: nats
+spec:
+  serviceName: nats
+  replicas: 3
+  # No server is ready without a majority.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: { app.kubernetes.io/name: nats }
+  template:
+    metadata:
+      labels: { app.kubernetes.io/name: nats }
+    spec:
+      automountServiceAccountToken: false
+      securityContext:
+        runAsUser: 1000
+        fsGroup: 1000
+        seccompProfile: { type: RuntimeDefault }
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: { app.kubernetes.io/name: nats }
+      containers:
+        - name: nats
+          image: nats:2.15.1
+          workingDir: /etc/amqp
+          command: [/nats-server, --config, nats.conf, --http_port, "8222"]
+          env:
+            - { name: SERVER_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: STORE_DIR, value: /data }
+            - { name: CLUSTER_LISTEN, value: '"0.0.0.0:6222"' }
+            - name: ROUTES
+              value: '["nats://nats-0.nats:6222", "nats://nats-1.nats:6222", "nats://nats-2.nats:6222"]'
+          # Ready once its copies are current, so that a rollout waits for each server.
+          readinessProbe:
+            httpGet: { path: /healthz, port: 8222 }
+            timeoutSeconds: 5
+          resources:
+            requests: { cpu: "1", memory: 1Gi }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: data, mountPath: /data }
+            - { name: config, mountPath: /etc/amqp/nats.conf, subPath: nats.conf }
+            - { name: secrets, mountPath: /etc/amqp/secrets, readOnly: true }
+      volumes:
+        - { name: config, configMap: { name: nats } }
+        - { name: secrets, secret: { secretName: nats } }
+  volumeClaimTemplates:
+    - metadata: { name: data }
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: { storage: 60Gi }
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: nats
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: { app.kubernetes.io/name: nats }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: nats
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app.kubernetes.io/name: nats }
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: nats
+spec:
+  podSelector:
+    matchLabels: { app.kubernetes.io/name: nats }
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels: { app.kubernetes.io/name: amqp-gateway }
+      ports:
+        - { port: 4222 }
+    - from:
+        - podSelector:
+            matchLabels: { app.kubernetes.io/name: nats }
+      ports:
+        - { port: 6222 }
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: amqp-gateway
+  labels: { app.kubernetes.io/name: amqp-gateway }
+spec:
+  replicas: 2
+  selector:
+    matchLabels: { app.kubernetes.io/name: amqp-gateway }
+  # A new gateway is ready before an old one stops.
+  strategy:
+    rollingUpdate: { maxSurge: 1, maxUnavailable: 0 }
+  template:
+    metadata:
+      labels: { app.kubernetes.io/name: amqp-gateway }
+      annotations:
+        prometheus.io/scrape: "true"
+        prometheus.io/port: "15692"
+    spec:
+      automountServiceAccountToken: false
+      # The service amqp would set variables that look like settings.
+      enableServiceLinks: false
+      # preStop, the gateway's own 25 seconds, and some.
+      terminationGracePeriodSeconds: 40
+      securityContext:
+        runAsNonRoot: true
+        seccompProfile: { type: RuntimeDefault }
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: { app.kubernetes.io/name: amqp-gateway }
+      containers:
+        - name: gateway
+          image: amqp-gateway
+          workingDir: /etc/amqp
+          env:
+            - { name: AMQP_CONFIG, value: gateway.toml }
+            - { name: NATS_URL, value: "tls://nats-0.nats:4222,tls://nats-1.nats:4222,tls://nats-2.nats:4222" }
+          ports:
+            - { name: amqps, containerPort: 5671 }
+            - { name: management, containerPort: 15671 }
+            - { name: ops, containerPort: 15692 }
+          livenessProbe:
+            httpGet: { path: /healthz, port: ops }
+            timeoutSeconds: 3
+          readinessProbe:
+            httpGet: { path: /readyz, port: ops }
+            periodSeconds: 5
+            timeoutSeconds: 3
+          lifecycle:
+            # The pod is taken out of the service meanwhile, so that no client connects to a gateway that stops.
+            preStop:
+              exec: { command: [sleep, "5"] }
+          resources:
+            requests: { cpu: 500m, memory: 256Mi }
+            limits: { memory: 1Gi }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: config, mountPath: /etc/amqp/gateway.toml, subPath: gateway.toml }
+            - { name: secrets, mountPath: /etc/amqp/secrets, readOnly: true }
+      volumes:
+        - { name: config, configMap: { name: amqp-gateway } }
+        - { name: secrets, secret: { secretName: amqp-gateway } }
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: amqp
+  labels: { app.kubernetes.io/name: amqp-gateway }
+spec:
+  selector: { app.kubernetes.io/name: amqp-gateway }
+  ports:
+    - { name: amqps, port: 5671, targetPort: amqps }
+    - { name: management, port: 15671, targetPort: management }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: amqp-gateway
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app.kubernetes.io/name: amqp-gateway }
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: amqp-gateway
+spec:
+  podSelector:
+    matchLabels: { app.kubernetes.io/name: amqp-gateway }
+  policyTypes: [Ingress, Egress]
+  ingress:
+    # Clients: pods of this namespace with the label amqp-client: "true".
+    - from:
+        - podSelector:
+            matchLabels: { amqp-client: "true" }
+      ports:
+        - { port: 5671 }
+        - { port: 15671 }
+    # Prometheus. The kubelet's probes need no rule.
+    - from:
+        - namespaceSelector:
+            matchLabels: { kubernetes.io/metadata.name: monitoring }
+      ports:
+        - { port: 15692 }
+  egress:
+    - to:
+        - podSelector:
+            matchLabels: { app.kubernetes.io/name: nats }
+      ports:
+        - { port: 4222 }
+    - to:
+        - namespaceSelector: {}
+          podSelector:
+            matchLabels: { k8s-app: kube-dns }
+      ports:
+        - { port: 53, protocol: UDP }
+        - { port: 53, protocol: TCP }
