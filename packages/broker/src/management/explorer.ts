@@ -41,6 +41,7 @@ const MAX_BATCH_MESSAGES = 256;
 const MAX_BATCH_BYTES: number = 4 * 1024 * 1024;
 /** A queue can be read only from its head, so unselected messages before the last selected one are held until the end. */
 const MAX_HELD_BYTES: number = 256 * 1024 * 1024;
+const RELEASE_BATCH_MESSAGES = 2_000;
 const HELD_OVERHEAD_BYTES = 1_024;
 /** Gateways remember this many released messages. Further ones would count as failed deliveries. */
 const MAX_HELD_WITH_DELIVERY_LIMIT = 10_000;
@@ -111,10 +112,25 @@ export class AmqpQueueExplorer implements QueueExplorer {
     } catch (error) {
       throw tally.failure(error);
     } finally {
-      for (const delivery of held) delivery.settle("release");
-      await this.#virtualHost.requeue([...held]);
+      await this.#release([...held]);
     }
     return tally.finish();
+  }
+
+  /** Returns messages in their order. Tens of thousands at once would occupy nats-server until its clients time out. */
+  async #release(held: readonly Delivery[]): Promise<void> {
+    let isPaced = true;
+    for (let start = 0; start < held.length; start += RELEASE_BATCH_MESSAGES) {
+      const batch = held.slice(start, start + RELEASE_BATCH_MESSAGES);
+      for (const delivery of batch) delivery.settle("release");
+      if (!isPaced || start + batch.length === held.length) continue;
+      // A count waits until JetStream has processed the batch.
+      isPaced = await this.#virtualHost.checkQueue(this.#client, this.#queue).then(
+        (counts) => !isRefusal(counts),
+        () => false,
+      );
+    }
+    await this.#virtualHost.requeue(held);
   }
 
   async *#browse(queue: string = this.#queue): AsyncIterable<Delivery> {
