@@ -196,7 +196,14 @@ function DeadLetters({ route, source }: { readonly route: Route; readonly source
         </button>
       ),
     },
-    { title: "Origin", cell: ({ origin }) => <a href={source.linkToOrigin(origin)}>{origin}</a> },
+    {
+      title: "Origin",
+      cell: ({ origin }) => (
+        <a class="words" href={source.linkToOrigin(origin)}>
+          {origin}
+        </a>
+      ),
+    },
     { title: "Messages", isNumber: true, cell: (group) => count(group.count) },
     { title: "Latest", cell: ({ newest }) => <span class="whole">{dateTime(newest)}</span> },
     {

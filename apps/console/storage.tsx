@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { useLive } from "./live.ts";
 import { linkTo } from "./route.ts";
-import { type Column, Table, Trouble } from "./table.tsx";
+import { type Column, noneOf, Table, Trouble } from "./table.tsx";
 import { count, duration, octets } from "./words.ts";
 
 /** The numbers of a stream that does not answer are null. */
@@ -16,6 +16,7 @@ interface Stream {
   readonly oldest: number | null;
   readonly configured_replicas: number | null;
   readonly replicas: readonly { readonly server: string; readonly state: string; readonly lag: number }[];
+  readonly queue: { readonly vhost: string; readonly name: string } | null;
   readonly held_by: { readonly vhost: string; readonly name: string } | null;
 }
 
@@ -24,7 +25,12 @@ export function Storage(): JSX.Element {
   return (
     <>
       <Trouble error={error} />
-      {data !== undefined && <Table caption="Streams" columns={STREAMS} items={data} none="NATS lists no stream." />}
+      <Table
+        caption="Streams"
+        columns={STREAMS}
+        items={data ?? []}
+        none={noneOf({ data, error }, "NATS lists no stream.")}
+      />
       <p class="faint">
         A stream is trimmed up to the oldest message that a queue still needs. To free space, consume, move or purge
         that queue.
@@ -36,10 +42,19 @@ export function Storage(): JSX.Element {
 const STREAMS: readonly Column<Stream>[] = [
   {
     title: "Stream",
-    cell: ({ name, description }) => (
+    cell: ({ name, description, queue }) => (
       <>
         {name}
-        <small class="long">{description}</small>
+        <small class="long">
+          {queue === null ? (
+            description
+          ) : (
+            <>
+              The stream queue <a href={linkTo("queues", queue.vhost, queue.name)}>{queue.name}</a>
+              {queue.vhost !== "/" && ` in ${queue.vhost}`}
+            </>
+          )}
+        </small>
       </>
     ),
   },

@@ -15,12 +15,13 @@ export async function showStorage(request: ApiRequest, api: Api): Promise<Answer
   const accounts = api.auth === "nats" ? await request.session.virtualHosts() : ["/"];
   const streams = (await Promise.all(accounts.map((account) => api.broker.storage(account)))).flat();
   return ok(
-    streams.map(({ maxBytes, limitedBy, oldest, configuredReplicas, heldBy, ...stream }) => ({
+    streams.map(({ maxBytes, limitedBy, oldest, configuredReplicas, heldBy, queue, ...stream }) => ({
       ...stream,
       max_bytes: maxBytes ?? null,
       limited_by: limitedBy ?? null,
       oldest: oldest ?? null,
       configured_replicas: configuredReplicas,
+      queue: queue === undefined ? null : { vhost: queue.vhost ?? stream.account, name: queue.name },
       held_by: heldBy ?? null,
     })),
   );

@@ -1,5 +1,6 @@
 /** The names, subjects and settings of side streams. They share the owner, replicas and placement of their message stream. */
 import { type AccountLimits, ownerOf, type Queue, type StreamSettings, type StreamSpec } from "@amqp/topology";
+import { toName } from "@amqp/translator";
 
 const NANOSECONDS_PER_MS = 1_000_000;
 /** NATS requires a window within `max_age`, of which one second is the least. */
@@ -26,6 +27,14 @@ export function queuePrefixes(stream: string, root: string): SideAddress {
 export function queueAddress(stream: string, root: string, { name, id }: Pick<Queue, "name" | "id">): SideAddress {
   const prefixes = queuePrefixes(stream, root);
   return { name: prefixes.name + id, subject: `${prefixes.subject}${name}.${id}` };
+}
+
+/** The inverse of {@link queueAddress}. `vhost` is undefined for the account's own. */
+export function queueOfSubject(
+  subject: string,
+): { readonly vhost: string | undefined; readonly name: string } | undefined {
+  const [, tenant, word] = /^amqp-q\.(?:_|@([^.]+))\.([^.]+)\.\d+$/.exec(subject) ?? [];
+  return word === undefined ? undefined : { vhost: tenant && toName(tenant), name: toName(word) };
 }
 
 export function delayAddress(stream: string, root: string): SideAddress & { readonly prefix: string } {

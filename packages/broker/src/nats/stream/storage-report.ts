@@ -10,6 +10,7 @@ import {
 import type { NatsConnection } from "@nats-io/nats-core";
 import { LIST_TIMEOUT_MS } from "../api/streams.ts";
 import { accountUsage, orUnlimited } from "../publish/room.ts";
+import { queueOfSubject } from "../side/specs.ts";
 import { deploymentStreams } from "./deployment-streams.ts";
 
 /** One copy of a stream on a NATS server. */
@@ -25,6 +26,8 @@ export interface StreamReplica {
 export interface StoredStream {
   readonly name: string;
   readonly description: string;
+  /** The stream queue whose messages it holds. `vhost` is undefined for that of the whole account. */
+  readonly queue?: { readonly vhost: string | undefined; readonly name: string } | undefined;
   readonly messages: number;
   readonly bytes: number;
   /** The size at which the stream meets its nearest limit; undefined if none is known. */
@@ -79,6 +82,7 @@ export async function readStorage(
     return {
       name,
       description: String(info?.config.description ?? ""),
+      queue: queueOfSubject(String(info?.config.subjects)),
       messages: info?.state.messages ?? Number.NaN,
       bytes,
       maxBytes,
