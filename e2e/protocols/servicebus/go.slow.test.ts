@@ -29,6 +29,7 @@ describe.skipIf(missingGo() !== undefined)("azservicebus", () => {
   it.each([
     ["settlement", ["x 1", "x 2", "x odd", "0"]],
     ["sessions", ["a x", "step", "true", "a"]],
+    ["resend", ["x", "x", "x"]],
     ["bodiless", ["id 0"]],
     ["errors", ["404", "unauthorized", "true"]],
   ])("%s", async (check, lines) => {

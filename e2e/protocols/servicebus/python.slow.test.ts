@@ -25,5 +25,5 @@ it("sends, receives, settles, defers and schedules as its users expect", async (
     .filter((line) => line !== "")
     .map((line) => JSON.parse(line) as { readonly ok: boolean });
   expect(checks.filter(({ ok }) => !ok)).toEqual([]);
-  expect(checks.length, errors).toBe(10);
+  expect(checks.length, errors).toBe(12);
 });

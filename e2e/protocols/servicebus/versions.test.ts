@@ -13,7 +13,7 @@ beforeAll(async () => {
 it.each([
   ["7.10", ServiceBusClient],
   ["7.9", Before],
-])("%s sends, receives, renews, schedules, and accepts a session", async (_, Client) => {
+])("%s sends, receives, renews, resends, schedules, and accepts a session", async (_, Client) => {
   const client = new Client(connectionString(port)) as ServiceBusClient;
   const sender = client.createSender("plain");
   await sender.sendMessages({ body: "x" });
@@ -22,7 +22,15 @@ it.each([
   if (message === undefined) throw new Error("no message came");
   expect(message.body).toBe("x");
   await receiver.renewMessageLock(message);
+  await sender.sendMessages(message);
+  await sender.sendMessages([message]);
+  await sender.cancelScheduledMessages(await sender.scheduleMessages(message, new Date(Date.now() + 3_600_000)));
   await receiver.completeMessage(message);
+  for (let copies = 0; copies < 2; copies++) {
+    const [copy] = await receiver.receiveMessages(1);
+    expect(copy?.body).toBe("x");
+    await receiver.completeMessage(copy ?? message);
+  }
   const [number] = await sender.scheduleMessages({ body: "later" }, new Date(Date.now() + 3_600_000));
   expect((await receiver.peekMessages(1))[0]?.body).toBe("later");
   await sender.cancelScheduledMessages(number as NonNullable<typeof number>);

@@ -76,6 +76,7 @@ export {
   peekProperties,
   type RUNS,
   withFooterLast,
+  withSectionsInOrder,
 } from "./message.ts";
 export { type DecodeLimits, decodeExact, decodeValue, elements } from "./reader.ts";
 export { descriptorSymbol, toComposite, toDescribed } from "./table.ts";

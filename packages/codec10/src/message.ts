@@ -205,6 +205,25 @@ export function withFooterLast(octets: Uint8Array): Uint8Array {
   return octets;
 }
 
+/**
+ * Sorts a message's sections into the order of AMQP 3.2, which some clients do not keep. The sections of the body keep their
+ * order. Throws a CodecError for non-sections.
+ */
+export function withSectionsInOrder(octets: Uint8Array): Uint8Array {
+  const reader = new Reader(octets, 0);
+  const found: { readonly code: number; readonly section: Uint8Array }[] = [];
+  while (reader.position < reader.end) {
+    const start = reader.position;
+    const name = readDescriptor(reader);
+    reader.skip();
+    found.push({
+      code: name === undefined ? -1 : DESCRIBED[name].code,
+      section: octets.subarray(start, reader.position),
+    });
+  }
+  return Buffer.concat(found.sort((one, other) => one.code - other.code).map(({ section }) => section));
+}
+
 /** Reads the properties from the start of a message, whose body may be cut off. Throws a CodecError for malformed sections. */
 export function peekProperties(octets: Uint8Array): Properties | undefined {
   const reader = new Reader(octets, 0);

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"time"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/to"
 	bus "github.com/Azure/azure-sdk-for-go/sdk/messaging/azservicebus"
@@ -66,6 +67,19 @@ func main() {
 		fmt.Println(must(session.GetSessionState(ctx, nil)) == nil)
 		check(session.Close(ctx))
 		fmt.Println(must(client.AcceptSessionForQueue(ctx, queue, "a", nil)).SessionID())
+	case "resend":
+		check(sender.SendMessage(ctx, sent, nil))
+		raw := must(receiver.ReceiveMessages(ctx, 1, nil))[0].RawAMQPMessage
+		check(sender.SendAMQPAnnotatedMessage(ctx, raw, nil))
+		batch := must(sender.NewMessageBatch(ctx, nil))
+		check(batch.AddAMQPAnnotatedMessage(raw, nil))
+		check(sender.SendMessageBatch(ctx, batch, nil))
+		must(sender.ScheduleAMQPAnnotatedMessages(ctx, []*bus.AMQPAnnotatedMessage{raw}, time.Now(), nil))
+		for copies := 0; copies < 3; copies++ {
+			message := must(receiver.ReceiveMessages(ctx, 1, nil))[0]
+			check(receiver.CompleteMessage(ctx, message, nil))
+			fmt.Println(string(message.Body))
+		}
 	case "bodiless":
 		bodiless := &bus.AMQPAnnotatedMessage{Properties: &bus.AMQPAnnotatedMessageProperties{MessageID: "id"}}
 		check(sender.SendAMQPAnnotatedMessage(ctx, bodiless, nil))

@@ -72,6 +72,21 @@ with ServiceBusClient.from_connection_string(os.environ["SERVICEBUS"]) as client
     later = receive(deleting, 1)
     check("and comes when it is due", bodies(later) == ["later"] and datetime.now(timezone.utc) >= due, later)
 
+    # The client writes the delivery annotations of a received message after its body.
+    sender.send_messages(ServiceBusMessage("again"))
+    (first,) = receive(receiver, 1)
+    receiver.dead_letter_message(first)
+    (letter,) = receive(dead, 1)
+    sender.send_messages(letter)
+    sender.send_messages([letter, letter])
+    sender.schedule_messages(letter, datetime.now(timezone.utc))
+    copies = receive(receiver, 4)
+    check("a received message is sent, batched and scheduled again", bodies(copies) == ["again"] * 4, copies)
+    check("each with its own lock", len({each.lock_token for each in [letter, *copies]}) == 5, copies)
+    dead.complete_message(letter)
+    for message in copies:
+        receiver.complete_message(message)
+
     # With each call the client gives its credit anew, for fewer messages than are on their way.
     received = []
     for number in range(0, 1000, 20):

@@ -12,7 +12,7 @@ import {
   type MessagePart,
   textOf,
   type Value,
-  withFooterLast,
+  withSectionsInOrder,
 } from "@amqp/codec10";
 import { annotate, annotateDelivery, type DeliveryFacts, MessageState } from "./annotations.ts";
 
@@ -59,13 +59,13 @@ class DecodedMessage extends Message {
   }
 }
 
-/** Accepts the JavaScript client's footer before the body. @throws CodecError */
+/** Accepts any order: JavaScript's client writes the footer before the body, and Python's the delivery annotations last. @throws CodecError */
 function readSections(octets: Uint8Array): Message {
   try {
     return new DecodedMessage(octets);
   } catch (error) {
     if (!(error instanceof CodecError)) throw error;
-    return new DecodedMessage(withFooterLast(octets));
+    return new DecodedMessage(withSectionsInOrder(octets));
   }
 }
 

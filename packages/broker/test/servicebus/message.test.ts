@@ -19,6 +19,39 @@ function delivered(octets: Uint8Array, more: object = {}): Message {
 }
 
 describe("a message", () => {
+  it("is stored the same in whichever order a client writes its sections, also in a batch", () => {
+    const whole = new Message(
+      encodeMessage({
+        header: { durable: true },
+        deliveryAnnotations: fields({ "x-opt-lock-token": typed("uuid", "11111111-1111-1111-1111-111111111111") }),
+        messageAnnotations: fields({ "x-opt-partition-key": "p" }),
+        properties: { messageId: "1" },
+        applicationProperties: [["a", 1]],
+        body: { type: "data", value: [Buffer.from("2"), Buffer.from("1")] },
+        footer: fields({ check: 1 }),
+      }),
+    );
+    // The order of the specification, which the .NET and Java SDKs write.
+    const parts = [
+      "header",
+      "delivery-annotations",
+      "message-annotations",
+      "properties",
+      "application-properties",
+      "body",
+      "footer",
+    ] as const;
+    const property = fc.property(fc.shuffledSubarray([...parts], { minLength: parts.length }), (order) => {
+      const sent = Buffer.concat(order.map((part) => whole.slice(part)));
+      const [batched = BODY] = messagesOf(encodeMessage({ body: sent }), BATCH_FORMAT);
+      const stored = toStored(batched);
+      expect(Buffer.from(stored.octets)).toEqual(whole.octets);
+      expect(delivered(stored.octets).deliveryAnnotations).toBeUndefined();
+    });
+    fc.assert(property, { examples: [[[...parts]]] });
+    expect(() => toStored(Buffer.concat([whole.octets, whole.slice("header")]))).toThrow("header is not allowed");
+  });
+
   it("that has an id is stored octet for octet", () => {
     const sent = encodeMessage({ header: { durable: true }, properties: { messageId: "1" }, body: BODY });
     expect(toStored(sent).octets).toBe(sent);
