@@ -22,6 +22,7 @@ import { IDLE_CONNECTIONS } from "./own/idle-connections.ts";
 import { IDLE_QUEUES } from "./own/idle-queues.ts";
 import { RESTRICTED_USERS } from "./own/restricted-users.ts";
 import { SERVICE_BUS } from "./own/service-bus.ts";
+import { SERVICE_BUS_LENGTHS } from "./own/service-bus-lengths.ts";
 import { syncRow } from "./own/sync.ts";
 import { TENANT_ROWS } from "./own/tenants.ts";
 import { UNROUTABLE } from "./own/unroutable.ts";
@@ -82,6 +83,7 @@ const OWN: readonly OwnRow[] = [
   DELETION,
   WORKERS_ROW,
   SERVICE_BUS,
+  ...SERVICE_BUS_LENGTHS,
   BOTH_PROTOCOLS,
   UNUSED_PROFILE,
   WAITING_DELAYS,

@@ -26,6 +26,13 @@ async function rejection(sender: Sender, message: Message | Buffer, format?: num
   return delivery?.remote_state?.error?.condition;
 }
 
+it("a consumer of a missing topic is told that there is no such exchange", async () => {
+  await expect(openReceiver(await connect10(), consumerOf(exchangeName(), "topic"))).rejects.toMatchObject({
+    condition: "amqp:not-found",
+    description: expect.stringContaining("no exchange"),
+  });
+});
+
 describe("a selector", () => {
   it.each([1, 1_000])("is applied by a browser with credit %i", async (credit) => {
     const queue = await queueWith(...Array(150).fill("alice"), "bob", "bob", "alice", "bob", "alice");

@@ -106,10 +106,21 @@ describe("queues", () => {
     await latest.updateQueue(queue);
     expect(await send(service.createSender("sized"))).toBe("MessageSizeExceeded");
     expect((await latest.getQueueRuntimeProperties("sized")).totalMessageCount).toBe(1);
-    await expect(latest.createQueue("vast", { maxMessageSizeInKilobytes: 102_400 })).rejects.toMatchObject({
-      statusCode: 400,
-      message: expect.stringContaining("MaxMessageSizeInKilobytes is at most 7812 here: raise max_payload of NATS"),
+  });
+
+  it("accept the message size of the Premium tier, and tell senders the real limit", async () => {
+    const queue = await latest.createQueue("vast", { maxMessageSizeInKilobytes: 102_400 });
+    expect(queue.maxMessageSizeInKilobytes).toBe(102_400);
+    const sender = connect(connectionString(port)).createSender("vast");
+    await expect(sender.sendMessages({ body: Buffer.alloc(8_100_000) })).rejects.toMatchObject({
+      code: "MessageSizeExceeded",
+      message: expect.stringContaining("8000000 bytes"),
     });
+    await expect(latest.updateQueue({ ...queue, maxMessageSizeInKilobytes: 102_401 })).rejects.toMatchObject({
+      statusCode: 400,
+      message: expect.stringContaining("MaxMessageSizeInKilobytes is at most 102400"),
+    });
+    await latest.deleteQueue("vast");
   });
 
   it("may be partitioned and express, as in Azure's Standard tier", async () => {

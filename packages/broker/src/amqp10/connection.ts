@@ -55,9 +55,12 @@ const LOGIN_REQUIRED: ErrorInput = {
   condition: "amqp:unauthorized-access",
   description: "queues and exchanges need a username and password; without them only Service Bus entities are served",
 };
-const CAPABILITIES = ["ANONYMOUS-RELAY", "LINK_PAIR_V1_0", "SHARED-SUBS", SOLE_CONNECTION];
+/** Does not reach Service Bus entities. A JMS client that is not offered it attaches a link to each destination. */
+const ANONYMOUS_RELAY = "ANONYMOUS-RELAY";
+const CAPABILITIES = [ANONYMOUS_RELAY, "LINK_PAIR_V1_0", "SHARED-SUBS", SOLE_CONNECTION];
 
 export class Connection implements ProtocolConnection, LoginOwner, LinkConnection, OutputOwner {
+  readonly autoCreate: boolean;
   readonly quota: Quota;
   readonly traffic: Traffic;
   readonly responses: Map<string, ResponseLink> = new Map<string, ResponseLink>();
@@ -83,8 +86,8 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
   readonly #cleanUps: Map<Link, () => Promise<void>> = new Map<Link, () => Promise<void>>();
   #releaseContainer: (() => void) | undefined;
   #isLoggedIn: boolean = false;
-  /** The client has no login, so it may use no queue or exchange. */
-  #isServiceBusOnly: boolean = false;
+  /** The client's password is a Service Bus key. */
+  #hasKey: boolean = false;
   #isClosed: boolean = false;
   /** Output is held back until the close. */
   #isSettling: boolean = false;
@@ -93,8 +96,9 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
   #container: string | undefined;
   #clientMark: string | undefined;
 
-  constructor(transport: Transport, services: Services, nodes: Nodes | undefined) {
+  constructor(transport: Transport, services: Services, nodes: Nodes | undefined, autoCreate: boolean = false) {
     const { limits, clusterName, authenticator } = services;
+    this.autoCreate = autoCreate;
     this.#services = services;
     this.#transport = transport;
     this.#login = new Login(services, this);
@@ -118,6 +122,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
       authenticator.acceptsAnonymous === true || (nodes !== undefined && authenticator.serviceBusHost !== undefined);
     this.#nodes = nodes?.open({
       remote: transport.remote,
+      isServiceBusOnly: () => this.#login.isServiceBusOnly,
       traffic: this.traffic,
       transactions: this.transactions,
       idle: () => this.idle(),
@@ -363,7 +368,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
       case "attach":
         this.traffic.links++;
         if (this.#nodes?.attach(event.link) === true) return;
-        if (this.#isServiceBusOnly) event.link.refuse(LOGIN_REQUIRED);
+        if (this.#login.isServiceBusOnly) event.link.refuse(LOGIN_REQUIRED);
         else void attach(event.link, this);
         return;
       case "delivery":
@@ -418,12 +423,17 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
   /** Returns the reason if the login is refused. */
   async #logIn(credentials: Omit<Credentials, "peer">): Promise<string | undefined> {
     if (credentials === ANONYMOUS && this.#nodes !== undefined && this.#login.admitToServiceBus()) {
-      this.#isServiceBusOnly = true;
       this.#isLoggedIn = true;
       return undefined;
     }
+    const isKey = async (): Promise<boolean> => {
+      this.#hasKey = (await this.#nodes?.logIn?.(credentials.user, credentials.password)) === true;
+      return this.#hasKey;
+    };
+    const mayBeKey = this.#nodes !== undefined && credentials.mechanism === "PLAIN";
     try {
-      const answer = await this.#login.authenticate({ ...credentials, peer: this.#transport.remote });
+      const peer = this.#transport.remote;
+      const answer = await this.#login.authenticate({ ...credentials, peer }, mayBeKey ? isKey : undefined);
       this.#isLoggedIn = answer === undefined;
       return answer?.refused;
     } catch (error) {
@@ -450,7 +460,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
       this.fail(refusal);
       return;
     }
-    const isSole = !this.#isServiceBusOnly && desiredCapabilities?.includes(SOLE_CONNECTION) === true;
+    const isSole = !this.#login.isServiceBusOnly && desiredCapabilities?.includes(SOLE_CONNECTION) === true;
     if (isSole) await this.#claimContainer(open);
     if (this.#engine.closed) return;
     this.#handshake.cancel();
@@ -468,7 +478,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
       offeredCapabilities:
         virtualHost.profile === "rabbitmq" && this.#nodes === undefined
           ? [...CAPABILITIES, DELAYED_DELIVERY]
-          : CAPABILITIES,
+          : CAPABILITIES.filter((each) => each !== ANONYMOUS_RELAY || !this.#hasKey),
     });
     this.#services.log.info(this.#fields(), "connection opened");
     this.#tick();
@@ -568,6 +578,6 @@ function readCredentials(
 }
 
 /** AMQP 1.0 with these nodes beside queues and exchanges. */
-export function amqp10(nodes?: Nodes): Protocol {
-  return { accept: (transport, services) => new Connection(transport, services, nodes) };
+export function amqp10(nodes?: Nodes, autoCreate?: boolean): Protocol {
+  return { accept: (transport, services) => new Connection(transport, services, nodes, autoCreate) };
 }

@@ -11,6 +11,8 @@ import type { Transactions } from "./transactions/transactions.ts";
 
 export interface LinkConnection {
   readonly virtualHost: VirtualHost;
+  /** Missing queues and topics are created at their first use. */
+  readonly autoCreate: boolean;
   /** Owns exclusive queues. */
   readonly client: Client;
   /** The user that is logged in: what a message's user-id must be. */

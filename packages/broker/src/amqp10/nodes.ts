@@ -11,6 +11,8 @@ export interface Nodes {
 }
 
 export interface ConnectionNodes {
+  /** Grants the rights of a key whose name and text these are; false if there is no such key. */
+  logIn?(user: string, password: string): Promise<boolean>;
   /** Answers the attach, at once or later; false where the address is none of its own. */
   attach(link: Receiver | Sender): boolean;
   /** See {@link LinkConnection.failTransaction}; for nodes that have their own transactions. */
@@ -26,4 +28,6 @@ export interface NodeConnection
   > {
   /** The client's address. */
   readonly remote: string;
+  /** Whether the client may use no queue or exchange. */
+  isServiceBusOnly(): boolean;
 }

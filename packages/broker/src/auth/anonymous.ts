@@ -5,7 +5,8 @@
  */
 
 import type { FrontEnd, VirtualHost } from "../core/ports/virtual-host.ts";
-import type { AuthenticatedUser, Authenticator, Credentials } from "./authenticator.ts";
+import { isLocal } from "../util/is-local.ts";
+import type { AuthenticatedUser, Authenticator, Credentials, LoginRefused } from "./authenticator.ts";
 import type { Reference } from "./ref-counted.ts";
 
 type Use = Reference<{ readonly virtualHost: VirtualHost }>;
@@ -47,4 +48,17 @@ export class AnonymousAuthenticator implements Authenticator {
   leave(frontEnd: FrontEnd): void {
     this.#virtualHost.leave(frontEnd);
   }
+}
+
+/** Accepts any login from this machine. Clients at other addresses may use only Service Bus entities. */
+export function localOnly(anonymous: AnonymousAuthenticator, root: VirtualHost): Authenticator {
+  const refusal: LoginRefused = {
+    refused: "only Service Bus is served to other machines: set AMQP_USER or AMQP_ALLOW_ANONYMOUS=1 for other clients",
+  };
+  return {
+    serviceBusHost: root,
+    authenticate: (credentials) => (isLocal(credentials.peer) ? anonymous.authenticate(credentials) : refusal),
+    join: (frontEnd) => anonymous.join(frontEnd),
+    leave: (frontEnd) => anonymous.leave(frontEnd),
+  };
 }

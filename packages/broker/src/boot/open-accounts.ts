@@ -97,6 +97,7 @@ export async function openAccounts(given: AccountsOptions): Promise<RunningBroke
     close: closeAll,
     monitored,
     profile: options.profile,
+    autoCreate: options.autoCreate,
   });
 }
 

@@ -1,6 +1,6 @@
 import { amqp10 } from "../amqp10/connection.ts";
 import { amqp091 } from "../amqp091/connection.ts";
-import { AnonymousAuthenticator } from "../auth/anonymous.ts";
+import { AnonymousAuthenticator, localOnly } from "../auth/anonymous.ts";
 import type { Authenticator } from "../auth/authenticator.ts";
 import { openKeys } from "../auth/jwks.ts";
 import { JwtAuthenticator, Tokens, verify } from "../auth/jwt.ts";
@@ -146,8 +146,13 @@ export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
       auth.kind === "users"
         ? await closeOnFailure(withBootError(openUsers({ ...parts, auth })), { close: end })
         : undefined;
+    const anonymous = new AnonymousAuthenticator(root, others.find);
     const authenticator =
-      auth.kind === "none" ? new AnonymousAuthenticator(root, others.find) : (logins?.authenticator ?? keysOnly(root));
+      auth.kind !== "none"
+        ? (logins?.authenticator ?? keysOnly(root))
+        : auth.isLocalOnly === true
+          ? localOnly(anonymous, root)
+          : anonymous;
     return toRunningBroker({
       authenticator,
       log,
@@ -161,6 +166,7 @@ export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
       serviceBus,
       monitored,
       profile: options.profile,
+      autoCreate: options.autoCreate,
     });
   }
   // This virtual host has no clients: it trims the stream, which all tenants share. A tenant's virtual host is opened when its
@@ -183,7 +189,16 @@ export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
     await leading.close();
     await jetstream.close();
   };
-  return toRunningBroker({ authenticator, log, lost, virtualHosts, close, monitored, profile: options.profile });
+  return toRunningBroker({
+    authenticator,
+    log,
+    lost,
+    virtualHosts,
+    close,
+    monitored,
+    profile: options.profile,
+    autoCreate: options.autoCreate,
+  });
 }
 
 /** Service Bus keys protect nothing if they are well known, and no topic if other clients need no login. */
@@ -251,6 +266,7 @@ async function openIdentities({ keys, identities, ...rules }: ServiceBusTokens, 
 /** The components behind a broker's listeners. */
 export interface Opened {
   readonly profile?: Profile | undefined;
+  readonly autoCreate?: boolean | undefined;
   readonly authenticator: Authenticator;
   readonly users?: Users | undefined;
   readonly log: Log;
@@ -263,7 +279,7 @@ export interface Opened {
 
 export function toRunningBroker(opened: Opened): RunningBroker {
   const { authenticator, log, lost, serviceBus, virtualHosts, monitored } = opened;
-  const protocols = { amqp091, amqp10: amqp10(serviceBus) };
+  const protocols = { amqp091, amqp10: amqp10(serviceBus, opened.autoCreate) };
   const server = new Server({ protocols, authenticator, log, profile: opened.profile });
   const monitor = new Monitor(server, monitored, serviceBus);
   return {

@@ -37,6 +37,8 @@ export interface BrokerOptions {
   readonly names?: NameRule;
   /** `rabbitmq` serves the RabbitMQ features that HIP-1326 refuses, and implies escaped names. The same on all gateways. */
   readonly profile?: Profile | undefined;
+  /** AMQP 1.0 clients create a durable queue or topic exchange by using its bare name, if their login may declare it. */
+  readonly autoCreate?: boolean | undefined;
   readonly domain?: string;
   /** Milliseconds that NATS may be unreachable before connections are closed; 30,000 by default. */
   readonly natsTimeout?: number;
@@ -130,7 +132,13 @@ export interface ServiceBusTokens extends Omit<TokenRules, "orgClaim"> {
  * With `unlessUsers`, `none` applies only while no user is stored; otherwise `users` does, with `keepsConfigured`, which replaces no user.
  */
 export type AuthOptions =
-  | { readonly kind: "none"; readonly vhosts?: readonly string[] | "*"; readonly unlessUsers?: boolean }
+  | {
+      readonly kind: "none";
+      readonly vhosts?: readonly string[] | "*";
+      readonly unlessUsers?: boolean;
+      /** Clients at other addresses than loopback may use only Service Bus entities. */
+      readonly isLocalOnly?: boolean;
+    }
   | {
       readonly kind: "users";
       readonly vhosts?: readonly string[] | "*";

@@ -9,7 +9,13 @@
  * one `LoginRateLimiter`.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { type AuthenticatedUser, type Credentials, isLoginRefused, type LoginRefused } from "../auth/authenticator.ts";
+import {
+  type AuthenticatedUser,
+  type Authenticator,
+  type Credentials,
+  isLoginRefused,
+  type LoginRefused,
+} from "../auth/authenticator.ts";
 import { InvalidUser } from "../auth/users/user.ts";
 import type { FrontEnd, VirtualHost } from "../core/ports/virtual-host.ts";
 import { type Refusal, refuse } from "../refusals.ts";
@@ -52,6 +58,8 @@ export class Login implements FrontEnd {
   #unenforced: Refusal | undefined;
   /** Why publishers should pause, while they should. */
   blockedReason: string | undefined;
+  /** The client is no user: the connection must restrict it to Service Bus entities. */
+  isServiceBusOnly: boolean = false;
 
   constructor(services: Services, owner: LoginOwner) {
     this.#services = services;
@@ -116,23 +124,42 @@ export class Login implements FrontEnd {
   /**
    * Logs in, or says why not. It answers at once where the authenticator does. An address with failed logins waits, and is
    * refused where that would take more than half of the handshake's time.
+   *
+   * @param isKey whether the credentials are a Service Bus key, which admits a client that is no user: see {@link isServiceBusOnly}
    */
-  authenticate(credentials: Credentials): LoginRefused | undefined | Promise<LoginRefused | undefined> {
+  authenticate(
+    credentials: Credentials,
+    isKey?: () => Promise<boolean>,
+  ): LoginRefused | undefined | Promise<LoginRefused | undefined> {
     const { authenticator, limits } = this.#services;
     const delay = this.#services.loginDelay(limits.handshake / 2);
     if (delay === undefined) return this.#accept(TOO_MANY_FAILED);
-    const answer =
-      delay === 0
-        ? authenticator.authenticate(credentials)
-        : sleep(delay).then(() => (this.#left ? DISCONNECTED : authenticator.authenticate(credentials)));
+    const check = (): ReturnType<Authenticator["authenticate"]> =>
+      isKey === undefined ? authenticator.authenticate(credentials) : this.#checkUserOrKey(credentials, isKey);
+    const answer = delay === 0 ? check() : sleep(delay).then(() => (this.#left ? DISCONNECTED : check()));
     return answer instanceof Promise ? answer.then((late) => this.#accept(late)) : this.#accept(answer);
   }
 
-  /** Admits a client without a login, if the authenticator allows it. The caller must restrict it to Service Bus entities. */
+  async #checkUserOrKey(
+    credentials: Credentials,
+    isKey: () => Promise<boolean>,
+  ): Promise<AuthenticatedUser | LoginRefused> {
+    const hasKey = await isKey();
+    const answer = await this.#services.authenticator.authenticate(credentials);
+    return (hasKey && isLoginRefused(answer) ? this.#toServiceBusClient() : undefined) ?? answer;
+  }
+
+  /** Admits a client without a login, if the authenticator allows it. */
   admitToServiceBus(): boolean {
+    const client = this.#toServiceBusClient();
+    if (client !== undefined) this.#accept(client);
+    return client !== undefined;
+  }
+
+  #toServiceBusClient(): AuthenticatedUser | undefined {
     const virtualHost = this.#services.authenticator.serviceBusHost;
-    if (virtualHost !== undefined) this.#accept({ virtualHost, user: "", vhosts: [], leave: () => undefined });
-    return virtualHost !== undefined;
+    this.isServiceBusOnly = virtualHost !== undefined;
+    return virtualHost && { virtualHost, user: "", vhosts: [], leave: () => undefined };
   }
 
   /** A login failed, or was malformed: counts for the address. */

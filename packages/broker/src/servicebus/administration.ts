@@ -13,7 +13,7 @@ import {
   withoutNamespace,
 } from "./entities/addresses.ts";
 import { type AuthorizationRule, checkAuthorizationRules } from "./entities/authorization-rules.ts";
-import { countsIn, type MessageCounts } from "./entities/counts.ts";
+import type { MessageCounts } from "./entities/counts.ts";
 import { deleteEntities, deleteEntity, finishDeletion, purge, tokensOf } from "./entities/deletion.ts";
 import {
   checkLimits,
@@ -140,6 +140,8 @@ export interface ServiceBusAdministration {
 const MAX_WRITE_ATTEMPTS = 100;
 /** A probe fails if JetStream has not stored its message by then. */
 const PROBE_TIMEOUT_MS = 2_000;
+/** The largest message of Azure's Premium tier. */
+const PREMIUM_MESSAGE_KILOBYTES = 102_400;
 
 export class Administration implements ServiceBusAdministration {
   readonly #shared: Shared;
@@ -208,24 +210,23 @@ export class Administration implements ServiceBusAdministration {
     const { kind } = await this.#find(path);
     const idles = [idle.idle(this.#pathOf(path)) ?? [], (await store.idle(this.#pathOf(path))) ?? []].flat();
     const token = tokenOf(this.#pathOf(path));
-    const own = `${store.root}.${token}.m.`;
-    const dead = `${store.root}.${token}$dlq.m.`;
-    const transfer = `${store.root}.${token}${TRANSFER_SUFFIX}.m.`;
-    const subjects = await Promise.all([own, dead, transfer].map((prefix) => store.subjects(`${prefix}>`)));
-    const countsOf = countsIn(new Map(subjects.flatMap((each) => [...each])), store.root);
-    const counts = countsOf(token);
-    const transferDeadLetter = countsOf(token + TRANSFER_SUFFIX).active;
-    const { active, deadLetter, scheduled } = counts;
-    const sizes = [
-      store.sizeOf(`${own}>`, active + scheduled),
-      store.sizeOf(`${dead}>`, deadLetter),
-      store.sizeOf(`${transfer}>`, transferDeadLetter),
-    ];
+    const measure = (subjects: string): ReturnType<typeof store.measure> =>
+      store.measure(`${store.root}.${token}${subjects}`);
+    const [due, active, sessions, scheduled, dead, transfer] = await Promise.all([
+      measure(".m.due"),
+      measure(".m.active"),
+      measure(".m.session.*"),
+      measure(".m.scheduled.*"),
+      measure("$dlq.m.>"),
+      measure(`${TRANSFER_SUFFIX}.m.>`),
+    ]);
     return {
-      ...counts,
+      active: active.messages + sessions.messages + due.messages,
+      deadLetter: dead.messages,
+      scheduled: scheduled.messages,
       transfer: 0,
-      transferDeadLetter,
-      size: (await Promise.all(sizes)).reduce((one, other) => one + other, 0),
+      transferDeadLetter: transfer.messages,
+      size: due.bytes + active.bytes + sessions.bytes + scheduled.bytes + dead.bytes + transfer.bytes,
       accessedAt: idles.length === 0 ? 0 : Date.now() - Math.min(...idles),
       subscriptions: kind === "topic" ? records.subscriptions(this.#pathOf(path)).length : 0,
     };
@@ -377,11 +378,11 @@ export class Administration implements ServiceBusAdministration {
   #checkLimits(record: EntityRecord): void {
     checkLimits(record);
     checkAuthorizationRules(record.kind, record.authorizationRules);
-    const most = toKilobytes(this.#shared.store.maxMessageSize);
+    // Start-up code for the Premium tier sets its limit. Senders are told the limit of NATS if that is lower.
+    const most = Math.max(PREMIUM_MESSAGE_KILOBYTES, toKilobytes(this.#shared.store.maxMessageSize));
     const { maxMessageSize } = readOptions(record);
     if (maxMessageSize === Number.POSITIVE_INFINITY || toKilobytes(maxMessageSize) <= most) return;
-    const remedy = "raise max_payload of NATS, or AMQP_MAX_MESSAGE_SIZE; AMQP_SERVICEBUS_TIER=standard allows 256";
-    throw new AdministrationError("invalid", `MaxMessageSizeInKilobytes is at most ${most} here: ${remedy}`);
+    throw new AdministrationError("invalid", `MaxMessageSizeInKilobytes is at most ${most}`);
   }
 
   /** Another replica may have made the entities to which it forwards a moment ago. */
@@ -410,7 +411,8 @@ export class Administration implements ServiceBusAdministration {
 
   #toAdministered(record: EntityRecord): AdministeredEntity {
     const { kind, path, properties, authorizationRules, createdAt, updatedAt } = record;
-    const most = Math.min(this.#shared.store.maxMessageSize, readOptions(record).maxMessageSize);
+    const { maxMessageSize } = readOptions(record);
+    const most = Number.isFinite(maxMessageSize) ? maxMessageSize : this.#shared.store.maxMessageSize;
     return {
       kind,
       path: withoutNamespace(path),

@@ -13,6 +13,7 @@ import type { EntityFile } from "./entities/file.ts";
 import { IdleEntities } from "./entities/idle.ts";
 import { Namespaces } from "./entities/namespaces.ts";
 import { EntityRecords } from "./entities/records.ts";
+import { Expiry } from "./expiry.ts";
 import { startMaintenance } from "./maintenance.ts";
 import { Store, type StoreOptions } from "./nats/store.ts";
 import { settleHere } from "./rest/messaging.ts";
@@ -31,6 +32,7 @@ export class EntityStream {
   readonly namespaces: Namespaces;
   readonly isTenant: boolean;
   readonly #due: DueMessages;
+  readonly #expiry: Expiry;
   readonly #alarms: readonly AlarmWatch[];
   #timers: readonly NodeJS.Timeout[] = [];
 
@@ -45,6 +47,7 @@ export class EntityStream {
       for (const queue of entities.queues) if (queue.isForwarding) await queue.forwarding.forwardAll();
       await stream.#due.open();
       stream.#timers = startMaintenance({ entities, idle, log: options.log });
+      if (options.visits !== true) void stream.#expiry.run();
       return stream;
     } catch (error) {
       await stream.close();
@@ -64,6 +67,8 @@ export class EntityStream {
     this.namespaces = new Namespaces(records, options.entities);
     this.isTenant = options.tenant !== undefined;
     this.#due = new DueMessages(store, log, (subject) => entities.findDue(subject));
+    this.#expiry = new Expiry(store, entities, log);
+    store.admission.makeRoom = () => this.#expiry.sweep();
     const stalls = new Stalls();
     this.#alarms = [
       new AlarmWatch("queue-stalled", log, () => stalls.find(store.isConnected ? store.receivers : [])),
@@ -93,6 +98,7 @@ export class EntityStream {
   async close(): Promise<void> {
     for (const timer of this.#timers) clearInterval(timer);
     for (const alarm of this.#alarms) alarm.close();
+    this.#expiry.close();
     await this.#due.close();
     this.entities.close();
     await this.store.close();

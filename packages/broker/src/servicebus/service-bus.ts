@@ -17,10 +17,11 @@
 //     queue.ts          delivers messages under locks (held-message.ts, locks.ts)
 //     settlement.ts     completes, abandons, defers and dead-letters them (records.ts, removals.ts, dead-letter-reason.ts)
 //     forwarding.ts     auto-forwarding, and recovery of skipped messages
-//     sessions.ts       sessions; leases.ts locks sessions and deferred messages
+//     sessions.ts       sessions (free-sessions.ts finds the next one); leases.ts locks sessions and deferred messages
 //     duplicates.ts     duplicate detection
 //     schedule.ts       scheduled messages
 //   due.ts            routes due messages that were scheduled for a topic or a forwarding queue
+//   expiry.ts         expires messages that no receiver reaches
 //   exchanges.ts      copies messages from exchanges to the topics of the same name
 //   maintenance.ts    periodic background work
 //   message.ts        the stored and the delivered form of a message
@@ -30,11 +31,13 @@
 import type { ConnectionNodes, NodeConnection, Nodes } from "../amqp10/nodes.ts";
 import type { StreamState } from "../core/ports/jetstream.ts";
 import type { VirtualHost } from "../core/ports/virtual-host.ts";
+import { isLocal } from "../util/is-local.ts";
 import { Administration, type ServiceBusAdministration } from "./administration.ts";
 import { EntityKeys } from "./auth/entity-keys.ts";
 import type { Authorize } from "./auth/identities.ts";
 import {
   type Authorization,
+  authorizePassword,
   authorize as authorizeSigned,
   EMULATOR_KEYS,
   isEmulatorKey,
@@ -125,10 +128,20 @@ export class ServiceBus implements Nodes {
           await (await streams.open(authorization.namespace)).namespaces.open(authorization.namespace);
         return authorization;
       };
+      const logIn: Shared["logIn"] = async (user, password, remote, grant) => {
+        const find = (): readonly Authorization[] => authorizePassword(user, password, keysFor(remote), entityKeys.all);
+        const [first] = find();
+        if (first === undefined) return undefined;
+        await (await streams.open(first.namespace)).namespaces.open(first.namespace);
+        const update = (): void => grant(find());
+        update();
+        if (first.entity !== undefined) entityKeys.listeners.add(update);
+        return () => entityKeys.listeners.delete(update);
+      };
       const { virtualHost } = options;
       const exchanges = new TopicExchanges({ virtualHost, granted, entities, records, store, log });
       await exchanges.follow();
-      const common = { exchanges, log, authorize, isOpenTo, name: options.entities?.name };
+      const common = { exchanges, log, authorize, logIn, isOpenTo, name: options.entities?.name };
       const of = (namespace: string): Shared => {
         const { entities, records, idle, store } = streams.of(namespace);
         return { ...common, entities, records, idle, store, of, all: () => streams.all };
@@ -170,9 +183,4 @@ export class ServiceBus implements Nodes {
     await this.#streams.close();
     await this.#streams.of("").close();
   }
-}
-
-/** Whether a peer, as `address:port`, is this machine. */
-function isLocal(remote: string): boolean {
-  return /^(::ffff:)?127\.|^::1:/.test(remote);
 }

@@ -12,6 +12,7 @@ import type { LinkConnection } from "../link-connection.ts";
 import { Requests, Responses } from "../management-node/management.ts";
 import { attachSubscription, recoverSubscription } from "../subscriptions/attach-subscription.ts";
 import { Coordinator } from "../transactions/coordinator.ts";
+import { createIfMissing } from "./auto-create.ts";
 import { BrowsingLink } from "./browsing-link.ts";
 import { Consumer } from "./consumer.ts";
 import { DELAYED_DELIVERY } from "./delay.ts";
@@ -256,6 +257,10 @@ async function find(
   capabilities: readonly string[] = [],
 ): Promise<Node | Refusal> {
   const isTopic = capabilities.includes("topic");
+  if (connection.autoCreate && address.type === "name") {
+    const refusal = await createIfMissing(address.name, capabilities, connection);
+    if (refusal !== undefined) return refusal;
+  }
   const node = findCached(address, connection, isTopic);
   if (!isRefusal(node)) return node;
   await connection.virtualHost.sync();
@@ -272,5 +277,8 @@ function findCached(address: NodeAddress, { virtualHost }: LinkConnection, isTop
   if (isRefusal(route)) return route;
   const isExchange = address.type === "name" && !isRefusal(virtualHost.route(name, ""));
   if (virtualHost.routable(route) && !(isTopic && isExchange)) return { type: "queue", queue: name };
-  return isExchange ? { type: "exchange", exchange: name, key: undefined } : refuse("no-queue", { queue: name });
+  if (isExchange) return { type: "exchange", exchange: name, key: undefined };
+  return isTopic && address.type === "name"
+    ? refuse("no-exchange", { exchange: name })
+    : refuse("no-queue", { queue: name });
 }

@@ -11,6 +11,7 @@ import { type StoredMessage, toStored } from "../../message/stored-message.ts";
 import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
 import { toError } from "../errors.ts";
 import type { IncomingLink, LinkConnection } from "../link-connection.ts";
+import { createIfMissing } from "./auto-create.ts";
 import { ACCEPTED, Confirms, type NotStored, RELEASED } from "./confirms.ts";
 import { dueTimeOf } from "./delay.ts";
 
@@ -204,16 +205,40 @@ export class Publisher implements IncomingLink {
     this.#waiting.push(first);
     while (this.#waiting.length > 0) {
       const covered = this.#waiting.length;
+      const refusals = new Map<IncomingDelivery, Refusal>();
       try {
         await this.#connection.virtualHost.sync();
+        if (this.#connection.autoCreate && this.#target === undefined) {
+          for (const delivery of this.#waiting.slice(0, covered)) {
+            const refusal = await this.#createDestination(delivery);
+            if (refusal !== undefined) refusals.set(delivery, refusal);
+          }
+        }
       } catch {
         for (const delivery of this.#waiting.splice(0, covered)) this.#confirms.settle(delivery, RELEASED);
         continue;
       }
-      for (const delivery of this.#waiting.splice(0, covered)) this.#publish(delivery, true);
+      for (const delivery of this.#waiting.splice(0, covered)) {
+        const refusal = refusals.get(delivery);
+        if (refusal === undefined) this.#publish(delivery, true);
+        else this.#refuse(delivery, refusal);
+      }
       while (this.#waiting[0] !== undefined && this.#publish(this.#waiting[0], false)) this.#waiting.shift();
     }
     this.#isCatchingUp = false;
+  }
+
+  async #createDestination(delivery: IncomingDelivery): Promise<Refusal | undefined> {
+    let message: Message;
+    let address: Address | ErrorInput;
+    try {
+      message = new Message(delivery.message);
+      address = parseAddress(message.properties?.to ?? "");
+    } catch {
+      return undefined; // malformed: its publish says so
+    }
+    if (!isAddress(address) || address.type !== "name") return undefined;
+    return await createIfMissing(address.name, isForTopic(this.#link, message) ? ["topic"] : [], this.#connection);
   }
 
   #refuse(delivery: IncomingDelivery, refusal: Refusal): void {

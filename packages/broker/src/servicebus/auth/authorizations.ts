@@ -15,6 +15,8 @@ const MAX_TIMER_DELAY_MS = 2 ** 31 - 1;
 export class Authorizations {
   /** The longest-lived authorization for each scope and set of rights. */
   readonly #granted: Map<string, Authorization> = new Map<string, Authorization>();
+  /** From a key that was the connection's password. These do not expire. */
+  #ofLogin: readonly Authorization[] = [];
   #guarded: GuardedLink[] = [];
   #timer: NodeJS.Timeout | undefined;
   /** The namespace that all of the connection's tokens share; undefined before the first token. */
@@ -28,22 +30,33 @@ export class Authorizations {
     this.#schedule();
   }
 
+  /** Replaces the rights of the connection's login, and detaches the links that have lost theirs. */
+  setLogin(authorizations: readonly Authorization[]): void {
+    this.namespace ??= authorizations[0]?.namespace;
+    this.#ofLogin = authorizations.filter(({ namespace }) => namespace === this.namespace);
+    this.#expire();
+  }
+
+  get #all(): readonly Authorization[] {
+    return [...this.#granted.values(), ...this.#ofLogin];
+  }
+
   /** Returns the reason for a refusal, or undefined if access is allowed. */
   check(path: string, right: Right): string | undefined {
     let isCovered = false;
-    for (const authorization of this.#granted.values()) {
+    for (const authorization of this.#all) {
       const { rights, expiresAt } = authorization;
       if (!appliesTo(authorization, path) || expiresAt <= Date.now()) continue;
       isCovered = true;
       if (rights.includes(right) || rights.includes("Manage")) return undefined;
     }
-    if (isCovered) return lacksRight(right, path);
+    if (isCovered || this.#ofLogin.length > 0) return lacksRight(right, path);
     return `no token was put for '${path}', or it has expired: put one at $cbs`;
   }
 
   /** The key or identity that gives the right. */
   holderOf(path: string, right: Right): string | undefined {
-    return [...this.#granted.values()].find(
+    return this.#all.find(
       (each) => appliesTo(each, path) && (each.rights.includes(right) || each.rights.includes("Manage")),
     )?.holder;
   }

@@ -1,7 +1,7 @@
 // Shared access signatures: tokens that a client signs with a key for a part of the namespace and a time.
 //   SharedAccessSignature sr=<resource>&sig=<signature>&se=<expiry>&skn=<name of the key>
 // The signature is the HMAC-SHA256 of the resource as it is written there, a line feed and the expiry, with the key's text.
-import { createHmac, timingSafeEqual } from "node:crypto";
+import { createHash, createHmac, timingSafeEqual } from "node:crypto";
 import { inNamespace, parseAddress, topLevelOf } from "../entities/addresses.ts";
 
 /** The rights of an Azure Service Bus shared access key. */
@@ -77,8 +77,7 @@ export function authorize(
     return "this is not a shared access signature";
   }
   const keyName = decode(skn ?? "");
-  const own = keys.find(({ name }) => name === keyName);
-  const shared = own ?? (NAMESPACE_KEY_NAME.test(keyName) ? keys.find(({ name }) => name === "*") : undefined);
+  const shared = findKey(keys, keyName);
   const hasSigned = ({ key }: SharedAccessKey): boolean => isSigned(sr, se, decode(sig), key);
   const isShared = shared !== undefined && hasSigned(shared);
   const entityKey = isShared ? undefined : entityKeys.find((each) => each.name === keyName && hasSigned(each));
@@ -89,7 +88,7 @@ export function authorize(
   if (!(expiresAt > now)) {
     return `ExpiredToken: The token is expired. Expiration time: '${new Date(expiresAt).toUTCString()}'. Check the client's clock`;
   }
-  const namespace = entityKey?.namespace ?? (own === undefined ? keyName.toLowerCase() : "");
+  const namespace = entityKey?.namespace ?? namespaceOfKey(key, keyName);
   const scope = scopeOf(decode(sr), (path) => exists(inNamespace(namespace, path)));
   return {
     holder: keyName,
@@ -99,6 +98,37 @@ export function authorize(
     expiresAt,
     ...(entityKey && { entity: entityKey.entity }),
   };
+}
+
+function findKey(keys: readonly SharedAccessKey[], keyName: string): SharedAccessKey | undefined {
+  const own = keys.find(({ name }) => name === keyName);
+  return own ?? (NAMESPACE_KEY_NAME.test(keyName) ? keys.find(({ name }) => name === "*") : undefined);
+}
+
+function namespaceOfKey({ name }: SharedAccessKey, keyName: string): string {
+  return name === keyName ? "" : keyName.toLowerCase();
+}
+
+/**
+ * What a client may do that logs in with a key's name and text, as JMS clients do; empty if they are not a key's. Several
+ * entities can have the same key.
+ */
+export function authorizePassword(
+  user: string,
+  password: string,
+  keys: readonly SharedAccessKey[],
+  entityKeys: readonly EntityKey[],
+): readonly Authorization[] {
+  const digest = (text: string): Buffer => createHash("sha256").update(text).digest();
+  const matches = ({ key }: SharedAccessKey): boolean => timingSafeEqual(digest(key), digest(password));
+  const common = { holder: user, scope: "", expiresAt: Number.POSITIVE_INFINITY };
+  const shared = findKey(keys, user);
+  if (shared !== undefined && matches(shared))
+    return [{ ...common, rights: shared.rights, namespace: namespaceOfKey(shared, user) }];
+  const own = entityKeys.filter((each) => each.name === user && matches(each));
+  return own
+    .filter(({ namespace }) => namespace === own[0]?.namespace)
+    .map(({ rights, namespace, entity }) => ({ ...common, rights, namespace, entity }));
 }
 
 /** Entity names can contain dots too, and a token for a deleted entity must not become one for the namespace. */

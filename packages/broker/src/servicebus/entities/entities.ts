@@ -9,6 +9,7 @@ import { type EntityOptions, readOptions, type Status } from "./description.ts";
 import { EntityLinks } from "./links.ts";
 import type { EntityRecord, EntityRecords } from "./records.ts";
 import { Subscription } from "./subscription.ts";
+import { Subscriptions } from "./subscriptions.ts";
 import type { Target } from "./target.ts";
 import { Topic } from "./topic.ts";
 
@@ -52,7 +53,11 @@ export class Entities {
   /** Targets by the subject on which their due messages arrive. */
   readonly #due: Map<string, Target> = new Map<string, Target>();
   /** Subscriptions by topic. A subscription's record may arrive before its topic's. */
-  readonly #subscriptions: Map<string, Map<string, Subscription>> = new Map<string, Map<string, Subscription>>();
+  readonly #subscriptions: Map<string, Subscriptions> = new Map<string, Subscriptions>();
+  /** Entities by their subject tokens, without their dead-letter queues. */
+  readonly #byToken: Map<string, Node | undefined> = new Map();
+  /** Rises when stored messages may expire earlier than before. */
+  expiryVersion: number = 0;
 
   constructor(records: EntityRecords, context: Omit<QueueContext, "find">) {
     this.#records = records;
@@ -80,6 +85,10 @@ export class Entities {
     const prefix = `${path}/`;
     for (const each of this.#entities.keys()) if (each.startsWith(prefix)) return true;
     return false;
+  }
+
+  findByToken(token: string): Node | undefined {
+    return this.#byToken.get(token);
   }
 
   findDue(subject: string): Target | undefined {
@@ -138,6 +147,9 @@ export class Entities {
   #add(path: string, record: EntityRecord): void {
     const entity = record.kind === "topic" ? this.#toTopic(path, record) : this.#toQueue(path, record);
     this.#entities.set(path, entity);
+    this.#byToken.set(tokenOf(path), entity.nodes.get(path));
+    // An entity that returns to the file has kept its messages.
+    if (record.file !== undefined) this.expiryVersion++;
     for (const [name, node] of entity.nodes) this.#nodes.set(name, node);
     if (entity.due !== undefined) this.#due.set(`${this.#context.store.root}.${tokenOf(path)}.m.due`, entity.due);
     const [topic] = splitSubscription(path) ?? [];
@@ -154,13 +166,14 @@ export class Entities {
     let bytes = 0;
     for (const token of [path, ...(this.#subscriptions.get(path)?.keys() ?? [])].map(tokenOf)) {
       for (const part of [token, `${token}$dlq`, token + TRANSFER_SUFFIX])
-        bytes += await this.#context.store.sizeOf(`${this.#context.store.root}.${part}.m.>`);
+        bytes += (await this.#context.store.measure(`${this.#context.store.root}.${part}.m.>`)).bytes;
     }
     return bytes;
   }
 
   #remove(path: string, entity: Entity): void {
     this.#entities.delete(path);
+    this.#byToken.delete(tokenOf(path));
     this.#context.store.admission.entities.delete(tokenOf(path));
     const [topic] = splitSubscription(path) ?? [];
     if (topic !== undefined) this.#of(topic).delete(path);
@@ -175,11 +188,16 @@ export class Entities {
 
   #change(entity: Entity, record: EntityRecord): void {
     entity.record = record;
-    if (entity.subscription !== undefined) entity.subscription.rules = record.rules;
+    if (entity.subscription !== undefined) {
+      entity.subscription.rules = record.rules;
+      const path = pathOf(record.path);
+      this.#of(splitSubscription(path)?.[0] ?? "").set(path, entity.subscription);
+    }
     const { queue, settings, links } = entity;
     const before = settings.options;
     if (queue === undefined) settings.options = readOptions(record);
     else queue.change(this.#settingsOf(record));
+    if (settings.options.timeToLive < before.timeToLive) this.expiryVersion++;
     for (const [right, does] of [
       ["Send", "sent"],
       ["Listen", "received"],
@@ -248,8 +266,8 @@ export class Entities {
     return { record, settings, links, nodes: new Map([[path, { settings, links, target }]]), due: target };
   }
 
-  #of(topic: string): Map<string, Subscription> {
-    const present = this.#subscriptions.get(topic) ?? new Map<string, Subscription>();
+  #of(topic: string): Subscriptions {
+    const present = this.#subscriptions.get(topic) ?? new Subscriptions();
     this.#subscriptions.set(topic, present);
     return present;
   }

@@ -81,14 +81,14 @@ function read(text: string): EntityFile {
 
 function toQueue(value: unknown, source: Source): EntityDescription {
   const { Name: name, Properties: given = {} } = fieldsOf(value, "a queue", ["Name", "Properties"], source);
-  const path = checkName(name);
+  const path = checkName(withSlashes(name));
   return checked({ kind: "queue", path, properties: toProperties(given, path, QUEUE_PROPERTIES, source), rules: [] });
 }
 
 function toTopic(value: unknown, source: Source): readonly EntityDescription[] {
   const known = ["Name", "Properties", "Subscriptions"];
   const { Name, Properties: given = {}, Subscriptions = [] } = fieldsOf(value, "a topic", known, source);
-  const path = checkName(Name);
+  const path = checkName(withSlashes(Name));
   const properties = toProperties(given, path, TOPIC_PROPERTIES, source);
   const subscriptions = listOf(Subscriptions, `Subscriptions of ${path}`).map((each) =>
     locating(each, source, () => toSubscription(each, path, source)),
@@ -129,7 +129,14 @@ function toProperties(value: unknown, entity: string, known: readonly string[], 
     if (["string", "number", "boolean"].includes(typeof each)) continue;
     throw new EntityFileError(`${entity}: ${name} is a text, a number or a truth value`);
   }
-  return Object.fromEntries(given.map(([name, each]) => [name, String(each)]));
+  return Object.fromEntries(
+    given.map(([name, each]) => [name, String(name.startsWith("Forward") ? withSlashes(each) : each)]),
+  );
+}
+
+/** Azure's portal, ARM and Terraform write `~` for `/` in the name of an entity. */
+function withSlashes(name: unknown): unknown {
+  return typeof name === "string" ? name.replaceAll("~", "/") : name;
 }
 
 function toRule(value: unknown, subscription: string, source: Source): RuleDescription {

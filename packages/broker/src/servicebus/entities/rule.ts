@@ -13,7 +13,9 @@ import {
   type Value,
 } from "@amqp/codec10";
 import { type Change, compileAction, compileFilter, type Lookup } from "@amqp/selector";
-import { timeToLive, withProperties, withSections } from "../message.ts";
+import { MAX_EXPIRY_MS, MAX_HEADER_TTL_MS, timeToLive, withProperties, withSections } from "../message.ts";
+import { DescriptionError } from "./description-error.ts";
+import { parseDuration, parseTimeSpan } from "./duration.ts";
 import { checkValue, comparableOf, type Parameters, type PropertyValue, toComparable, toValue } from "./rule-values.ts";
 
 /** Each part that is given has to be equal. */
@@ -41,8 +43,17 @@ export interface RuleDescription {
   readonly createdAt: number;
 }
 
+/** A property that a correlation filter compares, by its name in SQL. */
+export interface Condition {
+  readonly scope: Change["scope"];
+  readonly name: string;
+  readonly value: unknown;
+}
+
 export interface Rule {
   readonly description: RuleDescription;
+  /** None for an SQL filter. */
+  readonly conditions: readonly Condition[];
   matches(message: Message): boolean;
   /** Undefined where it changes nothing. */
   readonly act: ((message: Message) => Message) | undefined;
@@ -54,11 +65,12 @@ export const DEFAULT_RULE: Omit<RuleDescription, "createdAt"> = { name: "$Defaul
 /** @throws SelectorError where a text cannot be compiled */
 export function compileRule(description: RuleDescription): Rule {
   const { filter, action, filterParameters, actionParameters } = description;
+  const conditions = typeof filter === "string" ? [] : conditionsOf(filter);
   const matches =
-    typeof filter === "string" ? toMatch(compileFilter(filter, toValues(filterParameters))) : correlate(filter);
-  if (action === undefined || action.trim() === "") return { description, matches, act: undefined };
+    typeof filter === "string" ? toMatch(compileFilter(filter, toValues(filterParameters))) : correlate(conditions);
+  if (action === undefined || action.trim() === "") return { description, conditions, matches, act: undefined };
   const act = compileAction(action, toValues(actionParameters));
-  return { description, matches, act: (message) => change(message, act(propertiesOf(message))) };
+  return { description, conditions, matches, act: (message) => change(message, act(propertiesOf(message))) };
 }
 
 function toValues(parameters: Parameters = {}): Readonly<Record<string, unknown>> {
@@ -74,6 +86,11 @@ export function checkRule(rule: RuleDescription): void {
     Object.entries(all ?? {}),
   )) {
     checkValue(name, value);
+  }
+  if (rule.action === undefined || rule.action.trim() === "") return;
+  // Without properties, only the values that the action itself contains are set.
+  for (const { scope, name, value } of compileAction(rule.action, toValues(actionParameters))(() => undefined)) {
+    if (scope === "sys" && name === "TimeToLive") toMilliseconds(value);
   }
 }
 
@@ -93,6 +110,7 @@ const FIELDS = {
   ContentType: "contentType",
 } as const satisfies Record<string, keyof FieldsOf<"properties">>;
 const PARTITION_KEY = "x-opt-partition-key";
+const VIA_PARTITION_KEY = "x-opt-via-partition-key";
 
 const annotation =
   (name: string) =>
@@ -105,7 +123,7 @@ const annotation =
  */
 const DERIVED_PROPERTIES: Readonly<Record<string, ((message: Message) => unknown) | undefined>> = {
   PartitionKey: annotation(PARTITION_KEY),
-  ViaPartitionKey: annotation("x-opt-via-partition-key"),
+  ViaPartitionKey: annotation(VIA_PARTITION_KEY),
   DeadLetterSource: annotation("x-opt-deadletter-source"),
   ScheduledEnqueueTimeUtc: annotation("x-opt-scheduled-enqueue-time"),
   DeliveryCount: ({ header }) => BigInt(header?.deliveryCount ?? 0),
@@ -120,7 +138,7 @@ const DERIVED_PROPERTIES: Readonly<Record<string, ((message: Message) => unknown
   },
 };
 
-function propertiesOf(message: Message): Lookup {
+export function propertiesOf(message: Message): Lookup {
   const { properties, applicationProperties } = message;
   let byName: Map<string, Value> | undefined;
   return (name, scope) => {
@@ -165,13 +183,20 @@ function withSystemProperties(message: Message, changes: readonly Change[]): Mes
   let header: MessageInput["header"] = message.header;
   for (const { name, value } of changes) {
     const field = name === "Subject" ? FIELDS.Label : FIELDS[name as keyof typeof FIELDS];
-    if (field !== undefined) properties[field] = toText(value) satisfies MessageId | undefined;
-    else if (name === "PartitionKey") {
-      const key = toText(value);
-      if (key === undefined) annotations.delete(PARTITION_KEY);
-      else annotations.set(PARTITION_KEY, key);
-    } else if (name === "TimeToLive" && (typeof value === "bigint" || value === undefined)) {
-      header = { ...header, ttl: value === undefined ? undefined : Number(value) };
+    if (field !== undefined) properties[field] = toText(name, value) satisfies MessageId | undefined;
+    else if (name === "PartitionKey" || name === "ViaPartitionKey") {
+      const [key, text] = [name === "PartitionKey" ? PARTITION_KEY : VIA_PARTITION_KEY, toText(name, value)];
+      if (text === undefined) annotations.delete(key);
+      else annotations.set(key, text);
+    } else if (name === "TimeToLive") {
+      const ttl = toMilliseconds(value);
+      header = { ...header, ttl: ttl === undefined ? undefined : Math.min(ttl, MAX_HEADER_TTL_MS) };
+      if (ttl !== undefined && ttl >= MAX_HEADER_TTL_MS) {
+        // The header cannot hold it: see `timeToLive`.
+        const now = Date.now();
+        properties.creationTime = BigInt(now);
+        properties.absoluteExpiryTime = BigInt(Math.min(now + ttl, MAX_EXPIRY_MS));
+      }
     }
   }
   return withSections(message, {
@@ -181,8 +206,21 @@ function withSystemProperties(message: Message, changes: readonly Change[]): Mes
   });
 }
 
-function toText(value: unknown): string | undefined {
-  return value === undefined || value === null ? undefined : String(value);
+/** @throws DescriptionError */
+function toText(name: string, value: unknown): string | undefined {
+  if (value === undefined || value === null) return undefined;
+  if (typeof value !== "object" || value instanceof Date) return String(value);
+  throw new DescriptionError(`sys.${name} takes a text, and the value cannot be converted to one`);
+}
+
+/** A time to live: milliseconds, a time span of .NET, or an ISO 8601 duration. @throws DescriptionError */
+function toMilliseconds(value: unknown): number | undefined {
+  if (value === undefined || value === null) return undefined;
+  const text = typeof value === "object" ? "" : String(value).trim();
+  const milliseconds = /^-?\d+$/.test(text) ? Number(text) : (parseTimeSpan(text) ?? parseDuration(text));
+  if (milliseconds !== undefined) return milliseconds;
+  const shown = text === "" ? "this value" : JSON.stringify(text.slice(0, 64));
+  throw new DescriptionError(`sys.TimeToLive cannot be ${shown}: write a time span such as '0:2:0'`);
 }
 
 /** The system property that each field of a correlation filter compares. */
@@ -197,15 +235,18 @@ const CORRELATION_FIELDS = {
   contentType: "ContentType",
 } as const;
 
-function correlate(filter: CorrelationFilter): (message: Message) => boolean {
-  const system = Object.entries(CORRELATION_FIELDS).flatMap(([part, name]): [string, string][] => {
-    const wanted = filter[part as keyof typeof CORRELATION_FIELDS];
-    return wanted === undefined ? [] : [[name, wanted]];
+function conditionsOf(filter: CorrelationFilter): readonly Condition[] {
+  const system = Object.entries(CORRELATION_FIELDS).flatMap(([part, name]): Condition[] => {
+    const value = filter[part as keyof typeof CORRELATION_FIELDS];
+    return value === undefined ? [] : [{ scope: "sys", name, value }];
   });
-  const user = Object.entries(filter.properties ?? {}).map(([name, value]): [string, unknown] => [
-    name.toLowerCase(),
-    toComparable(value),
-  ]);
+  const user = Object.entries(filter.properties ?? {}).map(
+    ([name, value]): Condition => ({ scope: "user", name: name.toLowerCase(), value: toComparable(value) }),
+  );
+  return [...system, ...user];
+}
+
+function correlate(conditions: readonly Condition[]): (message: Message) => boolean {
   const isEqual = (value: unknown, wanted: unknown): boolean => {
     if (value instanceof Date && wanted instanceof Date) return value.getTime() === wanted.getTime();
     // JavaScript's client calls every number of a filter a double, and sends whole ones as integers.
@@ -214,9 +255,6 @@ function correlate(filter: CorrelationFilter): (message: Message) => boolean {
   };
   return (message) => {
     const property = propertiesOf(message);
-    return (
-      system.every(([name, wanted]) => property(name, "sys") === wanted) &&
-      user.every(([name, wanted]) => isEqual(property(name, "user"), wanted))
-    );
+    return conditions.every(({ scope, name, value }) => isEqual(property(name, scope), value));
   };
 }

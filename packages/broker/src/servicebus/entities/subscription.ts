@@ -25,9 +25,12 @@ export class Subscription {
     this.#rules = rules.map(compileRule);
   }
 
-  /** The copies to store for a message that is sent to the topic. */
-  copies(message: Message, hops: number): readonly NewMessage[] {
-    const matching = this.#rules.filter((rule) => rule.matches(message));
+  get compiledRules(): readonly Rule[] {
+    return this.#rules;
+  }
+
+  /** The copies to store for a message that is sent to the topic, and matches these rules. */
+  copies(message: Message, matching: readonly Rule[], hops: number): readonly NewMessage[] {
     const changed = matching.flatMap((rule) => this.#changed(message, rule, hops));
     const isTakenAsItIs = matching.some(({ act }) => act === undefined);
     return isTakenAsItIs ? [...this.#target.copies(message, hops), ...changed] : changed;

@@ -4,15 +4,14 @@ import type { Message } from "@amqp/codec10";
 import type { NewMessage } from "../nats/batches.ts";
 import { marked } from "../nats/marks.ts";
 import type { Duplicates } from "../queue/duplicates.ts";
-import type { Subscription } from "./subscription.ts";
+import type { Subscriptions } from "./subscriptions.ts";
 import type { Target } from "./target.ts";
 
 export class Topic implements Target {
   readonly name: string;
   readonly subject: string;
   readonly duplicates: Duplicates | undefined;
-  /** By their paths; they come and go. */
-  readonly #subscriptions: ReadonlyMap<string, Subscription>;
+  readonly #subscriptions: Subscriptions;
   readonly #limit: () => number;
 
   /** @param limit octets of the largest message, which may change */
@@ -20,7 +19,7 @@ export class Topic implements Target {
     name: string,
     subject: string,
     duplicates: Duplicates | undefined,
-    subscriptions: ReadonlyMap<string, Subscription>,
+    subscriptions: Subscriptions,
     limit: () => number,
   ) {
     this.name = name;
@@ -43,7 +42,9 @@ export class Topic implements Target {
   }
 
   copies(message: Message, hops = 0): readonly NewMessage[] {
-    const copies = [...this.#subscriptions.values()].flatMap((subscription) => subscription.copies(message, hops));
+    const copies = [...this.#subscriptions.match(message)].flatMap(([subscription, rules]) =>
+      subscription.copies(message, rules, hops),
+    );
     return hops === 0 ? copies : marked(copies, this.duplicates?.idOf(message));
   }
 

@@ -21,7 +21,14 @@ import type { Log } from "../../logger.ts";
 import { Authorizations } from "../auth/authorizations.ts";
 import { CBS, openCbs } from "../auth/cbs.ts";
 import type { Authorization } from "../auth/sas.ts";
-import { inNamespace, type Part, parseAddress, withoutNamespace } from "../entities/addresses.ts";
+import {
+  inNamespace,
+  type Part,
+  parseAddress,
+  pathOf,
+  subscriptionPath,
+  withoutNamespace,
+} from "../entities/addresses.ts";
 import { allows, DISABLED, disabled, type Entities, missing, type Node } from "../entities/entities.ts";
 import type { IdleEntities } from "../entities/idle.ts";
 import type { EntityRecords } from "../entities/records.ts";
@@ -33,6 +40,7 @@ import type { Queue } from "../queue/queue.ts";
 import type { Session, Sessions } from "../queue/sessions.ts";
 import { committer } from "./commit.ts";
 import { Consumer } from "./consumer.ts";
+import { isBrowser, subscriptionNameOf } from "./jms.ts";
 import { openManagement } from "./management.ts";
 import { Publisher } from "./publisher.ts";
 import { type Answer, AnswerLinks, RequestLink, type RequestNode } from "./requests.ts";
@@ -49,6 +57,16 @@ export interface Shared {
   readonly name: string | undefined;
   /** Resolves to the authorization of a token sent from `remote` for `path`, or to the reason for refusing it. */
   authorize(token: string, remote: string, path: string): Promise<Authorization | string>;
+  /**
+   * Calls `grant` with the rights of a key that a client uses as its password, and again whenever they may have changed.
+   * Resolves to the function that ends these calls; to undefined if there is no such key.
+   */
+  logIn(
+    user: string,
+    password: string,
+    remote: string,
+    grant: (authorizations: readonly Authorization[]) => void,
+  ): Promise<(() => void) | undefined>;
   /** Whether clients at this address may use the emulator's well-known key. */
   isOpenTo(remote: string): boolean;
   /** The same with the stream of a namespace, after {@link authorize} has admitted a token of it. */
@@ -65,10 +83,13 @@ export class ServiceBusConnection implements ConnectionNodes {
   readonly #transactions: EntityTransactions;
   /** Requests in transactions that are still running: a discharge waits for their results. */
   readonly #enlisted: Set<Promise<void>> = new Set<Promise<void>>();
-  /** Set once the client attaches to $cbs. */
+  /** Set once the client attaches to $cbs, or if its only login is a key. */
   #isServiceBusClient: boolean = false;
   /** The client has attached a link to a queue or exchange that is no entity. */
   #hasOtherLinks: boolean = false;
+  /** Set if the client's password is a key. */
+  #logOut: (() => void) | undefined;
+  #isClosed: boolean = false;
 
   constructor(shared: Shared, connection: NodeConnection) {
     this.#default = shared;
@@ -83,6 +104,14 @@ export class ServiceBusConnection implements ConnectionNodes {
   /** The first token decides the namespace, before any link to an entity is accepted. */
   get #shared(): Shared {
     return this.#default.of(this.#authorizations.namespace ?? "");
+  }
+
+  async logIn(user: string, password: string): Promise<boolean> {
+    this.#logOut = await this.#default.logIn(user, password, this.#connection.remote, (authorizations) =>
+      this.#authorizations.setLogin(authorizations),
+    );
+    if (this.#isClosed) this.#logOut?.();
+    return this.#logOut !== undefined;
   }
 
   attach(link: Receiver | Sender): boolean {
@@ -111,6 +140,7 @@ export class ServiceBusConnection implements ConnectionNodes {
       this.#attachNode(link, cbs);
       return true;
     }
+    this.#isServiceBusClient ||= this.#logOut !== undefined && this.#connection.isServiceBusOnly();
     const node = this.#find(path);
     if (node !== undefined) this.#attachTo(link, node, path, part);
     else if (this.#isServiceBusClient) this.#connection.finish(this.#attachLate(link, path, part));
@@ -145,7 +175,19 @@ export class ServiceBusConnection implements ConnectionNodes {
         openManagement({ path, node, store, records, authorizations, transactions, connection, log }),
       );
       node.links.add(link, "Manage");
-    } else this.#attachEntity(link, node, path);
+      return;
+    }
+    const subscription = node.queue === undefined ? subscriptionNameOf(link) : undefined;
+    if (subscription === undefined) this.#attachEntity(link, node, path);
+    else this.#attachSubscription(link, pathOf(subscriptionPath(path, subscription)));
+  }
+
+  #attachSubscription(link: Receiver | Sender, path: string): void {
+    const node = this.#find(path);
+    const unauthorized = this.#authorizations.check(path, "Listen");
+    if (node !== undefined) this.#attachEntity(link, node, path);
+    else if (unauthorized !== undefined) link.refuse(errorOf(ErrorCondition.UNAUTHORIZED_ACCESS, unauthorized));
+    else link.refuse(errorOf(ErrorCondition.NOT_FOUND, missing(path)));
   }
 
   failTransaction(txnId: Uint8Array, reason: string): void {
@@ -161,6 +203,8 @@ export class ServiceBusConnection implements ConnectionNodes {
   }
 
   closed(): void {
+    this.#isClosed = true;
+    this.#logOut?.();
     this.#authorizations.close();
   }
 
@@ -211,6 +255,8 @@ export class ServiceBusConnection implements ConnectionNodes {
     else if (queue.isForwarding) refuse(link, `'${path}' forwards its messages: receive them where they go`);
     else if (hasSelector(link.peer?.source?.filter))
       refuse(link, "message selectors are not supported: use a subscription with a SQL rule");
+    // A browser's link is pre-settled, so it would delete what it shows.
+    else if (isBrowser(link)) refuse(link, `'${path}' cannot be browsed over a link: peek with a Service Bus SDK`);
     else {
       const filter = sessionFilter(link.peer?.source);
       if (filter === undefined && sessions === undefined) this.#connection.finish(this.#attachConsumer(link, queue));

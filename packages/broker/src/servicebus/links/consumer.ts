@@ -22,6 +22,7 @@ import type { HeldMessage, Taken } from "../queue/held-message.ts";
 import type { Queue } from "../queue/queue.ts";
 import type { QueuePull } from "../queue/queue-pull.ts";
 import type { Session } from "../queue/sessions.ts";
+import { hasDefaultOutcome } from "./jms.ts";
 import type { EntityTransactions } from "./transactions.ts";
 
 /** Bounds the memory of messages in transit, whatever the link's credit. */
@@ -154,24 +155,38 @@ export class Consumer implements OutgoingLink, PullSink {
 
   outcome({ deliveries, state, settled }: OutcomeEvent): void {
     if (state.type === "transactional-state") this.#settleInTransaction(deliveries, state, settled);
-    else for (const delivery of deliveries) void this.#settle(delivery, state, settled);
+    else for (const delivery of deliveries) void this.#settle(delivery, this.#withoutDeferral(state), settled);
   }
 
-  /** Held messages stay locked until they expire: the client may still settle them through $management. */
-  detached({ by, closed = true }: Pick<DetachEvent, "by"> & Partial<DetachEvent>): void {
+  /**
+   * A JMS client says undeliverable-here for a message that has expired or was redelivered too often, and could never receive
+   * it again if it were deferred. Abandoned, it expires or is dead-lettered. A dead letter would return without end.
+   */
+  #withoutDeferral(state: DeliveryState): DeliveryState {
+    const isAbandoned =
+      state.type === "modified" && hasDefaultOutcome(this.#link) && this.#queue.deadLetters !== undefined;
+    return isAbandoned ? { ...state, undeliverableHere: false } : state;
+  }
+
+  /** The messages that Microsoft's SDKs hold stay locked until they expire: they can still be settled through $management. */
+  detached({ by, closed = true, unsettled = [] }: Pick<DetachEvent, "by"> & Partial<DetachEvent>): void {
     if (this.#isDetached) return;
     this.#isDetached = true;
     this.#unwatch();
     this.#releaseBuffered();
     this.#fetched?.(true);
-    const ended = this.#end(by !== "peer");
+    const ended = this.#end(by, hasDefaultOutcome(this.#link) ? unsettled : []);
     this.#connection.finish(ended);
     // Once the client has the answer, any gateway can serve the session and the link's requeued messages.
     if (by === "peer") void atMost(DETACH_TIMEOUT_MS, ended).then(() => this.#link.detach(undefined, closed));
   }
 
-  async #end(isLost: boolean): Promise<void> {
+  async #end(by: DetachEvent["by"], returned: readonly OutgoingDelivery[]): Promise<void> {
+    const isLost = by !== "peer";
     const drained = this.#stopPull().then(() => {
+      // Most were only prefetched, so a detach is no failed delivery. A lost connection may be one.
+      for (const { context } of returned)
+        this.#queue.settlement[by === "transport" ? "abandon" : "release"](context as HeldMessage);
       for (const message of this.#strays.splice(0)) this.#queue.settlement.requeue(message);
     });
     // Start ending the session now, so that a client that asks for it before the pull has drained waits.

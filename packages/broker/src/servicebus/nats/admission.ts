@@ -2,6 +2,7 @@
 // NATS counts no bytes per subject, so an entity's size is estimated, and only once the whole stream exceeds the entity's limit.
 import { setTimeout as sleep } from "node:timers/promises";
 import { RECORD_BYTES, type StreamSpace } from "../../nats/publish/space.ts";
+import { atMost } from "../../util/at-most.ts";
 import type { NewMessage } from "./batches.ts";
 import { QuotaError } from "./quota.ts";
 
@@ -10,6 +11,8 @@ const ALLOWANCE_RATIO: number = 1 / 16;
 /** A full entity is measured again after this multiple of the time that a measurement takes. */
 const REMEASURE_PAUSE_FACTOR = 10;
 const PENDING_POLL_MS = 2;
+/** The sends to other entities wait meanwhile. */
+const MAKE_ROOM_TIMEOUT_MS = 500;
 /** The part of a subject after the root. */
 const MESSAGE_SUBJECT = /^\.([^.$]+)[^.]*\.m\./;
 
@@ -35,6 +38,8 @@ export function storedBytes(messages: readonly NewMessage[]): number {
 export class SendAdmission {
   /** By their subject tokens. */
   readonly entities: Map<string, SizedEntity> = new Map();
+  /** Removes expired messages, before a send is refused. */
+  makeRoom: () => Promise<void> = async () => undefined;
   readonly #measurements: WeakMap<SizedEntity, Measurement> = new WeakMap();
   readonly #space: StreamSpace;
   readonly #root: string;
@@ -93,7 +98,11 @@ export class SendAdmission {
       while (this.#pendingBytes() > 0 && !this.#space.isClosed) await sleep(PENDING_POLL_MS);
       const start = performance.now();
       // If NATS does not answer, the send waits for it and reports the failure.
-      const size = await entity.measure().catch(() => 0);
+      let size = await entity.measure().catch(() => 0);
+      if (size + bytes > maxBytes) {
+        await atMost(MAKE_ROOM_TIMEOUT_MS, this.makeRoom());
+        size = await entity.measure().catch(() => 0);
+      }
       const end = performance.now();
       known = { bytes: size, validUntil: end + (end - start) * REMEASURE_PAUSE_FACTOR, admittedBytes: 0 };
       this.#measurements.set(entity, known);

@@ -18,7 +18,7 @@ export interface BrowseSource {
   nextOnLeader(from: number): Promise<StoredMessage | undefined>;
 }
 
-const MAX_BATCH_BYTES: number = 8 * 1024 * 1024;
+export const MAX_BATCH_BYTES: number = 8 * 1024 * 1024;
 const DIRECT_GET_TIMEOUT_MS = 2_500;
 
 /** Returns fewer than `count` messages only at the end of the stream, or after {@link MAX_BATCH_BYTES}. */
@@ -28,8 +28,7 @@ export async function browse(
   from: number,
   count: number,
 ): Promise<readonly StoredMessage[]> {
-  // The server's max_pending is unknown, but at least its max_payload.
-  const stepBytes = Math.ceil((source.client.info?.max_payload ?? MAX_BATCH_BYTES) / 2);
+  const stepBytes = stepBytesOf(source);
   const found: StoredMessage[] = [];
   let bytes = 0;
   for (let hasMore = true; hasMore && found.length < count && bytes < MAX_BATCH_BYTES; ) {
@@ -45,7 +44,7 @@ export async function browse(
       found.push(message);
       bytes += message.payload.length;
     }
-    hasMore = step.hasMore;
+    hasMore = step.found.length > 0 && (step.pending ?? 0) > 0;
   }
   while (found.length < count && bytes < MAX_BATCH_BYTES) {
     const last = found.at(-1);
@@ -57,28 +56,45 @@ export async function browse(
   return found;
 }
 
-/** The messages that arrive before the first status, gap or failure. */
+/** The first messages on a filter and the number of all, according to any replica. Undefined if none answers with a message. */
+export async function sampleDirect(
+  source: Pick<BrowseSource, "client" | "directSubject">,
+  filter: string,
+  count: number,
+): Promise<{ readonly sample: readonly StoredMessage[]; readonly total: number } | undefined> {
+  const { found, pending } = await readDirect(source, filter, 1, count, stepBytesOf(source));
+  return found.length === 0 || pending === undefined ? undefined : { sample: found, total: found.length + pending };
+}
+
+/** The server's max_pending is unknown, but at least its max_payload. */
+function stepBytesOf({ client }: Pick<BrowseSource, "client">): number {
+  return Math.ceil((client.info?.max_payload ?? MAX_BATCH_BYTES) / 2);
+}
+
+/** The messages that arrive before the first status, gap or failure, and the number of later ones if the server has told it. */
 async function readDirect(
-  { client, directSubject }: BrowseSource,
+  { client, directSubject }: Pick<BrowseSource, "client" | "directSubject">,
   filter: string,
   from: number,
   count: number,
   maxBytes: number,
-): Promise<{ readonly found: readonly StoredMessage[]; readonly hasMore: boolean }> {
+): Promise<{ readonly found: readonly StoredMessage[]; readonly pending: number | undefined }> {
   const found: StoredMessage[] = [];
   const request = JSON.stringify({ seq: from, next_by_subj: filter, batch: count, max_bytes: maxBytes });
   const options = { strategy: "count", maxMessages: count + 1, maxWait: DIRECT_GET_TIMEOUT_MS, noMux: true } as const;
   try {
     for await (const message of await client.requestMany(directSubject, request, options)) {
-      if (message.headers?.code !== 0)
-        return { found, hasMore: found.length > 0 && Number(message.headers?.last("Nats-Num-Pending")) > 0 };
+      if (message.headers?.code !== 0) {
+        const pending = message.headers?.last("Nats-Num-Pending");
+        return { found, pending: pending ? Number(pending) : undefined };
+      }
       if (Number(message.headers.last("Nats-Last-Sequence")) !== (found.at(-1)?.sequence ?? 0)) break;
       found.push(toStored(message));
     }
   } catch {
     // The request to the leader reports a failure that persists.
   }
-  return { found, hasMore: false };
+  return { found, pending: undefined };
 }
 
 function toStored({ headers, data: payload }: Msg): StoredMessage {

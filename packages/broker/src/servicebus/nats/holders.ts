@@ -57,6 +57,16 @@ export class Holders {
     return isComplete ? new Set(held) : undefined;
   }
 
+  /** The messages that this or another replica holds. Undefined if a replica does not answer in time. */
+  async heldAnywhere(queue: string, sequences: readonly number[]): Promise<ReadonlySet<number> | undefined> {
+    const query = { queue, sequences };
+    const [here, { held, isComplete }] = await Promise.all([
+      this.heldHere(query),
+      this.#options.ask(query, RECOVERY_TIMEOUT_MS),
+    ]);
+    return isComplete ? new Set([...here, ...held]) : undefined;
+  }
+
   /** A replica that does not answer in time counts as dead, and so as holding nothing. */
   async isHeldElsewhere(queue: string, sequence: number, delivery: number, timeoutMs: number): Promise<boolean> {
     let batch = this.#batches.get(queue);

@@ -21,7 +21,7 @@ import type { Receiver } from "../../util/stalls.ts";
 import { SendAdmission, storedBytes } from "./admission.ts";
 import { Announcements, type Follower, type LockRequest } from "./announcements.ts";
 import { Batches, type NewMessage, type Terms } from "./batches.ts";
-import { browse, type StoredMessage } from "./browse.ts";
+import { browse, type StoredMessage, sampleDirect } from "./browse.ts";
 import { EntityConsumers, REQUEST_TIMEOUT_MS } from "./consumers.ts";
 import { Deletions } from "./deletions.ts";
 import { Holders } from "./holders.ts";
@@ -67,6 +67,7 @@ const MAX_BATCH_HEADER_BYTES = 200;
 /** The PubAck of an atomic batch must not wait behind its deliveries, because NATS is idle until it gets the next batch. */
 const DELIVERY_TURN_BYTES: number = 256 * 1024;
 const SIZE_SAMPLE_MESSAGES = 100;
+const MAX_LISTED_SUBJECTS = 1_000;
 const EMPTY_HEADER_BLOCK = Buffer.from("NATS/1.0\r\n\r\n");
 /** Makes a write conditional on the last sequence of its subject. */
 const EXPECTED_SEQUENCE_HEADER = "Nats-Expected-Last-Subject-Sequence";
@@ -93,6 +94,8 @@ export class Store {
   /** The links on which clients of this process receive. */
   readonly receivers: Set<Receiver> = new Set();
   readonly #guarded: GuardedStream;
+  /** The filters that matched too many subjects for a list when they were last measured. */
+  readonly #wideFilters: Set<string> = new Set();
   /** Of admitted writes in the batches. */
   #pendingBytes = 0;
   readonly #options: StoreOptions;
@@ -468,13 +471,27 @@ export class Store {
     return await readSubjects(this.#requests, this.#options.stream, filter);
   }
 
-  /** The payload bytes on a filter, extrapolated from its oldest messages. `known`: their number, if the caller has it. */
-  async sizeOf(filter: string, known?: number): Promise<number> {
-    const count = known ?? [...(await this.subjects(filter)).values()].reduce((sum, each) => sum + each, 0);
-    if (count === 0) return 0;
-    const sample = await this.browse(filter, 1, SIZE_SAMPLE_MESSAGES);
+  /** The number of messages on a filter, and their payload bytes, extrapolated from the oldest ones. */
+  async measure(filter: string): Promise<{ readonly messages: number; readonly bytes: number }> {
+    const { client } = this.#connections.delivering;
+    const directSubject = this.#requests.subject(`DIRECT.GET.${this.#options.stream}`);
+    // The leader's answer is exact, but lists every subject: one for each scheduled message and session.
+    let found = this.#wideFilters.has(filter)
+      ? await sampleDirect({ client, directSubject }, filter, SIZE_SAMPLE_MESSAGES)
+      : undefined;
+    if (found === undefined || found.total <= MAX_LISTED_SUBJECTS) {
+      const subjects = await this.subjects(filter);
+      if (subjects.size > MAX_LISTED_SUBJECTS) this.#wideFilters.add(filter);
+      else this.#wideFilters.delete(filter);
+      const total = [...subjects.values()].reduce((sum, each) => sum + each, 0);
+      found = { total, sample: total === 0 ? [] : await this.browse(filter, 1, SIZE_SAMPLE_MESSAGES) };
+    }
+    const { total, sample } = found;
     const bytes = sample.reduce((sum, { payload }) => sum + payload.length, 0);
-    return sample.length === 0 ? 0 : Math.round((bytes * Math.max(count, sample.length)) / sample.length);
+    return {
+      messages: total,
+      bytes: sample.length === 0 ? 0 : Math.round((bytes * Math.max(total, sample.length)) / sample.length),
+    };
   }
 
   /** See {@link Limits.admit}. */

@@ -30,7 +30,7 @@ export const peekMessage: Operation = {
     while (messages.length === 0) {
       const found = await store.browse(filter, from, count);
       if (found.length === 0) return { status: 204, description: "there are no messages from that sequence number on" };
-      const recorded = await queue?.records.list();
+      const recorded = await queue?.records.listAmong(found.map(({ sequence }) => sequence));
       for (const stored of found) {
         from = stored.sequence + 1;
         const message = await show(queue, stored, recorded?.has(stored.sequence) === true, options.timeToLive);

@@ -29,6 +29,7 @@ const MAX_TRANSIT_MS: number = ACK_WAIT_MARGIN_MS / 2;
 const HOLDERS_TIMEOUT_MS = 1_000;
 /** Effectively unlimited: the session lock decides when a message is redelivered. */
 const SESSION_ACK_WAIT_MS = 86_400_000;
+const SHORT_SESSION_MESSAGES = 100;
 
 export interface QueueContext {
   readonly store: Store;
@@ -210,8 +211,21 @@ export class Queue implements Target {
       this.#unregister ??= holders.register(this.subject, (sequence, delivery) => this.#holds(sequence, delivery));
       consumers.reconnectListeners.add(this.#reconnected);
     }
-    await this.records.list();
+    await this.#learnRecords();
     await this.#openConsumer();
+  }
+
+  /** A short session does not pay for the records of all others. */
+  async #learnRecords(): Promise<void> {
+    if (this.isSession && this.records.areMany) {
+      const messages = await this.#store.browse(this.active, 1, SHORT_SESSION_MESSAGES);
+      const last = messages.at(-1)?.sequence ?? 0;
+      if ((await this.#store.get({ seq: last + 1, next_by_subj: this.active })) === undefined) {
+        await this.records.listAmong(messages.map(({ sequence }) => sequence));
+        return;
+      }
+    }
+    await this.records.list();
   }
 
   /** Of two replicas that are checking the same message, the one with the later delivery gets it. */
@@ -372,7 +386,7 @@ export class Queue implements Target {
     const { maxDeliveryCount, timeToLive: longest } = this.options;
     const message = readMessage(pulled.body);
     const deliveryCount = this.deliveriesOf(message, record);
-    const isExpired = Date.now() >= time + Math.min(longest, timeToLive(message));
+    const isExpired = Date.now() >= this.expiryOf(message, time);
     const held = new HeldMessage(this, sequence, deliveryCount, ackSubject, since);
     this.#holders.set(sequence, held);
     if (this.deadLetters !== undefined && (isExpired || deliveryCount >= maxDeliveryCount)) {
@@ -396,6 +410,20 @@ export class Queue implements Target {
       changed: record?.changed,
     });
     return { held, octets };
+  }
+
+  /** When a message that was stored at `time` expires, in milliseconds since the epoch. */
+  expiryOf(message: Message, time: number): number {
+    return time + Math.min(this.options.timeToLive, timeToLive(message));
+  }
+
+  /** Deletes or dead-letters an expired message that nobody holds. If several replicas try, one stores the dead letter. */
+  async expire(sequence: number, message: Message): Promise<"deferred" | undefined> {
+    const record = await this.records.read(sequence);
+    if (record?.state === "deferred") return "deferred";
+    const held = new HeldMessage(this, sequence, this.deliveriesOf(message, record), undefined, performance.now());
+    await (record?.state === "moved" ? this.settlement.remove(sequence) : this.settlement.expire(held, record));
+    return undefined;
   }
 
   /**

@@ -24,6 +24,7 @@ export interface MessageRecord {
 
 const STATES = ["active", "deferred", "moved"] as const;
 const FENCE_RETRY_DELAY_MS = 20;
+const MAX_LISTED_RECORDS = 500;
 
 export class Records {
   readonly #store: Store;
@@ -41,6 +42,18 @@ export class Records {
   async list(): Promise<ReadonlySet<number>> {
     const subjects = await this.#store.subjects(`${this.#subject}.*`);
     for (const subject of subjects.keys()) this.#known.add(Number(subject.slice(this.#subject.length + 1)));
+    return this.#known;
+  }
+
+  /** Whether {@link list} costs more than reading the records of a few messages. */
+  get areMany(): boolean {
+    return this.#known.size > MAX_LISTED_RECORDS;
+  }
+
+  /** As {@link list}, but current only for these sequences. Its cost does not grow with the number of records. */
+  async listAmong(sequences: readonly number[]): Promise<ReadonlySet<number>> {
+    if (!this.areMany) return await this.list();
+    await Promise.all(sequences.map((sequence) => this.read(sequence)));
     return this.#known;
   }
 

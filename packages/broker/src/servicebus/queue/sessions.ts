@@ -10,10 +10,14 @@ import type { NewMessage } from "../nats/batches.ts";
 import type { StoredMessage } from "../nats/browse.ts";
 import { marked } from "../nats/marks.ts";
 import type { Duplicates } from "./duplicates.ts";
+import { FREE_SESSION_POLL_MS, FreeSessions } from "./free-sessions.ts";
 import { LEASE_MARGIN_MS, Leases } from "./leases.ts";
 import { Queue, type QueueContext } from "./queue.ts";
 
-const FREE_SESSION_POLL_MS = 250;
+/** A longer list of sessions is reused for a while, because clients read it in many pages. */
+const MAX_FRESH_LIST_SESSIONS = 1_000;
+/** For how long it is reused, as a multiple of the time that it took to read. */
+const LIST_REUSE_FACTOR = 10;
 
 export class Sessions implements Target {
   readonly #queue: Queue;
@@ -22,10 +26,8 @@ export class Sessions implements Target {
   readonly #leases: Leases;
   /** The sessions held on this replica, by subject token. */
   readonly #held: Map<string, Session> = new Map<string, Session>();
-  /** The ids of sessions that had messages and no holder at the last poll. */
-  #free: string[] = [];
-  #polledAt = Number.NEGATIVE_INFINITY;
-  #polling: Promise<void> | undefined;
+  readonly #free: FreeSessions;
+  #longList: readonly string[] | undefined;
 
   /** @param token the queue's subject token */
   constructor(queue: Queue, token: string, context: QueueContext) {
@@ -33,6 +35,12 @@ export class Sessions implements Target {
     this.#token = token;
     this.#context = context;
     this.#leases = new Leases(context.store, `${queue.subject}.s`, () => queue.options.lockDuration);
+    this.#free = new FreeSessions({
+      store: context.store,
+      records: queue.records,
+      filter: `${queue.subject}.m.session.*`,
+      heldSubjects: () => this.heldSubjects(),
+    });
   }
 
   // --- sending ---
@@ -94,6 +102,11 @@ export class Sessions implements Target {
     return [...this.#held.values()].filter(({ holder }) => holder === connection);
   }
 
+  /** The subjects of the sessions that a client of any replica holds. */
+  async heldSubjects(): Promise<ReadonlySet<string>> {
+    return new Set([...(await this.#leases.list())].map((token) => `${this.#queue.subject}.m.session.${token}`));
+  }
+
   /** Undefined if another client holds the session. */
   async accept(id: string, holder: object): Promise<Session | undefined> {
     const token = tokenOf(id);
@@ -111,6 +124,8 @@ export class Sessions implements Target {
         try {
           await queue.end(isCounted);
           await this.#leases.end(token);
+          // Spares the next client the check of a session that is empty now. After a failure it stays a candidate.
+          this.#free.check(part.subject).catch(() => undefined);
         } finally {
           this.#held.delete(token);
         }
@@ -133,17 +148,14 @@ export class Sessions implements Target {
   /** Accepts any session with messages; undefined on timeout, or once `isWanted` returns false. */
   async acceptNext(timeoutMs: number, isWanted: () => boolean, holder: object): Promise<Session | undefined> {
     const end = performance.now() + timeoutMs;
+    const isWaiting = (): boolean => isWanted() && performance.now() < end;
     while (isWanted()) {
-      for (let id = await this.#nextFree(); id !== undefined; id = await this.#nextFree()) {
-        // Another client may have emptied the session since the poll.
-        if (!isWanted() || !(await this.#hasActive(id))) continue;
-        const session = await this.accept(id, holder);
-        if (session === undefined) continue;
-        if (isWanted()) return session;
-        await session.end();
-      }
+      const subject = await this.#free.next(isWaiting);
+      const session = subject !== undefined && isWanted() ? await this.accept(idOf(subject), holder) : undefined;
+      if (session !== undefined && isWanted()) return session;
+      await session?.end();
       if (performance.now() >= end) return undefined;
-      await sleep(Math.min(FREE_SESSION_POLL_MS, Math.max(1, end - performance.now())));
+      if (subject === undefined) await sleep(Math.min(FREE_SESSION_POLL_MS, Math.max(1, end - performance.now())));
     }
     return undefined;
   }
@@ -171,24 +183,44 @@ export class Sessions implements Target {
     return stored?.payload.length === 0 ? undefined : stored;
   }
 
-  /** The ids of sessions with messages or, given `after` (milliseconds since the epoch), with state set after that time. */
+  /** The ids of sessions with messages or state or, given `after` (milliseconds since the epoch), with state set after that time. */
   async list(after: number | undefined): Promise<readonly string[]> {
-    const { store } = this.#context;
-    const { subject } = this.#queue;
-    if (after === undefined) return idsOf(await store.subjects(`${subject}.m.session.*`));
+    if (after === undefined) return this.#longList ?? (await this.#listAll());
     const ids: string[] = [];
-    for (const id of idsOf(await store.subjects(`${subject}.state.*`))) {
+    for (const id of idsOf(await this.#subjectsOf("state"))) {
       const stored = await this.#readState(id);
       if (stored !== undefined && stored.time > after) ids.push(id);
     }
     return ids;
   }
 
+  async #listAll(): Promise<readonly string[]> {
+    const start = performance.now();
+    const lists = await Promise.all(["m.session", "state"].map((part) => this.#subjectsOf(part)));
+    const ids = [...new Set(lists.flatMap(idsOf))];
+    if (ids.length > MAX_FRESH_LIST_SESSIONS) {
+      this.#longList = ids;
+      setTimeout(
+        () => {
+          this.#longList = undefined;
+        },
+        (performance.now() - start) * LIST_REUSE_FACTOR,
+      ).unref();
+    }
+    return ids;
+  }
+
+  #subjectsOf(part: string): Promise<ReadonlyMap<string, number>> {
+    return this.#context.store.subjects(`${this.#queue.subject}.${part}.*`);
+  }
+
   /** The sessions that have messages, state or a holder. */
   async describe(): Promise<readonly { id: string; messages: number; isLocked: boolean; hasState: boolean }[]> {
-    const read = (part: string): Promise<ReadonlyMap<string, number>> =>
-      this.#context.store.subjects(`${this.#queue.subject}.${part}.*`);
-    const [messages, leases, states] = await Promise.all([read("m.session"), read("s"), read("state")]);
+    const [messages, leases, states] = await Promise.all([
+      this.#subjectsOf("m.session"),
+      this.#subjectsOf("s"),
+      this.#subjectsOf("state"),
+    ]);
     return [...new Set([messages, leases, states].flatMap(idsOf))].map((id) => ({
       id,
       messages: messages.get(this.subjectOf(id)) ?? 0,
@@ -203,38 +235,6 @@ export class Sessions implements Target {
 
   #stateOf(id: string): string {
     return `${this.#queue.subject}.state.${tokenOf(id)}`;
-  }
-
-  /** The next session that was free at the last poll. All waiting clients share one poll. */
-  async #nextFree(): Promise<string | undefined> {
-    const now = performance.now();
-    if (this.#free.length === 0 && now - this.#polledAt >= FREE_SESSION_POLL_MS) {
-      this.#polledAt = now;
-      this.#polling = this.#pollFree();
-    }
-    await this.#polling;
-    return this.#free.shift();
-  }
-
-  async #pollFree(): Promise<void> {
-    const { store } = this.#context;
-    const subjects = await store.subjects(`${this.#queue.subject}.m.session.*`);
-    if (subjects.size === 0) return;
-    const held = await this.#leases.list();
-    this.#free = idsOf(subjects).filter((id) => !held.has(tokenOf(id)));
-  }
-
-  /** Whether the session has a message that is neither deferred nor moved. */
-  async #hasActive(id: string): Promise<boolean> {
-    for (let [from, count] = [1, 1]; ; count = 100) {
-      const messages = await this.#context.store.browse(this.subjectOf(id), from, count);
-      for (const { sequence } of messages) {
-        const record = this.#queue.records.has(sequence) ? await this.#queue.records.read(sequence) : undefined;
-        if (record?.state !== "deferred" && record?.state !== "moved") return true;
-        from = sequence + 1;
-      }
-      if (messages.length === 0) return false;
-    }
   }
 }
 
@@ -312,8 +312,10 @@ function tokenOf(id: string): string {
   return `_${Buffer.from(id).toString("base64url")}`;
 }
 
+function idOf(subject: string): string {
+  return Buffer.from(subject.slice(subject.lastIndexOf(".") + 2), "base64url").toString();
+}
+
 function idsOf(subjects: ReadonlyMap<string, number>): string[] {
-  return [...subjects.keys()].map((subject) =>
-    Buffer.from(subject.slice(subject.lastIndexOf(".") + 2), "base64url").toString(),
-  );
+  return [...subjects.keys()].map(idOf);
 }

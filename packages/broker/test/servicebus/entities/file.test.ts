@@ -101,3 +101,9 @@ describe("the file of entities", () => {
     expect(() => parseEntityFile(text)).toThrow(why);
   });
 });
+
+it("reads ~ in a name as /, as Azure's portal writes it", () => {
+  const namespace = { Queues: [{ Name: "a~b", Properties: { ForwardTo: "c~d" } }], Topics: [{ Name: "c~d" }] };
+  const { entities } = parseEntityFile(JSON.stringify({ UserConfig: { Namespaces: [namespace] } }));
+  expect(entities).toMatchObject([{ path: "a/b", properties: { ForwardTo: "c/d" } }, { path: "c/d" }]);
+});

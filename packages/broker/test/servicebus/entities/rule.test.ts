@@ -3,6 +3,7 @@ import { describe, expect, it } from "vitest";
 import { DescriptionError } from "../../../src/servicebus/entities/description-error.ts";
 import { type CorrelationFilter, checkRule, compileRule } from "../../../src/servicebus/entities/rule.ts";
 import { toComparable, toPropertyValue } from "../../../src/servicebus/entities/rule-values.ts";
+import { timeToLive } from "../../../src/servicebus/message.ts";
 
 const MESSAGE: Omit<MessageInput, "body"> = {
   messageAnnotations: fields({ "x-opt-partition-key": "p" }),
@@ -120,6 +121,30 @@ describe("an action", () => {
     );
     expect(properties).toMatchObject({ subject: "changed", replyTo: "r", messageId: "m", to: undefined });
     expect(header).toMatchObject({ ttl: 5 });
+  });
+
+  it.each([
+    ["'0:2:0'", 120_000],
+    ["'00:00:20'", 20_000],
+    ["'1:30'", 5_400_000],
+    ["'1.02:03:04.5'", 93_784_500],
+    ["'1:02:03:04'", 93_784_000],
+    ["'60.00:00:00'", 5_184_000_000],
+    ["'PT2M'", 120_000],
+  ])("sets the time to live %s", (value, milliseconds) => {
+    for (const input of [MESSAGE, { ...MESSAGE, header: { ttl: 5 } }])
+      expect(timeToLive(act(`SET sys.TimeToLive = ${value}`, input))).toBe(milliseconds);
+  });
+
+  it.each(["'soon'", "'0:61:0'", "TRUE", "1.5"])("is refused with the time to live %s", (value) => {
+    const rule = { name: "r", filter: "1=1", action: `SET sys.TimeToLive = ${value}`, createdAt: 0 };
+    expect(() => checkRule(rule)).toThrow("write a time span");
+  });
+
+  it("fails for a property that cannot be converted", () => {
+    expect(() => act("SET sys.TimeToLive = region")).toThrow('sys.TimeToLive cannot be "eu"');
+    const input = { applicationProperties: [["blob", Buffer.from("b")]] } as const;
+    expect(() => act("SET sys.Label = blob", input)).toThrow("sys.Label takes a text");
   });
 
   it("removes the broker's properties that are not in the section of properties", () => {

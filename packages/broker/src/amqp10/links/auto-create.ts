@@ -1,0 +1,36 @@
+// Creates a queue or topic when a client first uses its bare name, as ActiveMQ Artemis does for JMS applications. The node is
+// declared through the connection's own virtual host, so the login's rights and limits apply.
+import { isRefusal, type Refusal } from "../../refusals.ts";
+import type { LinkConnection } from "../link-connection.ts";
+
+/** The names of temporary queues and topics, which must not return as durable ones when a late reply is sent to them. */
+const GENERATED_NAME = /^(amq|client)[.-](gen|topic)-/;
+
+/**
+ * @param capabilities of the terminus. Without `queue` or `topic`, a node of either kind will do, and a queue is created.
+ * @returns a refusal if the node is missing and cannot be created
+ */
+export async function createIfMissing(
+  name: string,
+  capabilities: readonly string[] = [],
+  { autoCreate, virtualHost, client, quota }: LinkConnection,
+): Promise<Refusal | undefined> {
+  if (!autoCreate || GENERATED_NAME.test(name) || capabilities.some((each) => each.startsWith("temporary-"))) return;
+  const isTopic = capabilities.includes("topic");
+  const exists = (): boolean => {
+    const isExchange = !isRefusal(virtualHost.route(name, ""));
+    if (isTopic) return isExchange;
+    const route = virtualHost.route("", name);
+    return (!isRefusal(route) && virtualHost.routable(route)) || (isExchange && !capabilities.includes("queue"));
+  };
+  if (exists()) return;
+  await virtualHost.sync();
+  if (exists()) return;
+  const common = { name, durable: true, autoDelete: false, arguments: "" };
+  if (isTopic) return await virtualHost.declareExchange({ ...common, kind: "topic", internal: false });
+  const declared =
+    quota.forQueue(name) ?? (await virtualHost.declareQueue(client, { ...common, exclusive: false, type: "classic" }));
+  if (isRefusal(declared)) return declared;
+  quota.declared(name);
+  return undefined;
+}

@@ -1,0 +1,79 @@
+// The subscriptions of a topic, and the search for the rules that a message matches. Correlation filters are looked up by their
+// values, so their number does not affect the cost of a message. SQL filters are evaluated one by one.
+import type { Message } from "@amqp/codec10";
+import { type Condition, propertiesOf, type Rule } from "./rule.ts";
+import type { Subscription } from "./subscription.ts";
+
+interface Entry {
+  readonly subscription: Subscription;
+  readonly rule: Rule;
+  /** Copies are stored in this order. */
+  readonly position: number;
+}
+
+/** The filters that compare the same properties, by their values. SQL filters compare none. */
+interface Group {
+  readonly properties: readonly Omit<Condition, "value">[];
+  readonly entries: Map<string, Entry[]>;
+}
+
+export class Subscriptions {
+  readonly #byPath: Map<string, Subscription> = new Map();
+  #groups: readonly Group[] | undefined;
+
+  keys(): Iterable<string> {
+    return this.#byPath.keys();
+  }
+
+  /** Must be called again after the subscription's rules have changed. */
+  set(path: string, subscription: Subscription): void {
+    this.#byPath.set(path, subscription);
+    this.#groups = undefined;
+  }
+
+  delete(path: string): void {
+    this.#byPath.delete(path);
+    this.#groups = undefined;
+  }
+
+  /** The subscriptions that get a message, each with its matching rules. */
+  match(message: Message): ReadonlyMap<Subscription, readonly Rule[]> {
+    this.#groups ??= this.#index();
+    const property = propertiesOf(message);
+    const candidates = this.#groups.flatMap(
+      ({ properties, entries }) => entries.get(keyOf(properties.map(({ name, scope }) => property(name, scope)))) ?? [],
+    );
+    const matching = new Map<Subscription, Rule[]>();
+    for (const { subscription, rule } of candidates.sort((one, other) => one.position - other.position)) {
+      if (rule.matches(message)) matching.set(subscription, [...(matching.get(subscription) ?? []), rule]);
+    }
+    return matching;
+  }
+
+  #index(): readonly Group[] {
+    const groups = new Map<string, Group>();
+    let position = 0;
+    for (const subscription of this.#byPath.values()) {
+      for (const rule of subscription.compiledRules) {
+        const { conditions } = rule;
+        const names = JSON.stringify(conditions.map(({ name, scope }) => [scope, name]));
+        const group = groups.get(names) ?? { properties: conditions, entries: new Map<string, Entry[]>() };
+        const key = keyOf(conditions.map(({ value }) => value));
+        const entries = group.entries.get(key) ?? [];
+        entries.push({ subscription, rule, position: position++ });
+        group.entries.set(key, entries);
+        groups.set(names, group);
+      }
+    }
+    return [...groups.values()];
+  }
+}
+
+/** Values that a filter takes for equal have the same key. Others may have it too, so the filter still decides. */
+function keyOf(values: readonly unknown[]): string {
+  return values
+    .map((value) =>
+      typeof value === "string" ? value : value instanceof Date || typeof value !== "object" ? Number(value) : "",
+    )
+    .join("\0");
+}

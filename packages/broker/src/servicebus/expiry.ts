@@ -1,0 +1,174 @@
+// Expires the messages that no receiver reaches. Every replica reads each stored message once, and remembers for each range of
+// sequences only when its first message expires. The range is read again then.
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Message } from "@amqp/codec10";
+import type { Log } from "../logger.ts";
+import { TaskStatus } from "../util/background.ts";
+import type { Entities, Node } from "./entities/entities.ts";
+import { readMessage } from "./message.ts";
+import type { Store, StoredMessage } from "./nats/store.ts";
+import type { Queue } from "./queue/queue.ts";
+
+const SWEEP_INTERVAL_MS = 5_000;
+/** The pause after a long sweep, as a multiple of its duration. */
+const SWEEP_PAUSE_FACTOR = 10;
+const MAX_SWEEP_PAUSE_MS = 60_000;
+/** A replica whose clock is behind by less than this delivers no message that is expired here. */
+const CLOCK_MARGIN_MS = 1_000;
+const RANGE_MESSAGES = 1_000;
+const CONCURRENT_EXPIRIES = 50;
+
+interface Range {
+  readonly above: number;
+  readonly upTo: number;
+  readonly count: number;
+  /** Milliseconds since the epoch. */
+  readonly dueAt: number;
+}
+
+interface Expired {
+  readonly stored: StoredMessage;
+  readonly message: Message;
+}
+
+export class Expiry {
+  readonly #store: Store;
+  readonly #entities: Entities;
+  readonly #status: TaskStatus;
+  readonly #closed: AbortController = new AbortController();
+  /** Only those with a message that expires. */
+  #ranges: readonly Range[] = [];
+  #readUpTo = 0;
+  /** The ranges are valid for these times to live, and this run of the server. */
+  #version = "";
+  #sweeping: Promise<void> | undefined;
+  #failure: unknown;
+
+  constructor(store: Store, entities: Entities, log: Log) {
+    this.#store = store;
+    this.#entities = entities;
+    this.#status = new TaskStatus({ name: "servicebus-expiry", failure: "expired messages were not removed", log });
+  }
+
+  /** Sweeps until {@link close}. */
+  async run(): Promise<void> {
+    const { signal } = this.#closed;
+    for (let pauseMs = SWEEP_INTERVAL_MS; ; ) {
+      await sleep(pauseMs, undefined, { signal, ref: false }).catch(() => undefined);
+      if (signal.aborted) return;
+      const start = performance.now();
+      await this.sweep();
+      const afterSweepMs = (performance.now() - start) * SWEEP_PAUSE_FACTOR;
+      pauseMs = Math.min(Math.max(SWEEP_INTERVAL_MS, afterSweepMs), MAX_SWEEP_PAUSE_MS);
+    }
+  }
+
+  /** Concurrent calls share a sweep. Never rejects. */
+  sweep(): Promise<void> {
+    this.#sweeping ??= this.#sweep()
+      .then(
+        () => this.#status.succeeded(),
+        (error: unknown) => void (this.#closed.signal.aborted || this.#status.failed(error)),
+      )
+      .finally(() => {
+        this.#sweeping = undefined;
+      });
+    return this.#sweeping;
+  }
+
+  close(): void {
+    this.#closed.abort();
+  }
+
+  async #sweep(): Promise<void> {
+    const { lastSequence } = await this.#store.state();
+    const version = `${this.#entities.expiryVersion} ${this.#store.restarts}`;
+    if (version !== this.#version) [this.#ranges, this.#readUpTo, this.#version] = [[], 0, version];
+    this.#failure = undefined;
+    const ranges: Range[] = [];
+    for (const range of this.#ranges) {
+      if (range.dueAt > Date.now()) append(ranges, range);
+      else await this.#read(range.above, range.upTo, ranges);
+    }
+    this.#readUpTo = await this.#read(this.#readUpTo, lastSequence, ranges);
+    this.#ranges = ranges;
+    if (this.#failure !== undefined) throw this.#failure;
+  }
+
+  /** Expires what is due between two sequences, and adds the rest to `ranges`. Resolves to the last sequence that it has read. */
+  async #read(above: number, upTo: number, ranges: Range[]): Promise<number> {
+    const store = this.#store;
+    let position = above;
+    while (position < upTo && !this.#closed.signal.aborted) {
+      const found = await store.browse(`${store.root}.*.m.>`, position + 1, Math.min(RANGE_MESSAGES, upTo - position));
+      const page = found.filter(({ sequence }) => sequence <= upTo);
+      const last = page.at(-1)?.sequence;
+      if (last === undefined) break;
+      append(ranges, { above: position, upTo: last, count: page.length, dueAt: await this.#expireAmong(page) });
+      position = last;
+    }
+    return position;
+  }
+
+  /** Resolves to when the page must be read again. */
+  async #expireAmong(page: readonly StoredMessage[]): Promise<number> {
+    const expired = new Map<Node, Expired[]>();
+    let nextDueAt = Number.POSITIVE_INFINITY;
+    for (const stored of page) {
+      const [token = "", , state] = stored.subject.slice(this.#store.root.length + 1).split(".", 3);
+      const node = state === "active" || state === "session" ? this.#entities.findByToken(token) : undefined;
+      if (node?.queue === undefined) continue;
+      const message = readMessage(stored.payload);
+      const dueAt = node.queue.expiryOf(message, stored.time) + CLOCK_MARGIN_MS;
+      if (dueAt > Date.now()) nextDueAt = Math.min(nextDueAt, dueAt);
+      else (expired.get(node) ?? expired.set(node, []).get(node))?.push({ stored, message });
+    }
+    for (const [{ queue, sessions }, messages] of expired) {
+      if (queue === undefined) continue;
+      const sequences = messages.map(({ stored }) => stored.sequence);
+      // Nobody can lock an expired message, so one that is free now stays free.
+      const [held, heldSessions] = await Promise.all([
+        this.#store.holders.heldAnywhere(queue.subject, sequences),
+        sessions?.heldSubjects(),
+      ]);
+      const free = messages.filter(
+        ({ stored }) => held?.has(stored.sequence) === false && heldSessions?.has(stored.subject) !== true,
+      );
+      // The next sweep finds those that were locked, and those whose expiry has failed.
+      if ((await this.#expire(queue, free)) < messages.length) nextDueAt = 0;
+    }
+    return nextDueAt;
+  }
+
+  /** Resolves to the number of deferred messages, which do not expire. */
+  async #expire(queue: Queue, messages: readonly Expired[]): Promise<number> {
+    let deferred = 0;
+    for (let at = 0; at < messages.length && !this.#closed.signal.aborted; at += CONCURRENT_EXPIRIES) {
+      const some = messages.slice(at, at + CONCURRENT_EXPIRIES);
+      const results = await Promise.allSettled(
+        some.map(({ stored, message }) => queue.expire(stored.sequence, message)),
+      );
+      for (const result of results) {
+        // A dead letter may not fit, while the deletion of other messages makes room.
+        if (result.status === "rejected") this.#failure = result.reason;
+        else if (result.value === "deferred") deferred++;
+      }
+    }
+    return deferred;
+  }
+}
+
+/** Joins neighbours that fit into one read. */
+function append(ranges: Range[], range: Range): void {
+  if (range.dueAt === Number.POSITIVE_INFINITY) return;
+  const last = ranges.at(-1);
+  const count = range.count + (last?.count ?? 0);
+  if (last?.upTo !== range.above || count > RANGE_MESSAGES) ranges.push(range);
+  else
+    ranges[ranges.length - 1] = {
+      above: last.above,
+      upTo: range.upTo,
+      count,
+      dueAt: Math.min(last.dueAt, range.dueAt),
+    };
+}

@@ -1,0 +1,19 @@
+// Reads what JMS clients ask of an entity from the fields of their attach. Microsoft's SDKs set none of these fields.
+import { StdDistMode, TerminusExpiryPolicy } from "@amqp/codec10";
+import type { Receiver, Sender } from "@amqp/engine10";
+
+/** The subscription that a durable consumer of a topic names: the link's name, up to the `|` of a shared one. */
+export function subscriptionNameOf({ role, peer, name }: Receiver | Sender): string | undefined {
+  const isDurable = !role && peer?.source?.expiryPolicy === TerminusExpiryPolicy.NEVER;
+  return isDurable && peer.source.capabilities?.includes("topic") === true ? name.split("|", 1)[0] : undefined;
+}
+
+/** A QueueBrowser. Durable consumers of a topic have the same distribution mode. */
+export function isBrowser({ peer }: Sender): boolean {
+  return peer?.source?.distributionMode === StdDistMode.COPY && peer.source.capabilities?.includes("topic") !== true;
+}
+
+/** A JMS consumer expects its unsettled messages to be requeued when its link ends (AMQP 3.5.3). */
+export function hasDefaultOutcome({ peer }: Sender): boolean {
+  return peer?.source?.defaultOutcome !== undefined;
+}

@@ -1,0 +1,131 @@
+// Finds the sessions of a queue that have a receivable message and no holder. Only a new message can make a session receivable,
+// so the queue is read once, in order and no further than needed. A session that has only deferred messages is forgotten.
+import { MAX_BATCH_BYTES } from "../nats/browse.ts";
+import type { Store } from "../nats/store.ts";
+import type { Records } from "./records.ts";
+
+export const FREE_SESSION_POLL_MS = 250;
+const FIRST_PAGE_MESSAGES = 100;
+const PAGE_MESSAGES = 1_000;
+/** How many doubtful sessions a poll adds to the likely ones, so that they cannot starve. */
+const DOUBTFUL_PER_POLL = 2;
+/** A deposed stream leader may have hidden a message, so the search begins anew after this time. */
+const MIN_RESCAN_INTERVAL_MS = 10_000;
+const MAX_RESCAN_INTERVAL_MS = 3_600_000;
+/** The pause before a rescan, as a multiple of the time that it takes. */
+const RESCAN_PAUSE_FACTOR = 100;
+
+export interface SessionSearch {
+  readonly store: Store;
+  readonly records: Records;
+  /** Matches the messages of all sessions. */
+  readonly filter: string;
+  /** The subjects of the sessions that a client of any replica holds. */
+  heldSubjects(): Promise<ReadonlySet<string>>;
+}
+
+/** Sessions are named by the subjects of their messages. */
+export class FreeSessions {
+  readonly #search: SessionSearch;
+  /** Sessions that had a message without a record. */
+  readonly #likely: Set<string> = new Set();
+  /** Sessions whose messages had records, as deferred ones do. */
+  readonly #doubtful: Set<string> = new Set();
+  /** The candidates that had no holder at the last poll. */
+  #free: string[] = [];
+  #readUpTo = 0;
+  /** The last poll has left messages unread, or doubtful sessions unchecked. */
+  #hasMore = false;
+  /** By the monotonic clock, as is `polledAt`. */
+  #scannedAt = Number.NEGATIVE_INFINITY;
+  #polledAt = Number.NEGATIVE_INFINITY;
+  /** The time that a rescan would take again: reading pages, and checking sessions that have only deferred messages. */
+  #scanCostMs = 0;
+  #polling: Promise<void> | undefined;
+
+  constructor(search: SessionSearch) {
+    this.#search = search;
+  }
+
+  /** Undefined if there is none now, or once `isWanted` returns false. All waiting clients share one poll. */
+  async next(isWanted: () => boolean): Promise<string | undefined> {
+    do {
+      if (this.#free.length === 0 && (this.#hasMore || performance.now() - this.#polledAt >= FREE_SESSION_POLL_MS)) {
+        this.#polling ??= this.#poll().finally(() => {
+          this.#polling = undefined;
+        });
+      }
+      await this.#polling;
+      const subject = this.#free.shift();
+      if (subject === undefined && !this.#hasMore) return undefined;
+      if (subject !== undefined && (await this.check(subject))) return subject;
+    } while (isWanted());
+    return undefined;
+  }
+
+  /** Whether a candidate has a receivable message. If not, it is forgotten. */
+  async check(subject: string): Promise<boolean> {
+    // Removed first, so that a poll which finds a new message meanwhile adds it again.
+    const wasKnown = [this.#likely.delete(subject), this.#doubtful.delete(subject)].includes(true);
+    let isReceivable = true;
+    try {
+      isReceivable = wasKnown && (await this.#hasReceivable(subject));
+      return isReceivable;
+    } finally {
+      if (isReceivable) this.#likely.add(subject);
+    }
+  }
+
+  async #poll(): Promise<void> {
+    const now = performance.now();
+    [this.#polledAt, this.#hasMore] = [now, false];
+    const pauseMs = Math.max(MIN_RESCAN_INTERVAL_MS, this.#scanCostMs * RESCAN_PAUSE_FACTOR);
+    if (now - this.#scannedAt > Math.min(pauseMs, MAX_RESCAN_INTERVAL_MS))
+      [this.#readUpTo, this.#scannedAt, this.#scanCostMs] = [0, now, 0];
+    const hasUnread = await this.#readPage();
+    if (this.#likely.size + this.#doubtful.size === 0) return;
+    const held = await this.#search.heldSubjects();
+    const free = [...this.#likely].filter((subject) => !held.has(subject));
+    const likely = free.length;
+    const most = likely + (likely > 0 || hasUnread ? DOUBTFUL_PER_POLL : FIRST_PAGE_MESSAGES);
+    for (const subject of this.#doubtful) {
+      if (free.length === most) break;
+      if (!held.has(subject) && !this.#likely.has(subject)) free.push(subject);
+    }
+    this.#free = free;
+    this.#hasMore = hasUnread || free.length === most;
+  }
+
+  /** Resolves to whether further messages may follow. */
+  async #readPage(): Promise<boolean> {
+    const { store, records, filter } = this.#search;
+    // A single read is cheap, while NATS counts all matching subjects for a batch.
+    const first = await store.get({ seq: this.#readUpTo + 1, next_by_subj: filter });
+    if (first === undefined) return false;
+    const start = performance.now();
+    if (this.#readUpTo === 0) await records.list();
+    const count = this.#doubtful.size + this.#likely.size > 0 ? PAGE_MESSAGES : FIRST_PAGE_MESSAGES;
+    const page = [first, ...(await store.browse(filter, first.sequence + 1, count))];
+    for (const { subject, sequence } of page) {
+      (records.has(sequence) ? this.#doubtful : this.#likely).add(subject);
+      this.#readUpTo = sequence;
+    }
+    this.#scanCostMs += performance.now() - start;
+    return page.length > count || page.reduce((sum, { payload }) => sum + payload.length, 0) >= MAX_BATCH_BYTES;
+  }
+
+  async #hasReceivable(subject: string): Promise<boolean> {
+    const { store, records } = this.#search;
+    const start = performance.now();
+    for (let from = 1; ; ) {
+      const message = await store.get({ seq: from, next_by_subj: subject });
+      if (message === undefined) {
+        if (from > 1) this.#scanCostMs += performance.now() - start;
+        return false;
+      }
+      const record = await records.read(message.sequence);
+      if (record?.state !== "deferred" && record?.state !== "moved") return true;
+      from = message.sequence + 1;
+    }
+  }
+}
