@@ -3,11 +3,17 @@
 # with the well-known key, to whoever reaches the port. These defaults end with the first login or key of your own.
 set -eu
 here=$(dirname "$0")
+# The emulator's own variables ask for its place even without a file. Other machines then reach only Service Bus.
+case "${ACCEPT_EULA:-}:${SQL_SERVER:-}" in
+  [Yy]:?*) export AMQP_SERVICEBUS_EMULATOR="${AMQP_SERVICEBUS_EMULATOR:-1}" ;;
+esac
 emulator=${EMULATOR_CONFIG:-/ServiceBus_Emulator/ConfigFiles/Config.json}
 if [ -z "${AMQP_SERVICEBUS_CONFIG:-}" ] && [ -f "$emulator" ]; then
   export AMQP_SERVICEBUS_CONFIG="$emulator"
   export AMQP_SERVICEBUS_EMULATOR_KEY="${AMQP_SERVICEBUS_EMULATOR_KEY:-remote}"
-  if [ -z "${AMQP_SERVICEBUS_KEYS:-}" ] || grep -qs '"SAS_KEY_VALUE"' "$AMQP_SERVICEBUS_KEYS"; then
+  if [ -z "${AMQP_SERVICEBUS_KEYS:-}" ]; then
+    if [ "${AMQP_SERVICEBUS_EMULATOR:-0}" = 0 ]; then export AMQP_ALLOW_ANONYMOUS="${AMQP_ALLOW_ANONYMOUS:-1}"; fi
+  elif grep -qs '"SAS_KEY_VALUE"' "$AMQP_SERVICEBUS_KEYS"; then
     export AMQP_ALLOW_ANONYMOUS="${AMQP_ALLOW_ANONYMOUS:-1}"
   fi
 fi

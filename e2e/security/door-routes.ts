@@ -4,6 +4,9 @@
 export const OPS_ROUTES: readonly string[] = ["/healthz", "/readyz", "/metrics", "/metrics/per-object"];
 export const PAGE_FILES: readonly string[] = ["/", "/page.js", "/page.css", "/icon.svg", "/notices.txt"];
 
+/** Exists only with the development identity, and needs its secret: development-identity.slow.test.ts tries it. */
+export const IDENTITY_ROUTE = "/msi/token";
+
 const LOCK = "/orders/messages/1/00000000-0000-0000-0000-000000000000";
 
 /** Need a token. */

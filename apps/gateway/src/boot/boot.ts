@@ -23,6 +23,7 @@ import type { Logger } from "../telemetry/log.ts";
 import { startTracing } from "../telemetry/tracing.ts";
 import { readCertificate } from "./certificate/certificate.ts";
 import { ensureCertificate } from "./certificate/development-ca.ts";
+import { announceIdentity, openIdentity } from "./development-identity.ts";
 import { openPorts, type Ports, probePorts, type Served } from "./ports.ts";
 import { serveReopening } from "./reopen.ts";
 import { Steps } from "./steps.ts";
@@ -76,12 +77,14 @@ export async function boot(given: Config | LegacyConfig, log: Logger, signal?: A
     // Validate these files before anything is started.
     if (tls !== undefined) await steps.take(() => readCertificate(tls));
     if (serviceBus !== undefined) await steps.take(() => readServiceBus(serviceBus));
+    const identity = await steps.take(() => openIdentity(config));
     const { tenantStreams } = config;
     if (tenantStreams !== undefined) await steps.take(() => readTenantStreams(tenantStreams));
     const nats = await startNats(config, log, steps);
     const served = await (config.workers > 1 ? bootWorkers : bootAlone)({ ...config, nats }, log, steps);
     steps.done();
     for (const warning of warnings) log.warn(warning);
+    if (identity !== undefined) announceIdentity(identity, config, served, log);
     ops?.serving(served.reporting);
     const stop = (): Promise<void> => {
       ops?.stopping();
@@ -183,7 +186,14 @@ async function openWithOneLogin({ auth, nats, ...config }: ConfigOnNats, told: T
   const files = await readServiceBus(config.serviceBus);
   const own = await connect(nats);
   const messageSize = Math.min(...[config.limits, config.serviceBus].flatMap((each) => each.messageSize ?? []));
-  const serviceBus = { ...files, publishing: own.publishing, delivering: own.delivering, messageSize };
+  const identity = await openIdentity(config);
+  const serviceBus = {
+    ...files,
+    ...(identity && { tokens: identity.tokens }),
+    publishing: own.publishing,
+    delivering: own.delivering,
+    messageSize,
+  };
   return () => openBroker({ ...options, serviceBus });
 }
 
@@ -277,6 +287,7 @@ function brokerOptions(config: ConfigOnNats, log: Logger): Omit<BrokerOptions, "
     bucket,
     names,
     profile: config.profile,
+    autoCreate: config.autoCreate,
     natsTimeout,
     unconfirmed,
     storeDir: nats.storeDir,

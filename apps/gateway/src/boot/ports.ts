@@ -14,6 +14,7 @@ import { codeOf, refuseListen } from "../listen-error.ts";
 import type { Logger } from "../telemetry/log.ts";
 import { readVersion } from "../version.ts";
 import { CertificateWatch, readCertificate } from "./certificate/certificate.ts";
+import { openIdentity } from "./development-identity.ts";
 import type { Steps } from "./steps.ts";
 
 /** The open ports. */
@@ -98,7 +99,12 @@ export async function openPorts(config: Config, broker: RunningBroker, log: Logg
   const protocols =
     config.webSocket === undefined
       ? []
-      : (await import("../http/endpoint.ts")).otherProtocols(config.webSocket, config, broker);
+      : (await import("../http/endpoint.ts")).otherProtocols(
+          config.webSocket,
+          config,
+          broker,
+          await openIdentity(config),
+        );
   const certificate = tls && (await steps.take(() => readCertificate(tls)));
   const shown: Listening[] = [];
   const listen = async (port: number, setting: string, secured: ListenOptions["tls"]): Promise<number> => {

@@ -52,6 +52,7 @@ export async function serve(config: Config): Promise<number> {
   }
   // Testcontainers waits for these words.
   if (config.profile === "rabbitmq") log.info("Server startup complete; the RabbitMQ profile is on");
+  if (config.serviceBus !== undefined) log.info("Emulator Service is Successfully Up!");
   announce(gateway, log);
   const lost = gateway.lost.then((error) => {
     log.fatal(`the gateway cannot serve any more: ${error.message}: start it again`);

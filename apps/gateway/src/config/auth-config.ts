@@ -1,5 +1,6 @@
 import type { AuthOptions as BrokerAuth } from "@amqp/broker";
 import { readAuthMode, readUsers } from "../admin/users/settings.ts";
+import { servesOnlyServiceBusRemotely } from "./emulator.ts";
 import type { Gathered, Given } from "./gather.ts";
 import { type NamedFile, toFile } from "./named-file.ts";
 import { hasServiceBus } from "./service-bus-config.ts";
@@ -33,6 +34,7 @@ export function readAuth(given: Gathered): AuthConfig {
     throw bad(alone, `is for AMQP_AUTH=${kind}`, { instead: "set that too, or unset this" });
   }
   const hosts = given.vhosts && readVirtualHosts(given.vhosts, given.profile?.text === "rabbitmq");
+  if (servesOnlyServiceBusRemotely(given)) return { ...hosts, kind: "none", isLocalOnly: true };
   if (mode.text === "none" || mode.text === "keys") return { ...hosts, kind: mode.text };
   if (mode.text === "users") return { ...hosts, kind: "users", users: readUsers(given) };
   if (mode.text === "nats") return readNats(given);

@@ -6,6 +6,8 @@
 import type { Keep, Limits, NameRule, Profile } from "@amqp/broker";
 import { type AuthConfig, readAuth } from "./auth-config.ts";
 import type { BusConfig } from "./bus-config.ts";
+import { readIdentityFolder, withDevelopmentIdentity } from "./development-identity.ts";
+import { withEmulatorSettings } from "./emulator.ts";
 import type { Machine } from "./folders.ts";
 import { type Gathered, type Given, unknownVariables } from "./gather.ts";
 import { readLimits } from "./limits.ts";
@@ -26,7 +28,7 @@ import { readServiceBusFiles, type ServiceBusConfig } from "./service-bus-config
 import { EXTERNAL_SYNC_WARNING, readSync, type SyncMode } from "./sync.ts";
 import { readTenantStreamsConfig, type TenantStreamsConfig } from "./tenant-streams.ts";
 import { readTls, type TlsConfig } from "./tls-config.ts";
-import { amount, bad, bytes, integer, quoted, required, seconds, word } from "./values.ts";
+import { amount, bad, bytes, integer, quoted, required, seconds, toggle, word } from "./values.ts";
 
 /** The log levels, most severe first. */
 export const LOG_LEVELS = ["fatal", "error", "warn", "info", "debug", "trace", "silent"] as const;
@@ -66,6 +68,8 @@ export interface Config {
   readonly names: NameRule;
   /** `hip` if absent. */
   readonly profile?: Profile;
+  /** AMQP 1.0 clients create queues and topics by using their names. */
+  readonly autoCreate?: boolean;
   /** The product name announced to clients. */
   readonly product: string;
   /** Copies of stream and bucket; undefined: 1 of new ones, and existing ones keep what they have. */
@@ -107,7 +111,11 @@ export interface ConfigOnNats extends Config {
 
 /** @throws BadSetting */
 export function readConfig(gathered: Gathered, machine: Machine): Config {
-  const { given, warnings: rabbitMqWarnings } = withRabbitMqSettings(gathered, machine.env);
+  const rabbitMq = withRabbitMqSettings(gathered, machine.env);
+  const { given, warnings: emulatorWarnings } = withEmulatorSettings(
+    withDevelopmentIdentity(rabbitMq.given),
+    machine.env,
+  );
   const nats = readNatsConfig(given, machine);
   const auth = readAuth(given);
   const { streamReplicas: replicas } = given;
@@ -132,12 +140,13 @@ export function readConfig(gathered: Gathered, machine: Machine): Config {
     nats,
     auth,
     ...(given.auth?.text === "none" && given.auth.isDefault !== true && { ignoresStoredUsers: true }),
-    serviceBus: readServiceBusFiles(given, auth.kind),
+    serviceBus: readServiceBusFiles(given, auth.kind, readIdentityFolder(given, machine)),
     webSocket: readWebSocket(given),
     stream: word(required(given, "stream")),
     bucket: word(required(given, "bucket")),
     ...(given.definitions && { definitions: toFile(given.definitions) }),
     ...readProfile(required(given, "profile"), required(given, "names")),
+    ...(toggle(required(given, "autoCreate")) && { autoCreate: true }),
     product: word(required(given, "product")),
     streamReplicas,
     streamMaxBytes,
@@ -149,7 +158,13 @@ export function readConfig(gathered: Gathered, machine: Machine): Config {
     limits: readLimits(given),
     unconfirmed: bytes(required(given, "maxUnconfirmed"), 1, Number.MAX_SAFE_INTEGER),
     logLevel: readLogLevel(given),
-    warnings: [...unknownVariables(machine.env), ...rabbitMqWarnings, ...warnings, ...syncWarnings],
+    warnings: [
+      ...unknownVariables(machine.env),
+      ...rabbitMq.warnings,
+      ...emulatorWarnings,
+      ...warnings,
+      ...syncWarnings,
+    ],
   };
 }
 

@@ -30,7 +30,8 @@ export function readHost(
   management: ManagementConfig | undefined,
 ): { readonly host: string; readonly warnings: readonly string[] } {
   const address = required(given, "host");
-  const warnings = [...userWarnings(given), ...exposed(given, address, auth)];
+  const isLocalOnly = auth.kind === "none" && auth.isLocalOnly === true;
+  const warnings = [...userWarnings(given), ...(isLocalOnly ? [] : exposed(given, address, auth))];
   const what = auth.kind === "jwt" || auth.kind === "keys" ? "tokens" : "passwords and tokens";
   if (!isLoopback(address.text) && auth.kind !== "none" && plainPort !== undefined) {
     warnings.push(

@@ -8,6 +8,10 @@ import { bad, integer, list, quoted, required, toggle } from "./values.ts";
 export interface ServiceBusConfig {
   /** Undefined: the stored entities are served. */
   readonly entitiesFile: NamedFile | undefined;
+  /** The text of Config.json, in place of a file, and the setting that holds it. */
+  readonly entitiesText?: { readonly text: string; readonly from: string };
+  /** The folder with the signing key of the development identity; absent: there is none. */
+  readonly identityFolder?: string;
   /** The message size limit of the chosen tier, in bytes. */
   readonly messageSize?: number;
   /** Undefined: the emulator's key, as far as `emulatorKey` allows. */
@@ -23,6 +27,8 @@ export interface ServiceBusConfig {
 }
 
 const STANDARD_TIER_MESSAGE_BYTES = 262_144;
+/** An object with a key, possibly after a comment. No path looks like that. */
+const JSON_TEXT = /^\s*(\{|\/[/*][^{]*\{)[^"]*"/;
 
 /** @throws BadSetting */
 export function hasServiceBus({ serviceBus, serviceBusConfig }: Gathered): boolean {
@@ -30,7 +36,11 @@ export function hasServiceBus({ serviceBus, serviceBusConfig }: Gathered): boole
 }
 
 /** @throws BadSetting */
-export function readServiceBusFiles(given: Gathered, auth: AuthOptions["kind"] | "nats"): ServiceBusConfig | undefined {
+export function readServiceBusFiles(
+  given: Gathered,
+  auth: AuthOptions["kind"] | "nats",
+  identityFolder?: string,
+): ServiceBusConfig | undefined {
   const {
     serviceBusConfig: entities,
     serviceBusKeys: keys,
@@ -39,7 +49,7 @@ export function readServiceBusFiles(given: Gathered, auth: AuthOptions["kind"] |
     serviceBusExchanges: exchanges,
   } = given;
   if (!hasServiceBus(given)) {
-    const alone = entities ?? keys ?? adminPort ?? tier ?? exchanges;
+    const alone = entities ?? keys ?? (adminPort?.text === "none" ? undefined : adminPort) ?? tier ?? exchanges;
     if (alone === undefined) return undefined;
     throw bad(alone, "is for Service Bus, which is off", {
       instead:
@@ -61,8 +71,11 @@ export function readServiceBusFiles(given: Gathered, auth: AuthOptions["kind"] |
     throw bad(tier, `cannot be ${quoted(tier)}`, { instead: "use standard, or unset it for the limit of NATS" });
   }
   const hasTokens = [given.jwtJwks, given.jwtIssuer, given.jwtAudience].some((setting) => setting !== undefined);
+  const isText = entities !== undefined && JSON_TEXT.test(entities.text);
   return {
-    entitiesFile: entities && toFile(entities),
+    entitiesFile: entities && !isText ? toFile(entities) : undefined,
+    ...(isText && { entitiesText: entities }),
+    ...(identityFolder !== undefined && { identityFolder }),
     ...(tier && { messageSize: STANDARD_TIER_MESSAGE_BYTES }),
     keysFile: keys && toFile(keys),
     ...readEmulatorKey(required(given, "serviceBusEmulatorKey"), keys),

@@ -35,8 +35,11 @@ type Entry = SharedAccessKey | Identity;
 
 /** @throws BootError */
 export async function readServiceBus(config: ServiceBusConfig): Promise<ServiceBusFiles> {
-  const { entitiesFile, keysFile, tokens, emulatorKey, exchanges } = config;
-  const entities = entitiesFile && (await readEntities(entitiesFile));
+  const { entitiesFile, entitiesText, keysFile, tokens, emulatorKey, exchanges } = config;
+  const entities =
+    entitiesFile === undefined
+      ? entitiesText && parseEntities(entitiesText.text, entitiesText.from, "correct its value")
+      : parseEntities(await readNamedFile(entitiesFile, jsonContent), entitiesFile.path, "correct the file");
   const entries = keysFile === undefined ? undefined : await readKeys(keysFile);
   const identities = entries?.filter((entry) => "id" in entry) ?? [];
   if (tokens !== undefined && identities.length === 0) {
@@ -55,11 +58,11 @@ export async function readServiceBus(config: ServiceBusConfig): Promise<ServiceB
   };
 }
 
-async function readEntities(file: NamedFile): Promise<EntityFile> {
+function parseEntities(text: string, source: string, remedy: string): EntityFile {
   try {
-    return parseEntityFile(await readNamedFile(file, jsonContent));
+    return parseEntityFile(text);
   } catch (error) {
-    if (error instanceof EntityFileError) throw new BootError(`${file.path}: ${error.message}`, "correct the file");
+    if (error instanceof EntityFileError) throw new BootError(`${source}: ${error.message}`, remedy);
     throw error;
   }
 }

@@ -61,7 +61,9 @@ export type SettingName =
   | "serviceBusTier"
   | "serviceBusConfig"
   | "serviceBusKeys"
+  | "serviceBusEmulator"
   | "serviceBusEmulatorKey"
+  | "serviceBusDevelopmentIdentity"
   | "serviceBusExchanges"
   | "serviceBusAdminPort"
   | "webSocket"
@@ -85,6 +87,7 @@ export type SettingName =
   | "definitions"
   | "profile"
   | "names"
+  | "autoCreate"
   | "product"
   | "streamReplicas"
   | "streamMaxBytes"
@@ -324,13 +327,23 @@ export const SETTINGS: Readonly<Record<SettingName, Setting>> = {
     env: "AMQP_SERVICEBUS_CONFIG",
     flag: "--servicebus-config",
     value: "FILE",
-    about: "Service Bus entities, in the format of the emulator's Config.json (docs/users/servicebus.md)",
+    about: "Service Bus entities: a file like the emulator's Config.json, or its text (docs/users/servicebus.md)",
   },
   serviceBusKeys: {
     env: "AMQP_SERVICEBUS_KEYS",
     flag: "--servicebus-keys",
     value: "FILE",
     about: "JSON file with Service Bus shared access keys, which replace the emulator's well-known key",
+  },
+  serviceBusEmulator: {
+    env: "AMQP_SERVICEBUS_EMULATOR",
+    flag: "--servicebus-emulator",
+    about: "1 serves Service Bus to every address with the emulator's key and default entities, unless a login is set",
+  },
+  serviceBusDevelopmentIdentity: {
+    env: "AMQP_SERVICEBUS_DEVELOPMENT_IDENTITY",
+    flag: "--servicebus-development-identity",
+    about: "1 serves Service Bus with TLS and a managed identity for DefaultAzureCredential; only on loopback",
   },
   serviceBusEmulatorKey: {
     env: "AMQP_SERVICEBUS_EMULATOR_KEY",
@@ -469,6 +482,12 @@ export const SETTINGS: Readonly<Record<SettingName, Setting>> = {
     fallback: "strict",
     about:
       "names of exchanges and queues: strict (A-Z a-z 0-9 _ -) or escaped (any, as with RabbitMQ); the same on all gateways",
+  },
+  autoCreate: {
+    env: "AMQP_AUTO_CREATE",
+    flag: "--auto-create",
+    fallback: "0",
+    about: "1 creates a queue or topic when an AMQP 1.0 or JMS client first uses its name",
   },
   product: {
     env: "AMQP_PRODUCT",

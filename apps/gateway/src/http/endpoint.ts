@@ -8,6 +8,7 @@ import type { Config } from "../config/config.ts";
 import { type HttpHandlers, HttpProtocol } from "./connection.ts";
 import { AdministrationApi } from "./servicebus/administration.ts";
 import { Health } from "./servicebus/health.ts";
+import type { ManagedIdentity } from "./servicebus/managed-identity.ts";
 import { answerRest, toRestRoute } from "./servicebus/rest.ts";
 import { webSockets } from "./websocket.ts";
 
@@ -16,6 +17,7 @@ export function otherProtocols(
   { origins }: NonNullable<Config["webSocket"]>,
   { limits }: Config,
   broker: RunningBroker,
+  identity?: ManagedIdentity,
 ): readonly SharedProtocol[] {
   const { messageSize = DEFAULT_LIMITS.messageSize, frameMax = DEFAULT_LIMITS.frameMax } = limits;
   const { amqp, serviceBus } = broker;
@@ -29,6 +31,7 @@ export function otherProtocols(
         const route = toRestRoute(request);
         // A queue may also be named "health", but a request for a queue carries a token.
         if (request.url === "/health" && request.headers.authorization === undefined) await health.answer(response);
+        else if (identity?.isAsked(request) === true) identity.answer(request, response);
         else if (route !== undefined) await answerRest(serviceBus, route, request, response, client);
         else await administration.answer(request, response, client);
       },

@@ -7,7 +7,7 @@
  *   <folder>/server.pem      the server's certificate and key, renewed when it expires or lacks a name
  */
 import { generateKeyPairSync, randomBytes, X509Certificate } from "node:crypto";
-import { link, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { readFile, rename, writeFile } from "node:fs/promises";
 import { hostname } from "node:os";
 import { dirname, join } from "node:path";
 import type { pki } from "node-forge";
@@ -16,6 +16,7 @@ import type { DevelopmentTls } from "../../config/tls-config.ts";
 import { isAddress } from "../../config/values.ts";
 import { makeFolder } from "../../make-folder.ts";
 import type { Logger } from "../../telemetry/log.ts";
+import { writeOnce } from "../../write-once.ts";
 
 const DAY_MS = 24 * 3_600_000;
 const AUTHORITY_DAYS = 3650;
@@ -141,17 +142,4 @@ async function replace(file: string, text: string, mode: number): Promise<void> 
   const draft = `${file}.${randomBytes(4).toString("hex")}`;
   await writeFile(draft, text, { mode });
   await rename(draft, file);
-}
-
-/** If several gateways start together, the first one's file wins. */
-async function writeOnce(file: string, text: string): Promise<void> {
-  const draft = `${file}.${randomBytes(4).toString("hex")}`;
-  await writeFile(draft, text, { mode: 0o600 });
-  try {
-    await link(draft, file);
-  } catch (error) {
-    if (!(error instanceof Error && "code" in error && error.code === "EEXIST")) throw error;
-  } finally {
-    await rm(draft);
-  }
 }

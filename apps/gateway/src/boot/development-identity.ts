@@ -1,0 +1,30 @@
+/** Opens the development identity of Service Bus, and tells the user how applications reach it. */
+import cluster from "node:cluster";
+import type { Config } from "../config/config.ts";
+import type { ManagedIdentity } from "../http/servicebus/managed-identity.ts";
+import type { Logger } from "../telemetry/log.ts";
+
+/** Undefined unless it is configured. @throws BootError */
+export async function openIdentity({ serviceBus }: Pick<Config, "serviceBus">): Promise<ManagedIdentity | undefined> {
+  const folder = serviceBus?.identityFolder;
+  if (folder === undefined) return undefined;
+  return await (await import("../http/servicebus/managed-identity.ts")).ManagedIdentity.open(folder);
+}
+
+export function announceIdentity(
+  identity: ManagedIdentity,
+  { host, tls }: Config,
+  { port, tlsPort }: Readonly<Record<"port" | "tlsPort", number | undefined>>,
+  log: Logger,
+): void {
+  if (cluster.isWorker) return;
+  const address = host.includes(":") ? `[${host}]` : host;
+  const origin = port === undefined ? `https://${address}:${tlsPort}` : `http://${address}:${port}`;
+  const ca = tls?.development?.ca;
+  const variables = { ...identity.variables(origin), ...(ca !== undefined && { NODE_EXTRA_CA_CERTS: ca }) };
+  const assignments = Object.entries(variables).map(
+    ([name, value]) => `${name}=${/^[\w:/.-]+$/.test(value) ? value : JSON.stringify(value)}`,
+  );
+  const namespace = `${address}:${tlsPort}`;
+  log.info({ namespace }, `DefaultAzureCredential reaches the namespace ${namespace} with ${assignments.join(" ")}`);
+}
