@@ -140,18 +140,23 @@ async function fill(servers: string, length: number): Promise<void> {
   schedule.set("Nats-Schedule", "@at 2200-01-01T00:00:00Z");
   schedule.set("Nats-Schedule-Target", "amqp-sb.scheduled.m.active");
   const deferred = encodeValue([1, typed("map", []), 1, false]);
-  const store = async (subject: string, payload: Uint8Array, options = {}): Promise<number> =>
-    (await nats.request(`amqp-sb.${subject}`, payload, { timeout: 60_000, ...options })).json<{ seq: number }>().seq;
-  const storeOne = async (id: number): Promise<void> => {
+  // Nothing else writes, so the sequences are known without waiting for each answer.
+  const confirm = async (): Promise<number> =>
+    (await nats.request("amqp-sb.$probe", "", { timeout: 60_000 })).json<{ seq: number }>().seq;
+  let last = await confirm();
+  const store = (subject: string, payload: Uint8Array, options = {}): number => {
+    nats.publish(`amqp-sb.${subject}`, payload, options);
+    return ++last;
+  };
+  for (let id = 1; id <= length; id++) {
     const octets = encodeMessage({ properties: { messageId: `${id}`, groupId: `${id}` }, body });
     const session = `m.session._${Buffer.from(`${id}`).toString("base64url")}`;
-    await store(`scheduled.m.scheduled.${id}`, octets, { headers: schedule });
-    await store(`sessions.${session}`, octets);
-    await store(`deferred.r.${await store("deferred.m.active", octets)}`, deferred);
-    await store(`waiting.r.${await store(`waiting.${session}`, octets)}`, deferred);
-  };
-  for (let from = 0; from < length; from += 500)
-    await Promise.all(Array.from({ length: Math.min(500, length - from) }, (_, index) => storeOne(from + index)));
+    store(`scheduled.m.scheduled.${id}`, octets, { headers: schedule });
+    store(`sessions.${session}`, octets);
+    store(`deferred.r.${store("deferred.m.active", octets)}`, deferred);
+    store(`waiting.r.${store(`waiting.${session}`, octets)}`, deferred);
+    if ((id % 500 === 0 || id === length) && (await confirm()) !== ++last) throw new Error("a message was not stored");
+  }
   await nats.close();
 }
 
