@@ -70,7 +70,7 @@ export function Messages({ route, source }: { readonly route: Route; readonly so
         <h2>Messages</h2>
         <div class="tools">
           <SearchForm search={filter} submit={search} />
-          {state === "reading" && scanned > 0 && (
+          {state === "reading" && filterText.length > 0 && (
             <span>
               Searched {messages(scanned)}…{" "}
               <button type="button" onClick={stop}>

@@ -1,4 +1,4 @@
-// An operator fixes an incident in a real browser: finds a poison message, reads why it died, and sends it back.
+// An operator fixes an incident in a real browser: finds a poison message, reads why it died, repairs it and sends it back.
 // biome-ignore-all lint/performance/useDomNodeTextContent: the tests check the text as it is rendered
 import { mkdirSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
@@ -8,6 +8,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { releaseAll } from "../../harness/owned.ts";
 import { connect, connectionString } from "../../protocols/servicebus/namespace.ts";
 import { faultsOf, launchBrowser, logIn, withoutBrowser } from "./browser.ts";
+import { fillEntity, fillQueue, HAYSTACK_MESSAGES, NEEDLE } from "./haystack.ts";
 import { declareWork, poison, poisonEntity, type Site, startSite } from "./incident.ts";
 
 const SHOTS = fileURLToPath(new URL(".tools/screenshots/", import.meta.url));
@@ -89,6 +90,101 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
     const receiver = client.createReceiver("payments", { receiveMode: "receiveAndDelete" });
     expect(await receiver.receiveMessages(1)).toMatchObject([{ subject: "charge" }]);
     await expect.poll(() => page.locator("summary .badge").allInnerTexts()).toEqual(["Timeout"]);
+    await page.close();
+  });
+
+  describe("among 100,000 dead letters", () => {
+    const FIXED = NEEDLE.replace("null", "5");
+    let large: Site;
+    beforeAll(async () => {
+      large = await startSite();
+    });
+    afterAll(() => large.gateway.stop());
+
+    /** Searches, opens the only match, and edits it. */
+    async function repair(page: Page, [by, text]: readonly [string, string], headers: string): Promise<void> {
+      await page.getByLabel("Search by").selectOption(by);
+      await page.getByLabel("Search for").fill(text);
+      await page.keyboard.press("Enter");
+      await page.locator(".messages[aria-busy=false]", { hasText: "A-1042" }).waitFor();
+      await page.locator("summary").click();
+      await page.getByRole("button", { name: /^Edit and send/ }).click();
+      const dialog = page.getByRole("dialog");
+      expect(await dialog.getByLabel("Payload", { exact: true }).inputValue()).toBe(NEEDLE);
+      await dialog.getByLabel("Payload", { exact: true }).fill(FIXED);
+      await dialog.getByLabel(headers).fill((await dialog.getByLabel(headers).inputValue()).replace("xx", "eu"));
+      await dialog.getByRole("button", { name: "Send" }).click();
+      expect(await page.locator(".notice span, dialog [role=alert]").innerText()).toBe("Repaired 1 message.");
+      await page.close();
+    }
+
+    it("finds one of AMQP 0-9-1 and repairs it, and a consumer gets it", async () => {
+      await fillQueue(large);
+      const page = await open("queues/%2F/failed", {}, large.http.url);
+      // The page sees only the first line of this search, which therefore cannot end before it is stopped.
+      await page.evaluate(`{
+        const real = fetch;
+        fetch = async (url, init) => {
+          const response = await real(url, init);
+          if (!url.includes("text=nothing")) return response;
+          const { value } = await response.body.getReader().read();
+          return new Response(new ReadableStream({ start: (to) => to.enqueue(value.subarray(0, value.indexOf(10) + 1)) }));
+        };
+      }`);
+      await page.getByLabel("Search for").fill("nothing");
+      await page.keyboard.press("Enter");
+      await page.getByText(/Searched [1-9][\d,]* message/).waitFor();
+      await page.getByRole("button", { name: "Stop" }).click();
+      await page.getByText(/Stopped after [1-9][\d,]* message/).waitFor();
+      const consumed = new Promise((resolve) => large.channel.consume("work", resolve, { noAck: true }));
+      await repair(page, ["Body contains", "A-1042"], "Headers");
+      expect(await consumed).toMatchObject({
+        content: Buffer.from(FIXED),
+        fields: { exchange: "orders", routingKey: "work.eu" },
+        properties: { messageId: "m-1042", headers: { at: { "!": "timestamp", value: 1e9 }, region: "eu" } },
+      });
+      expect((await large.channel.checkQueue("failed")).messageCount).toBe(HAYSTACK_MESSAGES - 1);
+    });
+
+    it("finds one of Service Bus and repairs it, and a receiver gets it", async () => {
+      const client = connect(connectionString(large.gateway.port));
+      await fillEntity(large, client);
+      const page = await open("servicebus/bulk?part=dead", {}, large.http.url);
+      await repair(page, ["Message id", "m-1042"], "Application properties");
+      expect(await client.createReceiver("bulk", { receiveMode: "receiveAndDelete" }).receiveMessages(1)).toMatchObject(
+        [{ body: JSON.parse(FIXED), messageId: "m-1042", applicationProperties: { tries: 3, region: "eu" } }],
+      );
+      expect((await large.http.get("servicebus/bulk")).dead_letters).toBe(HAYSTACK_MESSAGES - 1);
+      await client.close();
+    });
+  });
+
+  it("shows delayed messages, stream queues, all virtual hosts and the user, and says when it waits", async () => {
+    const { channel, http } = site;
+    await channel.assertExchange("later", "x-delayed-message", { arguments: { "x-delayed-type": "direct" } });
+    channel.publish("later", "remind", Buffer.from("x"), { headers: { "x-delay": 3_600_000 } });
+    await channel.waitForConfirms();
+    await channel.assertQueue("retry", { messageTtl: 30_000, maxLength: 1_000, deadLetterExchange: "orders" });
+    await http.ask("PUT", "vhosts/shop.prod", {});
+    await http.ask("PUT", "queues/shop.prod/audit.log", { arguments: { "x-queue-type": "stream" } });
+    const page = await open("exchanges/%2F/later");
+    await page.getByRole("region", { name: "Delayed messages" }).getByText("remind").waitFor();
+    expect(await faultsOf(page)).toEqual([]);
+    await page.getByRole("link", { name: "Storage" }).click();
+    await page.getByRole("link", { name: "audit.log" }).click();
+    await page.getByRole("heading", { name: "Queue audit.log" }).waitFor();
+    await page.getByLabel("Virtual host").selectOption("(all)");
+    await page.getByRole("row", { name: /audit\.log shop\.prod/ }).waitFor();
+    const badges = page.getByRole("row", { name: /^retry/ }).locator(".badge");
+    expect((await badges.allInnerTexts()).sort()).toEqual(["DLX", "TTL 30 s", "max 1,000"]);
+    expect(await page.getByRole("banner").innerText()).toMatch(/Logged in as\s+admin/);
+    expect((await page.getByRole("banner").boundingBox())?.height).toBeLessThan(60);
+    const { promise: released, resolve: release } = Promise.withResolvers<void>();
+    await page.route("**/api/overview", (route) => released.then(() => route.continue()));
+    await page.getByRole("link", { name: "Overview" }).click();
+    await page.getByText("Loading…").waitFor();
+    release();
+    await page.getByText(`amqp ${(await http.get("overview")).product_version}`).waitFor();
     await page.close();
   });
 
@@ -196,6 +292,7 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
       const page = await open("", options);
       for (const [name, place, text] of [
         ["dead", "queues/%2F/dead", "Send back"],
+        ["all-queues", "queues/%2F?all=1", "invoices"],
         ["routes", "exchanges/%2F/orders?key=invoices.eu", "invoices.*"],
         ["entities", "servicebus", "carts"],
         ["entity", "servicebus/payments?part=dead", "Send back"],
@@ -211,6 +308,12 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
         await page.screenshot({ path: `${SHOTS}${name}-${layout}.png`, fullPage: true });
         expect(await faultsOf(page), name).toEqual([]);
         expect(await page.evaluate("document.documentElement.scrollWidth - innerWidth"), name).toBe(0);
+        if (name !== "dead") continue;
+        await page.getByRole("button", { name: /^Edit and send/ }).click();
+        await page.getByRole("dialog").waitFor();
+        await page.screenshot({ path: `${SHOTS}repair-${layout}.png` });
+        expect(await faultsOf(page), "repair").toEqual([]);
+        await page.keyboard.press("Escape");
       }
       await page.close();
     },

@@ -139,11 +139,11 @@ export async function readPage(
   let [scanned, position, bytes, reported, reportedAt] = [0, 0, 0, 0, performance.now()];
   for await (const message of explorer.scan(selection)) {
     if (signal?.aborted === true) break;
+    scanned++;
     if (performance.now() - reportedAt >= PROGRESS_INTERVAL_MS) {
       onProgress?.(scanned, page.slice(reported));
       [reported, reportedAt] = [page.length, performance.now()];
     }
-    scanned++;
     if (!isSelected(message, selection) || position++ < offset) continue;
     page.push(message);
     bytes += message.body.length;
