@@ -10,11 +10,11 @@ import { BIN, type Gateway, startGateway } from "../../harness/gateway.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { type Block, blocks, root } from "./documents.ts";
 
-/** Run by tests of their own (e2e/operations/ops/runbook.slow.test.ts, e2e/operations/management, e2e/operations/cli, e2e/security/users.slow.test.ts), or in need of Docker or Azure. */
+/** Run by tests of their own (e2e/docs/examples, e2e/operations/ops/runbook.slow.test.ts, e2e/operations/management, e2e/operations/cli, e2e/security/users.slow.test.ts), or in need of Docker or Azure. */
 const isElsewhere = ({ document, code }: Block): boolean =>
   document === "docs/operators/runbook.md" ||
   document === "docs/operators/backup.md" ||
-  /^(curl|docker|npm start -- --user|amqp-gateway user|export SERVICEBUS_CONNECTION)/.test(code);
+  /^(curl|docker|npm start -- --user|amqp-gateway (user|policy)|export SERVICEBUS_CONNECTION)/.test(code);
 
 /** Programs by the names that the documents call them. `$NODE`, `$BIN` and `$ROOT` are set. */
 const PROGRAMS: Readonly<Record<string, string>> = {

@@ -1,0 +1,70 @@
+// The manual's programs run as pasted, and print what the comments behind their `console.log` calls say.
+import { execFile } from "node:child_process";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
+import { BIN } from "../../harness/gateway.ts";
+import { releaseAll } from "../../harness/owned.ts";
+import { PATIENCE } from "../../harness/patience.ts";
+import { Http, managementUrl } from "../../operations/management/http.ts";
+import { blocks, root } from "../readme/documents.ts";
+
+const OUTPUT_COMMENTS = /console\.log\(.*; \/\/ (.*)/g;
+const NEEDS_PROFILE = /rabbitmq-profile|streams|delayed-messages/;
+const programs = blocks.filter(({ language, code }) => language === "js" && code.match(OUTPUT_COMMENTS) !== null);
+let plain: BootedGateway;
+let profile: BootedGateway;
+let folder: string;
+
+beforeAll(async () => {
+  plain = await bootGateway({ args: ["--servicebus"], env: { AMQP_SERVICEBUS_ADMIN_PORT: "none" } });
+  profile = await bootGateway({ args: ["--profile", "rabbitmq", "--management-port", "0"] });
+  // Beneath e2e, where the clients are installed.
+  folder = await mkdtemp(join(root, "e2e/.docs-"));
+});
+afterAll(async () => {
+  await rm(folder, { recursive: true, force: true });
+  await releaseAll();
+});
+
+function run(program: string, args: readonly string[], env: object = {}): Promise<{ stdout: string; stderr: string }> {
+  return promisify(execFile)(program, args, { cwd: folder, timeout: PATIENCE, env: { ...process.env, ...env } });
+}
+
+it("finds the programs", () => {
+  expect(programs.length).toBeGreaterThanOrEqual(8);
+});
+
+it.each(programs)("$document:$line", async ({ document, code }) => {
+  const { port } = NEEDS_PROFILE.test(document) ? profile : plain;
+  const program = code.replaceAll(/127\.0\.0\.1(:5672)?/g, `127.0.0.1:${port}`);
+  const { stdout } = await run(process.execPath, ["--input-type=module", "--eval", program], { NO_COLOR: "1" });
+  expect(stdout).toBe([...code.matchAll(OUTPUT_COMMENTS)].map(([, line]) => `${line}\n`).join(""));
+});
+
+it("the policy applies to a matching queue", async () => {
+  const { code } = blocks.find((block) => block.code.startsWith("amqp-gateway policy")) ?? {};
+  const script = `set -e; amqp-gateway() { "$NODE" "$BIN" "$@"; }\n${code}`;
+  await run("bash", ["-c", script], { NODE: process.execPath, BIN, NATS_URL: profile.natsUrl });
+  const http = new Http(managementUrl(profile));
+  await http.ask("PUT", "queues/%2F/jobs", {});
+  expect(await http.get("queues/%2F/jobs")).toMatchObject({ effective_policy_definition: { "max-length": 1000 } });
+});
+
+it.each([["vitest", '"vitest"', ["node_modules/vitest/vitest.mjs", "run", "--root", "."]]] as const)(
+  "the test broker's example passes in %s",
+  async (_, globals, [runner, ...args]) => {
+    const { code = "" } = blocks.find((block) => block.code.includes("await startTestBroker()")) ?? {};
+    await writeFile(join(folder, "broker.test.mjs"), code.replace('"vitest"', globals));
+    await writeFile(join(folder, "package.json"), "{}");
+    await writeFile(
+      join(folder, "vitest.config.mjs"),
+      "export default { test: { server: { deps: { external: [/dist/] } } } };",
+    );
+    const env = { NODE_OPTIONS: "--experimental-vm-modules", NO_COLOR: "1", FORCE_COLOR: undefined };
+    const { stdout, stderr } = await run(process.execPath, [join(root, runner), ...args], env);
+    expect(stdout + stderr).toMatch(/Tests:? +1 passed/);
+  },
+);
