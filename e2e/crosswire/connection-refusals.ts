@@ -296,6 +296,10 @@ export const ELSEWHERE: Partial<Record<RefusalName, string>> = {
   "stood-still":
     "a process that stands still in the middle of a turn: packages/broker/test/amqp091/write-guard.test.ts",
   "jetstream-limit": "needs a limited account: e2e/faults/environments/limited.slow.test.ts",
+  "queue-nats-limit": "needs a limited account: e2e/faults/environments/limited.slow.test.ts",
+  "queue-limit": "the RabbitMQ profile: e2e/protocols/profile/surroundings.slow.test.ts",
+  "too-many-channels": "the RabbitMQ profile: e2e/protocols/profile/surroundings.slow.test.ts",
+  "recover-in-place": "the RabbitMQ profile: e2e/protocols/profile/surroundings.slow.test.ts",
   "jetstream-silent": "a bus that is there and does not answer: packages/broker",
   "login-expired": "takes a token: e2e/security/modes.test.ts",
   "secret-refused": "takes a token: e2e/security/modes.test.ts",

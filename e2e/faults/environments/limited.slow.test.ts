@@ -9,7 +9,7 @@ import { connectTo, openReceiver } from "../../protocols/amqp10/rhea.ts";
 import { Transactor } from "../../protocols/amqp10/transactor.ts";
 import { connect, connectionString, entityFile } from "../../protocols/servicebus/namespace.ts";
 import { app, DocumentedBus } from "../../security/documented-bus.ts";
-import { channelOf, closing, login } from "../../security/logins.ts";
+import { channelOf, login } from "../../security/logins.ts";
 import { runScenario } from "./scenario.ts";
 import { account, burst, channelOn, consume, GUEST, gateway, logOf, server } from "./site.ts";
 
@@ -117,9 +117,11 @@ it("names max_consumers in every protocol, on the leader and on another gateway,
   const named = expect.stringContaining("max_consumers");
   for (const { port } of [leader, other]) {
     const connection = await login(port, GUEST);
-    const closed = closing(connection);
-    await expect((await channelOf(connection)).assertQueue("more")).rejects.toThrow();
-    expect(await closed).toMatchObject({ code: 506, message: named });
+    await expect((await channelOf(connection)).assertQueue("more")).rejects.toMatchObject({
+      code: 506,
+      message: named,
+    });
+    await (await channelOf(connection)).checkQueue("a");
     await expect(openReceiver(await connectTo(port), { source: { dynamic: true } })).rejects.toMatchObject({
       condition: "amqp:resource-limit-exceeded",
       description: named,

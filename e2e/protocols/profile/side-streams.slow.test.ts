@@ -81,16 +81,12 @@ it.for([
 
 it("names the limit when an account has no stream left", async () => {
   const { gateway } = await start(account("max_streams: 2"));
-  const declarations = [
-    (channel: ConfirmChannel) => channel.assertQueue("log", STREAM),
-    (channel: ConfirmChannel) => declareDelayed(channel, "later", "log"),
-  ];
-  for (const declare of declarations) {
-    const connection = await login(gateway.port, { user: "guest", password: "guest" });
-    const closed = new Promise((resolve) => connection.once("close", resolve));
-    declare(await channelOf(connection)).catch(() => undefined);
-    expect(await closed).toMatchObject({ code: 506, message: expect.stringContaining("max_streams") });
-  }
+  const named = { code: 506, message: expect.stringContaining("max_streams") };
+  const connection = await login(gateway.port, { user: "guest", password: "guest" });
+  await expect((await channelOf(connection)).assertQueue("log", STREAM)).rejects.toMatchObject(named);
+  const closed = new Promise((resolve) => connection.once("close", resolve));
+  declareDelayed(await channelOf(connection), "later", "log").catch(() => undefined);
+  expect(await closed).toMatchObject(named);
 });
 
 it("restores a setting that would drop messages, and streams that were deleted", async () => {

@@ -20,11 +20,12 @@ export {
 } from "./auth/authenticator.ts";
 export { ALGORITHMS as TOKEN_ALGORITHMS } from "./auth/jwt.ts";
 export { checkEnforceable, type Enforcer } from "./auth/users/enforcement.ts";
-export { matchesPassword } from "./auth/users/passwords.ts";
+export { algorithmOf, matchesPassword } from "./auth/users/passwords.ts";
 export { checkRight } from "./auth/users/rights.ts";
 export type { Users } from "./auth/users/store.ts";
 export {
   describeUser,
+  isUnrestricted,
   permissionIn,
   withoutTopicPermissions,
   withPermission,
@@ -54,6 +55,7 @@ export type {
   RefusalReport,
   WaitingMessage,
 } from "./core/monitoring/reports.ts";
+export { processResources } from "./core/monitoring/resources.ts";
 export { checkSettingsChange, isPlacementKey, type PolicyKind, type SettingsChange } from "./core/policies/changes.ts";
 export { allMatches } from "./core/policies/patterns.ts";
 export type { Credit, CreditWaiter } from "./core/ports/credit.ts";
@@ -99,6 +101,15 @@ export type {
 } from "./management/management.ts";
 export { NotStored } from "./management/management.ts";
 export type { Preview, Previewer } from "./management/preview.ts";
+export {
+  changeProperties,
+  type OutgoingMessage,
+  type PropertyChanges,
+  Relay,
+  type RelayConsumeOptions,
+  type RelayedMessage,
+  type RelayReceiver,
+} from "./management/relay.ts";
 export type { MessageEdit } from "./message/edit.ts";
 export {
   type BrowsedMessage,

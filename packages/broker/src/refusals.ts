@@ -133,6 +133,11 @@ export const REFUSALS = {
       class: "exchange, queue, basic",
     },
   },
+  "recover-in-place": {
+    code: 540,
+    scope: "channel",
+    text: "requeue=false: use basic.recover with requeue=true",
+  },
   // Operations that a stream queue does not support.
   "stream-operation": {
     code: 540,
@@ -222,6 +227,21 @@ export const REFUSALS = {
     code: 506,
     scope: "channel",
     text: "this namespace has {present} {text}, the limit; delete some, or raise the limit",
+  },
+  "queue-limit": {
+    code: 406,
+    scope: "channel",
+    text: "cannot declare queue '{queue}': queue limit in vhost '/' ({present}) is reached",
+  },
+  "queue-nats-limit": {
+    code: 506,
+    scope: "channel",
+    text: "a limit of NATS is reached: {text:140}; raise it, or delete some queues",
+  },
+  "too-many-channels": {
+    code: 530,
+    scope: "connection",
+    text: "number of channels opened for user '{wanted:70}' has reached the maximum allowed user limit of ({present})",
   },
   "too-much-assembling": {
     code: 506,
@@ -401,6 +421,11 @@ export function refuse(name: RefusalName, detail: Detail = {}): Refusal {
     return truncate(said, octets === undefined ? detailOctets(key) : Number(octets));
   });
   return { kind: "refusal", name, code: row.code, scope: row.scope, text: truncate(text, TEXT_OCTETS) };
+}
+
+/** An operator closes a connection. As in RabbitMQ, the client gets the operator's own words. */
+export function refuseByOperator(reason: string): Refusal {
+  return { ...refuse("forced"), text: truncate(reason, TEXT_OCTETS) };
 }
 
 /** A fault of the translator as a refusal. */

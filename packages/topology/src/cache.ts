@@ -4,7 +4,7 @@
  * It does no I/O and never waits: an entry is applied within one call. `topology.ts` feeds it from a watch.
  */
 
-import { type ExchangeKind, PREDECLARED, toWord } from "@amqp/translator";
+import { type ExchangeKind, PREDECLARED, toName, toWord } from "@amqp/translator";
 import type { Entry } from "./bucket.ts";
 import type { Binding, Exchange, Fleet, Queue, ReplicaRecord } from "./entities.ts";
 import { Intervals } from "./intervals.ts";
@@ -114,7 +114,8 @@ export class TopologyCache {
   predeclare(called: string, kind: ExchangeKind): void {
     const name = toWord("exchange", called);
     const flags = { durable: true, autoDelete: false, internal: false, arguments: "" };
-    this.predeclared.set(name, { name, state: "ready", kind, ...flags, revision: 0, id: 0 });
+    const effect = this.#settings.predeclared?.[name];
+    this.predeclared.set(name, { ...effect, name, state: "ready", kind, ...flags, revision: 0, id: 0 });
   }
 
   /** Rises with every change of an exchange, a queue or a binding. */
@@ -250,6 +251,10 @@ export class TopologyCache {
     else this.#records.set(entry.key, { raw, revision: entry.revision });
     if (entry.key === SETTINGS_KEY) {
       this.#settings = toSettings(raw, entry.revision);
+      for (const { name, kind, alternate } of [...this.predeclared.values()]) {
+        this.predeclare(toName(name), kind);
+        if (this.predeclared.get(name)?.alternate !== alternate) this.#version++;
+      }
       return;
     }
     const readable = parsed === undefined ? this.#setRouted(entry, raw) : this.#applyTo(parsed, entry, raw);

@@ -75,6 +75,8 @@ export interface QueuePolicy {
   readonly retainedMs?: number;
   /** A stream queue removes its oldest messages above this total size. */
   readonly retainedBytes?: number;
+  /** How long an AMQP 0-9-1 client may hold a delivery before its channel is closed. */
+  readonly consumerTimeoutMs?: number;
 }
 
 /** A queue as stored under `q.<queue>`. */

@@ -68,6 +68,6 @@ export {
   type StreamSpec,
 } from "./provision/rules.ts";
 export { type RoutedBinding, type RoutedBindings, type RoutedPlace, type RoutedRecord, routedKey } from "./routed.ts";
-export type { Policy, Settings, VirtualHostMetadata } from "./settings.ts";
+export type { Parameter, Policy, Settings, VirtualHostMetadata } from "./settings.ts";
 export { Sync } from "./sync.ts";
 export { Topology, type TopologyOptions } from "./topology.ts";

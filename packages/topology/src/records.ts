@@ -109,6 +109,7 @@ const POLICY_NUMBERS = [
   "maxPriority",
   "retainedMs",
   "retainedBytes",
+  "consumerTimeoutMs",
 ] as const;
 
 /** A field of the wrong type counts as absent, so that the queue stays usable. */

@@ -1,4 +1,5 @@
 /** The settings of a virtual host: one record, so that all its policies change under one compare-and-set. */
+import type { Exchange } from "./entities.ts";
 import type { RawRecord } from "./records.ts";
 
 /** A policy in the form of RabbitMQ's HTTP API. */
@@ -14,7 +15,23 @@ export interface Policy {
 export interface VirtualHostMetadata {
   readonly description?: string;
   readonly tags?: readonly string[];
-  readonly defaultQueueType?: "classic" | "quorum";
+  readonly defaultQueueType?: "classic" | "quorum" | "stream";
+  /** Only of `/`: the default queue type that new virtual hosts start with. */
+  readonly initialQueueType?: "classic" | "quorum" | "stream";
+  /** A negative limit is none. */
+  readonly maxConnections?: number;
+  readonly maxQueues?: number;
+}
+
+/** A runtime parameter of RabbitMQ's HTTP API, such as a shovel. A global parameter has an empty `component` and `vhost`. */
+export interface Parameter {
+  readonly component: string;
+  readonly vhost: string;
+  readonly name: string;
+  /** May hold passwords. */
+  readonly value: unknown;
+  /** When a restart was last requested, in milliseconds since the epoch. */
+  readonly restartedAt?: number;
 }
 
 /** Stored under `settings`. */
@@ -24,6 +41,10 @@ export interface Settings {
   readonly metadata: VirtualHostMetadata;
   /** Only of `/`: the virtual hosts that were created at run time. */
   readonly vhosts: readonly string[];
+  /** Only of `/`: the parameters of all virtual hosts, so that a gateway finds them without opening each. */
+  readonly parameters?: readonly Parameter[];
+  /** The alternate exchanges that policies give to predeclared exchanges, which have no records. */
+  readonly predeclared?: Readonly<Record<string, Pick<Exchange, "alternate" | "applied">>>;
   /** 0 if there is no record. */
   readonly revision: number;
 }
@@ -36,8 +57,15 @@ export function toSettings(raw: RawRecord = {}, revision = 0): Settings {
     operatorPolicies: list(raw.operatorPolicies).filter(isPolicy),
     metadata: { ...(raw.metadata as VirtualHostMetadata) },
     vhosts: list(raw.vhosts).filter((name) => typeof name === "string"),
+    ...(Array.isArray(raw.parameters) && { parameters: raw.parameters.filter(isParameter) }),
+    ...(raw.predeclared !== undefined && { predeclared: { ...(raw.predeclared as Settings["predeclared"]) } }),
     revision,
   };
+}
+
+function isParameter(value: unknown): value is Parameter {
+  const { component, vhost, name } = (value ?? {}) as Partial<Parameter>;
+  return [component, vhost, name].every((field) => typeof field === "string");
 }
 
 function isPolicy(value: unknown): value is Policy {

@@ -279,10 +279,8 @@ export class Connection
 
   opened(vhost: string): void {
     this.vhost = vhost === "" ? "/" : vhost;
-    this.#client = this.virtualHost.openClient(describing(this));
+    this.#client = this.virtualHost.openClient(describing(this, this.#transport));
     this.#state = "running";
-    const { ackTimeout } = this.limits;
-    if (ackTimeout > 0) this.#ackTimeout = new AckTimeout(ackTimeout, () => this.#channels.values());
     this.outbox.method(0, "connection.open-ok", {});
     this.info({ product: this.#handshake.client.product }, "connection opened");
     this.blocked(this.login.blockedReason);
@@ -347,6 +345,18 @@ export class Connection
     this.info({ channel: number, refusal: name, code }, `channel closed: ${text}`);
   }
 
+  expectAcks(): void {
+    if (this.#ackTimeout !== undefined || this.#ended !== undefined) return;
+    const { virtualHost, limits } = this;
+    const ofQueue = virtualHost.profile === "rabbitmq" ? virtualHost.consumerTimeoutOf?.bind(virtualHost) : undefined;
+    if (limits.ackTimeout > 0 || ofQueue !== undefined)
+      this.#ackTimeout = new AckTimeout({
+        defaultMs: limits.ackTimeout,
+        ofQueue,
+        channels: () => this.#channels.values(),
+      });
+  }
+
   channelClosed(channel: Channel): void {
     if (this.#channels.get(channel.number) !== channel) return;
     this.#channels.delete(channel.number);
@@ -360,10 +370,13 @@ export class Connection
     }
     const { name } = decodeMethod(payload);
     const { channelMax } = this.tuning;
+    const overLimit = this.virtualHost.connectionLimits?.checkChannel?.();
     if (name !== "channel.open") {
       this.fail(refuse("channel-not-open"), name);
     } else if (number > channelMax) {
       this.fail(refuse("channel-number", { wanted: `${number}`, present: `${channelMax}` }), name);
+    } else if (overLimit !== undefined) {
+      this.fail(overLimit, name);
     } else {
       this.#channels.set(number, new Channel(number, this, dispatch));
       this.traffic.channels++;

@@ -2,7 +2,8 @@
 import type { FieldTable } from "@amqp/codec";
 import type { DescribedConnection } from "../core/ports/virtual-host.ts";
 import { tableToJson } from "../message/json.ts";
-import { type Refusal, refuse } from "../refusals.ts";
+import { type Refusal, refuseByOperator } from "../refusals.ts";
+import type { Transport } from "../server/transport.ts";
 import type { Traffic } from "../traffic.ts";
 import type { Channel } from "./channel/channel.ts";
 import type { Tuning } from "./handshake.ts";
@@ -18,18 +19,20 @@ export interface Describable {
   fail(refusal: Refusal): void;
 }
 
-export function describing(connection: Describable): DescribedConnection {
+export function describing(connection: Describable, transport: Transport): DescribedConnection {
   return {
     traffic: connection.traffic,
     describe: () => ({
       vhost: connection.vhost,
       user: connection.user,
       peer: connection.remote,
+      local: transport.local,
+      isEncrypted: transport.encrypted,
       protocol: "AMQP 0-9-1",
       clientProperties: tableToJson(connection.clientProperties),
       ...connection.tuning,
     }),
-    close: (reason) => connection.fail(refuse("forced", { text: reason })),
+    close: (reason) => connection.fail(refuseByOperator(reason)),
     channels: () =>
       connection.openChannels.map(({ number, prefetch, prefetchCount, unacked, confirms, transaction, consumers }) => ({
         number,

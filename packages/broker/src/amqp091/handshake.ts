@@ -59,6 +59,9 @@ const CAPABILITIES = [
   "authentication_failure_close",
 ];
 
+/** RabbitMQ federates a queue only from a server that announces consumer priorities. */
+const PROFILE_CAPABILITIES = [...CAPABILITIES, "exchange_exchange_bindings", "consumer_priorities", "direct_reply_to"];
+
 /**
  * With this product name the server also reports a RabbitMQ version. kombu, and so Celery, limits a consumer by `basic.qos` with
  * `global` only on RabbitMQ 3.3 or later, whose meaning of that flag this server shares.
@@ -94,8 +97,7 @@ export class Handshake {
   start(): void {
     const { outbox, services, certificateUser } = this.#connection;
     this.#state = "starting";
-    const capabilities =
-      services.profile === "rabbitmq" ? [...CAPABILITIES, "exchange_exchange_bindings"] : CAPABILITIES;
+    const capabilities = services.profile === "rabbitmq" ? PROFILE_CAPABILITIES : CAPABILITIES;
     const serverProperties: FieldTable = [
       ["capabilities", { type: "table", value: capabilities.map((name) => [name, { type: "bool", value: true }]) }],
       ["cluster_name", longstr(services.clusterName)],
@@ -108,7 +110,11 @@ export class Handshake {
       versionMajor: 0,
       versionMinor: 9,
       serverProperties,
-      mechanisms: certificateUser === undefined ? MECHANISMS : `${MECHANISMS} EXTERNAL`,
+      mechanisms: [
+        MECHANISMS,
+        ...(this.#offersAnonymous ? ["ANONYMOUS"] : []),
+        ...(certificateUser === undefined ? [] : ["EXTERNAL"]),
+      ].join(" "),
       locales: "en_US",
     });
   }
@@ -117,7 +123,8 @@ export class Handshake {
   startOk({ clientProperties, mechanism, response }: FieldsOf<"connection.start-ok">): Outcome {
     if (this.#state !== "starting") return this.unexpected();
     const { login, remote, certificateUser } = this.#connection;
-    const credentials = readCredentials(mechanism, response, certificateUser);
+    const isAnonymous = mechanism === "ANONYMOUS" && this.#offersAnonymous;
+    const credentials = isAnonymous ? ANONYMOUS_LOGIN : readCredentials(mechanism, response, certificateUser);
     if (credentials === "malformed") {
       login.failed();
       return refuse("login-malformed", { wanted: mechanism });
@@ -167,6 +174,11 @@ export class Handshake {
   end(): void {
     this.#state = "over";
     this.#timer.cancel();
+  }
+
+  get #offersAnonymous(): boolean {
+    const { profile, authenticator } = this.#connection.services;
+    return profile === "rabbitmq" && authenticator.acceptsAnonymous === true;
   }
 
   #entered(virtualHost: string, isThere: boolean): Refusal | undefined {
@@ -257,6 +269,9 @@ interface UserAndPassword {
   readonly user: string;
   readonly password: string;
 }
+
+/** RabbitMQ's default `anonymous_login_user`. */
+const ANONYMOUS_LOGIN: UserAndPassword = { user: "guest", password: "" };
 
 /** The login that a response carries; `undefined` for a mechanism that is not offered. */
 function readCredentials(

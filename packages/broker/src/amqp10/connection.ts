@@ -465,7 +465,8 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     if (this.#engine.closed) return;
     this.#handshake.cancel();
     const { virtualHost } = this.#login;
-    const opened = { vhost, user: this.user, peer: this.#transport.remote };
+    const { remote: peer, local, encrypted: isEncrypted } = this.#transport;
+    const opened = { vhost, user: this.user, peer, local, isEncrypted };
     const close = (reason: string): void => this.fail(refuse("forced", { text: reason }));
     const described = describing(this.#engine, this.traffic, opened, close);
     this.#opened = { virtualHost, client: virtualHost.openClient(described) };

@@ -12,7 +12,14 @@ import {
 } from "../core/ports/virtual-host.ts";
 import { isRefusal, type Refusal, refuse, refuseFault } from "../refusals.ts";
 import { canonical, toText } from "./canonical.ts";
-import { type ConsumerSettings, findArgument, type Policy, type QueueType, typeFault } from "./table.ts";
+import {
+  type ConsumerSettings,
+  findArgument,
+  findConsumerArgument,
+  type Policy,
+  type QueueType,
+  typeFault,
+} from "./table.ts";
 
 /** What the virtual host decides about arguments. */
 export type ArgumentRules = Pick<VirtualHost, "profile" | "defaultQueueType">;
@@ -130,7 +137,7 @@ export function consumerArguments(
   const settings: ConsumerSettings = { priority: 0 };
   for (const [argument, field] of table) {
     if (!argument.startsWith("x-")) continue;
-    const row = findArgument(argument, rules.profile);
+    const row = findConsumerArgument(argument, rules.profile);
     if (row?.appliesTo !== "consumer") {
       if (isIgnored(argument, rules)) continue;
       return refuseArgument(argument);

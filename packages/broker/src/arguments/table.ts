@@ -17,6 +17,7 @@ export interface ConsumerSettings {
   offset?: StreamOffset | undefined;
   filterValues?: readonly string[];
   matchesUnfiltered?: boolean;
+  timeoutMs?: number;
 }
 
 /** Stores an argument's effect in `target`. For an invalid value, returns the detail of the error in RabbitMQ's words. */
@@ -125,7 +126,7 @@ const ARGUMENTS: Readonly<Record<string, Argument>> = {
   },
   "x-stream-offset": { remedy: "set AMQP_PROFILE=rabbitmq, or read the messages from NATS (AMQP_STREAM_KEEP)" },
   "x-delayed-retry-type": { remedy: "retry through a queue with x-message-ttl and a dead-letter exchange" },
-  "x-consumer-timeout": { remedy: "set AMQP_CONSUMER_TIMEOUT" },
+  "x-consumer-timeout": { remedy: "set AMQP_PROFILE=rabbitmq, or AMQP_CONSUMER_TIMEOUT" },
 };
 
 /** These rows replace those above under the RabbitMQ profile. */
@@ -143,6 +144,10 @@ const PROFILE_ARGUMENTS: Readonly<Record<string, Argument>> = {
       };
       return readInteger(field, 0, take, Number.POSITIVE_INFINITY);
     },
+  },
+  "x-consumer-timeout": {
+    appliesTo: "queue",
+    read: (field, policy) => readInteger(field, 1, (timeoutMs) => (policy.consumerTimeoutMs = timeoutMs)),
   },
   "x-max-age": {
     appliesTo: "queue",
@@ -222,6 +227,15 @@ export function typeFault(name: string, type: QueueType): string | undefined {
 export function findArgument(name: string, profile: Profile = "hip"): Argument | undefined {
   if (profile === "rabbitmq" && Object.hasOwn(PROFILE_ARGUMENTS, name)) return PROFILE_ARGUMENTS[name];
   return Object.hasOwn(ARGUMENTS, name) ? ARGUMENTS[name] : undefined;
+}
+
+/** As {@link findArgument}. A consumer's `x-consumer-timeout` overrides that of its queue. */
+export function findConsumerArgument(name: string, profile: Profile = "hip"): Argument | undefined {
+  if (name !== "x-consumer-timeout" || profile !== "rabbitmq") return findArgument(name, profile);
+  return {
+    appliesTo: "consumer",
+    read: (field, consumer) => readInteger(field, 1, (timeoutMs) => (consumer.timeoutMs = timeoutMs)),
+  };
 }
 
 function readInteger(

@@ -3,6 +3,7 @@
  */
 import { toName } from "@amqp/translator";
 import type { LocalVirtualHost } from "../core/host/local-virtual-host.ts";
+import { queueChurn } from "../core/monitoring/queue-churn.ts";
 import type { QueueReport } from "../core/monitoring/reports.ts";
 import type { StreamState } from "../core/ports/jetstream.ts";
 import { LATENCY_BOUNDS, Latencies, type LatencyCounts } from "../nats/latency.ts";
@@ -24,6 +25,8 @@ export interface BrokerStatistics extends ConnectionStatistics {
   readonly backgroundFailures?: Readonly<Record<string, number>>;
   /** The stalled queues, late messages and unavailable streams that this process has found. */
   readonly alarms?: readonly Alarm[];
+  /** The queues that this process has declared, created and deleted as a topology leader. */
+  readonly queueChurn?: Readonly<Record<"declared" | "created" | "deleted", number>>;
   readonly latencies: {
     /** Upper bounds of the buckets of all three histograms, in seconds. */
     readonly bounds: readonly number[];
@@ -128,6 +131,7 @@ export class Monitor {
       latencies,
       backgroundFailures: backgroundFailures(),
       alarms: raisedAlarms(),
+      queueChurn: { ...queueChurn },
     };
   }
 

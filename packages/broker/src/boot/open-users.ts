@@ -12,6 +12,7 @@ import { GuardedVirtualHost } from "../auth/users/guarded-virtual-host.ts";
 import { Rights } from "../auth/users/rights.ts";
 import { UserStore, type Users } from "../auth/users/store.ts";
 import { permittedSubjects, userPermissions } from "../auth/users/subjects.ts";
+import { Usage } from "../auth/users/usage.ts";
 import { InvalidUser, isUnrestricted, type User, type UserPermission } from "../auth/users/user.ts";
 import type { LocalVirtualHost } from "../core/host/local-virtual-host.ts";
 import { JetStreamUnavailable } from "../core/ports/jetstream.ts";
@@ -54,11 +55,12 @@ export async function openUsers(options: UsersOptions): Promise<OpenUsers> {
   if (visits === true) return { authenticator: keysOnly(root), users, close };
   await configure(users, options);
 
+  const usage = new Usage(root.inspector);
   const openGuarded: OpenPermitted = async (user, { vhost }) => {
     const rights = Rights.of(user, vhost);
     const shared = rights && (await virtualHosts.find(vhost));
     if (rights === undefined || shared === undefined) return undefined;
-    const guarded = { host: shared.resource.virtualHost as LocalVirtualHost, root, leaseTimeoutMs: natsTimeout };
+    const guarded = { host: shared.resource.virtualHost as LocalVirtualHost, root, leaseTimeoutMs: natsTimeout, usage };
     return { resource: { virtualHost: new GuardedVirtualHost(guarded, rights) }, leave: () => shared.leave() };
   };
   const openShared: OpenPermitted = async (_, { vhost }) => await virtualHosts.find(vhost);

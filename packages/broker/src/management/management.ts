@@ -287,6 +287,16 @@ export class Management {
     }
   }
 
+  /** Creates a further front end on the same client, such as the end of a shovel. */
+  attach<T>(create: (virtualHost: VirtualHost, client: Client) => T): T {
+    return create(this.#virtualHost, this.#client);
+  }
+
+  /** Reads the current topology, so that {@link settings} has every change that was answered. */
+  sync(): Promise<void> {
+    return this.#virtualHost.sync();
+  }
+
   /** Browses and moves the messages of a queue. */
   explore(queue: string): QueueExplorer {
     return new AmqpQueueExplorer(this.#virtualHost, this.#client, queue);

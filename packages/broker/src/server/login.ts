@@ -83,6 +83,16 @@ export class Login implements FrontEnd {
    * for it after a last `/`. It answers at once unless the virtual host has to be opened.
    */
   enter(vhost: string): boolean | Promise<boolean> {
+    const entered = this.#enter(vhost);
+    return entered instanceof Promise ? entered.then((isThere) => isThere && this.#count()) : entered && this.#count();
+  }
+
+  /** Prepares the check of the limits in {@link open}. False if the client has left meanwhile. */
+  #count(): boolean | Promise<boolean> {
+    return this.#user?.virtualHost.connectionLimits?.countElsewhere()?.then(() => !this.#left) ?? true;
+  }
+
+  #enter(vhost: string): boolean | Promise<boolean> {
     const user = this.#user;
     const name = vhost || "/";
     if ((name === "/" && user?.record === undefined) || user?.vhosts.includes(name) === true) return true;
@@ -169,6 +179,8 @@ export class Login implements FrontEnd {
 
   /** The handshake is complete: the connection counts as this user's. Refuses where a limit is reached. */
   open(): Refusal | undefined {
+    const refusal = this.#user?.virtualHost.connectionLimits?.checkConnection();
+    if (refusal !== undefined) return refusal;
     // The same name in another namespace is another user.
     return this.#services.opened(`${this.#user?.vhosts.join(" ") ?? ""}\0${this.user}`);
   }

@@ -10,6 +10,8 @@ import type { ByteSink } from "@amqp/codec";
 export interface Transport extends ByteSink {
   /** The peer, as logs name it: `127.0.0.1:50412`. */
   readonly remote: string;
+  /** The gateway's own address and port. */
+  readonly local?: string;
   /** Whom the peer's certificate names, where the port requires one: its common name. */
   readonly certificateName?: string | undefined;
   /** Nobody on the way can read it. */
@@ -57,6 +59,10 @@ export class SocketTransport implements Transport {
     if (!(socket instanceof TLSSocket) || !socket.authorized) return undefined;
     const name = socket.getPeerCertificate().subject?.CN;
     return typeof name === "string" ? name : undefined;
+  }
+
+  get local(): string {
+    return `${this.#socket.localAddress}:${this.#socket.localPort}`;
   }
 
   get encrypted(): boolean {

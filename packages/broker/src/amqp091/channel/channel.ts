@@ -48,6 +48,8 @@ export interface ChannelConnection extends PublisherConnection {
   info(fields: object, text: string): void;
   /** Reports a refusal that closes the channel. */
   channelRefused(channel: Channel, refusal: Refusal): void;
+  /** The client is about to receive deliveries that it must acknowledge. */
+  expectAcks(): void;
   /** The channel's number may be opened again. */
   channelClosed(channel: Channel): void;
 }

@@ -18,6 +18,8 @@ import type { Unacked } from "./unacked.ts";
 export interface UnackedDelivery {
   readonly delivery: Delivery;
   readonly consumer: Consumer | undefined;
+  /** The queue of a basic.get. */
+  readonly queue?: string;
 }
 
 /** The channel that a consumer is on. */
@@ -39,6 +41,8 @@ export interface ConsumerOptions {
   readonly exclusive: boolean;
   /** Of this consumer; 0 = unlimited. */
   readonly prefetchCount: number;
+  /** Its own time limit for acknowledgements. */
+  readonly timeoutMs?: number | undefined;
 }
 
 export class Consumer implements Subscriber {
@@ -55,6 +59,14 @@ export class Consumer implements Subscriber {
     this.#channel = channel;
     this.#options = options;
     this.#encodedTag = encodeShortstr(options.tag);
+  }
+
+  get queue(): string {
+    return this.#options.queue;
+  }
+
+  get timeoutMs(): number | undefined {
+    return this.#options.timeoutMs;
   }
 
   /** A consumer without acknowledgement has nothing outstanding that prefetch could count (HIP §3). */

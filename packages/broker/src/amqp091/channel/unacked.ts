@@ -101,6 +101,16 @@ export class Unacked<T> {
     return tags;
   }
 
+  /** The booked items with a higher tag, ascending. */
+  *above(tag: number): Generator<T> {
+    const mask = this.#items.length - 1;
+    const start = tag < (this.oldestTag ?? 0) ? this.#head : this.#find(tag);
+    for (let place = start; place < this.#tail; place++) {
+      const item = this.#items[place & mask];
+      if (item !== undefined && (this.#tags[place & mask] as number) > tag) yield item;
+    }
+  }
+
   /** Takes out everything, in the order of the tags. */
   takeAll(): T[] {
     return this.takeUpTo(Number.POSITIVE_INFINITY);

@@ -40,8 +40,9 @@ export const BASIC: Handlers<"basic"> = {
     const acknowledge = !fields.noAck;
     const { exclusive } = fields;
     const { prefetchCount } = channel;
-    const consumer = new Consumer(channel, { tag, queue, acknowledge, exclusive, prefetchCount });
-    const { priority, offset, filterValues, matchesUnfiltered = false } = args;
+    const { priority, offset, filterValues, matchesUnfiltered = false, timeoutMs } = args;
+    const consumer = new Consumer(channel, { tag, queue, acknowledge, exclusive, prefetchCount, timeoutMs });
+    if (acknowledge) channel.connection.expectAcks();
     const options: SubscribeOptions = {
       acknowledge,
       exclusive,
@@ -83,6 +84,7 @@ export const BASIC: Handlers<"basic"> = {
     if (isRefusal(queue)) return queue;
     await channel.published();
     const acknowledge = !fields.noAck;
+    if (acknowledge) channel.connection.expectAcks();
     const got = await channel.virtualHost.get(channel.connection.client, queue, {
       acknowledge,
       isWanted: () => channel.isOpen,
@@ -94,7 +96,7 @@ export const BASIC: Handlers<"basic"> = {
       channel.reply("basic.get-empty", {});
     } else if (channel.isOpen) {
       const tag = channel.unacked.allocate();
-      if (acknowledge) channel.unacked.book(tag, { delivery, consumer: undefined });
+      if (acknowledge) channel.unacked.book(tag, { delivery, consumer: undefined, queue });
       channel.traffic[acknowledge ? "deliveredGetManualAck" : "deliveredGetAutoAck"]++;
       if (delivery.redelivered) channel.traffic.redelivered++;
       channel.outbox.getOk(channel.number, tag, delivery, messages);
@@ -112,8 +114,9 @@ export const BASIC: Handlers<"basic"> = {
   "basic.reject": (channel, { deliveryTag, requeue }) =>
     settleTag(channel, deliveryTag, false, requeue ? "requeue" : "discard"),
 
-  // Everything outstanding goes back, whatever `requeue` says (HIP §3).
-  "basic.recover": (channel) => {
+  // Everything outstanding goes back, whatever `requeue` says (HIP §3). RabbitMQ refuses `requeue=false`.
+  "basic.recover": (channel, { requeue }) => {
+    if (!requeue && channel.virtualHost.profile === "rabbitmq") return refuse("recover-in-place");
     const { unacked, transaction } = channel;
     const tags = unacked.tagsUpTo(unacked.lastTag).filter((tag) => !transaction?.settlements.has(tag));
     settle(
@@ -184,11 +187,13 @@ function consumeReplies(channel: Channel, tag: string, fields: FieldsOf<"basic.c
 
 /**
  * `multiple` settles all deliveries up to the tag, or all if it is 0, and it is no error if none is left (HIP §3). A tag that was
- * never assigned means that the client has lost count, and settles nothing.
+ * never assigned means that the client has lost count, and settles nothing. RabbitMQ also refuses a tag that is settled.
  */
 function settleTag(channel: Channel, deliveryTag: bigint, multiple: boolean, how: SettleOutcome): Refusal | undefined {
   const { unacked, transaction } = channel;
   const tag = Number(deliveryTag);
+  if (multiple && tag !== 0 && channel.virtualHost.profile === "rabbitmq")
+    if (!unacked.has(tag) || transaction?.settlements.has(tag)) return refuse("unknown-tag", { tag: `${deliveryTag}` });
   if (transaction !== undefined) {
     const { settlements } = transaction;
     const isKnown = multiple ? tag <= unacked.lastTag : unacked.has(tag) && !settlements.has(tag);

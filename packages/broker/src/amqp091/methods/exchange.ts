@@ -6,19 +6,21 @@ import { canonical } from "../../arguments/canonical.ts";
 import { changeExchangeBinding } from "../../core/ports/virtual-host.ts";
 import { isRefusal, type Refusal } from "../../refusals.ts";
 import { deletionOf } from "../../server/audit.ts";
-import type { Handlers } from "./handlers.ts";
+import { type Handlers, withoutLineBreaks } from "./handlers.ts";
 
 export const EXCHANGE: Handlers<"exchange"> = {
   "exchange.declare": async (channel, fields) => {
     await channel.published();
+    const exchange = withoutLineBreaks(channel, fields.exchange);
     const refusal = fields.passive
-      ? await channel.virtualHost.checkExchange(fields.exchange)
-      : await declare(channel, fields);
+      ? await channel.virtualHost.checkExchange(exchange)
+      : await declare(channel, { ...fields, exchange });
     if (refusal === undefined && !fields.nowait) channel.reply("exchange.declare-ok", {});
     return refusal;
   },
 
-  "exchange.delete": async (channel, { exchange, ifUnused, nowait }) => {
+  "exchange.delete": async (channel, { exchange: name, ifUnused, nowait }) => {
+    const exchange = withoutLineBreaks(channel, name);
     await channel.published();
     const refusal = await channel.virtualHost.deleteExchange(exchange, { ifUnused });
     if (refusal !== undefined) return refusal;
@@ -51,7 +53,11 @@ async function changeBinding(
   fields: FieldsOf<"exchange.bind">,
 ): Promise<Refusal | undefined> {
   await channel.published();
-  const { source, destination, routingKey: key, nowait } = fields;
+  const { routingKey: key, nowait } = fields;
+  const [source, destination] = [
+    withoutLineBreaks(channel, fields.source),
+    withoutLineBreaks(channel, fields.destination),
+  ];
   const binding = { source, destination, key, arguments: canonical(fields.arguments) };
   const overQuota = change === "bind" ? channel.connection.quota.forBindings(1) : undefined;
   const refusal = overQuota ?? (await changeExchangeBinding(channel.virtualHost, change, binding));

@@ -14,3 +14,8 @@ type Handler<N extends MethodName> = N extends ContentMethodName
 export type Handlers<Class extends ClassName> = {
   readonly [N in MethodsOf<Class, "client">]: Handler<N>;
 };
+
+/** RabbitMQ removes CR and LF from the names in declarations, deletions and bindings. */
+export function withoutLineBreaks({ virtualHost }: Channel, name: string): string {
+  return virtualHost.profile === "rabbitmq" ? name.replace(/[\r\n]/g, "") : name;
+}

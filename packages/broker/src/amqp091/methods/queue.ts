@@ -6,21 +6,23 @@ import { toWord } from "@amqp/translator";
 import { queueArguments, rulesFor } from "../../arguments/arguments.ts";
 import { canonical } from "../../arguments/canonical.ts";
 import { type BindingSpec, isReplyAddress, type QueueCounts, REPLY_TO } from "../../core/ports/virtual-host.ts";
+import { limitIn } from "../../nats-limits.ts";
 import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
 import { deletionOf } from "../../server/audit.ts";
 import type { Channel } from "../channel/channel.ts";
-import type { Handlers } from "./handlers.ts";
+import { type Handlers, withoutLineBreaks } from "./handlers.ts";
 
 export const QUEUE: Handlers<"queue"> = {
   "queue.declare": async (channel, fields) => {
     await channel.published();
-    const { queue: name, passive } = fields;
+    const { passive } = fields;
+    const name = withoutLineBreaks(channel, fields.queue);
     const declared =
       name === REPLY_TO || isReplyAddress(name)
         ? await checkReplies(channel, name)
         : passive
           ? await channel.virtualHost.checkQueue(channel.connection.client, name)
-          : await declare(channel, fields);
+          : await declare(channel, { ...fields, queue: name }).catch(refuseAtLimit);
     if (isRefusal(declared)) return declared;
     const { name: queue, messages: messageCount, consumers: consumerCount } = declared;
     channel.lastQueue = queue;
@@ -74,7 +76,7 @@ export const QUEUE: Handlers<"queue"> = {
   },
 
   "queue.delete": async (channel, fields) => {
-    const queue = channel.queueName(fields.queue);
+    const queue = channel.queueName(withoutLineBreaks(channel, fields.queue));
     if (isRefusal(queue)) return queue;
     await channel.published();
     const { ifUnused, ifEmpty } = fields;
@@ -110,10 +112,17 @@ async function declare(
   return declared;
 }
 
+/** NATS has refused the queue's consumer or stream, so nothing is in doubt and the connection can go on. */
+function refuseAtLimit(error: unknown): Refusal {
+  const limit = error instanceof Error ? limitIn(error.message) : undefined;
+  if (limit === undefined) throw error;
+  return refuse("queue-nats-limit", { text: limit });
+}
+
 /** An empty queue is the last one declared, and then an empty key is that queue's name (AMQP queue.bind). */
 function toBinding(channel: Channel, fields: Omit<FieldsOf<"queue.bind">, "nowait" | "ticket">): BindingSpec | Refusal {
-  const queue = channel.queueName(fields.queue);
+  const queue = channel.queueName(withoutLineBreaks(channel, fields.queue));
   if (isRefusal(queue)) return queue;
   const key = fields.queue === "" && fields.routingKey === "" ? queue : fields.routingKey;
-  return { queue, exchange: fields.exchange, key, arguments: canonical(fields.arguments) };
+  return { queue, exchange: withoutLineBreaks(channel, fields.exchange), key, arguments: canonical(fields.arguments) };
 }

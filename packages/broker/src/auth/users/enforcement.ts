@@ -10,10 +10,12 @@ import { InvalidUser, isUnrestricted, permissionIn, type User } from "./user.ts"
 export type Enforcer = "gateway" | "callout" | "none";
 
 const RIGHTS = ["configure", "write", "read"] as const;
+const LIMITS_NEED_PROFILE = "the limits of a user need AMQP_PROFILE=rabbitmq: set it, or remove them";
 
 /** Why the user's rights in a virtual host cannot be enforced, with the remedy; undefined if they can. */
 export function unenforceable(user: User, vhost: string, enforcer: Enforcer): string | undefined {
   if (enforcer === "gateway") return undefined;
+  if (user.limits !== undefined) return LIMITS_NEED_PROFILE;
   const topic = user.topicPermissions?.find(
     (each) => each.vhost === vhost && [each.write, each.read].some((pattern) => pattern !== ".*"),
   );
@@ -33,6 +35,9 @@ export function unenforceable(user: User, vhost: string, enforcer: Enforcer): st
 
 /** Checks the rights that `user` has and `existing` has not, so that one of several faults can be corrected. @throws InvalidUser */
 export function checkEnforceable(user: User, enforcer: Enforcer, existing?: User): void {
+  const { limits = {}, ...unlimited } = user;
+  if (enforcer !== "gateway" && Object.keys(limits).some((name) => !Object.hasOwn(existing?.limits ?? {}, name)))
+    throw new InvalidUser(LIMITS_NEED_PROFILE);
   const permissions = user.permissions === "all" ? [] : user.permissions;
   const topics = user.topicPermissions ?? [];
   const before = [
@@ -45,7 +50,7 @@ export function checkEnforceable(user: User, enforcer: Enforcer, existing?: User
       "exchange" in granted
         ? { permissions: [], topicPermissions: [granted] }
         : { permissions: [granted], topicPermissions: [] };
-    const reason = unenforceable({ ...user, ...alone }, granted.vhost, enforcer);
+    const reason = unenforceable({ ...unlimited, ...alone }, granted.vhost, enforcer);
     if (reason !== undefined) throw new InvalidUser(reason);
   }
 }

@@ -14,6 +14,7 @@ import { uniqueId } from "../../core/replicas/replica-lease.ts";
 import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
 import { atMostUntil } from "../../util/at-most.ts";
 import type { Rights } from "./rights.ts";
+import type { Usage } from "./usage.ts";
 
 type Host = Required<VirtualHost>;
 type Args<Method extends keyof Host> = Host[Method] extends (...args: infer List) => unknown ? List : never;
@@ -25,6 +26,7 @@ export interface GuardOptions {
   readonly root: LocalVirtualHost;
   /** How long an operation waits for the lease of `root`. */
   readonly leaseTimeoutMs: number;
+  readonly usage: Usage;
 }
 
 interface HeldPublish {
@@ -49,8 +51,11 @@ export class GuardedVirtualHost implements Host, UserRights {
   /** Publishes that wait for the lease, in order. */
   readonly #held: HeldPublish[] = [];
   #frontEnd: FrontEnd | undefined;
+  readonly #usage: Usage;
+  #uncount: (() => void) | undefined;
 
-  constructor({ host, root, leaseTimeoutMs }: GuardOptions, rights: Rights) {
+  constructor({ host, root, leaseTimeoutMs, usage }: GuardOptions, rights: Rights) {
+    this.#usage = usage;
     this.#host = host;
     this.#root = root;
     this.#leaseTimeoutMs = leaseTimeoutMs;
@@ -308,11 +313,21 @@ export class GuardedVirtualHost implements Host, UserRights {
     return this.#host.inspector;
   }
 
-  openClient(...args: Args<"openClient">): Result<"openClient"> {
-    return this.#host.openClient(...args);
+  get connectionLimits(): Host["connectionLimits"] {
+    return this.#usage.limitsOf(() => this.#rights.user, this.#host.connectionLimits);
+  }
+
+  consumerTimeoutOf(...args: Args<"consumerTimeoutOf">): Result<"consumerTimeoutOf"> {
+    return this.#host.consumerTimeoutOf(...args);
+  }
+
+  openClient(...[connection]: Args<"openClient">): Result<"openClient"> {
+    if (connection !== undefined) this.#uncount = this.#usage.add(this.#rights.user.name, connection.traffic);
+    return this.#host.openClient(connection);
   }
 
   closeClient(...args: Args<"closeClient">): Result<"closeClient"> {
+    this.#uncount?.();
     return this.#host.closeClient(...args);
   }
 

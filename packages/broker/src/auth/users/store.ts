@@ -70,7 +70,7 @@ export class UserStore implements Users {
     // Written first: a bucket without users would let a gateway without settings start without logins.
     for (const user of users) {
       const before = await this.#write(user.name, (existing) => {
-        const { addedTags, topicPermissions } = existing?.isConfigured ? existing : user;
+        const { addedTags, topicPermissions, limits } = existing?.isConfigured ? existing : user;
         const tags = [...new Set([...user.tags, ...(addedTags ?? [])])];
         const added = addedTags?.filter((tag) => !user.tags.includes(tag));
         return {
@@ -78,6 +78,7 @@ export class UserStore implements Users {
           tags,
           ...(added && { addedTags: added }),
           ...(topicPermissions && { topicPermissions }),
+          ...(limits && { limits }),
           isConfigured: true,
         };
       });
@@ -118,7 +119,7 @@ export class UserStore implements Users {
   }
 }
 
-/** The settings own a configured user's password, permissions and tags. Further tags and topic permissions can be changed. */
+/** The settings own a configured user's password, permissions and tags. Further tags, topic permissions and limits can be changed. */
 function keepConfigured(existing: User, user: User | undefined): User {
   const ownTags = existing.tags.filter((tag) => existing.addedTags?.includes(tag) !== true);
   const isKept =

@@ -28,6 +28,8 @@ export interface User {
   /** `all`: every right in every virtual host. */
   readonly permissions: readonly UserPermission[] | "all";
   readonly topicPermissions?: readonly TopicPermission[];
+  /** Over all gateways and virtual hosts. */
+  readonly limits?: Readonly<Partial<Record<"max-connections" | "max-channels", number>>>;
   /** Its password, permissions and tags are defined by the gateway's settings, and changed only there. */
   readonly isConfigured?: true;
   /** Those `tags` of a configured user that were added at run time. */
@@ -54,6 +56,7 @@ export function readUser(name: unknown, fields: Readonly<Record<string, unknown>
     tags: tags.filter((tag) => tag !== ""),
     permissions: existing?.permissions ?? [],
     ...(existing?.topicPermissions && { topicPermissions: existing.topicPermissions }),
+    ...(existing?.limits && { limits: existing.limits }),
   };
 }
 
@@ -73,9 +76,9 @@ function readHash(fields: Readonly<Record<string, unknown>>, existing: string | 
 }
 
 /** The user as RabbitMQ lists and exports it. */
-export function describeUser({ name, passwordHash, tags }: User): Readonly<Record<string, unknown>> {
+export function describeUser({ name, passwordHash, tags, limits = {} }: User): Readonly<Record<string, unknown>> {
   const algorithm = HASHING_PREFIX + (algorithmOf(passwordHash) ?? "sha256");
-  return { name, password_hash: passwordHash, hashing_algorithm: algorithm, tags, limits: {} };
+  return { name, password_hash: passwordHash, hashing_algorithm: algorithm, tags, limits };
 }
 
 /** The user's rights in a virtual host; undefined if it has no access. */

@@ -33,6 +33,7 @@ import {
   type BindingSpec,
   type Browser,
   type Client,
+  type ConnectionLimits,
   type ExchangeSpec,
   type FrontEnd,
   isReplyAddress,
@@ -53,6 +54,7 @@ import { ORIGIN_RESERVE_BYTES } from "../routing/routing.ts";
 import { type CommitOutcome, commit, type Settlement } from "../storage/transaction.ts";
 import { readWaiting } from "../streams/waiting.ts";
 import { Access } from "./access.ts";
+import { VirtualHostConnectionLimit } from "./connection-limit.ts";
 import { Consuming } from "./consuming.ts";
 import { Declarations } from "./declarations.ts";
 import { Names } from "./names.ts";
@@ -69,6 +71,7 @@ export interface LocalVirtualHostOptions extends ReplicaOptions {
 }
 
 export class LocalVirtualHost implements VirtualHost {
+  readonly connectionLimits: ConnectionLimits;
   readonly #replica: Replica;
   readonly #access: Access;
   readonly #names: Names;
@@ -91,6 +94,7 @@ export class LocalVirtualHost implements VirtualHost {
   ) {
     this.#tracer = tracer;
     this.#replica = replica;
+    this.connectionLimits = new VirtualHostConnectionLimit(replica);
     this.#access = new Access(permissions, replica.routing, principal);
     this.#names = new Names(replica.context.names, consumerPrefix, replica.context.profile);
     this.#replies = new Replies(replies);
@@ -287,6 +291,10 @@ export class LocalVirtualHost implements VirtualHost {
     const bindings = this.inspector.bindings(name);
     const spec = { name, durable, autoDelete, type, exclusive: exclusive !== null, arguments: queue.arguments };
     return { spec, bindings };
+  }
+
+  consumerTimeoutOf(queue: string): number | undefined {
+    return this.#replica.context.topology.queue(toWord("queue", queue))?.policy?.consumerTimeoutMs;
   }
 
   isStreamQueue(name: string): boolean {

@@ -33,7 +33,9 @@ export class Policies {
     return await mutex.run(SETTINGS_KEY, async () => {
       const changed = { ...topology.settings(), ...applyChange(topology.settings(), change) };
       if (Buffer.byteLength(JSON.stringify(changed)) > jetstream.maxPayload / 2)
-        return refuse("invalid-setting", { text: "the policies would exceed half of NATS's max_payload; delete some" });
+        return refuse("invalid-setting", {
+          text: "the policies and shovels would exceed half of NATS's max_payload; delete some",
+        });
       await retryConflicts(this.#context, () => topology.writeSettings(applyChange(topology.settings(), change)));
       await this.applyToAll();
       await replicas.barrier(topology.revision);
@@ -44,6 +46,7 @@ export class Policies {
   async applyToAll(): Promise<void> {
     const { topology } = this.#context;
     const updates = [
+      () => this.#applyToPredeclared(),
       ...[...topology.queues()].map(
         ({ name }) =>
           () =>
@@ -99,6 +102,19 @@ export class Policies {
       const { alternate, applied } = effectiveOfExchange(exchange, topology.settings());
       if (isDeepStrictEqual([alternate, applied], [exchange.alternate, exchange.applied])) return undefined;
       return () => topology.updateExchange(exchange, { alternate, applied } as Partial<ExchangeRecord>);
+    });
+  }
+
+  #applyToPredeclared(): Promise<void> {
+    const { topology } = this.#context;
+    return this.#update(`${SETTINGS_KEY}.predeclared`, () => {
+      const settings = topology.settings();
+      const effects = [...topology.predeclared()].map(
+        ({ name }) => [name, effectiveOfExchange({ name }, settings)] as const,
+      );
+      const predeclared = Object.fromEntries(effects.filter(([, { alternate }]) => alternate !== undefined));
+      if (isDeepStrictEqual(predeclared, settings.predeclared ?? {})) return undefined;
+      return () => topology.writeSettings({ predeclared });
     });
   }
 

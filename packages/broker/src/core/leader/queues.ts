@@ -11,6 +11,7 @@ import type { Binding, Owner, Queue, QueueRecord, Topology } from "@amqp/topolog
 import { checkName, implicitFilter, isWord, toName } from "@amqp/translator";
 import { isRefusal, type Refusal, refuse, refuseFault } from "../../refusals.ts";
 import { isForeign, queueLock, type ReplicaContext, readyQueue, retryConflicts, usableQueue } from "../host/context.ts";
+import { queueChurn } from "../monitoring/queue-churn.ts";
 import { effectiveOfQueue } from "../policies/effective.ts";
 import { levelName, levelPolicy } from "../policies/priorities.ts";
 import { firstDifference } from "../ports/difference.ts";
@@ -42,6 +43,8 @@ class AskAgain extends NotLeading {}
 export class Queues {
   readonly #context: ReplicaContext;
   readonly #lifecycle: QueueLifecycle;
+  /** Queues that are being created, which count towards `max-queues`. */
+  #creating = 0;
   readonly #exchanges: Exchanges;
   readonly #subscriptions: SubscriptionRegistry;
   readonly #cleanup: QueueCleanup;
@@ -69,16 +72,25 @@ export class Queues {
     const unfit = checkQuorum(spec);
     if (unfit !== undefined) return unfit;
     const { topology, mutex, replicas } = this.#context;
+    queueChurn.declared++;
     return mutex.run(queueLock(name), () =>
       retryConflicts(this.#context, async () => {
         const present = topology.queue(name);
         if (present?.state === "ready") return difference(asker, spec, present) ?? { made: false };
         // `deleting`: since this runs under the queue's mutex, it was left by a crash or a lost connection.
         if (present !== undefined) await this.#finish(present);
+        const { maxQueues = -1 } = topology.settings().metadata;
+        if (maxQueues >= 0 && topology.size.queues + this.#creating >= maxQueues)
+          return refuse("queue-limit", { queue: name, present: `${maxQueues}` });
         try {
           const owner = { ...asker, replica: replicas.presentId(asker.replica) ?? asker.replica };
-          const made = await this.#lifecycle.make(name, spec, spec.exclusive ? owner : null);
-          return made === "conflict" || isRefusal(made) ? made : { made: true };
+          this.#creating++;
+          const made = await this.#lifecycle
+            .make(name, spec, spec.exclusive ? owner : null)
+            .finally(() => this.#creating--);
+          if (made === "conflict" || isRefusal(made)) return made;
+          queueChurn.created++;
+          return { made: true };
         } catch (error) {
           if (error instanceof NameClash) return error.refusal;
           if (topology.queue(name) !== undefined) return "conflict";
@@ -331,6 +343,7 @@ export class Queues {
       return removed === "conflict" ? removed : present;
     });
     if (removed === undefined) return undefined;
+    queueChurn.deleted++;
     this.#lifecycle.former.deleted(queue.name);
     this.#subscriptions.removeQueue(queue.name);
     // Only its owner's clients could use an exclusive queue. Others that publish to it may learn of its end a moment later.

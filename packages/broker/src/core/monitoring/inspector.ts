@@ -34,6 +34,7 @@ import type {
   QueueListOptions,
   QueueReport,
 } from "./reports.ts";
+import { processResources } from "./resources.ts";
 
 /** Queue counts are cached, since several users may poll them at once. */
 const COUNTS_MAX_AGE_MS = 2_000;
@@ -46,7 +47,7 @@ const SEARCH_CONCURRENCY = 32;
 const MAX_SEARCHES_PER_QUEUE = 32;
 
 /** The kinds of report that a gateway can be asked for. */
-type Kind = "gateway" | "queues" | "connections" | "channels" | "consumers";
+type Kind = "gateway" | "queues" | "connections" | "channels" | "consumers" | `shared:${string}`;
 
 /** Clients of one gateway on a queue. */
 interface QueueUse {
@@ -91,6 +92,7 @@ export class ReplicaInspector implements Inspector {
   readonly #clients: Clients;
   readonly #isGateway: boolean;
   readonly #startedAt: number = Date.now();
+  readonly #shared: Map<string, () => readonly object[]> = new Map();
   #numbers: { readonly at: number; readonly read: Promise<QueueNumbers> } | undefined;
 
   constructor(context: ReplicaContext, routing: Routing, clients: Clients, isGateway: boolean) {
@@ -257,6 +259,18 @@ export class ReplicaInspector implements Inspector {
     return this.#gather("gateway");
   }
 
+  get leads(): boolean {
+    return this.#context.election.isLeader;
+  }
+
+  share(topic: string, items: () => readonly object[]): void {
+    this.#shared.set(`shared:${topic}`, items);
+  }
+
+  shared<T>(topic: string): Promise<Gathered<T>> {
+    return this.#gather(`shared:${topic}`);
+  }
+
   async queuesFor(exchange: string, routingKey: string): Promise<readonly string[] | undefined> {
     const { topology } = this.#context;
     await topology.sync();
@@ -321,7 +335,8 @@ export class ReplicaInspector implements Inspector {
           connection.consumers().map((consumer) => ({ connection: id, ...consumer }) satisfies ConsumerReport),
         );
       default:
-        return undefined;
+        if (!kind.startsWith("shared:")) return undefined;
+        return (this.#shared.get(kind)?.() ?? []).map((item, place) => [[0, place + 1], item] as const);
     }
   }
 
@@ -352,6 +367,8 @@ export class ReplicaInspector implements Inspector {
       leads: this.#context.election.isLeader,
       streamHeldBy: this.streamHeldBy(),
       memory: process.memoryUsage.rss(),
+      ...processResources(),
+      isFull: this.#context.jetstream.isFull === true,
       connections: connections.length,
       channels: count(({ connection }) => connection.channels()),
       consumers: count(({ connection }) => connection.consumers()),

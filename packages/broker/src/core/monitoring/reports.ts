@@ -54,6 +54,9 @@ export interface ConnectionDescription {
   readonly user: string;
   /** Its address and port: `127.0.0.1:50412`. */
   readonly peer: string;
+  /** The gateway's own address and port, where it is known. */
+  readonly local?: string | undefined;
+  readonly isEncrypted?: boolean | undefined;
   readonly protocol: "AMQP 0-9-1" | "AMQP 1.0";
   /** Only in AMQP 1.0. */
   readonly containerId?: string | undefined;
@@ -116,6 +119,13 @@ export interface GatewayReport {
   readonly streamHeldBy?: string | undefined;
   /** The process's memory use, in bytes. */
   readonly memory: number;
+  /** The bytes of memory that its container or machine has. */
+  readonly memoryLimit?: number;
+  /** Known only on Linux. */
+  readonly openFiles?: number;
+  readonly maxFiles?: number;
+  /** The storage for messages is used up, and publishers are blocked. */
+  readonly isFull?: boolean;
   readonly connections: number;
   readonly channels: number;
   readonly consumers: number;
@@ -225,6 +235,11 @@ export interface Inspector {
   channels(): Promise<Gathered<ChannelReport>>;
   consumers(): Promise<Gathered<ConsumerReport>>;
   gateways(): Promise<Gathered<GatewayReport>>;
+  /** Whether this replica is the topology leader. */
+  readonly leads?: boolean;
+  /** Offers this process's items on a topic, as JSON, to {@link shared} on every replica. */
+  share?(topic: string, items: () => readonly object[]): void;
+  shared?<T>(topic: string): Promise<Gathered<T>>;
   /** The queues that a message with that key would be put into; undefined: there is no such exchange. */
   queuesFor(exchange: string, routingKey: string): Promise<readonly string[] | undefined>;
 }

@@ -1,5 +1,5 @@
 /** Changes to the settings of a virtual host, and their validation. */
-import type { Policy, Settings, VirtualHostMetadata } from "@amqp/topology";
+import type { Parameter, Policy, Settings, VirtualHostMetadata } from "@amqp/topology";
 import { type Refusal, refuse } from "../../refusals.ts";
 import { toNamespace } from "../storage/namespace.ts";
 import { parseAge } from "./age.ts";
@@ -8,9 +8,11 @@ import { compilePattern } from "./patterns.ts";
 /** Operator policies cap what arguments and ordinary policies ask for. */
 export type PolicyKind = "policies" | "operatorPolicies";
 
-/** One change to the settings of a virtual host. `vhosts` is a part of the settings of `/`. */
+/** One change to the settings of a virtual host. `vhosts` and `parameters` are parts of the settings of `/`. */
 export type SettingsChange =
-  | { readonly part: PolicyKind; readonly put: Policy }
+  | { readonly part: PolicyKind; readonly put: Policy; readonly acceptsFederationKeys?: boolean }
+  | { readonly part: "parameters"; readonly set: Parameter }
+  | { readonly part: "parameters"; readonly clear: Pick<Parameter, "component" | "vhost" | "name"> }
   | { readonly part: PolicyKind | "vhosts"; readonly remove: string }
   | { readonly part: "vhosts"; readonly add: string }
   | { readonly part: "metadata"; readonly merge: VirtualHostMetadata };
@@ -42,6 +44,13 @@ const KEYS: ReadonlyMap<string, Validator> = new Map([
   ["dead-letter-strategy", oneOf("at-most-once", "at-least-once")],
   ["alternate-exchange", isShortString],
   ["max-age", (value) => parseAge(value) !== undefined],
+  ["consumer-timeout", atLeast(1)],
+]);
+/** Without an upstream, which cannot exist here, the further keys have no effect in RabbitMQ either. */
+const KEYS_WITH_FEDERATION: ReadonlyMap<string, Validator> = new Map([
+  ...KEYS,
+  ["federation-upstream", isShortString],
+  ["federation-upstream-set", isShortString],
 ]);
 const TARGETS: readonly string[] = ["all", "exchanges", "queues", "classic_queues", "quorum_queues", "streams"];
 
@@ -55,7 +64,12 @@ export function isPlacementKey(key: string): boolean {
 /** Why the change is invalid, whatever the virtual host holds. */
 export function checkSettingsChange(change: SettingsChange): Refusal | undefined {
   let text: string | undefined;
-  if ("put" in change) text = faultOf(change.put, change.part === "policies" ? KEYS : OPERATOR_KEYS);
+  if ("put" in change) {
+    const keys = change.acceptsFederationKeys === true ? KEYS_WITH_FEDERATION : KEYS;
+    text = faultOf(change.put, change.part === "policies" ? keys : OPERATOR_KEYS);
+  }
+  if ("set" in change && !(isShortString(change.set.name) && /^\P{Cc}+$/u.test(change.set.name)))
+    text = "the name must have 1 to 255 bytes and no control characters";
   if ("add" in change && toNamespace(change.add, "rabbitmq") === undefined)
     text = "the name of the virtual host is empty, too long, or has control characters";
   return text === undefined ? undefined : refuse("invalid-setting", { text });
@@ -79,8 +93,19 @@ function faultOf(policy: Policy, keys: ReadonlyMap<string, Validator>): string |
 /** The changed part of the settings. */
 export function applyChange(settings: Settings, change: SettingsChange): Partial<Settings> {
   if (change.part === "metadata") return { metadata: { ...settings.metadata, ...change.merge } };
+  if (change.part === "parameters") {
+    const [{ component, vhost, name }, added] = "set" in change ? [change.set, [change.set]] : [change.clear, []];
+    const others = settings.parameters?.filter(
+      (each) => each.component !== component || each.vhost !== vhost || each.name !== name,
+    );
+    return { parameters: [...(others ?? []), ...added] };
+  }
   if ("add" in change) return { vhosts: [...new Set([...settings.vhosts, change.add])] };
-  if (change.part === "vhosts") return { vhosts: settings.vhosts.filter((name) => name !== change.remove) };
+  if (change.part === "vhosts") {
+    // A later virtual host of the same name must not inherit shovels.
+    const parameters = settings.parameters?.filter(({ vhost }) => vhost !== change.remove);
+    return { vhosts: settings.vhosts.filter((name) => name !== change.remove), ...(parameters && { parameters }) };
+  }
   const [changed, added] = "put" in change ? [change.put.name, [change.put]] : [change.remove, []];
   return { [change.part]: [...settings[change.part].filter(({ name }) => name !== changed), ...added] };
 }

@@ -77,6 +77,7 @@ function merge(queue: DeclaredQueue, declared: QueuePolicy, definition: Definiti
     ...declared,
     ttl: lower(declared.ttl, definition["message-ttl"]),
     expires: lower(declared.expires, definition.expires),
+    consumerTimeoutMs: lower(declared.consumerTimeoutMs, definition["consumer-timeout"]),
     maxLength: lower(declared.maxLength, definition["max-length"]),
     maxBytes: lower(declared.maxBytes, definition["max-length-bytes"]),
     deadLetter: exchange === undefined ? undefined : defined({ exchange, key }),

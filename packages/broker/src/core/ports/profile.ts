@@ -1,6 +1,6 @@
 /** The profile decides whether RabbitMQ features beyond HIP-1326 are served. It is the same on all gateways of a bucket. */
 import type { Exchange, NamespaceRecords, Topology } from "@amqp/topology";
-import { checkKind, type ExchangeKind, type Fault, isRoutedKind, toName } from "@amqp/translator";
+import { checkKind, type ExchangeKind, type Fault, isFault, isRoutedKind, toName } from "@amqp/translator";
 import { readArguments } from "./difference.ts";
 
 /** `hip`: HIP-1326 exactly. `rabbitmq`: also the RabbitMQ features that the HIP refuses, and escaped names. */
@@ -11,7 +11,15 @@ export const HEADERS_EXCHANGES: ReadonlySet<string> = new Set(["amq.headers", "a
 
 /** Returns the exchange type if the profile has it. */
 export function checkExchangeKind(kind: string, profile: Profile | undefined): ExchangeKind | Fault {
-  return profile === "rabbitmq" && isRoutedKind(kind) ? kind : checkKind(kind);
+  if (profile !== "rabbitmq") return checkKind(kind);
+  if (isRoutedKind(kind)) return kind;
+  const checked = checkKind(kind);
+  if (!isFault(checked)) return checked;
+  const remedy =
+    kind === "x-federation-upstream"
+      ? "federate a queue, or use a shovel"
+      : "use direct, fanout, topic, headers or x-consistent-hash";
+  return { ...checked, text: checked.text.replace(/use direct, fanout or topic$/, remedy) };
 }
 
 /** The type of an exchange that holds messages back, and then routes them as the type in its argument `x-delayed-type` does. */
@@ -43,11 +51,14 @@ export function findProfileRecord(topology: Topology): string | undefined {
 }
 
 function findIn(records: NamespaceRecords): string | undefined {
-  const { policies, operatorPolicies, vhosts, metadata } = records.settings();
+  const { policies, operatorPolicies, vhosts, metadata, parameters } = records.settings();
   const [stored] = [...policies, ...operatorPolicies];
   if (stored !== undefined) return `policy '${stored.name}'`;
   if (vhosts.length > 0) return `the entry for the created vhost '${vhosts[0]}'`;
-  if (metadata.defaultQueueType === "quorum") return "the default queue type";
+  if ((metadata.defaultQueueType ?? "classic") !== "classic") return "the default queue type";
+  if (Math.max(metadata.maxConnections ?? -1, metadata.maxQueues ?? -1) >= 0) return "a limit";
+  const shovel = parameters?.find(({ component }) => component === "shovel");
+  if (shovel !== undefined) return `shovel '${shovel.name}'`;
   for (const exchange of records.exchanges())
     if (isRoutedKind(exchange.kind) || declaredKind(exchange) === DELAYED_KIND)
       return `exchange '${toName(exchange.name)}'`;
@@ -57,7 +68,8 @@ function findIn(records: NamespaceRecords): string | undefined {
   for (const { name, type, level, policy = {} } of records.queues()) {
     if (type === "stream") return `stream queue '${toName(name)}'`;
     if (level !== undefined) return `queue '${toName(level.queue)}', which has used priorities,`;
-    if ((policy.maxLength ?? policy.maxBytes ?? policy.maxPriority ?? policy.keepsDeadLetters) !== undefined)
+    const { maxLength, maxBytes, maxPriority, keepsDeadLetters, consumerTimeoutMs } = policy;
+    if ((maxLength ?? maxBytes ?? maxPriority ?? keepsDeadLetters ?? consumerTimeoutMs) !== undefined)
       return `queue '${toName(name)}'`;
   }
   return undefined;

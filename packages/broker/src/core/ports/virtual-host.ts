@@ -196,6 +196,8 @@ export interface UserRights {
   checkUserId(userId: string): Refusal | undefined;
 }
 
+export type ConnectionLimits = NonNullable<VirtualHost["connectionLimits"]>;
+
 /** The operations on a virtual host, independent of the client's protocol. */
 export interface VirtualHost {
   /** `hip` if absent. */
@@ -205,13 +207,25 @@ export interface VirtualHost {
   /** Names the missing right of a publish whose outcome was `denied` on that subject. */
   refusalOf?(subject: string): Refusal;
   /** The type of a durable queue that is declared without one; `classic` if absent. */
-  readonly defaultQueueType?: "classic" | "quorum" | undefined;
+  readonly defaultQueueType?: QueueSpec["type"] | undefined;
   /** Policies and metadata, as of the last {@link sync}. */
   readonly settings?: Settings;
   changeSettings?(change: SettingsChange): Promise<Refusal | undefined>;
   /** Deletes the delayed messages that are not due yet. */
   purgeDelayed?(): Promise<Refusal | undefined>;
   readDelayed?(query: DelayedQuery): Promise<Refusal | DelayedReport>;
+  /**
+   * The limits of this virtual host and user over all gateways. This gateway's own use is counted exactly, and that of the others as
+   * of the latest count.
+   */
+  readonly connectionLimits?: {
+    /** Counts the use on the other gateways; undefined if no limit applies. */
+    countElsewhere(): Promise<unknown> | undefined;
+    checkConnection(): Refusal | undefined;
+    checkChannel?(): Refusal | undefined;
+  };
+  /** The queue's own time limit for acknowledgements, in milliseconds. */
+  consumerTimeoutOf?(queue: string): number | undefined;
   /** `connection` describes the client for monitoring, on demand; absent for an in-process client. */
   openClient(connection?: DescribedConnection): Client;
   /** Deletes its exclusive queues. Its front end has cancelled its subscriptions and requeued its deliveries before. */

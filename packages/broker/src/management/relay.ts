@@ -1,0 +1,213 @@
+/** This broker's end of a shovel or a migration: takes and stores messages with their encoded AMQP 0-9-1 properties unchanged. */
+import { decodeProperties, encodeProperties, getField, peekProperty } from "@amqp/codec";
+import { checkConsumerArguments, consumerArguments } from "../arguments/arguments.ts";
+import { Credit } from "../core/ports/credit.ts";
+import type { PublishOutcome } from "../core/ports/jetstream.ts";
+import { checkSize, type Delivery } from "../core/ports/message.ts";
+import {
+  type Client,
+  type CommitOutcome,
+  permittedRoute,
+  type RoutedMessage,
+  type Subscriber,
+  type VirtualHost,
+} from "../core/ports/virtual-host.ts";
+import { contentOf } from "../message/content.ts";
+import { checkExpiration } from "../message/expiration.ts";
+import type { JsonObject } from "../message/json.ts";
+import { byFilterValue } from "../message/stream-filter.ts";
+import { isRefusal, type Refusal } from "../refusals.ts";
+import { toTable } from "./declarations.ts";
+import { propertiesFromJson } from "./properties.ts";
+
+/** A message between two brokers. */
+export interface RelayedMessage {
+  readonly exchange: string;
+  readonly routingKey: string;
+  /** As in a content header. */
+  readonly properties: Uint8Array;
+  readonly body: Uint8Array;
+}
+
+/** A message with its address at the destination. */
+export interface OutgoingMessage extends RelayedMessage {
+  /** It counts as stored only if a queue takes it. */
+  readonly mandatory: boolean;
+  /** The address that consumers on this broker see, if its exchange exists. A dead letter then also stays one. */
+  readonly origin?: Pick<RelayedMessage, "exchange" | "routingKey">;
+}
+
+/** Takes the messages of a source. */
+export interface RelayReceiver {
+  /** The message stays in its queue until `acknowledge` is called. */
+  deliver(message: RelayedMessage, acknowledge: () => void): void;
+  /** No further messages come. */
+  failed(error: Error): void;
+}
+
+/** How a source is read. */
+export interface RelayConsumeOptions {
+  readonly prefetch: number;
+  readonly arguments: JsonObject;
+}
+
+const NOT_STORED: Readonly<Record<Exclude<CommitOutcome, "stored">, string>> = {
+  denied: "this user may not publish to the destination",
+  rejected: "the destination queue is at its length limit",
+  full: "the storage is full: consume messages, or raise its limit",
+  refused: "JetStream refused the message; the log says why",
+  unknown: "NATS did not answer",
+  lost: "the lease in NATS has lapsed",
+  unroutable: "the destination queue does not exist",
+  "too-many": "a message has more copies than one batch can store",
+  "not-atomic": "a message goes to another stream",
+};
+
+/** Its methods reject with an error that names the cause. */
+export class Relay {
+  readonly #virtualHost: VirtualHost;
+  readonly #client: Client;
+
+  constructor(virtualHost: VirtualHost, client: Client) {
+    this.#virtualHost = virtualHost;
+    this.#client = client;
+  }
+
+  /** Resolves to the function that cancels the consumer and requeues its unacknowledged messages. */
+  async consume(queue: string, options: RelayConsumeOptions, receiver: RelayReceiver): Promise<() => Promise<void>> {
+    const virtualHost = this.#virtualHost;
+    const table = toTable(options.arguments);
+    const {
+      priority,
+      offset,
+      filterValues,
+      matchesUnfiltered = false,
+    } = granted(consumerArguments(queue, table, virtualHost));
+    const credit = new Credit(0);
+    const held = new Set<Delivery>();
+    const subscriber: Subscriber = {
+      deliver: (delivery) => {
+        held.add(delivery);
+        // There is no connection that a withdrawal of the right could close.
+        const refusal = virtualHost.rights?.check("read", "queue", queue);
+        if (refusal !== undefined) return receiver.failed(new Error(refusal.text));
+        const { exchange, routingKey } = delivery;
+        receiver.deliver({ exchange, routingKey, ...contentOf(delivery) }, () => {
+          if (!held.delete(delivery)) return;
+          delivery.settle("complete");
+          credit.grant(1);
+        });
+      },
+      cancelled: () => receiver.failed(new Error(`the queue '${queue}' was deleted`)),
+    };
+    const subscription = granted(
+      await virtualHost.subscribe(this.#client, queue, subscriber, {
+        acknowledge: true,
+        exclusive: false,
+        credits: [credit],
+        priority,
+        offset,
+        accepts: filterValues && byFilterValue(filterValues, matchesUnfiltered),
+        check: (type) => checkConsumerArguments(queue, table, type),
+      }),
+    );
+    credit.grant(options.prefetch);
+    return async () => {
+      const cancelled = subscription.cancel();
+      const unacked = [...held];
+      held.clear();
+      // A shovel that restarts must not use up the delivery limit.
+      for (const delivery of unacked) delivery.settle("release");
+      await Promise.all([cancelled, virtualHost.requeue(unacked)]);
+    };
+  }
+
+  /** Stores the messages in order up to the first failure, and calls `stored` with the index of each. */
+  async store(messages: readonly OutgoingMessage[], stored: (index: number) => void): Promise<void> {
+    await this.#virtualHost.sync();
+    const planned = messages.map((message) => this.#plan(message));
+    const refused = planned.findIndex(isRefusal);
+    const valid = (refused < 0 ? planned : planned.slice(0, refused)) as RoutedMessage[];
+    if (valid.length > 0) await this.#commit(valid, stored);
+    granted(planned[refused]);
+  }
+
+  #plan({ exchange, routingKey, properties, body, mandatory, origin }: OutgoingMessage): RoutedMessage | Refusal {
+    const virtualHost = this.#virtualHost;
+    const route = permittedRoute(virtualHost, exchange, routingKey);
+    if (isRefusal(route)) return route;
+    const [userId, expiration] = [peekProperty(properties, "userId"), peekProperty(properties, "expiration")];
+    const refusal =
+      checkSize(virtualHost, properties.length, body.length) ??
+      (userId === undefined ? undefined : virtualHost.rights?.checkUserId(userId)) ??
+      (expiration === undefined ? undefined : checkExpiration(expiration));
+    if (refusal !== undefined) return refusal;
+    const message = { route, mandatory, properties, body: [body], format: "amqp-0-9-1" } as const;
+    if (origin === undefined) return message;
+    const shown = virtualHost.route(origin.exchange, origin.routingKey);
+    const isDeadLetter = getField(peekProperty(properties, "headers") ?? [], "x-death") !== undefined;
+    return { ...message, routed: { origin: (isRefusal(shown) ? route : shown).subject, isDeadLetter } };
+  }
+
+  /** A batch is atomic, so a failure leaves no gap in the order. */
+  async #commit(messages: readonly RoutedMessage[], stored: (index: number) => void): Promise<void> {
+    const outcome = await this.#virtualHost.commit(messages, []);
+    if (outcome === "not-atomic") return await this.#publish(messages, stored);
+    if (outcome === "stored") {
+      for (const index of messages.keys()) stored(index);
+      return;
+    }
+    if (messages.length === 1 || !["too-many", "rejected", "full"].includes(outcome))
+      throw new Error(NOT_STORED[outcome]);
+    // A part of the batch may fit.
+    const half = messages.length >> 1;
+    await this.#commit(messages.slice(0, half), stored);
+    await this.#commit(messages.slice(half), (index) => stored(half + index));
+  }
+
+  /** For stream queues and delayed exchanges, which no batch reaches. */
+  async #publish(messages: readonly RoutedMessage[], stored: (index: number) => void): Promise<void> {
+    const outcomes: PublishOutcome[] = [];
+    await new Promise<void>((resolve) => {
+      const sink = {
+        published: (index: number, outcome: PublishOutcome): void => {
+          if (outcome === "stored") stored(index);
+          if (outcomes.push(outcome) === messages.length) resolve();
+        },
+      };
+      for (const [index, { route, properties, body }] of messages.entries())
+        this.#virtualHost.publish(route, properties, body, sink, index);
+    });
+    for (const outcome of outcomes) if (outcome !== "stored") throw new Error(NOT_STORED[outcome]);
+  }
+}
+
+/** What a shovel changes in the properties of its messages. */
+export interface PropertyChanges {
+  /** By the names of RabbitMQ's HTTP API. */
+  readonly set?: JsonObject | undefined;
+  /** Put first in the header `x-shovelled`. */
+  readonly hop?: JsonObject | undefined;
+  /** For the header `x-shovelled-timestamp`, in seconds. */
+  readonly timestamp?: number | undefined;
+}
+
+/** Other properties and headers keep their types. @throws RangeError for an unknown property, CodecError for an invalid value */
+export function changeProperties(encoded: Uint8Array, { set, hop, timestamp }: PropertyChanges): Uint8Array {
+  if ((set ?? hop ?? timestamp) === undefined) return encoded;
+  const properties = { ...decodeProperties(encoded), ...decodeProperties(propertiesFromJson(set ?? {})) };
+  if ((hop ?? timestamp) === undefined) return encodeProperties(properties);
+  const headers = new Map(properties.headers);
+  if (hop !== undefined) {
+    const earlier = headers.get("x-shovelled");
+    const hops = earlier?.type === "array" ? earlier.value : [];
+    headers.set("x-shovelled", { type: "array", value: [{ type: "table", value: toTable(hop) }, ...hops] });
+  }
+  if (timestamp !== undefined) headers.set("x-shovelled-timestamp", { type: "int64", value: BigInt(timestamp) });
+  return encodeProperties({ ...properties, headers: [...headers] });
+}
+
+function granted<T>(answer: T | Refusal): T {
+  if (isRefusal(answer)) throw new Error(answer.text);
+  return answer;
+}
