@@ -47,6 +47,9 @@ importers:
       '@xmldom/xmldom':
         specifier: 0.9.12
         version: 0.9.12
+      amqplib:
+        specifier: 2.3.1
+        version: 2.3.1
       commander:
         specifier: 15.1.0
         version: 15.1.0
@@ -171,6 +174,9 @@ importers:
       '@xmldom/xmldom':
         specifier: 0.9.12
         version: 0.9.12
+      amqplib:
+        specifier: 2.3.1
+        version: 2.3.1
       commander:
         specifier: 15.1.0
         version: 15.1.0

@@ -47,7 +47,9 @@ export const MANAGEMENT_ROUTES: Readonly<Record<string, readonly string[]>> = {
     GET bindings/*/e/*/e/*  GET bindings/*/e/*/e/*/*
     GET policies  GET policies/*
     GET operator-policies  GET operator-policies/*
-    GET parameters  GET global-parameters  GET vhost-limits  GET aliveness-test/*  GET healthchecks/node
+    GET connections/username/*  GET federation-links  GET federation-links/*
+    GET health/checks/is-in-service  GET health/checks/ready-to-serve-clients  GET health/checks/certificate-expiration/*/*
+    GET vhost-limits  GET vhost-limits/*  GET aliveness-test/*  GET healthchecks/node
     GET health/checks/alarms  GET health/checks/local-alarms  GET health/checks/virtual-hosts
     GET health/checks/port-listener/*  GET health/checks/protocol-listener/*  GET health/checks/node-is-quorum-critical`),
   "a right on the queue or exchange": routes(`
@@ -56,11 +58,17 @@ export const MANAGEMENT_ROUTES: Readonly<Record<string, readonly string[]>> = {
     POST queues/*/*/repair  GET queues/*/*/delayed  GET exchanges/*/*/delayed
     PUT,DELETE exchanges/*/*  POST exchanges/*/*/publish
     POST bindings/*/e/*/q/*  DELETE bindings/*/e/*/q/*/*  POST bindings/*/e/*/e/*  DELETE bindings/*/e/*/e/*/*`),
-  "the tag policymaker": routes("GET,PUT,DELETE policies/*/*"),
+  "the tag policymaker": routes(`
+    GET,PUT,DELETE policies/*/*  GET global-parameters  GET global-parameters/*
+    GET parameters  GET parameters/*  GET parameters/*/*  GET,PUT,DELETE parameters/*/*/*
+    GET shovels  GET shovels/*  GET,DELETE shovels/vhost/*/*  DELETE shovels/vhost/*/*/restart`),
   "the tag monitoring": routes(`
     GET nodes  GET nodes/*  GET storage  GET servicebus  GET servicebus/*  GET servicebus/*/sessions  GET servicebus/*/match`),
   "the tag administrator": routes(`
     DELETE connections/*  GET,PUT,DELETE vhosts/*  GET,PUT,DELETE operator-policies/*/*  GET,POST definitions  GET,POST definitions/*
+    DELETE connections/username/*  PUT cluster-name  PUT,DELETE global-parameters/*  PUT feature-flags/*/enable
+    PUT,DELETE vhost-limits/*/*  GET user-limits  GET user-limits/*  PUT,DELETE user-limits/*/*
+    GET users/without-permissions  POST users/bulk-delete
     GET users  GET,PUT,DELETE users/*  GET users/*/permissions  GET users/*/topic-permissions
     GET permissions  GET,PUT,DELETE permissions/*/*  GET vhosts/*/permissions  GET vhosts/*/topic-permissions
     GET topic-permissions  GET,PUT,DELETE topic-permissions/*/*  DELETE topic-permissions/*/*/*

@@ -32,10 +32,11 @@ describe("definitions of RabbitMQ", () => {
   it("are refused as a whole, with every problem, and nothing is changed", async () => {
     const { code, err } = await run("definitions", "import", exported("unsupported"));
     expect(code).toBe(1);
-    expect(err).toContain("nothing was imported, for these 7:");
+    expect(err).toContain("nothing was imported, for these 8:");
     for (const problem of [
       "exchange by-header: exchange type 'headers'",
       "queue payments: policy limits: argument 'x-max-length' is not implemented",
+      "vhost billing: its limits need AMQP_PROFILE=rabbitmq",
       "queue urgent: argument 'x-max-priority'",
       "queue events: argument 'x-queue-type=stream'",
       "binding orders → audit, key #: exchange-to-exchange",

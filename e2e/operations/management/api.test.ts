@@ -173,7 +173,7 @@ describe("the broker", () => {
     const closed = connections.map((connection) => new Promise((resolve) => connection.once("close", resolve)));
     const path = `connections/${encodeURIComponent(listed[0].name)}`;
     expect(await http.ask("DELETE", path)).toMatchObject({ status: 204 });
-    expect(String(await Promise.race(closed))).toContain("closed by an operator");
+    expect(String(await Promise.race(closed))).toContain("Closed via management plugin");
     await expect.poll(async () => (await http.get("connections")).length).toBe(1);
     expect(await http.ask("DELETE", path)).toMatchObject({ status: 404 });
     const other = (await http.get("connections?columns=name"))[0].name;
@@ -193,7 +193,8 @@ describe("the broker", () => {
     expect((await http.get("vhosts?columns=name")).map(({ name }: { name: string }) => name)).toEqual(["/", "acme"]);
     expect((await http.ask("PUT", "vhosts/more", {})).body.reason).toContain("AMQP_VHOSTS");
     expect(await http.ask("GET", "queues/missing")).toMatchObject({ status: 404 });
-    expect(await http.ask("GET", "shovels")).toMatchObject({ status: 404 });
+    expect(await http.get("shovels")).toEqual([]);
+    expect((await http.ask("PUT", "parameters/shovel/%2F/s", { value: {} })).body.reason).toContain("AMQP_PROFILE");
     for (const [list, name] of [
       ["users", "guest"],
       ["permissions", "%2F/guest"],

@@ -138,7 +138,7 @@ it.for(["HTTP", "command"])(
         way === "HTTP"
           ? (await http().ask("POST", "definitions", file)).headers.get("import-notes")
           : (await run(["definitions", "import", "-"], file)).out;
-      expect(notes).toMatch(/users \(1\).*limits of vhosts.*ha-mode of policy ttl/s);
+      expect(notes).toMatch(/users \(1\).*ha-mode of policy ttl/s);
       expect(await http().get(`queues/${vhost}/q`)).toMatchObject({
         type: "quorum",
         effective_policy_definition: { "message-ttl": ttl, "max-length": 9 },
@@ -146,7 +146,10 @@ it.for(["HTTP", "command"])(
     }
     await (await open(0, vhost)).assertQueue("q");
     const exported = await http().get(`definitions/${vhost}`);
-    expect(exported).toMatchObject({ policies: [{ name: "ttl" }], parameters: [{ name: "cap" }] });
+    expect(exported).toMatchObject({
+      policies: [{ name: "ttl" }],
+      parameters: [{ name: "cap" }, { value: { "max-queues": 5 } }],
+    });
     expect((await http().ask("POST", `definitions/${vhost}`, exported)).status).toBe(204);
   },
 );

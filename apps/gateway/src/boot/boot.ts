@@ -19,12 +19,14 @@ import { EmbeddedServer } from "../nats/embedded/embedded.ts";
 import { createIssuerSeed, embeddedLogin, hasStoredUsers } from "../nats/embedded-logins.ts";
 import { findNatsServer } from "../nats/install/nats-server.ts";
 import { checkLogins, connectNats, dialer, explain, type NatsAddress, type NatsConnections } from "../nats/nats.ts";
+import { runsShovels } from "../shovels/store.ts";
 import type { Logger } from "../telemetry/log.ts";
 import { startTracing } from "../telemetry/tracing.ts";
 import { readCertificate } from "./certificate/certificate.ts";
 import { ensureCertificate } from "./certificate/development-ca.ts";
 import { announceIdentity, openIdentity } from "./development-identity.ts";
 import { openPorts, type Ports, probePorts, type Served } from "./ports.ts";
+import { startShovels, storeDefaultQueueType } from "./profile.ts";
 import { serveReopening } from "./reopen.ts";
 import { Steps } from "./steps.ts";
 import { bootWorkers } from "./workers.ts";
@@ -132,9 +134,12 @@ async function openAndListen(config: ConfigOnNats, told: Told, steps: Steps): Pr
     isSeparate: false,
   };
   const { definitions } = config;
+  const hasShovels = runsShovels(config.auth.kind);
+  if (config.defaultQueueType !== undefined) await steps.take(() => storeDefaultQueueType(config, broker));
   if (definitions !== undefined && !told.afterRollback)
-    await steps.take(() => loadDefinitions(definitions, broker, log, config.limits));
+    await steps.take(() => loadDefinitions(definitions, broker, log, config.limits, hasShovels));
   const ports = await openPorts(config, broker, log, steps);
+  if (config.profile === "rabbitmq" && hasShovels) await startShovels(config, broker, log, steps);
   const { management } = config;
   if (management !== undefined) {
     const { ManagementListener } = await import("../http/management/listener.ts");
@@ -147,6 +152,7 @@ async function openAndListen(config: ConfigOnNats, told: Told, steps: Steps): Pr
           log,
           ports,
           config.limits,
+          config.tls,
         ),
       (opened) => opened.close(),
     );

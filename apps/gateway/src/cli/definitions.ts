@@ -1,10 +1,10 @@
 /** `amqp-gateway definitions`: exports and imports the definitions file of RabbitMQ. */
 import { readFileSync } from "node:fs";
 import type { RunningBroker } from "@amqp/broker";
-import type { Management, Users } from "@amqp/broker/internal";
+import type { Management } from "@amqp/broker/internal";
 import { exportDefinitions } from "../admin/definitions/export.ts";
 import { BadDefinitions, type Definitions, parseDefinitions } from "../admin/definitions/format.ts";
-import { type Plan, planImport, runImport } from "../admin/definitions/import.ts";
+import { type Plan, phasesOf, planImport, runImport } from "../admin/definitions/import.ts";
 import type { Step } from "../admin/definitions/step.ts";
 import { exportUsers } from "../admin/users/definitions.ts";
 import { BootError } from "../boot-error.ts";
@@ -19,9 +19,11 @@ export async function writeDefinitions(
   vhost: string,
   management: Management,
   file: string | undefined,
-  users?: Users,
+  broker: RunningBroker,
 ): Promise<void> {
-  const exported = await exportDefinitions(vhost, management);
+  const { users } = broker;
+  const root = (await broker.manage("/")) as Management;
+  const exported = await exportDefinitions(vhost, management, root).finally(() => root.close());
   const about = { product_name: "amqp-gateway", product_version: readVersion() };
   const text = JSON.stringify({ ...about, ...(await exportUsers(users, [vhost])), ...exported }, undefined, 2);
   if (file === undefined) print(text);
@@ -54,22 +56,8 @@ export async function importDefinitions(
   isDry: boolean,
   limits: NamespaceLimits,
 ): Promise<void> {
-  const opened = new Map<string, Management>();
-  try {
-    const plan = await withProgress("comparing with what is there", () =>
-      planImport(
-        definitions,
-        async (vhost) => {
-          const management = await broker.manage(vhost);
-          if (management !== undefined) opened.set(vhost, management);
-          return management;
-        },
-        true,
-        broker.users,
-        limits,
-      ),
-    );
-    const all = [...plan.settings, ...plan.exchanges, ...plan.queues, ...plan.bindings, ...plan.users];
+  await withPlan(broker, definitions, limits, async (plan) => {
+    const all = phasesOf(plan).flat();
     for (const step of all) if (step.state !== "present") printStep(step);
     for (const note of plan.notes) print(`note: ${note}`, "dim");
     if (plan.problems.length > 0) throw refused(plan.problems);
@@ -80,12 +68,32 @@ export async function importDefinitions(
       await declare(plan, fresh);
       print(`${fresh} made, ${present}`);
     }
+  });
+}
+
+/** Compares the definitions with the broker, and keeps its virtual hosts open while `use` runs. */
+export async function withPlan<T>(
+  broker: RunningBroker,
+  definitions: Definitions,
+  limits: NamespaceLimits,
+  use: (plan: Plan) => Promise<T>,
+): Promise<T> {
+  const opened: Management[] = [];
+  const manage = async (vhost: string): Promise<Management | undefined> => {
+    const management = await broker.manage(vhost);
+    if (management !== undefined) opened.push(management);
+    return management;
+  };
+  try {
+    const planning = (): Promise<Plan> => planImport(definitions, manage, true, broker.users, limits);
+    return await use(await withProgress("comparing with what is there", planning));
   } finally {
-    await Promise.all([...opened.values()].map((management) => management.close()));
+    await Promise.all(opened.map((management) => management.close()));
   }
 }
 
-async function declare(plan: Plan, total: number): Promise<void> {
+/** Runs the plan's `total` new steps. @throws BootError */
+export async function declare(plan: Plan, total: number): Promise<void> {
   const refusals = await withProgress("importing", (told) => runImport(plan, (done) => told(`${done} of ${total}`)));
   if (refusals.length > 0) {
     const what = `the import stopped, for something changed meanwhile: ${refusals.join("; ")}`;

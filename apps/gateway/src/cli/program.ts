@@ -22,10 +22,12 @@ import { importDefinitions, readDefinitions, writeDefinitions } from "./definiti
 import { addEntities } from "./entities.ts";
 import { addExploring } from "./explore.ts";
 import { consume, type PublishOptions, publish, publishLines, trace } from "./messages.ts";
+import { addMigrate } from "./migrate.ts";
 import { PROGRAM, print, warn } from "./output.ts";
 import { addPolicies } from "./policies.ts";
 import { serve } from "./serve.ts";
 import { writeEntities } from "./servicebus.ts";
+import { addShovels } from "./shovels.ts";
 import { showTopology } from "./topology.ts";
 import { addUsers } from "./users.ts";
 import { addPlace, granted, manage, readPlace, visit } from "./visit.ts";
@@ -57,6 +59,8 @@ export function program(): Command {
   addTopology(line);
   addDefinitions(line);
   addPolicies(line, machine, examples);
+  addShovels(line, machine, examples);
+  addMigrate(line, machine, examples);
   addUsers(line, machine, examples);
   addQueue(line);
   addMessages(line);
@@ -131,7 +135,7 @@ function addDefinitions(line: Command): void {
     .description("write exchanges, queues and bindings of a virtual host, to standard output without a file")
     .addHelpText("after", examples("amqp-gateway definitions export definitions.json"))
     .action((file: string | undefined, { vhost }: Vhost, command: Command) =>
-      manage(command, machine, (management, { users }) => writeDefinitions(vhost, management, file, users)),
+      manage(command, machine, (management, broker) => writeDefinitions(vhost, management, file, broker)),
     );
   const importing = group.command("import <file>").option("--dry-run", "show what would change, and change nothing");
   addPlace(addSettings(importing, ["maxNamespaceQueues", "maxNamespaceBindings"]))

@@ -23,6 +23,7 @@ import {
 import { type ManagementConfig, readManagement } from "./management.ts";
 import { type NamedFile, toFile } from "./named-file.ts";
 import { type NatsConfig, readNatsConfig } from "./nats-config.ts";
+import { readProfileSettings } from "./profile-settings.ts";
 import { withRabbitMqSettings } from "./rabbitmq.ts";
 import { readServiceBusFiles, type ServiceBusConfig } from "./service-bus-config.ts";
 import { EXTERNAL_SYNC_WARNING, readSync, type SyncMode } from "./sync.ts";
@@ -70,6 +71,10 @@ export interface Config {
   readonly profile?: Profile;
   /** AMQP 1.0 clients create queues and topics by using their names. */
   readonly autoCreate?: boolean;
+  /** Stored in each virtual host that has no default queue type. */
+  readonly defaultQueueType?: "classic" | "quorum" | "stream";
+  /** Each `HOST` or `HOST:PORT` that shovels may connect to. Absent: any. */
+  readonly shovelHosts?: readonly string[];
   /** The product name announced to clients. */
   readonly product: string;
   /** Copies of stream and bucket; undefined: 1 of new ones, and existing ones keep what they have. */
@@ -147,6 +152,7 @@ export function readConfig(gathered: Gathered, machine: Machine): Config {
     ...(given.definitions && { definitions: toFile(given.definitions) }),
     ...readProfile(required(given, "profile"), required(given, "names")),
     ...(toggle(required(given, "autoCreate")) && { autoCreate: true }),
+    ...readProfileSettings(given),
     product: word(required(given, "product")),
     streamReplicas,
     streamMaxBytes,

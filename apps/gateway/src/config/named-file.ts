@@ -1,6 +1,7 @@
 /** Reads the files that settings name. An error names the path that was tried, and the setting as the user wrote it. */
+import { readdirSync, statSync } from "node:fs";
 import { readFile } from "node:fs/promises";
-import { resolve } from "node:path";
+import { join, resolve } from "node:path";
 import { type JsonFile, parseJsonFile } from "@amqp/broker/internal";
 import { BootError } from "../boot-error.ts";
 import { codeOf } from "../listen-error.ts";
@@ -27,6 +28,18 @@ export async function readNamedFile(file: NamedFile, content: Content = () => ""
     return decodeText(await readFile(file.path), content);
   } catch (error) {
     throw new BootError(unreadable(file, error), undefined, { cause: error });
+  }
+}
+
+/** The file itself, or a folder's `.json` files in alphabetical order. */
+export function jsonFilesOf(file: NamedFile): readonly NamedFile[] {
+  try {
+    if (!statSync(file.path).isDirectory()) return [file];
+    const names = readdirSync(file.path).filter((name) => /^[^.].*\.json$/i.test(name));
+    return names.sort().map((name) => ({ ...file, path: join(file.path, name) }));
+  } catch {
+    // Reading it reports the cause.
+    return [file];
   }
 }
 

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { decodeText, jsonContent } from "./encoding.ts";
 import { BadSetting, type Gathered, type Given } from "./gather.ts";
-import { isObject, toFile, unreadable } from "./named-file.ts";
+import { isObject, jsonFilesOf, toFile, unreadable } from "./named-file.ts";
 import { type Conf, take, takeAll } from "./rabbitmq-conf.ts";
 import { hasLogins, unenforced } from "./rabbitmq-restrictions.ts";
 import { bad, isLoopback, required, toggle } from "./values.ts";
@@ -115,12 +115,14 @@ function listedUsers({ users }: Gathered): readonly unknown[] | undefined {
 
 function definedUsers({ definitions }: Gathered): readonly unknown[] {
   if (definitions === undefined) return [];
-  try {
-    const file = jsonContent(decodeText(readFileSync(definitions.text), jsonContent));
-    return namesOf(isObject(file) ? file.users : undefined);
-  } catch (error) {
-    throw new BadSetting(unreadable(toFile(definitions), error));
-  }
+  return jsonFilesOf(toFile(definitions)).flatMap((file) => {
+    try {
+      const content = jsonContent(decodeText(readFileSync(file.path), jsonContent));
+      return namesOf(isObject(content) ? content.users : undefined);
+    } catch (error) {
+      throw new BadSetting(unreadable(file, error));
+    }
+  });
 }
 
 function namesOf(users: unknown): readonly unknown[] {

@@ -5,6 +5,7 @@
 import { delimiter } from "node:path";
 import type { Machine } from "./folders.ts";
 import type { Gathered, Given } from "./gather.ts";
+import { storesQueueType } from "./profile-settings.ts";
 import { type Conf, readRabbitMqConf, readValue, take } from "./rabbitmq-conf.ts";
 import { applyListeners } from "./rabbitmq-listeners.ts";
 import { applyLogins } from "./rabbitmq-logins.ts";
@@ -67,6 +68,8 @@ export function withRabbitMqSettings(own: Gathered, env: Machine["env"]): { give
     given.vhosts = { ...vhost, text: own.vhosts ? `${own.vhosts.text},${vhost.text}` : vhost.text };
   const loadsDefinitions = given.definitions !== own.definitions;
   applyLogins(given, conf, { loadsDefinitions, defaultVhost: vhost?.text ?? "/", warnings });
+  const queueType = storesQueueType(given) ? take(conf, "default_queue_type") : undefined;
+  if (queueType !== undefined) given.defaultQueueType ??= queueType;
   checkRestrictions(given, conf);
   for (const { from } of conf.values()) warnings.push(`${from} is not supported and has no effect`);
   return { given, warnings };

@@ -85,6 +85,8 @@ export type SettingName =
   | "stream"
   | "bucket"
   | "definitions"
+  | "defaultQueueType"
+  | "shovelHosts"
   | "profile"
   | "names"
   | "autoCreate"
@@ -466,7 +468,20 @@ export const SETTINGS: Readonly<Record<SettingName, Setting>> = {
     env: "AMQP_DEFINITIONS",
     flag: "--definitions",
     value: "FILE",
-    about: "RabbitMQ definitions file to import at each start, before the ports open",
+    about: "RabbitMQ definitions file, or folder of them, to import at each start, before the ports open",
+  },
+  defaultQueueType: {
+    env: "AMQP_DEFAULT_QUEUE_TYPE",
+    flag: "--default-queue-type",
+    value: "TYPE",
+    about: "classic, quorum or stream, for virtual hosts that name none",
+  },
+  shovelHosts: {
+    env: "AMQP_SHOVEL_HOSTS",
+    flag: "--shovel-hosts",
+    value: "LIST",
+    fallback: "*",
+    about: "each HOST or HOST:PORT that shovels may connect to, or none",
   },
   profile: {
     env: "AMQP_PROFILE",

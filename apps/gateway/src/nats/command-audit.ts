@@ -7,7 +7,7 @@ import type { Command } from "commander";
 import type { Logger } from "../telemetry/log.ts";
 import type { NatsConnections } from "./nats.ts";
 
-const CHANGES = ["set", "delete", "grant", "revoke", "purge", "move", "repair", "import"];
+const CHANGES = ["set", "delete", "grant", "revoke", "purge", "move", "repair", "import", "restart"];
 /** Passwords and NATS credentials are not among them. */
 const LOGGED_OPTIONS = [
   ...["vhost", "tags", "configure", "write", "read", "operator", "servicebus", "deadLetters", "to", "exchange", "key"],
@@ -19,10 +19,13 @@ const subjectOf = (bucket: string): string => `_AMQP.${bucket}.$audit`;
 /** The fields of the command's audit line; undefined if it changes nothing. */
 export function describeCommand(command: Command): object | undefined {
   const options = command.opts();
-  if (!CHANGES.includes(command.name()) || options.dryRun === true) return undefined;
+  const isChange = command.name() === "migrate" ? options.run === true : CHANGES.includes(command.name());
+  if (!isChange || options.dryRun === true) return undefined;
+  // These arguments are URIs with passwords, or contain them.
+  const shown = command.args.filter((_, at) => !/^(url|shovel)$/.test(command.registeredArguments[at]?.name() ?? ""));
   return {
     user: `${systemUser()}@${hostname()}`,
-    object: [command.parent?.name(), command.name(), ...command.args].join(" "),
+    object: [command.parent?.name(), command.name(), ...shown].join(" "),
     request: Object.fromEntries(LOGGED_OPTIONS.map((name) => [name, options[name]])),
   };
 }

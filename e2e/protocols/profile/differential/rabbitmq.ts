@@ -17,7 +17,7 @@ export function missingRabbitMq(): string | undefined {
 }
 
 /** Resolves to its URL. With a port, it also serves its management API there. `releaseAll` ends it. */
-export async function startRabbitMq(managementPort?: number): Promise<string> {
+export async function startRabbitMq(managementPort?: number, plugins: readonly string[] = []): Promise<string> {
   const folder = temporaryFolder("rabbitmq");
   const [port, distribution, epmd] = await freePorts(3);
   writeFileSync(
@@ -25,7 +25,8 @@ export async function startRabbitMq(managementPort?: number): Promise<string> {
     `listeners.tcp.default = 127.0.0.1:${port}\ndistribution.listener.interface = 127.0.0.1\n` +
       (managementPort === undefined ? "" : `management.tcp.ip = 127.0.0.1\nmanagement.tcp.port = ${managementPort}\n`),
   );
-  if (managementPort !== undefined) writeFileSync(join(folder, "plugins"), "[rabbitmq_management].\n");
+  if (managementPort !== undefined)
+    writeFileSync(join(folder, "plugins"), `[${["rabbitmq_management", ...plugins]}].\n`);
   const env = {
     PATH: `${PREFIX}/bin:${process.env.PATH}`,
     HOME: folder,

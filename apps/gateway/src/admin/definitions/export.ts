@@ -4,6 +4,8 @@
  */
 
 import { type JsonObject, type Management, queuePolicy } from "@amqp/broker/internal";
+import { describeShovel, storedShovels } from "../../shovels/store.ts";
+import { fromVhostLimits } from "../limits.ts";
 import { listedBindings } from "./bindings.ts";
 import type { BindingDefinition, ExchangeDefinition, PolicyDefinition, QueueDefinition } from "./format.ts";
 import { fromMetadata } from "./settings.ts";
@@ -21,12 +23,23 @@ export interface Exported {
 /** The prefix of names that only the broker may assign. */
 const RESERVED_PREFIX = "amq.";
 
-export async function exportDefinitions(vhost: string, management: Management): Promise<Exported> {
+/** `root` is the virtual host `/`, which stores the shovels. Their passwords are masked. */
+export async function exportDefinitions(vhost: string, management: Management, root: Management): Promise<Exported> {
   const { settings } = management;
   const policies: PolicyDefinition[] = settings?.policies.map((policy) => ({ vhost, ...policy })) ?? [];
-  const parameters =
-    settings?.operatorPolicies.map(({ name, ...value }) => ({ vhost, component: "operator_policy", name, value })) ??
-    [];
+  const limits = fromVhostLimits(settings?.metadata);
+  const parameters = [
+    ...(settings?.operatorPolicies ?? []).map(({ name, ...value }) => ({
+      vhost,
+      component: "operator_policy",
+      name,
+      value,
+    })),
+    ...(limits === undefined ? [] : [{ vhost, component: "vhost-limits", name: "limits", value: limits }]),
+    ...storedShovels(root)
+      .filter((shovel) => shovel.vhost === vhost)
+      .map(describeShovel),
+  ];
   const addPolicy = (name: string, applyTo: string, args: JsonObject): void => {
     if (Object.keys(args).length === 0) return;
     const definition = Object.fromEntries(Object.entries(args).map(([key, value]) => [key.replace(/^x-/, ""), value]));
@@ -38,7 +51,7 @@ export async function exportDefinitions(vhost: string, management: Management): 
   for (const queue of items) {
     const { name, durable, exclusive, autoDelete, arguments: args } = queue;
     if (!durable || exclusive || name.startsWith(RESERVED_PREFIX)) continue;
-    const type = settings?.metadata.defaultQueueType === "quorum" ? { "x-queue-type": queue.type } : {};
+    const type = (settings?.metadata.defaultQueueType ?? "classic") !== "classic" ? { "x-queue-type": queue.type } : {};
     queues.push({ vhost, name, durable, auto_delete: autoDelete, arguments: { ...type, ...args } });
     addPolicy(
       name,

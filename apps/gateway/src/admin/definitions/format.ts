@@ -44,7 +44,17 @@ export interface PolicyDefinition {
   readonly priority: number;
 }
 
+export interface ParameterDefinition {
+  readonly component: string;
+  readonly vhost: string;
+  readonly name: string;
+  readonly value: unknown;
+}
+
 export interface Definitions {
+  /** Without the operator policies. */
+  readonly parameters: readonly ParameterDefinition[];
+  readonly global_parameters: readonly Pick<ParameterDefinition, "name" | "value">[];
   readonly exchanges: readonly ExchangeDefinition[];
   readonly queues: readonly QueueDefinition[];
   readonly bindings: readonly BindingDefinition[];
@@ -54,7 +64,7 @@ export interface Definitions {
   readonly users: readonly (JsonObject & { readonly name: string })[];
   readonly permissions: readonly (JsonObject & { readonly user: string; readonly vhost: string })[];
   readonly topic_permissions: readonly (JsonObject & { readonly user: string; readonly vhost: string })[];
-  /** The counts of items that this broker does not support, such as shovels. */
+  /** The counts of items that have no effect here. */
   readonly others: ReadonlyMap<string, number>;
 }
 
@@ -81,6 +91,7 @@ const METADATA_KEYS: ReadonlySet<string> = new Set([
   "metadata",
   "description",
   "default_queue_type",
+  "limits",
 ]);
 
 /**
@@ -92,12 +103,7 @@ export function parseDefinitions(text: string, vhost: string): Definitions {
   const json = parseSections(text);
   const file = json.value;
   const ignored = json.duplicates.map((duplicate) => `a repeated key (${duplicate})`);
-  if (
-    !isObject(file) ||
-    !["queues", "exchanges", "bindings", "policies", "vhosts", "users", "permissions", "topic_permissions"].some(
-      (part) => part in file,
-    )
-  ) {
+  if (!isObject(file) || ![...SECTIONS, "topic_permissions", "global_parameters"].some((part) => part in file)) {
     throw new BadDefinitions(["this is not a definitions file: it has no exchanges, queues or bindings"]);
   }
   const problems: string[] = [];
@@ -154,6 +160,13 @@ export function parseDefinitions(text: string, vhost: string): Definitions {
       user: item.text("user", ""),
       vhost: item.text("vhost", vhost),
     })),
+    parameters: items("parameters", (item) => ({
+      component: item.text("component"),
+      vhost: item.text("vhost", vhost),
+      name: item.text("name", ""),
+      value: item.fields.value,
+    })).filter((item) => !isOperatorPolicy(item)),
+    global_parameters: items("global_parameters", (item) => ({ name: item.text("name"), value: item.fields.value })),
     policies: items("policies", readPolicy),
     operatorPolicies: items(
       "operator policies",
@@ -171,14 +184,14 @@ export function parseDefinitions(text: string, vhost: string): Definitions {
   if (problems.length > 0) throw new BadDefinitions(problems);
   const others = countOthers(file, definitions);
   for (const key of ignored) others.set(key, (others.get(key) ?? 0) + 1);
-  const limited = definitions.vhosts.filter(({ limits }: JsonObject) => Object.keys(limits ?? {}).length > 0);
-  if (limited.length > 0) others.set("limits of vhosts", limited.length);
   // RabbitMQ also exports objects that it created or named itself, such as amq.rabbitmq.log and amq.gen-…. Its own import skips
   // such queues.
   const exchanges = definitions.exchanges.filter((exchange) => exchange.name !== "" && isNamedByClient(exchange));
   const queues = definitions.queues.filter(isNamedByClient);
+  // Every queue is bound to the default exchange by its name.
   const bindings = definitions.bindings.filter(
-    ({ destination: name, destination_type: type }) => type !== "queue" || isNamedByClient({ name }),
+    ({ source, destination: name, destination_type: type, routing_key: key }) =>
+      type !== "queue" || (isNamedByClient({ name }) && !(source === "" && key === name)),
   );
   const made = definitions.exchanges.length - exchanges.length;
   if (made > 0) others.set("exchanges that only RabbitMQ makes", made);
@@ -233,15 +246,7 @@ function countOthers(file: JsonObject, known: object): Map<string, number> {
   const others = new Map<string, number>();
   for (const [part, value] of Object.entries(file)) {
     if (part in known || METADATA_KEYS.has(part) || !Array.isArray(value)) continue;
-    for (const item of value as readonly unknown[]) {
-      const isClusterId =
-        part === "global_parameters" && isObject(item) && /cluster_(id|name|tags)$/.test(String(item.name));
-      if (isOperatorPolicy(item) || isClusterId) continue;
-      // Parameters belong to components such as shovels and federation.
-      const name =
-        part === "parameters" && isObject(item) ? `${String(item.component)} parameters` : part.replaceAll("_", " ");
-      others.set(name, (others.get(name) ?? 0) + 1);
-    }
+    if (value.length > 0) others.set(part.replaceAll("_", " "), value.length);
   }
   return others;
 }

@@ -12,10 +12,12 @@ import {
   type Users,
 } from "@amqp/broker/internal";
 import { lackOfRoom, type NamespaceLimits } from "../../http/management/quota.ts";
+import { fromVhostLimits } from "../limits.ts";
 import { planUsers } from "../users/definitions.ts";
 import type { BindingDefinition, Definitions, ExchangeDefinition, QueueDefinition } from "./format.ts";
+import { isFederationKey, planParameters } from "./parameters.ts";
 import { type Applied, Policies } from "./policies.ts";
-import { metadataIn, planSettings, toStep } from "./settings.ts";
+import { metadataIn, planSettings, toStep, withInitialQueueType } from "./settings.ts";
 import type { Step } from "./step.ts";
 
 export interface Plan {
@@ -25,6 +27,8 @@ export interface Plan {
   readonly queues: readonly Step[];
   readonly bindings: readonly Step[];
   readonly users: readonly Step[];
+  /** A shovel starts at once, and would declare its queues without their arguments. */
+  readonly parameters: readonly Step[];
   /** Why the import cannot run, one line each; empty if it can. */
   readonly problems: readonly string[];
   /** Notes on items that behave differently here or are left out. */
@@ -37,6 +41,7 @@ const MAX_CONCURRENT_DECLARATIONS = 64;
 /**
  * @param manage opens a virtual host; undefined: there can be none of that name
  * @param createsVhosts under the RabbitMQ profile, the gateways will serve the file's virtual hosts
+ * @param hasShovels the gateways' mode of authentication allows shovels
  */
 export async function planImport(
   definitions: Definitions,
@@ -44,6 +49,7 @@ export async function planImport(
   createsVhosts = false,
   store?: Users,
   limits: NamespaceLimits = {},
+  hasShovels = true,
 ): Promise<Plan> {
   const problems: string[] = [];
   const steps: Record<"settings" | "exchanges" | "queues" | "bindings", Step[]> = {
@@ -74,38 +80,63 @@ export async function planImport(
         toStep(root, `vhost ${vhost}`, { part: "vhosts", add: vhost }, root.settings.vhosts.includes(vhost)),
       );
     const { settings } = management;
-    if (settings !== undefined) steps.settings.push(...planSettings(definitions, vhost, management, settings));
+    const own = metadataIn(definitions, vhost);
+    const merge = typeof own === "string" || !isLive ? own : withInitialQueueType(own, settings?.metadata, root);
+    if (settings !== undefined) steps.settings.push(...planSettings(definitions, vhost, management, settings, merge));
+    const metadata = typeof merge === "string" || !isLive ? {} : merge;
     const planned = await new VirtualHostPlan(management, policies, where).make(
       here(exchanges),
-      here(queues).map((queue) => (isLive ? withDefaultType(queue, definitions) : queue)),
+      here(queues).map((queue) => (isLive ? withDefaultType(queue, metadata.defaultQueueType) : queue)),
       here(bindings),
     );
     for (const kind of ["queues", "bindings"] as const) {
       const lack = lackOfRoom(management, limits, kind, planned[kind].filter(({ state }) => state === "new").length);
       if (lack !== undefined) problems.push(`vhost ${vhost}: ${lack}`);
     }
+    const { maxQueues = -1 } = { ...settings?.metadata, ...metadata };
+    const added = planned.queues.filter(({ state }) => state === "new").length;
+    if (maxQueues >= 0 && added > 0 && management.size.queues + added > maxQueues)
+      problems.push(`vhost ${vhost}: ${added} more queues would exceed its max-queues of ${maxQueues}`);
     steps.exchanges.push(...planned.exchanges);
     steps.queues.push(...planned.queues);
     steps.bindings.push(...planned.bindings);
   }
   const { steps: users, notes } = await planUsers(definitions, store);
-  for (const { name, state } of [...Object.values(steps).flat(), ...users])
+  const { steps: parameters, notes: leftOut } = planParameters(definitions, root, hasShovels);
+  for (const { name, state } of [...Object.values(steps).flat(), ...users, ...parameters])
     if (typeof state === "object") problems.push(`${name}: ${state.refused}`);
-  return { ...steps, users, problems, notes: [...notes, ...notesOn(definitions, vhosts, isLive)] };
+  for (const vhost of isLive ? [] : vhostsIn(definitions, true)) {
+    const metadata = metadataIn(definitions, vhost);
+    if (typeof metadata === "string") problems.push(`vhost ${vhost}: ${metadata}`);
+    else if (fromVhostLimits(metadata) !== undefined)
+      problems.push(`vhost ${vhost}: its limits need AMQP_PROFILE=rabbitmq: set it, or remove them from the file`);
+  }
+  return {
+    ...steps,
+    users,
+    parameters,
+    problems,
+    notes: [...notes, ...leftOut, ...notesOn(definitions, vhosts, isLive)],
+  };
+}
+
+/** In the order in which they run. */
+export function phasesOf(plan: Plan): readonly (readonly Step[])[] {
+  return [plan.settings, plan.exchanges, plan.queues, plan.bindings, plan.users, plan.parameters];
 }
 
 /** `isLive`: under the RabbitMQ profile, which also stores policies and virtual hosts. */
 export function vhostsIn(definitions: Definitions, isLive: boolean): readonly string[] {
-  const { exchanges, queues, bindings, policies, operatorPolicies, vhosts } = definitions;
-  const settings = isLive ? [...policies, ...operatorPolicies, ...vhosts.map(({ name }) => ({ vhost: name }))] : [];
+  const { exchanges, queues, bindings, policies, operatorPolicies, vhosts, parameters } = definitions;
+  const settings = isLive
+    ? [...policies, ...operatorPolicies, ...parameters, ...vhosts.map(({ name }) => ({ vhost: name }))]
+    : [];
   return [...new Set([...exchanges, ...queues, ...bindings, ...settings].map(({ vhost }) => vhost))];
 }
 
 /** The plan is made before the file's default queue type is stored. */
-function withDefaultType(queue: QueueDefinition, definitions: Definitions): QueueDefinition {
-  const metadata = metadataIn(definitions, queue.vhost);
-  const type =
-    queue.type || (typeof metadata === "object" && queue.durable && !queue.auto_delete && metadata.defaultQueueType);
+function withDefaultType(queue: QueueDefinition, defaultType: string | undefined): QueueDefinition {
+  const type = queue.type || (queue.durable && !queue.auto_delete && defaultType);
   return type ? { ...queue, arguments: { "x-queue-type": type, ...queue.arguments } } : queue;
 }
 
@@ -116,7 +147,7 @@ export async function runImport(
 ): Promise<readonly string[]> {
   const refused: string[] = [];
   let finished = 0;
-  for (const steps of [plan.settings, plan.exchanges, plan.queues, plan.bindings, plan.users]) {
+  for (const steps of phasesOf(plan)) {
     const missing = steps.filter(({ state }) => state === "new");
     await forEachConcurrently(missing, MAX_CONCURRENT_DECLARATIONS, async (step) => {
       const refusal = await step.run();
@@ -206,6 +237,8 @@ class VirtualHostPlan {
               refused:
                 "exchange-to-exchange bindings are not implemented; bind the queue to each exchange, or set AMQP_PROFILE=rabbitmq",
             };
+          if (source === "")
+            return { refused: "the default exchange reaches a queue only by its name: remove the binding" };
           if (type === undefined) return { refused: `there is no exchange ${source}, here or in the file` };
           if (!(to === "queue" ? names : types).has(destination))
             return { refused: `there is no ${to} ${destination}, here or in the file` };
@@ -239,16 +272,14 @@ function notesOn(definitions: Definitions, vhosts: readonly string[], isLive: bo
   const { others, policies, operatorPolicies } = definitions;
   const notes = [...others].map(([what, count]) => `left out: ${what} (${count})`);
   for (const { name, definition } of [...policies, ...operatorPolicies]) {
-    const unused = Object.keys(definition).filter(
-      (key) => isPlacementKey(key) || (!isLive && key.startsWith("federation")),
-    );
+    const unused = Object.keys(definition).filter((key) => isPlacementKey(key) || isFederationKey(key));
     if (unused.length > 0) notes.push(`without effect: ${unused.join(", ")} of policy ${name}`);
   }
   if (isLive) return notes;
   if (operatorPolicies.length > 0) notes.push(`left out: operator_policy parameters (${operatorPolicies.length})`);
   for (const { name } of definitions.vhosts) {
     const metadata = metadataIn(definitions, name);
-    if (typeof metadata === "string" || metadata.defaultQueueType === "quorum")
+    if (typeof metadata === "object" && (metadata.defaultQueueType ?? "classic") !== "classic")
       notes.push(`left out: the default queue type of vhost ${name}, which needs AMQP_PROFILE=rabbitmq`);
     if (name !== "/" && !vhosts.includes(name)) notes.push(`left out: the empty vhost ${name}`);
   }

@@ -3,7 +3,7 @@ import type { RunningBroker } from "@amqp/broker";
 import type { Management } from "@amqp/broker/internal";
 import { BootError } from "../../boot-error.ts";
 import { jsonContent } from "../../config/encoding.ts";
-import { type NamedFile, readNamedFile } from "../../config/named-file.ts";
+import { jsonFilesOf, type NamedFile, readNamedFile } from "../../config/named-file.ts";
 import type { NamespaceLimits } from "../../http/management/quota.ts";
 import type { Logger } from "../../telemetry/log.ts";
 import { BadDefinitions, type Definitions, parseDefinitions } from "./format.ts";
@@ -18,12 +18,26 @@ export async function readDefinitionsFile(file: NamedFile): Promise<Definitions>
   }
 }
 
-/** Creates everything in the file that is missing, or nothing if any item is refused. @throws BootError */
+/** Loads a file, or each file of a folder in turn. @throws BootError */
 export async function loadDefinitions(
+  source: NamedFile,
+  broker: RunningBroker,
+  log: Logger,
+  limits: NamespaceLimits,
+  hasShovels: boolean,
+): Promise<void> {
+  const files = jsonFilesOf(source);
+  if (files.length === 0) throw refused(source, ["the folder has no .json file"]);
+  for (const file of files) await loadFile(file, broker, log, limits, hasShovels);
+}
+
+/** Creates everything in the file that is missing, or nothing if any item is refused. @throws BootError */
+async function loadFile(
   file: NamedFile,
   broker: RunningBroker,
   log: Logger,
   limits: NamespaceLimits,
+  hasShovels: boolean,
 ): Promise<void> {
   const definitions = await readDefinitionsFile(file);
   const opened: Management[] = [];
@@ -39,7 +53,7 @@ export async function loadDefinitions(
     const missing = vhostsIn(definitions, true).filter((name) => !present.includes(name));
     const created = root?.settings === undefined ? [] : missing;
     for (const add of created) await root?.changeSettings({ part: "vhosts", add });
-    const plan = await planImport(definitions, manage, false, broker.users, limits);
+    const plan = await planImport(definitions, manage, false, broker.users, limits, hasShovels);
     if (plan.problems.length > 0) {
       for (const remove of created) await root?.changeSettings({ part: "vhosts", remove });
       throw refused(file, plan.problems);

@@ -5,6 +5,7 @@
 import { isPlacementKey, type JsonObject } from "@amqp/broker/internal";
 import { matchNames } from "../../patterns.ts";
 import type { PolicyDefinition } from "./format.ts";
+import { isFederationKey } from "./parameters.ts";
 
 /** The arguments that a policy gives a queue or an exchange. */
 export interface Applied {
@@ -74,7 +75,7 @@ export class Policies {
     if (policy === undefined) return { arguments: {} };
     const applied: Record<string, unknown> = {};
     for (const [key, value] of Object.entries(policy.definition)) {
-      if (isPlacementKey(key) || EXCHANGE_KEYS.has(key)) continue;
+      if (isPlacementKey(key) || isFederationKey(key) || EXCHANGE_KEYS.has(key)) continue;
       const own = declared[`x-${key}`];
       // A declared argument takes precedence over a policy.
       if (own === undefined) applied[`x-${key}`] = value;

@@ -1,8 +1,9 @@
 /** The policies and virtual hosts of a definitions file, as changes to the settings of the RabbitMQ profile. */
 import { isDeepStrictEqual } from "node:util";
 import { checkSettingsChange, type JsonObject, type Management, type SettingsChange } from "@amqp/broker/internal";
+import { fromVhostLimits, toVhostLimits } from "../limits.ts";
 import type { Definitions } from "./format.ts";
-import type { Step } from "./step.ts";
+import { refusedStep, type Step } from "./step.ts";
 
 type Settings = NonNullable<Management["settings"]>;
 type Metadata = Settings["metadata"];
@@ -11,8 +12,8 @@ type Metadata = Settings["metadata"];
 export function toMetadata(vhost: JsonObject): Metadata | string {
   const { description, tags, default_queue_type: type }: JsonObject = { ...(vhost.metadata as object), ...vhost };
   // RabbitMQ exports an unset type as the string "undefined".
-  const isSet = type === "classic" || type === "quorum";
-  if (!isSet && type && type !== "undefined") return "default_queue_type must be classic or quorum";
+  const isSet = type === "classic" || type === "quorum" || type === "stream";
+  if (!isSet && type && type !== "undefined") return "default_queue_type must be classic, quorum or stream";
   const tagList = typeof tags === "string" ? tags.split(",").filter((tag) => tag !== "") : tags;
   return {
     ...(typeof description === "string" && { description }),
@@ -29,8 +30,19 @@ export function fromMetadata(metadata: Metadata | undefined): JsonObject {
 }
 
 /** The file's metadata of a virtual host, or their fault. */
-export function metadataIn({ vhosts }: Definitions, vhost: string): Metadata | string {
-  return toMetadata(vhosts.find(({ name }) => name === vhost) ?? {});
+export function metadataIn({ vhosts, parameters }: Definitions, vhost: string): Metadata | string {
+  const fields: JsonObject = vhosts.find(({ name }) => name === vhost) ?? {};
+  const limits = parameters.filter((each) => each.component === "vhost-limits" && each.vhost === vhost);
+  const parts = [toMetadata(fields), ...[fields.limits, ...limits.map(({ value }) => value)].map(toVhostLimits)];
+  return parts.find((part) => typeof part === "string") ?? Object.assign({}, ...parts);
+}
+
+/** Gives a virtual host without a default queue type that of the gateways' settings. `root` is the virtual host `/`. */
+export function withInitialQueueType(merge: Metadata, present: Metadata | undefined, root: Management): Metadata {
+  const initial = root.settings?.metadata.initialQueueType;
+  return initial === undefined || present?.defaultQueueType !== undefined
+    ? merge
+    : { defaultQueueType: initial, ...merge };
 }
 
 export function planSettings(
@@ -38,23 +50,23 @@ export function planSettings(
   vhost: string,
   management: Management,
   settings: Settings,
+  merge: Metadata | string,
 ): Step[] {
   const steps = (["policies", "operatorPolicies"] as const).flatMap((part) =>
     definitions[part].flatMap(({ vhost: own, ...put }) => {
       if (own !== vhost) return [];
       const isPresent = settings[part].some((policy) => isDeepStrictEqual(policy, put));
       const name = `${part === "policies" ? "policy" : "operator policy"} ${put.name} in vhost ${vhost}`;
-      return { ...toStep(management, name, { part, put }, isPresent), details: `, ${JSON.stringify(put.definition)}` };
+      return {
+        ...toStep(management, name, { part, put, acceptsFederationKeys: true }, isPresent),
+        details: `, ${JSON.stringify(put.definition)}`,
+      };
     }),
   );
-  const merge = metadataIn(definitions, vhost);
   const name = `properties of vhost ${vhost}`;
-  if (typeof merge === "string")
-    return [...steps, { name, details: "", state: { refused: merge }, run: async () => undefined }];
-  const isPresent = isDeepStrictEqual(
-    fromMetadata({ ...settings.metadata, ...merge }),
-    fromMetadata(settings.metadata),
-  );
+  if (typeof merge === "string") return [...steps, refusedStep(name, merge)];
+  const shown = (metadata: Metadata): unknown => [fromMetadata(metadata), fromVhostLimits(metadata)];
+  const isPresent = isDeepStrictEqual(shown({ ...settings.metadata, ...merge }), shown(settings.metadata));
   return isPresent ? steps : [...steps, toStep(management, name, { part: "metadata", merge }, false)];
 }
 

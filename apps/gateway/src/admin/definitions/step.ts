@@ -12,3 +12,7 @@ export interface Step {
   readonly audit?: object;
   run(): Promise<Pick<Refusal, "text"> | undefined>;
 }
+
+export function refusedStep(name: string, refused: string): Step {
+  return { name, details: "", state: { refused }, run: async () => undefined };
+}

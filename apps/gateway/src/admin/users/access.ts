@@ -7,7 +7,10 @@ const MONITORING_TAGS = ["monitoring", "administrator"];
 const MANAGEMENT_TAGS = ["management", "policymaker", ...MONITORING_TAGS];
 
 /** Routes that reveal password hashes or permissions, and others that RabbitMQ reserves for administrators. */
-const SECRETS = /^GET (vhosts\/\*$|operator-policies\/\*\/\*|users|(vhosts\/\*\/)?(topic-)?permissions|definitions)/;
+const SECRETS =
+  /^GET (vhosts\/\*$|operator-policies\/\*\/\*|users|(vhosts\/\*\/)?(topic-)?permissions|user-limits|definitions)/;
+/** Shovels and other parameters. Their handlers check the access to the virtual host. */
+const POLICYMAKER = /^(\w+ (parameters|shovels)|GET global-parameters)/;
 /** Routes that run with the user's own permissions, whatever its tags. */
 const OWN_RIGHTS =
   /^(PUT|POST|DELETE) (queues|exchanges|bindings|connections)\/|^GET queues\/\*\/\*\/(?!bindings$|history$)/;
@@ -27,9 +30,14 @@ export function authorize(session: Session, route: string, [vhost = ""]: readonl
   const has = (tag: string): boolean => record.tags.includes(tag);
   if (!MANAGEMENT_TAGS.some(has))
     throw new Failure(401, "not_authorised", "Not management user: the tag management is missing");
-  if (route === "DELETE connections/*" && has("administrator")) return session.unrestricted;
+  if (route.startsWith("DELETE connections/") && has("administrator")) return session.unrestricted;
   if (OWN_RIGHTS.test(route)) return session;
   if (has("administrator") || route === "GET feature-flags") return session.unrestricted;
+  if (route.startsWith("GET shovels") && has("monitoring")) return session.unrestricted;
+  if (POLICYMAKER.test(route)) {
+    if (has("policymaker")) return session;
+    throw new Failure(403, "not_authorised", "this needs the tag policymaker");
+  }
   if (route.startsWith("GET nodes") && !has("monitoring"))
     throw new Failure(403, "not_authorised", "this needs the tag monitoring");
   if (route.startsWith("GET ") && !SECRETS.test(route) && route !== "GET policies/*/*")

@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { InvalidUser, readUser, type TopicPermission, type User, type UserPermission } from "@amqp/broker";
 import {
+  algorithmOf,
   describeUser,
   matchesPassword,
   permissionIn,
@@ -11,6 +12,7 @@ import {
 } from "@amqp/broker/internal";
 import type { Definitions } from "../definitions/format.ts";
 import type { Step } from "../definitions/step.ts";
+import { withUserLimits } from "../limits.ts";
 
 export interface UsersPlan {
   readonly steps: readonly Step[];
@@ -38,7 +40,7 @@ export async function planUsers(definitions: Definitions, store: Users | undefin
   ])) {
     const existing = stored.get(name);
     if (existing?.isConfigured) {
-      notes.push(`left out: user ${name} and its permissions, because the gateway's settings define it`);
+      notes.push(`left out: user ${name} with its permissions and limits, because the gateway's settings define it`);
       continue;
     }
     const update = (current: User | undefined): User => imported(definitions, name, current);
@@ -53,28 +55,36 @@ export async function planUsers(definitions: Definitions, store: Users | undefin
       store.check?.(user, existing);
       const audit = { tags: user.tags, permissions: user.permissions, topicPermissions: user.topicPermissions };
       steps.push({ ...step, audit, state: isDeepStrictEqual(user, existing) ? "present" : "new" });
-      if (user.passwordHash === "") notes.push(`user ${name} has no password and cannot log in`);
+      if (user.passwordHash === "") notes.push(`user ${name} has no usable password and cannot log in`);
       if (name === "guest" && matchesPassword(user.passwordHash, "guest"))
         notes.push("user guest has the default password, and can log in from any address that reaches the port");
     } catch (error) {
       steps.push({ ...step, state: { refused: reasonOf(error) } });
     }
   }
-  for (const { name, limits } of users)
-    if (Object.keys(limits ?? {}).length > 0) notes.push(`left out: the limits of user ${name}`);
   return { steps, notes };
 }
 
 /** @throws InvalidUser */
 function imported(definitions: Definitions, name: string, existing: User | undefined): User {
   const fields = definitions.users.findLast((user) => user.name === name);
-  let user = fields === undefined ? existing : readUser(name, fields, existing);
+  let user =
+    fields === undefined ? existing : withUserLimits(readUser(name, withUsableHash(fields), existing), fields.limits);
   if (user === undefined) throw new InvalidUser("the file has permissions for this user, which does not exist");
   for (const permission of definitions.permissions)
     if (permission.user === name) user = withPermission(user, permission.vhost, permission);
   for (const topic of definitions.topic_permissions)
     if (topic.user === name) user = withTopicPermission(user, topic.vhost, topic);
   return user;
+}
+
+/** RabbitMQ imports a hash that no password can match, and its user cannot log in. */
+function withUsableHash(fields: Definitions["users"][number]): Definitions["users"][number] {
+  const { password_hash: hash, hashing_algorithm: named } = fields;
+  if (typeof hash !== "string" || fields.password) return fields;
+  const algorithm = algorithmOf(hash);
+  const isUsable = algorithm !== undefined && (!named || String(named).toLowerCase().endsWith(algorithm));
+  return isUsable ? fields : { ...fields, password_hash: "" };
 }
 
 function reasonOf(error: unknown): string {

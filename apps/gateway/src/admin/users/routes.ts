@@ -31,6 +31,16 @@ const CREATED: Answer = { status: 201 };
 
 export const USER_ROUTES: Readonly<Record<string, (request: UsersRequest, api: UsersApi) => Promise<Answer>>> = {
   "GET users": async ({ query }, api) => ok(await toList((await all(api)).map(describeUser), query)),
+  "GET users/without-permissions": async (_, api) =>
+    ok((await all(api)).filter(({ permissions }) => permissions.length === 0).map(describeUser)),
+  "POST users/bulk-delete": async ({ body: { users: names } }, api) => {
+    if (!Array.isArray(names) || !names.every((name) => typeof name === "string"))
+      throw badRequest("users must be a list of names");
+    const configured = (await all(api)).find(({ name, isConfigured }) => isConfigured && names.includes(name));
+    if (configured !== undefined) throw badRequest(`the gateway's settings define the user ${configured.name}`);
+    for (const name of names) await storeOf(api).change(name, () => undefined);
+    return NO_CONTENT;
+  },
   "GET users/*": async ({ names: [name = ""] }, { broker }) => ok(describeUser(found(await broker.users?.find(name)))),
   "PUT users/*": async ({ names: [name = ""], body }, api) => {
     const before = await storeOf(api).change(name, (existing) => readUser(name, body, existing));

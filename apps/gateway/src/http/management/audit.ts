@@ -23,6 +23,7 @@ const LOGGED_FIELDS = [
     "to_queue",
     "to_exchange",
     "routing_key",
+    "users",
   ],
 ];
 const MAX_FIELD_CHARS = 1_000;
@@ -41,6 +42,8 @@ export function describeChange(route: string, names: readonly string[], body: Bo
     object: path.replaceAll("*", () => encodeURIComponent(rest.shift() ?? "")),
     status: answer.status,
     ...(Object.keys(request).length > 0 && { request }),
+    // The value of a parameter can hold passwords; that of a limit is a number.
+    ...(typeof body.value === "number" && { value: body.value }),
     ...(("password" in body || "password_hash" in body) && { setsPassword: true }),
     ...(answer.status === 200 && /\/(move|discard|repair)$/.test(route) && { result: cut(answer.body) }),
   };

@@ -6,8 +6,10 @@ import { BadDefinitions, type Definitions, parseDefinitions } from "../../admin/
 import { planImport, runImport, vhostsIn } from "../../admin/definitions/import.ts";
 import { exportUsers } from "../../admin/users/definitions.ts";
 import type { UsersApi } from "../../admin/users/routes.ts";
+import { runsShovels } from "../../shovels/store.ts";
 import { type Answer, badRequest, Failure, NO_CONTENT, ok } from "./answer.ts";
 import type { Body } from "./body.ts";
+import { globalParameters } from "./parameters.ts";
 import type { About } from "./reports.ts";
 import type { Api, ApiRequest } from "./request.ts";
 import type { Session } from "./sessions.ts";
@@ -22,14 +24,19 @@ export async function writeDefinitions(
   vhost?: string,
 ): Promise<Answer> {
   const names = vhost === undefined ? await session.virtualHosts() : [vhost];
-  const all = await Promise.all(names.map(async (name) => exportDefinitions(name, await session.manage(name))));
+  const root = await session.root();
+  const all = await Promise.all(names.map(async (name) => exportDefinitions(name, await session.manage(name), root)));
   const items = <T extends { readonly vhost: string }>(lists: readonly (readonly T[])[]): readonly object[] =>
     lists.flat().map(({ vhost: own, ...item }) => (vhost === undefined ? { vhost: own, ...item } : item));
   return ok({
     product_name: "amqp-gateway",
     product_version: version,
     ...(vhost === undefined
-      ? { ...(await exportUsers(broker.users, names)), vhosts: all.flatMap(({ vhosts }) => vhosts) }
+      ? {
+          ...(await exportUsers(broker.users, names)),
+          vhosts: all.flatMap(({ vhosts }) => vhosts),
+          global_parameters: globalParameters(root),
+        }
       : {}),
     parameters: items(all.map(({ parameters }) => parameters)),
     policies: items(all.map(({ policies }) => policies)),
@@ -59,7 +66,7 @@ export async function readDefinitions(
       throw error;
     }
   };
-  const plan = await planImport(definitions, manage, false, broker.users, limits);
+  const plan = await planImport(definitions, manage, false, broker.users, limits, runsShovels(auth));
   if (plan.problems.length > 0) {
     for (const remove of created) await root.changeSettings({ part: "vhosts", remove });
     throw badRequest(`nothing was imported: ${plan.problems.join("; ")}`);

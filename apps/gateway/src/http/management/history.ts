@@ -79,6 +79,19 @@ export class QueueHistory {
     return samples.map((sample) => (sample.time < start ? { ...sample, time: start } : sample));
   }
 
+  /** RabbitMQ's `messages_details`. It has a rate from the second sample on, and the samples of the last `lengths_age` seconds. */
+  depth(name: string, query?: URLSearchParams): Readonly<Record<string, unknown>> {
+    const samples = this.#series.get(name)?.samples ?? [];
+    const [before, last] = [samples.at(-2), samples.at(-1)];
+    const total = ({ ready, unacked }: Sample): number => ready + unacked;
+    const rate =
+      before && last && Math.round(((total(last) - total(before)) * 100_000) / (last.time - before.time)) / 100;
+    const ageMs = Number(query?.get("lengths_age")) * 1000;
+    const recent = ageMs > 0 ? samples.filter(({ time }) => time >= Date.now() - ageMs) : undefined;
+    const listed = recent?.map((sample) => ({ sample: total(sample), timestamp: sample.time })).reverse();
+    return { messages_details: { rate, samples: listed } };
+  }
+
   /** RabbitMQ's `message_stats`; undefined until there are two samples. */
   stats(name: string): Readonly<Record<string, unknown>> | undefined {
     const series = this.#series.get(name);

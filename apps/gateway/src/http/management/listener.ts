@@ -14,6 +14,7 @@ import { CertificateWatch, readCertificate } from "../../boot/certificate/certif
 import type { Ports } from "../../boot/ports.ts";
 import type { AuthConfig } from "../../config/auth-config.ts";
 import type { ManagementConfig } from "../../config/management.ts";
+import type { TlsConfig } from "../../config/tls-config.ts";
 import { isLoopback } from "../../config/values.ts";
 import { refuseListen } from "../../listen-error.ts";
 import type { Logger } from "../../telemetry/log.ts";
@@ -87,17 +88,19 @@ export class ManagementListener {
     log: Logger,
     ports: Pick<Ports, "port" | "tlsPort">,
     limits: NamespaceLimits,
+    amqpTls?: TlsConfig,
   ): Promise<ManagementListener> {
     const listeners: Listener[] = [];
     if (ports.port !== undefined) listeners.push({ protocol: "amqp", port: ports.port });
-    if (ports.tlsPort !== undefined) listeners.push({ protocol: "amqp/ssl", port: ports.tlsPort });
+    if (ports.tlsPort !== undefined)
+      listeners.push({ protocol: "amqp/ssl", port: ports.tlsPort, certificate: amqpTls?.cert });
     const listener = new ManagementListener(config, auth, broker, log, listeners, limits);
     const { tls } = config;
     try {
       if (config.isTlsOnly !== true) await listener.#listen(config.port, listeners);
       if (tls !== undefined) {
         const certificate = await readCertificate(tls);
-        const port = await listener.#listen(tls.port, listeners, certificate);
+        const port = await listener.#listen(tls.port, listeners, certificate, tls);
         listener.#certificate = await CertificateWatch.start(tls, certificate, log, (renewed) => port.renew(renewed));
       }
     } catch (error) {
@@ -120,7 +123,7 @@ export class ManagementListener {
   }
 
   /** @throws BootError */
-  async #listen(port: number, listeners: Listener[], tls?: TlsOptions): Promise<HttpPort> {
+  async #listen(port: number, listeners: Listener[], tls?: TlsOptions, files?: TlsConfig): Promise<HttpPort> {
     const host = this.#host;
     const [protocol, field, setting] = tls
       ? (["https", "managementTlsPort", "AMQP_MANAGEMENT_TLS_PORT"] as const)
@@ -131,7 +134,7 @@ export class ManagementListener {
       refuseListen(error, { host, port, hostSetting: "AMQP_MANAGEMENT_HOST", another });
     });
     this.#ports.push(opened);
-    listeners.push({ protocol, port: opened.number });
+    listeners.push({ protocol, port: opened.number, certificate: files?.cert });
     const shown = host.includes(":") ? `[${host}]` : host;
     this.#log.info({ [field]: opened.number }, `serving the management API on ${protocol}://${shown}:${opened.number}`);
     return opened;
@@ -208,7 +211,8 @@ export class ManagementListener {
       let answer: Answer;
       try {
         const session = authorize(login, route, names);
-        const asked = { session, names, query, peer, signal: ended.signal, progress, audit };
+        const reason = headers["x-reason"]?.toString();
+        const asked = { session, names, query, reason, peer, signal: ended.signal, progress, audit };
         if (!route.startsWith("GET ")) {
           if (this.#api.isReadOnly) throw new Failure(403, "read_only", READ_ONLY);
           await admit(route, asked, this.#api);
@@ -267,7 +271,7 @@ function respond(response: ServerResponse, method: string, { status, body, heade
   if (response.headersSent) return void response.end(`${text}\n`);
   response.writeHead(status, {
     ...COMMON_HEADERS,
-    ...(status === 401 ? { "www-authenticate": 'Basic realm="amqp management"' } : {}),
+    ...(status === 401 ? { "www-authenticate": 'Basic realm="RabbitMQ Management"' } : {}),
     ...(body === undefined ? {} : { "content-type": "application/json" }),
     ...(status === 204 ? {} : { "content-length": Buffer.byteLength(text) }),
     ...headers,

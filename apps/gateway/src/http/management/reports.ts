@@ -15,9 +15,11 @@ import {
 import { listedBindings } from "../../admin/definitions/bindings.ts";
 import { fromMetadata } from "../../admin/definitions/settings.ts";
 import { maySeeUser } from "../../admin/users/access.ts";
+import type { NamedFile } from "../../config/named-file.ts";
 import { notFound } from "./answer.ts";
 import type { QueueHistory } from "./history.ts";
 import type { Costly } from "./lists.ts";
+import { leaderOf, nodeNamesOf, ownNode, resourcesOf } from "./nodes.ts";
 import type { Rates } from "./rates.ts";
 import type { Sampler } from "./sampler.ts";
 import type { Session } from "./sessions.ts";
@@ -52,29 +54,47 @@ export async function ofEach(
 /** An unknown count is NaN, and so is every total that includes it. JSON has `null` for both. */
 const ALLOW_UNCOUNTED = { allowUncounted: true } as const;
 
-export function listQueues(session: Session, sampler: Sampler, vhost?: string): Promise<readonly Item[]> {
+export function listQueues(
+  session: Session,
+  sampler: Sampler,
+  vhost?: string,
+  query?: URLSearchParams,
+): Promise<readonly Item[]> {
   return ofEach(session, vhost, async (management, name) => {
-    const { items } = await management.queues(ALLOW_UNCOUNTED);
+    const [{ items }, node] = await Promise.all([management.queues(ALLOW_UNCOUNTED), leaderOf(session, name)]);
     const history = await sampler.of(session, name);
     history.recordAll(items);
-    return items.map((queue) => toQueue(queue, name, history));
+    return items.map((queue) => ({ ...toQueue(queue, name, history), node, ...history.depth(queue.name, query) }));
   });
 }
 
-export async function showQueue(session: Session, sampler: Sampler, vhost: string, name: string): Promise<Item> {
+export async function showQueue(
+  session: Session,
+  sampler: Sampler,
+  vhost: string,
+  name: string,
+  query?: URLSearchParams,
+): Promise<Item> {
   const management = await session.manage(vhost);
   const queue = await management.queue(name);
-  if (queue === undefined) throw notFound(`there is no queue ${JSON.stringify(name)} in ${vhost}`);
+  if (queue === undefined) throw missing(management, "queue", name, vhost);
   const { oldest } = queue;
   const history = await sampler.of(session, vhost);
   history.record(queue);
   const consumers = (await listConsumers(session, vhost)).filter((each) => (each.queue as Item).name === name);
   return {
     ...toQueue(queue, vhost, history),
+    ...history.depth(name, query),
+    node: await leaderOf(session, vhost),
     // Seconds, as RabbitMQ has it.
     head_message_timestamp: oldest === undefined ? null : Math.floor(oldest / 1000),
     consumer_details: consumers,
   };
+}
+
+/** RabbitMQ's clients compare the reason with its own. */
+function missing({ settings }: Management, kind: string, name: string, vhost: string): Error {
+  return notFound(settings === undefined ? `there is no ${kind} ${JSON.stringify(name)} in ${vhost}` : undefined);
 }
 
 function toQueue(queue: QueueItem, vhost: string, history: QueueHistory): Item {
@@ -158,7 +178,7 @@ export function listExchanges(session: Session, vhost?: string): Promise<readonl
 export async function showExchange(session: Session, vhost: string, name: string): Promise<Item> {
   const wanted = name === DEFAULT_EXCHANGE ? "" : name;
   const found = (await listExchanges(session, vhost)).find((exchange) => exchange.name === wanted);
-  if (found === undefined) throw notFound(`there is no exchange ${JSON.stringify(name)} in ${vhost}`);
+  if (found === undefined) throw missing(await session.manage(vhost), "exchange", name, vhost);
   return found;
 }
 
@@ -231,12 +251,9 @@ interface Connected {
 async function connectedTo(session: Session, management: Management, vhost: string): Promise<Connected> {
   const { inspector } = management;
   const [connections, gateways] = await Promise.all([inspector.connections(), inspector.gateways()]);
+  const nodeName = await nodeNamesOf(session, gateways.items, vhost);
   const nodes = new Map(gateways.items.map((gateway) => [gateway.id, nodeName(gateway)]));
   return { management, vhost, connections: connections.items.filter(({ user }) => maySeeUser(session, user)), nodes };
-}
-
-function nodeName({ host, pid }: Pick<GatewayReport, "host" | "pid">): string {
-  return `amqp-${pid}@${host}`;
 }
 
 function connectionName({ peer, gateway }: ConnectionReport, { nodes }: Connected): string {
@@ -246,6 +263,11 @@ function connectionName({ peer, gateway }: ConnectionReport, { nodes }: Connecte
 function peerOf({ peer }: ConnectionReport): Item {
   const colon = peer.lastIndexOf(":");
   return { peer_host: peer.slice(0, colon), peer_port: Number(peer.slice(colon + 1)) };
+}
+
+function localOf({ local }: ConnectionReport): Item {
+  const [, host, port] = /^(.*):(\d+)$/.exec(local ?? "") ?? [];
+  return host === undefined ? {} : { host, port: Number(port) };
 }
 
 export function listConnections(session: Session, vhost?: string): Promise<readonly Item[]> {
@@ -259,6 +281,11 @@ export function listConnections(session: Session, vhost?: string): Promise<reado
         user,
         node: connected.nodes.get(connection.gateway),
         ...peerOf(connection),
+        ...localOf(connection),
+        ssl: connection.isEncrypted,
+        ...(typeof clientProperties.connection_name === "string" && {
+          user_provided_name: clientProperties.connection_name,
+        }),
         protocol,
         state: "running",
         type: "network",
@@ -363,9 +390,11 @@ async function gateways(session: Session): Promise<readonly GatewayReport[]> {
   return (await Promise.all(all.map(([, { inspector }]) => inspector.gateways()))).flatMap(({ items }) => items);
 }
 
-export async function listNodes(session: Session): Promise<readonly Item[]> {
+export async function listNodes(session: Session, diskFree: number | undefined): Promise<readonly Item[]> {
   const nodes = new Map<string, Item>();
-  for (const gateway of await gateways(session)) {
+  const all = await gateways(session);
+  const nodeName = await nodeNamesOf(session, all);
+  for (const gateway of all) {
     const name = nodeName(gateway);
     const isLeader = gateway.leads || nodes.get(name)?.leads === true;
     nodes.set(name, {
@@ -375,6 +404,8 @@ export async function listNodes(session: Session): Promise<readonly Item[]> {
       os_pid: String(gateway.pid),
       uptime: Date.now() - gateway.startedAt,
       mem_used: gateway.memory,
+      ...resourcesOf(gateway, diskFree),
+      ...(nodes.get(name)?.disk_free_alarm === true && { disk_free_alarm: true }),
       partitions: [],
       leads: isLeader,
     });
@@ -386,7 +417,13 @@ export async function listVhosts(session: Session): Promise<readonly Item[]> {
   const names = await session.virtualHosts();
   const open = await ofEach(session, undefined, async (management, name) => {
     const { items } = await management.queues(ALLOW_UNCOUNTED);
-    return [{ name, tracing: false, ...fromMetadata(management.settings?.metadata), ...totalsOf(items) }];
+    const serving = (await management.inspector.gateways()).items;
+    const nodeName = await nodeNamesOf(session, serving, name);
+    const state = {
+      cluster_state: Object.fromEntries(serving.map((gateway) => [nodeName(gateway), "running"])),
+      message_stats: sumStats(serving),
+    };
+    return [{ name, tracing: false, ...fromMetadata(management.settings?.metadata), ...totalsOf(items), ...state }];
   });
   const byName = new Map(open.map((item) => [item.name, item]));
   return names.map((name) => byName.get(name) ?? { name, tracing: false, state: "unavailable" });
@@ -409,18 +446,23 @@ export interface Listener {
   /** As RabbitMQ calls it. */
   readonly protocol: "amqp" | "amqp/ssl" | "http" | "https";
   readonly port: number;
+  readonly certificate?: NamedFile | undefined;
 }
 
-export async function overview(session: Session, rates: Rates, { version, clusterName }: About): Promise<Item> {
+export async function overview(
+  session: Session,
+  rates: Rates,
+  { version, clusterName, listeners }: About,
+): Promise<Item> {
   const all = await opened(session, undefined);
   const managements = all.map(([, management]) => management);
   const [queues, reports] = await Promise.all([
     Promise.all(managements.map(async (management) => (await management.queues(ALLOW_UNCOUNTED)).items)),
     gateways(session),
   ]);
-  const counts: Record<string, number> = {};
-  for (const { traffic } of reports)
-    for (const [name, count] of Object.entries(toStats(traffic))) counts[name] = (counts[name] ?? 0) + count;
+  const counts = sumStats(reports);
+  const node = ownNode(await nodeNamesOf(session, reports));
+  const hasProfile = managements[0]?.settings !== undefined;
   const rising = rates.of(`${session.user}\0${all.map(([name]) => name).join("\0")}`, counts);
   const count = (of: "connections" | "channels" | "consumers"): number =>
     reports.reduce((sum, report) => sum + report[of], 0);
@@ -431,6 +473,15 @@ export async function overview(session: Session, rates: Rates, { version, cluste
     product_name: "amqp",
     product_version: version,
     cluster_name: clusterName,
+    node,
+    listeners: listeners.map(({ protocol, port }) => ({ node, protocol, port })),
+    contexts: listeners
+      .filter(({ protocol }) => protocol.startsWith("http"))
+      .map(({ port }) => ({ node, description: "RabbitMQ Management", path: "/", port: `${port}` })),
+    exchange_types: [...EXCHANGE_TYPES, ...(hasProfile ? PROFILE_EXCHANGE_TYPES : [])].map((name) => ({
+      name,
+      enabled: true,
+    })),
     disable_stats: false,
     rates_mode: "basic",
     message_stats: withRates(counts, rising),
@@ -448,6 +499,16 @@ export async function overview(session: Session, rates: Rates, { version, cluste
       .sort((a, b) => b.time - a.time)
       .slice(0, 50),
   };
+}
+
+const EXCHANGE_TYPES = ["direct", "fanout", "topic"];
+const PROFILE_EXCHANGE_TYPES = ["headers", "x-consistent-hash", "x-modulus-hash", "x-delayed-message"];
+
+function sumStats(reports: readonly GatewayReport[]): Record<string, number> {
+  const counts: Record<string, number> = {};
+  for (const { traffic } of reports)
+    for (const [name, count] of Object.entries(toStats(traffic))) counts[name] = (counts[name] ?? 0) + count;
+  return counts;
 }
 
 function withRates(counts: Readonly<Record<string, number>>, rates: Readonly<Record<string, number>>): Item {

@@ -16,6 +16,8 @@ export interface ApiRequest {
   readonly names: readonly string[];
   readonly query: URLSearchParams;
   readonly body: Body;
+  /** The header `X-Reason`. */
+  readonly reason?: string | undefined;
   /** The client's `address:port`. */
   readonly peer: string;
   /** Aborted when the client has left, or has been answered. */
@@ -29,7 +31,7 @@ export interface ApiRequest {
 export interface Api {
   readonly auth: AuthConfig["kind"];
   readonly isReadOnly: boolean;
-  readonly broker: Pick<RunningBroker, "problems" | "isAway" | "users" | "serviceBus" | "storage">;
+  readonly broker: Pick<RunningBroker, "problems" | "isAway" | "users" | "serviceBus" | "storage" | "streams">;
   readonly limits: NamespaceLimits;
   readonly about: About;
   readonly rates: Rates;

@@ -4,15 +4,19 @@
  * `*` stands for a name, percent-encoded as one part of the path: the virtual host `/` is `%2F`.
  */
 import { USER_ROUTES } from "../../admin/users/routes.ts";
+import { readFreeBytes } from "../free-storage.ts";
 import { badRequest, Failure, NO_CONTENT, notFound, ok } from "./answer.ts";
+import { checkCertificates } from "./certificates.ts";
 import { readDefinitions, writeDefinitions } from "./definitions.ts";
 import { DELAYED_ROUTES } from "./delayed.ts";
+import { LIMIT_ROUTES } from "./limits.ts";
 import { toItem, toList } from "./lists.ts";
 import { messageRoutes } from "./messages.ts";
 import * as operations from "./operations.ts";
 import { exchangeNamed } from "./operations.ts";
+import { clusterNameOf, PARAMETER_ROUTES } from "./parameters.ts";
 import * as reports from "./reports.ts";
-import type { ApiRequest, Handler } from "./request.ts";
+import type { Api, ApiRequest, Handler } from "./request.ts";
 import { SERVICE_BUS_ROUTES, serviceBusDenial } from "./servicebus.ts";
 import type { Session } from "./sessions.ts";
 import { SETTINGS_ROUTES } from "./settings.ts";
@@ -26,7 +30,7 @@ const list =
     ok(await toList(await lister(session, vhost), query));
 
 const listQueues: Handler = async ({ session, names: [vhost], query }, { sampler }) =>
-  ok(await toList(await reports.listQueues(session, sampler, vhost), query, reports.agesOf(session)));
+  ok(await toList(await reports.listQueues(session, sampler, vhost, query), query, reports.agesOf(session)));
 
 /** One of a list, by its name. */
 const one =
@@ -37,7 +41,26 @@ const one =
     return ok(toItem(found, query));
   };
 
-const nothing: Handler = () => ok([]);
+/** @throws Failure */
+function checkMayClose(session: Session, { auth }: Api, user: string): void {
+  if (session.record?.tags.includes("administrator") === false && user !== session.user)
+    throw new Failure(403, "not_authorised", "closing another user's connection needs the tag administrator");
+  // NATS has no permission for this, and RabbitMQ lets only administrators close other users' connections.
+  if (auth === "nats" && user !== session.user)
+    throw new Failure(
+      403,
+      "not_authorised",
+      `this is a connection of ${user}: log in as that user, or end its login in NATS`,
+    );
+}
+
+/** Tenants do not see the storage that they share. */
+const nodesOf =
+  ({ auth, broker }: Api): Lister =>
+  async (session) =>
+    reports.listNodes(session, auth === "jwt" || auth === "nats" ? undefined : await readFreeBytes(broker));
+
+const DEFAULT_CLOSE_REASON = "Closed via management plugin";
 
 const healthy: Handler = async (_, { broker }) => {
   const problems = await broker.problems();
@@ -78,28 +101,37 @@ const exchangeBindingsBetween = ({
 }: ApiRequest): Promise<readonly reports.Item[]> => reports.listBindings(session, vhost, { exchange, destination });
 
 const ROUTES: Readonly<Record<string, Handler>> = {
-  "GET overview": async ({ session, query }, { rates, about }) =>
-    ok(toItem(await reports.overview(session, rates, about), query)),
-  "GET cluster-name": (_, { about }) => ok({ name: about.clusterName }),
+  "GET overview": async ({ session, query }, { rates, about }) => {
+    const clusterName = await clusterNameOf(session, about.clusterName);
+    return ok(toItem(await reports.overview(session, rates, { ...about, clusterName }), query));
+  },
   "GET whoami": ({ session }) => ok({ name: session.user, tags: session.record?.tags ?? ["administrator"] }),
-  "GET nodes": list((session) => reports.listNodes(session)),
-  "GET nodes/*": one((session) => reports.listNodes(session)),
+  "GET nodes": (request, api) => list(nodesOf(api))(request, api),
+  "GET nodes/*": (request, api) => one(nodesOf(api))(request, api),
 
   "GET connections": list(reports.listConnections),
   "GET vhosts/*/connections": list(reports.listConnections),
   "GET connections/*": one(reports.listConnections),
-  "DELETE connections/*": async ({ session, names: [name = ""] }, { auth }) => {
+  "DELETE connections/*": async ({ session, names: [name = ""], reason }, api) => {
     const [{ inspector }, { id, user }] = await reports.findConnection(session, name);
-    if (session.record?.tags.includes("administrator") === false && user !== session.user)
-      throw new Failure(403, "not_authorised", "closing another user's connection needs the tag administrator");
-    // NATS has no permission for this, and RabbitMQ lets only administrators close other users' connections.
-    if (auth === "nats" && user !== session.user)
-      throw new Failure(
-        403,
-        "not_authorised",
-        `this is a connection of ${user}: log in as that user, or end its login in NATS`,
-      );
-    await inspector.closeConnection(id, "closed by an operator");
+    checkMayClose(session, api, user);
+    await inspector.closeConnection(id, reason || DEFAULT_CLOSE_REASON);
+    return NO_CONTENT;
+  },
+  "GET connections/username/*": async ({ session, names: [name], query }) =>
+    ok(
+      await toList(
+        (await reports.listConnections(session)).filter(({ user }) => user === name),
+        query,
+      ),
+    ),
+  "DELETE connections/username/*": async ({ session, names: [name = ""], reason }, api) => {
+    checkMayClose(session, api, name);
+    await reports.ofEach(session, undefined, async ({ inspector }) => {
+      for (const { id, user } of (await inspector.connections()).items)
+        if (user === name) await inspector.closeConnection(id, reason || DEFAULT_CLOSE_REASON);
+      return [];
+    });
     return NO_CONTENT;
   },
   "GET connections/*/channels": async ({ session, names: [name], query }) => {
@@ -120,7 +152,7 @@ const ROUTES: Readonly<Record<string, Handler>> = {
   "GET queues": listQueues,
   "GET queues/*": listQueues,
   "GET queues/*/*": async ({ session, names: [vhost = "", name = ""], query }, { sampler }) =>
-    ok(toItem(await reports.showQueue(session, sampler, vhost, name), query)),
+    ok(toItem(await reports.showQueue(session, sampler, vhost, name, query), query)),
   "PUT queues/*/*": async ({ session, names: [vhost = "", name = ""], body }, { limits }) =>
     operations.declareQueue(await session.manage(vhost), name, body, limits),
   "DELETE queues/*/*": async ({ session, names: [vhost = "", name = ""], query }) =>
@@ -225,9 +257,8 @@ const ROUTES: Readonly<Record<string, Handler>> = {
     });
   },
 
-  "GET parameters": nothing,
-  "GET global-parameters": nothing,
-  "GET vhost-limits": nothing,
+  ...PARAMETER_ROUTES,
+  ...LIMIT_ROUTES,
 
   "GET aliveness-test/*": async (request, api) => {
     await request.session.manage(request.names[0] ?? "");
@@ -237,6 +268,9 @@ const ROUTES: Readonly<Record<string, Handler>> = {
   "GET health/checks/alarms": healthy,
   "GET health/checks/local-alarms": healthy,
   "GET health/checks/virtual-hosts": healthy,
+  "GET health/checks/is-in-service": healthy,
+  "GET health/checks/ready-to-serve-clients": healthy,
+  "GET health/checks/certificate-expiration/*/*": checkCertificates,
   "GET health/checks/port-listener/*": listensOn,
   "GET health/checks/protocol-listener/*": speaks,
   "GET health/checks/node-is-quorum-critical": healthy,

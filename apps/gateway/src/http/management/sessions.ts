@@ -59,11 +59,15 @@ export class Session {
     return this.#login.virtualHosts();
   }
 
+  /** The virtual host `/`, whether or not a stored user may use it: it has the shovels, and knows every gateway. */
+  root(): Promise<Management> {
+    return (this.record === undefined ? this : this.unrestricted).manage("/");
+  }
+
   /** @throws Failure where the user may use none of that name */
   async manage(virtualHost: string): Promise<Management> {
     // A stored user may have no access to `/`, which lists the created virtual hosts.
-    const root =
-      virtualHost === "/" ? undefined : await (this.record === undefined ? this : this.unrestricted).manage("/");
+    const root = virtualHost === "/" ? undefined : await this.root();
     // It may have been deleted since this session opened it.
     if (root?.settings?.vhosts.includes(virtualHost) === true) this.#created.add(virtualHost);
     else if (this.#created.delete(virtualHost)) {

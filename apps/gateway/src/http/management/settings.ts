@@ -1,6 +1,7 @@
 /** The routes of the management API for policies, virtual hosts and feature flags. */
 import { limitIn, type Management, type PolicyKind, type SettingsChange } from "@amqp/broker/internal";
-import { toMetadata } from "../../admin/definitions/settings.ts";
+import { toMetadata, withInitialQueueType } from "../../admin/definitions/settings.ts";
+import { NO_VHOST_LIMITS } from "../../admin/limits.ts";
 import { grantCreator, revokeAll } from "../../admin/users/routes.ts";
 import { type Answer, badRequest, NO_CONTENT, notFound, ok, unlessRefused } from "./answer.ts";
 import { type Body, object, text } from "./body.ts";
@@ -72,6 +73,12 @@ export const SETTINGS_ROUTES: Readonly<Record<string, Handler>> = {
     return ok(names.map((name) => ({ name, state: "enabled", stability: "required", provided_by: "rabbit" })));
   },
 
+  "PUT feature-flags/*/enable": async ({ session, names: [name = ""] }) => {
+    if ((await session.manage("/")).settings === undefined || !FEATURE_FLAGS.includes(name))
+      throw badRequest(`there is no feature flag ${JSON.stringify(name)}`);
+    return NO_CONTENT;
+  },
+
   "PUT vhosts/*": async ({ session, names: [name = ""], body }, api) => {
     const root = await session.manage("/");
     const isNew = !["/", ...(await session.virtualHosts())].includes(name);
@@ -84,7 +91,8 @@ export const SETTINGS_ROUTES: Readonly<Record<string, Handler>> = {
       if (isNew) await change(root, { part: "vhosts", remove: name });
       throw error;
     });
-    await change(management, { part: "metadata", merge });
+    const present = isNew ? undefined : management.settings?.metadata;
+    await change(management, { part: "metadata", merge: withInitialQueueType(merge, present, root) });
     if (isNew) await grantCreator(api, session, name);
     return isNew ? CREATED : NO_CONTENT;
   },
@@ -123,5 +131,8 @@ async function empty(management: Management): Promise<void> {
   unlessRefused(await management.purgeDelayed());
   for (const part of ["policies", "operatorPolicies"] as const)
     for (const { name } of management.settings?.[part] ?? []) await change(management, { part, remove: name });
-  await change(management, { part: "metadata", merge: { description: "", tags: [], defaultQueueType: "classic" } });
+  await change(management, {
+    part: "metadata",
+    merge: { description: "", tags: [], defaultQueueType: "classic", ...NO_VHOST_LIMITS },
+  });
 }

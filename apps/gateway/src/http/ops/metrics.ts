@@ -12,6 +12,7 @@ import type {
   StreamStatus,
   TrafficCounts,
 } from "@amqp/broker";
+import { processResources } from "@amqp/broker/internal";
 import { readVersion } from "../../version.ts";
 import type { Metric, MetricValue, QueueCounts, Report } from "./report.ts";
 
@@ -105,9 +106,13 @@ function ready(reports: readonly Report[], isReady: boolean, prefix: string): re
 }
 
 /** Those of one process. */
-function toMetrics({ statistics, streams, virtualHosts, entities }: Report, prefix: string): readonly Metric[] {
+function toMetrics(
+  { statistics, streams, virtualHosts, entities, freeBytes }: Report,
+  prefix: string,
+): readonly Metric[] {
   return [
     ...ofConnections(statistics, prefix),
+    ...ofResources(statistics, freeBytes, prefix),
     ...ofTraffic(statistics.traffic, prefix),
     ...ofLatencies(statistics.latencies, prefix),
     ofBackground(statistics, prefix),
@@ -115,6 +120,31 @@ function toMetrics({ statistics, streams, virtualHosts, entities }: Report, pref
     ...ofStreams(streams, prefix),
     ...ofVirtualHosts(virtualHosts, prefix),
     ...ofEntities(entities, prefix),
+  ];
+}
+
+/** The further metrics that RabbitMQ's overview dashboard reads. */
+function ofResources(
+  { sockets, queueChurn }: BrokerStatistics,
+  freeBytes: number | undefined,
+  prefix: string,
+): readonly Metric[] {
+  const shared = [
+    gauge(
+      `${prefix}_resident_memory_limit_bytes`,
+      "Memory of the container or machine",
+      processResources().memoryLimit,
+    ),
+    ...(freeBytes === undefined
+      ? []
+      : [gauge(`${prefix}_disk_space_available_bytes`, "Room in the message stream", freeBytes)]),
+  ];
+  return [
+    ...shared.map((metric): Metric => ({ ...metric, aggregator: "first" })),
+    gauge(`${prefix}_process_open_tcp_sockets`, "Sockets of clients", sockets),
+    ...Object.entries(queueChurn ?? {}).map(([what, count]) =>
+      counter(`${prefix}_queues_${what}_total`, `Queues ${what}`, count),
+    ),
   ];
 }
 

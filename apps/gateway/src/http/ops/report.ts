@@ -1,6 +1,7 @@
 /** The health and statistics that a serving process reports. They are plain data, so a worker can send them to its parent. */
 import type { BrokerStatistics, EntityStatus, RunningBroker, StreamStatus, VirtualHostStatus } from "@amqp/broker";
 import type { Registry } from "prom-client";
+import { readFreeBytes } from "../free-storage.ts";
 
 /** A metric in the form in which prom-client hands it from process to process. */
 export interface Metric {
@@ -30,6 +31,8 @@ export interface Report {
   readonly virtualHosts: readonly VirtualHostCounts[];
   /** The Service Bus entities, likewise; only for the detail `queues`. */
   readonly entities: readonly EntityStatus[];
+  /** The bytes that the message stream can still take; absent if no limit is known. */
+  readonly freeBytes?: number | undefined;
   /** Of the process: memory, CPU time, lag of the event loop. */
   readonly process: readonly object[];
 }
@@ -78,14 +81,15 @@ export async function report(broker: RunningBroker, detail: Detail): Promise<Rep
   const problems = await broker.problems();
   const statistics = broker.statistics();
   if (detail === "problems") return { problems, statistics, streams: [], virtualHosts: [], entities: [], process: [] };
-  const [streams, led, entities, ofProcess] = await Promise.all([
+  const [streams, led, entities, ofProcess, freeBytes] = await Promise.all([
     broker.streams().catch(() => []),
     broker.led().catch(() => []),
     detail === "queues" ? broker.entities().catch(() => []) : [],
     processMetrics(),
+    readFreeBytes(broker),
   ]);
   const virtualHosts = led.map((status) => toCounts(status, detail));
-  return { problems, statistics, streams, virtualHosts, entities, process: ofProcess };
+  return { problems, statistics, streams, virtualHosts, entities, freeBytes, process: ofProcess };
 }
 
 function toCounts({ vhost, exchanges, queues }: VirtualHostStatus, detail: Detail): VirtualHostCounts {

@@ -1,0 +1,65 @@
+/** The parameters of a definitions file. One that would route messages is imported or refused; only an inert one is left out. */
+import { isDeepStrictEqual } from "node:util";
+import type { Management } from "@amqp/broker/internal";
+import { NEEDS_OWN_USERS, NEEDS_PROFILE, type Parameter, SHOVEL, toShovelParameter } from "../../shovels/store.ts";
+import { InvalidShovel } from "../../shovels/uri.ts";
+import type { Definitions, ParameterDefinition } from "./format.ts";
+import { toStep } from "./settings.ts";
+import { refusedStep, type Step } from "./step.ts";
+
+export const NO_FEDERATION = "federation is not available: use a shovel";
+/** They describe the broker that wrote the file. */
+const OWN_GLOBALS = ["internal_cluster_id", "cluster_tags"];
+
+export function isFederationKey(key: string): boolean {
+  return key === "federation-upstream" || key === "federation-upstream-set";
+}
+
+/** `root` is the virtual host `/`. */
+export function planParameters(
+  definitions: Definitions,
+  root: Management | undefined,
+  hasShovels: boolean,
+): { readonly steps: readonly Step[]; readonly notes: readonly string[] } {
+  const steps: Step[] = [];
+  const notes: string[] = [];
+  for (const parameter of definitions.parameters) {
+    const { component, vhost } = parameter;
+    const name = `${component} ${parameter.name} in vhost ${vhost}`;
+    if (component === SHOVEL)
+      steps.push(hasShovels ? planShovel(name, parameter, root) : refusedStep(name, NEEDS_OWN_USERS));
+    else if (component === "federation-upstream" && isUsed(parameter, definitions))
+      steps.push(refusedStep(name, NO_FEDERATION));
+    else if (component !== "vhost-limits") notes.push(`left out: ${name}, which nothing here uses`);
+  }
+  for (const { name, value = null } of definitions.global_parameters) {
+    if (OWN_GLOBALS.includes(name)) continue;
+    if (root?.settings !== undefined)
+      steps.push(toParameterStep(root, `global parameter ${name}`, { component: "", vhost: "", name, value }));
+    else if (name !== "cluster_name") notes.push(`left out: global parameter ${name}`);
+  }
+  return { steps, notes };
+}
+
+function planShovel(label: string, { vhost, name, value }: ParameterDefinition, root: Management | undefined): Step {
+  if (root?.settings === undefined) return refusedStep(label, NEEDS_PROFILE);
+  try {
+    return toParameterStep(root, label, toShovelParameter(root, vhost, name, value));
+  } catch (error) {
+    if (error instanceof InvalidShovel) return refusedStep(label, error.message);
+    throw error;
+  }
+}
+
+function toParameterStep(root: Management, name: string, set: Parameter): Step {
+  const isPresent = root.settings?.parameters?.some((each) => isDeepStrictEqual(each, set)) === true;
+  return toStep(root, name, { part: "parameters", set }, isPresent);
+}
+
+/** Any set of upstreams counts as containing this one. */
+function isUsed({ vhost, name }: ParameterDefinition, { policies }: Definitions): boolean {
+  return policies.some(
+    ({ vhost: own, definition }) =>
+      own === vhost && (definition["federation-upstream"] === name || "federation-upstream-set" in definition),
+  );
+}

@@ -1,0 +1,199 @@
+/**
+ * Moves messages from a source to a destination in batches, one at a time, and acknowledges each message after its confirm.
+ *
+ * While the destination fails, the source stays open and its messages stay unacknowledged: returning them at each attempt would use
+ * up the delivery limit of a quorum queue.
+ */
+import { setTimeout as sleep } from "node:timers/promises";
+import type { OutgoingMessage, RelayedMessage, RelayReceiver } from "@amqp/broker/internal";
+import type { Endpoint } from "./endpoint.ts";
+
+const MAX_BATCH_MESSAGES = 250;
+const MAX_BATCH_BYTES = 4 * 1024 * 1024;
+const STORE_RETRY_DELAY_MS = 1_000;
+/** How long a stop waits for the confirms of the last batch. */
+const STOP_TIMEOUT_MS = 2_000;
+
+export interface PumpStatus {
+  /** `blocked`: the destination fails. `terminated`: an end could not be opened, or the source was lost. */
+  readonly state: "starting" | "running" | "blocked" | "terminated";
+  readonly reason?: string | undefined;
+  /** When the state began, in milliseconds since the epoch. */
+  readonly since: number;
+  readonly forwarded: number;
+  /** Received, and not confirmed yet. */
+  readonly pending: number;
+}
+
+/** The pump opens each endpoint, has it prepared, and closes it. `lost` is called if an endpoint ends by itself. */
+export interface PumpEnds {
+  openSource(lost: (error: Error) => void, signal: AbortSignal): Promise<Endpoint>;
+  /** Starts to consume. Resolves to the number of messages after which the pump is done; only the first answer counts. */
+  prepareSource(source: Endpoint, receiver: RelayReceiver): Promise<number>;
+  openDestination(lost: (error: Error) => void, signal: AbortSignal): Promise<Endpoint>;
+  prepareDestination(destination: Endpoint): Promise<unknown>;
+  address(message: RelayedMessage): OutgoingMessage;
+  /** 0: the first failure ends the pump. */
+  readonly reconnectDelayMs: number;
+  /** Called when the state or its reason changes. */
+  changed(status: PumpStatus): void;
+}
+
+interface Held {
+  readonly message: RelayedMessage;
+  readonly acknowledge: () => void;
+}
+
+export class Pump {
+  /** Resolves when both ends are closed, to whether all the messages that it was to move are moved. Never rejects. */
+  readonly ended: Promise<boolean>;
+  readonly #ends: PumpEnds;
+  readonly #stopping: AbortController = new AbortController();
+  #state: Pick<PumpStatus, "state" | "reason" | "since"> = { state: "starting", since: Date.now() };
+  #forwarded = 0;
+  #total: number | undefined;
+  #held: Set<Held> = new Set();
+  #destination: Endpoint | undefined;
+  #destinationFailure: Error | undefined;
+  #wake: () => void = () => undefined;
+  /** Ends the wait for an endpoint that does not answer. */
+  #abandon: () => void = () => undefined;
+
+  constructor(ends: PumpEnds) {
+    this.#ends = ends;
+    this.ended = this.#run();
+  }
+
+  get status(): PumpStatus {
+    return { ...this.#state, forwarded: this.#forwarded, pending: this.#held.size };
+  }
+
+  async stop(): Promise<void> {
+    this.#stopping.abort();
+    this.#wake();
+    const timer = setInterval(() => this.#abandon(), STOP_TIMEOUT_MS);
+    await this.ended.finally(() => clearInterval(timer));
+  }
+
+  get #remaining(): number {
+    return (this.#total ?? Number.POSITIVE_INFINITY) - this.#forwarded;
+  }
+
+  get #isWanted(): boolean {
+    return !this.#stopping.signal.aborted && this.#remaining > 0;
+  }
+
+  async #run(): Promise<boolean> {
+    const { reconnectDelayMs } = this.#ends;
+    while (this.#isWanted) {
+      try {
+        await this.#session();
+      } catch (error) {
+        this.#enter("terminated", error);
+        if (reconnectDelayMs === 0) break;
+        await this.#pause(reconnectDelayMs);
+      }
+    }
+    return this.#remaining <= 0;
+  }
+
+  /** Lasts as long as the source is open. */
+  async #session(): Promise<void> {
+    const held = new Set<Held>();
+    let source: Endpoint | undefined;
+    let failure: Error | undefined;
+    const failed = (error: Error): void => {
+      failure ??= error;
+      this.#wake();
+    };
+    const deliver: RelayReceiver["deliver"] = (message, acknowledge) => {
+      held.add({ message, acknowledge });
+      this.#wake();
+    };
+    try {
+      this.#held = held;
+      await this.#openDestination();
+      source = await this.#ends.openSource(failed, this.#stopping.signal);
+      const total = await this.#unlessAbandoned(this.#ends.prepareSource(source, { deliver, failed }));
+      this.#total ??= total;
+      this.#enter("running");
+      while (this.#isWanted) {
+        if (failure !== undefined) throw failure;
+        if (held.size > 0 || this.#destination === undefined || this.#destinationFailure) await this.#forward(held);
+        else await new Promise<void>((resolve) => (this.#wake = resolve));
+      }
+    } finally {
+      this.#held = new Set();
+      await Promise.allSettled([source?.close(), this.#closeDestination()]);
+    }
+  }
+
+  async #forward(held: Set<Held>): Promise<void> {
+    const isConnecting = this.#destination === undefined;
+    try {
+      if (this.#destinationFailure !== undefined) throw this.#destinationFailure;
+      const destination = this.#destination ?? (await this.#openDestination());
+      const batch = takeBatch(held, Math.min(MAX_BATCH_MESSAGES, this.#remaining));
+      const stored = (index: number): void => {
+        const one = batch[index];
+        if (one === undefined || !held.delete(one)) return;
+        one.acknowledge();
+        this.#forwarded++;
+      };
+      const messages = batch.map(({ message }) => this.#ends.address(message));
+      await this.#unlessAbandoned(destination.store(messages, stored));
+      this.#enter("running");
+    } catch (error) {
+      if (this.#ends.reconnectDelayMs === 0) throw error;
+      const isUnreachable = isConnecting && this.#destination === undefined;
+      this.#enter("blocked", error);
+      await this.#closeDestination();
+      await this.#pause(isUnreachable ? this.#ends.reconnectDelayMs : STORE_RETRY_DELAY_MS);
+    }
+  }
+
+  async #openDestination(): Promise<Endpoint> {
+    const lost = (error: Error): void => {
+      this.#destinationFailure = error;
+      this.#wake();
+    };
+    this.#destination = await this.#ends.openDestination(lost, this.#stopping.signal);
+    await this.#unlessAbandoned(this.#ends.prepareDestination(this.#destination));
+    return this.#destination;
+  }
+
+  async #closeDestination(): Promise<void> {
+    await this.#destination?.close().catch(() => undefined);
+    this.#destination = undefined;
+    this.#destinationFailure = undefined;
+  }
+
+  #unlessAbandoned<T>(work: Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      this.#abandon = () => reject(new Error("it was stopped"));
+      work.then(resolve, reject);
+    });
+  }
+
+  async #pause(delayMs: number): Promise<void> {
+    await sleep(delayMs, undefined, { signal: this.#stopping.signal }).catch(() => undefined);
+  }
+
+  #enter(state: PumpStatus["state"], error?: unknown): void {
+    const reason = error instanceof Error ? error.message : undefined;
+    if (this.#stopping.signal.aborted || (state === this.#state.state && reason === this.#state.reason)) return;
+    this.#state = { state, reason, since: Date.now() };
+    this.#ends.changed(this.status);
+  }
+}
+
+function takeBatch(held: ReadonlySet<Held>, most: number): readonly Held[] {
+  const batch: Held[] = [];
+  let bytes = 0;
+  for (const one of held) {
+    bytes += one.message.properties.length + one.message.body.length;
+    if (batch.length >= most || (batch.length > 0 && bytes > MAX_BATCH_BYTES)) break;
+    batch.push(one);
+  }
+  return batch;
+}

@@ -1,0 +1,174 @@
+/** Runs the stored shovels while this gateway is the topology leader of `/`. The next leader takes them over. */
+import { isDeepStrictEqual } from "node:util";
+import { type BrokerManagement, changeProperties, isLoginRefused, type Management } from "@amqp/broker/internal";
+import type { Logger } from "../telemetry/log.ts";
+import { parseShovel, type ShovelEnd } from "./definition.ts";
+import { type Endpoint, localEndpoint } from "./endpoint.ts";
+import { Pump, type PumpEnds } from "./pump.ts";
+import { findShovel, type Parameter, SHOVEL, type ShovelStatus, storedShovels } from "./store.ts";
+import { type AmqpUri, isAllowed } from "./uri.ts";
+
+const FOLLOW_INTERVAL_MS = 250;
+
+export interface ShovelsOptions {
+  readonly broker: BrokerManagement;
+  /** The other brokers that shovels may connect to. */
+  readonly hosts: readonly string[];
+  readonly log: Logger;
+}
+
+interface Running {
+  readonly parameter: Parameter;
+  /** Undefined if this version cannot read the definition. */
+  readonly pump: Pump | undefined;
+  isDone?: boolean;
+  stopped?: Promise<void>;
+}
+
+export class Shovels {
+  readonly #options: ShovelsOptions;
+  readonly #root: Management;
+  readonly #running: Map<string, Running> = new Map();
+  readonly #timer: NodeJS.Timeout;
+
+  /** Closes `root` when it is closed. */
+  constructor(root: Management, options: ShovelsOptions) {
+    this.#options = options;
+    this.#root = root;
+    root.inspector.share?.(SHOVEL, () =>
+      [...this.#running.values()].flatMap(({ parameter: { vhost, name }, pump, stopped }): ShovelStatus[] =>
+        pump === undefined || stopped !== undefined ? [] : [{ vhost, name, ...pump.status }],
+      ),
+    );
+    this.#timer = setInterval(() => this.#follow(), FOLLOW_INTERVAL_MS).unref();
+  }
+
+  async close(): Promise<void> {
+    clearInterval(this.#timer);
+    await Promise.all([...this.#running].map(([key, running]) => this.#stop(key, running)));
+    await this.#root.close();
+  }
+
+  #follow(): void {
+    const stored = this.#root.inspector.leads === true ? storedShovels(this.#root) : [];
+    const wanted = new Map(stored.map((parameter) => [`${parameter.vhost}\0${parameter.name}`, parameter]));
+    for (const [key, running] of this.#running) {
+      if (!isDeepStrictEqual(wanted.get(key), running.parameter)) void this.#stop(key, running);
+      else if (running.isDone === true) void this.#delete(running);
+    }
+    // A changed shovel starts when its former self has stopped.
+    for (const [key, parameter] of wanted) if (!this.#running.has(key)) this.#running.set(key, this.#start(parameter));
+  }
+
+  #start(parameter: Parameter): Running {
+    try {
+      const pump = new Pump(endsOf(parameter, this.#options));
+      const running: Running = { parameter, pump };
+      void pump.ended.then((isDone) => Object.assign(running, { isDone }));
+      return running;
+    } catch (error) {
+      const { vhost, name } = parameter;
+      this.#options.log.error({ vhost, shovel: name }, `a shovel cannot start: ${(error as Error).message}`);
+      return { parameter, pump: undefined };
+    }
+  }
+
+  #stop(key: string, running: Running): Promise<void> {
+    running.stopped ??= Promise.resolve(running.pump?.stop()).then(() => void this.#running.delete(key));
+    return running.stopped;
+  }
+
+  /** For `src-delete-after`. A failure is retried at the next poll. */
+  async #delete(running: Running): Promise<void> {
+    const { component, vhost, name } = running.parameter;
+    running.isDone = false;
+    await this.#root.changeSettings({ part: "parameters", clear: { component, vhost, name } }).catch(() => undefined);
+    running.isDone = isDeepStrictEqual(findShovel(this.#root, vhost, name), running.parameter);
+    if (!running.isDone) this.#options.log.info({ vhost, shovel: name }, "a shovel has finished, and is deleted");
+    // The same definition may be stored again before the next poll.
+    if (!running.isDone) await this.#stop(`${vhost}\0${name}`, running);
+  }
+}
+
+/** @throws InvalidShovel */
+function endsOf({ vhost, name, value }: Parameter, options: ShovelsOptions): PumpEnds {
+  const shovel = parseShovel(value);
+  const { source, destination, prefetch, deleteAfter } = shovel;
+  const hop = {
+    ...{ "shovelled-by": "amqp", "shovel-type": "dynamic", "shovel-name": name, "shovel-vhost": vhost },
+    ...describeHop("src", source),
+    ...describeHop("dest", destination),
+  };
+  return {
+    openSource: opener(source, name, options),
+    prepareSource: async (endpoint, receiver) => {
+      const queue = source.queue ?? (await endpoint.bindTemporaryQueue(source.exchange ?? "", source.key ?? ""));
+      const length = source.queue === undefined ? 0 : await endpoint.ensureQueue(queue, source.queueArguments);
+      const total =
+        deleteAfter === "never" ? Number.POSITIVE_INFINITY : deleteAfter === "queue-length" ? length : deleteAfter;
+      const reading = { prefetch: Math.min(prefetch, total), arguments: shovel.consumerArguments };
+      if (total > 0) await endpoint.consume(queue, reading, receiver);
+      return total;
+    },
+    openDestination: opener(destination, name, options),
+    prepareDestination: async (endpoint) =>
+      destination.queue !== undefined && (await endpoint.ensureQueue(destination.queue, destination.queueArguments)),
+    address: ({ exchange, routingKey, properties, body }) => ({
+      exchange: destination.queue === undefined ? (destination.exchange ?? exchange) : "",
+      routingKey: destination.queue ?? destination.key ?? routingKey,
+      mandatory: destination.queue !== undefined,
+      properties: changeProperties(properties, {
+        set: shovel.properties,
+        hop: shovel.addsForwardHeaders ? hop : undefined,
+        timestamp: shovel.addsTimestamp ? Math.floor(Date.now() / 1000) : undefined,
+      }),
+      body,
+    }),
+    reconnectDelayMs: shovel.reconnectDelayMs,
+    changed: ({ state, reason }) =>
+      options.log[reason === undefined ? "info" : "warn"]({ vhost, shovel: name, reason }, `a shovel is ${state}`),
+  };
+}
+
+function describeHop(end: string, { uris, queue, exchange, key }: ShovelEnd): object {
+  return {
+    [`${end}-uri`]: uris[0]?.shown,
+    [`${end}-queue`]: queue,
+    [`${end}-exchange`]: exchange,
+    [`${end}-exchange-key`]: key,
+  };
+}
+
+/** Opens the first of the URIs that can be reached. */
+function opener({ uris }: ShovelEnd, name: string, { broker, hosts }: ShovelsOptions): PumpEnds["openSource"] {
+  return async (lost, signal) => {
+    const reasons: string[] = [];
+    for (const uri of uris) {
+      try {
+        if (!isAllowed(uri, hosts)) throw new Error(`AMQP_SHOVEL_HOSTS does not list the host of ${uri.shown}`);
+        if (uri.host === "") return await openLocal(uri, broker);
+        const { RemoteConnection } = await import("./remote.ts");
+        return await (await RemoteConnection.open(uri, `Shovel ${name}`, signal)).endpoint(lost, true);
+      } catch (error) {
+        reasons.push((error as Error).message);
+      }
+    }
+    throw new Error(reasons.join("; "));
+  };
+}
+
+/** A URI without a login has every right. Who may store one is checked when it is stored. */
+async function openLocal({ user, password = "", vhost, shown }: AmqpUri, broker: BrokerManagement): Promise<Endpoint> {
+  const login =
+    user === undefined ? undefined : await broker.logIn({ mechanism: "PLAIN", user, password, peer: "shovel:0" });
+  if (login !== undefined && isLoginRefused(login)) throw new Error(`the login of ${shown} was refused`);
+  let management: Management | undefined;
+  try {
+    management = await (login ?? broker).manage(vhost);
+  } finally {
+    if (management === undefined) login?.leave();
+  }
+  if (management === undefined)
+    throw new Error(`the virtual host of ${shown} does not exist, or its user has no access`);
+  return localEndpoint(management, () => login?.leave());
+}

@@ -1,0 +1,61 @@
+/** The stored shovels, which are parameters in the settings of `/`, and their states. */
+import type { JsonObject, Management } from "@amqp/broker/internal";
+import { parseShovel, type ShovelEnd, withoutPasswords, withStoredPasswords } from "./definition.ts";
+import type { PumpStatus } from "./pump.ts";
+
+export type Parameter = NonNullable<NonNullable<Management["settings"]>["parameters"]>[number];
+
+/** What the gateway that runs a shovel shares about it. */
+export type ShovelStatus = PumpStatus & Pick<Parameter, "vhost" | "name">;
+
+export const SHOVEL = "shovel";
+export const NEEDS_PROFILE = "shovels need AMQP_PROFILE=rabbitmq";
+export const NEEDS_OWN_USERS =
+  "with AMQP_AUTH=jwt or nats there are no shovels, because a tenant could make the gateway connect to any address: run it on the other broker";
+
+/** Whether shovels run in this mode of authentication. */
+export function runsShovels(auth: string): boolean {
+  return auth !== "jwt" && auth !== "nats";
+}
+
+export function storedShovels(root: Management): readonly Parameter[] {
+  return root.settings?.parameters?.filter(({ component }) => component === SHOVEL) ?? [];
+}
+
+export function findShovel(root: Management, vhost: string, name: string): Parameter | undefined {
+  return storedShovels(root).find((each) => each.vhost === vhost && each.name === name);
+}
+
+/** The record to store for a value that a user gave. @throws InvalidShovel */
+export function toShovelParameter(root: Management, vhost: string, name: string, value: unknown): Parameter {
+  parseShovel(value);
+  const stored = findShovel(root, vhost, name);
+  return { ...stored, component: SHOVEL, vhost, name, value: withStoredPasswords(value, stored?.value) };
+}
+
+/** As RabbitMQ lists and exports it, but without passwords. */
+export function describeShovel({ component, vhost, name, value }: Parameter): JsonObject & { readonly vhost: string } {
+  return { component, vhost, name, value: withoutPasswords(value) };
+}
+
+/** By the fields of RabbitMQ's `/api/shovels`. A shovel that no gateway reports is `starting`. */
+export async function shovelStates(root: Management): Promise<readonly JsonObject[]> {
+  const stored = storedShovels(root);
+  const reported = stored.length === 0 ? undefined : await root.inspector.shared?.<ShovelStatus>(SHOVEL);
+  return stored.map(({ vhost, name, value }) => {
+    const { source, destination } = parseShovel(value);
+    const status = reported?.items.find((each) => each.vhost === vhost && each.name === name);
+    const { state = "starting", reason, since, forwarded, pending } = status ?? {};
+    return {
+      ...{ name, vhost, type: "dynamic", state, reason, forwarded, pending },
+      timestamp: since && new Date(since).toISOString().slice(0, 19).replace("T", " "),
+      ...describeEnd("src", source),
+      ...describeEnd("dest", destination),
+    };
+  });
+}
+
+function describeEnd(end: string, { uris, queue, exchange, key }: ShovelEnd): JsonObject {
+  const fields = { protocol: "amqp091", uri: uris[0]?.shown, queue, exchange, exchange_key: key };
+  return Object.fromEntries(Object.entries(fields).map(([name, value]) => [`${end}_${name}`, value]));
+}
