@@ -13,6 +13,7 @@ import { Policies } from "./policies.tsx";
 import { QueuePage, Queues } from "./queues.tsx";
 import { linkTo, type Route, useRoute } from "./route.ts";
 import { Entities, EntityPage } from "./servicebus.tsx";
+import { Shovels } from "./shovels.tsx";
 import { Storage } from "./storage.tsx";
 import { Trouble, Waiting } from "./table.tsx";
 
@@ -87,6 +88,13 @@ const VIEWS: readonly ViewEntry[] = [
   { path: "connections", title: "Connections", one: "Connection", hasVhost: true },
   { path: "channels", title: "Channels", hasVhost: true },
   { path: "policies", title: "Policies", hasVhost: true, isOffered: ({ policies }) => policies },
+  {
+    path: "shovels",
+    title: "Shovels",
+    hasVhost: true,
+    isOffered: ({ policies, tags }) =>
+      policies && tags.some((tag) => /^(policymaker|monitoring|administrator)$/.test(tag)),
+  },
   { path: "storage", title: "Storage", isOffered: ({ storage }) => storage },
   { path: "admin", title: "Admin", isOffered: ({ tags }) => tags.includes("administrator") },
 ];
@@ -224,6 +232,8 @@ function View({ route, vhost, vhosts, name }: ViewProps): JSX.Element {
       return name === undefined ? <Entities route={route} /> : <EntityPage route={route} name={name} />;
     case "policies":
       return <Policies vhost={vhost} />;
+    case "shovels":
+      return <Shovels vhost={vhost} />;
     case "storage":
       return <Storage />;
     case "admin":

@@ -220,6 +220,25 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
     await page.close();
   });
 
+  it("creates, edits, restarts and deletes a shovel", async () => {
+    const page = await open("shovels/%2F");
+    const ends = {
+      "Source queue": "shovel-in",
+      "Destination URI": "amqp://admin:secret-1@/",
+      "Destination queue": "shovel-out",
+    };
+    await act(page, "New shovel", { Name: "mover", ...ends });
+    await page.getByRole("cell", { name: "running", exact: true }).waitFor();
+    await act(page, "Edit the shovel mover");
+    await act(page, "Restart the shovel mover");
+    expect(await page.content()).not.toContain("secret-1");
+    expect(await faultsOf(page)).toEqual([]);
+    await act(page, "Delete the shovel mover");
+    expect(await site.http.get("shovels")).toEqual([]);
+    for (const queue of ["shovel-in", "shovel-out"]) await site.http.ask("DELETE", `queues/%2F/${queue}`);
+    await page.close();
+  });
+
   it("edits policies and users, closes a connection, and exports and imports definitions", async () => {
     const { http, gateway } = site;
     const page = await open("policies/%2F");
@@ -245,7 +264,7 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
     await page.getByRole("link", { name: "Connections" }).click();
     await page.getByRole("row").filter({ hasText: "app" }).getByRole("link").click();
     await act(page, "Close connection");
-    expect(String(await closed)).toContain("closed by an operator");
+    expect(String(await closed)).toContain("Closed via management plugin");
     await page.close();
   });
 

@@ -1,0 +1,157 @@
+/** The dynamic shovels of a virtual host, with their state. The API masks their passwords. */
+import type { JSX } from "preact";
+import { Action } from "./action.tsx";
+import { checkIsNew, pathOf, send } from "./api.ts";
+import { useCapabilities } from "./capabilities.ts";
+import { Field } from "./fields.tsx";
+import { useLive } from "./live.ts";
+import { type Column, Table, Trouble } from "./table.tsx";
+import { Remove } from "./topology-actions.tsx";
+
+type Value = Readonly<Record<string, unknown>>;
+
+type Shovel = {
+  readonly name: string;
+  readonly state: string;
+  readonly reason?: string;
+  readonly forwarded?: number;
+} & Readonly<Partial<Record<`${"src" | "dest"}_${"uri" | "queue" | "exchange"}`, string>>>;
+
+const TAG = "policymaker";
+const POLL_INTERVAL_MS = 2_000;
+
+export function Shovels({ vhost }: { readonly vhost: string }): JSX.Element {
+  const { tags } = useCapabilities();
+  const path = pathOf("parameters", "shovel", vhost);
+  const mayEdit = tags.includes(TAG) || tags.includes("administrator");
+  const { data = [], error } = useLive<readonly Shovel[]>(pathOf("shovels", vhost), POLL_INTERVAL_MS);
+  const stored = useLive<readonly { readonly name: string; readonly value: Value }[]>(
+    mayEdit ? path : undefined,
+    POLL_INTERVAL_MS,
+  );
+  const columns: readonly Column<Shovel>[] = [
+    { title: "Name", cell: ({ name }) => name },
+    { title: "State", cell: ({ state, reason }) => <span class="long">{reason ? `${state}: ${reason}` : state}</span> },
+    { title: "Source", cell: (shovel) => <End shovel={shovel} end="src" /> },
+    { title: "Destination", cell: (shovel) => <End shovel={shovel} end="dest" /> },
+    { title: "Forwarded", isNumber: true, cell: ({ forwarded }) => forwarded },
+    {
+      title: "Actions",
+      isAction: true,
+      cell: ({ name }) => {
+        const value = stored.data?.find((each) => each.name === name)?.value;
+        return (
+          <div class="actions">
+            {value !== undefined && <EditShovel path={path} name={name} value={value} />}
+            <Restart vhost={vhost} name={name} />
+            <Remove what={`the shovel ${name}`} path={`${path}/${pathOf(name)}`} tag={TAG} />
+          </div>
+        );
+      },
+    },
+  ];
+  return (
+    <>
+      <div class="tools">
+        <NewShovel path={path} vhost={vhost} />
+      </div>
+      <Trouble error={error} />
+      <Table caption="Each shovel" columns={columns} items={data} none="There are none." />
+    </>
+  );
+}
+
+function End({ shovel, end }: { readonly shovel: Shovel; readonly end: "src" | "dest" }): JSX.Element {
+  const [queue, exchange] = [shovel[`${end}_queue`], shovel[`${end}_exchange`]];
+  const what =
+    queue !== undefined
+      ? `queue ${queue}`
+      : exchange !== undefined
+        ? `exchange ${exchange}`
+        : "each message's exchange";
+  return (
+    <span class="long">
+      {what} at <code>{shovel[`${end}_uri`]}</code>
+    </span>
+  );
+}
+
+function NewShovel({ path, vhost }: { readonly path: string; readonly vhost: string }): JSX.Element {
+  const local = `amqp:///${encodeURIComponent(vhost)}`;
+  const hint = "Without a host it is this broker. Another one is amqps://USER:PASSWORD@HOST/VHOST.";
+  return (
+    <Action
+      label="New shovel"
+      title="New shovel"
+      verb="Start"
+      tag={TAG}
+      run={async (form) => {
+        const name = form.text("name");
+        await checkIsNew(path, "shovel", name);
+        const ends = ["src-uri", "src-queue", "dest-uri", "dest-queue"].filter((key) => form.text(key) !== "");
+        const value = { ...Object.fromEntries(ends.map((key) => [key, form.text(key)])), ...form.object("options") };
+        await send("PUT", `${path}/${pathOf(name)}`, { value });
+        return `Saved the shovel ${name}.`;
+      }}
+    >
+      <Field name="name" label="Name" isRequired />
+      <Field name="src-uri" label="Source URI" value={local} hint={hint} isRequired />
+      <Field name="src-queue" label="Source queue" />
+      <Field name="dest-uri" label="Destination URI" value={local} isRequired />
+      <Field name="dest-queue" label="Destination queue" />
+      <Field name="options" label="Options" rows={2} hint='JSON, such as {"dest-exchange": "orders"}.' />
+    </Action>
+  );
+}
+
+function EditShovel({
+  path,
+  name,
+  value,
+}: {
+  readonly path: string;
+  readonly name: string;
+  readonly value: Value;
+}): JSX.Element {
+  const title = `Edit the shovel ${name}`;
+  return (
+    <Action
+      label="Edit"
+      name={title}
+      title={title}
+      verb="Save"
+      tag={TAG}
+      run={async (form) => {
+        await send("PUT", `${path}/${pathOf(name)}`, { value: form.object("definition") });
+        return `Saved the shovel ${name}.`;
+      }}
+    >
+      <Field
+        name="definition"
+        label="Definition"
+        rows={8}
+        value={JSON.stringify(value, undefined, 2)}
+        hint="An unchanged URI keeps its password."
+        isRequired
+      />
+    </Action>
+  );
+}
+
+function Restart({ vhost, name }: { readonly vhost: string; readonly name: string }): JSX.Element {
+  return (
+    <Action
+      label="Restart"
+      name={`Restart the shovel ${name}`}
+      title={`Restart the shovel ${name}?`}
+      verb="Restart"
+      tag={TAG}
+      run={async () => {
+        await send("DELETE", pathOf("shovels", "vhost", vhost, name, "restart"));
+        return `Restarted the shovel ${name}.`;
+      }}
+    >
+      <p>It returns its unconfirmed messages to the source, and connects again.</p>
+    </Action>
+  );
+}
