@@ -14,5 +14,9 @@ allowBuilds:
   protobufjs: false
   # Its script only puts the program where it starts a little faster.
   esbuild: false
+  # Its script only checks that its native part, an optional dependency, is installed.
+  unrs-resolver: false
+  # Its script only builds from source on request.
+  "@parcel/watcher": false
 # scripts/run.mjs brings the pinned pnpm; pnpm must not go looking for another.
 managePackageManagerVersions: false

@@ -53,18 +53,19 @@ it("the policy applies to a matching queue", async () => {
   expect(await http.get("queues/%2F/jobs")).toMatchObject({ effective_policy_definition: { "max-length": 1000 } });
 });
 
-it.each([["vitest", '"vitest"', ["node_modules/vitest/vitest.mjs", "run", "--root", "."]]] as const)(
-  "the test broker's example passes in %s",
-  async (_, globals, [runner, ...args]) => {
-    const { code = "" } = blocks.find((block) => block.code.includes("await startTestBroker()")) ?? {};
-    await writeFile(join(folder, "broker.test.mjs"), code.replace('"vitest"', globals));
-    await writeFile(join(folder, "package.json"), "{}");
-    await writeFile(
-      join(folder, "vitest.config.mjs"),
-      "export default { test: { server: { deps: { external: [/dist/] } } } };",
-    );
-    const env = { NODE_OPTIONS: "--experimental-vm-modules", NO_COLOR: "1", FORCE_COLOR: undefined };
-    const { stdout, stderr } = await run(process.execPath, [join(root, runner), ...args], env);
-    expect(stdout + stderr).toMatch(/Tests:? +1 passed/);
-  },
-);
+it.each([
+  ["vitest", '"vitest"', ["node_modules/vitest/vitest.mjs", "run", "--root", "."]],
+  // Babel would transform the linked packages, which an installation has in node_modules.
+  ["Jest", '"@jest/globals"', ["e2e/node_modules/jest/bin/jest.js", "--no-cache", "--transform={}"]],
+] as const)("the test broker's example passes in %s", async (_, globals, [runner, ...args]) => {
+  const { code = "" } = blocks.find((block) => block.code.includes("await startTestBroker()")) ?? {};
+  await writeFile(join(folder, "broker.test.mjs"), code.replace('"vitest"', globals));
+  await writeFile(join(folder, "package.json"), "{}");
+  await writeFile(
+    join(folder, "vitest.config.mjs"),
+    "export default { test: { server: { deps: { external: [/dist/] } } } };",
+  );
+  const env = { NODE_OPTIONS: "--experimental-vm-modules", NO_COLOR: "1", FORCE_COLOR: undefined };
+  const { stdout, stderr } = await run(process.execPath, [join(root, runner), ...args], env);
+  expect(stdout + stderr).toMatch(/Tests:? +1 passed/);
+});
