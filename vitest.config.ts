@@ -46,6 +46,9 @@ class LongFirst extends BaseSequencer {
 
 const slow = {
   globalSetup: "e2e/harness/shared-gateway.ts",
+  isolate: false,
+  // As for the embedded server: on few cores, one thread saves nats-server a fifth of its CPU time.
+  env: availableParallelism() > 2 ? {} : { GOMAXPROCS: "1" },
   maxWorkers: Math.max(4, availableParallelism()),
   sequence: { groupOrder: 1 },
 };
