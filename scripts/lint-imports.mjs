@@ -162,7 +162,7 @@ const broker = zone(
     rules: [
       forbid(
         "nats/ implements the ports of core/, and knows nothing else of the broker.",
-        folderExcept("core", "ports/jetstream", "ports/message", "replicas/rpc"),
+        folderExcept("core", "ports/jetstream", "ports/message", "ports/sink-wrapper", "replicas/rpc"),
         folders(...ABOVE_CORE),
       ),
       corePackages,
