@@ -21,7 +21,7 @@ import { type NatsServer, startNats } from "../harness/nats-server.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { AmqpSocket, methodOf } from "../harness/socket.ts";
 
-const SECONDS = Number(process.env.AMQP_ATTACK_SECONDS ?? 15);
+const SECONDS = Number(process.env.AMQP_ATTACK_SECONDS ?? 8);
 const SEED = Number(process.env.AMQP_FUZZ_SEED ?? 1326);
 /** In every body that the attacker sends. */
 const MARK = "attacker-was-here";

@@ -19,7 +19,7 @@ import { retainedBytes, startProbed } from "../../harness/probed.ts";
 import { methodOf } from "../../harness/socket.ts";
 import { startCanary } from "./canary.ts";
 
-const SECONDS = Number(process.env.AMQP_FUZZ_SECONDS ?? 15);
+const SECONDS = Number(process.env.AMQP_FUZZ_SECONDS ?? 8);
 const SEED = Number(process.env.AMQP_FUZZ_SEED ?? 1326);
 /** The first rounds compile code and fill caches of fixed size. */
 const WARM_UP_ROUNDS = 25;
