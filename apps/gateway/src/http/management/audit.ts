@@ -23,7 +23,6 @@ const LOGGED_FIELDS = [
     "to_queue",
     "to_exchange",
     "routing_key",
-    "users",
   ],
 ];
 const MAX_FIELD_CHARS = 1_000;
@@ -36,7 +35,9 @@ export function isAudited(route: string): boolean {
 export function describeChange(route: string, names: readonly string[], body: Body, answer: Answer): object {
   const rest = [...names];
   const [method, path = ""] = route.split(" ");
-  const request = Object.fromEntries(LOGGED_FIELDS.flatMap((name) => (name in body ? [[name, cut(body[name])]] : [])));
+  // In definitions, `users` has passwords.
+  const logged = route === "POST users/bulk-delete" ? ["users"] : LOGGED_FIELDS;
+  const request = Object.fromEntries(logged.flatMap((name) => (name in body ? [[name, cut(body[name])]] : [])));
   return {
     audit: method,
     object: path.replaceAll("*", () => encodeURIComponent(rest.shift() ?? "")),
