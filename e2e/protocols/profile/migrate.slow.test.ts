@@ -38,6 +38,8 @@ describe.skipIf(missingRabbitMq() !== undefined)("a running RabbitMQ", () => {
     leader = await startGateway({ env });
     other = await bootGateway({ env, args: ["--management-port", "0"] });
     http = new Http(managementUrl(other));
+    // RabbitMQ reports its plugins with its first statistics.
+    await expect.poll(() => rabbit.get("nodes")).toMatchObject([{ enabled_plugins: expect.any(Array) }]);
     const vhost = "shop";
     const definitions = {
       vhosts: [{ name: vhost }],

@@ -51,6 +51,8 @@ export function findingsIn(
 ): readonly Finding[] {
   const findings: Finding[] = [];
   const add = (kind: Finding["kind"], text: string): unknown => findings.push({ kind, text });
+  if (plugins.length === 0)
+    add("unavailable", "RabbitMQ reports no plugins while its statistics are off: check them yourself");
   for (const plugin of plugins.filter((name) => !COVERED_PLUGINS.test(name)))
     add(
       "unavailable",
