@@ -17,7 +17,7 @@ const again = (more: Partial<Delivery> = {}): Delivery =>
   delivery({ redelivered: true, consumer: "drain q", at: 60_000, settledAt: 60_000, ...more });
 
 /** The transaction's outcome, and what comes after it. */
-function after(outcome: Transaction["outcome"], ...later: readonly Delivery[]): (history: History) => void {
+function afterEnd(outcome: Transaction["outcome"], ...later: readonly Delivery[]): (history: History) => void {
   return (history) => {
     const isCommitted = outcome === "committed";
     const { syncedAt, ...rest } = delivery({ settlement: outcome === "rolled back" ? "requeue" : "ack" });
@@ -32,39 +32,39 @@ function after(outcome: Transaction["outcome"], ...later: readonly Delivery[]): 
 
 describe("all or nothing", () => {
   it.each([
-    ["all of a committed one", after("committed", comes("t1"), comes("t2"))],
-    ["nothing of one that was rolled back", after("rolled back", again())],
-    ["all of one whose outcome is not known", after("unknown", comes("t1"), comes("t2"))],
-    ["nothing of one whose outcome is not known", after("unknown", again())],
+    ["all of a committed one", afterEnd("committed", comes("t1"), comes("t2"))],
+    ["nothing of one that was rolled back", afterEnd("rolled back", again())],
+    ["all of one whose outcome is not known", afterEnd("unknown", comes("t1"), comes("t2"))],
+    ["nothing of one whose outcome is not known", afterEnd("unknown", again())],
     [
       "all, and a delivery that was under way",
-      after("unknown", again({ at: 1_900, settledAt: 1_900 }), comes("t1", { at: 1_800 }), comes("t2")),
+      afterEnd("unknown", again({ at: 1_900, settledAt: 1_900 }), comes("t1", { at: 1_800 }), comes("t2")),
     ],
   ])("is kept by %s", (_, change) => {
     expect(wrong(change)).toEqual([]);
   });
 
   it.each([
-    ["one message of two", after("unknown", comes("t1"))],
-    ["a message of one that was rolled back", after("rolled back", again(), comes("t1"), comes("t2"))],
+    ["one message of two", afterEnd("unknown", comes("t1"))],
+    ["a message of one that was rolled back", afterEnd("rolled back", again(), comes("t1"), comes("t2"))],
     [
       "messages, and what was acknowledged with them",
-      after("unknown", comes("t1", { at: 2_000 }), comes("t2"), again()),
+      afterEnd("unknown", comes("t1", { at: 2_000 }), comes("t2"), again()),
     ],
-    ["nothing at all", after("unknown")],
+    ["nothing at all", afterEnd("unknown")],
   ])("is broken by %s", (_, change) => {
     expect(new Set(wrong(change))).toEqual(new Set([law]));
   });
 
   it("is broken by a committed one of which a message is missing, or what it acknowledged comes again", () => {
-    expect(wrong(after("committed", comes("t2")))).toContain(law);
-    expect(wrong(after("committed", comes("t1"), comes("t2"), again()))).toContain(law);
+    expect(wrong(afterEnd("committed", comes("t2")))).toContain(law);
+    expect(wrong(afterEnd("committed", comes("t1"), comes("t2"), again()))).toContain(law);
   });
 
   it("is kept by what comes again because both the bus and the gateway were killed just after the commit", () => {
     const kills = { "bus-kill": -1, "gateway-kill": 1 } as const;
     const change = (kinds: readonly (keyof typeof kills)[]) => (history: History) => {
-      after("committed", comes("t1"), comes("t2"), again())(history);
+      afterEnd("committed", comes("t1"), comes("t2"), again())(history);
       for (const kind of kinds) history.faults.push(fault(kind, kills[kind], 1_035, 2_500));
     };
     expect(wrong(change(["bus-kill", "gateway-kill"]))).toEqual([]);
@@ -75,7 +75,7 @@ describe("all or nothing", () => {
   it("is broken by two that acknowledge the same message, also where the bus was killed", () => {
     const change = (history: History): void => {
       history.faults.push(fault("bus-kill", -1, 1_035, 2_500));
-      after("committed", comes("t1"), comes("t2"))(history);
+      afterEnd("committed", comes("t1"), comes("t2"))(history);
       const other = publish({ id: "t3", channel: "m/1", exchange: "", routingKey: "q" });
       const taken = again({ at: 1_022, consumer: "m/1", settledAt: 1_030 });
       history.publishes.push(other);
@@ -94,7 +94,7 @@ describe("all or nothing", () => {
   it("says nothing where a queue was not drained", () => {
     expect(
       wrong((history) => {
-        after("unknown", comes("t1"))(history);
+        afterEnd("unknown", comes("t1"))(history);
         history.drained.clear();
       }),
     ).toEqual([]);
