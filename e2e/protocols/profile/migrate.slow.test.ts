@@ -42,7 +42,7 @@ describe.skipIf(missingRabbitMq() !== undefined)("a running RabbitMQ", () => {
     await expect.poll(() => rabbit.get("nodes")).toMatchObject([{ enabled_plugins: expect.any(Array) }]);
     const vhost = "shop";
     const definitions = {
-      vhosts: [{ name: vhost }],
+      vhosts: [{ name: vhost }, { name: "closed" }],
       users: [{ name: "app", password: APP.password, tags: [] }],
       permissions: ["app", "guest"].map((user) => ({ user, vhost, ...ALL })),
       policies: [{ vhost, name: "day", pattern: "^orders\\.1$", definition: { "message-ttl": 86_400_000 } }],
@@ -59,7 +59,14 @@ describe.skipIf(missingRabbitMq() !== undefined)("a running RabbitMQ", () => {
         routing_key: `to.${name}`,
       })),
     };
+    definitions.queues.push({
+      vhost: "closed",
+      name: "unread",
+      durable: true,
+      arguments: { "x-queue-type": "classic" },
+    });
     expect((await tellRabbit("POST", "definitions", definitions)).status).toBe(204);
+    await rabbit.ask("DELETE", "permissions/closed/guest");
   });
   afterAll(async () => {
     for (const command of commands) command.kill("SIGKILL");
@@ -80,6 +87,7 @@ describe.skipIf(missingRabbitMq() !== undefined)("a running RabbitMQ", () => {
     expect(out).toMatch(/unavailable: plugin rabbitmq_federation: federation is not available/);
     expect(out).toMatch(/stays: queue log in vhost shop: a stream/);
     expect(out).toMatch(/stays: queue own in vhost shop: an exclusive queue/);
+    expect(out).toMatch(/stays: vhost closed: grant guest/);
     expect(out).toMatch(/changes: .*expiration starts again/);
     expect(code).toBe(0);
     expect(await http.get("users")).toMatchObject([{ name: "guest" }]);
@@ -112,7 +120,9 @@ describe.skipIf(missingRabbitMq() !== undefined)("a running RabbitMQ", () => {
     isPublishing = false;
     await publishing;
     await publishRounds(1);
+    await http.ask("PUT", "users/app", { password: APP.password, tags: "monitoring" });
     expect((await migrate("--run", "--until-empty", "--force").end).code).toBe(0);
+    expect(await http.get("users/app")).toMatchObject({ tags: ["monitoring"] });
 
     const consumer = await channelOf(await login(other.port, APP));
     for (const queue of QUEUES) {

@@ -8,7 +8,7 @@ import type { Definitions } from "../definitions/format.ts";
 import { type Plan, phasesOf } from "../definitions/import.ts";
 import { Mover, type QueueProgress } from "./mover.ts";
 import type { LiveQueue, RabbitMq } from "./rabbitmq.ts";
-import { type Finding, findingsIn, isRemoteShovel, labelOf, whyItStays } from "./report.ts";
+import { type Finding, findingsIn, isRemoteShovel, labelOf, mayRead, whyItStays } from "./report.ts";
 
 const POLL_INTERVAL_MS = 500;
 const DISCOVERY_INTERVAL_MS = 10_000;
@@ -41,12 +41,22 @@ export async function prepare(
   const leftOut = options.shovels ? [] : snapshot.definitions.parameters.filter(isRemoteShovel);
   const parameters = snapshot.definitions.parameters.filter((each) => !leftOut.includes(each));
   const queues = snapshot.queues.filter(options.selects);
-  const movable = queues.filter((queue) => whyItStays(queue) === undefined);
-  const isRefused = await withPlan(broker, { ...snapshot.definitions, parameters }, {}, async (plan) => {
+  const reader = uri?.user ?? rabbit.user;
+  const movable = queues.filter(
+    (queue) => whyItStays(queue) === undefined && mayRead(snapshot.definitions, reader, queue.vhost),
+  );
+  // A resumed migration must not undo a change of a password or of rights.
+  const present = new Set((await broker.users?.list())?.map(({ name }) => name));
+  const kept = snapshot.definitions.users.filter(({ name }) => present.has(name)).map(({ name }) => name);
+  const imported = { ...withoutUsers(snapshot.definitions, present), parameters };
+  const isRefused = await withPlan(broker, imported, {}, async (plan) => {
     const { problems, notes } = options.skipDefinitions ? { problems: [], notes: [] } : plan;
     const findings: readonly Finding[] = [
       ...problems.map((text) => ({ kind: "refused", text }) as const),
-      ...findingsIn({ ...snapshot, queues }, uri?.user ?? rabbit.user),
+      ...findingsIn({ ...snapshot, queues }, reader),
+      ...kept.map(
+        (name) => ({ kind: "stays", text: `user ${name}: it exists here, and keeps its password and rights` }) as const,
+      ),
       ...leftOut.map(
         (shovel) =>
           ({
@@ -141,13 +151,15 @@ async function discover(
       const queues = (await rabbit.queues()).filter(
         (queue) => options.selects(queue) && whyItStays(queue) === undefined,
       );
-      const added = queues.filter((queue) => !mover.has(queue));
-      if (added.length > 0 && !options.skipDefinitions)
-        await withPlan(broker, onlyOf(added, await rabbit.definitions()), {}, async (plan) => {
+      const unknown = queues.filter((queue) => !mover.has(queue));
+      const definitions = unknown.length === 0 ? undefined : await rabbit.definitions();
+      const added = unknown.filter(({ vhost }) => definitions && mayRead(definitions, mover.user, vhost));
+      if (definitions !== undefined && added.length > 0 && !options.skipDefinitions)
+        await withPlan(broker, onlyOf(added, definitions), {}, async (plan) => {
           if (plan.problems.length > 0) throw new BootError(plan.problems.join("; "));
           await declare(plan, countNew(plan));
         });
-      if (!signal.aborted) await mover.follow(queues);
+      if (!signal.aborted) await mover.follow(queues.filter((queue) => mover.has(queue) || added.includes(queue)));
     } catch (error) {
       const { message } = error as Error;
       if (message !== warned && !signal.aborted) warn(escapeLine(`new queues are not followed: ${message}`));
@@ -169,6 +181,15 @@ function onlyOf(added: readonly LiveQueue[], all: Definitions): Definitions {
     queues: all.queues.filter((queue) => labels.has(labelOf(queue))),
     exchanges: all.exchanges.filter((exchange) => sources.has(labelOf(exchange))),
     bindings,
+  };
+}
+
+function withoutUsers(all: Definitions, names: ReadonlySet<string>): Definitions {
+  return {
+    ...all,
+    users: all.users.filter(({ name }) => !names.has(name)),
+    permissions: all.permissions.filter(({ user }) => !names.has(user)),
+    topic_permissions: all.topic_permissions.filter(({ user }) => !names.has(user)),
   };
 }
 

@@ -51,6 +51,11 @@ export class Mover {
     this.#options = options;
   }
 
+  /** Reads the queues on RabbitMQ. */
+  get user(): string | undefined {
+    return this.#options.uri.user;
+  }
+
   has(queue: LiveQueue): boolean {
     return this.#moving.get(labelOf(queue))?.isGone === false;
   }

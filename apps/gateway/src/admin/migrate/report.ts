@@ -1,7 +1,7 @@
 /** What would not work here, or cannot move as it is, by a snapshot of a running RabbitMQ. */
 import { parseShovel, urisOf } from "../../shovels/definition.ts";
 import { SHOVEL } from "../../shovels/store.ts";
-import type { ParameterDefinition } from "../definitions/format.ts";
+import type { Definitions, ParameterDefinition } from "../definitions/format.ts";
 import type { LiveQueue, Snapshot } from "./rabbitmq.ts";
 
 export interface Finding {
@@ -44,6 +44,13 @@ export function labelOf({ vhost, name }: Pick<LiveQueue, "vhost" | "name">): str
   return `${name} in vhost ${vhost}`;
 }
 
+/** Whether the user has permissions in the virtual host. Those of a user of another backend are unknown, and assumed. */
+export function mayRead({ users, permissions }: Definitions, user: string | undefined, vhost: string): boolean {
+  return (
+    !users.some(({ name }) => name === user) || permissions.some((each) => each.user === user && each.vhost === vhost)
+  );
+}
+
 /** `user` reads the queues over AMQP. */
 export function findingsIn(
   { definitions, queues, plugins, connections }: Snapshot,
@@ -67,11 +74,9 @@ export function findingsIn(
   for (const exchange of definitions.exchanges.filter(({ type }) => type === "x-delayed-message"))
     add("stays", `exchange ${labelOf(exchange)}: its delayed messages move only when they are due`);
   const movable = queues.filter((queue) => whyItStays(queue) === undefined);
-  // A user of another backend has no permissions in the definitions.
-  if (definitions.users.some(({ name }) => name === user))
-    for (const vhost of new Set(movable.map((queue) => queue.vhost)))
-      if (!definitions.permissions.some((each) => each.user === user && each.vhost === vhost))
-        add("stays", `vhost ${vhost}: grant ${user} the right to read its queues on RabbitMQ`);
+  for (const vhost of new Set(movable.map((queue) => queue.vhost)))
+    if (!mayRead(definitions, user, vhost))
+      add("stays", `vhost ${vhost}: grant ${user} the right to read its queues on RabbitMQ`);
   for (const queue of queues) {
     const name = `queue ${labelOf(queue)}`;
     const reason = whyItStays(queue);
