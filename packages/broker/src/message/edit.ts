@@ -52,6 +52,11 @@ export function inTypeOf(replaced: FieldValue | undefined, value: unknown): Fiel
   if (replaced === undefined || typeof value !== "number") return undefined;
   const { type } = replaced;
   if (type === "double" || type === "float") return { type, value };
+  if (type === "decimal") {
+    const [, whole, fraction = ""] = /^(\d+)(?:\.(\d+))?$/.exec(String(value)) ?? [];
+    const unscaled = Number(`${whole}${fraction}`);
+    return unscaled < 2 ** 32 ? { type, value: { scale: fraction.length, unscaled } } : undefined;
+  }
   const bits = INTEGER_BITS[type];
   if (bits === undefined || !Number.isSafeInteger(value)) return undefined;
   const integer = BigInt(value);

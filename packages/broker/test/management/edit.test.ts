@@ -34,6 +34,12 @@ it("a number keeps the replaced type only if it fits", () => {
   const values = [-129, -128, 127, 128, 1.5, "1"].map((value) => inTypeOf({ type: "int8", value: 0 }, value)?.value);
   expect(values).toEqual([undefined, -128, 127, undefined, undefined, undefined]);
   expect(inTypeOf({ type: "timestamp", value: 0n }, -1)).toBeUndefined();
+  const price = { type: "decimal", value: { scale: 2, unscaled: 1234 } } as const;
+  expect([56.78, -1, 2 ** 32].map((value) => inTypeOf(price, value)?.value)).toEqual([
+    { scale: 2, unscaled: 5678 },
+    undefined,
+    undefined,
+  ]);
 });
 
 it("a search reports each match once, and closes its scan when it is stopped", async () => {
