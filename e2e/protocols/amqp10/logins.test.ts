@@ -1,4 +1,6 @@
 // Who may connect by AMQP 1.0: the same logins, virtual hosts and tenants as by AMQP 0-9-1.
+
+import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import {
@@ -32,7 +34,7 @@ beforeAll(async () => {
   keys = await KeyServer.start(key.jwk);
   const issuer = { AMQP_JWT_JWKS: keys.url, AMQP_JWT_ISSUER: ISSUER, AMQP_JWT_AUDIENCE: AUDIENCE };
   const env = { NATS_URL: nats.url, AMQP_AUTH: "jwt", AMQP_LOGIN_DELAY: "0", ...issuer };
-  [open, tenants] = await Promise.all([bootGateway(), bootGateway({ env })]);
+  [open, tenants] = await Promise.all([bootGateway({ env: { AMQP_VHOSTS: "shop" } }), bootGateway({ env })]);
 });
 afterAll(async () => {
   await keys?.stop();
@@ -47,6 +49,12 @@ describe("where anybody may connect", () => {
     ["to the virtual host /", { hostname: "vhost:/" }],
   ])("a client connects %s", async (_, options) => {
     expect((await connectTo(open.port, options)).is_open()).toBe(true);
+  });
+
+  it("an error names the client's virtual host", async () => {
+    const sender = (await connectTo(open.port, { hostname: "vhost:shop" })).open_sender("/queues/missing");
+    await once(sender, "sender_error");
+    expect(sender.error).toMatchObject({ description: expect.stringContaining("in vhost 'shop'") });
   });
 
   it("another virtual host is refused", async () => {

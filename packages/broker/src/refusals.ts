@@ -471,3 +471,8 @@ function faultText(result: unknown): string {
   if (!isFault(result)) throw new Error("the translator implements what docs/users/clients.md calls not implemented");
   return result.text;
 }
+
+/** A refusal's text with the name that the client has for its virtual host, of which the refusal knows nothing. */
+export function textIn({ text }: Refusal, vhost: string): string {
+  return vhost === "/" ? text : text.replaceAll("in vhost '/'", () => `in vhost '${vhost}'`);
+}

@@ -3,7 +3,7 @@
  * text that starts with the code's name as in RabbitMQ (`NOT_FOUND - no queue 'q' in vhost '/'`).
  */
 import { CodecError, METHODS, type MethodName, ReplyCode, truncateShortstr } from "@amqp/codec";
-import type { Refusal } from "../refusals.ts";
+import { type Refusal, textIn } from "../refusals.ts";
 
 /** The fields of a channel.close or connection.close. */
 export interface CloseReason {
@@ -25,7 +25,7 @@ export function toCloseReason(cause: Refusal | CodecError, method?: MethodName, 
     return { replyCode, replyText: message, classId, methodId };
   }
   const ids = method === undefined ? { classId: 0, methodId: 0 } : METHODS[method];
-  const text = vhost === "/" ? cause.text : cause.text.replaceAll("in vhost '/'", () => `in vhost '${vhost}'`);
+  const text = textIn(cause, vhost);
   const replyText = truncateShortstr(`${NAMES.get(cause.code) ?? cause.code} - ${text}`);
   return { replyCode: cause.code, replyText, classId: ids.classId, methodId: ids.methodId };
 }

@@ -92,7 +92,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
   /** Output is held back until the close. */
   #isSettling: boolean = false;
   #reason = "the peer dropped the socket";
-  #vhost: string = "/";
+  vhost: string = "/";
   #container: string | undefined;
   #clientMark: string | undefined;
 
@@ -200,7 +200,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     if (this.#engine.closed) return;
     this.#services.refused(refusal.name);
     this.#opened?.client.refused(refusal);
-    this.#close(toError(refusal));
+    this.#close(toError(refusal, this.vhost));
   }
 
   #close(error: ErrorInput): void {
@@ -336,7 +336,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
   }
 
   auditDeletion(kind: "queues" | "exchanges", name: string, ...part: string[]): void {
-    this.#services.log.info({ ...this.#fields(), ...deletionOf(kind, this.#vhost, name, ...part) }, "audit");
+    this.#services.log.info({ ...this.#fields(), ...deletionOf(kind, this.vhost, name, ...part) }, "audit");
   }
 
   broke(error: unknown): Refusal {
@@ -452,7 +452,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     }
     // Any other value is a DNS host name (AMQP 2.7.1).
     const vhost = hostname.startsWith("vhost:") ? hostname.slice("vhost:".length) : "/";
-    this.#vhost = vhost || "/";
+    this.vhost = vhost || "/";
     const isThere = await this.#login.enter(vhost);
     if (this.#engine.closed) return;
     const refusal = isThere ? this.#login.open() : this.#login.refusalOf(vhost);

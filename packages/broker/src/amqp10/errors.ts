@@ -1,7 +1,7 @@
 // Refusals of the core as errors of AMQP 1.0: a condition and the sentence that names the remedy (AMQP 2.8.14).
 import { type ErrorCondition as Condition, ErrorCondition } from "@amqp/codec10";
 import { type ErrorInput, errorOf, type IncomingDelivery } from "@amqp/engine10";
-import { type Refusal, type RefusalName, refuse } from "../refusals.ts";
+import { type Refusal, type RefusalName, refuse, textIn } from "../refusals.ts";
 
 /** By the refusal's reply code of AMQP 0-9-1, where its name is not among {@link BY_NAME}. */
 const BY_CODE: ReadonlyMap<number, Condition> = new Map<number, Condition>([
@@ -22,8 +22,9 @@ const BY_NAME: Partial<Record<RefusalName, Condition>> = {
   "jetstream-silent": ErrorCondition.INTERNAL_ERROR,
 };
 
-export function toError({ name, code, text }: Refusal): ErrorInput {
-  return errorOf(BY_NAME[name] ?? BY_CODE.get(code) ?? ErrorCondition.INTERNAL_ERROR, text);
+export function toError(refusal: Refusal, vhost: string = "/"): ErrorInput {
+  const { name, code } = refusal;
+  return errorOf(BY_NAME[name] ?? BY_CODE.get(code) ?? ErrorCondition.INTERNAL_ERROR, textIn(refusal, vhost));
 }
 
 /** Whether the sender takes the outcome `rejected` (AMQP 3.5.3, 4.3). Most clients list no outcomes and take all of them. */

@@ -22,6 +22,8 @@ export interface LinkConnection {
   /** How many queues, bindings and consumers the connection may have. */
   readonly quota: Quota;
   /** Where its messages are counted. */
+  /** The client's name for its virtual host. */
+  readonly vhost: string;
   readonly traffic: Traffic;
   readonly transactions: Transactions;
   /** An operation of this transaction failed, so it can only roll back, whichever coordinator of the connection declared it. */

@@ -44,7 +44,7 @@ export async function attach(link: Receiver | Sender, connection: LinkConnection
     const refused = link.role ? await attachPublisher(link, connection) : await attachConsumer(link, connection);
     if (refused === undefined) return;
     if (isRefusal(refused)) connection.refused(refused);
-    link.refuse(isRefusal(refused) ? toError(refused) : refused);
+    link.refuse(isRefusal(refused) ? toError(refused, connection.vhost) : refused);
   } catch (error) {
     link.refuse(toError(connection.broke(error)));
   }

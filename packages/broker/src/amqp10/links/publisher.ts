@@ -8,7 +8,7 @@ import { checkUserId, permittedRoute, type Route, refuseDenied } from "../../cor
 import { freeing, MIN_FREED_BYTES } from "../../free.ts";
 import { type Address, isAddress, parseAddress, queueNamed } from "../../message/addresses.ts";
 import { type StoredMessage, toStored } from "../../message/stored-message.ts";
-import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
+import { isRefusal, type Refusal, refuse, textIn } from "../../refusals.ts";
 import { toError } from "../errors.ts";
 import type { IncomingLink, LinkConnection } from "../link-connection.ts";
 import { createIfMissing } from "./auto-create.ts";
@@ -246,7 +246,8 @@ export class Publisher implements IncomingLink {
       this.#target !== undefined && (refusal.name === "no-queue" || refusal.name === "no-exchange");
     // Only the end of a link is logged, not each rejected message.
     if ((delivery.settled || isTargetDeleted) && !this.#link.detached) this.#connection.refused(refusal);
-    const error = isTargetDeleted ? errorOf("amqp:resource-deleted", refusal.text) : toError(refusal);
+    const { vhost } = this.#connection;
+    const error = isTargetDeleted ? errorOf("amqp:resource-deleted", textIn(refusal, vhost)) : toError(refusal, vhost);
     this.#confirms.reject(delivery, error, isTargetDeleted);
   }
 }

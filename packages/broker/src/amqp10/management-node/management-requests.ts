@@ -15,7 +15,7 @@ import {
 } from "../../core/ports/virtual-host.ts";
 import { queueNamed } from "../../message/addresses.ts";
 import { toField } from "../../message/convert.ts";
-import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
+import { isRefusal, type Refusal, refuse, textIn } from "../../refusals.ts";
 import type { LinkConnection } from "../link-connection.ts";
 
 /** A response: the text of an error, a value, or nothing. */
@@ -75,7 +75,7 @@ export async function answer(connection: LinkConnection, method: string, target:
     const answered = await operation(connection, { names, query: new URLSearchParams(query), body });
     if (!isRefusal(answered)) return answered;
     connection.refused(answered);
-    return { status: statusOf(answered), body: answered.text };
+    return { status: statusOf(answered), body: textIn(answered, connection.vhost) };
   } catch (error) {
     if (error instanceof BadBody) return badRequest(error.message);
     if (error instanceof URIError) return badRequest(`'${path}' is not percent-encoded`);
@@ -91,21 +91,21 @@ function statusOf({ name, code }: Refusal): number {
 // --- queues ---
 
 async function getQueue(
-  { virtualHost, client }: LinkConnection,
+  { virtualHost, client, vhost }: LinkConnection,
   { names: [name = ""] }: Request,
 ): Promise<Answer | Refusal> {
   if (isReplyAddress(name)) {
     // A responder asks whether the requester is still there.
     if (!(await virtualHost.hearsReplies(name))) return refuse("no-queue", { queue: name });
     const spec = { name, durable: false, exclusive: true, autoDelete: true, type: "classic", arguments: "" } as const;
-    return { status: 200, body: toMap({ name, messages: 0, consumers: 1 }, { spec, bindings: [] }) };
+    return { status: 200, body: toMap(vhost, { name, messages: 0, consumers: 1 }, { spec, bindings: [] }) };
   }
   const counts = await virtualHost.checkQueue(client, name);
   const description = virtualHost.describeQueue(name);
   if (isRefusal(counts)) return counts;
   return description === undefined
     ? refuse("no-queue", { queue: name })
-    : { status: 200, body: toMap(counts, description) };
+    : { status: 200, body: toMap(vhost, counts, description) };
 }
 
 async function putQueue(connection: LinkConnection, { names: [name = ""], body }: Request): Promise<Answer | Refusal> {
@@ -132,7 +132,7 @@ async function putQueue(connection: LinkConnection, { names: [name = ""], body }
   quota.declared(name);
   const description = virtualHost.describeQueue(name);
   if (description === undefined) return refuse("no-queue", { queue: name }); // deleted again meanwhile
-  return { status: isNew ? 201 : 200, body: toMap(declared, description) };
+  return { status: isNew ? 201 : 200, body: toMap(connection.vhost, declared, description) };
 }
 
 async function deleteQueue(connection: LinkConnection, { names: [name = ""] }: Request): Promise<Answer | Refusal> {
@@ -155,12 +155,12 @@ function messageCount(messages: number): Value {
   return typed("map", [["message_count", typed("ulong", BigInt(messages))]]);
 }
 
-function toMap({ name, messages, consumers }: QueueCounts, { spec }: QueueDescription): Value {
+function toMap(vhost: string, { name, messages, consumers }: QueueCounts, { spec }: QueueDescription): Value {
   return typed("map", [
     ["message_count", typed("ulong", BigInt(messages))],
     ["consumer_count", typed("uint", consumers)],
     ["name", name],
-    ["vhost", "/"],
+    ["vhost", vhost],
     ["durable", spec.durable],
     ["auto_delete", spec.autoDelete],
     ["exclusive", spec.exclusive],
