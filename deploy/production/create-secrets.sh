@@ -38,7 +38,7 @@ cat > definitions.json <<END
   ],
   "permissions": [
     { "user": "admin", "vhost": "/", "configure": ".*", "write": ".*", "read": ".*" },
-    { "user": "app", "vhost": "/", "configure": "^app[.]", "write": "^app[.]", "read": "^app[.]" }
+    { "user": "app", "vhost": "/", "configure": "^(app[.]|amq[.]gen-)", "write": "^(app[.]|amq[.](gen-|default))", "read": "^(app[.]|amq[.]gen-)" }
   ]
 }
 END

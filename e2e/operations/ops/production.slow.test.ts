@@ -164,11 +164,10 @@ it("serves a Service Bus client with the generated key", () => {
 
 it("keeps confirmed messages when a server and a gateway are killed", async () => {
   const publisher = await channelOf(0, "app");
-  await publisher.assertExchange("app.orders", "fanout");
+  await publisher.assertQueue("", { exclusive: true });
   await publisher.assertQueue("app.work");
-  await publisher.bindQueue("app.work", "app.orders", "");
   const sent = Array.from({ length: 100 }, (_, n) => `${n}`);
-  for (const body of sent) publisher.publish("app.orders", "", Buffer.from(body), { persistent: true });
+  for (const body of sent) publisher.sendToQueue("app.work", Buffer.from(body), { persistent: true });
   await publisher.waitForConfirms();
   servers[0]?.kill("SIGKILL");
   await gateways[0]?.crash();
