@@ -53,7 +53,11 @@ it("the README's two commands give a reader that cannot publish or delete over 0
   await expect((await channelOf(connection)).deleteQueue("invoices")).rejects.toThrow("403");
 
   const modern = await connectTo(port, { username: reader.user, password: reader.password });
-  expect(await send(await openSender(modern, "/exchanges/orders/eu.paid"), { body: "1.0" })).toBe("rejected");
+  const refused = await openSender(modern, "/exchanges/orders/eu.paid").catch((error) => error.condition);
+  expect(refused).toBe("amqp:unauthorized-access");
+  expect(await send(await openSender(modern, { target: {} }), { to: "/exchanges/orders/eu.paid", body: "1.0" })).toBe(
+    "rejected",
+  );
   expect((await (await openManagement(modern))("DELETE", "/queues/invoices")).status).toBe(403);
 
   const http = new Http(managementUrl(gateway), "reader:change-me-too");

@@ -39,7 +39,7 @@ describe.skipIf(missingRabbitMq() !== undefined)("a running RabbitMQ", () => {
     other = await bootGateway({ env, args: ["--management-port", "0"] });
     http = new Http(managementUrl(other));
     // RabbitMQ reports its plugins with its first statistics.
-    await expect.poll(() => rabbit.get("nodes")).toMatchObject([{ enabled_plugins: expect.any(Array) }]);
+    await until(async () => Array.isArray((await rabbit.ask("GET", "nodes")).body?.[0]?.enabled_plugins));
     const vhost = "shop";
     const definitions = {
       vhosts: [{ name: vhost }, { name: "closed" }],
