@@ -4,6 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import rhea, { type Connection, type Delivery } from "rhea";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { NatsCluster } from "../../faults/cluster/servers.ts";
+import { PATIENCE } from "../../harness/patience.ts";
 import { tokenFor } from "./entity-file.ts";
 import { connect, connectionString, type QueueEntry, startNamespace } from "./namespace.ts";
 
@@ -16,7 +17,9 @@ const PAUSE_MS = 5;
 const CREDITS = [500, 7, 500, 200];
 /** NATS sends a forgotten message again when the lock duration has passed. The test does not wait that long. */
 const QUEUE = { Name: "q", Properties: { LockDuration: "PT5M" } };
-const CATCH_UP_MS = 30_000;
+const CATCH_UP_MS = PATIENCE;
+/** More than any credit. Without a limit, a slow machine would get more messages to receive. */
+const MAX_BACKLOG = 1_200;
 
 async function logIn(port: number): Promise<Connection> {
   const connection = rhea.create_container().connect({ host: "127.0.0.1", port, reconnect: false });
@@ -30,14 +33,15 @@ async function logIn(port: number): Promise<Connection> {
 }
 
 /** Sends ascending numbers in bursts. */
-async function keepSending(connection: Connection, queue: string) {
+async function keepSending(connection: Connection, queue: string, received: () => number) {
   const sender = connection.open_sender(queue);
   await once(sender, "sendable");
   const sent: number[] = [];
   let isSending = true;
   const sends = (async () => {
     while (isSending) {
-      for (let left = BURST; left > 0 && sender.sendable(); left--) sender.send({ body: sent.push(sent.length + 1) });
+      for (let left = BURST; left > 0 && sender.sendable() && sent.length - received() < MAX_BACKLOG; left--)
+        sender.send({ body: sent.push(sent.length + 1) });
       await sleep(PAUSE_MS);
     }
   })();
@@ -69,7 +73,7 @@ async function expectAllInOrder(port: number, mode: 0 | 1): Promise<void> {
     }
     for (const delivery of held.splice(0)) delivery.accept();
   };
-  const { sent, stop } = await keepSending(sending, "q");
+  const { sent, stop } = await keepSending(sending, "q", () => received.length);
   for (let round = 0; round < DRAINS; round++) {
     await receive(CREDITS[round % CREDITS.length] as number, () => sleep(round % 7));
   }
@@ -121,22 +125,20 @@ describe("on a cluster", () => {
   it("nor do receivers that close with credit left", async () => {
     const port = await startRemote("closed");
     const [sending, receiving] = [await logIn(port), await logIn(port)];
-    const { sent, stop } = await keepSending(sending, "closed");
     const received = new Set<number>();
-    const receive = async (waitMs: number): Promise<void> => {
+    const { sent, stop } = await keepSending(sending, "closed", () => received.size);
+    const receive = async (credit: number, meanwhile: () => Promise<unknown>): Promise<void> => {
       const receiver = receiving.open_receiver({ source: "closed", snd_settle_mode: DELETING, credit_window: 0 });
       receiver.on("message", ({ message }) => received.add(message.body));
       await once(receiver, "receiver_open");
-      receiver.add_credit(1_000);
-      await sleep(waitMs);
+      receiver.add_credit(credit);
+      await meanwhile();
       receiver.close();
       await once(receiver, "receiver_close");
     };
-    for (let round = 0; round < CLOSES; round++) await receive(round % 7);
+    for (let round = 0; round < CLOSES; round++) await receive(1_000, () => sleep(round % 7));
     await stop();
-    const deadline = Date.now() + CATCH_UP_MS;
-    while (received.size < sent.length && Date.now() < deadline) await receive(300);
-    expect(received.size).toBe(sent.length);
+    await receive(sent.length, () => expect.poll(() => received.size).toBe(sent.length));
   });
 
   it("another gateway can accept a session as soon as its receiver is closed", async () => {
