@@ -1,6 +1,7 @@
 import { availableParallelism } from "node:os";
 import { defaultExclude, defineConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
+import { isFullRun } from "./e2e/harness/full-run.ts";
 import { PATIENCE } from "./e2e/harness/patience.ts";
 
 // Tests read the packages' sources through the "@amqp/source" condition: no build is needed before them.
@@ -34,8 +35,23 @@ const LAST = [
   "packages/*/test/pack.slow.test.ts",
 ];
 
+/** The tests under sustained load, which only a full run can afford (e2e/harness/full-run.ts). */
+const UNDER_LOAD = [
+  "bench/{guard,scaling/work}",
+  "e2e/faults/cluster/{accounts,boot,changes}",
+  "e2e/faults/durability/{compaction,leftovers,restart}",
+  "e2e/faults/environments/{overload,stalls}",
+  "e2e/faults/replicas/{dead-letters,outage}",
+  "e2e/operations/management/move-kill",
+  "e2e/protocols/amqp10/{crash,large-transactions,transactions}",
+  "e2e/random/{model/bindings,soak/soak}",
+  "e2e/security/{attack-flood,hostile/stalled}",
+].map((name) => `${name}.slow.test.ts`);
+const leftOut = [...defaultExclude, ...(isFullRun ? [] : UNDER_LOAD)];
+
 /** Long files start first, so that no worker is left with one at the end. */
-const LONG = /(torture|overload|partitions|doors|differential|page|tools|attack-flood)\.slow/;
+const LONG =
+  /(torture|overload|partitions|doors|differential|page|tools|attack-flood|incident|trim|cluster|alarms)\.slow/;
 
 class LongFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
@@ -49,7 +65,7 @@ const slow = {
   isolate: false,
   // As for the embedded server: on few cores, one thread saves nats-server a fifth of its CPU time.
   env: availableParallelism() > 2 ? {} : { GOMAXPROCS: "1" },
-  maxWorkers: Math.max(4, availableParallelism()),
+  maxWorkers: Math.max(5, availableParallelism()),
   sequence: { groupOrder: 1 },
 };
 
@@ -91,11 +107,17 @@ export default defineConfig({
       },
       {
         extends: true,
-        test: { ...slow, name: "slow", include: [SLOW], exclude: [...defaultExclude, ...RETRIED, ...LAST] },
+        test: { ...slow, name: "slow", include: [SLOW], exclude: [...leftOut, ...RETRIED, ...LAST] },
       },
       {
         extends: true,
-        test: { ...slow, name: "slow-retried", include: RETRIED, retry: process.env.CI === undefined ? 0 : 1 },
+        test: {
+          ...slow,
+          name: "slow-retried",
+          include: RETRIED,
+          exclude: leftOut,
+          retry: process.env.CI === undefined ? 0 : 1,
+        },
       },
       {
         extends: true,

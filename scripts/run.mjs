@@ -27,11 +27,11 @@ const verbs = {
   /** Every test but those named *.slow.test.ts, with the arguments given: `npm test -- packages/codec`. */
   test: (tools) => test(tools, "--project=!slow*"),
 
-  /** Only the tests named *.slow.test.ts. */
+  /** Only the tests named *.slow.test.ts, and of the most expensive ones a sample. */
   "test:slow": (tools) => test(tools, "--project=slow*"),
 
-  /** Every test: `npm run test:all`. */
-  "test:all": (tools) => test(tools),
+  /** Every test, with every variant: `npm run test:all`. */
+  "test:all": (tools) => test({ ...tools, env: { ...tools.env, AMQP_FULL: "1" } }),
 
   /** One scenario a file, the same on RabbitMQ: `npm run bench -- <scenario>`. */
   async bench({ env, node, args }) {

@@ -5,6 +5,8 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "43 1 * * *"
 permissions:
   contents: read
 jobs:
@@ -15,7 +17,10 @@ jobs:
         node: ["20", "22.15.0", "26"]
     runs-on: ubuntu-latest
     container: node:${{ matrix.node }}-bookworm
-    timeout-minutes: 45
+    timeout-minutes: 120
+    env:
+      # Each night, also the tests that do not fit into 40 minutes.
+      AMQP_FULL: ${{ github.event_name == 'schedule' && '1' || '0' }}
     steps:
       - uses: actions/checkout@v4
       - uses: mamba-org/setup-micromamba@v2

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { isFullRun } from "../../e2e/harness/full-run.ts";
 import { output, root, run } from "../child.mjs";
 
 // Each test installs the build tools and builds all packages.
@@ -99,9 +100,11 @@ async function expectToInstall(source: string): Promise<void> {
   expect(await run(process.execPath, [...tsc, ...types, "typed.mts"], { cwd })).toBe(0);
 }
 
-test("npm install from git", () => expectToInstall(`@amqp/gateway@${gitUrl}`));
+if (isFullRun) {
+  test("npm install from git", () => expectToInstall(`@amqp/gateway@${gitUrl}`));
 
-test("npx on the git URL", () => expectToServe(emptyProject(), "--yes", "--", gitUrl));
+  test("npx on the git URL", () => expectToServe(emptyProject(), "--yes", "--", gitUrl));
+}
 
 test("the one tarball of npm run release", async () => {
   await npm(repository, "run", "release");

@@ -4,6 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, it, onTestFinished } from "vitest";
 import { freePort } from "../../harness/free-ports.ts";
+import { sample } from "../../harness/full-run.ts";
 import { startGateway } from "../../harness/gateway.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { PATIENCE, until } from "../../harness/patience.ts";
@@ -19,7 +20,7 @@ const LEASE_MS = 4_000;
 
 afterEach(releaseAll);
 
-it.for(PARTITIONS)(
+it.for(sample(PARTITIONS, 1))(
   "serves during a partition: %s",
   { timeout: 3 * PATIENCE, repeats: Math.max(0, ROUNDS - 1) },
   async (partition) => {

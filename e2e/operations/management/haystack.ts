@@ -3,9 +3,10 @@ import { encodeMessage, fields } from "@amqp/codec10";
 import type { ServiceBusClient } from "@azure/service-bus";
 import { jetstream, jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
+import { isFullRun } from "../../harness/full-run.ts";
 import { declareWork, poison, poisonEntity, type Site } from "./incident.ts";
 
-export const HAYSTACK_MESSAGES = 100_000;
+export const HAYSTACK_MESSAGES: number = isFullRun ? 100_000 : 12_000;
 /** The place of the poison message. */
 export const NEEDLE_POSITION: number = Number(process.env.AMQP_NEEDLE_POSITION ?? 10_000);
 export const NEEDLE = '{"order":"A-1042","price":null}';

@@ -93,7 +93,7 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
     await page.close();
   });
 
-  describe("among 100,000 dead letters", () => {
+  describe(`among ${HAYSTACK_MESSAGES} dead letters`, () => {
     const FIXED = NEEDLE.replace("null", "5");
     let large: Site;
     beforeAll(async () => {

@@ -1,6 +1,7 @@
 // All torture runs, one at a time: their clients do not slow down with the broker, so two runs at once starve each other.
-// AMQP_TORTURE_SEED is added to every seed and adds the long runs. AMQP_TORTURE_SECONDS replaces the durations.
+// AMQP_TORTURE_SEED is added to every seed, and AMQP_TORTURE_SECONDS replaces the durations.
 import { afterEach, expect, it } from "vitest";
+import { sample } from "../../harness/full-run.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { whyNoDisk } from "../../harness/power-cut.ts";
@@ -8,13 +9,12 @@ import { missingWork } from "./coverage.ts";
 import { tortureProfile } from "./profile/run.ts";
 import { report, torture } from "./run.ts";
 import { argumentsOf, type RunOptions } from "./schedule.ts";
-import { CI_RUNS, LONG_RUNS, PROFILE_RUNS } from "./seeds.ts";
+import { AMQP_RUNS, PROFILE_RUNS, SERVICE_BUS_RUNS } from "./seeds.ts";
 import { tortureServiceBus } from "./servicebus/run.ts";
 import { DIMENSIONS, drawSetup, SERVICE_BUS_DIMENSIONS } from "./setup.ts";
 import { whyUnsupported } from "./storage.ts";
 
 const { AMQP_TORTURE_SEED: offset, AMQP_TORTURE_SECONDS: seconds } = process.env;
-const lists = offset === undefined ? [CI_RUNS] : [CI_RUNS, LONG_RUNS];
 
 afterEach(releaseAll);
 
@@ -37,7 +37,7 @@ function testRuns<Run extends RunOptions>(
 
 testRuns(
   "AMQP",
-  lists.flatMap(({ amqp }) => amqp),
+  sample(AMQP_RUNS, 4),
   (options) => whyUnsupported(drawSetup(DIMENSIONS, options)),
   async (options) => {
     const setup = drawSetup(DIMENSIONS, options);
@@ -56,7 +56,7 @@ testRuns(
 
 testRuns(
   "Service Bus",
-  lists.flatMap(({ serviceBus }) => serviceBus),
+  sample(SERVICE_BUS_RUNS, 2),
   (options) => whyUnsupported(drawSetup(SERVICE_BUS_DIMENSIONS, options)),
   async (options) => {
     const { violations, summary } = await tortureServiceBus(options);
@@ -67,7 +67,7 @@ testRuns(
 
 testRuns(
   "the RabbitMQ profile",
-  PROFILE_RUNS,
+  sample(PROFILE_RUNS, 3),
   async ({ set }) => (set?.includes("power-cut") ? await whyNoDisk() : undefined),
   async (options) => {
     const { violations, summary } = await tortureProfile(options, options.scenarios);

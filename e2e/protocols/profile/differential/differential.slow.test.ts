@@ -4,6 +4,7 @@ import { type ChannelModel, type ConfirmChannel, connect } from "amqplib";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { NatsCluster } from "../../../faults/cluster/servers.ts";
 import { freePorts } from "../../../harness/free-ports.ts";
+import { isFullRun } from "../../../harness/full-run.ts";
 import { startGateway } from "../../../harness/gateway.ts";
 import { releaseAll } from "../../../harness/owned.ts";
 import { managementUrl } from "../../../operations/management/http.ts";
@@ -11,7 +12,10 @@ import { programOf, type Step } from "./program.ts";
 import { missingRabbitMq, startRabbitMq } from "./rabbitmq.ts";
 import { type Broker, rightsProgramOf } from "./rights.ts";
 
-const SEEDS = Array.from({ length: Number(process.env.AMQP_DIFFERENTIAL_SEEDS ?? 6) }, (_, n) => n + 1);
+const SEEDS = Array.from(
+  { length: Number(process.env.AMQP_DIFFERENTIAL_SEEDS ?? (isFullRun ? 6 : 2)) },
+  (_, n) => n + 1,
+);
 
 /** Resolves to a step's result, or to the reply code that closed its channel. */
 function runner(connection: ChannelModel) {

@@ -4,6 +4,7 @@
  * there, and goes on when another one leads, writes nothing more.
  */
 import { describe, type ExpectStatic, test, vi } from "vitest";
+import { isFullRun } from "../../../../../e2e/harness/full-run.ts";
 import { ownTime } from "../../../../../e2e/harness/own-time.ts";
 import { NatsServer } from "../../../../topology/test/nats-server.ts";
 import type { LocalVirtualHost } from "../../../src/core/host/local-virtual-host.ts";
@@ -289,6 +290,7 @@ for (const [name, change] of Object.entries(CHANGES)) {
       test(`leader dead after ${write} (${index + 1})`, async ({ expect }) => {
         await dying(change, [index + 1], expect);
       });
+      if (!isFullRun) continue;
       test(`leader cut off after ${write} (${index + 1})`, async ({ expect }) => {
         await cutOff(change, index + 1, expect);
       });
