@@ -3,6 +3,7 @@
  * standard error, and exit code 1. Started by bin/amqp-gateway.js.
  */
 import process from "node:process";
+import { limitIn } from "@amqp/broker/internal";
 import { CommanderError } from "commander";
 import { BootError } from "./boot-error.ts";
 import { printError } from "./cli/output.ts";
@@ -23,7 +24,11 @@ try {
     else if (error.exitCode !== 0) fail(explainUsage(error, line));
   } else if (error instanceof Interrupted) process.exit(error.exitCode);
   else if (error instanceof BadSetting || error instanceof BootError) fail(error.message);
-  else throw error;
+  else {
+    const limit = error instanceof Error ? limitIn(error.message) : undefined;
+    if (limit === undefined) throw error;
+    fail(`a limit of NATS is reached: ${limit}`);
+  }
 }
 
 function fail(text: string): void {

@@ -91,7 +91,9 @@ it("lists subjects that fit into a reply, and keeps the link when they do not", 
   await sender.sendMessages(messages);
   expect(await administration.getQueueRuntimeProperties(name)).toMatchObject({ scheduledMessageCount: 2_000 });
   await sender.sendMessages(messages);
-  await expect(administration.getQueueRuntimeProperties(name)).rejects.toThrow("max_payload");
+  expect(await administration.getQueueRuntimeProperties(name)).toMatchObject({ scheduledMessageCount: 4_000 });
+  const listed = await start(["servicebus", "list"], env).end;
+  expect(listed).toMatchObject({ code: 1, err: expect.stringContaining("max_payload") });
   await administration.deleteQueue(name);
   expect(log()).not.toMatch(/maximum payload/i);
 });
