@@ -14,7 +14,8 @@ it("dead-letters, forwards or drops each once, and leaves locked and deferred me
   const [one, other] = [await openReplica(url), await openReplica(url)];
   const { administration } = one;
   const queues = {
-    work: {},
+    // As in Azure, a forwarded message keeps its time to live. It expires again here, and is kept as a dead letter.
+    work: DEAD,
     retry: { ...DEAD, ForwardDeadLetteredMessagesTo: "work" },
     dropped: {},
     sessions: { ...DEAD, RequiresSession: "true" },
@@ -43,7 +44,7 @@ it("dead-letters, forwards or drops each once, and leaves locked and deferred me
     .poll(() => counts("retry", "work", "dropped", "sessions"))
     .toEqual([
       [1, 0],
-      [120, 0],
+      [0, 120],
       [0, 0],
       [0, 1],
     ]);
@@ -60,7 +61,7 @@ it("dead-letters, forwards or drops each once, and leaves locked and deferred me
   await receiver.completeMessage(locked);
   expect((await receiver.peekMessages(10)).map(({ body }) => body)).toEqual(["deferred"]);
   expect(await counts("work", "held")).toEqual([
-    [120, 0],
+    [0, 120],
     [1, 1],
   ]);
   await client.close();
