@@ -107,7 +107,8 @@ def takes_no_more_than_its_prefetch():
 @check
 def stops():
     worker.terminate()
-    assert worker.wait(timeout=30) == 0
+    # A pool process that ends a task during the shutdown can wait 30 s for its parent to read the result.
+    assert worker.wait(timeout=60) == 0
     with shop.app.connection() as connection:
         connection.default_channel.queue_delete(QUEUE)
 
