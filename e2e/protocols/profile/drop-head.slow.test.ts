@@ -132,9 +132,10 @@ it("does not flag the new head as redelivered when two gateways planned the same
 /** A gateway behind a tap, with the queue `q` of ten messages. */
 async function tapped() {
   const tap = await NatsTap.start((await site.server("")).port);
-  const channel = await site.channelOn(await site.gateway({ NATS_URL: tap.url, AMQP_PROFILE: "rabbitmq" }));
+  const own = await site.gateway({ NATS_URL: tap.url, AMQP_PROFILE: "rabbitmq" });
+  const channel = await site.channelOn(own);
   await channel.assertQueue("q", { maxLength: 10 });
-  return { tap, channel };
+  return { tap, channel, own };
 }
 
 it("drops nothing that is published while the check for new credit is under way", async () => {
@@ -151,6 +152,24 @@ it("drops nothing that is published while the check for new credit is under way"
   await sleep(2);
   await site.burst(channel, "q", 100, 1);
   tap.release();
+  await expect.poll(() => received).toBe(101);
+});
+
+it("drops nothing that is published after new credit while the queue's pull is paused", async () => {
+  const { tap, channel, own } = await tapped();
+  let received = 0;
+  await channel.prefetch(1, true);
+  await channel.consume("q", () => received++);
+  await site.burst(channel, "q", 1, 1);
+  await until(() => received === 1);
+  tap.hold(/CONSUMER\.MSG\.NEXT/);
+  const purged = (await site.channelOn(own)).purgeQueue("q");
+  await until(() => tap.heldCount > 0);
+  await channel.prefetch(1_000, true);
+  await sleep(2);
+  await site.burst(channel, "q", 100, 1);
+  tap.release();
+  await purged;
   await expect.poll(() => received).toBe(101);
 });
 

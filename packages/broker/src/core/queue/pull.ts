@@ -344,11 +344,12 @@ export class SharedPull {
   }
 
   #request(): void {
-    if (this.#isBlocked || this.#scheduler !== undefined) return;
+    if (this.#scheduler !== undefined || this.#isUnavailable || this.#isDeleted) return;
     const { capacity } = this.#handler;
+    // Also during a pause: reported later, the credit would seem younger than the messages that were published for it.
     if (capacity > 0 && !this.#hadCapacity) this.#handler.credited?.();
     this.#hadCapacity = capacity > 0 || (this.#hadCapacity && this.#handler.hasCredit === true);
-    if (this.#pauses > 0) return;
+    if (this.#isBlocked) return;
     const more = this.#batchSize.more(capacity, this.#pull?.outstanding ?? 0);
     const pull = more > 0 ? this.#openInOrder() : undefined;
     if (pull === undefined) return;
