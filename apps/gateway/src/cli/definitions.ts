@@ -6,6 +6,7 @@ import { exportDefinitions } from "../admin/definitions/export.ts";
 import { BadDefinitions, type Definitions, parseDefinitions } from "../admin/definitions/format.ts";
 import { type Plan, phasesOf, planImport, runImport } from "../admin/definitions/import.ts";
 import type { Step } from "../admin/definitions/step.ts";
+import { withVirtualHosts } from "../admin/definitions/virtual-hosts.ts";
 import { exportUsers } from "../admin/users/definitions.ts";
 import { BootError } from "../boot-error.ts";
 import { decodeText, jsonContent } from "../config/encoding.ts";
@@ -78,18 +79,10 @@ export async function withPlan<T>(
   limits: NamespaceLimits,
   use: (plan: Plan) => Promise<T>,
 ): Promise<T> {
-  const opened: Management[] = [];
-  const manage = async (vhost: string): Promise<Management | undefined> => {
-    const management = await broker.manage(vhost);
-    if (management !== undefined) opened.push(management);
-    return management;
-  };
-  try {
+  return await withVirtualHosts(broker, async (manage) => {
     const planning = (): Promise<Plan> => planImport(definitions, manage, true, broker.users, limits);
     return await use(await withProgress("comparing with what is there", planning));
-  } finally {
-    await Promise.all(opened.map((management) => management.close()));
-  }
+  });
 }
 
 /** Runs the plan's `total` new steps. @throws BootError */

@@ -17,6 +17,7 @@ import {
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { BootError } from "../boot-error.ts";
 import type { Machine } from "../config/folders.ts";
+import { isObject } from "../config/named-file.ts";
 import { toCount } from "./count.ts";
 import { payloadToJson } from "./message-lines.ts";
 import { formatFacts, formatMessage } from "./messages.ts";
@@ -151,7 +152,7 @@ function toSearchTerm(text: string, earlier?: string): string {
 function toProperties(text: string): JsonObject {
   try {
     const value: unknown = JSON.parse(text, toExactInteger);
-    if (typeof value === "object" && value !== null && !Array.isArray(value)) return { ...value };
+    if (isObject(value)) return { ...value };
   } catch {
     // As any other value that is no object.
   }

@@ -1,6 +1,7 @@
 /** Messages as lines of JSON: `--json` of `consume`, `queue peek` and `trace` writes them, and `publish --json` reads them. */
 import { isUtf8 } from "node:buffer";
-import type { ManagedMessage, MessageProperties, MessageToPublish } from "@amqp/broker/internal";
+import type { ManagedMessage, MessageToPublish } from "@amqp/broker/internal";
+import { isObject } from "../config/named-file.ts";
 import { escapeLine } from "./output.ts";
 
 const FIELDS: readonly string[] = [
@@ -82,8 +83,4 @@ export async function* splitLines(input: AsyncIterable<Buffer>): AsyncIterable<B
     pieces.push(chunk);
   }
   yield Buffer.concat(pieces);
-}
-
-function isObject(value: unknown): value is MessageProperties {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }

@@ -4,6 +4,7 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import { type JsonFile, type JsonObject, parseJsonFile } from "@amqp/broker/internal";
+import { isObject } from "../../config/named-file.ts";
 import { nearest } from "../../config/nearest.ts";
 
 export interface ExchangeDefinition {
@@ -314,8 +315,4 @@ function isMisspelling(key: string, name: string): boolean {
 
 function isOperatorPolicy(item: unknown): item is JsonObject {
   return isObject(item) && item.component === "operator_policy";
-}
-
-function isObject(value: unknown): value is JsonObject {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }

@@ -1,6 +1,5 @@
 /** Imports the definitions of AMQP_DEFINITIONS at start, before any client can connect. */
 import type { RunningBroker } from "@amqp/broker";
-import type { Management } from "@amqp/broker/internal";
 import { BootError } from "../../boot-error.ts";
 import { jsonContent } from "../../config/encoding.ts";
 import { jsonFilesOf, type NamedFile, readNamedFile } from "../../config/named-file.ts";
@@ -8,6 +7,7 @@ import type { NamespaceLimits } from "../../http/management/quota.ts";
 import type { Logger } from "../../telemetry/log.ts";
 import { BadDefinitions, type Definitions, parseDefinitions } from "./format.ts";
 import { planImport, runImport, vhostsIn } from "./import.ts";
+import { withVirtualHosts } from "./virtual-hosts.ts";
 
 /** @throws BootError */
 export async function readDefinitionsFile(file: NamedFile): Promise<Definitions> {
@@ -40,13 +40,7 @@ async function loadFile(
   hasShovels: boolean,
 ): Promise<void> {
   const definitions = await readDefinitionsFile(file);
-  const opened: Management[] = [];
-  const manage = async (vhost: string): Promise<Management | undefined> => {
-    const management = await broker.manage(vhost);
-    if (management !== undefined) opened.push(management);
-    return management;
-  };
-  try {
+  await withVirtualHosts(broker, async (manage) => {
     const root = await manage("/");
     const present = await broker.virtualHosts();
     // A virtual host must exist before the plan can inspect it.
@@ -63,9 +57,7 @@ async function loadFile(
     if (refusals.length > 0) throw refused(file, refusals);
     for (const note of plan.notes) log.warn(`${file.path}: ${note}`);
     log.info({ changes }, `loaded the definitions in ${file.path}`);
-  } finally {
-    await Promise.all(opened.map((management) => management.close()));
-  }
+  });
 }
 
 function refused({ path, from }: NamedFile, problems: readonly string[]): BootError {

@@ -1,6 +1,7 @@
 /** Fields of a request's JSON body. Tools send numbers and booleans as strings too, as `rabbitmqadmin` does. */
 import type { JsonObject } from "@amqp/broker/internal";
 import { decodeText, jsonContent } from "../../config/encoding.ts";
+import { isObject } from "../../config/named-file.ts";
 import { badRequest } from "./answer.ts";
 
 export type Body = Readonly<Record<string, unknown>>;
@@ -73,8 +74,4 @@ export function object(body: Body, name: string): JsonObject {
   if (Array.isArray(value) && value.length === 0) return {};
   if (isObject(value)) return value;
   throw badRequest(`${name} is no JSON object`);
-}
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }

@@ -1,4 +1,5 @@
 /** Filters, sorts and pages lists and selects their columns, by the query parameters of RabbitMQ's HTTP API. */
+import { isObject } from "../../config/named-file.ts";
 import { matchNames } from "../../patterns.ts";
 import { badRequest, Failure } from "./answer.ts";
 
@@ -124,8 +125,4 @@ function pickColumns(item: Item, columns: readonly string[]): Item {
     Object.defineProperty(into, path.at(-1) ?? "", { value, enumerable: true, configurable: true, writable: true });
   }
   return picked;
-}
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
