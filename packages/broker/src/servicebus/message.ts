@@ -35,6 +35,7 @@ const ANNOTATION = {
   scheduledTime: "x-opt-scheduled-enqueue-time",
   deadLetterSource: "x-opt-deadletter-source",
 } as const;
+export const PARTITION_KEY = "x-opt-partition-key";
 /** The latest time that JetStream can schedule for: it counts nanoseconds in 63 bits. */
 const MAX_SCHEDULED_TIME_MS = 9_214_646_400_000n;
 const MAX_SESSION_ID_CHARS = 128;

@@ -13,7 +13,14 @@ import {
   type Value,
 } from "@amqp/codec10";
 import { type Change, compileAction, compileFilter, type Lookup } from "@amqp/selector";
-import { MAX_EXPIRY_MS, MAX_HEADER_TTL_MS, timeToLive, withProperties, withSections } from "../message.ts";
+import {
+  MAX_EXPIRY_MS,
+  MAX_HEADER_TTL_MS,
+  PARTITION_KEY,
+  timeToLive,
+  withProperties,
+  withSections,
+} from "../message.ts";
 import { DescriptionError } from "./description-error.ts";
 import { parseDuration, parseTimeSpan } from "./duration.ts";
 import { checkValue, comparableOf, type Parameters, type PropertyValue, toComparable, toValue } from "./rule-values.ts";
@@ -109,7 +116,6 @@ const FIELDS = {
   ReplyToSessionId: "replyToGroupId",
   ContentType: "contentType",
 } as const satisfies Record<string, keyof FieldsOf<"properties">>;
-const PARTITION_KEY = "x-opt-partition-key";
 const VIA_PARTITION_KEY = "x-opt-via-partition-key";
 
 const annotation =

@@ -3,7 +3,14 @@ import { lookup, type Message, textOf, typed, type Value } from "@amqp/codec10";
 import { toField, toValue } from "../../message/convert.ts";
 import { changesTo, inTypeOf, type MessageEdit, withChanges } from "../../message/edit.ts";
 import type { JsonObject } from "../../message/json.ts";
-import { isSessionId, MAX_EXPIRY_MS, MAX_HEADER_TTL_MS, SESSION_ID_TOO_LONG, withId } from "../message.ts";
+import {
+  isSessionId,
+  MAX_EXPIRY_MS,
+  MAX_HEADER_TTL_MS,
+  PARTITION_KEY,
+  SESSION_ID_TOO_LONG,
+  withId,
+} from "../message.ts";
 
 /** The properties of a browsed message, with their fields in the properties section. */
 const FIELDS: ReadonlyMap<string, string> = new Map([
@@ -17,7 +24,6 @@ const FIELDS: ReadonlyMap<string, string> = new Map([
   ["content_type", "contentType"],
 ]);
 const EDITABLE = ["headers", ...FIELDS.keys(), "partition_key", "time_to_live"];
-const PARTITION_KEY = "x-opt-partition-key";
 const ISO_TIME = /^\d{4}-\d\d-\d\dT[\d:.]+Z$/;
 
 /** `shown` are the message's properties as they are browsed. @throws RangeError | CodecError */

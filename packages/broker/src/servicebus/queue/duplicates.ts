@@ -4,6 +4,7 @@
 import { createHash } from "node:crypto";
 import { lookup, type Message, textOf } from "@amqp/codec10";
 import type { EntityOptions } from "../entities/description.ts";
+import { PARTITION_KEY } from "../message.ts";
 import type { NewMessage } from "../nats/batches.ts";
 import { toMark } from "../nats/marks.ts";
 
@@ -34,5 +35,5 @@ export class Duplicates {
 
 /** As in Azure, a session id is the partition key. */
 function partitionKeyOf({ properties, messageAnnotations }: Message): string | undefined {
-  return properties?.groupId ?? textOf(lookup(messageAnnotations, "x-opt-partition-key"));
+  return properties?.groupId ?? textOf(lookup(messageAnnotations, PARTITION_KEY));
 }

@@ -1,7 +1,7 @@
 // Converts between AMQP messages and those of Azure's REST interface.
 import { encodeMessage, fields, lookup, type Message, textOf, typed, type Value } from "@amqp/codec10";
 import { comparableOf, toValue } from "../entities/rule-values.ts";
-import { MAX_EXPIRY_MS, MAX_HEADER_TTL_MS, timeToLive } from "../message.ts";
+import { MAX_EXPIRY_MS, MAX_HEADER_TTL_MS, PARTITION_KEY, timeToLive } from "../message.ts";
 import { RestError } from "./errors.ts";
 
 /** The value of a custom property in Azure Service Bus's REST interface. Integers are bigint. */
@@ -50,7 +50,7 @@ export function fromRest(
   return encodeMessage({
     header: { durable: true, ttl: ttl && Math.min(ttl, MAX_HEADER_TTL_MS) },
     messageAnnotations: fields({
-      "x-opt-partition-key": partition,
+      [PARTITION_KEY]: partition,
       "x-opt-via-partition-key": text("ViaPartitionKey"),
       "x-opt-scheduled-enqueue-time": scheduledAt === undefined ? undefined : typed("timestamp", BigInt(scheduledAt)),
     }),
@@ -82,7 +82,7 @@ export function toRest(message: Message, isLocked: boolean): RestMessage {
     EnqueuedSequenceNumber: annotation("x-opt-enqueue-sequence-number"),
     EnqueuedTimeUtc: annotation("x-opt-enqueued-time"),
     ScheduledEnqueueTimeUtc: annotation("x-opt-scheduled-enqueue-time"),
-    PartitionKey: annotation("x-opt-partition-key"),
+    PartitionKey: annotation(PARTITION_KEY),
     DeadLetterSource: annotation("x-opt-deadletter-source"),
     State: "Active",
     TimeToLive: Math.min(timeToLive(message) / 1_000, NO_TTL_SECONDS),
