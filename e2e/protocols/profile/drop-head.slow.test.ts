@@ -155,6 +155,25 @@ it("drops nothing that is published while the check for new credit is under way"
   await expect.poll(() => received).toBe(101);
 });
 
+it("drops nothing that is published after new credit while a count's check is under way", async () => {
+  const { tap, channel, own } = await tapped();
+  const counter = await site.channelOn(own);
+  let received = 0;
+  await channel.prefetch(1, true);
+  await channel.consume("q", () => received++);
+  await site.burst(channel, "q", 1, 1);
+  await until(() => received === 1);
+  await sleep(20);
+  tap.hold(/STREAM\.INFO\.AMQP$/);
+  const counted = counter.checkQueue("q");
+  await until(() => tap.heldCount > 0);
+  await channel.prefetch(1_000, true);
+  await site.burst(channel, "q", 100, 1);
+  tap.release();
+  await counted;
+  await expect.poll(() => received).toBe(101);
+});
+
 it("drops nothing that is published after new credit while the queue's pull is paused", async () => {
   const { tap, channel, own } = await tapped();
   let received = 0;

@@ -41,6 +41,8 @@ export class LengthLimit {
   /** So many requeued messages fitted before the backlog that ends at `readTo`. */
   #fitted: { readonly requeued: number; readonly readTo: number; readonly room: Size } | undefined;
   #checkedAt = 0;
+  /** While a check for new credit is due: when it came, in milliseconds since the epoch. Later messages displace none. */
+  #creditedAt: number | undefined;
 
   constructor(parts: QueueParts, queueMutex: Mutex, isGone: () => boolean) {
     this.#parts = parts;
@@ -72,16 +74,19 @@ export class LengthLimit {
     const { dispatcher, options, name } = this.#parts;
     if (
       dropHeadLimit(dispatcher.policy) === undefined ||
+      this.#creditedAt !== undefined ||
       performance.now() - this.#checkedAt < CREDIT_CHECK_INTERVAL_MS
     )
       return;
-    const creditedAt = Date.now();
+    // Also for a check that is under way, since the backlog that it reads is shared.
+    for (const level of this.levels) level.#creditedAt = Date.now();
     const pulls = this.levels.map((level) => level.#parts.sharedPull);
     for (const pull of pulls) pull.hold();
     void this.#mutex
-      .run(() => this.#enforce(() => false, creditedAt))
+      .run(() => this.#enforce(() => false))
       .catch((err: unknown) => options.log.debug({ err, queue: name }, "the length limit was not checked"))
       .finally(() => {
+        for (const level of this.levels) level.#creditedAt = undefined;
         for (const pull of pulls) pull.resume();
       });
   }
@@ -102,15 +107,14 @@ export class LengthLimit {
     });
   }
 
-  /** Messages stored after `storedBy`, in milliseconds since the epoch, displace none. */
-  async #enforce(hasCredit: () => boolean, storedBy?: number): Promise<void> {
+  async #enforce(hasCredit: () => boolean): Promise<void> {
     const { name, dispatcher, options } = this.#parts;
     let room = dropHeadLimit(dispatcher.policy);
     if (room === undefined || hasCredit()) return;
     try {
       if (await this.#isFarBelow(room)) return;
       const mayDrop = async (): Promise<boolean> => !(await options.hasCreditElsewhere(name)) && !hasCredit();
-      for (const level of this.levels) room = await level.#fit(room, mayDrop, storedBy);
+      for (const level of this.levels) room = await level.#fit(room, mayDrop);
     } finally {
       this.#checkedAt = performance.now();
     }
@@ -128,7 +132,7 @@ export class LengthLimit {
   }
 
   /** Drops this level's excess. Resolves to the room that is left for higher levels. */
-  async #fit(limit: Size, mayDrop: () => Promise<boolean>, storedBy?: number): Promise<Size> {
+  async #fit(limit: Size, mayDrop: () => Promise<boolean>): Promise<Size> {
     const { jetstream, name, settlements, unacked, options } = this.#parts;
     const [until, elsewhere] = await Promise.all([
       jetstream.lastSequence(),
@@ -141,7 +145,7 @@ export class LengthLimit {
     // Other replicas may have taken more since they answered.
     const since = notHere > elsewhere.size ? await options.unackedElsewhere(name) : [];
     const requeued = Math.max(0, notHere - new Set([...elsewhere, ...since]).size);
-    await this.#read(state, until, storedBy);
+    await this.#read(state, until);
     const drop = this.#plan(limit, requeued, state.delivered);
     if (drop !== undefined && (await mayDrop())) await drop();
     const { messages, bytes } = this.#backlog.room(limit);
@@ -189,11 +193,7 @@ export class LengthLimit {
     return expired;
   }
 
-  async #read(
-    { filters, delivered }: ConsumerState,
-    until: number,
-    storedBy: number = Number.POSITIVE_INFINITY,
-  ): Promise<void> {
+  async #read({ filters, delivered }: ConsumerState, until: number): Promise<void> {
     const { jetstream, dispatcher } = this.#parts;
     this.#backlog.removeUpTo(delivered);
     this.#readTo = Math.max(this.#readTo, delivered);
@@ -209,7 +209,7 @@ export class LengthLimit {
       while (this.#readTo < until) {
         const { messages, reason } = await fetch.request(BATCH_SIZE);
         for (const message of messages) {
-          if (message.sequence > until || message.time > storedBy) return;
+          if (message.sequence > until || message.time >= (this.#creditedAt ?? Number.POSITIVE_INFINITY)) return;
           if (message.sequence <= this.#readTo) continue;
           if (await dispatcher.bindingFilter.decide(message)) this.#backlog.add(message.sequence, message.body.length);
           this.observe(message);
