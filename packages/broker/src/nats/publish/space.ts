@@ -16,6 +16,8 @@ export const RECORD_BYTES = 34;
 /** The part of the reserve that one reading allows. */
 const ALLOWANCE_RATIO: number = 1 / 8;
 const READING_MAX_AGE_MS = 1_000;
+/** Another application may have freed storage since, so only a reading this young refuses a write. */
+const REFUSING_READING_MAX_AGE_MS = 10;
 const IDLE_READING_MAX_AGE_MS = 5_000;
 const READ_TIMEOUT_MS = 1_000;
 const MIN_READ_INTERVAL_MS = 5;
@@ -131,9 +133,10 @@ export class StreamSpace {
 
   #admitWithin(room: number, bytes: number): Admission {
     const allowance = room === UNLIMITED ? UNLIMITED : Math.max(1, this.#room.reserveBytes * ALLOWANCE_RATIO);
-    const isFresh = performance.now() - this.#readAt < READING_MAX_AGE_MS;
+    const age = performance.now() - this.#readAt;
+    const isFresh = age < READING_MAX_AGE_MS;
     if (this.#isClosed) return bytes > room ? "full" : "admitted";
-    if (bytes > room && isFresh) {
+    if (bytes > room && age < REFUSING_READING_MAX_AGE_MS) {
       this.refused(bytes);
       return "full";
     }
