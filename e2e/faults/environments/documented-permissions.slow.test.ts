@@ -54,9 +54,9 @@ it("keeps a dead letter that the gateway's login may not publish, and disconnect
   await until(() => JSON.stringify(gateway.lines).includes("permit the gateway's NATS login to publish to amqp.>"));
   await publish(admin, "orders", "", "rejected");
   admin.reject(await until(() => admin.get("invoices")), false);
-  expect(await nextDeadLetter()).toBe("rejected");
+  expect((await admin.checkQueue("dead")).messageCount).toBe(0);
   bus.edit((text) => text);
-  expect(await nextDeadLetter()).toBe("expired");
+  expect([await nextDeadLetter(), await nextDeadLetter()].sort()).toEqual(["expired", "rejected"]);
 });
 
 it("refuses a dead-letter target that the declaring user may neither publish to nor declare", async () => {

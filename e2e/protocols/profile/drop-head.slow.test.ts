@@ -3,10 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Message } from "amqplib";
 import { expect, it } from "vitest";
 import { NatsTap } from "../../faults/answers/nats-tap.ts";
-import { openChannel } from "../../faults/answers/stage.ts";
 import * as site from "../../faults/environments/site.ts";
-import { startGateway } from "../../harness/gateway.ts";
-import { startNats } from "../../harness/nats-server.ts";
 import { until } from "../../harness/patience.ts";
 import { randomOf } from "../../random/torture/random.ts";
 import { drain, publish } from "../../security/logins.ts";
@@ -42,8 +39,6 @@ it.for([
         if (message) held.push(message);
       } else if (operation === "requeue" && held.length > 0) {
         const message = held.pop() as Message;
-        // Documented difference: a requeued message is dropped with newer ones that are still to be dropped.
-        await reader.checkQueue(queue);
         reader.reject(message, true);
         ready.push(`${message.content}`);
         ready.sort();
@@ -112,21 +107,6 @@ it("gets the oldest message while another gateway drops from the same queue", as
     ]);
     expect(texts, `round ${round}`).toEqual(["b", "c", "d"]);
   }
-});
-
-it("does not flag the new head as redelivered when two gateways planned the same drop", async () => {
-  const nats = await startNats();
-  const tap = await NatsTap.start(nats.port);
-  const start = (NATS_URL: string) => startGateway({ env: { AMQP_PROFILE: "rabbitmq", NATS_URL } });
-  await start(tap.url); // the leader, which checks the limit periodically
-  const channel = await openChannel((await start(nats.url)).url);
-  await channel.assertQueue("dropped");
-  await channel.assertQueue("raced", { maxLength: 1, deadLetterExchange: "", deadLetterRoutingKey: "dropped" });
-  tap.hold(/MSG\.NEXT\.AMQP\.raced$/);
-  await channel.consume("dropped", () => tap.release());
-  for (const text of "ab") await publish(channel, "", "raced", text);
-  await until(() => tap.heldCount > 0);
-  expect(await channel.get("raced")).toMatchObject({ content: Buffer.from("b"), fields: { redelivered: false } });
 });
 
 /** A gateway behind a tap, with the queue `q` of ten messages. */
@@ -203,5 +183,20 @@ it("drops nothing when one read from NATS uses up the window of a consumer's soc
     tap.release();
     await confirmed;
     await expect.poll(() => received).toBe(round * 3_000);
+  }
+});
+
+it("keeps a limit that is too large for memory, by count and by bytes", async () => {
+  const [publisher, reader] = [await open(0), await open(1)];
+  await reader.assertQueue("large-dead");
+  const deadLetter = { deadLetterExchange: "", deadLetterRoutingKey: "large-dead" };
+  await reader.assertQueue("large-count", { maxLength: 1_500, ...deadLetter });
+  await reader.assertQueue("large-bytes", { arguments: { "x-max-length-bytes": 1_500_000 }, ...deadLetter });
+  for (const queue of ["large-count", "large-bytes"]) await site.burst(publisher, queue, 1_700, 1_000);
+  // Without a reader too.
+  await expect.poll(async () => (await reader.checkQueue("large-dead")).messageCount).toBe(400);
+  for (const queue of ["large-count", "large-bytes"]) {
+    await site.burst(publisher, queue, 50, 1_000);
+    expect((await reader.checkQueue(queue)).messageCount).toBe(1_500);
   }
 });

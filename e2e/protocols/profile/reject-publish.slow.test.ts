@@ -47,10 +47,22 @@ it.each([
   await admin.get(name, { noAck: true });
   admin.nack(held);
   await admin.checkQueue(name);
-  // A documented difference: only a count limit includes requeued messages.
-  const extra = name === "x-max-length" ? [] : ["ff"];
-  expect(await burst(channel, name, ["ff", "gg"])).toEqual(extra);
-  expect(await drain(admin, name)).toEqual(["aa", "dd", ...extra]);
+  expect(await burst(channel, name, ["ff", "gg"])).toEqual([]);
+  expect(await drain(admin, name)).toEqual(["aa", "dd"]);
+});
+
+it("takes exactly its limit from two gateways that publish at once, also to two queues together", async () => {
+  const channels = [await open(), await open(1)] as const;
+  for (let round = 0; round < 10; round++) {
+    const queues = [`both-${round}-a`, `both-${round}-b`].slice(0, 1 + (round % 2));
+    for (const queue of queues) {
+      await channels[0].assertQueue(queue, { maxLength: 10, overflow });
+      await channels[0].bindQueue(queue, "amq.direct", `both-${round}`);
+    }
+    const taken = await Promise.all(channels.map((each) => burst(each, `both-${round}`, numbers(20), "amq.direct")));
+    expect(taken.flat()).toHaveLength(10);
+    for (const queue of queues) expect((await channels[1].checkQueue(queue)).messageCount).toBe(10);
+  }
 });
 
 it("rejects nothing while a consumer has credit", async () => {
@@ -112,7 +124,10 @@ it.each(["at-least-once", "at-most-once"])("dead letters with a missing, then a 
   const unacked = async () => (await http().get(`queues/%2F/${name}`)).messages_unacknowledged;
   await channel.assertQueue(name, { overflow, deadLetterExchange: name, arguments: args });
   await discard("early");
-  if (keeps) await until(() => gateway(1).lines.some(({ msg }) => msg.startsWith("dead letters wait")));
+  if (keeps)
+    await until(() =>
+      [...gateway(0).lines, ...gateway(1).lines].some(({ msg }) => msg.startsWith("dead letters wait")),
+    );
   else await expect.poll(unacked).toBe(0);
   await channel.assertExchange(name, "fanout");
   await channel.assertQueue(free);

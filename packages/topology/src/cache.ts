@@ -18,7 +18,17 @@ import {
   SETTINGS_KEY,
   TENANT_STREAM_KEY,
 } from "./keys.ts";
-import { decodeRecord, idOf, type RawRecord, toBinding, toExchange, toQueue, toReplica, toUnseen } from "./records.ts";
+import {
+  decodeRecord,
+  idOf,
+  type RawRecord,
+  toBinding,
+  toExchange,
+  toHandovers,
+  toQueue,
+  toReplica,
+  toUnseen,
+} from "./records.ts";
 import { isRoutedKey, type RoutedBindings, RoutedIndex, toRouted } from "./routed.ts";
 import { Routes } from "./routes.ts";
 import { type Settings, toSettings } from "./settings.ts";
@@ -191,9 +201,15 @@ export class TopologyCache {
 
   fleet(): Fleet {
     const held = this.#records.get(FLEET_KEY);
-    const { clean, requeued, unseen } = held?.raw ?? {};
+    const { clean, requeued, unseen, handovers } = held?.raw ?? {};
     const revisions = Array.isArray(requeued) ? requeued.map(Number) : [];
-    return { clean: clean === true, requeued: revisions, ...toUnseen(unseen), revision: held?.revision ?? 0 };
+    return {
+      clean: clean === true,
+      requeued: revisions,
+      ...toUnseen(unseen),
+      ...toHandovers(handovers),
+      revision: held?.revision ?? 0,
+    };
   }
 
   /** The record behind a key if `revision` is its latest one here. */

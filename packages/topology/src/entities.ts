@@ -112,9 +112,9 @@ export interface QueueRecord {
    * it.
    */
   readonly server?: ServerRun;
-  /** The replica whose consumer gets the messages, if only one does. */
+  /** @deprecated Written by releases without queue owners, and ignored. */
   readonly active?: string;
-  /** A consumer of higher priority waits on another replica until the active one has settled its deliveries. */
+  /** @deprecated As {@link active}. */
   readonly isYielding?: boolean;
   /** Present on a hidden queue that holds another queue's messages of one priority. */
   readonly level?: { readonly queue: string; readonly queueId: number; readonly priority: number };
@@ -186,6 +186,21 @@ export interface UnseenMessages {
   readonly upTo: number;
 }
 
+/** What a queue's owner left for the next one. */
+export interface Handover {
+  readonly queue: string;
+  readonly queueId: number;
+  /** For each priority level: the consumer sequence at which the owner stopped, and the highest sequence that a client has seen. */
+  readonly levels: readonly (readonly [name: string, stoppedAt: number, seenUpTo: number])[];
+  /** The messages that have failed, or whose properties (in base64) were amended. */
+  readonly marks: readonly (readonly [
+    sequence: number,
+    time: number,
+    failures: number,
+    properties?: string | undefined,
+  ])[];
+}
+
 /** The state that all replicas share, as stored under `fleet`. */
 export interface Fleet {
   /** True after a graceful stop of its last replica; false while it serves, and after a crash. */
@@ -195,8 +210,9 @@ export interface Fleet {
    * had no lease at one of them may have gone to other clients.
    */
   readonly requeued: readonly number[];
-  /** As the last replica knew them at its graceful stop. */
+  /** @deprecated Written by releases without queue owners, and ignored. */
   readonly unseen?: readonly UnseenMessages[];
+  readonly handovers?: readonly Handover[];
   /** 0 where nothing is stored yet. */
   readonly revision: number;
 }

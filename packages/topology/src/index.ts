@@ -22,6 +22,7 @@ export type {
   Exchange,
   ExchangeRecord,
   Fleet,
+  Handover,
   Interval,
   Owner,
   Queue,

@@ -88,6 +88,13 @@ export function toQueue(raw: RawRecord): QueueRecord | undefined {
   return { ...rest, exclusive: { replica, connection } };
 }
 
+export function toHandovers(raw: unknown): Pick<Fleet, "handovers"> {
+  if (!Array.isArray(raw)) return {};
+  const areLists = (lists: unknown): boolean => Array.isArray(lists) && lists.every(Array.isArray);
+  const handovers = raw.filter((each) => isObject(each) && areLists(each.levels) && areLists(each.marks));
+  return { handovers };
+}
+
 export function toUnseen(raw: unknown): Pick<Fleet, "unseen"> {
   if (!Array.isArray(raw)) return {};
   const unseen = raw

@@ -1,6 +1,6 @@
 /**
  * Opens a broker whose users are NATS users. Each account has one virtual host, led with the gateway's own login. Each client
- * login gets a further replica of it, which publishes, pulls and acknowledges over that login's connections.
+ * login shares that replica, and publishes over its own connection.
  */
 
 import { type Account, NatsAuthenticator, type NatsLogin, type NatsPair } from "../auth/nats.ts";
@@ -126,7 +126,14 @@ async function openAccount(
 
   const open: Account["open"] = async (pair, principal, invalid) => {
     const permissions = new NatsPermissions({ connection: pair.publishing, stream, bucket: bucketName, domain });
-    const login = await openLogin(storage, { pair, api: publishing, permissions, principal, invalid });
+    const login = openLogin(storage, {
+      shared: leading.virtualHost,
+      pair,
+      api: publishing,
+      permissions,
+      principal,
+      invalid,
+    });
     logins.add(login.end);
     return {
       ...login,

@@ -1,19 +1,19 @@
 /**
- * Opens a virtual host that publishes, pulls and acknowledges over the connections of one NATS login.
- *
- * It is an ordinary replica: its consumers and unsettled deliveries are counted and recovered like any other's. It never leads,
- * and has only the permissions of its login.
+ * Opens a virtual host for one NATS login. It shares its process's replica, and publishes over the login's own connection. The
+ * gateway's login pulls and acknowledges, after NATS has confirmed that this one may.
  */
 import type { LoginVirtualHost, NatsPair } from "../auth/nats.ts";
-import { JetStreamListeners } from "../core/host/health.ts";
+import { Health, JetStreamListeners } from "../core/host/health.ts";
 import type { LocalVirtualHost } from "../core/host/local-virtual-host.ts";
 import type { Permissions } from "../core/ports/jetstream.ts";
 import type { NatsPrincipal } from "../core/ports/needs.ts";
-import type { Namespace } from "../core/storage/namespace.ts";
+import { type Namespace, NamespacedJetStream } from "../core/storage/namespace.ts";
 import { NatsJetStream } from "../nats/jetstream.ts";
-import { closeOnFailure, inNamespace, openVirtualHost, type Storage } from "./open-virtual-host.ts";
+import type { Storage } from "./open-virtual-host.ts";
 
 export interface LoginOptions {
+  /** The virtual host of the gateway's own login. */
+  readonly shared: LocalVirtualHost;
   readonly pair: NatsPair;
   /** A connection of the gateway's own login. */
   readonly api: NatsPair["publishing"];
@@ -30,50 +30,37 @@ export interface OpenLogin extends LoginVirtualHost {
   end(reason: string): void;
 }
 
-export async function openLogin(
+export function openLogin(
   storage: Storage,
-  { pair, api, permissions, principal, namespace, invalid }: LoginOptions,
-): Promise<OpenLogin> {
+  { shared, pair, api, permissions, principal, namespace, invalid }: LoginOptions,
+): OpenLogin {
+  const { log, natsTimeout, jetstream: guardedBy } = storage.virtualHost;
   const listener = new JetStreamListeners();
-  let end: (reason: string) => void = () => undefined;
-  const jetstream = new NatsJetStream({
-    publishing: pair.publishing,
-    delivering: pair.delivering,
-    api,
-    ...storage.streamOptions,
-    guardedBy: storage.virtualHost.jetstream,
-    listener,
-    denied: (subject) => end(`NATS does not permit this login to publish to '${subject}' any more`),
-  });
-  const virtualHost = {
-    ...storage.virtualHost,
-    jetstream,
-    trim: undefined,
-    listener,
-    follows: true,
-    permissions,
-    principal,
-  };
-  const options =
-    namespace === undefined
-      ? { ...virtualHost, rpc: storage.rpc(), replies: storage.replies() }
-      : inNamespace({ ...storage, virtualHost }, namespace);
-  const own = await closeOnFailure(openVirtualHost(options), jetstream);
-  end = (reason) => {
+  const health = new Health(log, natsTimeout);
+  listener.join(health);
+  const { publishing, delivering } = pair;
+  const jetstream = new NatsJetStream({ publishing, delivering, api, ...storage.streamOptions, guardedBy, listener });
+  let end = (reason: string): void => {
     end = () => undefined;
     invalid();
-    own.health.closing(reason);
+    health.closing(reason);
   };
-  for (const connection of [pair.publishing, pair.delivering]) {
+  const virtualHost = shared.forLogin({
+    jetstream: namespace === undefined ? jetstream : new NamespacedJetStream(jetstream, namespace),
+    health,
+    permissions,
+    principal,
+    revoked: (subject) => end(`NATS does not permit this login to publish to '${subject}' any more`),
+  });
+  for (const connection of [publishing, delivering])
     void connection.closed().then(() => end("NATS has closed the connection of this login"));
-  }
   return {
-    virtualHost: own.virtualHost,
+    virtualHost,
     holdsTransient: false,
     end: (reason) => end(reason),
     close: async () => {
       end = () => undefined;
-      await own.close();
+      await virtualHost.close();
       await jetstream.close();
     },
   };

@@ -96,7 +96,7 @@ export async function openStorage(
   const opened = await closeOnFailure(opening, jetstream);
   const sync = syncOf({ ...options, log, stream: `KV_${bucketName}` });
   const bucket = sync === undefined ? opened : withSyncedWrites(opened, sync);
-  const rpc = (within: string = scope): NatsRpc => new NatsRpc(publishing, bucketName, within);
+  const rpc = (within: string = scope): NatsRpc => new NatsRpc(publishing, bucketName, within, delivering);
   const replies = (within: string = scope): NatsReplies => new NatsReplies(publishing, bucketName, within);
   const virtualHost = {
     vhost,

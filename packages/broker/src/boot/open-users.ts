@@ -102,11 +102,14 @@ function overCallout(
   const { log } = sharedStorage.virtualHost;
   const tickets = new AuthCallout(sharedStorage.api, callout.issuerSeed, log);
   const logins = new RefCounted<LoginVirtualHost>(LOGIN_LINGER_MS);
+  const serials = new WeakMap<LocalVirtualHost, number>();
+  let lastSerial = 0;
 
   const openRestricted = async (
     user: User,
     permission: UserPermission,
     storage: Storage,
+    shared: LocalVirtualHost,
     invalid: () => void,
   ): Promise<LoginVirtualHost> => {
     const { stream, domain } = storage.streamOptions;
@@ -126,7 +129,8 @@ function overCallout(
     const permissions = await closeOnFailure(userPermissions(checks, namespace), { close });
     const { vhost } = permission;
     const principal = { user: user.name, vhost, lacks: (need: Need) => Rights.of(user, vhost)?.has(need) !== true };
-    const opening = openLogin(storage, {
+    const login = openLogin(storage, {
+      shared,
       pair,
       api: storage.api,
       permissions,
@@ -134,18 +138,19 @@ function overCallout(
       namespace: onSharedStream,
       invalid,
     });
-    const login = await closeOnFailure(opening, { close });
     if (namespace === undefined) login.virtualHost.declared = root.declared;
-    return { ...login, close: () => login.close().finally(close) };
+    return { ...login, close: () => login.close().finally(() => close()) };
   };
 
   const open: OpenPermitted = async (user, permission) => {
-    // A restricted replica never leads, so the gateway's own stays open beside it.
     const shared = await virtualHosts.find(permission.vhost);
     if (shared === undefined || isUnrestricted(permission)) return shared;
-    const key = JSON.stringify([user.name, permission]);
+    const host = shared.resource.virtualHost as LocalVirtualHost;
+    // A login that lingers must not outlive the replica that it shares.
+    if (!serials.has(host)) serials.set(host, ++lastSerial);
+    const key = JSON.stringify([user.name, permission, serials.get(host)]);
     const { storage = sharedStorage } = shared.resource as Partial<OpenTenant>;
-    const opening = logins.use(key, () => openRestricted(user, permission, storage, () => logins.drop(key)));
+    const opening = logins.use(key, () => openRestricted(user, permission, storage, host, () => logins.drop(key)));
     const own = await closeOnFailure(opening, { close: async () => shared.leave() });
     const leave = (): void => {
       own.leave();

@@ -1,4 +1,5 @@
 import { toName } from "@amqp/translator";
+import { groupOf, toAccepts } from "../amqp10/links/filters.ts";
 import { Health, type JetStreamListeners } from "../core/host/health.ts";
 import { LocalVirtualHost, type LocalVirtualHostOptions } from "../core/host/local-virtual-host.ts";
 import { type Namespace, NamespacedJetStream, rpcScope } from "../core/storage/namespace.ts";
@@ -21,7 +22,7 @@ export interface Storage {
   /** The virtual host that covers the whole stream and bucket. */
   readonly virtualHost: VirtualHostOptions & { readonly jetstream: NatsJetStream };
   /** The options with which the stream was opened, for another login on the same stream. */
-  readonly streamOptions: Omit<JetStreamOptions, keyof NatsConnections | "listener" | "denied">;
+  readonly streamOptions: Omit<JetStreamOptions, keyof NatsConnections | "listener">;
   readonly bucketName: string;
   /** Set if the stream is one virtual host's own. */
   readonly namespace: Namespace | undefined;
@@ -33,7 +34,7 @@ export interface Storage {
   replies(within?: string): NatsReplies;
 }
 
-/** The storage of a virtual host: a whole stream and bucket, a namespace's part of them, or one login's view of them. */
+/** The storage of a virtual host: a whole stream and bucket, or a namespace's part of them. */
 export interface VirtualHostOptions extends Omit<LocalVirtualHostOptions, "health" | "codec"> {
   readonly listener: JetStreamListeners;
   readonly natsTimeout: number;
@@ -64,7 +65,7 @@ export async function openVirtualHost(options: VirtualHostOptions): Promise<Open
       throw error;
     },
   );
-  const isWhole = consumerPrefix === undefined && options.follows !== true;
+  const isWhole = consumerPrefix === undefined;
   const forget = options.monitored.add({ vhost, stream, isWhole, isTenant: options.isTenant === true, virtualHost });
   return {
     virtualHost,
@@ -91,6 +92,8 @@ async function openOnce(options: VirtualHostOptions, health: Health): Promise<Lo
       withDeliveryCount,
       routingFields,
       priorityOf,
+      groupOf,
+      compileSelector: (selector) => toAccepts({ selector, noLocal: false }, "") ?? (() => true),
       offsetWriter,
       withElapsedDelay,
     },

@@ -30,6 +30,7 @@ import {
   type StreamCursor,
   type StreamState,
   type TrimmedStream,
+  type WholeMessage,
 } from "../core/ports/jetstream.ts";
 import { type MessageFormat, PROFILE_PROPERTIES_MAX_BYTES, type Properties } from "../core/ports/message.ts";
 import { SinkWrapper } from "../core/ports/sink-wrapper.ts";
@@ -65,6 +66,7 @@ import {
   publishedAt,
   purgeBelow,
   purgeTo,
+  readMessage,
   readSubjects,
   removeMessages,
   StreamInfoCache,
@@ -73,8 +75,6 @@ import {
 import { watchPublishes } from "./stream/watch.ts";
 
 export interface JetStreamOptions extends NatsConnections {
-  /** Called with the subject if a pull or an acknowledgement is not permitted. Publishes are answered `denied`. */
-  readonly denied?: ((subject: string) => void) | undefined;
   readonly stream: string;
   /** The first token of every subject: `amqp`. */
   readonly root: string;
@@ -353,21 +353,13 @@ export class NatsJetStream implements JetStream, TrimmedStream {
     routed?: Routed,
   ): void {
     const { guardedBy } = this.#options;
+    // NATS permissions cannot name a queue's priority levels. The gateway's login stores the copy, after core has checked the client's.
     if (guardedBy !== undefined && routed?.isDeadLetter === false && isLevelSubject(subject)) {
       const bytes = body.reduce((sum, piece) => sum + piece.length, RECORD_BYTES + subject.length + properties.length);
       guardedBy.publish(subject, properties, body, this.#inLevelWindow(sink, bytes), tag, format, routed);
       return;
     }
-    if (guardedBy === undefined || routed?.isDeadLetter !== true) {
-      this.#publisher.publish(subject, properties, body, sink, tag, format, routed);
-      return;
-    }
-    // A consumer needs no permission to publish: the gateway's login stores dead letters, unless only the client's may.
-    const published: PublishSink["published"] = (_, outcome) => {
-      if (outcome === "denied") this.#publisher.publish(subject, properties, body, sink, tag, format, routed);
-      else sink.published(tag, outcome, subject);
-    };
-    guardedBy.publish(subject, properties, body, { published }, tag, format, routed);
+    this.#publisher.publish(subject, properties, body, sink, tag, format, routed);
   }
 
   #inLevelWindow(sink: PublishSink, bytes: number): PublishSink {
@@ -378,12 +370,6 @@ export class NatsJetStream implements JetStream, TrimmedStream {
       sink.published(tag, outcome, subject);
       if (!hadCapacity && this.hasCapacity) this.#options.listener.writable();
     });
-  }
-
-  /** NATS permissions cannot name a queue's priority levels. The gateway's login uses them, after core has checked the client's. */
-  #loginFor(queueOrAckSubject: string): NatsJetStream {
-    const { guardedBy } = this.#options;
-    return guardedBy !== undefined && namesLevel(queueOrAckSubject) ? guardedBy : this;
   }
 
   async publishAll(messages: readonly Publication[]): Promise<PublishOutcome | "late"> {
@@ -425,7 +411,7 @@ export class NatsJetStream implements JetStream, TrimmedStream {
   }
 
   openPull(queue: string, sink: PullSink): Pull {
-    return this.#loginFor(queue).#pulls.open(queue, sink);
+    return this.#pulls.open(queue, sink);
   }
 
   forgetQueue(queue: string): void {
@@ -449,19 +435,19 @@ export class NatsJetStream implements JetStream, TrimmedStream {
   }
 
   settle(token: string, how: Settlement): void {
-    this.#loginFor(token).#acks.settle(token, how);
+    this.#acks.settle(token, how);
   }
 
   nakOrphan(queue: string, sequence: number, deliverySequence: number): void {
-    this.#loginFor(queue).#acks.settleOrphan(queue, sequence, deliverySequence, "nak");
+    this.#acks.settleOrphan(queue, sequence, deliverySequence, "nak");
   }
 
   ackOrphan(queue: string, sequence: number, deliverySequence: number): void {
-    this.#loginFor(queue).#acks.settleOrphan(queue, sequence, deliverySequence, "ack");
+    this.#acks.settleOrphan(queue, sequence, deliverySequence, "ack");
   }
 
   async settled(queue: string): Promise<boolean> {
-    return await this.#loginFor(queue).#acks.settled(queue);
+    return await this.#acks.settled(queue);
   }
 
   /** Whether the stream is on a cluster. */
@@ -515,6 +501,10 @@ export class NatsJetStream implements JetStream, TrimmedStream {
     return await messageAbove(this.#requests, this.#options.stream, filter, above);
   }
 
+  async readMessage(sequence: number): Promise<WholeMessage | undefined> {
+    return await readMessage(this.#requests, this.#options.stream, sequence);
+  }
+
   async nextAbove(filter: string, above: number): Promise<number | undefined> {
     return await nextAbove(this.#requests, this.#options.stream, filter, above);
   }
@@ -543,8 +533,8 @@ export class NatsJetStream implements JetStream, TrimmedStream {
     return await readSubjects(this.#requests, this.#options.stream);
   }
 
-  announceTrim(names: readonly string[]): void {
-    this.#trimCalls?.announceTrim(names);
+  announceMissing(consumers: readonly string[]): void {
+    this.#trimCalls?.announceMissing(consumers);
   }
 
   async held(consumer: string): Promise<Held | undefined> {
@@ -552,17 +542,11 @@ export class NatsJetStream implements JetStream, TrimmedStream {
   }
 
   async trim(sequence: number, leaseCheck: LeaseCheck): Promise<void> {
-    await this.#whileTrimming(() => purgeTo(this.#requests, this.#options.stream, sequence, leaseCheck));
+    await purgeTo(this.#requests, this.#options.stream, sequence, leaseCheck);
   }
 
   async purge(filter: string, below: number, leaseCheck: LeaseCheck): Promise<number> {
-    return await this.#whileTrimming(() =>
-      purgeBelow(this.#requests, this.#options.stream, { filter, below }, leaseCheck),
-    );
-  }
-
-  #whileTrimming<T>(purge: () => Promise<T>): Promise<T> {
-    return this.#trimCalls === undefined ? purge() : this.#trimCalls.whileTrimming(purge);
+    return await purgeBelow(this.#requests, this.#options.stream, { filter, below }, leaseCheck);
   }
 
   async list(filters: readonly string[], above: number, count: number): Promise<readonly StoredMessage[]> {
@@ -613,6 +597,6 @@ export class NatsJetStream implements JetStream, TrimmedStream {
       this.#batches.denied(subject);
       this.#publisher.denied(subject);
       if (this.#options.guardedBy === undefined) this.sideStreams.denied(subject);
-    } else if (use === "delivering") this.#options.denied?.(subject);
+    }
   }
 }

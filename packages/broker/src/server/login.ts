@@ -87,9 +87,11 @@ export class Login implements FrontEnd {
     return entered instanceof Promise ? entered.then((isThere) => isThere && this.#count()) : entered && this.#count();
   }
 
-  /** Prepares the check of the limits in {@link open}. False if the client has left meanwhile. */
+  /** Waits for an upgrade, and prepares the check of the limits in {@link open}. False if the client has left meanwhile. */
   #count(): boolean | Promise<boolean> {
-    return this.#user?.virtualHost.connectionLimits?.countElsewhere()?.then(() => !this.#left) ?? true;
+    const virtualHost = this.#user?.virtualHost;
+    const waiting = virtualHost?.upgraded?.then(() => this.#count());
+    return waiting ?? virtualHost?.connectionLimits?.countElsewhere()?.then(() => !this.#left) ?? !this.#left;
   }
 
   #enter(vhost: string): boolean | Promise<boolean> {

@@ -68,6 +68,8 @@ describe("queues", () => {
             await broker.deleteQueue(session, "q", { ifUnused: false, ifEmpty: false });
           return answer;
         },
+        maxPayload: rpc.maxPayload,
+        send: (...given) => rpc.send(...given),
         serve: (...given) => rpc.serve(...given),
         close: () => rpc.close(),
       }),

@@ -33,10 +33,12 @@ const OUTCOMES = ["amqp:accepted:list", "amqp:rejected:list", "amqp:released:lis
 const VOLATILE_QUEUE = "rabbitmq:volatile-queue";
 
 /** A queue's consumers share one position in the stream, so none of them can skip a message and leave it for the others. */
-const SELECTOR_ON_QUEUE = errorOf(
+const SELECTOR_ON_REPLIES = errorOf(
   ErrorCondition.NOT_IMPLEMENTED,
-  "a consumer of a queue cannot have a message selector; subscribe to a topic with the selector, or use a queue for each kind of message",
+  "a volatile queue cannot have a message selector; use a temporary queue",
 );
+/** The capabilities by which JMS clients name a queue. Other clients expect no order from a message's group. */
+const JMS_QUEUES: readonly string[] = ["queue", "temporary-queue"];
 
 /** Answers an attach, after the topology was asked. */
 export async function attach(link: Receiver | Sender, connection: LinkConnection): Promise<void> {
@@ -100,7 +102,7 @@ async function attachConsumer(link: Sender, connection: LinkConnection): Promise
   const filters = readFilters(source.filter, "queue");
   if ("condition" in filters) return filters;
   if (source.dynamic && link.presettled && source.capabilities?.includes(VOLATILE_QUEUE)) {
-    return hasSelector(source.filter) ? SELECTOR_ON_QUEUE : attachReplies(link, connection, source);
+    return hasSelector(source.filter) ? SELECTOR_ON_REPLIES : attachReplies(link, connection, source);
   }
   const made = source.dynamic ? await declareDynamic(link, connection, source.capabilities) : undefined;
   if (typeof made === "object") return made;
@@ -130,14 +132,21 @@ async function attachConsumer(link: Sender, connection: LinkConnection): Promise
   if (source.distributionMode === StdDistMode.COPY && made === undefined) {
     return await attachBrowser(link, connection, source, node.queue, filters);
   }
-  if (hasSelector(source.filter)) return SELECTOR_ON_QUEUE;
   const consumer = new Consumer(link, connection, () => node.queue);
   const credits = [connection.socketCredit, consumer.credit];
-  const options = { acknowledge: !link.presettled, exclusive: false, credits, check: sameType(node.queue, false) };
+  const options = {
+    acknowledge: !link.presettled,
+    exclusive: false,
+    credits,
+    check: sameType(node.queue, false),
+    selector: filters.selector,
+    keepsGroups: source.capabilities?.some((each) => JMS_QUEUES.includes(each)),
+  };
   const subscription = await connection.virtualHost.subscribe(connection.client, node.queue, consumer, options);
   if (isRefusal(subscription)) return subscription;
   link.context = consumer;
-  link.accept({ source: { ...answerOf(source, made), ...(made !== undefined && DYNAMIC) } });
+  const filter = filters.selector === undefined ? {} : { filter: filters.taken };
+  link.accept({ source: { ...answerOf(source, made), ...filter, ...(made !== undefined && DYNAMIC) } });
   consumer.start(subscription);
   return undefined;
 }

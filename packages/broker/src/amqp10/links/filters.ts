@@ -153,6 +153,12 @@ export function toAccepts(
   };
 }
 
+/** The group-id of a message, which JMS calls JMSXGroupID. */
+export function groupOf(published: Published): string | undefined {
+  const group = propertiesOf(frontOf(published))("JMSXGroupID");
+  return typeof group === "string" && group !== "" ? group : undefined;
+}
+
 const EMPTY_MESSAGE = new Message(NO_BYTES);
 
 /** The sections before a message's body; empty if they are malformed, since any NATS client may have written them. */

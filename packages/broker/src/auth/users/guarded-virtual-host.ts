@@ -260,6 +260,10 @@ export class GuardedVirtualHost implements Host, UserRights {
     return this.#host.holdsLease && (this.#root === this.#host || this.#root.holdsLease);
   }
 
+  get upgraded(): Promise<void> | undefined {
+    return this.#host.upgraded;
+  }
+
   async leaseRestored(): Promise<boolean> {
     const isValid = this.#host.holdsLease || (await this.#host.leaseRestored());
     return isValid && (await this.#leaseHeld());

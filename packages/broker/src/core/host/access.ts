@@ -7,16 +7,31 @@ import { isFault, toName, toWord } from "@amqp/translator";
 import { type Refusal, refuse } from "../../refusals.ts";
 import type { Permissions } from "../ports/jetstream.ts";
 import { type NatsPrincipal, type Need, refuseAccess } from "../ports/needs.ts";
-import type { BindingSpec } from "../ports/virtual-host.ts";
+import type { BindingSpec, Subscription } from "../ports/virtual-host.ts";
 import type { Routing } from "../routing/routing.ts";
 
+/** The gateway's login pulls, so the permission of a subscriber's login is checked again at this interval. */
+const READ_CHECK_INTERVAL_MS = 1_500;
+
 export class Access {
+  /** Called with the subject if a queue that the login is subscribed to may no longer be read. */
+  revoked: (subject: string) => void = () => undefined;
+  /** The queue of each subscription. */
+  readonly #subscribed: Map<Subscription, string> = new Map();
+  #timer: NodeJS.Timeout | undefined;
   readonly #permissions: Permissions | undefined;
   readonly #routing: Routing;
+  readonly #exists: (queue: string) => boolean;
   readonly #principal: NatsPrincipal | undefined;
 
   /** Without permissions, everything is permitted. */
-  constructor(permissions: Permissions | undefined, routing: Routing, principal?: NatsPrincipal) {
+  constructor(
+    permissions: Permissions | undefined,
+    routing: Routing,
+    exists: (queue: string) => boolean,
+    principal?: NatsPrincipal,
+  ) {
+    this.#exists = exists;
     this.#principal = principal;
     this.#permissions = permissions;
     this.#routing = routing;
@@ -69,6 +84,33 @@ export class Access {
   async mayRead(name: string): Promise<Refusal | undefined> {
     if (name === "") return undefined;
     return this.toRefusal(await this.#permissions?.read(toWord("queue", name)), { right: "read", kind: "queue", name });
+  }
+
+  /** Keeps checking the permission to read the queue, until the subscription is cancelled. */
+  watched(name: string, subscription: Subscription): Subscription {
+    if (this.#permissions === undefined) return subscription;
+    this.#subscribed.set(subscription, toWord("queue", name));
+    this.#timer ??= setTimeout(() => void this.#checkReads(), READ_CHECK_INTERVAL_MS).unref();
+    return {
+      cancel: () => {
+        this.#subscribed.delete(subscription);
+        return subscription.cancel();
+      },
+      fetch: (count) => subscription.fetch(count),
+      activity: () => subscription.activity?.() ?? "up",
+    };
+  }
+
+  async #checkReads(): Promise<void> {
+    // The subscriptions of a deleted queue are not cancelled.
+    for (const [subscription, queue] of this.#subscribed)
+      if (!this.#exists(queue)) this.#subscribed.delete(subscription);
+    const checks = [...new Set(this.#subscribed.values())].map((queue) =>
+      this.#permissions?.read(queue).catch(() => undefined),
+    );
+    const denied = (await Promise.all(checks)).find((subject) => subject !== undefined);
+    this.#timer = this.#subscribed.size > 0 ? this.#timer?.refresh() : undefined;
+    if (denied !== undefined) this.revoked(denied);
   }
 
   /** The refusal for a subject that NATS has denied. It names the missing one of `needs`, or the last if that is unknown. */

@@ -1,4 +1,4 @@
-/** Reads of queues by the clients of one virtual host on this replica: subscribe, get, browse and requeue. */
+/** Reads of queues by the clients of this replica, whose permissions are checked: subscribe, get, browse and requeue. */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Queue } from "@amqp/topology";
 import { toWord } from "@amqp/translator";
@@ -7,15 +7,14 @@ import { atMost } from "../../util/at-most.ts";
 import { KeyedMutex } from "../../util/keyed-mutex.ts";
 import type { Delivery } from "../ports/message.ts";
 import type { Browser, Client, Retry, SubscribeOptions, Subscriber, Subscription } from "../ports/virtual-host.ts";
-import type { QueueSubscription } from "../queue/queue.ts";
+import type { QueueSubscription } from "../queue/client/local-queue.ts";
 import { retryLater } from "../streams/retry.ts";
-import type { Access } from "./access.ts";
 import { queueLock } from "./context.ts";
 import type { Names } from "./names.ts";
 import type { Replica } from "./replica.ts";
 import { toAsker, useQueue } from "./use-queue.ts";
 
-/** How long a closing channel or connection waits for JetStream to requeue its deliveries. */
+/** How long a closing channel or connection waits for the queue's owner to take its deliveries back. */
 const REQUEUE_TIMEOUT_MS = 4_000;
 
 interface NamedSubscription {
@@ -26,16 +25,14 @@ interface NamedSubscription {
 
 export class Consuming {
   readonly #replica: Replica;
-  readonly #access: Access;
   readonly #names: Names;
   /** Orders this replica's subscribes and cancels on a queue. Distinct from the leader's mutex, which each of them waits for. */
   readonly #mutex: KeyedMutex = new KeyedMutex();
   /** Subscriptions that have a name, by queue and name. */
   readonly #named: Map<string, NamedSubscription> = new Map<string, NamedSubscription>();
 
-  constructor(replica: Replica, access: Access, names: Names) {
+  constructor(replica: Replica, names: Names) {
     this.#replica = replica;
-    this.#access = access;
     this.#names = names;
     replica.displace = (queue, name) => this.#displace(queue, name);
     replica.reportCancelled = (queue) => this.#mutex.run(queueLock(queue.name), () => this.#cancelled(queue));
@@ -47,8 +44,6 @@ export class Consuming {
     subscriber: Subscriber,
     options: SubscribeOptions,
   ): Promise<Refusal | Subscription> {
-    const refusal = await this.#access.mayRead(queue);
-    if (refusal !== undefined) return refusal;
     const { name } = options;
     if (name === undefined) return await this.#subscribeInTurn(client, queue, subscriber, options);
     for (let isRepeated = false; ; isRepeated = true) {
@@ -61,14 +56,13 @@ export class Consuming {
   }
 
   async browse(client: Client, name: string): Promise<Refusal | Browser> {
-    const refusal = await this.#access.mayRead(name);
-    if (refusal !== undefined) return refusal;
     const { context } = this.#replica;
     const queue = await useQueue(this.#replica, this.#names, client, name);
     if (isRefusal(queue)) return queue;
     if (queue.type === "stream") return context.streamQueues.browse(queue);
     const localQueue = context.localQueues.of(queue);
-    return await localQueue.withinLimit(async () => localQueue.browse());
+    await localQueue.prepare();
+    return localQueue.browse();
   }
 
   async get(
@@ -76,29 +70,18 @@ export class Consuming {
     name: string,
     options: { readonly acknowledge: boolean; readonly isWanted?: () => boolean },
   ): Promise<Refusal | { readonly delivery: Delivery | undefined; readonly messages: number }> {
-    const refusal = await this.#access.mayRead(name);
-    if (refusal !== undefined) return refusal;
     const queue = await useQueue(this.#replica, this.#names, client, name);
     if (isRefusal(queue)) return queue;
     if (queue.type === "stream") return refuse("stream-operation", { text: "basic.get", queue: queue.name });
     const localQueue = this.#replica.context.localQueues.of(queue);
     if (!(await localQueue.mayPull())) return refuse("subscription-limit", { queue: queue.name });
-    if (options.acknowledge && localQueue.isOutOfMemory) return refuse("too-much-unacked", { queue: queue.name });
-    const delivery = await localQueue.withinLimit(() => localQueue.get());
-    if (delivery === undefined) return { delivery, messages: 0 };
-    try {
-      const messages = localQueue.readyBehind(delivery) ?? (await localQueue.ready(true));
-      if (!delivery.isPending || !this.#replica.holdsLease) {
-        // The lease lapsed meanwhile, so another client may have the message by now. If not, it is requeued.
-        delivery.settle("release");
-        return await this.get(client, name, options);
-      }
-      if (!options.acknowledge && options.isWanted?.() !== false) localQueue.complete(delivery);
-      return { delivery, messages };
-    } catch (error) {
-      delivery.settle("requeue");
-      throw error;
-    }
+    const { deliveries } = localQueue;
+    if (options.acknowledge && deliveries.unacked.memory.isExhausted)
+      return refuse("too-much-unacked", { queue: queue.name });
+    const { delivery, messages } = await localQueue.get();
+    if (delivery !== undefined && !options.acknowledge && options.isWanted?.() !== false)
+      deliveries.acknowledgeWritten(delivery);
+    return { delivery, messages };
   }
 
   async requeue(deliveries: readonly Delivery[]): Promise<void> {
@@ -113,13 +96,13 @@ export class Consuming {
     await atMost(REQUEUE_TIMEOUT_MS, retryLater(context.topology, routing, delivery, retry));
   }
 
-  /** Resolves when the queue's requeued messages are ready for every replica, or after a timeout if JetStream is unavailable. */
+  /** Resolves when the queue's owner knows what happened here until now, or after a timeout if it is unavailable. */
   async #untilReturned(name: string): Promise<void> {
-    const { topology, localQueues, replicas } = this.#replica.context;
+    const { localQueues, replicas } = this.#replica.context;
     const localQueue = localQueues.find(name);
-    // Local reads of the queue wait for the requeue anyway, and an exclusive queue has no client on other replicas.
-    if (localQueue === undefined || replicas.others.length === 0 || topology.queue(name)?.exclusive !== null) return;
-    await atMost(REQUEUE_TIMEOUT_MS, localQueue.returned());
+    // Later operations of this replica follow in order anyway.
+    if (localQueue !== undefined && replicas.others.length > 0)
+      await atMost(REQUEUE_TIMEOUT_MS, localQueue.confirmed());
   }
 
   async #subscribeInTurn(
@@ -158,35 +141,31 @@ export class Consuming {
     // A queue with a single active consumer allows no exclusive one, as in RabbitMQ.
     const isDenied = options.exclusive && (isSingleActive || localQueue.subscriptionCount > 0);
     if (localQueue.hasExclusive || isDenied) return refuse("exclusive-use", { queue: name });
-    // The leader is told of each replica's first and last subscription, and of a change of its highest priority.
-    const priority = localQueue.rankOf(options);
-    const { subscribedReports } = context.localQueues;
-    if (localQueue.subscriptionCount === 0 || priority > localQueue.candidatePriority) {
-      const refusal = await leaderClient.call("consume", {
-        asker: toAsker(this.#replica, client),
-        queue: name,
-        exclusive: options.exclusive,
-        priority,
-      });
+    // The leader is told of each replica's first and last subscription.
+    const { reports } = context.localQueues;
+    if (localQueue.subscriptionCount === 0) {
+      const asker = toAsker(this.#replica, client);
+      const refusal = await leaderClient.call("consume", { asker, queue: name, exclusive: options.exclusive });
       if (refusal !== undefined) return refusal;
     }
-    await localQueue.enforceLimit()?.catch(() => undefined);
+    await localQueue.prepare();
     // The queue may have been deleted meanwhile: then this LocalQueue has ended and would never cancel the subscription. If the
     // queue was declared again, the checks above were out of date.
     const present = context.topology.queue(name);
     if (present?.state !== "ready") return refuse("no-queue", { queue: name });
     if (present.id !== queue.id) return "again";
     // A new leader, or the leader after a lapse of the lease, was told of the subscriptions without this one.
-    if (subscribedReports !== context.localQueues.subscribedReports) return "again";
+    if (reports !== context.localQueues.reports) return "again";
     const subscription = localQueue.subscribe(subscriber, options);
     const key = options.name === undefined ? undefined : nameKey(name, options.name);
     const named = { queue, subscriber, subscription };
     if (key !== undefined) this.#named.set(key, named);
-    const isSole = options.exclusive || isSingleActive;
+    // So that counts and turns on other gateways include it.
+    await this.#untilReturned(name);
     return {
       cancel: () => {
         if (key !== undefined && this.#named.get(key) === named) this.#named.delete(key);
-        return this.#cancel(queue, subscription, isSole);
+        return this.#cancel(queue, subscription, options.exclusive);
       },
       fetch: (count) => subscription.fetch(count),
       activity: () => subscription.activity(),
@@ -202,28 +181,13 @@ export class Consuming {
     await Promise.all([this.#mutex.run(queueLock(queue.name), () => this.#cancelled(queue)), returned]);
   }
 
-  /**
-   * Notifies the leader if the cancelled subscription was this replica's last on the queue, or may have had its highest
-   * priority.
-   */
+  /** Notifies the leader if the cancelled subscription was this replica's last on the queue. */
   async #cancelled(queue: Queue): Promise<void> {
     const { context, leaderClient, id } = this.#replica;
     const present = context.topology.queue(queue.name);
     if (present?.state !== "ready" || present.id !== queue.id) return;
-    const { subscriptionCount, candidatePriority: priority } = context.localQueues.of(present);
-    if (subscriptionCount === 0)
+    if (context.localQueues.of(present).subscriptionCount === 0)
       await leaderClient.call("consumed", { replica: id, queue: queue.name, queueId: queue.id });
-    else if (
-      this.#replica.context.profile === "rabbitmq" &&
-      present.type === "quorum" &&
-      present.policy?.isSingleActive === true
-    )
-      await leaderClient.call("consume", {
-        asker: { replica: id, connection: "" },
-        queue: queue.name,
-        exclusive: false,
-        priority,
-      });
   }
 
   /** Ends the subscription of that name on every replica. Not under the queue's mutex: two replicas may do it at once. */

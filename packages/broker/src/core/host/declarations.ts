@@ -125,16 +125,12 @@ export class Declarations {
     const { context } = this.#replica;
     const queue = await useQueue(this.#replica, this.#names, client, name);
     if (isRefusal(queue)) return queue;
-    const localQueue = queue.type === "stream" ? undefined : context.localQueues.of(queue);
+    if (queue.type !== "stream") return { name, ...(await context.localQueues.of(queue).count()) };
     const [messages, elsewhere] = await Promise.all([
-      localQueue?.ready() ?? context.streamQueues.count(queue),
+      context.streamQueues.count(queue),
       context.replicas.subscriptionsElsewhere(queue.name),
     ]);
-    return {
-      name,
-      messages,
-      consumers: (localQueue?.subscriptionCount ?? context.streamQueues.consumerCount(queue.name)) + elsewhere,
-    };
+    return { name, messages, consumers: context.streamQueues.consumerCount(queue.name) + elsewhere };
   }
 
   async deleteQueue(

@@ -17,8 +17,7 @@ export interface HealthListener {
   disconnected(): void;
   reconnected(restarted: boolean): void;
   consumerLeaderChanged(queue: string): void;
-  trimming(isRunning: boolean): void;
-  trimmed(queues: readonly string[]): void;
+  consumersMissing(queues: readonly string[]): void;
   held(queue: string): Promise<Held | undefined>;
   /** Whether this replica may deliver and acknowledge in this tick. */
   mayWrite(): boolean;
@@ -72,6 +71,18 @@ export class Health implements JetStreamListener {
     this.#frontEnds.delete(frontEnd);
   }
 
+  /** For a login, which depends on its replica too. Returns the function that ends this. */
+  follow(shared: Health): () => void {
+    const frontEnd: FrontEnd = {
+      blocked: () => undefined,
+      writable: () => this.writable(),
+      closing: (reason) => this.closing(reason),
+      serving: () => undefined,
+    };
+    shared.join(frontEnd);
+    return () => shared.leave(frontEnd);
+  }
+
   /** Has every front end close its connections and accept no others. */
   closing(reason: string): void {
     for (const frontEnd of [...this.#frontEnds]) frontEnd.closing(reason);
@@ -102,12 +113,8 @@ export class Health implements JetStreamListener {
     this.#listener?.consumerLeaderChanged(queue);
   }
 
-  trimming(isRunning: boolean): void {
-    this.#listener?.trimming(isRunning);
-  }
-
-  trimmed(queues: readonly string[]): void {
-    this.#listener?.trimmed(queues);
+  consumersMissing(queues: readonly string[]): void {
+    this.#listener?.consumersMissing(queues);
   }
 
   async held(queue: string): Promise<Held | undefined> {
@@ -218,15 +225,11 @@ export class JetStreamListeners implements JetStreamListener {
       if (consumer.startsWith(prefix)) listener.consumerLeaderChanged?.(consumer.slice(prefix.length));
   }
 
-  trimming(isRunning: boolean): void {
-    for (const listener of this.#joined.keys()) listener.trimming?.(isRunning);
-  }
-
   /** As {@link consumerLeaderChanged}: each is told of its own queues. */
-  trimmed(names: readonly string[]): void {
+  consumersMissing(names: readonly string[]): void {
     for (const [listener, prefix] of this.#joined) {
       const own = names.filter((name) => name.startsWith(prefix)).map((name) => name.slice(prefix.length));
-      if (own.length > 0) listener.trimmed?.(own);
+      if (own.length > 0) listener.consumersMissing?.(own);
     }
   }
 

@@ -23,7 +23,7 @@ import { bindingFilters, planBinding } from "../leader/bindings.ts";
 import type { DelayedQuery, DelayedReport, DescribedConnection, Inspector } from "../monitoring/reports.ts";
 import type { Tracer } from "../monitoring/tracer.ts";
 import type { SettingsChange } from "../policies/changes.ts";
-import type { PublishSink, StreamState } from "../ports/jetstream.ts";
+import type { JetStream, Permissions, PublishSink, StreamState } from "../ports/jetstream.ts";
 import type { Delivery, MessageContent, MessageFormat, Properties } from "../ports/message.ts";
 import type { NatsPrincipal } from "../ports/needs.ts";
 import { declaredKind, type Profile } from "../ports/profile.ts";
@@ -50,13 +50,14 @@ import {
   type Watcher,
 } from "../ports/virtual-host.ts";
 import type { ReplyTransport } from "../replicas/rpc.ts";
-import { ORIGIN_RESERVE_BYTES } from "../routing/routing.ts";
+import { ORIGIN_RESERVE_BYTES, type Routing } from "../routing/routing.ts";
 import { type CommitOutcome, commit, type Settlement } from "../storage/transaction.ts";
 import { readWaiting } from "../streams/waiting.ts";
 import { Access } from "./access.ts";
 import { VirtualHostConnectionLimit } from "./connection-limit.ts";
 import { Consuming } from "./consuming.ts";
 import { Declarations } from "./declarations.ts";
+import type { Health } from "./health.ts";
 import { Names } from "./names.ts";
 import { Replica, type ReplicaOptions } from "./replica.ts";
 import { Replies } from "./replies.ts";
@@ -66,8 +67,25 @@ export interface LocalVirtualHostOptions extends ReplicaOptions {
   readonly consumerPrefix?: string;
   /** Carries direct replies between gateways. */
   readonly replies: ReplyTransport;
-  /** The login that `permissions` belong to. */
-  readonly principal?: NatsPrincipal;
+}
+
+/** A NATS login other than the gateway's. It publishes over its own connection, whose state `health` follows. */
+export interface LoginOptions {
+  readonly jetstream: JetStream;
+  readonly health: Health;
+  readonly permissions: Permissions;
+  readonly principal: NatsPrincipal;
+  /** See {@link Access.revoked}. */
+  revoked(subject: string): void;
+}
+
+/** What the logins of a replica share. */
+interface Shared {
+  readonly replica: Replica;
+  readonly names: Names;
+  readonly replies: Replies;
+  readonly consuming: Consuming;
+  readonly tracer: Tracer | undefined;
 }
 
 export class LocalVirtualHost implements VirtualHost {
@@ -79,33 +97,67 @@ export class LocalVirtualHost implements VirtualHost {
   readonly #declarations: Declarations;
   readonly #consuming: Consuming;
   readonly #tracer: Tracer | undefined;
+  readonly #shared: Shared;
+  readonly #routing: Routing;
+  readonly #jetstream: JetStream;
+  readonly #health: Health;
+  readonly #close: () => Promise<void>;
 
   /** Called when a client has declared an exchange, before it is answered. */
   declared: (exchange: string) => Promise<void> = () => Promise.resolve();
 
   /** As {@link Replica.open}. */
   static async open(options: LocalVirtualHostOptions): Promise<LocalVirtualHost> {
-    return new LocalVirtualHost(await Replica.open(options), options);
+    const replica = await Replica.open(options);
+    const names = new Names(replica.context.names, options.consumerPrefix, replica.context.profile);
+    const replies = new Replies(options.replies);
+    return new LocalVirtualHost({
+      replica,
+      names,
+      replies,
+      consuming: new Consuming(replica, names),
+      tracer: options.tracer,
+    });
   }
 
-  private constructor(
-    replica: Replica,
-    { permissions, principal, consumerPrefix, replies, tracer }: LocalVirtualHostOptions,
-  ) {
-    this.#tracer = tracer;
+  private constructor(shared: Shared, login?: LoginOptions) {
+    const { replica, names, replies, consuming, tracer } = shared;
+    this.#shared = shared;
     this.#replica = replica;
+    this.#names = names;
+    this.#replies = replies;
+    this.#consuming = consuming;
+    this.#tracer = tracer;
+    this.#jetstream = login?.jetstream ?? replica.context.jetstream;
+    this.#health = login?.health ?? replica.health;
+    const own = login && replica.routingFor({ ...login, writable: () => login.health.writable() });
+    const unfollow = login?.health.follow(replica.health);
+    this.#routing = own?.routing ?? replica.routing;
+    this.#close = async () => {
+      unfollow?.();
+      if (own !== undefined) return own.close();
+      replies.close();
+      await replica.close();
+    };
     this.connectionLimits = new VirtualHostConnectionLimit(replica);
-    this.#access = new Access(permissions, replica.routing, principal);
-    this.#names = new Names(replica.context.names, consumerPrefix, replica.context.profile);
-    this.#replies = new Replies(replies);
-    this.#declarations = new Declarations(replica, this.#access, this.#names, (exchange) => this.declared(exchange));
-    this.#consuming = new Consuming(replica, this.#access, this.#names);
+    const exists = (queue: string): boolean => replica.context.topology.queue(queue) !== undefined;
+    this.#access = new Access(login?.permissions, this.#routing, exists, login?.principal);
+    if (login !== undefined) this.#access.revoked = login.revoked;
+    this.#declarations = new Declarations(replica, this.#access, names, (exchange) => this.declared(exchange));
   }
 
-  /** As {@link Replica.close}. */
+  /** The same replica with the permissions of that login. To be closed before this one. */
+  forLogin(login: LoginOptions): LocalVirtualHost {
+    return new LocalVirtualHost(this.#shared, login);
+  }
+
+  /** As {@link Replica.close}. A login leaves the replica open. */
   close(): Promise<void> {
-    this.#replies.close();
-    return this.#replica.close();
+    return this.#close();
+  }
+
+  get upgraded(): Promise<void> | undefined {
+    return this.#replica.upgraded;
   }
 
   /** As {@link Replica.holdsTransient}. */
@@ -317,7 +369,7 @@ export class LocalVirtualHost implements VirtualHost {
       return this.#names.check("exchange", exchange) ?? refuse("no-exchange", { exchange: word });
     if (declared?.internal === true) return refuse("internal-exchange", { exchange: word });
     const fault = names === "strict" ? checkRoutingKey(routingKey) : undefined;
-    const route = fault ?? this.#replica.routing.toRoute(word, routingKey);
+    const route = fault ?? this.#routing.toRoute(word, routingKey);
     if (isFault(route)) return refuseFault(route);
     return exchange === "" && isReplyAddress(routingKey) && this.#access.mayReply ? { ...route, isReply: true } : route;
   }
@@ -336,11 +388,11 @@ export class LocalVirtualHost implements VirtualHost {
   }
 
   routable(route: Route, content?: MessageContent, others?: readonly Route[]): boolean {
-    return route.isReply === true || this.#replica.routing.takes(route, content, others);
+    return route.isReply === true || this.#routing.takes(route, content, others);
   }
 
   queuesReached(route: Route, content: MessageContent): readonly string[] {
-    return this.#replica.routing.queuesFor([route], content).map(toName);
+    return this.#routing.queuesFor([route], content).map(toName);
   }
 
   sync(): Promise<void> {
@@ -357,7 +409,7 @@ export class LocalVirtualHost implements VirtualHost {
   ): void {
     if (route.isReply !== true) {
       const told = this.#tracer === undefined ? sink : traced(this.#tracer, route, properties, sink);
-      this.#replica.routing.publish(route, { properties, body, sink: told, tag, format });
+      this.#routing.publish(route, { properties, body, sink: told, tag, format });
       return;
     }
     this.#reply({ route, properties, format: format ?? "amqp-0-9-1", body });
@@ -372,7 +424,7 @@ export class LocalVirtualHost implements VirtualHost {
     tag: number,
   ): void {
     const told = this.#tracer === undefined ? sink : traced(this.#tracer, routes[0], properties, sink);
-    this.#replica.routing.publishToAll(routes, { properties, body, sink: told, tag, format: undefined });
+    this.#routing.publishToAll(routes, { properties, body, sink: told, tag, format: undefined });
   }
 
   openReplies(subscriber: Subscriber): { readonly address: string; close(): void } {
@@ -390,12 +442,10 @@ export class LocalVirtualHost implements VirtualHost {
       await this.sync();
       if (!areRoutable()) return "unroutable";
     }
-    const { jetstream, topology } = this.#replica.context;
+    const { topology } = this.#replica.context;
     const stored = messages.filter(({ route }) => route.isReply !== true);
-    const place = { jetstream, root: topology.root, holdsLease: () => this.#replica.holdsLease };
-    const outcome = await this.#replica.routing.commit(stored, (publications) =>
-      commit(place, publications, settlements),
-    );
+    const place = { jetstream: this.#jetstream, root: topology.root, holdsLease: () => this.#replica.holdsLease };
+    const outcome = await this.#routing.commit(stored, (publications) => commit(place, publications, settlements));
     if (outcome === "stored") for (const message of messages) if (message.route.isReply === true) this.#reply(message);
     return outcome;
   }
@@ -419,20 +469,22 @@ export class LocalVirtualHost implements VirtualHost {
   }
 
   get hasCapacity(): boolean {
-    return this.#replica.routing.hasCapacity;
+    return this.#routing.hasCapacity;
   }
 
-  subscribe(
+  async subscribe(
     client: Client,
     queue: string,
     subscriber: Subscriber,
     options: SubscribeOptions,
   ): Promise<Refusal | Subscription> {
-    return this.#consuming.subscribe(client, queue, subscriber, options);
+    const subscription =
+      (await this.#access.mayRead(queue)) ?? (await this.#consuming.subscribe(client, queue, subscriber, options));
+    return isRefusal(subscription) ? subscription : this.#access.watched(queue, subscription);
   }
 
-  browse(client: Client, name: string): Promise<Refusal | Browser> {
-    return this.#consuming.browse(client, name);
+  async browse(client: Client, name: string): Promise<Refusal | Browser> {
+    return (await this.#access.mayRead(name)) ?? (await this.#consuming.browse(client, name));
   }
 
   async watch(exchange: string, key: string, watcher: Watcher): Promise<Refusal | { close(): void }> {
@@ -452,12 +504,12 @@ export class LocalVirtualHost implements VirtualHost {
     });
   }
 
-  get(
+  async get(
     client: Client,
     name: string,
     options: { readonly acknowledge: boolean; readonly isWanted?: () => boolean },
   ): Promise<Refusal | { readonly delivery: Delivery | undefined; readonly messages: number }> {
-    return this.#consuming.get(client, name, options);
+    return (await this.#access.mayRead(name)) ?? (await this.#consuming.get(client, name, options));
   }
 
   requeue(deliveries: readonly Delivery[]): Promise<void> {
@@ -469,11 +521,11 @@ export class LocalVirtualHost implements VirtualHost {
   }
 
   join(frontEnd: FrontEnd): void {
-    this.#replica.health.join(frontEnd);
+    this.#health.join(frontEnd);
   }
 
   leave(frontEnd: FrontEnd): void {
-    this.#replica.health.leave(frontEnd);
+    this.#health.leave(frontEnd);
   }
 }
 

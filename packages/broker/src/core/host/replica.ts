@@ -4,7 +4,7 @@
  * It boots and stops them in order, answers the other replicas, and replaces its lease after it lapsed.
  */
 
-import { type Bucket, type Fleet, isClosing, type Queue, Topology, type UnseenMessages } from "@amqp/topology";
+import { type Bucket, type Fleet, isClosing, type Queue, Topology } from "@amqp/topology";
 import type { NameRule } from "@amqp/translator";
 import type { Log } from "../../logger.ts";
 import { AlarmWatch } from "../../util/alarms.ts";
@@ -15,41 +15,37 @@ import { Leader } from "../leader/leader.ts";
 import { Clients } from "../monitoring/clients.ts";
 import { ReplicaInspector } from "../monitoring/inspector.ts";
 import type { Tracer } from "../monitoring/tracer.ts";
-import type { Permissions } from "../ports/jetstream.ts";
 import { type JetStream, JetStreamUnavailable, type StorageWitness } from "../ports/jetstream.ts";
 import type { PropertyCodec } from "../ports/message.ts";
 import { findProfileRecord, HEADERS_EXCHANGES, type Profile, SettingsMismatch } from "../ports/profile.ts";
-import { type Amendment, Amendments } from "../queue/amendments.ts";
-import { DeadLetters } from "../queue/dead-letters.ts";
+import { SYSTEM_CLOCK } from "../queue/clock.ts";
 import { LocalQueues } from "../queue/local-queues.ts";
-import type { LocalQueue } from "../queue/queue.ts";
-import type { Unseen } from "../queue/redelivered.ts";
-import { Trims } from "../queue/trims.ts";
+import { DeadLetters } from "../queue/owner/dead-letters.ts";
 import { Claims } from "../replicas/claims.ts";
 import { LeaderClient } from "../replicas/leader-client.ts";
 import { LeaderElection } from "../replicas/leader-election.ts";
 import {
   type Absence,
+  namesOfLease,
   PROFILE_NAMES,
   ReplicaLease,
   type ReplicaLeaseListener,
   wasRequeued,
 } from "../replicas/replica-lease.ts";
 import { Replicas } from "../replicas/replicas.ts";
-import { type Holding, RemoteError, type ReplicaRpc, UNKNOWN_QUESTION } from "../replicas/rpc.ts";
+import { type ReplicaRpc, UNKNOWN_QUESTION } from "../replicas/rpc.ts";
 import type { TrimOptions } from "../retention/trim.ts";
-import { Routing } from "../routing/routing.ts";
+import { Routing, type RoutingOptions } from "../routing/routing.ts";
 import { highestSequence } from "../storage/stream-search.ts";
 import { DueMessages } from "../streams/due.ts";
 import { StreamQueues } from "../streams/stream-queues.ts";
 import type { ReplicaContext } from "./context.ts";
 import type { Health } from "./health.ts";
+import { ReplicaPeers } from "./peers.ts";
 
 export interface ReplicaOptions {
   /** The virtual host's name in alarms; `/` by default. */
   readonly vhost?: string;
-  /** The permissions of the one login that uses this replica; without them everything is permitted. */
-  readonly permissions?: Permissions | undefined;
   /** The prefix of every subject: `amqp`, or a namespace's own. */
   readonly root: string;
   readonly jetstream: JetStream;
@@ -60,10 +56,8 @@ export interface ReplicaOptions {
   readonly flaggedUpTo?: number;
   readonly bucket: Bucket;
   readonly rpc: ReplicaRpc;
-  /** This replica never leads, because its login may lack the permissions that a leader needs. */
-  readonly follows?: boolean;
   /**
-   * This replica is a visitor: it belongs to a short-lived program and has no clients. It never leads either, and works without
+   * This replica is a visitor: it belongs to a short-lived program and has no clients. It never leads, and works without
    * a running gateway, except for changes to the topology.
    */
   readonly visits?: boolean | undefined;
@@ -81,28 +75,14 @@ export interface ReplicaOptions {
   readonly tracer?: Tracer | undefined;
 }
 
-/** A pause ends by itself if the leader never calls `resume`: later than any recovery waits for a live replica. */
-const MAX_PAUSE_MS = 15_000;
-/** How long a requeue or a start waits for another replica to take or give amendments. */
-const AMENDMENT_TIMEOUT_MS = 2_000;
-const JOIN_TIMEOUT_MS = 2_000;
-const HOLDING_TIMEOUT_MS = 2_000;
-
-interface Pause {
-  /** The replica that asked for it; earlier versions do not say. */
-  readonly leader: string | undefined;
-  readonly resume: () => void;
-  readonly timer: NodeJS.Timeout;
-}
+/** The answer to a leader of a release without queue owners, beside which this replica reads no queue. */
+const NOTHING_HELD = { consumers: 0, held: [], written: 0, isCurrent: true };
 
 /** The parameters of other replicas' calls. */
 interface Details {
   readonly revision: number;
   readonly queue: string;
   readonly name: string;
-  readonly floor: number;
-  readonly sequences: readonly number[];
-  readonly unseen: readonly Unseen[];
   readonly kind: string;
   readonly after: readonly [string | number, number];
   readonly id: string;
@@ -111,13 +91,13 @@ interface Details {
 
 /** The name rule of the running gateways. */
 function namesOf(topology: Topology): NameRule {
-  for (const { value } of topology.replicas().values()) if (value.names === "escaped") return "escaped";
+  for (const replica of topology.replicas().values()) if (namesOfLease(replica) === "escaped") return "escaped";
   return "strict";
 }
 
 /** The profile of the running gateways, or the one that the records need. */
 function profileOf(topology: Topology): Profile {
-  const isRunning = [...topology.replicas().values()].some(({ value }) => value.names === PROFILE_NAMES);
+  const isRunning = [...topology.replicas().values()].some((replica) => namesOfLease(replica) === PROFILE_NAMES);
   return isRunning || findProfileRecord(topology) !== undefined ? "rabbitmq" : "hip";
 }
 
@@ -134,9 +114,12 @@ export class Replica {
   displace: (queue: string, name: string) => Promise<boolean> = async () => false;
   /** Tells the leader if the queue has no subscription here any more. Set like {@link displace}. */
   reportCancelled: (queue: Queue) => Promise<void> = async () => undefined;
-  readonly #amendments: Amendments = new Amendments((amendment) =>
-    this.context.replicas.callAll("amend", amendment, AMENDMENT_TIMEOUT_MS),
-  );
+  /** See `VirtualHost.upgraded`. */
+  upgraded: Promise<void> | undefined;
+  #endUpgrade: () => void = () => undefined;
+  readonly #routingOptions: RoutingOptions;
+  /** Its own, and one for each login. */
+  readonly #routings: Set<Routing> = new Set();
   readonly #stalls: AlarmWatch;
   readonly #rpc: ReplicaRpc;
   readonly #lease: ReplicaLease;
@@ -149,8 +132,6 @@ export class Replica {
    * deliveries that became invalid are dropped.
    */
   #actingId: string = "";
-  /** Queue → the end of its pause. */
-  readonly #paused: Map<string, Pause> = new Map();
   readonly #awaitingLease: ((isValid: boolean) => void)[] = [];
 
   /** Opens the topology, takes the lease, and reconciles if this replica leads. Resolves when clients can be served. */
@@ -175,8 +156,7 @@ export class Replica {
     const names = profile === "rabbitmq" ? "escaped" : (options.names ?? (visits ? namesOf(topology) : "strict"));
     const lease = new ReplicaLease(bucket, topology, profile === "rabbitmq" ? PROFILE_NAMES : names, log, visits);
     try {
-      // A follower comes after its leader, and need not know the other replicas.
-      const starting = options.follows !== true && !visits && (await lease.others()).length === 0;
+      const starting = !visits && (await lease.others()).length === 0;
       lease.requireSameNames();
       const needed = profile === "hip" ? findProfileRecord(topology) : undefined;
       if (needed !== undefined)
@@ -194,11 +174,10 @@ export class Replica {
       lease.requireSameNames();
       replica.#actingId = lease.id;
       if (starting) await replica.#markFleet({ clean: false });
-      await replica.#join();
+      replica.#checkOlder();
       if (!visits) {
         await replica.#election.campaign();
         await replica.leaderClient.call("ready", null);
-        await replica.#loadAmendments();
         // The records are repaired now, so the stream's end covers all their sequences.
         options.witness?.sawSequence(await jetstream.lastSequence());
       }
@@ -222,9 +201,9 @@ export class Replica {
     const { jetstream, bucket, health, log, rpc, vhost = "/" } = options;
     this.#starting = boot.starting;
     this.#visits = options.visits === true;
-    const { names = "strict", profile = "hip", codec, permissions } = options;
+    const { names = "strict", profile = "hip", codec } = options;
     if (profile === "rabbitmq") for (const name of HEADERS_EXCHANGES) topology.predeclare(name, "headers");
-    this.routing = new Routing({
+    this.#routingOptions = {
       topology,
       jetstream,
       codec,
@@ -232,60 +211,15 @@ export class Replica {
       profile,
       declareLevel: (level) => this.leaderClient.call("declareLevel", level),
       openDelays: () => this.leaderClient.call("openDelays", null),
-      permissions,
+      permissions: undefined,
       holdsLease: () => this.holdsLease,
       writable: () => health.writable(),
-      hasCredit: async (queue) =>
-        localQueues.find(queue)?.hasCredit === true || (await this.context.replicas.hasCreditElsewhere(queue)),
-      gateways: () => this.context.replicas.serving.length + 1,
-      count: async ({ name, policy }) => {
-        const queue = topology.queue(name);
-        const local = queue?.state === "ready" ? localQueues.of(queue) : undefined;
-        const [messages = 0, bytes = 0] = await Promise.all([
-          policy?.maxLength === undefined ? 0 : local?.ready(),
-          policy?.maxBytes === undefined ? 0 : local?.readyBytes(),
-        ]);
-        return { messages, bytes };
-      },
+      reserve: (queue, load, end) => localQueues.of(topology.queue(queue.name) ?? queue).reserve(load, end),
       overflowed: (queue, route, message) => deadLetters.overflowed(queue, route, message),
-    });
+    };
+    this.routing = new Routing(this.#routingOptions);
+    this.#routings.add(this.routing);
     const deadLetters: DeadLetters = new DeadLetters(topology, this.routing, codec, log);
-    const trims = new Trims();
-    const localQueues: LocalQueues = new LocalQueues(jetstream, topology, {
-      log,
-      trims,
-      profile,
-      amendments: this.#amendments,
-      codec: options.codec,
-      tracer: options.tracer,
-      deadLetters,
-      flaggedUpTo: boot.flaggedUpTo,
-      startedAt: Date.now(),
-      self: () => this.id,
-      holdsLease: () => this.holdsLease,
-      isAlone: () => this.context.replicas.others.length === 0,
-      hadOthers: () => this.context.replicas.hasLost,
-      lostOneLately: () => this.context.replicas.lostOneLately,
-      unackedElsewhere: (queue) => this.context.replicas.unackedElsewhere(queue),
-      hasCreditElsewhere: (queue) => this.context.replicas.hasCreditElsewhere(queue),
-      isActiveElsewhere: async (queue) => {
-        const active = topology.queue(queue)?.active ?? "";
-        if (!replicas.others.includes(active)) return false;
-        return (await replicas.ask<Holding>(active, "holding", { queue }, HOLDING_TIMEOUT_MS))?.consumers !== 0;
-      },
-      limitCheckedElsewhere: (queue) => this.context.replicas.limitCheckedElsewhere(queue),
-      acknowledgedElsewhere: (queue, floor) => this.context.replicas.acknowledgedElsewhere(queue, floor),
-      discountElsewhere: (...details) => this.context.replicas.discountElsewhere(...details),
-      yielded: (queue, revision) => this.leaderClient.call("yielded", { queue, revision }),
-      skip: (queue, upTo) =>
-        this.leaderClient.call("skip", { queue, upTo, at: Date.now() }).catch((error: unknown) => {
-          // The leader is of a release without this operation.
-          if (error instanceof RemoteError && error.code === "TypeError") return 0;
-          throw error;
-        }),
-      recover: async (queue) => (await this.leaderClient.call("sweep", { queue })).written,
-      flagRedelivered: async (queue, upTo) => void (await this.leaderClient.call("doubt", { queue, upTo })),
-    });
     const replicas: Replicas = new Replicas(
       topology,
       rpc,
@@ -293,11 +227,23 @@ export class Replica {
       log,
       () => this.routing.flushed(),
     );
+    const peers = new ReplicaPeers({
+      topology,
+      replicas,
+      rpc,
+      visits: this.#visits,
+      leader: () => this.leaderClient,
+      holdsLease: () => this.holdsLease,
+      flaggedUpTo: async () => (topology.fleet().clean ? 0 : await jetstream.lastSequence()),
+    });
+    const queueContext = { jetstream, topology, peers, log, codec, tracer: options.tracer, deadLetters, profile };
+    const localQueues: LocalQueues = new LocalQueues({ ...queueContext, clock: SYSTEM_CLOCK });
     // A visitor leads only if it has a change to make and no gateway could make it.
     const mayLead = (): boolean =>
-      options.follows !== true && (!this.#visits || (options.opensOnDemand === true && replicas.serving.length === 0));
+      replicas.older.length === 0 &&
+      (!this.#visits || (options.opensOnDemand === true && replicas.serving.length === 0));
     const election = new LeaderElection(bucket, topology, lease, log, mayLead, () =>
-      this.leader.takeOver(this.#starting, () => localQueues.subscribed()),
+      this.leader.takeOver(this.#starting),
     );
     this.context = {
       jetstream,
@@ -325,17 +271,16 @@ export class Replica {
     this.clients = new Clients();
     this.claims = new Claims(this.context);
     this.inspector = new ReplicaInspector(this.context, this.routing, this.clients, !this.#visits);
-    this.leader = new Leader(this.context, options.trim, options.codec);
+    this.leader = new Leader(this.context, options.trim, boot.flaggedUpTo);
     this.inspector.streamHeldBy = () => this.leader.streamHeldBy;
     const isAbandoned = (): boolean => options.witness?.isRolledBack === true;
     this.leaderClient = new LeaderClient(topology, election, replicas, rpc, this.leader.operations, isAbandoned);
     topology.listen({
       queueChanged: (name, queue) => {
-        if (queue === undefined) this.routing.levels.forget(name);
         options.witness?.sawSequence(queue?.from ?? 0);
         localQueues.queueChanged(name, queue);
         this.context.streamQueues.queueChanged(name, queue);
-        this.routing.queueChanged(name, queue);
+        for (const routing of this.#routings) routing.queueChanged(name, queue);
         this.leader.queueChanged(name, queue);
       },
       bindingChanged: (queue, binding) => {
@@ -346,29 +291,26 @@ export class Replica {
       replicaChanged: (id, alive, isReleased) => {
         if (alive) {
           replicas.replicaAppeared(id);
-          // A replica of an earlier version does not announce itself.
-          if (id !== lease.id && replicas.others.length === 1) void localQueues.endReadAhead();
         } else {
-          // Without its lease it requeues nothing more, and may never call `resume`.
-          for (const [queue, { leader }] of this.#paused) if (leader === id) this.#resume(queue);
           replicas.replicaExpired(id);
+          localQueues.replicaExpired(id);
           void this.leader.replicaExpired(id, isReleased);
         }
+        this.#checkOlder();
       },
       leaderChanged: (id) => {
         if (id === undefined && !this.#visits) void election.campaign();
       },
     });
     health.attach({
-      disconnected: () => localQueues.disconnected(),
+      disconnected: () => localQueues.connectionChanged(),
       reconnected: (restarted) => {
         if (restarted) replicas.jetstreamRestarted();
-        localQueues.reconnected(restarted);
+        localQueues.connectionChanged(restarted);
         if (restarted) this.leader.jetstreamRestarted();
       },
-      consumerLeaderChanged: (queue) => localQueues.find(queue)?.consumerLeaderChanged(),
-      trimming: (isRunning) => trims.trimming(isRunning),
-      trimmed: (queues) => void this.leader.trimmed(queues),
+      consumerLeaderChanged: (queue) => localQueues.consumerChanged(queue),
+      consumersMissing: (queues) => void this.leader.consumersMissing(queues),
       held: (queue) => this.leader.held(queue),
       // Before it first holds its lease there is nothing to write.
       mayWrite: () => this.#actingId === "" || this.holdsLease,
@@ -376,55 +318,65 @@ export class Replica {
   }
 
   /**
-   * A graceful stop, after the front ends closed their connections: requeues what is unacknowledged and releases the
+   * A graceful stop, after the front ends closed their connections: requeues what is unacknowledged, hands the queues over and releases the
    * leases.
    */
   async close(): Promise<void> {
     const { replicas, topology, jetstream } = this.context;
-    await this.#end(async (unseen) => {
+    await this.#end(async () => {
       // Unacknowledged messages could not be requeued, so this stop is not a clean one.
       if (!jetstream.isConnected) return;
       // Of several that stop at once, the last one to release its lease sees that it is the last.
       await topology.sync();
-      if (!this.#visits && replicas.serving.length === 0) await this.#markFleet({ clean: true, unseen });
+      if (!this.#visits && replicas.serving.length === 0) await this.#markFleet({ clean: true });
     });
   }
 
-  /** Ends the read-ahead of a replica that was alone, and learns which requeued messages no client has seen. */
-  async #join(): Promise<void> {
-    const { replicas, localQueues, topology, jetstream } = this.context;
-    localQueues.addUnseen(topology.fleet().unseen ?? []);
-    if (jetstream.isClustered) return;
-    const { revision } = topology;
-    const ask = (other: string): Promise<readonly UnseenMessages[] | undefined> =>
-      replicas.ask(other, "joined", { revision }, JOIN_TIMEOUT_MS);
-    for (const unseen of await Promise.all(replicas.serving.map(ask))) localQueues.addUnseen(unseen ?? []);
+  /** The routing of a login that publishes over its own connection, until `close` is called. */
+  routingFor(login: Pick<RoutingOptions, "jetstream" | "permissions" | "writable">): {
+    routing: Routing;
+    close(): void;
+  } {
+    const routing = new Routing({ ...this.#routingOptions, ...login }, this.routing);
+    this.#routings.add(routing);
+    return { routing, close: () => void this.#routings.delete(routing) };
   }
 
-  async #loadAmendments(): Promise<void> {
-    const { replicas } = this.context;
-    for (const other of replicas.serving) {
-      const amendments = await replicas.ask<readonly Amendment[]>(other, "amendments", null, AMENDMENT_TIMEOUT_MS);
-      if (amendments !== undefined) return this.#amendments.load(amendments);
+  /** Gateways of a release without queue owners read every queue themselves, so this one serves no client beside them. */
+  #checkOlder(): void {
+    const { replicas, topology, log } = this.context;
+    const { older } = replicas;
+    if (older.length > 0 === (this.upgraded !== undefined)) return;
+    if (older.length === 0) {
+      this.upgraded = undefined;
+      this.#endUpgrade();
+      if (!this.#visits) void this.#election.campaign();
+      log.info({}, "the last gateway of an earlier release has stopped; serving clients");
+      return;
     }
+    const named = older.map((replica) => ({ replica, pid: topology.replicas().get(replica)?.value.pid }));
+    log.warn(
+      { older: named },
+      "gateways of an earlier release are running: new connections wait until they have stopped",
+    );
+    this.upgraded = new Promise((resolve) => {
+      this.#endUpgrade = resolve;
+    });
   }
 
   /** `last` runs when this replica has released its leases. */
-  async #end(last: (unseen: readonly UnseenMessages[]) => Promise<void>): Promise<void> {
+  async #end(last: () => Promise<void>): Promise<void> {
     const { localQueues, topology, log } = this.context;
-    let unseen: readonly UnseenMessages[] = [];
     this.#stalls.close();
     // A step that fails because JetStream is unavailable must not keep the others from running. No step is awaited during an
     // outage: leases expire by themselves.
     for (const step of [
       () => this.leader.close(),
       async () => this.context.streamQueues.close(),
-      async () => {
-        unseen = await localQueues.close();
-      },
+      () => localQueues.close(),
       () => this.#election.close(),
       () => this.#lease.release(),
-      () => last(unseen),
+      last,
       async () => this.#rpc.close(),
       () => topology.close(),
       async () => this.health.detach(),
@@ -442,7 +394,7 @@ export class Replica {
   /**
    * Records whether all replicas were stopped gracefully, for the next boot. On a conflict another replica has written.
    */
-  async #markFleet(change: Pick<Fleet, "clean" | "unseen">): Promise<void> {
+  async #markFleet(change: Pick<Fleet, "clean">): Promise<void> {
     const { topology, replicas } = this.context;
     while ((await topology.writeFleet(change)) === "conflict") if (change.clean && replicas.serving.length > 0) return;
   }
@@ -478,7 +430,11 @@ export class Replica {
         // Runs before another lease is taken: messages that still arrive under the last one are ignored.
         this.context.localQueues.leaseLost();
         void this.#election.resign();
-        this.#rpc.serve(id, (question, details) => this.#answer(question, details));
+        this.#rpc.serve(
+          id,
+          (question, details) => this.#answer(question, details),
+          (frame) => this.context.localQueues.receive(frame),
+        );
       },
       lost: () => {
         this.health.leaseLost();
@@ -500,7 +456,6 @@ export class Replica {
       if (this.holdsLease) this.health.leaseHeld();
     }
     this.context.replicas.leaseChanged();
-    void this.#join().catch(() => undefined);
     await this.#election.campaign();
     // If the new lease lapses too, this replica needs another one first: if all do, none of them can lead.
     const mayWait = (): boolean => this.#lease.held();
@@ -508,7 +463,7 @@ export class Replica {
     // The leader also forgot the subscriptions of the old id. If a queue was deleted, the topology's listener cancels
     // them.
     const { topology, localQueues } = this.context;
-    for (const { queue, ...subscribed } of localQueues.subscribed()) {
+    for (const { queue, ...subscribed } of localQueues.report().subscribed) {
       const connection = topology.queue(queue)?.exclusive?.connection ?? "";
       const asker = { replica: this.#lease.id, connection };
       await this.leaderClient.call("consume", { asker, queue, ...subscribed }, mayWait);
@@ -522,34 +477,18 @@ export class Replica {
   /** Answers another replica's call. */
   async #answer(question: string, details: unknown): Promise<unknown> {
     if (question.startsWith("lead.")) return this.leaderClient.serve(question.slice("lead.".length), details);
-    const { revision = 0, queue = "", name = "", floor = 0, sequences = [] } = (details ?? {}) as Partial<Details>;
+    const { revision = 0, queue = "", name = "" } = (details ?? {}) as Partial<Details>;
     switch (question) {
       case "applied":
         return this.context.replicas.applied(revision);
-      case "joined":
-        await this.context.topology.applied(revision);
-        return this.context.localQueues.endReadAhead();
-      case "consuming":
-        return this.context.localQueues.subscribed();
-      case "holding":
-        return this.#holding(queue);
-      case "acknowledged":
-        return this.context.localQueues.find(queue)?.acknowledgedAbove(floor) ?? [];
-      case "credit":
-        return this.context.localQueues.find(queue)?.hasCredit === true;
-      case "limitChecked":
-        return (
-          this.context.localQueues
-            .find(queue)
-            ?.limitChecked()
-            .then(() => true) ?? true
-        );
-      case "discount":
-        return this.#use(queue)?.discountedElsewhere(sequences, (details as Partial<Details>).unseen ?? []);
-      case "amend":
-        return this.#amendments.add(details as Amendment);
-      case "amendments":
-        return this.#amendments.all;
+      case "uses":
+        return this.context.localQueues.report();
+      case "summon":
+        return this.context.localQueues.summoned(queue);
+      case "claiming":
+        return this.context.localQueues.find(queue)?.claim.isClaiming === true;
+      case "consumers":
+        return this.context.streamQueues.consumerCount(queue);
       case "contest":
         return this.claims.contest(name, (details as Details).id);
       case "inspect": {
@@ -562,51 +501,14 @@ export class Replica {
       }
       case "displace":
         return this.displace(queue, name);
-      case "freeze":
-        // Unlike a pause, this also stops a client that has not used the queue here yet.
-        await this.context.topology.sync();
-        this.#use(queue);
-        return this.#pause(queue, (details as Partial<Details>).id);
+      case "consuming":
+        return [];
       case "pause":
-        return this.#pause(queue, (details as Partial<Details>).id);
-      case "resume":
-        return this.#resume(queue);
+      case "freeze":
+      case "holding":
+        return NOTHING_HELD;
       default:
         throw new Error(`${UNKNOWN_QUESTION} ${question}`);
     }
-  }
-
-  async #holding(queue: string): Promise<Holding> {
-    const localQueue = this.context.localQueues.find(queue);
-    const held = (await localQueue?.unacked()) ?? [];
-    const consumers = localQueue?.subscriptionCount ?? this.context.streamQueues.consumerCount(queue);
-    return { consumers, held, isCurrent: this.holdsLease };
-  }
-
-  /** Opens the local queue even if no client here has used it yet: one may do so next. */
-  #use(name: string): LocalQueue | undefined {
-    const queue = this.context.topology.queue(name);
-    return queue?.state === "ready" ? this.context.localQueues.of(queue) : undefined;
-  }
-
-  /** A call during a pause restarts the pause. */
-  async #pause(queue: string, leader: string | undefined): Promise<Holding> {
-    this.#resume(queue);
-    const localQueue = this.context.localQueues.find(queue);
-    if (localQueue === undefined) return { consumers: 0, held: [], written: 0 };
-    const timer = setTimeout(() => this.#resume(queue), MAX_PAUSE_MS).unref();
-    const resumed = new Promise<void>((resume) => {
-      this.#paused.set(queue, { leader, resume, timer });
-    });
-    const held = await localQueue.pause(resumed);
-    return { consumers: localQueue.subscriptionCount, held, written: localQueue.highestDelivered };
-  }
-
-  #resume(queue: string): void {
-    const paused = this.#paused.get(queue);
-    if (paused === undefined) return;
-    this.#paused.delete(queue);
-    clearTimeout(paused.timer);
-    paused.resume();
   }
 }

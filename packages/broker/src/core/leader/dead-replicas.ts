@@ -1,27 +1,22 @@
 /**
- * Cleans up after a dead replica. The leader deletes its exclusive queues and the auto-delete queues whose last consumer it
- * had, and requeues its clients' unacknowledged deliveries (`recovery.ts`).
+ * Cleans up after a dead replica: the leader deletes its exclusive queues, and the auto-delete queues whose last consumer it had. Its
+ * clients' deliveries are requeued by the owners of their queues.
  */
 
 import { untilDone } from "../../util/background.ts";
 import { leaderTask, type ReplicaContext } from "../host/context.ts";
 import type { Queues } from "./queues.ts";
-import type { Recovery } from "./recovery.ts";
 
 /** The delay before a replica's end is handled again, if this leader was still reconciling. */
 const RETRY_DELAY_MS = 1000;
-/** After this time, no pull request remains that a replica made before its lease ended. */
-const LAST_PULL_TTL_MS = 3000;
 
 export class DeadReplicas {
   readonly #context: ReplicaContext;
   readonly #queues: Queues;
-  readonly #recovery: Recovery;
 
-  constructor(context: ReplicaContext, queues: Queues, recovery: Recovery) {
+  constructor(context: ReplicaContext, queues: Queues) {
     this.#context = context;
     this.#queues = queues;
-    this.#recovery = recovery;
   }
 
   /**
@@ -33,7 +28,7 @@ export class DeadReplicas {
   async expired(id: string, isReleased: boolean): Promise<void> {
     const { replicas, election, log } = this.#context;
     if (!election.isLeader) {
-      if (election.mayWrite) this.#retry(id, isReleased);
+      if (election.mayWrite) setTimeout(() => void this.expired(id, isReleased), RETRY_DELAY_MS).unref();
       return;
     }
     await replicas.untilReturned();
@@ -46,48 +41,13 @@ export class DeadReplicas {
     await untilDone(task, async () => {
       await replicas.untilReturned();
       if (replicas.owns(id)) return;
-      await this.#flagAll();
-      await Promise.all([this.#queues.replicaExpired(), this.#recoverAll()]);
+      await this.flagAll();
+      await this.#queues.replicaExpired();
     });
   }
 
-  /**
-   * For a new leader: recovers from replicas that died before it led. With many queues that takes seconds, so it runs in the
-   * background, except at a start of all replicas, whose clients must find every message in its place.
-   */
-  async begin(starting: boolean): Promise<void> {
-    await this.#flagAll();
-    if (starting) await this.#recoverAll();
-    else
-      void untilDone(leaderTask(this.#context, "recovery", "a new leader's recovery failed"), () => this.#recoverAll());
-  }
-
-  async #recoverAll(): Promise<void> {
-    await this.#recovery.recoverAll();
-    this.#recoverAgain();
-  }
-
-  /**
-   * A suspended replica keeps its connection, so requeued messages may go to one of its pull requests that outlived its lease.
-   */
-  #recoverAgain(): void {
-    setTimeout(() => {
-      if (!this.#context.election.isLeader) return;
-      this.#recovery.recoverAll().catch((error: unknown) => {
-        this.#context.log.warn(
-          { err: error },
-          "messages sent to a stopped replica may be redelivered only after minutes",
-        );
-      });
-    }, LAST_PULL_TTL_MS).unref();
-  }
-
-  #retry(id: string, isReleased: boolean): void {
-    setTimeout(() => void this.expired(id, isReleased), RETRY_DELAY_MS).unref();
-  }
-
-  /** A replica died together with JetStream: its clients may have received any message of the stream. */
-  async #flagAll(): Promise<void> {
+  /** If a replica died together with JetStream, its clients may have received any message of the stream. */
+  async flagAll(): Promise<void> {
     const { replicas, topology, jetstream } = this.#context;
     if (!replicas.hasLostCounts) return;
     const upTo = await jetstream.lastSequence();

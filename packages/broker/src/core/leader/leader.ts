@@ -1,23 +1,21 @@
 import type { Queue } from "@amqp/topology";
 import { isRefusal } from "../../refusals.ts";
 import { untilDone } from "../../util/background.ts";
-import { leaderTask, type ReplicaContext } from "../host/context.ts";
-import type { Held } from "../ports/jetstream.ts";
-import { NameClash } from "../ports/jetstream.ts";
-import type { PropertyCodec } from "../ports/message.ts";
+import { leaderTask, type ReplicaContext, readyQueue } from "../host/context.ts";
+import { type Held, JetStreamUnavailable, NameClash } from "../ports/jetstream.ts";
 import { DELAYED_KIND } from "../ports/profile.ts";
-import type { LeaderOperations, Subscribed } from "../replicas/rpc.ts";
-import { readHeld } from "../retention/held.ts";
+import { NotLeading } from "../replicas/leader-election.ts";
+import type { Grant, LeaderOperations, Ownership } from "../replicas/rpc.ts";
 import { Trim, type TrimOptions } from "../retention/trim.ts";
 import { Bindings, ConsumerFilters, IntervalCloser } from "./bindings.ts";
 import { Cleanup } from "./cleanup.ts";
 import { DeadReplicas } from "./dead-replicas.ts";
 import { Exchanges } from "./exchanges.ts";
 import { Expiry } from "./expiry.ts";
+import { OwnerRegistry } from "./owners.ts";
 import { Policies } from "./policies.ts";
 import { QueueLifecycle, Queues } from "./queues.ts";
 import { reconcile } from "./reconcile.ts";
-import { Recovery } from "./recovery.ts";
 import { Repair } from "./repair.ts";
 import { SingleCopyQueues } from "./single-copy.ts";
 import { BacklogSkip } from "./skip.ts";
@@ -37,13 +35,16 @@ export class Leader {
   readonly #expiry: Expiry;
   readonly #policies: Policies;
   readonly #repair: Repair;
-  readonly #recovery: Recovery;
+  readonly #owners: OwnerRegistry;
+  readonly #flaggedUpTo: number;
   readonly #deadReplicas: DeadReplicas;
   readonly #trim: Trim | undefined;
 
-  /** `trim`: see `ReplicaOptions`. */
-  constructor(context: ReplicaContext, trim: TrimOptions | undefined, codec: PropertyCodec) {
+  /** `trim`: see `ReplicaOptions`. `flaggedUpTo`: see {@link Grant}, as of this replica's start. */
+  constructor(context: ReplicaContext, trim: TrimOptions | undefined, flaggedUpTo: number) {
     this.#context = context;
+    this.#flaggedUpTo = flaggedUpTo;
+    this.#owners = new OwnerRegistry((id) => context.replicas.presentId(id) === id);
     this.#subscriptions = new SubscriptionRegistry((id) => context.replicas.presentId(id));
     this.#filters = new ConsumerFilters(context.jetstream, context.election);
     this.#singleCopies = new SingleCopyQueues(context, (queue) => this.#queues.remove(queue));
@@ -57,11 +58,10 @@ export class Leader {
     });
     const bindings = new Bindings(context, this.#filters, this.#closer, this.#cleanup, this.#lifecycle);
     this.#repair = new Repair(context, this.#filters, this.#lifecycle, (queue) => this.#queues.remove(queue));
-    this.#recovery = new Recovery(context, this.#repair);
     this.exchanges = new Exchanges(context, bindings);
     this.#queues = new Queues(context, this.#lifecycle, this.exchanges, this.#subscriptions, this.#cleanup);
-    this.#deadReplicas = new DeadReplicas(context, this.#queues, this.#recovery);
-    this.#expiry = new Expiry(context, codec, this.#subscriptions, (queue) => this.#queues.remove(queue));
+    this.#deadReplicas = new DeadReplicas(context, this.#queues);
+    this.#expiry = new Expiry(context, this.#subscriptions, this.#owners, (queue) => this.#queues.remove(queue));
     this.#trim = trim && new Trim(context, trim, this.#filters);
     this.#policies = new Policies(context);
     this.operations = toOperations(
@@ -69,16 +69,16 @@ export class Leader {
       this.exchanges,
       this.#queues,
       bindings,
-      this.#recovery,
+      { own: (question) => this.#own(question), handOver: (question) => this.#handOver(question) },
       this.#expiry,
       this.#repair,
       this.#policies,
-      new BacklogSkip(context, this.#lifecycle, this.#recovery),
+      new BacklogSkip(context, this.#lifecycle),
     );
   }
 
   /** Runs before this replica leads, while it is the only one that may write. */
-  async takeOver(starting: boolean, subscribed: () => readonly Subscribed[]): Promise<void> {
+  async takeOver(starting: boolean): Promise<void> {
     const parts = {
       context: this.#context,
       filters: this.#filters,
@@ -88,15 +88,14 @@ export class Leader {
       cleanup: this.#cleanup,
       repair: this.#repair,
       subscriptions: this.#subscriptions,
-      subscribed,
+      owners: this.#owners,
     };
     this.#lifecycle.former.forgetAll();
     await this.#context.replicas.untilReturned();
     await reconcile(parts, starting);
     this.#cleanup.searchOrphansLater();
     await this.#queues.deleteUnsubscribed();
-    await this.#queues.activateAll();
-    await this.#deadReplicas.begin(starting);
+    await this.#deadReplicas.flagAll();
     this.#expiry.begin();
     if (this.#context.profile === "rabbitmq") this.#context.dueMessages.begin();
     // Not awaited: a queue whose consumer has no leader stays locked.
@@ -122,6 +121,7 @@ export class Leader {
 
   /** A queue's record changed. */
   queueChanged(name: string, queue: Queue | undefined): void {
+    if (queue === undefined) this.#owners.removeQueue(name);
     this.#expiry.queueChanged(name, queue);
   }
 
@@ -132,22 +132,21 @@ export class Leader {
     if (this.#context.election.mayWrite) this.#cleanup.scheduleLater(queue);
   }
 
-  /** If this replica leads, requeues again the messages that were requeued in these queues before the trim. */
-  async trimmed(queues: readonly string[]): Promise<void> {
-    const { election, topology, log } = this.#context;
+  /** If this replica leads, rebuilds the consumers of these queues. */
+  async consumersMissing(queues: readonly string[]): Promise<void> {
+    const { election, log } = this.#context;
     if (!election.isLeader) return;
     try {
-      await this.#recovery.recoverEach(queues.filter((queue) => topology.queue(queue)?.state === "ready"));
+      for (const queue of queues) await this.operations.repair({ queue });
     } catch (error) {
-      log.warn({ err: error }, "messages requeued before the stream was trimmed may be redelivered only after minutes");
+      log.warn({ err: error }, "a queue's missing consumer could not be rebuilt");
     }
   }
 
-  /** The queue's messages that clients of all replicas hold; undefined if they are uncertain now, or another replica leads. */
+  /** The queue's unsettled messages; undefined if they are uncertain now, or another replica leads. */
   async held(queue: string): Promise<Held | undefined> {
-    if (!this.#context.election.isLeader) return undefined;
-    const recover = (): void => void this.#recovery.recover(queue).catch(() => undefined);
-    return await this.#recovery.unlessRecovering(queue, () => readHeld(this.#context, queue, recover));
+    const { election, localQueues } = this.#context;
+    return election.isLeader ? await localQueues.held(queue).catch(() => undefined) : undefined;
   }
 
   /** A replica's lease expired, or was released. */
@@ -164,20 +163,43 @@ export class Leader {
     this.#cleanup.close();
     await this.#context.mutex.idle();
   }
+
+  async #own({ replica, claim }: { readonly replica: string; readonly claim: Ownership }): Promise<Grant> {
+    const { replicas, topology, jetstream, election } = this.#context;
+    if (!replicas.owns(replica) || topology.queue(claim.queue)?.id !== claim.queueId) await topology.sync();
+    const flaggedUpTo = replicas.hasLostCounts ? await jetstream.lastSequence() : this.#flaggedUpTo;
+    // A leader that has just begun again may not have heard of all owners.
+    if (!election.isLeader) throw new NotLeading("another replica leads");
+    if (replicas.presentId(replica) !== replica || topology.queue(claim.queue)?.id !== claim.queueId)
+      throw new JetStreamUnavailable(`queue '${claim.queue}' cannot be claimed: it is gone, or the replica's lease is`);
+    // A visitor is about to leave.
+    const isVisiting = replica !== replicas.self && !replicas.serving.includes(replica);
+    const isOwner = this.#owners.ownerOf(claim.queue, claim.queueId) === replica;
+    const owner =
+      isVisiting && !isOwner
+        ? this.#owners.claim(replicas.self, { ...claim, ticket: 0 })
+        : this.#owners.claim(replica, claim);
+    return { replica: owner, flaggedUpTo };
+  }
+
+  async #handOver({ replica, claim, to }: Parameters<LeaderOperations["handOver"]>[0]): Promise<undefined> {
+    this.#owners.handOver(replica, claim, to);
+  }
 }
 
 /** The operations that replicas call on the leader. Their names are part of the RPC format. */
 function toOperations(
-  { profile, replicas, topology, dueMessages }: ReplicaContext,
+  context: ReplicaContext,
   exchanges: Exchanges,
   queues: Queues,
   bindings: Bindings,
-  recovery: Recovery,
+  ownership: Pick<LeaderOperations, "own" | "handOver">,
   expiry: Expiry,
   repair: Repair,
   policies: Policies,
   backlogSkip: BacklogSkip,
 ): LeaderOperations {
+  const { profile, replicas, topology, jetstream, dueMessages } = context;
   // Under the profile gateways route from their caches. A repeated call needs the barrier too: the first may have ended before it.
   const routingChanged = async (): Promise<void> => {
     if (profile === "rabbitmq") await replicas.barrier(topology.revision);
@@ -254,25 +276,17 @@ function toOperations(
       await routingChanged();
       return undefined;
     },
-    consume: async ({ asker, ...subscribed }) => {
-      const queue = topology.queue(subscribed.queue);
-      await recovery.finished(subscribed.queue);
-      if (queue !== undefined) for (const { name } of topology.levelsOf(queue)) await recovery.finished(name);
-      return await queues.subscribe(asker, subscribed);
-    },
-    yielded: async ({ queue, revision }) => {
-      await queues.yielded(queue, revision);
-      return undefined;
-    },
+    consume: ({ asker, ...subscribed }) => queues.subscribe(asker, subscribed),
     consumed: async ({ replica, queue, queueId }) => {
       await queues.unsubscribe(replica, queue, queueId);
       return undefined;
     },
-    doubt: async ({ queue, upTo }) => {
-      await queues.flagRedelivered(queue, upTo);
+    skip: (request) => backlogSkip.skip(request),
+    ...ownership,
+    repair: async ({ queue: name }) => {
+      const queue = await readyQueue(context, name);
+      if (queue !== undefined) await repair.consumer(queue, await jetstream.consumerState(name));
       return undefined;
     },
-    skip: (request) => backlogSkip.skip(request),
-    sweep: async ({ queue }) => ({ written: await recovery.recover(queue) }),
   };
 }

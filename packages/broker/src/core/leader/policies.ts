@@ -89,7 +89,7 @@ export class Policies {
       // Messages over the former limit must not come back under a higher one.
       return dropHeadLimit(queue.policy) === undefined
         ? write
-        : () => this.#context.localQueues.of(queue).withinLimit(write);
+        : () => this.#context.localQueues.of(queue).prepare().then(write);
     });
   }
 

@@ -142,13 +142,17 @@ export class Queues {
       // A deposed leader of the stream finds none of the messages that its successor has confirmed.
       const mayMiss =
         options.ifEmpty && !isStream && jetstream.isClustered && (await jetstream.streamState()).mayHaveDeposedLeader;
-      const messages = await (isStream ? streamQueues.count(queue) : localQueues.of(queue).ready()).catch(
-        (error: unknown) => {
-          // A damaged queue can still be deleted, unless the client requires it to be empty.
-          if ((isStream ? isRejection(error) : error instanceof ConsumerMissing) && !options.ifEmpty) return 0;
-          throw error;
-        },
-      );
+      const messages = await (isStream
+        ? streamQueues.count(queue)
+        : localQueues
+            .of(queue)
+            .count()
+            .then((counts) => counts.messages)
+      ).catch((error: unknown) => {
+        // A damaged queue can still be deleted, unless the client requires it to be empty.
+        if ((isStream ? isRejection(error) : error instanceof ConsumerMissing) && !options.ifEmpty) return 0;
+        throw error;
+      });
       if (options.ifEmpty && messages > 0) return refuse("queue-not-empty", { queue: name });
       return mayMiss === true ? undefined : { messages, removed: await this.#remove(queue) };
     });
@@ -184,7 +188,6 @@ export class Queues {
       ...owned.map(({ name }) => this.#removeIf(name, isOrphan)),
       ...orphaned.map((name) => this.#removeIf(name, (queue) => queue.autoDelete && !this.#subscriptions.has(name))),
     ]);
-    await this.activateAll();
   }
 
   /** Deletes this queue, but not a later one of the same name, whoever uses it. */
@@ -216,7 +219,6 @@ export class Queues {
         ),
       ),
     );
-    await this.activateAll();
   }
 
   /** Records stored under an id without a lease would never be removed. The replica's next lease names that id. */
@@ -227,7 +229,7 @@ export class Queues {
   }
 
   /** Registers a replica's first consumer of the queue, or an exclusive one, if it is allowed. */
-  async subscribe(asker: Owner, { queue: name, exclusive, priority }: Subscribed): Promise<Done> {
+  async subscribe(asker: Owner, { queue: name, exclusive }: Subscribed): Promise<Done> {
     return this.#context.mutex.run(queueLock(name), async () => {
       const queue = await usableQueue(this.#context, asker.connection, name);
       if (isRefusal(queue)) return queue;
@@ -236,40 +238,9 @@ export class Queues {
       if (queue.autoDelete && !queue.consumed) await this.#markConsumed(queue);
       // Also after the waits: the end of its lease may have been handled meanwhile.
       await this.#requireLease(asker.replica);
-      this.#subscriptions.add(name, asker.replica, exclusive, priority);
-      await this.#activate(name);
+      this.#subscriptions.add(name, asker.replica, exclusive);
       return undefined;
     });
-  }
-
-  /** See `LeaderOperations.yielded`. */
-  yielded(name: string, revision: number): Promise<void> {
-    return this.#context.mutex.run(queueLock(name), () => this.#activate(name, revision));
-  }
-
-  /**
-   * Chooses the replica of a queue's single active consumer. An outranked replica stays active until it has yielded. Runs
-   * under the queue's mutex, after every change of the subscriptions.
-   */
-  async #activate(name: string, yieldedAt?: number): Promise<void> {
-    const { topology } = this.#context;
-    if (topology.queue(name)?.policy?.isSingleActive !== true) return;
-    await retryConflicts(this.#context, async () => {
-      const queue = topology.queue(name);
-      const best = this.#subscriptions.first(name, queue?.active);
-      if (queue?.state !== "ready" || best === undefined) return undefined;
-      const { active: before = best } = queue;
-      const isYielding = before !== best && this.#subscriptions.includes(name, before) && queue.revision !== yieldedAt;
-      const active = isYielding ? before : best;
-      if (isYielding !== (queue.isYielding ?? false)) return topology.updateQueue(queue, { active, isYielding });
-      return active === queue.active ? undefined : topology.updateQueue(queue, { active });
-    });
-  }
-
-  /** As {@link #activate}, of all queues: after a replica's end, or when this one begins to lead. */
-  async activateAll(): Promise<void> {
-    const single = [...this.#context.topology.queues()].filter(({ policy }) => policy?.isSingleActive === true);
-    await Promise.all(single.map(({ name }) => this.#context.mutex.run(queueLock(name), () => this.#activate(name))));
   }
 
   /** The consumers of a replica that has just ended do not count, though they are not removed yet. */
@@ -307,7 +278,6 @@ export class Queues {
       if (queue?.id !== queueId) return undefined;
       this.#subscriptions.remove(name, replica);
       const isLast = queue.state === "ready" && queue.autoDelete && !this.#subscriptions.has(name);
-      if (!isLast) await this.#activate(name);
       return isLast ? await this.#remove(queue) : undefined;
     });
     await this.#finishRemoved(removed);

@@ -11,11 +11,12 @@ import { untilDone } from "../../util/background.ts";
 import { forEachConcurrently } from "../../util/concurrently.ts";
 import { leaderTask, queueLock, type ReplicaContext } from "../host/context.ts";
 import { type ConsumerState, isUnanswered } from "../ports/jetstream.ts";
-import type { Subscribed } from "../replicas/rpc.ts";
+import type { QueueUses } from "../replicas/rpc.ts";
 import { ownConsumers } from "../storage/namespace.ts";
 import type { ConsumerFilters, IntervalCloser } from "./bindings.ts";
 import type { Cleanup } from "./cleanup.ts";
 import type { Exchanges } from "./exchanges.ts";
+import type { OwnerRegistry } from "./owners.ts";
 import type { QueueLifecycle } from "./queues.ts";
 import type { Repair } from "./repair.ts";
 import { removeRouted } from "./routed-bindings.ts";
@@ -33,8 +34,7 @@ export interface ReconcileParts {
   readonly cleanup: Cleanup;
   readonly repair: Repair;
   readonly subscriptions: SubscriptionRegistry;
-  /** This replica's own subscriptions. */
-  subscribed(): readonly Subscribed[];
+  readonly owners: OwnerRegistry;
 }
 
 /** `starting`: no other replica is alive, so non-durable queues and exchanges are deleted. */
@@ -42,7 +42,7 @@ export async function reconcile(parts: ReconcileParts, starting: boolean): Promi
   const { context } = parts;
   parts.filters.forgetAll();
   await parts.repair.records();
-  await learnSubscriptions(parts);
+  await learnUses(parts);
   /** Exchanges that lost a binding here. */
   const unbound = new Set<string>();
   const states = new Map((await ownConsumers(context.jetstream)).map((state) => [state.queue, state]));
@@ -94,14 +94,16 @@ async function reconcileLater(parts: ReconcileParts, queue: Queue, starting: boo
 }
 
 /** Subscriptions are not stored, so every replica is asked for its own. */
-async function learnSubscriptions({ context, subscriptions, subscribed }: ReconcileParts): Promise<void> {
+async function learnUses({ context, subscriptions, owners }: ReconcileParts): Promise<void> {
   subscriptions.clear();
-  const tell = (replica: string, all: readonly Subscribed[]): void => {
-    for (const { queue, exclusive, priority } of all) subscriptions.add(queue, replica, exclusive, priority);
+  owners.clear();
+  const tell = (replica: string, { subscribed, owned }: QueueUses): void => {
+    for (const { queue, exclusive } of subscribed) subscriptions.add(queue, replica, exclusive);
+    for (const claim of owned) owners.claim(replica, claim);
   };
-  tell(context.replicas.self, subscribed());
-  const { answers } = await context.replicas.callAll<readonly Subscribed[]>("consuming", null);
-  for (const [replica, all] of answers) tell(replica, all);
+  tell(context.replicas.self, context.localQueues.report());
+  const { answers } = await context.replicas.callAll<QueueUses>("uses", null);
+  for (const [replica, uses] of answers) tell(replica, uses);
 }
 
 /** `listed`: the state of its consumer, which may have been read before this call had the queue's mutex. */

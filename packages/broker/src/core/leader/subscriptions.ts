@@ -9,7 +9,6 @@
  */
 interface Subscriber {
   readonly isExclusive: boolean;
-  readonly priority: number;
 }
 
 export class SubscriptionRegistry {
@@ -36,9 +35,9 @@ export class SubscriptionRegistry {
     return true;
   }
 
-  add(queue: string, replica: string, isExclusive: boolean, priority = 0): void {
+  add(queue: string, replica: string, isExclusive: boolean): void {
     const replicas = this.#subscribers(queue) ?? new Map<string, Subscriber>();
-    this.#queues.set(queue, replicas.set(this.#idOf(replica), { isExclusive, priority }));
+    this.#queues.set(queue, replicas.set(this.#idOf(replica), { isExclusive }));
   }
 
   /** The replica's last consumer of the queue was cancelled. */
@@ -46,19 +45,6 @@ export class SubscriptionRegistry {
     const replicas = this.#subscribers(queue);
     replicas?.delete(this.#idOf(replica));
     if (replicas?.size === 0) this.#queues.delete(queue);
-  }
-
-  /** The replica with the highest priority. Of equals it is `active`, or else the one that has been subscribed for the longest time. */
-  first(queue: string, active?: string): string | undefined {
-    const current = active && this.#idOf(active);
-    const ranked = [...(this.#subscribers(queue) ?? [])].sort(
-      ([a, one], [b, other]) => other.priority - one.priority || Number(b === current) - Number(a === current),
-    );
-    return ranked[0]?.[0];
-  }
-
-  includes(queue: string, replica: string): boolean {
-    return this.#subscribers(queue)?.has(replica) === true;
   }
 
   has(queue: string): boolean {

@@ -145,3 +145,8 @@ export function dropHeadLimit(
   if ((policy.overflow ?? "drop-head") !== "drop-head") return undefined;
   return { messages: policy.maxLength ?? Number.POSITIVE_INFINITY, bytes: policy.maxBytes ?? Number.POSITIVE_INFINITY };
 }
+
+/** Whether messages leave such a queue without a consumer. */
+export function needsWatching(policy: QueuePolicy | undefined): boolean {
+  return (policy?.ttl ?? policy?.deadLetter ?? dropHeadLimit(policy)) !== undefined;
+}

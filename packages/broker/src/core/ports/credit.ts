@@ -18,11 +18,11 @@ export class Credit {
   #paused: boolean = false;
   readonly #waiters: Set<CreditWaiter> = new Set<CreditWaiter>();
 
-  readonly #isWindow: boolean;
+  readonly isWindow: boolean;
 
   /** @param isWindow it only paces deliveries, and is granted again without the client unless it is paused */
   constructor(initial: number, isWindow: boolean = false) {
-    this.#isWindow = isWindow;
+    this.isWindow = isWindow;
     this.#left = initial;
   }
 
@@ -38,7 +38,7 @@ export class Credit {
 
   /** Whether the client is ready for a delivery. */
   get isOpen(): boolean {
-    return !this.#paused && this.#left >= (this.#isWindow ? 0 : 1);
+    return !this.#paused && this.#left >= (this.isWindow ? 0 : 1);
   }
 
   /** Stops further requests. Messages requested before may still be delivered, as far as there is credit. */

@@ -73,6 +73,8 @@ export interface PulledMessage {
 /** A message of the stream, read without a consumer. */
 export type ReadMessage = Pick<PulledMessage, "sequence" | "time" | "properties" | "format" | "routed">;
 
+export type WholeMessage = ReadMessage & Pick<PulledMessage, "subject" | "body">;
+
 export interface PullSink {
   message(message: PulledMessage): void;
   /**
@@ -93,11 +95,6 @@ export interface Pull {
    * `ended`.
    */
   request(count: number, wait: boolean): void;
-  /**
-   * Waits for a message without taking it, while nothing else is requested. Ends as `expired` when one is ready, or after a few seconds.
-   * If that message was requeued, JetStream moves it behind the other requeued ones.
-   */
-  probe(): void;
   /**
    * Ends the pull. Resolves when nothing more can arrive; messages already on their way are still given to the sink
    * before that.
@@ -166,10 +163,8 @@ export interface JetStreamListener {
   leaderless?(stalled: boolean): void;
   /** On a cluster: another server leads that queue's consumer, and may lack the latest acknowledgements. */
   consumerLeaderChanged?(queue: string): void;
-  /** A trim begins or has ended. After it, JetStream has forgotten the naks until {@link trimmed} is handled. */
-  trimming?(isRunning: boolean): void;
-  /** The stream was trimmed: JetStream has forgotten which messages of these queues were nak'd. */
-  trimmed?(queues: readonly string[]): void;
+  /** The trim has found that these queues lack their consumers. */
+  consumersMissing?(queues: readonly string[]): void;
   /** As {@link TrimmedStream.held}; undefined also if this replica does not lead the queue's virtual host. */
   held?(queue: string): Promise<Held | undefined>;
   /** Whether acknowledgements that were gathered a while ago may still be written. Called in the tick of the write. */
@@ -343,6 +338,8 @@ export interface StreamReader {
   count(filters: readonly string[], above: number | Date): Promise<number>;
   /** The first message above `above` on this filter, as the stream's leader has it now; undefined: none. */
   messageAbove(filter: string, above: number): Promise<ReadMessage | undefined>;
+  /** Undefined if the stream does not have it. */
+  readMessage(sequence: number): Promise<WholeMessage | undefined>;
   /**
    * The sequence of the first message above `above` on this filter, as the stream's leader has it now; undefined: none.
    */
@@ -477,8 +474,8 @@ export interface TrimmedStream extends Pick<StreamReader, "isClustered" | "strea
   remove(sequences: readonly number[], leaseCheck: LeaseCheck): Promise<void>;
   /** When that message was published, milliseconds since the epoch; undefined if it was removed. */
   publishedAt(sequence: number): Promise<number | undefined>;
-  /** Calls {@link JetStreamListener.trimmed} on every replica, for these consumers. */
-  announceTrim(names: readonly string[]): void;
+  /** Calls {@link JetStreamListener.consumersMissing} on every replica. */
+  announceMissing(consumers: readonly string[]): void;
   /** Asks the leader of that consumer's virtual host; undefined if it is not certain now. */
   held(consumer: string): Promise<Held | undefined>;
 }

@@ -69,6 +69,10 @@ export interface RoutingFields {
 /** The operations on properties that front ends provide, since core/ reads no properties itself. */
 export interface PropertyCodec {
   routingFields?(message: MessageContent): RoutingFields;
+  /** The message group of JMS. */
+  groupOf?(message: Published): string | undefined;
+  /** For a valid message selector of JMS. */
+  compileSelector?(selector: string): (message: Published) => boolean;
   priorityOf?(message: MessageContent): number | undefined;
   /** Negates the header `x-delay` of a message that has waited, as RabbitMQ's plugin does. */
   withElapsedDelay?(message: MessageContent, delayMs: number): Properties | undefined;
@@ -106,6 +110,9 @@ export function ownLifetime(
     message.routed?.isDeadLetter ? undefined : message.time,
   );
 }
+
+/** A message as it was published, which is the input of a filter. */
+export type Published = Pick<Delivery, "exchange" | "routingKey" | "properties" | "format" | "body">;
 
 /** A message as a queue hands it out. */
 export interface Delivery {

@@ -19,7 +19,7 @@ import type { SettingsChange } from "../policies/changes.ts";
 import type { CommitOutcome, Settlement } from "../storage/transaction.ts";
 import type { Credit } from "./credit.ts";
 import type { PublishSink } from "./jetstream.ts";
-import type { Delivery, MessageContent, MessageFormat, Properties } from "./message.ts";
+import type { Delivery, MessageContent, MessageFormat, Properties, Published } from "./message.ts";
 import type { Profile } from "./profile.ts";
 import type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "./specs.ts";
 
@@ -115,8 +115,7 @@ export interface Subscriber {
   displaced?(): void;
 }
 
-/** A message as it was published, which is the input of a filter. */
-export type Published = Pick<Delivery, "exchange" | "routingKey" | "properties" | "format" | "body">;
+export type { Published };
 
 /** Receives copies of published messages without consuming them. */
 export interface Watcher {
@@ -147,6 +146,10 @@ export interface SubscribeOptions {
    * messages. In a stream queue the message is only skipped.
    */
   readonly accepts?: ((message: Published) => boolean) | undefined;
+  /** A valid message selector of JMS. Other messages stay in the queue. */
+  readonly selector?: string | undefined;
+  /** The messages of a group go to one such subscription, for as long as it lasts. */
+  readonly keepsGroups?: boolean | undefined;
   /** Only for a stream queue; `next` by default. */
   readonly offset?: StreamOffset | undefined;
   /** Asked with the queue's type before the subscription begins. */
@@ -224,6 +227,8 @@ export interface VirtualHost {
     checkConnection(): Refusal | undefined;
     checkChannel?(): Refusal | undefined;
   };
+  /** While new connections have to wait for gateways of an earlier release to stop: resolves when they have. */
+  readonly upgraded?: Promise<void> | undefined;
   /** The queue's own time limit for acknowledgements, in milliseconds. */
   consumerTimeoutOf?(queue: string): number | undefined;
   /** `connection` describes the client for monitoring, on demand; absent for an in-process client. */

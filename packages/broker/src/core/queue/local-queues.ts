@@ -1,157 +1,224 @@
-/** The LocalQueue of each queue that this replica has used. Follows the queues' records, the connection and the lease. */
-import type { Queue, Topology, UnseenMessages } from "@amqp/topology";
+/** The LocalQueue of each queue that this replica has used. Passes on what happens to the records, the connection, the lease and the other replicas. */
+import type { Queue } from "@amqp/topology";
 import type { Receiver } from "../../util/stalls.ts";
 import type { QueueCounters } from "../monitoring/reports.ts";
-import type { JetStream } from "../ports/jetstream.ts";
-import type { Subscribed } from "../replicas/rpc.ts";
-import { LocalQueue, type QueueOptions } from "./queue.ts";
+import { needsWatching } from "../policies/effective.ts";
+import type { Held } from "../ports/jetstream.ts";
+import type { QueueUses } from "../replicas/rpc.ts";
+import type { ClaimContext } from "./claim.ts";
+import { LocalQueue } from "./client/local-queue.ts";
+import { decodeFrame, encodeFrame, type Frame, GONE, TO_OWNER } from "./link.ts";
+import type { Owner } from "./owner/owner.ts";
+import type { QueueContext } from "./queue-context.ts";
 
-/** How long after a restart of JetStream a queue's record may lack what its replicas had delivered, milliseconds. */
-const UNCERTAIN = 30_000;
+const TICK_MS = 1_000;
+/** How long after a restart of JetStream the leader may not have checked every consumer yet. */
+const RESTART_DOUBT_MS = 30_000;
 
-/** Keeps the list small enough for one NATS message. Beyond it, messages are flagged as redelivered. */
-const MAX_UNSEEN_RANGES = 500;
-
-interface Entry {
-  readonly queueId: number;
-  readonly localQueue: LocalQueue;
+export interface QueueUse {
+  readonly queue: string;
+  readonly consumers: number;
+  readonly unacked: number;
+  readonly counters: QueueCounters;
+  /** This replica's id, if it owns the queue. */
+  readonly gateway?: string | undefined;
 }
 
 export class LocalQueues {
-  readonly #jetstream: JetStream;
-  readonly #topology: Topology;
-  readonly #options: QueueOptions;
-  readonly #queues: Map<string, Entry> = new Map<string, Entry>();
-  #restartedAt = Number.NEGATIVE_INFINITY;
-  #subscribedReports = 0;
+  readonly #context: ClaimContext;
+  readonly #queues: Map<string, LocalQueue> = new Map();
+  /** The exclusive queues of this replica's clients that need an owner even without a consumer. */
+  readonly #watched: Set<LocalQueue> = new Set();
+  #restartedAt: number = Number.NEGATIVE_INFINITY;
+  #reports = 0;
+  #lastNumber = 0;
+  #cancelTick: (() => void) | undefined;
+  #isClosed: boolean = false;
 
-  constructor(jetstream: JetStream, topology: Topology, options: QueueOptions) {
-    this.#jetstream = jetstream;
-    this.#topology = topology;
-    this.#options = options;
+  constructor(context: QueueContext) {
+    this.#context = {
+      ...context,
+      reports: () => this.#reports,
+      nextNumber: () => ++this.#lastNumber,
+      restartedLately: () => context.clock.elapsed() - this.#restartedAt < RESTART_DOUBT_MS,
+    };
   }
 
   /** The LocalQueue of this queue; a new one if the queue was deleted and declared again. */
   of(queue: Queue): LocalQueue {
     const present = this.#queues.get(queue.name);
-    if (present?.queueId === queue.id) return present.localQueue;
-    present?.localQueue.deleted();
-    const localQueue = new LocalQueue(queue.name, this.#jetstream, this.#topology, this.#options);
-    // What other replicas had delivered before the restart is not known here either; until it is, nothing is requested.
-    if (!this.#jetstream.isConnected) localQueue.disconnected();
-    else if (Date.now() - this.#restartedAt < UNCERTAIN) {
-      localQueue.disconnected();
-      localQueue.reconnected(true);
-    }
-    this.#queues.set(queue.name, { queueId: queue.id, localQueue });
-    for (const level of this.#topology.levelsOf(queue)) localQueue.addLevel(this.of(level));
+    if (present?.record.id === queue.id) return present;
+    if (present !== undefined) this.#delete(present);
+    const localQueue = new LocalQueue(this.#context, queue);
+    this.#queues.set(queue.name, localQueue);
+    if (this.#isClosed) localQueue.deleted();
+    else this.#cancelTick ??= this.#context.clock.after(TICK_MS, () => this.#tick());
     return localQueue;
   }
 
-  /** The LocalQueue of that name, if a client of this replica has used it. */
-  find(queue: string): LocalQueue | undefined {
-    return this.#queues.get(queue)?.localQueue;
+  /** The LocalQueue of that queue or priority level, if this replica has used it. */
+  find(name: string): LocalQueue | undefined {
+    return this.#queues.get(this.#context.topology.queue(name)?.level?.queue ?? name);
   }
 
-  /** Counts the calls of {@link subscribed}. A subscription that was being made during one is missing from its answer. */
-  get subscribedReports(): number {
-    return this.#subscribedReports;
+  /** Gives the queue an owner, which is this replica if it has none. */
+  wake(queue: Queue): void {
+    const { claim } = this.of(queue);
+    if (!claim.isClaiming) void claim.resolve().catch(() => undefined);
   }
 
-  /** The queues that clients of this replica are subscribed to, for a leader that does not know them. */
-  subscribed(): Subscribed[] {
-    this.#subscribedReports++;
-    const all: Subscribed[] = [];
-    for (const [queue, { localQueue }] of this.#queues)
-      if (localQueue.subscriptionCount > 0)
-        all.push({ queue, exclusive: localQueue.hasExclusive, priority: localQueue.candidatePriority });
-    return all;
+  /** Counts the calls of {@link report}. A subscription or claim that was being made during one is missing from its answer. */
+  get reports(): number {
+    return this.#reports;
+  }
+
+  /** This replica's subscriptions and claims, for a leader that does not know them. */
+  report(): QueueUses {
+    this.#reports++;
+    const all = [...this.#queues.values()];
+    return {
+      subscribed: all
+        .filter(({ subscriptionCount }) => subscriptionCount > 0)
+        .map(({ record, hasExclusive }) => ({ queue: record.name, exclusive: hasExclusive })),
+      owned: all
+        .filter(({ claim, record }) => claim.owner !== undefined && record.exclusive === null)
+        .map(({ claim }) => claim.ownership),
+    };
   }
 
   get receivers(): readonly Receiver[] {
-    return [...this.#queues.values()].flatMap(({ localQueue }) =>
-      localQueue.subscriptionCount > 0 ? localQueue.receiver : [],
-    );
+    return [...this.#queues.values()].flatMap((each) => (each.subscriptionCount > 0 ? each.receiver : []));
   }
 
-  /** The queues that clients of this replica use now, and how. */
-  uses(): { queue: string; consumers: number; unacked: number; counters: QueueCounters }[] {
-    const all: { queue: string; consumers: number; unacked: number; counters: QueueCounters }[] = [];
-    for (const [queue, { localQueue }] of this.#queues) {
-      const { subscriptionCount: consumers, unackedCount: unacked, counters } = localQueue;
-      if (consumers > 0 || unacked > 0 || counters.delivered > 0 || counters.removed > 0)
-        all.push({ queue: this.#topology.queue(queue)?.level?.queue ?? queue, consumers, unacked, counters });
+  /** The queues that this replica uses now, and how. */
+  uses(): QueueUse[] {
+    return [...this.#queues].flatMap(([queue, { subscriptionCount: consumers, deliveries, claim }]) => {
+      const { removed = 0, dying = 0 } = claim.owner?.state.ledger ?? {};
+      const counters = { ...deliveries.traffic, removed: claim.removedBefore + removed };
+      const unacked = deliveries.unacked.count + dying;
+      const gateway = claim.owner && this.#context.peers.self;
+      const isUsed = consumers + unacked + counters.delivered + counters.removed > 0 || gateway !== undefined;
+      return isUsed ? [{ queue, consumers, unacked, counters, gateway }] : [];
+    });
+  }
+
+  /** The unsettled messages of a queue or priority level, from its owner. */
+  async held(name: string): Promise<Held | undefined> {
+    const { topology } = this.#context;
+    const queue = topology.queue(topology.queue(name)?.level?.queue ?? name);
+    return queue?.state === "ready" ? await this.of(queue).held(name) : undefined;
+  }
+
+  /** A new owner asks for this gateway's deliveries. False if there is nothing to report. */
+  summoned(name: string): boolean {
+    const owner = this.#queues.get(name)?.owner;
+    if (owner?.wasUsed !== true || this.#isClosed) return false;
+    owner.rejoin(true);
+    return true;
+  }
+
+  /** A frame from another replica. */
+  receive(bytes: Uint8Array): void {
+    try {
+      const frame = decodeFrame(bytes);
+      if (frame.kind === TO_OWNER) this.#toOwner(frame);
+      else this.#queues.get(frame.queue)?.owner.receive(frame);
+    } catch (err) {
+      this.#context.log.error({ err }, "a message from another gateway could not be handled");
     }
-    return all;
   }
 
   /** A queue's record changed: if it was deleted, or declared again, its LocalQueue ends. */
   queueChanged(name: string, queue: Queue | undefined): void {
-    if (queue?.level !== undefined && queue.state === "ready") {
-      const parent = this.#queues.get(queue.level.queue);
-      if (parent?.queueId === queue.level.queueId) parent.localQueue.addLevel(this.of(queue));
-    }
-    const present = this.#queues.get(name);
-    if (present === undefined) return;
-    if (queue?.state === "ready" && queue.id === present.queueId) {
-      present.localQueue.flagUpTo(queue.suspect ?? 0);
-      if (queue.purged !== undefined) present.localQueue.bindingChanged();
-      present.localQueue.policyChanged(queue.policy);
-      present.localQueue.activeChanged(queue);
+    const present = this.#queues.get(queue?.level?.queue ?? name);
+    if (queue?.level !== undefined) {
+      if (present?.record.id === queue.level.queueId) present.claim.owner?.recordChanged(queue);
       return;
     }
-    this.#queues.delete(name);
-    present.localQueue.deleted();
+    if (present !== undefined && (queue?.state !== "ready" || queue.id !== present.record.id)) this.#delete(present);
+    if (queue?.state !== "ready") return;
+    this.#queues.get(name)?.claim.owner?.recordChanged(queue);
+    if (queue.purged !== undefined) this.bindingChanged(name);
+    const { peers } = this.#context;
+    if (queue.exclusive === null || !needsWatching(queue.policy)) return;
+    if (peers.presentId(queue.exclusive.replica) !== peers.self) return;
+    this.#watched.add(this.of(queue));
+    this.wake(queue);
   }
 
-  /** A binding of that queue changed. */
-  bindingChanged(queue: string): void {
-    this.find(queue)?.bindingChanged();
+  bindingChanged(name: string): void {
+    this.find(name)?.bindingChanged(name);
   }
 
-  disconnected(): void {
-    for (const { localQueue } of this.#queues.values()) localQueue.disconnected();
+  /** JetStream was disconnected, or is connected again. After a restart it may have lost its latest state. */
+  connectionChanged(restarted: boolean = false): void {
+    if (restarted) this.#restartedAt = this.#context.clock.elapsed();
+    for (const owner of this.#owners()) owner.resync(restarted);
   }
 
-  reconnected(restarted: boolean): void {
-    if (restarted) this.#restartedAt = Date.now();
-    for (const { localQueue } of this.#queues.values()) localQueue.reconnected(restarted);
+  /** Another server leads that consumer, or the leader has rebuilt it. */
+  consumerChanged(name: string): void {
+    this.find(name)?.claim.owner?.resync(false, name);
   }
 
-  /** See `LocalQueue.leaseLost`. */
+  replicaExpired(id: string): void {
+    for (const { claim, owner } of this.#queues.values()) {
+      claim.replicaExpired(id);
+      if (!owner.isLocal) owner.ownerEnded(id);
+    }
+  }
+
   leaseLost(): void {
-    for (const { localQueue } of this.#queues.values()) localQueue.leaseLost();
+    for (const localQueue of this.#queues.values()) localQueue.leaseLost();
   }
 
   /** See `LocalQueue.leaseRegained`. */
-  leaseRegained(swept: boolean): void {
-    for (const { localQueue } of this.#queues.values()) localQueue.leaseRegained(swept);
+  leaseRegained(areVoid: boolean): void {
+    for (const localQueue of this.#queues.values()) localQueue.leaseRegained(areVoid);
   }
 
-  /** Another replica is about to read the queues. Resolves when all that was read ahead is ready for it. */
-  async endReadAhead(): Promise<readonly UnseenMessages[]> {
-    await Promise.all([...this.#queues.values()].map(({ localQueue }) => localQueue.endReadAhead()));
-    return this.#unseen();
+  /** Returns the deliveries to their owners, and hands the queues that this replica owns over. */
+  async close(): Promise<void> {
+    const all = [...this.#queues.values()];
+    await Promise.all(all.map((localQueue) => localQueue.close()));
+    this.#isClosed = true;
+    this.#cancelTick?.();
+    const { peers, jetstream, log } = this.#context;
+    const stopped = await Promise.all(all.map(({ claim }) => claim.close()));
+    const handovers = stopped.filter((handover) => handover !== undefined);
+    if (jetstream.isConnected && peers.holdsLease)
+      await peers.bequeath(handovers).catch((err: unknown) => log.warn({ err }, "the queues' handover was not stored"));
+    for (const { claim } of all) claim.dismiss();
+    for (const localQueue of all) this.#delete(localQueue);
   }
 
-  addUnseen(ranges: readonly UnseenMessages[]): void {
-    for (const { queue: name, above, upTo } of ranges) {
-      const queue = this.#topology.queue(name);
-      if (queue?.state === "ready" && upTo > queue.from) this.of(queue).addUnseenRange({ above, upTo });
+  #toOwner(frame: Frame): void {
+    const { topology, peers } = this.#context;
+    const queue = topology.queue(frame.queue);
+    if (queue?.id === frame.queueId && queue.state === "ready" && !this.#isClosed) {
+      this.of(queue).claim.receive(frame);
+      return;
     }
+    // The gateway joins again, by when this replica knows a new queue.
+    if (frame.number === 0) void topology.sync().catch(() => undefined);
+    peers.send(frame.from, encodeFrame({ ...frame, kind: GONE, from: peers.self }));
   }
 
-  #unseen(): readonly UnseenMessages[] {
-    return [...this.#queues]
-      .flatMap(([queue, { localQueue }]) => localQueue.unseenRanges.map((range) => ({ queue, ...range })))
-      .sort((a, b) => b.upTo - a.upTo)
-      .slice(0, MAX_UNSEEN_RANGES);
+  *#owners(): Iterable<Owner> {
+    for (const { claim } of this.#queues.values()) if (claim.owner !== undefined) yield claim.owner;
   }
 
-  async close(): Promise<readonly UnseenMessages[]> {
-    await Promise.all([...this.#queues.values()].map(({ localQueue }) => localQueue.close()));
-    const unseen = this.#unseen();
-    this.#queues.clear();
-    return unseen;
+  #delete(localQueue: LocalQueue): void {
+    const levels = localQueue.claim.owner?.state.levels ?? [localQueue.record];
+    this.#queues.delete(localQueue.record.name);
+    this.#watched.delete(localQueue);
+    localQueue.deleted();
+    for (const { name } of levels) this.#context.jetstream.forgetQueue(name);
+  }
+
+  #tick(): void {
+    this.#cancelTick = this.#queues.size > 0 ? this.#context.clock.after(TICK_MS, () => this.#tick()) : undefined;
+    for (const localQueue of this.#queues.values()) localQueue.tick();
+    for (const { record } of this.#watched) this.wake(record);
   }
 }

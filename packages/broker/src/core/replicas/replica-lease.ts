@@ -30,6 +30,10 @@ export const STREAM_FORMAT = 2;
 /** The `names` of a lease under the RabbitMQ profile. Versions without profiles compare this field, and so refuse to join. */
 export const PROFILE_NAMES = "escaped (AMQP_PROFILE=rabbitmq)";
 export type LeaseNames = NameRule | typeof PROFILE_NAMES;
+/** The version of `queue/protocol.ts`, written into each lease, so that a later one can tell what its peers speak. */
+const QUEUE_PROTOCOL = 1;
+/** Appended to the `names` of a lease. Releases without queue owners compare that field, and so refuse to join. */
+const WITH_OWNERS = " (a later release)";
 /** How many former ids a lease names. */
 const MAX_FORMER_IDS = 16;
 
@@ -57,6 +61,11 @@ export function wasRequeued({ requeued }: Fleet, { from, until }: Absence): bool
 /** Whether that replica is a visitor: it belongs to a short-lived program, never leads and has no clients. */
 export function isVisitor(replica: ReplicaRecord | undefined): boolean {
   return replica?.value.visits === true;
+}
+
+/** Versions before this setting had the strict rule. */
+export function namesOfLease({ value }: ReplicaRecord): string {
+  return String(value.names ?? "strict").replace(WITH_OWNERS, "");
 }
 
 export interface ReplicaLeaseListener {
@@ -124,12 +133,12 @@ export class ReplicaLease {
 
   /**
    * Throws {@link SettingsMismatch} if another replica has another name rule: a name declared on one replica could not be used
-   * on the other. Versions before this setting had the strict rule.
+   * on the other.
    */
   requireSameNames(): void {
-    for (const [id, { value }] of this.#topology.replicas()) {
-      const names = value.names ?? "strict";
-      if (id !== this.#id && value.visits !== true && names !== this.#names) throw mismatch(this.#names, String(names));
+    for (const [id, replica] of this.#topology.replicas()) {
+      const names = namesOfLease(replica);
+      if (id !== this.#id && !isVisitor(replica) && names !== this.#names) throw mismatch(this.#names, names);
     }
   }
 
@@ -154,7 +163,8 @@ export class ReplicaLease {
       {
         replica: this.#id,
         format: STREAM_FORMAT,
-        names: this.#names,
+        names: this.#names + WITH_OWNERS,
+        queues: QUEUE_PROTOCOL,
         pid: process.pid,
         former: [...this.#former].slice(-MAX_FORMER_IDS),
         ...(this.#visits ? { visits: true } : {}),

@@ -1,12 +1,11 @@
 /**
- * Tracks which other replicas are alive, and calls them: for the barrier, and for their subscriptions and unacknowledged
- * deliveries of a queue (§6). A single replica makes no calls.
+ * Tracks which other replicas are alive, and calls them, as for the barrier (§6). A single replica makes no calls.
  */
 import type { Owner, Topology } from "@amqp/topology";
 import type { Log } from "../../logger.ts";
 import { atMostUntil } from "../../util/at-most.ts";
 import { isVisitor } from "./replica-lease.ts";
-import { type Holding, NoSuchReplica, RemoteError, type ReplicaRpc, RpcTimeout, UNKNOWN_QUESTION } from "./rpc.ts";
+import { NoSuchReplica, RemoteError, type ReplicaRpc, RpcTimeout, UNKNOWN_QUESTION } from "./rpc.ts";
 
 /** The timeout of the first attempt to reach a replica. */
 const FIRST_ATTEMPT_MS = 1000;
@@ -18,8 +17,6 @@ const RETURN_TIMEOUT_MS = 4_000;
 const EXPIRED_LEASE_RETENTION_MS = 60_000;
 /** How long a count waits for a replica before the count is taken as a lower bound. */
 const COUNT_TIMEOUT_MS = 2000;
-/** How long requeued messages wait for another replica to learn their corrected delivery counts. */
-const DISCOUNT_TIMEOUT_MS = 250;
 
 /** How long after a replica's end the last deliveries to its clients are uncertain. */
 const UNCERTAIN_DELIVERIES_MS = 30_000;
@@ -73,6 +70,12 @@ export class Replicas {
     return this.others.filter((id) => !isVisitor(replicas.get(id)));
   }
 
+  /** The {@link others} of a release without queue owners. Each of them reads every queue itself. */
+  get older(): readonly string[] {
+    const replicas = this.#topology.replicas();
+    return this.others.filter((id) => replicas.get(id)?.value.queues === undefined);
+  }
+
   get lastExpiry(): number {
     return this.#lastExpiry;
   }
@@ -108,17 +111,12 @@ export class Replicas {
    * Whether a replica ended for good about when JetStream was restarted: the last deliveries to its clients are unknown.
    */
   get hasLostCounts(): boolean {
-    if (!this.lostOneLately || Date.now() - this.#restartedAt > UNCERTAIN_DELIVERIES_MS) return false;
+    if (!this.#lostOneLately || Date.now() - this.#restartedAt > UNCERTAIN_DELIVERIES_MS) return false;
     return [...this.#ended.keys()].some((id) => !this.owns(id));
   }
 
-  /** Whether any replica ended since this one started. */
-  get hasLost(): boolean {
-    return this.#lostAt > 0;
-  }
-
   /** Whether a replica ended recently: the last deliveries to its clients are unknown. */
-  get lostOneLately(): boolean {
+  get #lostOneLately(): boolean {
     return Date.now() - this.#lostAt < UNCERTAIN_DELIVERIES_MS;
   }
 
@@ -224,52 +222,12 @@ export class Replicas {
     if (asked.length > 0) await this.callAll("applied", { revision }, undefined, asked);
   }
 
-  /** Consumers of a queue on the other replicas; a lower bound, which is logged, if one does not answer. */
+  /** Consumers of a stream queue on the other replicas; a lower bound, which is logged, if one does not answer. */
   async subscriptionsElsewhere(queue: string): Promise<number> {
-    let all = 0;
-    for (const holding of (await this.#holdings(queue)).values()) all += holding.consumers;
-    return all;
-  }
-
-  /** The sequences that clients of the other replicas have not acknowledged. */
-  async unackedElsewhere(queue: string): Promise<ReadonlySet<number>> {
-    const all = new Set<number>();
-    for (const { held } of (await this.#holdings(queue)).values()) for (const sequence of held) all.add(sequence);
-    return all;
-  }
-
-  /** The sequences above `floor` that clients of the other replicas have acknowledged recently. */
-  async acknowledgedElsewhere(queue: string, floor: number): Promise<readonly number[]> {
-    if (this.others.length === 0) return [];
-    const { answers } = await this.callAll<readonly number[]>("acknowledged", { queue, floor }, COUNT_TIMEOUT_MS);
-    return [...answers.values()].flat();
-  }
-
-  /** A replica that does not answer counts as having credit. */
-  async hasCreditElsewhere(queue: string): Promise<boolean> {
-    const { answers, unresponsive } = await this.callAll<boolean>("credit", { queue }, COUNT_TIMEOUT_MS);
-    return unresponsive.length > 0 || [...answers.values()].includes(true);
-  }
-
-  async limitCheckedElsewhere(queue: string): Promise<void> {
-    if (this.others.length > 0) await this.callAll("limitChecked", { queue }, COUNT_TIMEOUT_MS);
-  }
-
-  /** Tells the others of deliveries that do not count as failed. One that does not answer soon may count them. */
-  async discountElsewhere(
-    queue: string,
-    sequences: readonly number[],
-    unseen?: readonly (readonly number[])[],
-  ): Promise<void> {
-    await this.callAll("discount", { queue, sequences, unseen }, DISCOUNT_TIMEOUT_MS);
-  }
-
-  async #holdings(queue: string): Promise<ReadonlyMap<string, Holding>> {
-    if (this.others.length === 0) return new Map();
-    const { answers, unresponsive } = await this.callAll<Holding>("holding", { queue }, COUNT_TIMEOUT_MS);
+    const { answers, unresponsive } = await this.callAll<number>("consumers", { queue }, COUNT_TIMEOUT_MS);
     if (unresponsive.length > 0)
       this.#log.warn({ queue, unresponsive }, "a replica did not answer: the counts of this queue are lower bounds");
-    return answers;
+    return [...answers.values()].reduce((sum, each) => sum + each, 0);
   }
 }
 

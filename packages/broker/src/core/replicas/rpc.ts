@@ -19,8 +19,12 @@ export interface ReplicaRpc {
    * `timeoutMs` (the call may have been executed), {@link RemoteError} if the answer was an error.
    */
   call(replica: string, question: string, details: unknown, timeoutMs: number): Promise<unknown>;
-  /** Answers calls to this id from now on, and to no earlier one. */
-  serve(replica: string, answer: RpcHandler): void;
+  /** The size limit of a frame. */
+  readonly maxPayload: number;
+  /** Sends a frame of `queue/link.ts`, without a guarantee of delivery. */
+  send(replica: string, frame: Uint8Array): void;
+  /** Answers calls to this id and receives its frames from now on, and those of no earlier id. */
+  serve(replica: string, answer: RpcHandler, receive?: (frame: Uint8Array) => void): void;
   close(): void;
 }
 
@@ -103,41 +107,46 @@ export interface LeaderOperations {
   unbind(question: { readonly asker: Owner; readonly binding: BindingSpec }): Promise<Done>;
   bindExchange(binding: ExchangeBindingSpec): Promise<Done>;
   unbindExchange(binding: ExchangeBindingSpec): Promise<Done>;
-  /** A replica subscribes to a queue for the first time, exclusively, or with another priority. */
+  /** A replica subscribes to a queue for the first time. */
   consume(question: Subscribed & { readonly asker: Owner }): Promise<Done>;
-  /** The single active consumer has settled its deliveries, as that revision of the queue's record requested. */
-  yielded(question: { readonly queue: string; readonly revision: number }): Promise<Done>;
   /** Resolves when every replica knows the priority level, or to the reason why there is none. */
   declareLevel(level: NonNullable<Queue["level"]>): Promise<string | undefined>;
   /** Resolves when the stream of delayed messages exists, and the leader follows it. */
   openDelays(question: null): Promise<Done>;
   /** The replica's last subscription to that queue was cancelled. */
   consumed(question: { readonly replica: string; readonly queue: string; readonly queueId: number }): Promise<Done>;
-  /** After a restart of JetStream: messages up to there may have been delivered, whatever its delivery counts say. */
-  doubt(question: { readonly queue: string; readonly upTo: number }): Promise<Done>;
-  /** Skips the ready messages up to that sequence, if it can; resolves to their number. `at` identifies a repeated call. */
+  /** For an owner without unsettled messages: skips those up to that sequence, if it can; resolves to their number. `at` identifies a repeated call. */
   skip(question: { readonly queue: string; readonly upTo: number; readonly at: number }): Promise<number>;
-  /** Recovers the queue; `written`: the highest sequence that any client received. */
-  sweep(question: { readonly queue: string }): Promise<{ readonly written: number }>;
+  /** The replica gets the queue if it has no owner. */
+  own(question: { readonly replica: string; readonly claim: Ownership }): Promise<Grant>;
+  handOver(question: { readonly replica: string; readonly claim: Ownership; readonly to: string }): Promise<Done>;
+  /** Rebuilds the queue's consumer if it is damaged. */
+  repair(question: { readonly queue: string }): Promise<Done>;
 }
 
-/** A replica's consumers and unacknowledged deliveries of a queue. */
-export interface Holding {
-  readonly consumers: number;
-  /** Sequences of unacknowledged deliveries, after JetStream has processed all acknowledgements. */
-  readonly held: readonly number[];
-  /** The highest sequence that a client received; absent in older versions. */
-  readonly written?: number;
-  /**
-   * Whether the replica has its lease: otherwise others may have settled its deliveries. Absent in older versions.
-   */
-  readonly isCurrent?: boolean;
+/** A replica's claim to a queue. */
+export interface Ownership {
+  readonly queue: string;
+  readonly queueId: number;
+  /** Rises with each claim of that replica. */
+  readonly ticket: number;
 }
 
-/** A queue to which a replica's clients are subscribed, for a new leader. */
+export interface Grant {
+  /** The owner. */
+  readonly replica: string;
+  /** After a crash: messages up to this sequence may have been delivered, whatever JetStream remembers. */
+  readonly flaggedUpTo: number;
+}
+
+/** A queue to which a replica's clients are subscribed. */
 export interface Subscribed {
   readonly queue: string;
   readonly exclusive: boolean;
-  /** The highest among its candidates for the single active consumer. */
-  readonly priority?: number;
+}
+
+/** What a new leader has to know of a replica. */
+export interface QueueUses {
+  readonly subscribed: readonly Subscribed[];
+  readonly owned: readonly Ownership[];
 }

@@ -5,12 +5,10 @@
  * subjects, which `removable.ts` finds. The queue that keeps most is named in the log. Why nothing needed is removed:
  * docs/contributors/design-notes.md.
  */
-import { FilterIndex, intersects } from "@amqp/translator";
 import { forEachConcurrently } from "../../util/concurrently.ts";
 import type { ReplicaContext } from "../host/context.ts";
 import type { ConsumerState, StreamState, TrimmedStream } from "../ports/jetstream.ts";
 import { recordFilter, recordsLike } from "../storage/transaction.ts";
-import { isCostlyToRecover } from "./purges.ts";
 import { type FirstWanted, type Removable, removable, settledTo, type WantedInterval } from "./removable.ts";
 import type { ScatteredMessages } from "./scattered.ts";
 import type { RetentionView } from "./view.ts";
@@ -45,7 +43,6 @@ export class Compaction {
   readonly #context: ReplicaContext;
   readonly #stream: TrimmedStream;
   readonly #scattered: ScatteredMessages;
-  readonly #onPurged: (filters: readonly string[]) => void;
   /** The stream after the last compaction, with the last sequence that was read before it. */
   #afterLastRun: StreamState | undefined;
   /** How long the last compaction took, milliseconds; an upper estimate before the first one. */
@@ -58,17 +55,10 @@ export class Compaction {
   /** The queue that was logged last, and how many messages it kept. */
   #lastWarning: { readonly queue: string; readonly messages: number } | undefined;
 
-  /** `forgotten`: called with the filters of purges, after which servers have forgotten naks. */
-  constructor(
-    context: ReplicaContext,
-    stream: TrimmedStream,
-    scattered: ScatteredMessages,
-    forgotten: (filters: readonly string[]) => void,
-  ) {
+  constructor(context: ReplicaContext, stream: TrimmedStream, scattered: ScatteredMessages) {
     this.#context = context;
     this.#stream = stream;
     this.#scattered = scattered;
-    this.#onPurged = forgotten;
   }
 
   /** Whether a compaction may be worthwhile. */
@@ -106,19 +96,11 @@ export class Compaction {
       read.lastSequence,
       old,
     );
-    const present = await this.#stream.streamState();
     const canPurge = read.canPurge && states.every((state) => state.canPurge !== false);
-    // A purge makes the servers forget the naks of consumers whose filters it overlaps, and later messages may overtake the
-    // nak'd ones. So unless it is urgent, the purge spares consumers that may have naks.
-    const isUrgent = this.#isUrgent(present);
-    const hasRoom = present.bytes <= present.maxBytes * NEARLY_FULL_RATIO;
-    const spared = states.filter((state) =>
-      isUrgent ? hasRoom && isCostlyToRecover(state, present) : state.ackPending > 0,
-    );
     const removed = new Map<string, number>();
     let purgedAt: number | undefined;
     try {
-      if (canPurge) await this.#purge(plan.filter(meetsNone(spared)), view, removed);
+      if (canPurge) await this.#purge(plan, view, removed);
       purgedAt = performance.now();
       const scattered = this.#areScattered(plan, read) ? await this.#scattered.remove(view) : 0;
       if (scattered > 0) removed.set("scattered", scattered);
@@ -163,15 +145,10 @@ export class Compaction {
       .filter(({ filter, below }) => below > (purged.get(filter) ?? 0))
       .sort((a, b) => b.messages - a.messages)
       .slice(0, MAX_PURGES);
-    try {
-      for (const { filter, below } of worth) {
-        const messages = await view.purge(filter, below);
-        if (messages > 0) removed.set(filter, messages);
-        purged.set(filter, below);
-      }
-    } finally {
-      // A purge that timed out may still have run.
-      if (worth.length > 0) this.#onPurged(worth.map(({ filter }) => filter));
+    for (const { filter, below } of worth) {
+      const messages = await view.purge(filter, below);
+      if (messages > 0) removed.set(filter, messages);
+      purged.set(filter, below);
     }
   }
 
@@ -240,12 +217,4 @@ function recordsWanted(root: string, states: readonly ConsumerState[]): FirstWan
     first: settledTo(state) + 1,
     by: state.queue,
   }));
-}
-
-function meetsNone(states: readonly ConsumerState[]): (purge: Removable) => boolean {
-  const filters = states.flatMap((state) => (state.filters.length === 0 ? [">"] : state.filters));
-  const index = new FilterIndex<true>();
-  for (const filter of filters) index.add(filter, true);
-  return ({ filter }) =>
-    !(filter.endsWith(">") ? filters.some((each) => intersects(each, filter)) : index.some(filter, () => true));
 }

@@ -5,7 +5,7 @@
  * all the messages that it removes. A purge with a filter spares the consumers whose filters it does not meet, but reads the
  * messages to find those that match.
  */
-import type { ConsumerState, StreamState } from "../ports/jetstream.ts";
+import type { StreamState } from "../ports/jetstream.ts";
 import { byNextWord, type FilterOnPath, groupBy } from "./removable.ts";
 
 /** Server time that a purge takes for each consumer whose filters it overlaps (docs/operators/performance.md). */
@@ -24,15 +24,6 @@ export function readingCost(
   last: number,
 ): number {
   return Math.min(messages, last - firstSequence + 1) * (MESSAGE_COST_US + (BYTE_COST_US * bytes) / messages);
-}
-
-/** From this many unacknowledged messages on, a purge waits until the stream has so many times more. */
-const COSTLY_RECOVERY_MESSAGES = 5_000;
-const STORED_PER_RECOVERED_MESSAGE = 10;
-
-/** Whether a purge is not worth the recovery that follows it, which naks all requeued messages of this consumer again. */
-export function isCostlyToRecover({ ackPending, pending }: ConsumerState, { messages }: StreamState): boolean {
-  return ackPending >= COSTLY_RECOVERY_MESSAGES && messages - pending < ackPending * STORED_PER_RECOVERED_MESSAGE;
 }
 
 interface Plan {

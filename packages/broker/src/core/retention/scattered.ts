@@ -2,7 +2,7 @@
  * Removing messages that no queue needs one by one, from subjects with few messages each, such as replies to many clients.
  *
  * A purge of such a subject costs as much as ten or more of these removals, and more with every message that it has to read.
- * Consumers lose no naks by single removals. Needed messages are determined as for the trim
+ * Needed messages are determined as for the trim
  * (docs/contributors/design-notes.md).
  */
 import type { ReplicaContext } from "../host/context.ts";

@@ -4,7 +4,7 @@
  * `view.ts` proves what may be deleted, and `trim-pace.ts` decides when.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { FilterIndex, intersects } from "@amqp/translator";
+import { FilterIndex } from "@amqp/translator";
 import { TaskStatus } from "../../util/background.ts";
 import { forEachConcurrently } from "../../util/concurrently.ts";
 import type { ReplicaContext } from "../host/context.ts";
@@ -12,7 +12,7 @@ import type { ConsumerState, StreamState, TrimmedStream } from "../ports/jetstre
 import { STREAM_FORMAT } from "../replicas/replica-lease.ts";
 import { Compaction, type WantedBy } from "./compaction.ts";
 import { type ConsumerFilters, ConsumerStates } from "./consumer-states.ts";
-import { CONSUMER_COST_US, cheapestPurges, EVERYTHING, isCostlyToRecover, readingCost } from "./purges.ts";
+import { CONSUMER_COST_US, cheapestPurges, EVERYTHING, readingCost } from "./purges.ts";
 import { settledTo } from "./removable.ts";
 import { ScatteredMessages } from "./scattered.ts";
 import { SettledMessages } from "./settled.ts";
@@ -32,10 +32,6 @@ const MAX_PURGE_STALL_MS = 10;
 const SEARCH_CONCURRENCY = 16;
 /** Listing this many subjects costs about as much as searching for one filter. */
 const MAX_SUBJECTS_PER_FILTER = 10;
-/**
- * Milliseconds after which the announcement of a trim is repeated: on a cluster, each server purges in its own time.
- */
-const REANNOUNCE_DELAYS_MS = [1_000, 4_000] as const;
 
 export interface TrimOptions {
   readonly stream: TrimmedStream;
@@ -60,8 +56,6 @@ export class Trim {
   readonly #compaction: Compaction;
   readonly #settled: SettledMessages;
   readonly #scattered: ScatteredMessages;
-  /** The ack floors, at the last check, of the consumers that are costly to recover. */
-  #costlyFloors: ReadonlyMap<string, number> = new Map();
   readonly #kept: KeptHistory | undefined;
   /** The consumer that needed the stream's first message at the last check. */
   #holder: ConsumerState | undefined;
@@ -83,7 +77,7 @@ export class Trim {
     this.#stream = stream;
     this.#consumers = new ConsumerStates(context, stream, filters);
     this.#scattered = new ScatteredMessages(context, stream);
-    this.#compaction = new Compaction(context, stream, this.#scattered, (filters) => void this.#announce(filters));
+    this.#compaction = new Compaction(context, stream, this.#scattered);
     this.#settled = new SettledMessages(context, stream);
     this.#schedule(CHECK_INTERVAL_MS);
   }
@@ -160,8 +154,7 @@ export class Trim {
     }
     const last = Math.min(floor.sequence, limit);
     const hasHead = last >= stream.firstSequence;
-    const isPostponed =
-      hasHead && (this.#awaitsDrain(view) || !this.#pace.mayTrim(performance.now(), last === stream.lastSequence));
+    const isPostponed = hasHead && !this.#pace.mayTrim(performance.now(), last === stream.lastSequence);
     if (hasHead && !isPostponed) await this.#trim(last, view);
     if (!isPostponed) {
       this.#holder = floor.holder;
@@ -174,14 +167,6 @@ export class Trim {
     if (isPostponed) return false;
     this.#status.succeeded();
     return false;
-  }
-
-  /** Whether a queue is working off many unacknowledged or requeued messages, and the trim can wait for that. */
-  #awaitsDrain({ consumers, stream }: RetentionView): boolean {
-    const before = this.#costlyFloors;
-    const costly = consumers.filter((state) => isCostlyToRecover(state, stream));
-    this.#costlyFloors = new Map(costly.map(({ queue, ackFloor }) => [queue, ackFloor]));
-    return !this.#pace.isFull && costly.some(({ queue, ackFloor }) => before.get(queue) !== ackFloor);
   }
 
   /** Deletes unneeded messages above the one that holds the head. */
@@ -233,8 +218,8 @@ export class Trim {
         "queues have lost their consumers; their messages are kept until they are rebuilt",
       );
     this.#missing = `${missing}`;
-    // The leader of each virtual host recovers these queues, which rebuilds their consumers.
-    this.#stream.announceTrim(missing);
+    // The leader of each virtual host rebuilds them.
+    this.#stream.announceMissing(missing);
     return view;
   }
 
@@ -285,7 +270,6 @@ export class Trim {
     } finally {
       // A purge that timed out may still have run.
       this.#pace.wasTrimmed(performance.now(), stall ?? performance.now() - began);
-      void this.#announceTrim(sequence, filters);
     }
     const milliseconds = Math.round(performance.now() - began);
     this.#context.log.debug({ upTo: sequence, purges: filters.length, milliseconds }, "trimmed the stream");
@@ -329,35 +313,6 @@ export class Trim {
       }
     }
     return longest;
-  }
-
-  /** If nothing is left, there were no naks to forget. Read after the trim, since a message may have come meanwhile. */
-  async #announceTrim(sequence: number, purged: readonly string[]): Promise<void> {
-    const last = await this.#stream.streamState().then(
-      ({ lastSequence }) => lastSequence,
-      () => Number.POSITIVE_INFINITY,
-    );
-    if (sequence < last) await this.#announce(purged);
-  }
-
-  /**
-   * Tells every virtual host which of its queues may have had naks: the servers have forgotten those of every consumer
-   * whose filters a purge meets.
-   */
-  async #announce(purged: readonly string[]): Promise<void> {
-    const { election, log } = this.#context;
-    const isMet = ({ filters, ackPending }: ConsumerState): boolean =>
-      ackPending > 0 && (filters.length === 0 || filters.some((own) => purged.some((each) => intersects(own, each))));
-    try {
-      for (const pause of this.#stream.isClustered ? [0, ...REANNOUNCE_DELAYS_MS] : [0]) {
-        await sleep(pause, undefined, { ref: false });
-        if (this.#isClosed || !election.isLeader) return;
-        const states = await this.#consumers.read(await this.#stream.streamState());
-        this.#stream.announceTrim(states.filter(isMet).map(({ queue }) => queue));
-      }
-    } catch (error) {
-      log.warn({ err: error }, "messages requeued before the stream was trimmed may be redelivered only after minutes");
-    }
   }
 }
 

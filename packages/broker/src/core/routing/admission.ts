@@ -1,6 +1,7 @@
 /**
- * Length limits with `reject-publish`. Near its limit a queue is counted after a message arrived, once for all messages that wait.
- * Far below it, a recent count gives each gateway a share of the free room, which it fills without waiting.
+ * Length limits with `reject-publish`. A gateway stores messages only within the room that the queue's owner has reserved for it
+ * (`queue/owner/limits.ts`). Near the limit that is all the room, as counted after the waiting messages arrived. Far below it, the
+ * room is a share, which later messages use too.
  */
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import type { Queue } from "@amqp/topology";
@@ -11,30 +12,30 @@ export interface Load {
   readonly bytes: number;
 }
 
-/** The room that is never shared out. */
-const RESERVE: Load = { messages: 1_000, bytes: 1024 * 1024 };
+/** After this time requeued messages may have taken the room of a share. */
 const SHARE_LIFETIME_MS = 1_000;
-/** A full queue is counted again while a consumer has credit, because its messages are about to be delivered. */
-const MAX_RECOUNTS = 20;
-const RECOUNT_DELAY_MS = 5;
+/** A message for several queues waits for room in each. Two gateways that wait for each other give up at different times. */
+const MAX_UNUSED_MS = 200;
 
 export interface AdmissionSource {
-  /** Includes every message that was admitted before the call. */
-  count(): Promise<Load>;
+  /** Replaces the previous reservation. `end` is called when the room has to be given back, or `isVoid`. */
+  reserve(
+    load: Load,
+    end: (isVoid: boolean) => Promise<void>,
+  ): Promise<{ readonly room: Load; readonly isAll: boolean }>;
+  /** Resolves when the messages that were admitted until now are stored. */
+  flushed(): Promise<void>;
   /** The number of the latest message that arrived. */
   arrivals(): number;
-  gateways(): number;
-  /** Whether a consumer of the queue, on any gateway, can take a message. */
-  hasCredit(): Promise<boolean>;
 }
 
-interface Count {
+interface Reservation {
   readonly room: Load;
-  readonly share: Load;
-  /** The total of admitted messages, and the latest arrival, when the count began. */
-  readonly admitted: Load;
+  readonly isAll: boolean;
+  /** The latest arrival when it was requested. */
   readonly upTo: number;
   readonly expiresAt: number;
+  readonly admitted: { messages: number; bytes: number };
 }
 
 export function rejectsPublishes({ state, policy }: Queue): boolean {
@@ -46,9 +47,8 @@ export function rejectsPublishes({ state, policy }: Queue): boolean {
 export class Admission {
   readonly queue: Queue;
   readonly #source: AdmissionSource;
-  readonly #admitted: { messages: number; bytes: number } = { messages: 0, bytes: 0 };
-  #count: Count | undefined;
-  #counting: Wait | undefined;
+  #reservation: Reservation | undefined;
+  #reserving: Wait | undefined;
 
   constructor(queue: Queue, source: AdmissionSource) {
     this.queue = queue;
@@ -57,51 +57,38 @@ export class Admission {
 
   /** Only a count rejects, never the sum of a count and later admissions: consumers may have taken those. */
   fits(load: Load, arrival: number): boolean | Wait {
-    const count = this.#count;
-    if (count !== undefined) {
-      const total = {
-        messages: this.#admitted.messages - count.admitted.messages + load.messages,
-        bytes: this.#admitted.bytes - count.admitted.bytes + load.bytes,
-      };
-      if (arrival <= count.upTo) {
-        if (isWithin(total, count.room)) return true;
-        if (!isWithin(load, count.room)) return false;
-      } else if (isWithin(total, count.share) && performance.now() < count.expiresAt) return true;
+    if (this.#reservation !== undefined) {
+      const { room, isAll, upTo, expiresAt, admitted } = this.#reservation;
+      const total = { messages: admitted.messages + load.messages, bytes: admitted.bytes + load.bytes };
+      const isValid = arrival <= upTo || (!isAll && performance.now() < expiresAt);
+      if (isValid && isWithin(total, room)) return true;
+      if (isValid && isAll && !isWithin(load, room)) return false;
     }
-    this.#counting ??= this.#recount(load);
-    return this.#counting;
+    this.#reserving ??= this.#reserve(load).finally(() => {
+      this.#reserving = undefined;
+    });
+    return this.#reserving;
   }
 
   admit({ messages, bytes }: Load): void {
-    this.#admitted.messages += messages;
-    this.#admitted.bytes += bytes;
+    if (this.#reservation === undefined) return;
+    this.#reservation.admitted.messages += messages;
+    this.#reservation.admitted.bytes += bytes;
   }
 
-  async #roomFor(load: Load): Promise<Load> {
-    const { maxLength = Number.POSITIVE_INFINITY, maxBytes = Number.POSITIVE_INFINITY } = this.queue.policy ?? {};
-    for (let recounts = 0; ; recounts++) {
-      const ready = await this.#source.count();
-      const room = { messages: maxLength - ready.messages, bytes: maxBytes - ready.bytes };
-      const isFinal = isWithin(load, room) || ready.messages + ready.bytes === 0 || recounts === MAX_RECOUNTS;
-      if (isFinal || !(await this.#source.hasCredit())) return room;
-      await sleep(RECOUNT_DELAY_MS);
-    }
-  }
-
-  async #recount(load: Load): Promise<void> {
-    try {
-      await nextTurn(); // the other messages of this turn share the count
-      const start = { admitted: { ...this.#admitted }, upTo: this.#source.arrivals() };
-      const room = await this.#roomFor(load);
-      const parts = 2 * this.#source.gateways();
-      const share = {
-        messages: (room.messages - RESERVE.messages) / parts,
-        bytes: (room.bytes - RESERVE.bytes) / parts,
-      };
-      this.#count = { ...start, room, share, expiresAt: performance.now() + SHARE_LIFETIME_MS };
-    } finally {
-      this.#counting = undefined;
-    }
+  async #reserve(load: Load): Promise<void> {
+    await nextTurn(); // the other messages of this turn share the reservation
+    this.#reservation = undefined;
+    const upTo = this.#source.arrivals();
+    await this.#source.flushed();
+    const admitted = { messages: 0, bytes: 0 };
+    const granted = await this.#source.reserve(load, async (isVoid) => {
+      await nextTurn(); // the waiting messages use it first
+      if (!isVoid && admitted.messages === 0) await sleep(Math.random() * MAX_UNUSED_MS);
+      if (this.#reservation?.admitted === admitted) this.#reservation = undefined;
+      await this.#source.flushed();
+    });
+    this.#reservation = { ...granted, upTo, admitted, expiresAt: performance.now() + SHARE_LIFETIME_MS };
   }
 }
 

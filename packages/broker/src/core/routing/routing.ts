@@ -13,8 +13,14 @@ import type { Queue, Topology } from "@amqp/topology";
 import { type Fault, isFault, toName, toSubject } from "@amqp/translator";
 import type { Log } from "../../logger.ts";
 import { TaskStatus } from "../../util/background.ts";
-import type { JetStream, Permissions, Publication, PublishOutcome, PublishSink } from "../ports/jetstream.ts";
-import { isLevelSubject } from "../ports/jetstream.ts";
+import {
+  isLevelSubject,
+  type JetStream,
+  type Permissions,
+  type Publication,
+  type PublishOutcome,
+  type PublishSink,
+} from "../ports/jetstream.ts";
 import type { MessageContent, PropertyCodec } from "../ports/message.ts";
 import { delayedTypeOf, type Profile } from "../ports/profile.ts";
 import type { Route, RoutedMessage } from "../ports/virtual-host.ts";
@@ -60,10 +66,7 @@ export interface RoutingOptions {
   readonly profile: Profile;
   readonly permissions: Permissions | undefined;
   holdsLease(): boolean;
-  gateways(): number;
-  hasCredit(queue: string): Promise<boolean>;
-  /** The ready messages of a queue, as far as its limits need them. */
-  count(queue: Queue): Promise<Load>;
+  reserve(queue: Queue, ...request: Parameters<AdmissionSource["reserve"]>): ReturnType<AdmissionSource["reserve"]>;
   /** Dead-letters a message that a full queue has rejected. */
   overflowed(queue: Queue, route: Route, message: Message): Promise<unknown>;
   /** {@link Routing.hasCapacity} became true. */
@@ -106,16 +109,22 @@ export class Routing {
   readonly #delays: Delays;
   readonly #rights: PublishRights | undefined;
   readonly #status: TaskStatus;
-  readonly #inFlight: InFlight = new InFlight();
+  readonly #inFlight: InFlight;
   /** Of the queues that reject publishes at a limit. */
-  readonly #admissions: Map<string, Admission> = new Map();
+  readonly #admissions: Map<string, Admission>;
   /** Numbers the messages in the order of their arrival. */
-  #arrivals = 0;
+  readonly #arrivals: { count: number };
+  readonly #isLogin: boolean;
   /** The last arrival before the start of the latest completed sync. */
   #syncedUpTo = 0;
 
-  constructor(options: RoutingOptions) {
+  /** `shared`: for a login, the routing of its replica, whose limits and flushes cover the login's messages too. */
+  constructor(options: RoutingOptions, shared?: Routing) {
     this.#options = options;
+    this.#isLogin = shared !== undefined;
+    this.#inFlight = shared === undefined ? new InFlight() : shared.#inFlight;
+    this.#admissions = shared === undefined ? new Map() : shared.#admissions;
+    this.#arrivals = shared === undefined ? { count: 0 } : shared.#arrivals;
     this.levels = new Levels(options.topology, options.declareLevel, options.log);
     this.#topology = options.topology;
     this.#jetstream = options.jetstream;
@@ -132,13 +141,14 @@ export class Routing {
 
   queueChanged(name: string, queue: Queue | undefined): void {
     this.#sides.queueChanged(name, queue);
+    if (queue === undefined) this.levels.forget(name);
+    if (this.#isLogin) return;
     this.#admissions.delete(name);
     if (queue === undefined || !rejectsPublishes(queue)) return;
     const source: AdmissionSource = {
-      count: () => this.flushed().then(() => this.#options.count(queue)),
-      hasCredit: () => this.#options.hasCredit(name),
-      arrivals: () => this.#arrivals,
-      gateways: this.#options.gateways,
+      reserve: (load, end) => this.#options.reserve(queue, load, end),
+      flushed: () => this.flushed(),
+      arrivals: () => this.#arrivals.count,
     };
     this.#admissions.set(name, new Admission(queue, source));
   }
@@ -203,7 +213,7 @@ export class Routing {
     messages: readonly RoutedMessage[],
     store: (publications: readonly Publication[]) => Promise<CommitOutcome>,
   ): Promise<CommitOutcome> {
-    const arrival = ++this.#arrivals;
+    const arrival = ++this.#arrivals.count;
     await this.#backlog.routed();
     for (;;) {
       const planned = this.#planAll(messages, arrival);
@@ -227,7 +237,7 @@ export class Routing {
   }
 
   #submit(routes: Routes, publish: Publish, isSynced: boolean): void {
-    const arrival = ++this.#arrivals;
+    const arrival = ++this.#arrivals.count;
     const publisher = publish.sink.publisher ?? publish.sink;
     let wait: Wait | undefined;
     if (!this.#backlog.has(publisher)) {
@@ -355,7 +365,7 @@ export class Routing {
 
   async #sync(): Promise<void> {
     await undefined; // the other messages of this tick share the request
-    const upTo = this.#arrivals;
+    const upTo = this.#arrivals.count;
     await this.#topology.sync();
     this.#syncedUpTo = Math.max(this.#syncedUpTo, upTo);
   }

@@ -23,6 +23,7 @@ import type {
   SideStreams,
   StreamCursor,
   StreamState,
+  WholeMessage,
 } from "../ports/jetstream.ts";
 import type { MessageFormat, Properties } from "../ports/message.ts";
 import type { Profile } from "../ports/profile.ts";
@@ -197,6 +198,10 @@ export class NamespacedJetStream implements JetStream {
 
   count(filters: readonly string[], above: number | Date): Promise<number> {
     return this.#jetstream.count(filters, above);
+  }
+
+  readMessage(sequence: number): Promise<WholeMessage | undefined> {
+    return this.#jetstream.readMessage(sequence);
   }
 
   messageAbove(filter: string, above: number): Promise<ReadMessage | undefined> {

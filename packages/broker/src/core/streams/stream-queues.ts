@@ -13,7 +13,7 @@ import type { Credit, CreditWaiter } from "../ports/credit.ts";
 import type { JetStream, PulledMessage, QueueStream } from "../ports/jetstream.ts";
 import type { Delivery, Properties, PropertyCodec } from "../ports/message.ts";
 import type { Browser, StreamOffset, SubscribeOptions, Subscriber, Subscription } from "../ports/virtual-host.ts";
-import { QueueTraffic } from "../queue/traffic.ts";
+import { QueueTraffic } from "../queue/client/traffic.ts";
 import { Tail } from "./tail.ts";
 
 export class StreamQueues {

@@ -53,7 +53,6 @@ export class PullRequest {
   expiry = 0;
   /** Its octets come from the reserve: it never waits, so that no idle queue occupies the reserve. */
   large: boolean = false;
-  isProbe: boolean = false;
   /** Octets left, while it has any. */
   #left = 0;
   /** Bytes of the budget that the consumer's limit kept it from requesting. */
@@ -84,7 +83,6 @@ export class PullRequest {
     this.#left = octets;
     this.#holds = true;
     this.large = large;
-    this.isProbe = false;
     this.wait = wait;
     const { expiresMs: expires = this.#context.expires, bytes: maxBytes = octets } = this.#owner.limits;
     const now = performance.now();
@@ -98,13 +96,6 @@ export class PullRequest {
     this.#surplus = bytes === 0 ? 0 : octets - bytes;
     const request = Buffer.from(`{"batch":${count},${until},"max_bytes":${bytes}}`);
     this.#context.connection.wire.publish(subject, this.#inbox, request);
-  }
-
-  /** No message fits into one byte, so JetStream ends this request as soon as it has one. */
-  probe(subject: string): void {
-    this.send(subject, 1, true, 1, false);
-    this.isProbe = true;
-    this.#holds = false; // nothing was taken from the budget
   }
 
   /** Whether JetStream forgot the request: it should have ended by now. */

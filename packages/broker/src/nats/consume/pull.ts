@@ -201,10 +201,6 @@ export class NatsPull implements Pull, RequestOwner, BudgetWaiter {
     this.#pump();
   }
 
-  probe(): void {
-    if (!this.#isDrained) this.#idleRequest().probe(this.#subject);
-  }
-
   /** Whether JetStream may still send a message, which a drain would cut off. */
   get isActive(): boolean {
     return this.#requests.some(({ active }) => active);
@@ -243,10 +239,7 @@ export class NatsPull implements Pull, RequestOwner, BudgetWaiter {
    * hundred messages in 3 of 100 rounds). After a moment without messages, none is about to be sent.
    */
   #flows(): boolean {
-    return (
-      performance.now() - this.#lastActivity < QUIET_MS &&
-      this.#requests.some(({ active, isProbe }) => active && !isProbe)
-    );
+    return performance.now() - this.#lastActivity < QUIET_MS && this.#requests.some(({ active }) => active);
   }
 
   arrived(message: PulledMessage, octets: number): void {
@@ -264,10 +257,6 @@ export class NatsPull implements Pull, RequestOwner, BudgetWaiter {
     request.outstanding = 0;
     if (request.large) this.#needLargest = false;
     if (this.#isDrained) return;
-    if (request.isProbe && (end === "narrow" || end === "limited")) {
-      this.#sink.ended(missing, "expired");
-      return;
-    }
     if (request.large && request.wait && (end === "empty" || end === "busy")) {
       // Another consumer took the large message: wait as usual again.
       this.#idle = true;

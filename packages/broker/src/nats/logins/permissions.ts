@@ -18,6 +18,7 @@ const IMPOSSIBLE_SEQUENCE = "18446744073709551615";
 const EMPTY_PULL = '{"batch":1,"no_wait":true,"max_bytes":1}';
 /** How long an answer may take before the attempt is repeated: the server that was asked may have failed. */
 const ATTEMPT_TIMEOUT_MS = 2_000;
+const READ_MAX_AGE_MS = 1_000;
 
 export interface PermissionsOptions {
   /** A connection of the login, but not the one that delivers, where a violation means something else. */
@@ -34,8 +35,9 @@ interface UserInfo {
 export class NatsPermissions implements Permissions {
   readonly #options: PermissionsOptions;
   readonly #api: string;
-  /** Queues that it may consume from. Asked once, since losing the permission later closes its connections. */
+  /** Queues that it may consume from, as of {@link #consumableSince}. */
   readonly #consumable: Set<string> = new Set<string>();
+  #consumableSince = 0;
 
   constructor(options: PermissionsOptions) {
     this.#options = options;
@@ -51,6 +53,10 @@ export class NatsPermissions implements Permissions {
   }
 
   async read(queue: string): Promise<string | undefined> {
+    if (performance.now() - this.#consumableSince > READ_MAX_AGE_MS) {
+      this.#consumable.clear();
+      this.#consumableSince = performance.now();
+    }
     if (this.#consumable.has(queue)) return undefined;
     const { stream } = this.#options;
     const denied = await Promise.all([

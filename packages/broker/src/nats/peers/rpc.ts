@@ -1,7 +1,9 @@
 /**
  * RPC between replicas as NATS requests: one subject a replica (`_AMQP.<bucket>.[@<org>.]<replica>`), JSON both ways.
  *
- * All replicas on a stream, of every tenant, also hear the leader that trims it (`_AMQP.<bucket>.$trimming`, `$trimmed` and `$held`).
+ * The frames between a queue's owner and the other gateways go to `_AMQP.<bucket>.[@<org>.]$queues.<replica>`.
+ *
+ * All replicas on a stream, of every tenant, also hear the leader that trims it (`_AMQP.<bucket>.$trimmed` and `$held`).
  */
 import { Buffer } from "node:buffer";
 import type { Msg, NatsConnection, Subscription } from "@nats-io/nats-core";
@@ -20,11 +22,15 @@ interface Answer {
 /** Asks for the next page of an answer. */
 const NEXT_PAGE = "$page";
 const PAGE_RETENTION_MS = 30_000;
+const FRAMES = "$queues";
+/** The default `max_payload`, which the other gateway's server may have. */
+const MAX_FRAME_BYTES: number = 1024 * 1024;
 
 export class NatsRpc implements ReplicaRpc {
   readonly #connection: NatsConnection;
   readonly #prefix: string;
-  #serving: Subscription | undefined;
+  readonly #delivering: NatsConnection;
+  #serving: readonly Subscription[] = [];
   #isConnected: boolean = true;
   #isClosed: boolean = false;
   /** Ends the calls that have no answer yet: with the connection the question or the answer is lost. */
@@ -33,9 +39,10 @@ export class NatsRpc implements ReplicaRpc {
   readonly #pages: Map<number, Buffer[]> = new Map();
   #lastPagedId = 0;
 
-  /** `within`: a namespace's part of the subject, `@acme.`; empty without a namespace. */
-  constructor(connection: NatsConnection, bucket: string, within = "") {
+  /** `within`: a namespace's part of the subject, `@acme.`; empty without a namespace. Frames take `delivering`, so that they do not delay the leases. */
+  constructor(connection: NatsConnection, bucket: string, within = "", delivering: NatsConnection = connection) {
     this.#connection = connection;
+    this.#delivering = delivering;
     this.#prefix = `_AMQP.${bucket}.${within}`;
     void this.#watch();
   }
@@ -53,9 +60,23 @@ export class NatsRpc implements ReplicaRpc {
     return answer.value;
   }
 
-  serve(replica: string, answer: RpcHandler): void {
-    this.#serving?.unsubscribe();
-    this.#serving = this.#connection.subscribe(this.#prefix + replica, {
+  get maxPayload(): number {
+    return Math.min(this.#delivering.info?.max_payload ?? MAX_FRAME_BYTES, MAX_FRAME_BYTES);
+  }
+
+  send(replica: string, frame: Uint8Array): void {
+    if (this.#delivering.isClosed() || this.#delivering.isDraining()) return;
+    this.#delivering.publish(`${this.#prefix}${FRAMES}.${replica}`, frame);
+  }
+
+  serve(replica: string, answer: RpcHandler, receive: (frame: Uint8Array) => void = () => undefined): void {
+    for (const subscription of this.#serving) subscription.unsubscribe();
+    const frames = this.#delivering.subscribe(`${this.#prefix}${FRAMES}.${replica}`, {
+      callback: (error, message) => {
+        if (error === null) receive(message.data);
+      },
+    });
+    const calls = this.#connection.subscribe(this.#prefix + replica, {
       callback: (error, message) => {
         if (error !== null) return;
         const { question, details } = message.json<{ question: string; details: unknown }>();
@@ -69,12 +90,13 @@ export class NatsRpc implements ReplicaRpc {
         );
       },
     });
+    this.#serving = [calls, frames];
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#serving?.unsubscribe();
-    this.#serving = undefined;
+    for (const subscription of this.#serving) subscription.unsubscribe();
+    this.#serving = [];
   }
 
   #encode(answer: Answer): Buffer | string {
@@ -145,11 +167,10 @@ const MAX_NAMES_PER_MESSAGE = 1_000;
 /** How long a leader may take to find out which messages clients hold. */
 const HELD_TIMEOUT_MS = 5_000;
 
-/** The announcements of the leader that trims the stream to the replicas of all virtual hosts, and its calls to their leaders. */
+/** The calls of the leader that trims the stream to the leaders of all virtual hosts. */
 export class TrimCalls {
   readonly #connection: Connection;
-  readonly #trimming: string;
-  readonly #trimmed: string;
+  readonly #missing: string;
   readonly #held: string;
   readonly #subscriptions: readonly Subscription[];
 
@@ -157,22 +178,16 @@ export class TrimCalls {
     connection: Connection,
     bucket: string,
     within: string,
-    listener: Pick<JetStreamListener, "trimming" | "trimmed" | "held">,
+    listener: Pick<JetStreamListener, "consumersMissing" | "held">,
   ) {
     this.#connection = connection;
     // No replica or organisation has a `$` in its name.
-    this.#trimming = `_AMQP.${bucket}.${within}$trimming`;
-    this.#trimmed = `_AMQP.${bucket}.${within}$trimmed`;
+    this.#missing = `_AMQP.${bucket}.${within}$trimmed`;
     this.#held = `_AMQP.${bucket}.${within}$held`;
     this.#subscriptions = [
-      connection.client.subscribe(this.#trimming, {
+      connection.client.subscribe(this.#missing, {
         callback: (error, message) => {
-          if (error === null) listener.trimming?.(message.json<boolean>());
-        },
-      }),
-      connection.client.subscribe(this.#trimmed, {
-        callback: (error, message) => {
-          if (error === null) listener.trimmed?.(message.json<readonly string[]>());
+          if (error === null) listener.consumersMissing?.(message.json<readonly string[]>());
         },
       }),
       connection.client.subscribe(this.#held, {
@@ -188,23 +203,9 @@ export class TrimCalls {
     ];
   }
 
-  /**
-   * Purges, and tells all replicas before and after. They hear of it before anything that JetStream delivers after the purge,
-   * since it comes on the same connection.
-   */
-  async whileTrimming<T>(purge: () => Promise<T>): Promise<T> {
-    const { client } = this.#connection;
-    client.publish(this.#trimming, "true");
-    try {
-      return await purge();
-    } finally {
-      if (!client.isClosed()) client.publish(this.#trimming, "false");
-    }
-  }
-
-  announceTrim(names: readonly string[]): void {
+  announceMissing(names: readonly string[]): void {
     for (let at = 0; at < names.length; at += MAX_NAMES_PER_MESSAGE)
-      this.#connection.client.publish(this.#trimmed, JSON.stringify(names.slice(at, at + MAX_NAMES_PER_MESSAGE)));
+      this.#connection.client.publish(this.#missing, JSON.stringify(names.slice(at, at + MAX_NAMES_PER_MESSAGE)));
   }
 
   /** Undefined if nobody answers. */

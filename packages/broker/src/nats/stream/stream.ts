@@ -2,7 +2,7 @@
  * Reads, searches and purges a stream. ../provision/ creates and updates it.
  */
 import { type LeaseCheck, mayHaveDeposedLeader, type StreamLeadership, type StreamSettings } from "@amqp/topology";
-import type { ReadMessage, StreamState } from "../../core/ports/jetstream.ts";
+import type { ReadMessage, StreamState, WholeMessage } from "../../core/ports/jetstream.ts";
 import { Code, hasCode, type Requests } from "../api/api.ts";
 import { readAllPages } from "../api/paging.ts";
 import { canPurge } from "../api/servers.ts";
@@ -144,18 +144,25 @@ export async function messageAbove(
   above: number,
 ): Promise<ReadMessage | undefined> {
   const message = await readAbove(requests, stream, filter, above);
-  if (message === undefined) return undefined;
-  const head = Buffer.from(message.hdrs ?? "", "base64");
+  return message && toWholeMessage(message);
+}
+
+export async function readMessage(requests: Requests, stream: string, seq: number): Promise<WholeMessage | undefined> {
+  const message = await requests.readMessage<RawMessage>(stream, { seq });
+  return message && toWholeMessage(message);
+}
+
+function toWholeMessage({ seq: sequence, subject, time, hdrs = "", data = "" }: RawMessage): WholeMessage {
+  const head = Buffer.from(hdrs, "base64");
+  const payload = Buffer.from(data, "base64");
   const format = formatOf(head);
-  const properties =
-    readSpilled(head, Buffer.from(message.data ?? "", "base64"))?.properties ??
-    readProps(head, format) ??
-    NO_PROPERTIES;
-  return { sequence: message.seq, time: Date.parse(message.time), properties, format, routed: readRouted(head) };
+  const content = readSpilled(head, payload) ?? { properties: readProps(head, format) ?? NO_PROPERTIES, body: payload };
+  return { sequence, subject, time: Date.parse(time), ...content, format, routed: readRouted(head) };
 }
 
 interface RawMessage {
   readonly seq: number;
+  readonly subject: string;
   readonly time: string;
   readonly hdrs?: string;
   readonly data?: string;

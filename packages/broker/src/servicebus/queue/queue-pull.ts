@@ -20,10 +20,6 @@ export class QueuePull implements Pull {
     this.#pull.request(count, wait);
   }
 
-  probe(): void {
-    this.#pull.probe();
-  }
-
   /** Drains after the requests have had a moment to expire. */
   async finish(): Promise<void> {
     await this.#pull.expire();

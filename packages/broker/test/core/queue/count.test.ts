@@ -79,13 +79,13 @@ describe("ready", () => {
       if (action === 0) {
         await (isBound ? site.unbind(name, "d", name) : site.bind(name, "d", name));
         isBound = !isBound;
-        cursor.bindingChanged();
+        for (const each of [cursor, other]) each.queues.bindingChanged(name);
       } else if (action < 6) {
         await site.publish(action < 3 ? stage.subject : `amqp.d.${name}`, count);
         if (action < 3 || isBound) ready += count;
       } else if (ready > 0) {
         (await (action < 8 ? other : cursor).get())?.settle("complete");
-        await other.unacked();
+        await other.queue.confirmed();
         ready--;
       }
       if (random(3) > 0) expect(await cursor.ready(), `step ${step}`).toBe(ready);
@@ -121,34 +121,6 @@ describe("ready", () => {
     await stage.expectEmpty();
   });
 
-  it("takes one look if it need not know of the last milliseconds, where every binding is open and began at or below what was delivered", async () => {
-    await stage.site.bind(stage.name, "d", `${stage.name}-key`);
-    await stage.site.publish(`amqp.d.${stage.name}-key`, 4);
-    (await stage.take()).settle("complete");
-    // As the other replicas are asked before a count.
-    await stage.cursor.unacked();
-    const requests = new Set<string>();
-    const { bus } = stage.site;
-    const spied = stage.site.cursorOn(
-      stage.name,
-      new Proxy(bus, {
-        get: (target, property) => {
-          const value: unknown = Reflect.get(target, property, target);
-          if (typeof value !== "function") return value;
-          return (...args: unknown[]): unknown => {
-            requests.add(String(property));
-            return Reflect.apply(value, target, args);
-          };
-        },
-      }),
-    );
-    expect(await spied.ready(true)).toBe(3);
-    expect(requests).toEqual(new Set(["consumerState"]));
-    expect(await spied.ready()).toBe(3);
-    expect(requests).toEqual(new Set(["consumerState", "lastSequence", "nextAbove"]));
-    await spied.close();
-  });
-
   it("is never less than nothing, whichever server counts, and how far that one lags", async () => {
     const key = `${stage.name}-key`;
     await stage.site.bind(stage.name, "d", key);
@@ -166,7 +138,7 @@ describe("ready", () => {
         },
       }),
     );
-    for (let looks = 0; looks < 4; looks++) expect(await own.ready(true)).toBeGreaterThanOrEqual(0);
+    for (let looks = 0; looks < 4; looks++) expect(await own.ready()).toBeGreaterThanOrEqual(0);
     await own.close();
   });
 

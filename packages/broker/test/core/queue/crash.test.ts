@@ -1,12 +1,10 @@
 /** A queue whose bus or whose process dies: what is held stays held, what is nobody's comes back at once. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import type { JetStream, Pull, PullSink } from "../../../src/core/ports/jetstream.ts";
-import type { LocalQueue } from "../../../src/core/queue/queue.ts";
-import { before } from "../before.ts";
 import { acknowledged, Client, numberOf, numbers, requeue } from "./client.ts";
 import { until } from "./site.ts";
-import { pausing, setStage } from "./stage.ts";
+import { setStage } from "./stage.ts";
 
 const stage = setStage("crash");
 
@@ -19,109 +17,60 @@ async function oneByOne(client: Client, count: number): Promise<void> {
 }
 
 describe("a process that died", () => {
-  it("leaves nothing behind that a sweep does not put back, in order and flagged", async () => {
+  it("leaves nothing behind that the next owner does not deliver, in order and flagged", async () => {
     const dead = new Client(100);
     stage.subscribe(dead);
     await stage.publish(200);
     await until(() => dead.got.length === 100);
     for (const delivery of dead.got.slice(0, 10)) delivery.settle("complete");
     for (const delivery of dead.got.slice(50, 60)) delivery.settle("complete");
-    await stage.site.bus.settled(stage.name);
+    await stage.cursor.ready();
     stage.site.abandon(stage.cursor);
-    const next = stage.site.cursor(stage.name, { flaggedUpTo: await stage.site.bus.lastSequence() });
+    const next = stage.site.cursor(stage.name);
     const held = await next.get();
-    expect(held && Number(Buffer.from(held.body).toString())).toBe(100);
-    await next.recover();
+    expect(held && Number(Buffer.from(held.body).toString())).toBe(10);
     const client = new Client(500);
     next.subscribe(client, acknowledged(client));
     await until(() => client.got.length === 179);
-    expect(client.numbers).toEqual([...numbers(40, 10), ...numbers(40, 60), ...numbers(99, 101)]);
-    expect(client.got.slice(0, 80).every(({ redelivered }) => redelivered)).toBe(true);
+    expect(client.numbers).toEqual([...numbers(39, 11), ...numbers(140, 60)]);
+    expect(client.got.slice(0, 79).every(({ redelivered }) => redelivered)).toBe(true);
     client.ackAll();
     held?.settle("complete");
     await stage.expectEmpty();
     await next.close();
   });
 
-  it("flags what another replica's client was given before the bus lost its count of it", async () => {
-    const first = stage.site.cursor(stage.name);
-    const next = stage.site.cursor(stage.name, {
-      recover: async () => {
-        const held = await first.pause(pausing()[0]);
-        await next.recover(async () => new Set(held));
-        return Math.max(first.highestDelivered, next.highestDelivered);
-      },
-    });
+  it("flags what its client was given before the server lost its count of it", async () => {
     const [before, after] = [new Client(3), new Client(10)];
-    first.subscribe(before, acknowledged(before));
+    stage.subscribe(before);
     await oneByOne(before, 3);
     await stage.site.crash();
     await stage.publish(2, { first: 3 });
-    stage.site.abandon(first);
-    next.subscribe(after, acknowledged(after));
-    await until(() => after.got.length >= 2);
-    await next.recover();
-    await until(() => after.got.length === 5);
-    const flagged = after.got.filter(({ redelivered }) => redelivered).map(numberOf);
-    expect(flagged.sort((a, b) => a - b)).toEqual(numbers(3));
-    after.ackAll();
-    await next.close();
-  });
-
-  it("flags it also where whoever gave it out is gone before another replica comes", async () => {
-    const first = stage.site.cursor(stage.name);
-    const [before, after] = [new Client(3), new Client(10)];
-    first.subscribe(before, acknowledged(before));
-    await oneByOne(before, 3);
-    await stage.site.crash();
-    await stage.publish(2, { first: 3 });
-    await until(() => (stage.site.topology.queue(stage.name)?.suspect ?? 0) > 0);
-    stage.site.abandon(first);
+    expect(await stage.cursor.ready()).toBe(2);
+    stage.site.abandon(stage.cursor);
     const next = stage.site.cursor(stage.name);
     next.subscribe(after, acknowledged(after));
-    await next.recover();
     await until(() => after.got.length === 5);
-    const flagged = after.got.filter(({ redelivered }) => redelivered).map(numberOf);
-    expect(flagged.sort((a, b) => a - b)).toEqual(numbers(3));
+    expect(after.got.filter(({ redelivered }) => redelivered).map(numberOf)).toEqual(numbers(3));
     after.ackAll();
     await next.close();
   });
 
-  it("finds what nobody has though other replicas' clients acknowledge meanwhile", async () => {
-    await stage.publish(6);
+  it.for([true, false])("spares what other replicas hold, or acknowledge meanwhile: %s", async (acknowledges) => {
+    await stage.publish(8);
     const [lost, other] = [new Client(3), new Client(3)];
     const gone = stage.site.cursor(stage.name);
     gone.subscribe(lost, acknowledged(lost));
     await until(() => lost.got.length === 3);
-    stage.subscribe(other);
+    const subscription = stage.subscribe(other);
     await until(() => other.got.length === 3);
+    subscription.cancel();
     stage.site.abandon(gone);
+    if (acknowledges) other.ackAll();
     const next = stage.site.cursor(stage.name);
-    await next.recover(async () => {
-      // JetStream has told by now how much is unacknowledged.
-      other.ackAll();
-      return new Set(await stage.cursor.unacked());
-    });
-    expect(await next.ready()).toBe(3);
-    expect(await next.purge()).toBe(3);
-    await stage.expectEmpty();
-    await next.close();
-  });
-
-  it("spares what other replicas hold", async () => {
-    await stage.publish(5);
-    const other = new Client(3);
-    stage.subscribe(other);
-    await until(() => other.got.length === 3);
-    const next = stage.site.cursor(stage.name, {
-      unackedElsewhere: async () => new Set(await stage.cursor.unacked()),
-    });
-    expect(await next.ready()).toBe(2);
-    await next.recover(async () => new Set(await stage.cursor.unacked()));
-    expect(await next.ready()).toBe(2);
-    expect(await next.purge()).toBe(2);
+    expect(await next.ready()).toBe(5);
+    expect(await next.purge()).toBe(5);
     other.ackAll();
-    await stage.cursor.close();
     await stage.expectEmpty();
     await next.close();
   });
@@ -146,7 +95,6 @@ describe("a bus that loses what it was asked", () => {
               setTimeout(() => sink.ended(asked, "lost"), 50);
             },
             drain: () => line.drain(),
-            probe: () => line.probe(),
           };
         };
       },
@@ -168,65 +116,27 @@ describe("a bus that loses what it was asked", () => {
     const reader = stage.site.cursorOn(stage.name, cutting(stage.site.bus));
     const got = await reader.get();
     expect(got && Number(Buffer.from(got.body).toString())).toBe(0);
-    const elsewhere = async (): Promise<ReadonlySet<number>> => new Set(await reader.unacked());
-    const purger: LocalQueue = stage.site.cursorOn(stage.name, cutting(stage.site.bus), {
-      unackedElsewhere: elsewhere,
-      recover: async () => {
-        await purger.recover(elsewhere);
-        return purger.highestDelivered;
-      },
-    });
-    expect(await purger.purge()).toBe(9);
     got?.settle("complete");
-    await stage.expectEmpty();
     await reader.close();
+    const purger = stage.site.cursorOn(stage.name, cutting(stage.site.bus));
+    expect(await purger.purge()).toBe(9);
+    await stage.expectEmpty();
     await purger.close();
   });
 });
 
 describe("a bus that died", () => {
-  it("brings nobody anything by a pull that was being ended: the delivery count may be forgotten", async () => {
-    let isArmed = false;
-    const bus = before(stage.site.bus, "consumerState", async () => {
-      if (!isArmed) return;
-      isArmed = false;
-      own.disconnected();
-      await stage.publish(1, { first: 1 });
-    });
-    // Of another replica's message the queue only knows that it is unacknowledged.
-    await stage.publish(1);
-    const held = await stage.take();
-    const own: LocalQueue = stage.site.cursorOn(stage.name, bus, {
-      recover: async () => {
-        await own.recover(async () => new Set([held.sequence]));
-        return own.highestDelivered;
-      },
-    });
-    const [first, second] = [new Client(10), new Client(10)];
-    const subscription = own.subscribe(first, acknowledged(first));
-    await until(() => own.state === "pulling");
-    isArmed = true;
-    subscription.cancel();
-    own.subscribe(second, acknowledged(second));
-    await until(() => !isArmed);
-    await until(() => own.state === "paused");
-    expect(second.got).toEqual([]);
-    own.reconnected(true);
-    await until(() => second.got.length === 1);
-    expect(second.numbers).toEqual([1]);
-    held.settle("complete");
-    await own.close();
-  });
-
   it("is asked for nothing before it is known what it forgot: an ask that survived brings nobody anything", async () => {
     const client = new Client(10);
     stage.subscribe(client);
-    await until(() => stage.cursor.state === "pulling");
-    stage.cursor.disconnected();
+    await stage.cursor.pulling();
+    const isConnected = vi.spyOn(stage.site.bus, "isConnected", "get").mockReturnValue(false);
+    stage.cursor.queues.connectionChanged();
     await stage.publish(3);
     await sleep(100);
+    isConnected.mockRestore();
     expect(client.got).toEqual([]);
-    stage.cursor.reconnected(true);
+    stage.cursor.queues.connectionChanged(true);
     await until(() => client.got.length === 3);
     expect(client.numbers).toEqual(numbers(3));
     client.ackAll();

@@ -129,9 +129,9 @@ describe("without acknowledgement", () => {
       await stage.publish(1);
       await until(() => client.got.length === 1);
       await sleep(50);
-      stage.cursor.leaseLost();
+      stage.cursor.queues.leaseLost();
       stage.site.lease = true;
-      stage.cursor.leaseRegained(isRecovered);
+      stage.cursor.queues.leaseRegained(isRecovered);
       await until(() => client.got.length === expected.length);
       expect(await stage.cursor.ready()).toBe(0);
       await stage.expectEmpty();
@@ -213,7 +213,7 @@ describe("a bus that cannot be asked of the topology", () => {
     const client = new Client(10);
     await stage.site.widen(stage.name, "x", "k");
     stage.subscribe(client);
-    await until(() => stage.cursor.state === "pulling");
+    await stage.cursor.pulling();
     const fence = vi.spyOn(stage.site.topology, "sync").mockRejectedValueOnce(new Error("the bus did not answer"));
     await stage.site.publish("amqp.x.k", 1, { first: 7 });
     await stage.publish(1);

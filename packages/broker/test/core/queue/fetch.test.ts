@@ -21,7 +21,7 @@ describe("fetching", () => {
     const client = new Client(5);
     const [credit] = client.credits;
     const subscription = stage.cursor.subscribe(client, acknowledged(client));
-    await until(() => stage.cursor.state === "pulling");
+    await stage.cursor.pulling();
     const published = stage.publish(3);
     credit?.grant(-(credit.left ?? 0));
     await published;

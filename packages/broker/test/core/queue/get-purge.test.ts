@@ -1,10 +1,9 @@
 /** The verbs of a queue on a real bus: get and purge. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { describe, expect, it } from "vitest";
 import { ownTime } from "../../../../../e2e/harness/own-time.ts";
 import type { JetStream } from "../../../src/core/ports/jetstream.ts";
-import { hasUndelivered } from "../../../src/core/queue/operation.ts";
-import type { UnackedDelivery } from "../../../src/core/queue/unacked.ts";
+import type { UnackedDelivery } from "../../../src/core/queue/client/unacked.ts";
 import { acknowledged, Client, numberOf, numbers } from "./client.ts";
 import { until } from "./site.ts";
 import { setStage } from "./stage.ts";
@@ -40,7 +39,6 @@ describe("get", () => {
       await stage.publish(2);
       (await stage.take()).settle("requeue");
       await stage.site.bus.settled(stage.name);
-      // As the leader does, which then has the messages requeued: here nobody does.
       const trimmed = stage.site.bus.trim(first, () => undefined);
       if (round % 2 === 0) await trimmed;
       const got = [await stage.take(), await stage.take()];
@@ -75,7 +73,7 @@ describe("get", () => {
   it("finds the queue empty while a consumer waits for messages", async () => {
     const client = new Client(10);
     stage.subscribe(client);
-    await until(() => stage.cursor.state === "pulling");
+    await stage.cursor.pulling();
     const began = ownTime();
     for (let round = 0; round < 5; round++) expect(await stage.cursor.get()).toBeUndefined();
     expect(ownTime() - began).toBeLessThan(1_000);
@@ -96,10 +94,10 @@ describe("get", () => {
   it("is done at once without acknowledgement", async () => {
     await stage.publish(1);
     const delivery = (await stage.cursor.get()) as UnackedDelivery;
-    stage.cursor.complete(delivery);
+    stage.cursor.queue.deliveries.acknowledgeWritten(delivery);
     delivery.settle("requeue");
-    expect(stage.cursor.unackedCount).toBe(0);
     expect(await stage.cursor.ready()).toBe(0);
+    expect(stage.cursor.unackedCount).toBe(0);
     await stage.expectEmpty();
   });
 });
@@ -185,8 +183,10 @@ describe("a queue that ends", () => {
       await until(() => client.got.length === 1);
       await own.get();
       expect([...known]).toEqual([stage.name]);
-      await own[end]();
+      if (end === "deleted") own.queues.queueChanged(stage.name, undefined);
+      else await own.close();
       expect([...known]).toEqual([]);
+      await own.close();
     },
   );
 });
@@ -197,53 +197,8 @@ describe("what a get and a purge wait for", () => {
     const subject = `amqp.${name}-exchange.k`;
     await site.publish(subject, 1);
     await site.bind(name, `${name}-exchange`, "k");
-    const parts = { jetstream: site.bus, topology: site.topology, name };
-    // As of a consumer that waited before: it has passed the first message.
-    const state = { filters: [subject], delivered: 0 };
-    expect(await hasUndelivered(parts, state, undefined)).toBe(false);
-    await site.publish(subject, 1);
-    expect(await hasUndelivered(parts, state, undefined)).toBe(true);
+    expect(await stage.cursor.get()).toBeUndefined();
+    await site.publish(subject, 1, { first: 1 });
+    expect(numberOf(await stage.take())).toBe(1);
   });
-});
-
-it("a get ends although a trim falls into each of its recoveries", async () => {
-  const trim = () => [true, false].map((isRunning) => stage.site.trims.trimming(isRunning));
-  let recoveries = 0;
-  // Each recovery takes five seconds.
-  const now = performance.now.bind(performance);
-  const clock = vi.spyOn(performance, "now").mockImplementation(() => now() + recoveries * 5_000);
-  onTestFinished(() => clock.mockRestore());
-  const queue = stage.site.cursor(stage.name, {
-    recover: async () => {
-      if (++recoveries > 20) throw new Error("the get recovers for ever");
-      await queue.recover();
-      trim();
-      return 0;
-    },
-  });
-  await stage.publish(1);
-  (await queue.get())?.settle("requeue");
-  trim();
-  expect(await queue.get()).toMatchObject({ redelivered: true });
-  await queue.close();
-});
-
-it("gets keep their order without a recovery although a trim falls into each fetch", async () => {
-  const recover = vi.fn(async () => 0);
-  const queue = stage.site.cursor(stage.name, { recover });
-  await stage.publish(20);
-  const { bus, trims } = stage.site;
-  const open = bus.openPull.bind(bus);
-  vi.spyOn(bus, "openPull").mockImplementationOnce((name, sink) =>
-    open(name, {
-      ended: (...end) => sink.ended(...end),
-      message: (message) => {
-        for (const isRunning of [true, false]) trims.trimming(isRunning);
-        sink.message(message);
-      },
-    }),
-  );
-  for (const number of numbers(20)) expect(numberOf((await queue.get()) as UnackedDelivery)).toBe(number);
-  expect(recover).not.toHaveBeenCalled();
-  await queue.close();
 });

@@ -11,9 +11,9 @@ it("a get that began before a disconnect delivers nothing until it is known whet
   const taken = stage.take();
   const isConnected = vi.spyOn(stage.site.bus, "isConnected", "get").mockReturnValue(false);
   onTestFinished(() => isConnected.mockRestore());
-  stage.cursor.disconnected();
+  stage.cursor.queues.connectionChanged();
   expect(await Promise.race([taken.then(() => "delivered"), sleep(300, "waiting")])).toBe("waiting");
   isConnected.mockRestore();
-  stage.cursor.reconnected(true);
+  stage.cursor.queues.connectionChanged(true);
   expect(numberOf(await taken)).toBe(0);
 });

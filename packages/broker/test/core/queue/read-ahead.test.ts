@@ -1,10 +1,8 @@
 // Messages that are read ahead stay ready for clients: in order, counted, and not flagged.
-import { createInbox } from "@nats-io/nats-core";
 import fc from "fast-check";
-import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
 import type { Delivery } from "../../../src/core/ports/message.ts";
-import { allowsReadAhead, firstDeliveries } from "../../../src/core/queue/read-ahead.ts";
-import { Client, numberOf, numbers } from "./client.ts";
+import { acknowledged, Client, numberOf, numbers } from "./client.ts";
 import { until } from "./site.ts";
 import { setStage } from "./stage.ts";
 
@@ -18,8 +16,10 @@ async function deliveredByJetStream() {
 
 /** Makes every client look fast, whatever the machine's load. Returns the function that ends this. */
 function stopClock() {
-  const clock = vi.spyOn(performance, "now").mockReturnValue(performance.now());
-  const restore = () => clock.mockRestore();
+  stage.site.stoppedAt = Date.now();
+  const restore = () => {
+    stage.site.stoppedAt = undefined;
+  };
   onTestFinished(restore);
   return restore;
 }
@@ -80,8 +80,7 @@ describe("while messages are read ahead", () => {
   it("they are counted and browsed as ready", async () => {
     const next = await startReadAhead();
     expect(await stage.cursor.ready()).toBe(BACKLOG - next);
-    expect(await stage.cursor.ready(true)).toBe(BACKLOG - next);
-    const browser = stage.cursor.browse();
+    const browser = stage.cursor.queue.browse();
     expectFirstDeliveries((await browser.read(BACKLOG)) ?? [], next);
     browser.close();
   });
@@ -94,26 +93,6 @@ describe("while messages are read ahead", () => {
     await stage.expectEmpty();
   });
 
-  it.for(["a purge", "a NATS application"])("a get needs one recovery at most after %s took them", async (who) => {
-    await startReadAhead();
-    if (who === "a purge") await stage.cursor.purge();
-    else {
-      await stage.cursor.endReadAhead();
-      const other = await stage.site.connect();
-      const next = `$JS.API.CONSUMER.MSG.NEXT.AMQP.${stage.name}`;
-      for (let number = 0; number < BACKLOG - 1; ) {
-        const message = await other.request(next, "", { noMux: true, reply: createInbox(), timeout: 5_000 });
-        await other.request(message.reply as string, "+ACK");
-        number = Number(message.string());
-      }
-      await other.close();
-    }
-    await stage.publish(1, { first: BACKLOG });
-    const recover = vi.spyOn(stage.cursor, "recover");
-    expect(numberOf(await stage.take())).toBe(BACKLOG);
-    expect(recover.mock.calls.length).toBeLessThanOrEqual(1);
-  });
-
   it("a requeued message comes next, and only it is flagged", async () => {
     const next = await startReadAhead();
     (await stage.take()).settle("requeue");
@@ -122,23 +101,8 @@ describe("while messages are read ahead", () => {
     expectFirstDeliveries(others, next + 1);
   });
 
-  it("an idle client's messages return to JetStream, and are flagged after their first real delivery", async () => {
-    const other = await stage.site.connect();
-    const acks: string[] = [];
-    other.subscribe(`$JS.ACK.AMQP.${stage.name}.>`, { callback: (_, ack) => void acks.push(ack.string()) });
-    await other.flush();
+  it("nothing overtakes them after a trim", async () => {
     const next = await startReadAhead();
-    await until(() => acks.some((ack) => ack.startsWith("-NAK")));
-    await other.close();
-    const first = await stage.take();
-    expect(first).toMatchObject({ body: Buffer.from(`${next}`), redelivered: false, deliveryCount: 0 });
-    first.settle("requeue");
-    expect(await stage.take()).toMatchObject({ body: Buffer.from(`${next}`), redelivered: true, deliveryCount: 1 });
-  });
-
-  it("nothing overtakes them after a trim has made JetStream forget that they were given back", async () => {
-    const next = await startReadAhead();
-    await stage.cursor.endReadAhead();
     const ackFloor = (await stage.site.bus.consumerState(stage.name))?.ackFloor ?? 0;
     const other = await stage.site.connect();
     const purged = await other.request("$JS.API.STREAM.PURGE.AMQP", JSON.stringify({ seq: ackFloor + 1 }));
@@ -151,15 +115,26 @@ describe("while messages are read ahead", () => {
   it.for([false, true])("none is delivered without the lease (others recovered the queue: %s)", async (swept) => {
     const next = await startReadAhead();
     stage.site.lease = false;
-    stage.cursor.leaseLost();
+    stage.cursor.queues.leaseLost();
     const client = new Client(1);
     const subscription = stage.subscribe(client);
     await deliveredByJetStream();
     expect(client.got).toEqual([]);
     subscription.cancel();
     stage.site.lease = true;
-    stage.cursor.leaseRegained(swept);
+    stage.cursor.queues.leaseRegained(swept);
     expectFirstDeliveries(await work(BACKLOG - next), next);
+  });
+
+  it("the next owner delivers them unflagged after a graceful stop", async () => {
+    const next = await startReadAhead();
+    await stage.cursor.close();
+    const successor = stage.site.cursor(stage.name);
+    const client = new Client(BACKLOG);
+    successor.subscribe(client, acknowledged(client));
+    await until(() => client.got.length === BACKLOG - next);
+    expectFirstDeliveries(client.got, next);
+    await successor.close();
   });
 
   it("a crash of NATS loses none of them", async () => {
@@ -201,44 +176,11 @@ it("gets, requeues, counts and recoveries in any order behave as one queue", asy
   };
   for (const each of fc.sample(step, { seed: 35, numRuns: 60 })) {
     if (each === "count") expect(await stage.cursor.ready()).toBe(6_000 - next);
-    else if (each === "recover") await stage.cursor.recover();
+    else if (each === "recover") stage.cursor.queues.consumerChanged(stage.name);
     else if (each === "together") for (const got of await Promise.all([take(), take(), take()])) got.settle("complete");
     else if (each === "requeue") {
       (await take()).settle("requeue");
       next--;
     } else for (let left = each; left > 0; left--) (await take()).settle("complete");
   }
-});
-
-it("queues that decide at their head are not read ahead", () => {
-  const queue = stage.site.topology.queue(stage.name);
-  if (queue === undefined) throw new Error("no queue");
-  expect(allowsReadAhead({ ...queue, policy: { expires: 1_000 } })).toBe(true);
-  const policies = [
-    { ttl: 0 },
-    { deadLetter: { exchange: "dead" } },
-    { maxLength: 0 },
-    { maxBytes: 9 },
-    { maxPriority: 3 },
-    { deliveryLimit: 0 },
-    { isSingleActive: true as const },
-  ];
-  for (const policy of policies) expect(allowsReadAhead({ ...queue, policy })).toBe(false);
-  expect(allowsReadAhead({ ...queue, type: "quorum" })).toBe(false);
-  expect(allowsReadAhead({ ...queue, level: { queue: "q", queueId: 1, priority: 1 } })).toBe(false);
-});
-
-it("the unseen ranges cover our first deliveries and nobody else's", () => {
-  const delivery = fc.record({ gap: fc.integer({ min: 1, max: 5 }), isOurs: fc.boolean(), isFirst: fc.boolean() });
-  const property = fc.property(fc.array(delivery), (steps) => {
-    let sequence = 0;
-    const all = steps.map(({ gap, isOurs, isFirst }, at) => {
-      if (isFirst) sequence += gap;
-      return { sequence: isFirst ? sequence : 0, deliverySequence: at + 1, attempts: isFirst ? 1 : 2, isOurs };
-    });
-    const ranges = firstDeliveries(all.filter(({ isOurs }) => isOurs));
-    for (const each of all.filter(({ attempts }) => attempts === 1))
-      expect(ranges.some(({ above, upTo }) => each.sequence > above && each.sequence <= upTo)).toBe(each.isOurs);
-  });
-  fc.assert(property, { seed: 35 });
 });

@@ -1,34 +1,26 @@
 import fc from "fast-check";
-import { describe, expect, it } from "vitest";
-import { RecentAcks } from "../../../src/core/queue/settlements.ts";
+import { expect, it } from "vitest";
+import { RecentAcks } from "../../../src/core/queue/state/recent-acks.ts";
 
-const MOST = 4_096;
-
-describe("what was acknowledged last", () => {
-  it("law: the latest 4,096 above the floor, oldest first", () => {
-    const sequences = fc.array(fc.integer({ min: 1, max: 20_000 }), { maxLength: 10_000, size: "max" });
-    fc.assert(
-      fc.property(sequences, fc.integer({ min: 0, max: 20_000 }), (all, floor) => {
-        const acknowledged = new RecentAcks();
-        for (const sequence of all) acknowledged.add(sequence);
-        const kept = all.slice(-MOST).filter((sequence) => sequence > floor);
-        expect(acknowledged.above(floor)).toEqual(kept);
-      }),
-      { numRuns: 50 },
-    );
+it("remembers at least the latest 8,192 acknowledgements, no others, and a bounded number", () => {
+  const property = fc.property(fc.nat(40_000), fc.integer({ min: 1, max: 5_000 }), (count, lookupEvery) => {
+    const acks = new RecentAcks();
+    for (let at = 1; at <= count; at++) {
+      acks.add(at * 2, 0);
+      if (at % lookupEvery > 0) continue;
+      expect([acks.has(at * 2), acks.has(Math.max(1, at - 8_191) * 2), acks.has(at * 2 - 1)]).toEqual([
+        true,
+        true,
+        false,
+      ]);
+    }
+    expect(acks.all.length).toBeLessThan(16_384);
   });
+  fc.assert(property, { numRuns: 20 });
+});
 
-  it("law: what was forgotten is not among it, and what comes after is", () => {
-    const some = fc.array(fc.integer({ min: 1, max: 20_000 }), { maxLength: 6_000, size: "max" });
-    fc.assert(
-      fc.property(some, some, (before, after) => {
-        const acknowledged = new RecentAcks();
-        for (const sequence of before) acknowledged.add(sequence);
-        acknowledged.forget();
-        for (const sequence of after) acknowledged.add(sequence);
-        expect(acknowledged.above(0)).toEqual(after.slice(-MOST));
-      }),
-      { numRuns: 50 },
-    );
-  });
+it("remembers a burst of acknowledgements whole, however many messages were unsettled", () => {
+  const acks = new RecentAcks();
+  for (let at = 1; at <= 50_000; at++) acks.add(at, 50_000 - at);
+  expect(acks.has(1)).toBe(true);
 });

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { recoveryRanges } from "../../../src/core/queue/recovery-ranges.ts";
+import { recoveryRanges } from "../../../src/core/queue/owner/recovery-ranges.ts";
 
 it("covers each of the queue's messages once, in order, with work in proportion to their number", async () => {
   let seed = 1;

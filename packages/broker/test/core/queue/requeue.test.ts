@@ -5,7 +5,7 @@ import { ownTime } from "../../../../../e2e/harness/own-time.ts";
 import type { Delivery } from "../../../src/core/ports/message.ts";
 import { acknowledged, Client, numberOf, numbers, requeue } from "./client.ts";
 import { until } from "./site.ts";
-import { pausing, setStage } from "./stage.ts";
+import { setStage } from "./stage.ts";
 
 const stage = setStage("return");
 
@@ -25,22 +25,21 @@ describe("handing back", () => {
     expect(next.got.every(({ redelivered }) => redelivered)).toBe(true);
   });
 
-  it("flags a message that a second consumer of the queue's name delivers as new", async () => {
+  it("does not deliver an acknowledged message again that a rebuilt consumer takes for new", async () => {
     const client = new Client(10);
     stage.subscribe(client);
     await stage.publish(1);
     await until(() => client.got.length === 1);
     client.got[0]?.settle("complete");
-    const [resumed, resume] = pausing();
-    await stage.cursor.pause(resumed);
+    await stage.cursor.ready();
     const { bus, topology } = stage.site;
     const queueId = topology.queue(stage.name)?.id ?? 0;
     await bus.deleteConsumer(stage.name);
     await bus.createConsumer({ queue: stage.name, filters: [stage.subject], revision: 1, queueId, deliversAll: true });
-    resume();
     await stage.publish(1, { first: 1 });
-    await until(() => client.got.length === 3);
-    expect(client.got.map(({ redelivered }) => redelivered)).toEqual([false, true, false]);
+    await until(() => client.got.length === 2);
+    expect(client.numbers).toEqual([0, 1]);
+    expect(client.got.map(({ redelivered }) => redelivered)).toEqual([false, false]);
   });
 
   it("keeps what is published later behind it, also while the queue is being recovered", async () => {
@@ -48,33 +47,26 @@ describe("handing back", () => {
     stage.subscribe(client);
     await stage.publish(1);
     await until(() => client.got.length === 1);
-    const [resumed, resume] = pausing();
-    const paused = stage.cursor.pause(resumed);
+    stage.cursor.queues.consumerChanged(stage.name);
     requeue(client.got);
     await stage.publish(1, { first: 1 });
-    await paused;
-    resume();
     await until(() => client.got.length === 3);
     expect(client.numbers).toEqual([0, 0, 1]);
   });
 
-  it("flags what another replica's client was given before that one ended, though the bus never sent it here", async () => {
-    const own = stage.site.cursor(stage.name, { hadOthers: () => true });
-    const client = new Client(10);
+  it("flags what the owner's own client was given before the owner died", async () => {
+    const own = stage.site.cursor(stage.name);
+    const client = new Client(1);
+    const lost = new Client(3);
+    await stage.cursor.ready();
     own.subscribe(client, acknowledged(client));
     await stage.publish(1);
     await until(() => client.got.length === 1);
-    const [resumed, resume] = pausing();
-    await own.pause(resumed);
-    // The other one's, which dies with them.
-    const lost = new Client(3);
     stage.subscribe(lost);
     await stage.publish(3, { first: 1 });
     await until(() => lost.got.length === 3);
-    await stage.cursor.pause(pausing()[0]);
-    resume();
-    await until(() => own.state === "pulling");
-    await own.recover();
+    stage.site.abandon(stage.cursor);
+    client.credits[0]?.grant(9);
     await until(() => client.got.length === 4);
     expect(client.got.map(({ redelivered }) => redelivered)).toEqual([false, true, true, true]);
     client.ackAll();
@@ -151,7 +143,6 @@ describe("handing back", () => {
     }
     expect([...seen.keys()].sort((a, b) => a - b)).toEqual(numbers(900));
     expect([...seen.values()].every((times) => times === 1)).toBe(true);
-    await until(() => stage.cursor.state === "idle");
     await stage.expectEmpty();
   });
 
@@ -194,22 +185,21 @@ describe("the end of a queue", () => {
   it("tells every subscriber, in the middle of a delivery too, and settles nothing any more", async () => {
     const clients = [new Client(100), new Client(100)];
     for (const client of clients) stage.subscribe(client);
-    clients[1]?.got.length;
+    const { queue } = stage.cursor;
     const [first] = clients as [Client, Client];
     first.onDeliver = () => {
-      if (first.got.length === 3) stage.cursor.deleted();
+      if (first.got.length === 3) stage.cursor.queues.queueChanged(stage.name, undefined);
     };
     await stage.publish(50);
     await until(() => first.isCancelled);
     expect(clients.map((client) => client.isCancelled)).toEqual([true, true]);
-    expect(stage.cursor.state).toBe("gone");
-    expect(stage.cursor.subscriptionCount).toBe(0);
+    expect(queue.subscriptionCount).toBe(0);
     await sleep(50);
     expect(clients.reduce((sum, client) => sum + client.got.length, 0)).toBe(5);
     for (const client of clients) for (const delivery of client.got) delivery.settle("complete");
     await stage.site.bus.settled(stage.name);
     expect((await stage.site.bus.consumerState(stage.name))?.ackPending).toBeGreaterThanOrEqual(5);
-    expect(await stage.cursor.get()).toBeUndefined();
+    expect((await queue.get()).delivery).toBeUndefined();
   });
 
   it("hands everything back on a graceful stop", async () => {
@@ -242,9 +232,10 @@ describe("the lease", () => {
     expect(client.got).toHaveLength(2);
     await stage.site.bus.settled(stage.name);
     expect(await stage.site.bus.consumerState(stage.name)).toMatchObject({ pending: 0, ackPending: 4 });
-    // A new lease: whatever is in nobody's hands is put back.
+    // A new lease, after the deliveries were given up.
+    stage.cursor.queues.leaseLost();
     stage.site.lease = true;
-    await stage.cursor.recover();
+    stage.cursor.queues.leaseRegained(true);
     await until(() => client.got.length === 6);
     expect(client.numbers.slice(2)).toEqual(numbers(4));
     expect(client.got.slice(2, 4).every(({ redelivered }) => redelivered)).toBe(true);
@@ -253,14 +244,16 @@ describe("the lease", () => {
   it("delivers nothing that was under way when it lapsed, whoever holds it now", async () => {
     const client = new Client(50);
     stage.subscribe(client);
-    await until(() => stage.cursor.state === "pulling");
+    await stage.cursor.pulling();
     const published = stage.publish(20);
     // As a process that stood still does: another lease is held before it reads what the bus sent it meanwhile.
-    stage.cursor.leaseLost();
+    stage.site.lease = false;
+    stage.cursor.queues.leaseLost();
     await published;
     await sleep(100);
     expect(client.got).toEqual([]);
-    stage.cursor.leaseRegained(true);
+    stage.site.lease = true;
+    stage.cursor.queues.leaseRegained(true);
     await until(() => client.got.length === 20);
     expect(client.numbers).toEqual(numbers(20));
     await sleep(50);
@@ -274,8 +267,8 @@ describe("the lease", () => {
     stage.subscribe(client);
     await stage.publish(2);
     await until(() => client.got.length === 2);
-    stage.cursor.leaseLost();
-    stage.cursor.leaseRegained(true);
+    stage.cursor.queues.leaseLost();
+    stage.cursor.queues.leaseRegained(true);
     client.ackAll();
     await until(() => client.got.length === 4);
     expect(client.numbers).toEqual([...numbers(2), ...numbers(2)]);

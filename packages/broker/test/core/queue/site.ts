@@ -1,5 +1,5 @@
 /**
- * A real bus for the queue's tests: nats-server, the Bus on it, a topology, and cursors. One site a test file; each test
+ * A real nats-server and topology for the queue's tests, with replicas that have only their queues. One site a test file; each test
  * takes names of its own.
  */
 
@@ -8,10 +8,12 @@ import { antichain, implicitFilter, isFault, toFilters } from "@amqp/translator"
 import { expect } from "vitest";
 import { until } from "../../../../../e2e/harness/patience.ts";
 import { NatsServer } from "../../../../topology/test/nats-server.ts";
+import { OwnerRegistry } from "../../../src/core/leader/owners.ts";
 import type { JetStream, PublishSink } from "../../../src/core/ports/jetstream.ts";
-import { Amendments } from "../../../src/core/queue/amendments.ts";
-import { LocalQueue, type QueueOptions } from "../../../src/core/queue/queue.ts";
-import { Trims } from "../../../src/core/queue/trims.ts";
+import type { SubscribeOptions, Subscriber } from "../../../src/core/ports/virtual-host.ts";
+import { SYSTEM_CLOCK } from "../../../src/core/queue/clock.ts";
+import { LocalQueues } from "../../../src/core/queue/local-queues.ts";
+import type { Peers } from "../../../src/core/queue/queue-context.ts";
 import { type NatsJetStream, openJetStream } from "../../../src/nats/jetstream.ts";
 import { silentCodec } from "../codec.ts";
 
@@ -21,11 +23,15 @@ const QUIET = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {}
 
 export class Site {
   readonly #server: NatsServer;
-  readonly #cursors: Set<LocalQueue> = new Set<LocalQueue>();
+  /** The live replicas, by id. */
+  readonly cursors: Map<string, Cursor> = new Map();
+  readonly owners = new OwnerRegistry((id) => this.cursors.has(id));
+  /** The time that the queues see, while it stands still. */
+  stoppedAt: number | undefined;
+  lastId = 0;
   #busField: NatsJetStream | undefined;
   #topologyField: Topology | undefined;
   lease: boolean = true;
-  readonly trims: Trims = new Trims();
   restarts = 0;
 
   private constructor(server: NatsServer) {
@@ -53,13 +59,12 @@ export class Site {
       log: QUIET,
       listener: {
         disconnected: () => {
-          for (const cursor of this.#cursors) cursor.disconnected();
+          for (const cursor of this.cursors.values()) cursor.queues.connectionChanged();
         },
         reconnected: (restarted) => {
           this.restarts++;
-          for (const cursor of this.#cursors) cursor.reconnected(restarted);
+          for (const cursor of this.cursors.values()) cursor.queues.connectionChanged(restarted);
         },
-        trimming: (isRunning) => this.trims.trimming(isRunning),
         full: () => {},
         writable: () => {},
       },
@@ -82,7 +87,7 @@ export class Site {
   }
 
   async close(): Promise<void> {
-    await Promise.all([...this.#cursors].map((cursor) => cursor.close().catch(() => undefined)));
+    await Promise.all([...this.cursors.values()].map((cursor) => cursor.close().catch(() => undefined)));
     await this.topology.close();
     await this.bus.close();
     await this.#server.stop();
@@ -145,49 +150,20 @@ export class Site {
     await this.topology.writeBinding({ queue, exchange, key, arguments: "" }, intervals, present);
   }
 
-  cursor(name: string, options: Partial<QueueOptions> = {}): LocalQueue {
-    return this.cursorOn(name, this.bus, options);
+  /** A replica for that queue. `flaggedUpTo`: as a leader grants it after a crash. */
+  cursor(name: string, flaggedUpTo = 0): Cursor {
+    return new Cursor(this, name, this.bus, flaggedUpTo);
   }
 
-  cursorOn(name: string, bus: JetStream, options: Partial<QueueOptions> = {}): LocalQueue {
-    const cursor: LocalQueue = new LocalQueue(name, bus, this.topology, {
-      codec: {
-        ...silentCodec,
-        // In these tests a message's properties are its lifetime in eight digits, or two octets of zero.
-        expirationOf: (properties) =>
-          properties.length === 2 ? undefined : Number(Buffer.from(properties).toString()),
-      },
-      deadLetters: { send: async () => true },
-      trims: this.trims,
-      log: { debug() {}, info() {}, warn() {}, error() {} },
-      flaggedUpTo: 0,
-      self: () => "self",
-      holdsLease: () => this.lease,
-      isAlone: () => true,
-      hadOthers: () => false,
-      lostOneLately: () => false,
-      hasCreditElsewhere: async () => false,
-      unackedElsewhere: async () => new Set(),
-      acknowledgedElsewhere: async () => [],
-      amendments: new Amendments(async () => undefined),
-      discountElsewhere: async () => undefined,
-      recover: async () => {
-        while (!(await cursor.recover()));
-        return cursor.highestDelivered;
-      },
-      flagRedelivered: async (queue, suspect) => {
-        const record = this.topology.queue(queue);
-        if (record !== undefined) await this.topology.updateQueue(record, { suspect });
-      },
-      ...options,
-    });
-    this.#cursors.add(cursor);
-    return cursor;
+  cursorOn(name: string, bus: JetStream): Cursor {
+    return new Cursor(this, name, bus, 0);
   }
 
   /** As if the process had died: nothing is handed back, and nobody remembers. */
-  abandon(cursor: LocalQueue): void {
-    this.#cursors.delete(cursor);
+  abandon(cursor: Cursor): void {
+    if (!this.cursors.delete(cursor.id)) return;
+    cursor.queues.leaseLost();
+    for (const { queues } of this.cursors.values()) queues.replicaExpired(cursor.id);
   }
 
   /** Messages whose bodies are the numbers from `first`; resolves when all are stored. */
@@ -214,7 +190,95 @@ export class Site {
 
   /** Nothing is left of it at the bus: neither ready nor delivered. */
   async expectEmpty(name: string): Promise<void> {
+    for (const { queues } of this.cursors.values()) await queues.find(name)?.count();
     await this.bus.settled(name);
     expect(await this.bus.consumerState(name)).toMatchObject({ pending: 0, ackPending: 0 });
+  }
+}
+
+/** One queue on one replica. The replicas of a site reach each other within the process. */
+export class Cursor {
+  readonly id: string;
+  readonly queues: LocalQueues;
+  readonly #site: Site;
+  readonly #record: Queue;
+
+  constructor(site: Site, name: string, jetstream: JetStream, flaggedUpTo: number) {
+    const id = `replica-${++site.lastId}`;
+    this.id = id;
+    this.#site = site;
+    this.#record = site.topology.queue(name) as Queue;
+    const peers: Peers = {
+      origin: id,
+      self: id,
+      get holdsLease() {
+        return site.lease && site.cursors.has(id);
+      },
+      get others() {
+        return [...site.cursors.keys()].filter((other) => other !== id);
+      },
+      presentId: (other) => (site.cursors.has(other) ? other : undefined),
+      untilReturned: async () => undefined,
+      maxPayload: 1024 * 1024,
+      send: (replica, frame) => void setImmediate(() => site.cursors.get(replica)?.queues.receive(frame)),
+      own: async (claim) => ({ replica: site.owners.claim(id, claim), flaggedUpTo }),
+      handOver: async (claim, to) => site.owners.handOver(id, claim, to),
+      summon: async (replica, queue) => site.cursors.get(replica)?.queues.summoned(queue),
+      disown: async () => true,
+      bequeath: async (handovers) => {
+        while ((await site.topology.writeFleet({ handovers })) === "conflict");
+      },
+      repair: async () => undefined,
+      skip: async () => 0,
+    };
+    // In these tests a message's properties are its lifetime in eight digits, or two octets of zero.
+    const expirationOf = (properties: Uint8Array) =>
+      properties.length === 2 ? undefined : Number(Buffer.from(properties).toString());
+    this.queues = new LocalQueues({
+      jetstream,
+      topology: site.topology,
+      peers,
+      clock: { ...SYSTEM_CLOCK, now: () => site.stoppedAt ?? Date.now() },
+      log: QUIET,
+      codec: { ...silentCodec, expirationOf },
+      deadLetters: { send: async () => true },
+      profile: "hip",
+    });
+    site.cursors.set(id, this);
+  }
+
+  get queue() {
+    return this.queues.of(this.#record);
+  }
+
+  get unackedCount(): number {
+    return this.queue.deliveries.unacked.count;
+  }
+
+  subscribe(subscriber: Subscriber, options: SubscribeOptions) {
+    return this.queue.subscribe(subscriber, options);
+  }
+
+  async get() {
+    return (await this.queue.get()).delivery;
+  }
+
+  async ready(): Promise<number> {
+    return (await this.queue.count()).messages;
+  }
+
+  purge(): Promise<number> {
+    return this.queue.purge();
+  }
+
+  /** Resolves when a pull request waits in JetStream. */
+  async pulling(): Promise<void> {
+    await this.ready();
+    await this.#site.bus.consumerState(this.#record.name);
+  }
+
+  async close(): Promise<void> {
+    if (this.#site.cursors.has(this.id)) await this.queues.close();
+    this.#site.abandon(this);
   }
 }

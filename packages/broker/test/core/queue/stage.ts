@@ -1,15 +1,14 @@
 /** A queue of its own, with a cursor, for each test of a file, on the file's one site. */
 import { afterAll, afterEach, beforeAll, beforeEach } from "vitest";
 import type { Delivery } from "../../../src/core/ports/message.ts";
-import type { LocalQueue } from "../../../src/core/queue/queue.ts";
 import { acknowledged, type Client } from "./client.ts";
-import { Site } from "./site.ts";
+import { type Cursor, Site } from "./site.ts";
 
 export interface Stage {
   readonly site: Site;
   /** The queue. */
   readonly name: string;
-  readonly cursor: LocalQueue;
+  readonly cursor: Cursor;
   /** Of what is published straight to the queue. */
   readonly subject: string;
   /** A client that acknowledges what it gets. */
@@ -25,7 +24,7 @@ export interface Stage {
 /** @param file what the queues are named after */
 export function setStage(file: string): Stage {
   let site: Site;
-  let cursor: LocalQueue;
+  let cursor: Cursor;
   let name = "";
   let count = 0;
   beforeAll(async () => {
@@ -66,13 +65,4 @@ export function setStage(file: string): Stage {
     },
     expectEmpty: () => site.expectEmpty(name),
   };
-}
-
-/** For `LocalQueue.pause`: what ends it, and how. */
-export function pausing(): [resumed: Promise<void>, resume: () => void] {
-  let resume = (): void => undefined;
-  const resumed = new Promise<void>((resolve) => {
-    resume = resolve;
-  });
-  return [resumed, resume];
 }

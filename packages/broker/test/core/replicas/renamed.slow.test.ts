@@ -17,7 +17,9 @@ async function startReplicas() {
   const follower = await openRig(server.url, {
     bucket: (bucket) => before(bucket, "refresh", () => (isCut ? Promise.reject(new Error("cut")) : Promise.resolve())),
     rpc: (rpc) => ({
-      serve: (id, answer) => rpc.serve(id, answer),
+      maxPayload: rpc.maxPayload,
+      send: (...given) => rpc.send(...given),
+      serve: (...given) => rpc.serve(...given),
       close: () => rpc.close(),
       call: async (replica, question, details, patience) => {
         const isHeld = () => delays(question);

@@ -1,0 +1,153 @@
+/** What the queues need of the other replicas and of the leader (`queue/queue-context.ts`). */
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Handover, Topology } from "@amqp/topology";
+import { atMost } from "../../util/at-most.ts";
+import { JetStreamUnavailable } from "../ports/jetstream.ts";
+import type { Peers } from "../queue/queue-context.ts";
+import type { LeaderClient } from "../replicas/leader-client.ts";
+import { uniqueId, withRequeued } from "../replicas/replica-lease.ts";
+import type { Replicas } from "../replicas/replicas.ts";
+import type { Grant, Ownership, ReplicaRpc } from "../replicas/rpc.ts";
+
+const CALL_TIMEOUT_MS = 2_000;
+/** The size of all handovers in the bucket. The oldest are dropped, and the amendments and counts of the latest before its flags. */
+const MAX_HANDOVER_BYTES: number = 512 * 1024;
+const MAX_CONTEST_DELAY_MS = 50;
+
+export interface PeersOptions {
+  readonly topology: Topology;
+  readonly replicas: Replicas;
+  readonly rpc: ReplicaRpc;
+  readonly visits: boolean;
+  leader(): LeaderClient;
+  holdsLease(): boolean;
+  /** For a visitor without a gateway: see {@link Grant}. */
+  flaggedUpTo(): Promise<number>;
+}
+
+export class ReplicaPeers implements Peers {
+  readonly origin: string = uniqueId();
+  readonly #options: PeersOptions;
+  /** The last revision that was added to `Fleet.requeued`. */
+  #disowned = -1;
+  #writing: Promise<unknown> = Promise.resolve();
+
+  constructor(options: PeersOptions) {
+    this.#options = options;
+  }
+
+  get self(): string {
+    return this.#options.replicas.self;
+  }
+
+  get holdsLease(): boolean {
+    return this.#options.holdsLease();
+  }
+
+  get others(): readonly string[] {
+    const { replicas } = this.#options;
+    return replicas.others.filter((id) => replicas.presentId(id) === id);
+  }
+
+  get maxPayload(): number {
+    return this.#options.rpc.maxPayload;
+  }
+
+  presentId(id: string): string | undefined {
+    return this.#options.replicas.presentId(id);
+  }
+
+  untilReturned(): Promise<void> {
+    return this.#options.replicas.untilReturned();
+  }
+
+  send(replica: string, frame: Uint8Array): void {
+    this.#options.rpc.send(replica, frame);
+  }
+
+  async own(claim: Ownership): Promise<Grant> {
+    const { replicas, topology, visits } = this.#options;
+    if (visits) await topology.sync();
+    if (replicas.older.length > 0) throw new JetStreamUnavailable("gateways of an earlier release are running");
+    if (visits && replicas.serving.length === 0 && topology.leader() === undefined) return await this.#contest(claim);
+    const mayWait = (): boolean => this.holdsLease && (!visits || replicas.serving.length > 0);
+    return await this.#options.leader().call("own", { replica: this.self, claim }, mayWait);
+  }
+
+  async handOver(claim: Ownership, to: string): Promise<void> {
+    const calling = this.#options.leader().call("handOver", { replica: this.self, claim, to }, () => false);
+    await atMost(CALL_TIMEOUT_MS, calling);
+  }
+
+  summon(replica: string, queue: string): Promise<boolean | undefined> {
+    return this.#options.replicas.ask<boolean>(replica, "summon", { queue }, CALL_TIMEOUT_MS).catch(() => undefined);
+  }
+
+  disown(reported: (replica: string) => boolean): Promise<boolean> {
+    const { topology, replicas } = this.#options;
+    return this.#inTurn(async () => {
+      for (;;) {
+        const { revision } = topology;
+        if (!this.others.every(reported)) return false;
+        if (this.#disowned >= replicas.lastExpiry) return true;
+        const requeued = withRequeued(topology.fleet(), revision);
+        if ((await topology.writeFleet({ requeued }, this.#leaseCheck)) !== "conflict") this.#disowned = revision;
+      }
+    });
+  }
+
+  bequeath(handovers: readonly Handover[]): Promise<void> {
+    const { topology } = this.#options;
+    const exists = ({ queue, queueId }: Handover): boolean => topology.queue(queue)?.id === queueId;
+    const replaced = new Set(handovers.map(({ queueId }) => queueId));
+    const needed = handovers.filter(({ levels }) => levels.length > 0);
+    return this.#inTurn(async () => {
+      for (;;) {
+        const { handovers: stored = [] } = topology.fleet();
+        const kept = stored.filter((each) => !replaced.has(each.queueId) && exists(each));
+        if (needed.length === 0 && kept.length === stored.length) return;
+        const all = withinSize([...needed, ...kept], Math.min(MAX_HANDOVER_BYTES, this.maxPayload / 2));
+        if ((await topology.writeFleet({ handovers: all }, this.#leaseCheck)) !== "conflict") return;
+      }
+    });
+  }
+
+  async repair(queue: string): Promise<void> {
+    const { replicas, visits } = this.#options;
+    if (!visits || replicas.serving.length > 0) await this.#options.leader().call("repair", { queue });
+  }
+
+  async skip(queue: string, upTo: number): Promise<number> {
+    if (this.#options.topology.leader() === undefined) return 0;
+    return await this.#options.leader().call("skip", { queue, upTo, at: Date.now() });
+  }
+
+  readonly #leaseCheck = (): void => {
+    if (!this.holdsLease) throw new JetStreamUnavailable("this replica has no lease");
+  };
+
+  #inTurn<T>(write: () => Promise<T>): Promise<T> {
+    const writing = this.#writing.then(write);
+    this.#writing = writing.catch(() => undefined);
+    return writing;
+  }
+
+  /** Without a gateway there is no leader. A visitor takes a queue that no other one has or wants; a starting leader asks it. */
+  async #contest({ queue }: Ownership): Promise<Grant> {
+    const { answers } = await this.#options.replicas.callAll<boolean>("claiming", { queue });
+    const [rival] = [...answers].find(([, isClaiming]) => isClaiming) ?? [];
+    // Two that ask at once each name the other.
+    if (rival !== undefined) await sleep(Math.random() * MAX_CONTEST_DELAY_MS);
+    return { replica: rival ?? this.self, flaggedUpTo: await this.#options.flaggedUpTo() };
+  }
+}
+
+function withinSize(handovers: readonly Handover[], maxBytes: number): Handover[] {
+  let room = maxBytes;
+  const fits = (value: unknown): boolean => {
+    room -= Buffer.byteLength(JSON.stringify(value)) + 1;
+    return room >= 0;
+  };
+  const kept = handovers.filter((handover) => fits({ ...handover, marks: [] }));
+  return kept.map((handover) => ({ ...handover, marks: handover.marks.filter(fits) }));
+}

@@ -1,0 +1,215 @@
+/**
+ * This replica's claim to a queue: asks the leader who owns it, runs the owner while that is this replica, and passes the frames of
+ * other gateways to it. A claim ends with the replica's lease.
+ */
+import type { Handover, Queue } from "@amqp/topology";
+import { JetStreamUnavailable } from "../ports/jetstream.ts";
+import type { Ownership } from "../replicas/rpc.ts";
+import { encodeFrame, type Frame, GONE, Link, TO_GATEWAY } from "./link.ts";
+import { Session } from "./owner/gateways.ts";
+import { Owner } from "./owner/owner.ts";
+import type { GatewayEvent } from "./protocol.ts";
+import type { QueueContext } from "./queue-context.ts";
+import type { RecentAcks } from "./state/recent-acks.ts";
+
+/** The queue follows its consumers after so many ticks, so that a short-lived one does not move it. */
+const MOVE_AFTER_TICKS = 3;
+
+/** Shared by the claims of a replica. */
+export interface ClaimContext extends QueueContext {
+  /** Rises when a new leader is told which queues this replica owns. An earlier leader's answer is void after that. */
+  reports(): number;
+  /** A new number each time. */
+  nextNumber(): number;
+  restartedLately(): boolean;
+}
+
+interface Served {
+  readonly id: number;
+  readonly link: Link<GatewayEvent>;
+  readonly session: Session;
+}
+
+export class Claim {
+  owner: Owner | undefined;
+  /** The messages that earlier owners on this replica removed. */
+  removedBefore: number = 0;
+  readonly #context: ClaimContext;
+  readonly #queue: Queue;
+  readonly #acks: RecentAcks;
+  readonly #changed: () => void;
+  /** The latest session of each other replica. */
+  readonly #served: Map<string, Served> = new Map();
+  /** Frames that arrived before the leader's answer. */
+  #early: Frame[] = [];
+  #ticket = 0;
+  #resolving: Promise<string> | undefined;
+  #leaving: Promise<unknown> | undefined;
+  #handover: Handover | undefined;
+  #unusedTicks = 0;
+  #isClosed: boolean = false;
+
+  /** `changed`: an owner has begun or ended here. */
+  constructor(context: ClaimContext, queue: Queue, acks: RecentAcks, changed: () => void) {
+    this.#context = context;
+    this.#queue = queue;
+    this.#acks = acks;
+    this.#changed = changed;
+  }
+
+  get ownership(): Ownership {
+    return { queue: this.#queue.name, queueId: this.#queue.id, ticket: this.#ticket };
+  }
+
+  /** This replica owns the queue, or is about to. */
+  get isClaiming(): boolean {
+    return this.owner !== undefined || this.#resolving !== undefined;
+  }
+
+  /** Resolves to the id of the replica that owns the queue. */
+  resolve(): Promise<string> {
+    this.#resolving ??= this.#resolve().finally(() => {
+      this.#resolving = undefined;
+    });
+    return this.#resolving;
+  }
+
+  receive(frame: Frame): void {
+    const { owner } = this;
+    if (owner === undefined || this.#early.length > 0) {
+      // The leader may have named this replica without its knowledge.
+      if (this.#early.push(frame) === 1) void this.#serveEarly();
+      return;
+    }
+    const present = this.#served.get(frame.from);
+    const isNew = frame.number === 0 && frame.session > (present?.id ?? 0);
+    const served = isNew ? this.#serve(frame) : present;
+    const events = served?.id === frame.session && served.session.isOpen ? served.link.receive(frame) : undefined;
+    if (served !== undefined && events !== undefined) {
+      owner.receive(served.session, events);
+      return;
+    }
+    if (served?.id === frame.session) served.session.isOpen = false;
+    this.#refuse(frame.from, frame.session);
+  }
+
+  tick(): void {
+    const { owner } = this;
+    if (owner === undefined || this.#leaving !== undefined) return;
+    owner.tick();
+    const successor = this.#queue.exclusive === null ? owner.successor : undefined;
+    this.#unusedTicks = successor === undefined ? 0 : this.#unusedTicks + 1;
+    if (successor === undefined || this.#unusedTicks < MOVE_AFTER_TICKS) return;
+    this.#leaving = this.#moveTo(owner, successor).finally(() => {
+      this.#leaving = undefined;
+    });
+  }
+
+  replicaExpired(id: string): void {
+    this.#served.delete(id);
+    this.owner?.replicaExpired();
+  }
+
+  /** The lease has lapsed. */
+  abort(): void {
+    if (this.owner !== undefined) this.#drop(this.owner.abort());
+  }
+
+  deleted(): void {
+    this.#isClosed = true;
+    this.abort();
+  }
+
+  /** A graceful stop. The other gateways are told by {@link dismiss}, once the handover is stored. */
+  async close(): Promise<Handover | undefined> {
+    this.#isClosed = true;
+    await this.#leaving;
+    const { owner } = this;
+    const handover = await owner?.stop();
+    return owner === this.owner ? handover : undefined;
+  }
+
+  dismiss(): void {
+    if (this.owner !== undefined) this.#drop(undefined);
+  }
+
+  async #resolve(): Promise<string> {
+    const { peers, topology } = this.#context;
+    for (;;) {
+      await this.#leaving;
+      const queue = topology.queue(this.#queue.name);
+      if (this.#isClosed || queue?.id !== this.#queue.id || !peers.holdsLease)
+        throw new JetStreamUnavailable(`queue '${this.#queue.name}' cannot be read: this replica has no lease`);
+      const { self } = peers;
+      if (this.owner !== undefined) return self;
+      if (queue.exclusive !== null) {
+        const { replica } = queue.exclusive;
+        return peers.presentId(replica) === self ? this.#own(queue, 0) : (peers.presentId(replica) ?? replica);
+      }
+      const reports = this.#context.reports();
+      this.#ticket = this.#context.nextNumber();
+      const grant = await peers.own(this.ownership);
+      if (grant.replica !== self) return grant.replica;
+      // For the previous owner's handover, and the replicas that may hold its deliveries.
+      await topology.sync();
+      const present = topology.queue(queue.name);
+      const isValid = reports === this.#context.reports() && self === peers.self && peers.holdsLease;
+      if (isValid && !this.#isClosed && present?.id === queue.id) return this.#own(present, grant.flaggedUpTo);
+    }
+  }
+
+  #own(queue: Queue, flaggedUpTo: number): string {
+    const { topology, peers } = this.#context;
+    const stored = queue.exclusive === null ? (topology.fleet().handovers ?? []) : [];
+    const handovers = [this.#handover ?? [], stored.filter(({ queueId }) => queueId === queue.id)].flat();
+    const mayBeDamaged = this.#context.restartedLately();
+    this.owner = new Owner(this.#context, queue, { acks: this.#acks, handovers, flaggedUpTo, mayBeDamaged });
+    this.#unusedTicks = 0;
+    this.#changed();
+    return peers.self;
+  }
+
+  async #moveTo(owner: Owner, successor: string): Promise<void> {
+    const { peers, log } = this.#context;
+    const failed = (err: unknown): void => log.debug({ err, queue: this.#queue.name }, "a handover was incomplete");
+    const handover = await owner.stop();
+    if (handover !== undefined) await peers.bequeath([handover]).catch(failed);
+    // If the leader does not hear of it, the next gateway that joins makes this replica the owner again.
+    await peers.handOver(this.ownership, successor).catch(failed);
+    if (owner === this.owner) this.#drop(handover);
+  }
+
+  #drop(handover: Handover | undefined): void {
+    this.removedBefore += this.owner?.state.ledger.removed ?? 0;
+    this.owner = undefined;
+    this.#handover = handover ?? this.#handover;
+    for (const [replica, { id }] of this.#served) this.#refuse(replica, id);
+    this.#served.clear();
+    this.#changed();
+  }
+
+  async #serveEarly(): Promise<void> {
+    if (this.#early[0]?.number === 0) await this.resolve().catch(() => undefined);
+    else await undefined;
+    for (const frame of this.#early.splice(0))
+      if (this.owner === undefined) this.#refuse(frame.from, frame.session);
+      else this.receive(frame);
+  }
+
+  #serve({ from, session: id }: Frame): Served {
+    const { peers } = this.#context;
+    const head = { kind: TO_GATEWAY, ...this.#address(id) } as const;
+    const link = new Link<GatewayEvent>(head, peers.maxPayload, (frame) => peers.send(from, frame));
+    const served = { id, link, session: new Session(from, (events) => link.send(events)) };
+    this.#served.set(from, served);
+    return served;
+  }
+
+  #refuse(replica: string, session: number): void {
+    this.#context.peers.send(replica, encodeFrame({ kind: GONE, ...this.#address(session), number: 0, isLast: true }));
+  }
+
+  #address(session: number): Pick<Frame, "from" | "queue" | "queueId" | "session"> {
+    return { from: this.#context.peers.self, queue: this.#queue.name, queueId: this.#queue.id, session };
+  }
+}

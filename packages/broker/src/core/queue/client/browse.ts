@@ -1,0 +1,199 @@
+/**
+ * Browsing: reading what a queue holds without taking any of it.
+ *
+ * The stream is read beside the queue, by a cursor of its own. What the queue's consumer has not delivered yet is ready. Of the rest,
+ * the owner knows.
+ */
+import type { Queue } from "@amqp/topology";
+import { fromSubject } from "@amqp/translator";
+import { ownPriority } from "../../policies/priorities.ts";
+import type { PulledMessage, StreamCursor } from "../../ports/jetstream.ts";
+import { type Delivery, ownLifetime } from "../../ports/message.ts";
+import type { Browser } from "../../ports/virtual-host.ts";
+import { ConsumerLag } from "../../storage/consumer-lag.ts";
+import { readConsumerState } from "../../storage/consumer-state.ts";
+import { Fetch } from "../../storage/fetch.ts";
+import { anyAbove } from "../../storage/stream-search.ts";
+import { fromBase64, type OwnerOperations } from "../protocol.ts";
+import type { QueueContext } from "../queue-context.ts";
+import { UnackedDelivery } from "./unacked.ts";
+
+export interface BrowseSource {
+  /** Undefined if the queue is deleted. */
+  view(above: number, upTo: number): Promise<Awaited<ReturnType<OwnerOperations["view"]>> | undefined>;
+  isDeleted(): boolean;
+  closed(): void;
+}
+
+/** A cursor, and what it reads. */
+interface Reading {
+  readonly cursor: StreamCursor;
+  readonly fetch: Fetch;
+  readonly filters: readonly string[];
+}
+
+export class QueueBrowser implements Browser {
+  readonly #context: QueueContext;
+  readonly #name: string;
+  readonly #source: BrowseSource;
+  #reading: Reading | undefined;
+  /** Where the next cursor begins; undefined before the first. */
+  #last: number | undefined;
+  #isWaiting: boolean = false;
+  /** What came while it waited. */
+  #ahead: readonly PulledMessage[] = [];
+  #isClosed: boolean = false;
+  /** The cursor's filters may be out of date. */
+  #isStale: boolean = false;
+  #wake: () => void = () => undefined;
+
+  constructor(context: QueueContext, name: string, source: BrowseSource) {
+    this.#context = context;
+    this.#name = name;
+    this.#source = source;
+  }
+
+  async read(count: number): Promise<readonly Delivery[] | undefined> {
+    // What the waiting request would still bring is read again.
+    if (this.#isWaiting || this.#isStale) this.#leave();
+    const found = await this.#ready(this.#ahead);
+    this.#ahead = [];
+    const lag = new ConsumerLag(this.#context.jetstream);
+    while (found.length < count) {
+      const reading = await this.#open();
+      if (reading === undefined) return undefined;
+      const { messages, reason } = await reading.fetch.request(count - found.length);
+      found.push(...(await this.#ready(messages)));
+      if (reason === "gone" || reason === "lost") this.#leave();
+      else if (reason !== undefined && !(await this.#isBehind(reading, lag))) break;
+    }
+    return found;
+  }
+
+  async more(): Promise<void> {
+    const reading = await this.#open();
+    if (reading === undefined) return;
+    this.#isWaiting = true;
+    const changed = new Promise<undefined>((resolve) => {
+      this.#wake = () => resolve(undefined);
+    });
+    const batch = await Promise.race([reading.fetch.request(1, true), changed]);
+    if (batch === undefined || reading !== this.#reading) return;
+    const { messages, reason } = batch;
+    this.#isWaiting = false;
+    this.#ahead = messages;
+    if (reason === "gone" || reason === "lost") this.#leave();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#leave();
+    this.#source.closed();
+  }
+
+  /** The queue was deleted, or its consumer may have other filters. */
+  changed(): void {
+    this.#isStale = true;
+    this.#wake();
+  }
+
+  /** Gives up the cursor: the next one begins behind what was read. */
+  #leave(): void {
+    const reading = this.#reading;
+    this.#reading = undefined;
+    this.#isWaiting = false;
+    if (reading !== undefined) void reading.fetch.close().finally(() => reading.cursor.close());
+  }
+
+  /** Undefined if the queue is deleted, or this browser closed. */
+  async #open(): Promise<Reading | undefined> {
+    if (this.#source.isDeleted() || this.#isClosed) return undefined;
+    if (this.#reading !== undefined) return this.#reading;
+    const { jetstream } = this.#context;
+    this.#isStale = false;
+    const view = this.#last === undefined ? await this.#source.view(0, 0) : { first: this.#last + 1 };
+    const state = view && (await readConsumerState(this.#context, this.#name));
+    if (view === undefined || state === undefined) return undefined;
+    this.#last ??= view.first - 1;
+    const { filters } = state;
+    const cursor = await jetstream.openCursor(filters, this.#last);
+    if (this.#reading !== undefined || this.#isClosed) {
+      cursor.close();
+      return this.#reading;
+    }
+    const fetch = new Fetch(
+      (sink) => cursor.openPull(sink),
+      () => undefined,
+    );
+    this.#reading = { cursor, fetch, filters };
+    return this.#reading;
+  }
+
+  /** Which of these messages are in the queue and nobody has. */
+  async #ready(messages: readonly PulledMessage[]): Promise<Delivery[]> {
+    const [first, last] = [messages[0], messages.at(-1)];
+    if (first === undefined || last === undefined) return [];
+    const { topology, codec, clock } = this.#context;
+    const level = this.#name;
+    const holds = ({ subject, sequence }: PulledMessage): boolean => topology.holds(level, subject, sequence);
+    const [view] = await Promise.all([
+      this.#source.view(first.sequence - 1, last.sequence),
+      messages.every(holds) ? undefined : topology.sync(),
+    ]);
+    this.#last = last.sequence;
+    const arrived = new Map(view?.ready.map((report) => [report[0], report]));
+    const { ttl = Number.POSITIVE_INFINITY } = topology.queue(level)?.policy ?? {};
+    return messages.flatMap((stored) => {
+      const { sequence, subject, time, format, body, routed } = stored;
+      const [, isRedelivered = false, amended] = arrived.get(sequence) ?? [];
+      const isReady = view !== undefined && (sequence > view.position || arrived.has(sequence));
+      const isInside = holds(stored) || topology.isUndecided(level, subject, sequence);
+      const lifetime = Math.min(ttl, ownLifetime(stored, codec) ?? ttl);
+      const address = fromSubject(routed?.origin ?? subject, topology.root);
+      if (!isReady || !isInside || lifetime === 0 || clock.now() - time > lifetime || address === undefined) return [];
+      const message = {
+        sequence,
+        subject,
+        time,
+        format,
+        body,
+        routed,
+        properties: fromBase64(amended) ?? stored.properties,
+      };
+      const delivery = { level, consumer: 0, failures: 0, group: undefined, message };
+      return [new UnackedDelivery(delivery, isRedelivered, address, undefined)];
+    });
+  }
+
+  /** The cursor found nothing: its server may be behind the stream's leader. */
+  async #isBehind({ filters }: Reading, lag: ConsumerLag): Promise<boolean> {
+    const last = this.#last ?? 0;
+    return await lag.isBehindOrFail(this.#name, (until) => anyAbove(this.#context.jetstream, filters, last, until));
+  }
+}
+
+/** Browses the priority levels of a queue, the highest first. `levels` may grow meanwhile. */
+export function browseLevels(levels: () => readonly Queue[], open: (level: string) => Browser): Browser {
+  const browsers = new Map<string, Browser>();
+  let isClosed = false;
+  return {
+    read: async (count) => {
+      const found: Delivery[] = [];
+      for (const { name: level } of levels().toSorted((a, b) => ownPriority(b) - ownPriority(a))) {
+        if (isClosed) return undefined;
+        if (!browsers.has(level)) browsers.set(level, open(level));
+        const read = await browsers.get(level)?.read(count - found.length);
+        if (read === undefined) return undefined;
+        if (found.push(...read) >= count) break;
+      }
+      return found;
+    },
+    more: async () => {
+      if (browsers.size > 0) await Promise.race([...browsers.values()].map((browser) => browser.more()));
+    },
+    close: () => {
+      isClosed = true;
+      for (const browser of browsers.values()) browser.close();
+    },
+  };
+}

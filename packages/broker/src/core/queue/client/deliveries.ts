@@ -1,0 +1,150 @@
+/**
+ * The delivery path on a gateway: from the owner's event to the subscriber, within one tick, and from the client's outcome back to
+ * the owner. This is the hot path: no promise, no closure, one object a delivery.
+ *
+ * Nothing is settled without the lease, since the message may belong to another client by then.
+ */
+import type { Queue } from "@amqp/topology";
+import { fromSubject, toName } from "@amqp/translator";
+import type { Outcome } from "../../ports/message.ts";
+import type { DeliverEvent, Message } from "../protocol.ts";
+import type { QueueContext } from "../queue-context.ts";
+import type { RecentAcks } from "../state/recent-acks.ts";
+import type { OwnerClient } from "./owner-client.ts";
+import type { LocalSubscription } from "./subscription.ts";
+import { QueueTraffic } from "./traffic.ts";
+import { type Settler, UnackedDeliveries, UnackedDelivery } from "./unacked.ts";
+
+interface Address {
+  readonly exchange: string;
+  readonly routingKey: string;
+}
+
+export class Deliveries implements Settler {
+  readonly unacked: UnackedDeliveries;
+  readonly traffic: QueueTraffic = new QueueTraffic();
+  /** The queue's name as clients know it. */
+  readonly visibleName: string;
+  readonly #context: QueueContext;
+  readonly #owner: OwnerClient;
+  readonly #acks: RecentAcks;
+  readonly #isQuorum: boolean;
+  /** Ended while the lease was lapsed. */
+  #postponed: (readonly [UnackedDelivery, Outcome])[] = [];
+  /** The deliveries without acknowledgement of this turn of the event loop. */
+  #unwritten: UnackedDelivery[] | undefined;
+  #written: Promise<void> | undefined;
+  /** The latest message's address, since a queue's messages often share one. */
+  #subject = "";
+  #address: Address | undefined;
+
+  constructor(context: QueueContext, queue: Queue, owner: OwnerClient, acks: RecentAcks) {
+    this.#context = context;
+    this.#owner = owner;
+    this.#acks = acks;
+    this.unacked = new UnackedDeliveries(acks);
+    this.visibleName = toName(queue.name);
+    this.#isQuorum = queue.type === "quorum";
+  }
+
+  /** Resolves when the deliveries without acknowledgement until now are acknowledged; undefined if they are. */
+  get written(): Promise<void> | undefined {
+    return this.#written;
+  }
+
+  /** False if the subscription does not accept the message, which is then removed. */
+  deliver(subscription: LocalSubscription, event: DeliverEvent, takesCredit: boolean): boolean {
+    const { subscriber, options } = subscription;
+    const staysPending = options.acknowledge || subscriber.mayDelay?.(event.message) === true;
+    // A link that is being drained may have lost its credit meanwhile, and then returns the delivery at once.
+    const delivery = this.accept(event, staysPending || !takesCredit, options.accepts);
+    if (delivery === undefined) return false;
+    if (takesCredit) subscription.take();
+    subscriber.deliver(delivery);
+    if (!staysPending && (takesCredit || delivery.isPending)) this.acknowledgeWritten(delivery);
+    return true;
+  }
+
+  /** Undefined if the message is not accepted, or its subject is no AMQP address. Then it is removed. */
+  accept(
+    event: DeliverEvent,
+    staysPending: boolean,
+    accepts?: LocalSubscription["options"]["accepts"],
+  ): UnackedDelivery | undefined {
+    const { message, failures } = event;
+    const address = this.#addressOf(message);
+    const { properties, format, body } = message;
+    if (address === undefined || accepts?.({ ...address, properties, format, body }) === false) {
+      this.#acks.add(message.sequence, this.unacked.size);
+      this.#owner.acknowledge(message.sequence);
+      return undefined;
+    }
+    const isRedelivered =
+      event.isRedelivered || (event.isReturned && this.unacked.isLate(event.level, message.sequence));
+    const delivery = new UnackedDelivery(event, isRedelivered, address, staysPending ? this : undefined);
+    if (this.#isQuorum && failures > 0)
+      delivery.properties = this.#context.codec.withDeliveryCount(properties, format, failures);
+    this.unacked.add(delivery);
+    this.traffic.countDelivery(delivery.redelivered);
+    this.#context.tracer?.delivered(this.visibleName, delivery);
+    return delivery;
+  }
+
+  /** Acknowledges a delivery that is given to a connection in this turn of the event loop, once that has written it. */
+  acknowledgeWritten(delivery: UnackedDelivery): void {
+    delivery.forget();
+    if (this.#unwritten === undefined) this.#beginBatch();
+    this.#unwritten?.push(delivery);
+  }
+
+  settled(delivery: UnackedDelivery, outcome: Outcome): void {
+    if (outcome === "complete") this.traffic.acknowledged++;
+    this.#end(delivery, outcome);
+  }
+
+  /** There is a lease again after a lapse. `areVoid`: the deliveries may have gone to other clients meanwhile. */
+  leaseRegained(areVoid: boolean): void {
+    if (areVoid) this.unacked.forget();
+    this.resume();
+  }
+
+  resume(): void {
+    if (this.#postponed.length === 0 || !this.#context.peers.holdsLease) return;
+    for (const [delivery, outcome] of this.#postponed.splice(0)) this.#end(delivery, outcome);
+  }
+
+  #beginBatch(): void {
+    const { clock } = this.#context;
+    const batch: UnackedDelivery[] = [];
+    this.#unwritten = batch;
+    clock.soon(() => {
+      this.#unwritten = undefined;
+    });
+    const written: Promise<void> = new Promise((resolve) =>
+      clock.afterWrites(() => {
+        for (const delivery of batch) this.#end(delivery, "complete");
+        if (this.#written === written) this.#written = undefined;
+        resolve();
+      }),
+    );
+    this.#written = written;
+  }
+
+  #end(delivery: UnackedDelivery, outcome: Outcome): void {
+    if (!this.#context.peers.holdsLease) this.#postponed.push([delivery, outcome]);
+    else if (outcome !== "complete") {
+      const event = this.unacked.settle(delivery, outcome);
+      if (event !== undefined) this.#owner.send(event);
+    } else if (this.unacked.acknowledge(delivery)) this.#owner.acknowledge(delivery.sequence);
+  }
+
+  /** As its publisher addressed it. */
+  #addressOf(message: Message): Address | undefined {
+    const subject = message.routed?.origin ?? message.subject;
+    if (subject !== this.#subject) {
+      this.#subject = subject;
+      this.#address = fromSubject(subject, this.#context.topology.root);
+    }
+    return this.#address;
+  }
+}

@@ -1,0 +1,360 @@
+/**
+ * A queue as the clients of this replica use it: their subscriptions and deliveries, and their operations, which its owner answers.
+ *
+ * It lives as long as the queue, because a new owner needs to know what was settled here lately.
+ */
+import type { Queue } from "@amqp/topology";
+import type { Receiver } from "../../../util/stalls.ts";
+import type { ConsumerActivity } from "../../monitoring/reports.ts";
+import { dropHeadLimit } from "../../policies/effective.ts";
+import type { Held } from "../../ports/jetstream.ts";
+import type { Browser, SubscribeOptions, Subscriber } from "../../ports/virtual-host.ts";
+import { Claim, type ClaimContext } from "../claim.ts";
+import { within } from "../clock.ts";
+import type { DeliverEvent, JoinEvent, Size } from "../protocol.ts";
+import { RecentAcks } from "../state/recent-acks.ts";
+import { browseLevels, QueueBrowser } from "./browse.ts";
+import { Deliveries } from "./deliveries.ts";
+import { OwnerClient, type OwnerListener } from "./owner-client.ts";
+import { LocalSubscription } from "./subscription.ts";
+import type { UnackedDelivery } from "./unacked.ts";
+
+/** How long a graceful stop waits for the owner to take the deliveries back. */
+const STOP_TIMEOUT_MS = 2_000;
+/** An unused reservation is released after so many ticks, which ends the pings. */
+const RESERVATION_TICKS = 5;
+
+/** As `Subscription` of virtual-host.ts; the queue itself stays. */
+export interface QueueSubscription {
+  cancel(): void;
+  fetch(count: number): Promise<number>;
+  activity(): ConsumerActivity;
+}
+
+interface Reservation {
+  readonly id: number;
+  ticks: number;
+  /** Resolves when nothing more is stored under it. */
+  end: ((isVoid: boolean) => Promise<void>) | undefined;
+}
+
+export class LocalQueue implements OwnerListener {
+  readonly record: Queue;
+  readonly claim: Claim;
+  readonly owner: OwnerClient;
+  readonly deliveries: Deliveries;
+  readonly receiver: Receiver;
+  readonly #context: ClaimContext;
+  readonly #subscriptions: Map<number, LocalSubscription> = new Map();
+  /** The subscriptions whose credit may have changed. */
+  readonly #changed: Set<LocalSubscription> = new Set();
+  readonly #browsers: Set<QueueBrowser> = new Set();
+  #reservation: Reservation | undefined;
+  #mayPull: boolean = false;
+  #isDeleted: boolean = false;
+
+  constructor(context: ClaimContext, queue: Queue) {
+    const acks = new RecentAcks();
+    this.record = queue;
+    this.#context = context;
+    this.claim = new Claim(context, queue, acks, () => this.owner.claimChanged());
+    this.owner = new OwnerClient(context, queue, this.claim, this);
+    this.deliveries = new Deliveries(context, queue, this.owner, acks);
+    const { unacked, traffic, visibleName } = this.deliveries;
+    unacked.memory.changed = () => {
+      for (const subscription of this.#subscriptions.values()) this.#touch(subscription);
+      if (unacked.memory.isExhausted)
+        context.log.warn(
+          { queue: visibleName },
+          "deliveries pause: unacknowledged messages take too much memory; set a prefetch count",
+        );
+    };
+    const subscriptions = this.#subscriptions;
+    this.receiver = {
+      labels: { queue: visibleName },
+      get hasCredit() {
+        return !unacked.memory.isExhausted && [...subscriptions.values()].some(({ isOpen }) => isOpen);
+      },
+      get progress() {
+        return traffic.delivered;
+      },
+      findReady: async () => (await this.owner.request("progress", null)) ?? undefined,
+    };
+  }
+
+  /** Subscriptions in this process. */
+  get subscriptionCount(): number {
+    return this.#subscriptions.size;
+  }
+
+  /** Whether its only subscription here is exclusive. */
+  get hasExclusive(): boolean {
+    return this.#subscriptions.values().next().value?.options.exclusive === true;
+  }
+
+  get isBusy(): boolean {
+    return this.#subscriptions.size + this.deliveries.unacked.size > 0 || this.#reservation !== undefined;
+  }
+
+  /** See `JetStream.mayOpenPull`. Asked until the first success. */
+  async mayPull(): Promise<boolean> {
+    this.#mayPull ||= (await this.#context.jetstream.mayOpenPull?.()) ?? true;
+    return this.#mayPull;
+  }
+
+  subscribe(subscriber: Subscriber, options: SubscribeOptions): QueueSubscription {
+    const { priority = 0, exclusive: isExclusive, selector, keepsGroups = false } = options;
+    const id = this.#context.nextNumber();
+    const spec = { id, priority, isExclusive, selector, keepsGroups, since: this.#context.clock.now() };
+    const subscription = new LocalSubscription(spec, subscriber, options, (woken) => this.#touch(woken));
+    this.#subscriptions.set(id, subscription);
+    this.owner.send({ type: "subscribe", consumer: spec });
+    this.#touch(subscription);
+    return {
+      cancel: () => this.#cancel(subscription),
+      fetch: (count) => this.#fetch(subscription, count),
+      activity: () => {
+        if (this.record.policy?.isSingleActive !== true) return "up";
+        return subscription.isActive ? "single_active" : "waiting";
+      },
+    };
+  }
+
+  /** Resolves when the owner has handled what happened here until now. */
+  async confirmed(): Promise<void> {
+    await this.#unlessDeleted(this.owner.request("ping", null), null);
+  }
+
+  /**
+   * Before a new reader, drops the messages that are over a length limit, and reads the head of each priority level. A failure must
+   * not keep clients from reading.
+   */
+  async prepare(): Promise<void> {
+    const { topology } = this.#context;
+    const { policy } = topology.queue(this.record.name) ?? {};
+    if (dropHeadLimit(policy) !== undefined || topology.levelsOf(this.record).length > 0)
+      await this.owner.request("prepare", null).catch(() => undefined);
+  }
+
+  /** Takes one ready message, if there is one; `messages` counts those behind it. */
+  async get(): Promise<{ readonly delivery: UnackedDelivery | undefined; readonly messages: number }> {
+    const none = { delivery: undefined, messages: 0 };
+    for (;;) {
+      const taking = this.owner.request("take", { consumer: 0, count: 1 }, (messages, [event]) => {
+        const delivery = event && this.deliveries.accept(event, true);
+        return event !== undefined && delivery === undefined ? undefined : { delivery, messages };
+      });
+      const taken = await this.#unlessDeleted(taking, none);
+      if (taken !== undefined) return taken;
+    }
+  }
+
+  /** The ready messages and the consumers on all gateways, once JetStream has processed what was acknowledged here. */
+  async count(): Promise<{ readonly messages: number; readonly consumers: number }> {
+    await this.deliveries.written;
+    return await this.#unlessDeleted(this.owner.request("count", null), { messages: 0, consumers: 0 });
+  }
+
+  /** Removes what is ready and was in the stream at the start. Resolves to the number of messages; expired ones do not count. */
+  async purge(): Promise<number> {
+    const upTo = await this.#context.jetstream.lastSequence();
+    return await this.#unlessDeleted(this.owner.request("purge", { upTo }), 0);
+  }
+
+  /** See `Limits.reserve`. `end` is called when the room has to be given back, or is void. */
+  reserve(load: Size, end: Reservation["end"]): Promise<{ readonly room: Size; readonly isAll: boolean }> {
+    this.#reservation = undefined;
+    return this.owner.request("reserve", load, (granted, _, id) => {
+      this.#reservation = { id, ticks: 0, end };
+      return granted;
+    });
+  }
+
+  held(level: string): Promise<Held> {
+    return this.owner.request("held", { level });
+  }
+
+  browse(): Browser {
+    const { topology } = this.#context;
+    const open = (level: string): Browser => {
+      const source = {
+        view: (above: number, upTo: number) =>
+          this.#unlessDeleted(this.owner.request("view", { level, above, upTo }), undefined),
+        isDeleted: () => this.#isDeleted,
+        closed: () => void this.#browsers.delete(browser),
+      };
+      const browser: QueueBrowser = new QueueBrowser(this.#context, level, source);
+      this.#browsers.add(browser);
+      return browser;
+    };
+    return browseLevels(() => [this.record, ...topology.levelsOf(this.record)], open);
+  }
+
+  /** A binding of the queue or of one of its levels changed. */
+  bindingChanged(level: string): void {
+    this.claim.owner?.bindingChanged(level);
+    for (const browser of this.#browsers) browser.changed();
+  }
+
+  /** Once a second. */
+  tick(): void {
+    this.deliveries.resume();
+    // A credit that shrinks wakes nobody.
+    for (const subscription of this.#subscriptions.values()) this.#touch(subscription);
+    if (this.#reservation !== undefined && ++this.#reservation.ticks > RESERVATION_TICKS) this.#release(false);
+    this.owner.tick();
+    this.claim.tick();
+  }
+
+  /** The lease has lapsed, and with it any claim. */
+  leaseLost(): void {
+    // JetStream may lack the owner's latest acknowledgements, which the next one learns of by a join.
+    const hasRemoved = (this.claim.owner?.state.ledger.removed ?? 0) > 0;
+    this.claim.abort();
+    this.owner.rejoin(hasRemoved);
+  }
+
+  /** See {@link Deliveries.leaseRegained}. */
+  leaseRegained(areVoid: boolean): void {
+    const hadDeliveries = this.deliveries.unacked.size > 0;
+    this.deliveries.leaseRegained(areVoid);
+    this.owner.rejoin(hadDeliveries);
+  }
+
+  /** The queue was deleted: cancels every subscription and drops its deliveries. */
+  deleted(): void {
+    const subscriptions = [...this.#subscriptions.values()];
+    this.#end();
+    this.claim.deleted();
+    for (const { subscriber } of subscriptions) subscriber.cancelled();
+  }
+
+  /** A graceful stop: nothing more is delivered, and what is unacknowledged is requeued. */
+  async close(): Promise<void> {
+    for (const subscription of [...this.#subscriptions.values()]) this.#cancel(subscription);
+    this.owner.abandonRequests();
+    await this.deliveries.written;
+    for (const delivery of [...this.deliveries.unacked.values()]) delivery.settle("requeue");
+    if (this.owner.isUnconfirmed && this.#context.jetstream.isConnected)
+      await within(this.#context.clock, STOP_TIMEOUT_MS, this.confirmed());
+    this.#end();
+  }
+
+  join(): JoinEvent {
+    const consumers = [...this.#subscriptions.values()].map((subscription) => {
+      subscription.reset();
+      this.#changed.add(subscription);
+      return { ...subscription.spec, wasActive: subscription.isActive };
+    });
+    return { type: "join", origin: this.#context.peers.origin, consumers, ...this.deliveries.unacked.report() };
+  }
+
+  left(): void {
+    this.#release(true);
+  }
+
+  flushing(): void {
+    if (this.#changed.size === 0) return;
+    const now = this.#context.clock.now();
+    for (const subscription of this.#changed) {
+      const event = subscription.report(!this.deliveries.unacked.memory.isExhausted, now);
+      if (event !== undefined) this.owner.send(event);
+    }
+    this.#changed.clear();
+  }
+
+  reclaimed(): void {
+    this.#release(false);
+  }
+
+  activated(consumer: number, isActive: boolean): void {
+    const subscription = this.#subscriptions.get(consumer);
+    if (subscription !== undefined) subscription.isActive = isActive;
+  }
+
+  /** False if the delivery is ignored. */
+  deliver(event: DeliverEvent): boolean {
+    const subscription = this.#subscriptions.get(event.consumer);
+    if (subscription?.generation !== event.generation) return false;
+    this.#touch(subscription);
+    if (!subscription.hasRoom || this.deliveries.unacked.memory.isExhausted) {
+      subscription.generation++;
+      return false;
+    }
+    subscription.received++;
+    this.deliveries.deliver(subscription, event, true);
+    return true;
+  }
+
+  #touch(subscription: LocalSubscription): void {
+    this.#changed.add(subscription);
+    this.owner.wake();
+  }
+
+  #cancel(subscription: LocalSubscription): void {
+    const { spec, received } = subscription;
+    if (!this.#subscriptions.delete(spec.id)) return;
+    subscription.leave();
+    this.#changed.delete(subscription);
+    this.owner.send({ type: "cancel", consumer: spec.id, received });
+  }
+
+  async #fetch(subscription: LocalSubscription, count: number): Promise<number> {
+    const { id } = subscription.spec;
+    let fetched = 0;
+    const deliver = (events: readonly DeliverEvent[]): number => {
+      for (const event of events) {
+        const { level, failures, message } = event;
+        if (!this.#subscriptions.has(id))
+          this.owner.send({
+            type: "settle",
+            outcome: "unseen",
+            level,
+            sequence: message.sequence,
+            failures,
+            consumer: id,
+          });
+        else if (this.deliveries.deliver(subscription, event, false)) fetched++;
+      }
+      return events.length;
+    };
+    for (let isEmpty = false; !isEmpty && fetched < count && this.#subscriptions.has(id); ) {
+      // What is on its way for its former credit returns first, and keeps its place in the queue.
+      subscription.generation++;
+      this.#touch(subscription);
+      const wanted = count - fetched;
+      const taking = this.owner.request("take", { consumer: id, count: wanted }, (_, events) => deliver(events));
+      isEmpty = (await this.#unlessDeleted(taking, 0)) < wanted;
+    }
+    return fetched;
+  }
+
+  #release(isVoid: boolean): void {
+    const reservation = this.#reservation;
+    const end = reservation?.end;
+    if (isVoid) this.#reservation = undefined;
+    if (reservation === undefined || end === undefined) return;
+    reservation.end = undefined;
+    void end(isVoid).then(() => {
+      if (this.#reservation !== reservation) return;
+      this.#reservation = undefined;
+      this.owner.send({ type: "release", id: reservation.id });
+    });
+  }
+
+  #end(): void {
+    this.#isDeleted = true;
+    this.owner.close();
+    for (const subscription of this.#subscriptions.values()) subscription.leave();
+    this.#subscriptions.clear();
+    this.deliveries.unacked.forget();
+    for (const browser of this.#browsers) browser.changed();
+  }
+
+  #unlessDeleted<T, U>(request: Promise<T>, result: U): Promise<T | U> {
+    return request.catch((error: unknown) => {
+      if (this.#isDeleted) return result;
+      throw error;
+    });
+  }
+}

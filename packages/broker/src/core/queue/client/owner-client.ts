@@ -1,0 +1,326 @@
+/**
+ * A gateway's session with the owner of a queue, in this process or another one. It finds the owner when it is first needed, and
+ * joins again whenever the session may have lost something. Requests are repeated in the new session.
+ */
+import type { Queue } from "@amqp/topology";
+import { ELECTION_TIMEOUT_MS, JetStreamUnavailable } from "../../ports/jetstream.ts";
+import { ConsumerMissing } from "../../storage/consumer-state.ts";
+import type { Claim, ClaimContext } from "../claim.ts";
+import { pause } from "../clock.ts";
+import { type Frame, GONE, Link, TO_OWNER } from "../link.ts";
+import { Session, WINDOW_BYTES } from "../owner/gateways.ts";
+import {
+  bytesOf,
+  type DeliverEvent,
+  type GatewayEvent,
+  type JoinEvent,
+  type Operation,
+  type OwnerEvent,
+  type OwnerOperations,
+} from "../protocol.ts";
+
+/** A remote owner that has answered no ping for so many ticks is looked for again. */
+const MAX_SILENT_TICKS = 5;
+const MIN_RETRY_DELAY_MS = 10;
+const MAX_RETRY_DELAY_MS = 250;
+
+type Request<O extends Operation> = Parameters<OwnerOperations[O]>[0];
+type Answer<O extends Operation> = Awaited<ReturnType<OwnerOperations[O]>>;
+
+export interface OwnerListener {
+  /** Whether the gateway has consumers, deliveries or a reservation. */
+  readonly isBusy: boolean;
+  /** A session begins. */
+  join(): JoinEvent;
+  /** The session has ended. */
+  left(): void;
+  /** Adds the events that are due to this batch. */
+  flushing(): void;
+  deliver(event: DeliverEvent): boolean;
+  activated(consumer: number, isActive: boolean): void;
+  reclaimed(): void;
+}
+
+interface Pending {
+  readonly event: GatewayEvent & { readonly type: "request" };
+  deliveries: DeliverEvent[];
+  answered(value: never, deliveries: readonly DeliverEvent[], id: number): void;
+  failed(error: Error): void;
+}
+
+interface OpenSession {
+  readonly replica: string;
+  readonly id: number;
+  /** Undefined within this process. */
+  readonly link: Link<OwnerEvent> | undefined;
+  send(events: readonly GatewayEvent[]): void;
+  bytes: number;
+  reportedBytes: number;
+}
+
+export class OwnerClient {
+  readonly #context: ClaimContext;
+  readonly #queue: Queue;
+  readonly #claim: Claim;
+  readonly #listener: OwnerListener;
+  readonly #requests: Map<number, Pending> = new Map();
+  #session: OpenSession | undefined;
+  #outbox: GatewayEvent[] = [];
+  #isScheduled: boolean = false;
+  #isJoining: boolean = false;
+  #isClosed: boolean = false;
+  /** Counts the changes that the owner has to learn of, and up to which it has answered a ping. */
+  #changes = 0;
+  #confirmed = 0;
+  #ping: { readonly id: number; readonly changes: number } | undefined;
+  #silentTicks = 0;
+  #attempts = 0;
+  /** By the monotonic clock: since when requests have waited without a word from an owner. */
+  #heardAt = 0;
+  #failure: unknown;
+
+  constructor(context: ClaimContext, queue: Queue, claim: Claim, listener: OwnerListener) {
+    this.#context = context;
+    this.#queue = queue;
+    this.#claim = claim;
+    this.#listener = listener;
+  }
+
+  /** Whether this gateway has ever had anything to tell an owner. */
+  get wasUsed(): boolean {
+    return this.#changes > 0;
+  }
+
+  get isUnconfirmed(): boolean {
+    return this.#confirmed < this.#changes;
+  }
+
+  /** Without a session the event is dropped: the next join reports its result. */
+  send(event: GatewayEvent): void {
+    this.#changes++;
+    if (this.#session === undefined) {
+      this.#connect();
+      return;
+    }
+    this.#outbox.push(event);
+    this.#schedule();
+  }
+
+  acknowledge(sequence: number): void {
+    const last = this.#outbox[this.#outbox.length - 1];
+    if (last?.type === "ack") last.sequences.push(sequence);
+    else this.send({ type: "ack", sequences: [sequence] });
+  }
+
+  /** Has the listener add its events at the end of this tick. */
+  wake(): void {
+    if (this.#session !== undefined) this.#schedule();
+  }
+
+  /** `take` turns the answer and its deliveries into the result, in the tick of their arrival. */
+  request<O extends Operation, T = Answer<O>>(
+    operation: O,
+    request: Request<O>,
+    take: (value: Answer<O>, deliveries: readonly DeliverEvent[], id: number) => T = (value) => value as T,
+  ): Promise<T> {
+    return new Promise((resolve, failed) => {
+      if (this.#isClosed) return failed(this.#unavailable());
+      const event = { type: "request", id: this.#context.nextNumber(), operation, request } as const;
+      const answered: Pending["answered"] = (...answer) => resolve(take(...answer));
+      if (this.#requests.size === 0) this.#heardAt = this.#context.clock.elapsed();
+      this.#requests.set(event.id, { event, deliveries: [], answered, failed });
+      this.#flushCredit();
+      this.send(event);
+    });
+  }
+
+  /** Ends the session, and begins another one if there is a reason. */
+  rejoin(isDue: boolean = false): void {
+    if (isDue) this.#changes++;
+    this.#leave();
+    if (this.#isNeeded) this.#connect();
+  }
+
+  /** That replica's lease has ended. */
+  ownerEnded(replica: string): void {
+    if (this.#session?.replica === replica) this.rejoin();
+  }
+
+  /** An owner has begun or ended in this process. A new one asks only the other replicas for their deliveries. */
+  claimChanged(): void {
+    if (this.#claim.owner === undefined) {
+      if (this.isLocal) this.rejoin();
+    } else if (this.wasUsed && !this.#isClosed) {
+      this.#leave();
+      this.#open(this.#context.peers.self);
+    }
+  }
+
+  /** Whether the session is with the owner in this process. */
+  get isLocal(): boolean {
+    return this.#session !== undefined && this.#session.link === undefined;
+  }
+
+  receive(frame: Frame): void {
+    const session = this.#session;
+    if (session?.id !== frame.session) return;
+    const events = frame.kind === GONE ? undefined : session.link?.receive(frame);
+    if (events === undefined) this.rejoin();
+    else this.#received(session, events);
+  }
+
+  tick(): void {
+    const { clock } = this.#context;
+    if (this.isLocal) this.#heardAt = clock.elapsed();
+    if (clock.elapsed() - this.#heardAt > ELECTION_TIMEOUT_MS) this.abandonRequests();
+    if (this.#session?.link === undefined || !this.#isNeeded) return;
+    if (++this.#silentTicks > MAX_SILENT_TICKS) {
+      this.rejoin();
+      return;
+    }
+    // Each frame has a number, so a ping and its answer also reveal the loss of the last ones.
+    this.#ping = { id: this.#context.nextNumber(), changes: this.#changes };
+    this.#outbox.push({ type: "request", id: this.#ping.id, operation: "ping", request: null });
+    this.#schedule();
+  }
+
+  /** The deliveries of a request that is given up return to the queue with the next join. */
+  abandonRequests(): void {
+    if (this.#requests.size === 0) return;
+    this.#failAll();
+    this.rejoin(true);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#session = undefined;
+    this.#failAll();
+  }
+
+  get #isNeeded(): boolean {
+    return this.#listener.isBusy || this.#requests.size > 0 || this.isUnconfirmed;
+  }
+
+  #unavailable(): Error {
+    const cause = this.#failure;
+    const reason = cause instanceof Error ? cause.message : "its owner does not answer";
+    return new JetStreamUnavailable(`queue '${this.#queue.name}' cannot be read: ${reason}`, { cause });
+  }
+
+  #leave(): void {
+    const had = this.#session;
+    this.#session = undefined;
+    this.#outbox = [];
+    this.#ping = undefined;
+    if (had !== undefined) this.#listener.left();
+  }
+
+  #failAll(): void {
+    for (const { failed } of this.#requests.values()) failed(this.#unavailable());
+    this.#requests.clear();
+  }
+
+  /** So that the owner has the present credit before the next event. */
+  #flushCredit(): void {
+    if (this.#session !== undefined) this.#listener.flushing();
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#context.clock.soon(() => {
+      this.#flushCredit();
+      this.#isScheduled = false;
+      const [session, events] = [this.#session, this.#outbox];
+      if (session === undefined) return;
+      if (session.link === undefined) this.#confirmed = this.#changes;
+      this.#outbox = [];
+      if (events.length > 0) session.send(events);
+    });
+  }
+
+  #connect(): void {
+    if (this.#isJoining || this.#isClosed) return;
+    this.#isJoining = true;
+    void this.#findOwner().finally(() => {
+      this.#isJoining = false;
+      if (this.#session === undefined && this.#isNeeded) this.#connect();
+    });
+  }
+
+  async #findOwner(): Promise<void> {
+    const { clock, peers } = this.#context;
+    const attempts = this.#attempts++;
+    if (attempts > 0) await pause(clock, Math.min(MIN_RETRY_DELAY_MS * 2 ** attempts, MAX_RETRY_DELAY_MS));
+    try {
+      const replica = await this.#claim.resolve();
+      if (peers.holdsLease && !this.#isClosed && this.#session === undefined) this.#open(replica);
+    } catch (error) {
+      this.#failure = error;
+    }
+  }
+
+  #open(replica: string): void {
+    const { peers } = this.#context;
+    const { owner } = this.#claim;
+    const base = { replica, id: this.#context.nextNumber(), bytes: 0, reportedBytes: 0 };
+    if (replica !== peers.self) {
+      const { name: queue, id: queueId } = this.#queue;
+      const head = { kind: TO_OWNER, from: peers.self, queue, queueId, session: base.id } as const;
+      const link = new Link<OwnerEvent>(head, peers.maxPayload, (frame) => peers.send(replica, frame));
+      this.#session = { ...base, link, send: (events) => link.send(events) };
+    } else if (owner !== undefined) {
+      const deliver = (event: DeliverEvent): boolean => session === this.#session && this.#listener.deliver(event);
+      const served = new Session(replica, (events) => this.#received(session, events), deliver);
+      const session: OpenSession = { ...base, link: undefined, send: (events) => owner.receive(served, events) };
+      this.#session = session;
+      this.#attempts = 0;
+    } else return;
+    this.#silentTicks = 0;
+    this.#changes++;
+    this.#outbox = [this.#listener.join()];
+    this.#flushCredit();
+    for (const pending of this.#requests.values()) {
+      pending.deliveries = [];
+      this.#outbox.push(pending.event);
+    }
+    this.#schedule();
+  }
+
+  #received(session: OpenSession, events: readonly OwnerEvent[]): void {
+    if (session !== this.#session) return;
+    // Without a lease this replica may deliver nothing, and its next join says what it has not received.
+    if (!this.#context.peers.holdsLease) {
+      this.rejoin(true);
+      return;
+    }
+    this.#silentTicks = 0;
+    this.#attempts = 0;
+    this.#failure = undefined;
+    if (this.#requests.size > 0) this.#heardAt = this.#context.clock.elapsed();
+    for (const event of events) {
+      if (session !== this.#session) return;
+      if (event.type === "deliver") session.bytes += bytesOf(event.message);
+      if (event.type === "answer" || event.type === "failure") this.#answered(event);
+      else if (event.type === "deliver" && event.generation < 0)
+        this.#requests.get(-event.generation)?.deliveries.push(event);
+      else if (event.type === "deliver") this.#listener.deliver(event);
+      else if (event.type === "active") this.#listener.activated(event.consumer, event.isActive);
+      else this.#listener.reclaimed();
+    }
+    if (session.link === undefined || session.bytes - session.reportedBytes < WINDOW_BYTES / 4) return;
+    session.reportedBytes = session.bytes;
+    this.send({ type: "received", bytes: session.bytes });
+  }
+
+  #answered(event: OwnerEvent & { readonly id: number }): void {
+    if (event.id === this.#ping?.id) this.#confirmed = this.#ping.changes;
+    const pending = this.#requests.get(event.id);
+    this.#requests.delete(event.id);
+    if (event.type === "answer") pending?.answered(event.value as never, pending.deliveries, event.id);
+    else if (event.type === "failure" && pending !== undefined) {
+      pending.failed(new (event.kind === "missing" ? ConsumerMissing : JetStreamUnavailable)(event.text));
+      if (pending.deliveries.length > 0) this.rejoin(true);
+    }
+  }
+}

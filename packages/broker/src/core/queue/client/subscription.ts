@@ -1,0 +1,82 @@
+/** A consumer on this gateway. The owner knows its credit as of the latest report, so a delivery may find none left. */
+import type { Credit, CreditWaiter } from "../../ports/credit.ts";
+import type { SubscribeOptions, Subscriber } from "../../ports/virtual-host.ts";
+import type { ConsumerSpec, CreditEvent } from "../protocol.ts";
+import { MAX_CREDIT } from "../state/queue-state.ts";
+
+export class LocalSubscription implements CreditWaiter {
+  readonly spec: ConsumerSpec;
+  readonly subscriber: Subscriber;
+  readonly options: SubscribeOptions;
+  /** See {@link CreditEvent}. */
+  generation: number = 0;
+  received: number = 0;
+  /** It is the single active consumer. */
+  isActive: boolean = false;
+  readonly #credits: readonly Credit[];
+  readonly #woken: (subscription: LocalSubscription) => void;
+  #reported: Pick<CreditEvent, "generation" | "isPaced"> & { readonly allowed: number } = NOTHING_REPORTED;
+
+  /** `woken` is called whenever one of its credits is granted. */
+  constructor(
+    spec: ConsumerSpec,
+    subscriber: Subscriber,
+    options: SubscribeOptions,
+    woken: (subscription: LocalSubscription) => void,
+  ) {
+    this.spec = spec;
+    this.subscriber = subscriber;
+    this.options = options;
+    this.#credits = options.credits;
+    this.#woken = woken;
+    for (const credit of this.#credits) credit.join(this);
+  }
+
+  /** Whether it can take a delivery now. */
+  get hasRoom(): boolean {
+    for (const credit of this.#credits) if (credit.left <= 0) return false;
+    return true;
+  }
+
+  /** Whether its client is ready for a delivery. */
+  get isOpen(): boolean {
+    return this.#credits.every((credit) => credit.isOpen);
+  }
+
+  take(): void {
+    for (const credit of this.#credits) credit.take();
+  }
+
+  credited(): void {
+    this.#woken(this);
+  }
+
+  leave(): void {
+    for (const credit of this.#credits) credit.leave(this);
+  }
+
+  /** A new session begins. */
+  reset(): void {
+    this.generation = 0;
+    this.received = 0;
+    this.#reported = NOTHING_REPORTED;
+  }
+
+  /** Undefined if the owner knows the present credit. */
+  report(mayReceive: boolean, at: number): CreditEvent | undefined {
+    let [capacity, ofClient] = [mayReceive ? MAX_CREDIT : 0, Number.POSITIVE_INFINITY];
+    for (const credit of this.#credits) {
+      capacity = Math.max(0, Math.min(capacity, credit.wanted));
+      if (!credit.isWindow) ofClient = Math.min(ofClient, credit.left);
+    }
+    const isPaced = mayReceive && ofClient > capacity && this.isOpen;
+    const { generation, received } = this;
+    const allowed = received + capacity;
+    const last = this.#reported;
+    if (allowed === last.allowed && isPaced === last.isPaced && generation === last.generation) return undefined;
+    this.#reported = { generation, allowed, isPaced };
+    return { type: "credit", consumer: this.spec.id, generation, received, capacity, isPaced, at };
+  }
+}
+
+const NOTHING_REPORTED = { generation: 0, allowed: 0, isPaced: false };

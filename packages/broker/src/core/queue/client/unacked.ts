@@ -1,0 +1,175 @@
+/** The deliveries that this gateway's clients hold, and how the latest ones ended: all that a new owner has to be told. */
+import type { Delivery, MessageFormat, Outcome, Properties } from "../../ports/message.ts";
+import { type DeliverEvent, type DeliveryReport, type JoinEvent, type SettleEvent, toBase64 } from "../protocol.ts";
+import type { RecentAcks } from "../state/recent-acks.ts";
+import { DELIVERY_OVERHEAD_BYTES, MemoryShare } from "./memory-budget.ts";
+
+/** Requeues and rejections that are remembered. An owner that misses an older one still redelivers its message. */
+const MAX_REMEMBERED_SETTLEMENTS = 4_096;
+
+/** Told once how a delivery ended. */
+export interface Settler {
+  settled(held: UnackedDelivery, outcome: Outcome): void;
+}
+
+/** A message that a client has received. */
+export class UnackedDelivery implements Delivery {
+  readonly queue: string;
+  readonly sequence: number;
+  readonly exchange: string;
+  readonly routingKey: string;
+  properties: Properties;
+  readonly format: MessageFormat;
+  readonly body: Uint8Array;
+  readonly time: number;
+  readonly redelivered: boolean;
+  readonly deliveryCount: number;
+  readonly isDeadLetter: boolean;
+  readonly consumer: number;
+  readonly group: string | undefined;
+  /** Its part of the memory budget; 0 if it needs no acknowledgement. */
+  readonly memoryBytes: number;
+  isAmended: boolean = false;
+  /** Absent once it ended, and for a delivery without acknowledgement. */
+  #settler: Settler | undefined;
+
+  constructor(
+    {
+      level,
+      consumer,
+      failures,
+      group,
+      message,
+    }: Pick<DeliverEvent, "level" | "consumer" | "failures" | "group" | "message">,
+    isRedelivered: boolean,
+    { exchange, routingKey }: { readonly exchange: string; readonly routingKey: string },
+    settler: Settler | undefined,
+  ) {
+    this.queue = level;
+    this.sequence = message.sequence;
+    this.exchange = exchange;
+    this.routingKey = routingKey;
+    this.properties = message.properties;
+    this.format = message.format;
+    this.body = message.body;
+    this.time = message.time;
+    this.redelivered = isRedelivered;
+    this.deliveryCount = failures;
+    this.isDeadLetter = message.routed?.isDeadLetter === true;
+    this.consumer = consumer;
+    this.group = group;
+    this.memoryBytes =
+      settler === undefined ? 0 : message.body.length + message.properties.length + DELIVERY_OVERHEAD_BYTES;
+    this.#settler = settler;
+  }
+
+  get isPending(): boolean {
+    return this.#settler !== undefined;
+  }
+
+  settle(outcome: Outcome, properties?: Properties): void {
+    const settler = this.#settler;
+    if (settler === undefined) return;
+    this.#settler = undefined;
+    this.isAmended = properties !== undefined;
+    this.properties = properties ?? this.properties;
+    settler.settled(this, outcome);
+  }
+
+  /** What the client says later is ignored. */
+  forget(): void {
+    this.#settler = undefined;
+  }
+}
+
+export class UnackedDeliveries {
+  readonly memory: MemoryShare = new MemoryShare();
+  /** Those that wait for a client's acknowledgement. */
+  count: number = 0;
+  readonly #acks: RecentAcks;
+  readonly #bySequence: Map<number, UnackedDelivery> = new Map();
+  readonly #settled: Map<number, SettleEvent> = new Map();
+  readonly #highest: Map<string, number> = new Map();
+
+  constructor(acks: RecentAcks) {
+    this.#acks = acks;
+  }
+
+  get size(): number {
+    return this.#bySequence.size;
+  }
+
+  values(): Iterable<UnackedDelivery> {
+    return this.#bySequence.values();
+  }
+
+  /** Whether a client has received a later message of that level. */
+  isLate(level: string, sequence: number): boolean {
+    return sequence < (this.#highest.get(level) ?? 0);
+  }
+
+  add(held: UnackedDelivery): void {
+    // An owner that has lost track of a message delivers it again.
+    const earlier = this.#bySequence.get(held.sequence);
+    if (earlier !== undefined) this.#remove(earlier);
+    this.#bySequence.set(held.sequence, held);
+    if (this.#settled.size > 0) this.#settled.delete(held.sequence);
+    if (held.sequence > (this.#highest.get(held.queue) ?? 0)) this.#highest.set(held.queue, held.sequence);
+    if (held.memoryBytes === 0) return;
+    this.count++;
+    this.memory.take(held.memoryBytes);
+  }
+
+  /** False if the delivery is void. */
+  acknowledge(held: UnackedDelivery): boolean {
+    if (!this.#remove(held)) return false;
+    this.#acks.add(held.sequence, this.size);
+    return true;
+  }
+
+  /** Undefined if the delivery is void. */
+  settle(held: UnackedDelivery, outcome: Exclude<Outcome, "complete">): SettleEvent | undefined {
+    if (!this.#remove(held)) return undefined;
+    const properties = held.isAmended ? toBase64(held.properties) : undefined;
+    const event = { type: "settle", ...toReport(held), outcome, properties } as const;
+    this.#settled.set(held.sequence, event);
+    if (this.#settled.size > MAX_REMEMBERED_SETTLEMENTS) this.#settled.delete(this.#settled.keys().next().value ?? 0);
+    return event;
+  }
+
+  report(): Pick<JoinEvent, "held" | "acknowledged" | "settled" | "highest"> {
+    return {
+      held: [...this.values()].map(toReport),
+      acknowledged: [...new Set(this.#acks.all)],
+      settled: [...this.#settled.values()],
+      highest: [...this.#highest],
+    };
+  }
+
+  /** Drops all of them; what their clients say later is ignored. */
+  forget(): void {
+    for (const held of this.values()) held.forget();
+    this.#bySequence.clear();
+    this.count = 0;
+    this.memory.release();
+  }
+
+  #remove(held: UnackedDelivery): boolean {
+    if (this.#bySequence.get(held.sequence) !== held) return false;
+    this.#bySequence.delete(held.sequence);
+    if (held.memoryBytes === 0) return true;
+    this.count--;
+    this.memory.release(held.memoryBytes);
+    return true;
+  }
+}
+
+function toReport({
+  queue: level,
+  sequence,
+  deliveryCount: failures,
+  consumer,
+  group,
+}: UnackedDelivery): DeliveryReport {
+  return { level, sequence, failures, consumer, group };
+}

@@ -1,0 +1,166 @@
+/**
+ * Dead letters: messages that a queue gives up and sends to its dead-letter exchange.
+ *
+ * The message stays in its queue, held by its owner, until JetStream has stored the dead letter: a crash in between makes it
+ * come twice, and never loses it. Without that exchange it is dropped, as in RabbitMQ, and so is what would go round in a
+ * circle without any client that rejects it.
+ * With the strategy `at-least-once`, it is held until it has a target queue and all its target queues have taken it.
+ */
+import { setTimeout as sleep } from "node:timers/promises";
+import type { DeadLetterPolicy, Queue, Topology } from "@amqp/topology";
+import { isFault, toName, toWord } from "@amqp/translator";
+import type { Log } from "../../../logger.ts";
+import { untilDone } from "../../../util/background.ts";
+import { ELECTION_TIMEOUT_MS, type PublishOutcome } from "../../ports/jetstream.ts";
+import type { DeathReason, Delivery, MessageContent, PastDeath, PropertyCodec } from "../../ports/message.ts";
+import type { Route } from "../../ports/virtual-host.ts";
+import type { Routing } from "../../routing/routing.ts";
+
+/** Milliseconds until a dead letter that was not stored is published again. */
+const RETRY_DELAY_MS = 1_000;
+const WARNING_INTERVAL_MS = 60_000;
+
+type Dying = Pick<Delivery, "exchange" | "routingKey" | "properties" | "format" | "body"> & {
+  readonly isDeadLetter: boolean;
+};
+
+export class DeadLetters {
+  readonly #topology: Topology;
+  readonly #routing: Routing;
+  readonly #codec: PropertyCodec;
+  readonly #log: Log;
+  readonly #warnedAt: WeakMap<Queue, number> = new WeakMap();
+  readonly #warnedOfCycleAt: WeakMap<Queue, number> = new WeakMap();
+
+  constructor(topology: Topology, routing: Routing, codec: PropertyCodec, log: Log) {
+    this.#topology = topology;
+    this.#routing = routing;
+    this.#codec = codec;
+    this.#log = log;
+  }
+
+  /**
+   * Resolves to true when the message can be removed from its queue; to false when `isHeld` does not hold any more, and it is
+   * another process's. `parked` is called when the dead letter starts to wait for a queue that takes it.
+   */
+  async send(
+    queue: string,
+    policy: DeadLetterPolicy,
+    message: Dying,
+    reason: DeathReason,
+    isHeld: () => boolean,
+    parked: () => void = () => undefined,
+  ): Promise<boolean> {
+    const time = Date.now();
+    const death = {
+      queue: toName(this.#topology.queue(queue)?.level?.queue ?? queue),
+      reason,
+      time,
+      exchange: message.exchange,
+      routingKey: message.routingKey,
+    };
+    const fits = (properties: number, body: number): boolean => this.#routing.fits(properties, body);
+    const letter = this.#codec.toDeadLetter(message, death, policy.key !== undefined, fits);
+    if (letter.isShortened) {
+      this.#log.warn({ queue }, "a dead letter has no room for x-death: sent without it");
+      // Whether it goes round in a circle cannot be told any more: then at least slowly.
+      await sleep(RETRY_DELAY_MS, undefined, { ref: false });
+    }
+    const { properties, format, body } = letter;
+    const content = { properties, format, body: [body], isDeadLetter: true } as const;
+    const cycle = circles(letter.deaths);
+    const excluded = new Set(cycle);
+    const accepted = (queues: readonly string[]): void => {
+      for (const each of queues) excluded.add(each);
+    };
+    const task = { name: "dead-letter", failure: "a dead letter was not stored", fields: { queue }, log: this.#log };
+    for (let target = policy; ; target = this.#topology.queue(queue)?.policy?.deadLetter ?? target) {
+      const keys = target.key === undefined ? [message.routingKey, ...letter.copies] : [target.key];
+      const isTaken = await untilDone({ ...task, delayMs: RETRY_DELAY_MS, isWanted: isHeld }, async () => {
+        await this.#topology.sync();
+        const routes = this.#routesOf(target.exchange, keys);
+        if (routes === undefined) return false;
+        if (keepsDeadLetters(this.#topology.queue(queue)) && !this.#routing.takes(routes[0], content, routes.slice(1)))
+          return false;
+        if (cycle.size > 0) this.#warnOfCycle(queue, routes, content, cycle);
+        const outcome = await new Promise<PublishOutcome>((resolve) => {
+          const sink = { publisher: queue, published: (_: number, known: PublishOutcome) => resolve(known) };
+          this.#routing.publishToAll(routes, { ...content, sink, tag: 0, excluded, accepted });
+        });
+        if (outcome === "stored" || outcome === "rejected") return outcome === "stored";
+        if (outcome === "denied")
+          throw new Error(`permit the gateway's NATS login to publish to ${this.#topology.root}.>`);
+        throw new Error(`its publish was answered "${outcome}"`);
+      });
+      const source = this.#topology.queue(queue);
+      if (isTaken !== false || source === undefined || !keepsDeadLetters(source)) return isTaken !== undefined;
+      parked();
+      this.#warnOfParked(source);
+      await sleep(RETRY_DELAY_MS, undefined, { ref: false });
+    }
+  }
+
+  /** For `reject-publish-dlx`. No queue holds the message, and its publisher gets a nack, so the attempts end after a while. */
+  async overflowed(
+    { name, policy }: Queue,
+    route: Route,
+    message: MessageContent & { readonly isDeadLetter?: boolean },
+  ): Promise<void> {
+    if (policy?.deadLetter === undefined) return;
+    const { properties, format = "amqp-0-9-1", isDeadLetter = false } = message;
+    const address = { exchange: toName(route.exchange), routingKey: route.routingKey };
+    const dying = { ...address, properties, format, isDeadLetter, body: Buffer.concat(message.body) };
+    const end = performance.now() + ELECTION_TIMEOUT_MS;
+    await this.send(name, policy.deadLetter, dying, "maxlen", () => performance.now() < end);
+  }
+
+  #warnOfParked(queue: Queue): void {
+    if (isRecent(this.#warnedAt.get(queue))) return;
+    this.#warnedAt.set(queue, performance.now());
+    this.#log.warn({ queue: queue.name }, "dead letters wait, because their target queue is missing or full");
+  }
+
+  #warnOfCycle(
+    name: string,
+    routes: readonly [Route, ...Route[]],
+    content: MessageContent,
+    cycle: ReadonlySet<string>,
+  ): void {
+    const queue = this.#topology.queue(name);
+    if (queue === undefined || isRecent(this.#warnedOfCycleAt.get(queue))) return;
+    const target = this.#routing.queuesFor(routes, content).find((each) => cycle.has(each));
+    if (target === undefined) return;
+    this.#warnedOfCycleAt.set(queue, performance.now());
+    this.#log.warn(
+      { queue: name, target },
+      "dropping messages in a dead-letter cycle: they already died in the target queue",
+    );
+  }
+
+  #routesOf(exchange: string, keys: readonly string[]): readonly [Route, ...Route[]] | undefined {
+    if (exchange !== "" && this.#topology.exchange(exchange)?.state !== "ready") return undefined;
+    const routes: Route[] = [];
+    for (const key of keys) {
+      const route = this.#routing.toRoute(exchange, key);
+      if (!isFault(route)) routes.push(route);
+    }
+    const [first, ...others] = routes;
+    return first === undefined ? undefined : [first, ...others];
+  }
+}
+
+function isRecent(warnedAt: number | undefined): boolean {
+  return warnedAt !== undefined && performance.now() - warnedAt < WARNING_INTERVAL_MS;
+}
+
+/** The queues where the message was before, if no client has rejected it since. The latest death comes first. */
+function circles(deaths: readonly PastDeath[]): Set<string> {
+  const rejected = deaths.findIndex(({ reason }) => reason === "rejected");
+  return new Set((rejected < 0 ? deaths : deaths.slice(0, rejected)).map(({ queue }) => toWord("queue", queue)));
+}
+
+/** As in RabbitMQ, the strategy applies only together with `reject-publish`. */
+function keepsDeadLetters(queue: Queue | undefined): boolean {
+  const { keepsDeadLetters: keeps, overflow, deadLetter } = queue?.policy ?? {};
+  return keeps === true && overflow === "reject-publish" && deadLetter !== undefined;
+}

@@ -1,0 +1,164 @@
+/** The gateways that have joined an owner: their sessions, the census of a new owner, and the eviction of dead ones. */
+import { TaskStatus } from "../../../util/background.ts";
+import { JetStreamUnavailable } from "../../ports/jetstream.ts";
+import { bytesOf, type DeliverEvent, type OwnerEvent } from "../protocol.ts";
+import { Gateway } from "../state/entities.ts";
+import type { OwnerParts } from "./parts.ts";
+
+/** Bytes of deliveries that may be on their way to another process. NATS disconnects a client that falls too far behind. */
+export const WINDOW_BYTES: number = 4 * 1024 * 1024;
+const SUMMON_INTERVAL_MS = 500;
+
+export class Session {
+  /** The gateway's replica id when it joined. */
+  readonly replica: string;
+  readonly isRemote: boolean;
+  /** Known from its first event. */
+  gateway: Gateway | undefined;
+  isOpen: boolean = true;
+  readonly #send: (events: readonly OwnerEvent[]) => void;
+  readonly #deliver: ((event: DeliverEvent) => boolean) | undefined;
+  #outbox: OwnerEvent[] = [];
+  #sentBytes = 0;
+  #receivedBytes = 0;
+
+  /** `deliver`: within this process, a consumer gets a message at once, or refuses it before the next one is dispatched. */
+  constructor(
+    replica: string,
+    send: (events: readonly OwnerEvent[]) => void,
+    deliver?: (event: DeliverEvent) => boolean,
+  ) {
+    this.replica = replica;
+    this.isRemote = deliver === undefined;
+    this.#deliver = deliver;
+    this.#send = send;
+  }
+
+  get isCongested(): boolean {
+    return this.#sentBytes - this.#receivedBytes >= WINDOW_BYTES;
+  }
+
+  add(event: OwnerEvent): void {
+    this.#outbox.push(event);
+  }
+
+  /** False if the consumer has no credit after all. */
+  deliver(event: DeliverEvent): boolean {
+    if (this.#deliver !== undefined && event.generation >= 0) return this.#deliver(event);
+    this.#outbox.push(event);
+    if (this.isRemote) this.#sentBytes += bytesOf(event.message);
+    return true;
+  }
+
+  received(bytes: number): void {
+    this.#receivedBytes = bytes;
+  }
+
+  flush(): void {
+    const events = this.#outbox;
+    if (events.length === 0) return;
+    this.#outbox = [];
+    if (this.isOpen) this.#send(events);
+  }
+}
+
+export class Gateways {
+  /** The latest session of each gateway. */
+  readonly sessions: Map<Gateway, Session> = new Map();
+  readonly #parts: OwnerParts;
+  readonly #queue: string;
+  readonly #status: TaskStatus;
+  readonly #isShared: boolean;
+  readonly #evicted: (gateway: Gateway, held: number) => void;
+  /** Replicas that have joined, or have said that they have nothing to report. */
+  readonly #reported: Set<string> = new Set();
+  #census: Promise<void> | undefined;
+  #isEvicting: boolean = false;
+
+  /** `isShared`: the clients of other replicas may have used the queue. */
+  constructor(parts: OwnerParts, queue: string, isShared: boolean, evicted: (gateway: Gateway, held: number) => void) {
+    this.#parts = parts;
+    this.#queue = queue;
+    this.#isShared = isShared;
+    this.#evicted = evicted;
+    const failure = "recovery after a replica's end failed";
+    this.#status = new TaskStatus({ name: "recovery", failure, fields: { queue }, log: parts.log });
+  }
+
+  /** The session replaces any earlier one of that origin. */
+  join(session: Session, origin: string): Gateway {
+    const gateway =
+      [...this.sessions.keys()].find((each) => each.origin === origin) ?? new Gateway(origin, session.isRemote);
+    const before = this.sessions.get(gateway);
+    if (before !== undefined) before.isOpen = false;
+    gateway.isCongested = false;
+    session.gateway = gateway;
+    this.sessions.set(gateway, session);
+    this.#reported.add(session.replica);
+    return gateway;
+  }
+
+  /** See `ReaderSteps.census`. */
+  async census(isRequeueing: boolean): Promise<void> {
+    if (!this.#isShared) return;
+    const { peers } = this.#parts;
+    do {
+      this.#census ??= this.#summonAll().finally(() => {
+        this.#census = undefined;
+      });
+      await this.#census;
+    } while (isRequeueing && !(await peers.disown((replica) => this.#reported.has(replica))));
+  }
+
+  /** Requeues the deliveries of the gateways that have no lease. To be repeated at each tick. */
+  evictDead(): void {
+    if (this.#isEvicting || this.#dead().length === 0) return;
+    this.#isEvicting = true;
+    void this.#evict()
+      .then(
+        () => this.#status.succeeded(),
+        (error: unknown) => this.#status.failed(error),
+      )
+      .then(() => {
+        this.#isEvicting = false;
+        this.#parts.changed();
+      });
+  }
+
+  async #evict(): Promise<void> {
+    const { peers, state } = this.#parts;
+    await peers.untilReturned();
+    const dead = this.#dead();
+    const areDead = (): boolean => dead.every((gateway) => this.#dead().includes(gateway));
+    if (dead.some(({ held }) => held > 0) && !(await peers.disown(areDead))) return;
+    if (!areDead() || this.#parts.hasEnded()) return;
+    for (const gateway of dead) {
+      const { held } = gateway;
+      (this.sessions.get(gateway) as Session).isOpen = false;
+      this.sessions.delete(gateway);
+      state.sessions.evict(gateway);
+      this.#evicted(gateway, held);
+    }
+  }
+
+  #dead(): Gateway[] {
+    const isDead = ({ isRemote, replica }: Session): boolean =>
+      isRemote && this.#parts.peers.presentId(replica) === undefined;
+    return [...this.sessions].flatMap(([gateway, session]) => (isDead(session) ? [gateway] : []));
+  }
+
+  async #summonAll(): Promise<void> {
+    const { peers, conditions } = this.#parts;
+    const absent = (): string[] => peers.others.filter((replica) => !this.#reported.has(replica));
+    await peers.untilReturned();
+    while (absent().length > 0) {
+      if (!this.#parts.isActive()) throw new JetStreamUnavailable("a takeover was interrupted");
+      for (const replica of absent())
+        void peers.summon(replica, this.#queue).then((hasState) => {
+          if (hasState === false) this.#reported.add(replica);
+          conditions.changed();
+        });
+      await conditions.until(() => absent().length === 0, SUMMON_INTERVAL_MS);
+    }
+  }
+}

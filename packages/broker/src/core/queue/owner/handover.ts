@@ -1,0 +1,43 @@
+/**
+ * What an owner knows that JetStream does not: which messages clients have seen, their failures, and their amended properties.
+ *
+ * A handover names the consumer sequence at which its owner stopped. If the next owner finds another one, a third has read the
+ * queue in between, and every message that JetStream has delivered counts as seen.
+ */
+import type { Handover } from "@amqp/topology";
+import type { ConsumerState } from "../../ports/jetstream.ts";
+import { toBase64 } from "../protocol.ts";
+import type { Level } from "../state/entities.ts";
+import type { Mark, QueueState } from "../state/queue-state.ts";
+
+/** `stoppedAt`: the consumer sequence of each level; `isExact`: JetStream has processed all acknowledgements. */
+export function toHandover(
+  { name: queue, id: queueId }: { readonly name: string; readonly id: number },
+  state: QueueState,
+  stoppedAt: ReadonlyMap<Level, number | undefined>,
+  isExact: boolean,
+): Handover {
+  const marks = new Map<number, Mark>(state.levels.every(({ isSynced }) => isSynced) ? [] : state.marks);
+  const seenUpTo = new Map(
+    state.levels.map((level) => [level, Math.max(level.flaggedUpTo, isExact ? 0 : level.highestDelivered)]),
+  );
+  for (const { level, sequence, time, failures, properties, isSeen, isReady } of state.ledger.entries.values()) {
+    if (isSeen || !isReady) seenUpTo.set(level, Math.max(seenUpTo.get(level) ?? 0, sequence));
+    if (time > 0 && properties !== undefined) marks.set(sequence, [sequence, time, failures, toBase64(properties)]);
+    else if (time > 0 && failures > 0) marks.set(sequence, [sequence, time, failures]);
+  }
+  const levels = state.levels.map(
+    (level) => [level.name, stoppedAt.get(level) ?? -1, seenUpTo.get(level) ?? 0] as const,
+  );
+  return { queue, queueId, levels, marks: [...marks.values()] };
+}
+
+/** Sets the level's flags from the consumer's state, as a new owner finds it. */
+export function inherit(level: Level, state: ConsumerState, handovers: readonly Handover[]): void {
+  const own = handovers.flatMap(({ levels }) => levels.filter(([name]) => name === level.name));
+  level.knowsCounts = own.some(([, stoppedAt]) => stoppedAt === state.deliveredSequence);
+  const unknownUpTo = level.knowsCounts || state.deliveredSequence === 0 ? 0 : state.delivered;
+  // A stream that has lost its end uses those sequences again.
+  const seenUpTo = own.map(([, , sequence]) => Math.min(sequence, state.delivered));
+  level.flaggedUpTo = Math.max(level.flaggedUpTo, unknownUpTo, ...seenUpTo);
+}

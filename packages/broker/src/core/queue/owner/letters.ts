@@ -1,0 +1,76 @@
+/** Turns the messages that the state gives up into dead letters, and removes each when its dead letter is stored. */
+import type { Queue } from "@amqp/topology";
+import { fromSubject } from "@amqp/translator";
+import { untilDone } from "../../../util/background.ts";
+import type { DeathReason } from "../../ports/message.ts";
+import { within } from "../clock.ts";
+import type { Message } from "../protocol.ts";
+import type { Entry } from "../state/entities.ts";
+import type { QueueParts } from "./reader.ts";
+
+const RETRY_DELAY_MS = 1_000;
+
+export class Letters {
+  readonly #parts: QueueParts;
+  readonly #type: Queue["type"];
+  /** Resolve when a dead letter is stored, or starts to wait for a target queue. */
+  readonly #attempts: Set<Promise<void>> = new Set();
+  #loading: Promise<unknown> = Promise.resolve();
+
+  constructor(parts: QueueParts, type: Queue["type"]) {
+    this.#parts = parts;
+    this.#type = type;
+  }
+
+  send(entry: Entry, reason: DeathReason): void {
+    const { promise: attempt, resolve } = Promise.withResolvers<void>();
+    const attempted = (): void => {
+      this.#attempts.delete(attempt);
+      resolve();
+    };
+    this.#attempts.add(attempt);
+    void this.#send(entry, reason, attempted).then(attempted);
+  }
+
+  /** Resolves when the messages that were given up until now are removed or wait for a target queue, or after the timeout. */
+  async sent(timeoutMs: number): Promise<void> {
+    if (this.#attempts.size > 0) await within(this.#parts.clock, timeoutMs, Promise.all(this.#attempts));
+  }
+
+  async #send(entry: Entry, reason: DeathReason, parked: () => void): Promise<void> {
+    const { state, topology, deadLetters, codec, acks } = this.#parts;
+    const isHeld = (): boolean => state.ledger.has(entry) && !this.#parts.hasEnded();
+    const policy = state.policy?.deadLetter;
+    const message = entry.message ?? (await this.#load(entry, isHeld));
+    if (!isHeld()) return;
+    if (message === undefined)
+      return this.#parts
+        .readers()
+        .find(({ level }) => level === entry.level)
+        ?.unreadable(entry);
+    const address = fromSubject(message.routed?.origin ?? message.subject, topology.root);
+    if (address !== undefined && policy !== undefined) {
+      const { format, body, routed } = message;
+      const own = entry.properties ?? message.properties;
+      const isCounted = this.#type === "quorum" && entry.failures > 0;
+      const properties = isCounted ? codec.withDeliveryCount(own, format, entry.failures) : own;
+      const dying = { ...address, properties, format, body, isDeadLetter: routed?.isDeadLetter === true };
+      if (!(await deadLetters.send(entry.level.name, policy, dying, reason, isHeld, parked))) return;
+    }
+    if (isHeld()) state.ledger.remove(entry, "term");
+    // The next owner hears of it from this gateway.
+    else acks.add(entry.sequence, 0);
+    this.#parts.changed();
+  }
+
+  /** One at a time, which keeps their order. */
+  #load({ sequence, level }: Entry, isWanted: () => boolean): Promise<Message | undefined> {
+    const { jetstream, log } = this.#parts;
+    const task = { name: "dead-letter", failure: "a dead letter was not stored", fields: { queue: level.name }, log };
+    const loading = this.#loading.then(() =>
+      untilDone({ ...task, delayMs: RETRY_DELAY_MS, isWanted }, () => jetstream.readMessage(sequence)),
+    );
+    this.#loading = loading;
+    return loading;
+  }
+}

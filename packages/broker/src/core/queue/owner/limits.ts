@@ -1,0 +1,173 @@
+/**
+ * Length limits. The state enforces `drop-head` on what it knows of; here it learns of the rest. Under `reject-publish`, a gateway
+ * stores messages only within the room that it has reserved here.
+ */
+import { dropHeadLimit } from "../../policies/effective.ts";
+import { ELECTION_TIMEOUT_MS, JetStreamUnavailable } from "../../ports/jetstream.ts";
+import { pause } from "../clock.ts";
+import { type Size, UNLIMITED } from "../protocol.ts";
+import type { Gateway } from "../state/entities.ts";
+import type { QueueParts, Reader } from "./reader.ts";
+import { type Reads, StreamEnd } from "./reads.ts";
+import { Tail } from "./tail.ts";
+
+/** Within this much of a limit, sizes are exact: the stream is read, and one gateway at a time publishes. */
+const MARGIN: Size = { messages: 1_000, bytes: 1024 * 1024 };
+/** A full queue is counted again while a consumer has credit, because its messages are about to be delivered. */
+const MAX_RECOUNTS = 20;
+const RECOUNT_DELAY_MS = 5;
+
+interface Reservation {
+  readonly id: number;
+  readonly room: Size;
+  reclaim(): void;
+}
+
+export class Limits {
+  readonly #parts: QueueParts;
+  readonly #reads: Reads;
+  readonly #tails: Map<Reader, Tail> = new Map();
+  readonly #reservations: Map<Gateway, Reservation> = new Map();
+  #reserving: Promise<unknown> = Promise.resolve();
+  #isChecking: boolean = false;
+
+  constructor(parts: QueueParts, reads: Reads) {
+    this.#parts = parts;
+    this.#reads = reads;
+  }
+
+  tick(): void {
+    const { state } = this.#parts;
+    for (const tail of this.#tails.values()) tail.tick();
+    if (this.#isChecking || !state.needsBacklog || state.hasCredit || state.size.messages === 0) return;
+    this.#isChecking = true;
+    void this.#isNearLimit()
+      .catch(() => false)
+      .then((isNear) => {
+        this.#isChecking = false;
+        if (isNear && !this.#parts.hasEnded()) for (const tail of this.#allTails()) tail.follow();
+      });
+  }
+
+  /** The cursors' filters are out of date, or the owner has ended. */
+  stop(): void {
+    for (const tail of this.#tails.values()) tail.stop();
+  }
+
+  /** Resolves when the messages that are over a `drop-head` limit have left the queue. */
+  async enforce(end: StreamEnd): Promise<void> {
+    const { state, log } = this.#parts;
+    if (dropHeadLimit(state.policy) === undefined) return;
+    const readAll = (isEnough: (reader: Reader) => boolean): Promise<unknown> =>
+      Promise.all(
+        this.#parts
+          .readers()
+          .map((reader) => this.#reads.readAll(reader, end, () => state.isCongested || isEnough(reader))),
+      );
+    await readAll(() => state.needsBacklog || state.hasCredit);
+    if (!state.needsBacklog || state.hasCredit || !(await this.#isNearLimit())) return;
+    // Without a spare consumer for the cursor, clients can still read and delete the queue.
+    await this.#measure(end).catch((err: unknown) => log.debug({ err }, "the length limit was not checked"));
+    await readAll(({ level }) => level.position >= level.overflowUpTo);
+  }
+
+  /**
+   * Replaces the gateway's reservation; it has stored all messages of the previous one. `isAll`: there is no more room, so what does
+   * not fit is to be rejected.
+   */
+  reserve(
+    gateway: Gateway,
+    load: Size,
+    { id, reclaim, isWanted }: Omit<Reservation, "room"> & { isWanted(): boolean },
+  ): Promise<{ readonly room: Size; readonly isAll: boolean }> {
+    this.release(gateway);
+    const reserving = this.#reserving.then(async () => {
+      const granted = await this.#roomFor(load);
+      if (granted.room.messages >= 1 && isWanted())
+        this.#reservations.set(gateway, { id, room: granted.room, reclaim });
+      return granted;
+    });
+    // After the answer, so that a gateway is not asked to release room that it has not heard of.
+    this.#reserving = reserving.catch(() => undefined).then(() => new Promise<void>(this.#parts.clock.soon));
+    return reserving;
+  }
+
+  /** Without an `id`, whichever reservation the gateway has. */
+  release(gateway: Gateway, id?: number): void {
+    if (id === undefined || this.#reservations.get(gateway)?.id === id) this.#reservations.delete(gateway);
+    this.#parts.changed();
+  }
+
+  async #roomFor(load: Size): Promise<{ readonly room: Size; readonly isAll: boolean }> {
+    const { state, clock } = this.#parts;
+    for (let recounts = 0; ; recounts++) {
+      const { maxLength = UNLIMITED, maxBytes = UNLIMITED } = state.policy ?? {};
+      // A reserved message that is stored meanwhile counts twice, so only a count without reservations can reject.
+      const reserved = [...this.#reservations.values()].map(({ room }) => room);
+      const unreserved = reserved.reduce(minus, { messages: maxLength, bytes: maxBytes });
+      const isShared = reserved.length === 0 || fits(load, shareOf(unreserved));
+      const ready = isShared ? await this.#size() : unreserved;
+      const room = minus(unreserved, ready);
+      if (fits(load, shareOf(room))) return { room: shareOf(room), isAll: false };
+      if (reserved.length > 0) await this.#reclaim();
+      else if (fits(load, room) || ready.messages + ready.bytes === 0 || recounts >= MAX_RECOUNTS || !state.hasCredit)
+        return { room, isAll: true };
+      else await pause(clock, RECOUNT_DELAY_MS);
+    }
+  }
+
+  async #reclaim(): Promise<void> {
+    for (const reservation of this.#reservations.values()) reservation.reclaim();
+    const isOver = (): boolean => this.#reservations.size === 0 || this.#parts.hasEnded();
+    if (!(await this.#parts.conditions.until(isOver, ELECTION_TIMEOUT_MS)) || this.#parts.hasEnded())
+      throw new JetStreamUnavailable("another gateway does not release its room under a length limit");
+  }
+
+  /** As far as the limits need it. */
+  async #size(): Promise<Size> {
+    const { state } = this.#parts;
+    const end = new StreamEnd(this.#parts);
+    if (state.policy?.maxBytes === undefined) return { messages: await this.#reads.count(end), bytes: 0 };
+    await this.#measure(end);
+    return state.size;
+  }
+
+  async #measure(end: StreamEnd): Promise<void> {
+    await this.#parts.serving();
+    const last = await end.read();
+    await Promise.all(this.#allTails().map((tail) => tail.reach(last)));
+    await this.#parts.serving();
+  }
+
+  async #isNearLimit(): Promise<boolean> {
+    const { state, jetstream } = this.#parts;
+    const limit = dropHeadLimit(state.policy);
+    if (limit === undefined || Number.isFinite(limit.bytes)) return limit !== undefined;
+    const counts = state.levels.map(
+      async ({ name, ready }) => ((await jetstream.consumerState(name))?.pending ?? 0) + ready.length,
+    );
+    return (await Promise.all(counts)).reduce((sum, each) => sum + each, MARGIN.messages) > limit.messages;
+  }
+
+  #allTails(): Tail[] {
+    return this.#parts.readers().map((reader) => {
+      const tail = this.#tails.get(reader) ?? new Tail(this.#parts, reader);
+      this.#tails.set(reader, tail);
+      return tail;
+    });
+  }
+}
+
+function minus(a: Size, b: Size): Size {
+  return { messages: a.messages - b.messages, bytes: a.bytes - b.bytes };
+}
+
+/** The part of the room that a gateway may fill without asking again. */
+function shareOf(room: Size): Size {
+  const { messages, bytes } = minus(room, MARGIN);
+  return { messages: Math.floor(messages / 2), bytes: Math.floor(bytes / 2) };
+}
+
+function fits(load: Size, room: Size): boolean {
+  return load.messages <= room.messages && load.bytes <= room.bytes;
+}

@@ -1,0 +1,90 @@
+/**
+ * Which messages of the stream are in a level. Its consumer's filters may be wider than its bindings for a while, and the consumer
+ * may lag behind a PubAck, so the bindings and the stream decide.
+ */
+import { anyWithin, intervalsOf, segmentsAbove } from "../../storage/stream-search.ts";
+import type { Message } from "../protocol.ts";
+import type { Entry, Level } from "../state/entities.ts";
+import type { OwnerParts } from "./parts.ts";
+
+/** How long the end of a closing binding is awaited before the topology is read again. */
+const RETRY_DELAY_MS = 1_000;
+
+export class Membership {
+  /** A sync with the bucket is under way, which may show that arrived messages are not in the queue. */
+  isDeciding: boolean = false;
+  readonly #parts: OwnerParts;
+  readonly #level: Level;
+  #undecided: { readonly entry: Entry; readonly subject: string }[] = [];
+  #isRunning: boolean = false;
+  /** Rises with each change of the bindings. */
+  #version = 0;
+  /** The stream has no message of the level between its position and this sequence. */
+  #emptyUpTo = 0;
+
+  constructor(parts: OwnerParts, level: Level) {
+    this.#parts = parts;
+    this.#level = level;
+  }
+
+  /** According to the cache: `false` is provisional. */
+  holds({ subject, sequence }: Pick<Message, "subject" | "sequence">): boolean {
+    return this.#parts.topology.holds(this.#level.name, subject, sequence);
+  }
+
+  /** The bindings or the consumer's position changed. */
+  forget(): void {
+    this.#version++;
+    this.#emptyUpTo = 0;
+  }
+
+  decide(entry: Entry, subject: string): void {
+    this.#undecided.push({ entry, subject });
+    if (!this.#isRunning) void this.#decideAll();
+  }
+
+  /** Whether the level has a message above `above`, up to `end`. The cache must have the bindings of all messages up to `end`. */
+  async hasAbove(above: number, end: number): Promise<boolean> {
+    const { jetstream, topology } = this.#parts;
+    const queue = topology.queue(this.#level.name);
+    return queue !== undefined && (await anyWithin(jetstream, segmentsAbove(above, intervalsOf(topology, queue)), end));
+  }
+
+  /** As {@link hasAbove}, above the level's position. */
+  async hasUnread(end: number): Promise<boolean> {
+    const version = this.#version;
+    const above = Math.max(this.#level.position, this.#emptyUpTo);
+    if (above < end && (await this.hasAbove(above, end))) return true;
+    if (version === this.#version) this.#emptyUpTo = Math.max(this.#emptyUpTo, end);
+    return false;
+  }
+
+  async #decideAll(): Promise<void> {
+    const { topology, state, conditions } = this.#parts;
+    this.#isRunning = true;
+    while (this.#undecided.length > 0) {
+      this.isDeciding = true;
+      // The other messages of this tick share the sync.
+      await undefined;
+      // A later arrival may depend on a write that this sync does not cover.
+      const covered = this.#undecided.splice(0);
+      const isCurrent = await topology.sync().then(
+        () => true,
+        () => false,
+      );
+      const open = covered.filter(({ entry, subject }) => {
+        const isInside = this.holds({ subject, sequence: entry.sequence });
+        if (!isInside && (!isCurrent || topology.isUndecided(this.#level.name, subject, entry.sequence))) return true;
+        state.decided(entry, isInside);
+        return false;
+      });
+      this.#undecided = [...open, ...this.#undecided];
+      this.isDeciding = this.#undecided.length > open.length;
+      this.#parts.changed();
+      if (this.#parts.hasEnded()) return;
+      const version = this.#version;
+      if (open.length > 0) await conditions.until(() => version !== this.#version, RETRY_DELAY_MS);
+    }
+    this.#isRunning = false;
+  }
+}

@@ -1,0 +1,139 @@
+/** Answers the requests of one gateway's session. */
+import { JetStreamUnavailable } from "../../ports/jetstream.ts";
+import { type OwnerOperations, type ReadyReport, toBase64 } from "../protocol.ts";
+import type { Entry, Gateway } from "../state/entities.ts";
+import type { Session } from "./gateways.ts";
+import type { Letters } from "./letters.ts";
+import type { Limits } from "./limits.ts";
+import type { QueueParts, Reader } from "./reader.ts";
+import { type Reads, StreamEnd } from "./reads.ts";
+
+/** A dead letter that cannot be stored must not block the queue's readers. */
+const DEAD_LETTER_WAIT_MS = 1_000;
+/** Fewer messages are pulled faster than a cluster replaces a consumer. */
+const SKIP_MIN_MESSAGES = 10_000;
+/** Workers get about a quarter of the time that pulling would take to acknowledge what they hold. */
+const ACK_WAIT_PER_MESSAGE_MS = 0.002;
+const MAX_ACK_WAIT_MS = 2_000;
+
+export interface OperationParts extends QueueParts {
+  readonly reads: Reads;
+  readonly limits: Limits;
+  readonly letters: Letters;
+  /** Runs the task while nothing is pulled or delivered. */
+  whilePaused<T>(task: () => Promise<T>): Promise<T>;
+}
+
+export function toOperations(parts: OperationParts, session: Session, gateway: Gateway): OwnerOperations {
+  const { state, reads, limits, letters } = parts;
+  const isWanted = (): boolean => session.isOpen;
+  const withinLimit = async (): Promise<StreamEnd> => {
+    const end = new StreamEnd(parts);
+    await limits.enforce(end);
+    return end;
+  };
+  const readerOf = async (name: string): Promise<Reader> => {
+    await parts.serving();
+    const reader = parts.readers().find(({ level }) => level.name === name);
+    if (reader === undefined) throw new JetStreamUnavailable(`the owner does not know the priority level ${name} yet`);
+    return reader;
+  };
+  const settled = (): Promise<unknown> => Promise.all(parts.readers().map((reader) => reader.settled()));
+  return {
+    ping: async () => null,
+    prepare: async () => {
+      const end = await withinLimit();
+      if (state.levels.length > 1) await reads.readHeads(end);
+      await letters.sent(DEAD_LETTER_WAIT_MS);
+      return null;
+    },
+    count: async () => {
+      await parts.serving();
+      const [messages] = await Promise.all([withinLimit().then((end) => reads.count(end)), settled()]);
+      await letters.sent(DEAD_LETTER_WAIT_MS);
+      return { messages, consumers: state.consumers.size };
+    },
+    take: async ({ consumer: id, count }, request) => {
+      const consumer = gateway.consumers.get(id);
+      const mayTake = (): boolean => isWanted() && (id === 0 || consumer?.isEligible === true);
+      const end = await withinLimit();
+      const taken = await reads.take({ gateway, consumer, request, isWanted: mayTake }, count, end);
+      if (id > 0 || taken === 0) return 0;
+      return reads.announcedCount() ?? (await reads.count(end, true));
+    },
+    purge: async ({ upTo }) => {
+      await withinLimit();
+      await parts.serving();
+      const purged = (): number => state.levels.reduce((sum, level) => sum + level.purged, 0);
+      let count = -purged();
+      for (const reader of parts.readers()) count += await skipBacklog(parts, reader, upTo);
+      state.purge(upTo, parts.clock.now());
+      const end = new StreamEnd(parts, upTo);
+      await Promise.all(parts.readers().map((reader) => reads.readAll(reader, end)));
+      state.purgeUndecided(parts.clock.now());
+      await settled();
+      return count + purged();
+    },
+    reserve: (load, id) => {
+      const reclaim = (): void => {
+        session.add({ type: "reclaim" });
+        parts.changed();
+      };
+      return limits.reserve(gateway, load, { id, reclaim, isWanted });
+    },
+    view: async ({ level: name, above, upTo }) => {
+      const { ready, position } = (await readerOf(name)).level;
+      const reports: ReadyReport[] = [];
+      for (let index = ready.countUpTo(above), end = ready.countUpTo(upTo); index < end; index++) {
+        const { sequence, isSeen, properties } = ready.at(index) as Entry;
+        reports.push(properties === undefined ? [sequence, isSeen] : [sequence, isSeen, toBase64(properties) ?? ""]);
+      }
+      return { position, first: ready.at(0)?.sequence ?? position + 1, ready: reports };
+    },
+    held: async ({ level: name }) => {
+      const { level } = await readerOf(name);
+      if (!level.isSynced) throw new JetStreamUnavailable(`the queue ${name} is being recovered`);
+      const own = [...state.ledger.entries.values()].filter((entry) => entry.level === level);
+      return { upTo: level.position, sequences: own.map(({ sequence }) => sequence) };
+    },
+    progress: async () => {
+      const progress = state.delivered + state.ledger.removed;
+      if (!state.levels.every(({ isSynced }) => isSynced)) return progress;
+      // These wait for a client, or for room for dead letters.
+      if (state.isCongested || !state.hasCredit) return null;
+      const end = await new StreamEnd(parts).read();
+      const found = parts
+        .readers()
+        .map(async ({ level, membership }) => level.ready.length > 0 || (await membership.hasUnread(end)));
+      return (await Promise.all(found)).includes(true) ? progress : null;
+    },
+  };
+}
+
+/** Has the leader purge a long backlog without pulling it. Resolves to the number of skipped messages. */
+async function skipBacklog(parts: OperationParts, reader: Reader, upTo: number): Promise<number> {
+  const { jetstream, topology, state, peers, conditions } = parts;
+  const { level } = reader;
+  const queue = topology.queue(level.name);
+  // A single copy is tied to its server.
+  if (queue === undefined || queue.server !== undefined || upTo - level.position < SKIP_MIN_MESSAGES) return 0;
+  const [consumer, stream] = await Promise.all([jetstream.consumerState(level.name), jetstream.streamState()]);
+  const { pending = 0 } = consumer ?? {};
+  // Servers that purge exactly can also reset a consumer.
+  if (!stream.canPurge || pending < SKIP_MIN_MESSAGES) return 0;
+  return await parts.whilePaused(async () => {
+    await reader.endPull();
+    // The new consumer knows no deliveries, so there must be none.
+    const isEmpty = (): boolean => {
+      state.purgeArrived(level, upTo, parts.clock.now());
+      return ![...state.ledger.entries.values()].some((entry) => entry.level === level);
+    };
+    try {
+      if (!(await conditions.until(isEmpty, Math.min(pending * ACK_WAIT_PER_MESSAGE_MS, MAX_ACK_WAIT_MS)))) return 0;
+      await jetstream.settled(level.name);
+      return await peers.skip(level.name, upTo);
+    } finally {
+      reader.resync();
+    }
+  });
+}

@@ -1,0 +1,382 @@
+/**
+ * The owner of a queue: drives its state machine with the events of JetStream and of the gateways, and carries out the effects.
+ *
+ * It lives as long as its replica's claim and lease. Whatever cannot wait for an answer from JetStream happens in one step at the
+ * end of the tick.
+ */
+import type { Handover, Queue } from "@amqp/topology";
+import { fromSubject } from "@amqp/translator";
+import { ownPriority } from "../../policies/priorities.ts";
+import { ELECTION_TIMEOUT_MS, JetStreamUnavailable } from "../../ports/jetstream.ts";
+import { ownLifetime } from "../../ports/message.ts";
+import type { Published } from "../../ports/virtual-host.ts";
+import { ConsumerMissing } from "../../storage/consumer-state.ts";
+import { Conditions, within } from "../clock.ts";
+import type { GatewayEvent, JoinEvent, Message, OwnerOperations } from "../protocol.ts";
+import type { QueueContext } from "../queue-context.ts";
+import type { Consumer, Entry, Gateway, Level } from "../state/entities.ts";
+import { type Effects, type Inspection, QueueState } from "../state/queue-state.ts";
+import type { RecentAcks } from "../state/recent-acks.ts";
+import { Gateways, type Session } from "./gateways.ts";
+import { inherit, toHandover } from "./handover.ts";
+import { Letters } from "./letters.ts";
+import { Limits } from "./limits.ts";
+import { type OperationParts, toOperations } from "./operations.ts";
+import { type QueueParts, Reader } from "./reader.ts";
+import { Reads } from "./reads.ts";
+
+/** Each entry is reported as in progress once in so many ticks, well within JetStream's ack wait of five minutes. */
+const PROGRESS_TICKS = 120;
+const PROGRESS_PARTS = 12;
+/** How long a graceful stop waits for dead letters, and for JetStream. */
+const STOP_TIMEOUT_MS = 2_000;
+/** How long an operation waits for the leader to rebuild a missing consumer. */
+const REPAIR_WAIT_MS = 2_000;
+const MAX_TIMER_MS: number = 2 ** 30;
+
+export interface Inheritance {
+  readonly acks: RecentAcks;
+  readonly handovers: readonly Handover[];
+  /** Messages up to this sequence may have been delivered before a crash. */
+  readonly flaggedUpTo: number;
+  /** A NATS server has restarted lately. */
+  readonly mayBeDamaged: boolean;
+}
+
+export class Owner {
+  readonly state: QueueState;
+  readonly #queue: Queue;
+  readonly #inheritance: Inheritance;
+  readonly #parts: OperationParts;
+  readonly #gateways: Gateways;
+  readonly #readers: Map<Level, Reader> = new Map();
+  #ordered: readonly Reader[] = [];
+  #isScheduled: boolean = false;
+  #pauses = 0;
+  #hasEnded: boolean = false;
+  #ticks = 0;
+  #expiry: { readonly at: number; cancel(): void } | undefined;
+
+  constructor(context: QueueContext, queue: Queue, inheritance: Inheritance) {
+    const { jetstream, peers, clock, profile, topology } = context;
+    this.#queue = queue;
+    this.#inheritance = inheritance;
+    const rules = {
+      isSingleActive: queue.policy?.isSingleActive === true,
+      // As in RabbitMQ, only a quorum queue chooses its single active consumer by priority.
+      isRanked: profile === "rabbitmq" && queue.type === "quorum",
+    };
+    this.state = new QueueState(rules, inheritance.acks, toInspection(context), this.#effects());
+    for (const mark of inheritance.handovers.flatMap(({ marks }) => marks).sort((a, b) => a[2] - b[2]))
+      this.state.marks.set(mark[0], mark);
+    const parts: QueueParts = {
+      ...context,
+      state: this.state,
+      acks: inheritance.acks,
+      conditions: new Conditions(clock),
+      readers: () => this.#ordered,
+      isActive: () => !this.#hasEnded && jetstream.isConnected && peers.holdsLease,
+      hasEnded: () => this.#hasEnded,
+      changed: () => this.#changed(),
+      serving: () => this.#serving(),
+    };
+    const reads = new Reads(parts);
+    const limits = new Limits(parts, reads);
+    const letters = new Letters(parts, queue.type);
+    this.#parts = { ...parts, reads, limits, letters, whilePaused: (task) => this.#whilePaused(task) };
+    this.#gateways = new Gateways(parts, queue.name, queue.exclusive === null, (gateway, held) => {
+      limits.release(gateway);
+      // A transaction may have acknowledged some of them.
+      if (held > 0) this.resync();
+    });
+    for (const record of [queue, ...topology.levelsOf(queue)]) this.recordChanged(record);
+  }
+
+  /** The replica to which the queue should move: it has consumers, and this one has none. */
+  get successor(): string | undefined {
+    const consuming = [...this.#gateways.sessions].filter(([{ consumers }]) => consumers.size > 0);
+    if (this.#pauses > 0 || consuming.some(([{ isRemote }]) => !isRemote)) return undefined;
+    return consuming.find(([, { isOpen }]) => isOpen)?.[1].replica;
+  }
+
+  /** The record of the queue, or of one of its priority levels. */
+  recordChanged(record: Queue): void {
+    if (record.state !== "ready") return;
+    if (record.level === undefined) this.state.policy = record.policy;
+    const level = this.state.levels.find(({ name }) => name === record.name) ?? this.#addLevel(record);
+    level.flaggedUpTo = Math.max(level.flaggedUpTo, record.suspect ?? 0);
+    if (record.purged !== undefined) this.bindingChanged(record.name);
+    this.#changed();
+  }
+
+  bindingChanged(name: string): void {
+    const reader = this.#ordered.find(({ level }) => level.name === name);
+    reader?.pendingCount.forget();
+    reader?.membership.forget();
+    this.#parts.limits.stop();
+    this.#changed();
+  }
+
+  /** JetStream may have lost deliveries or acknowledgements, of one level or of all. */
+  resync(mayBeDamaged: boolean = false, name?: string): void {
+    for (const reader of this.#ordered)
+      if ((name ?? reader.level.name) === reader.level.name) reader.resync(mayBeDamaged);
+  }
+
+  replicaExpired(): void {
+    this.#gateways.evictDead();
+    this.#changed();
+  }
+
+  receive(session: Session, events: readonly GatewayEvent[]): void {
+    if (this.#hasEnded) return;
+    for (const event of events) if (session.isOpen) this.#handle(session, event);
+    this.#changed();
+  }
+
+  /** Once a second. */
+  tick(): void {
+    this.#gateways.evictDead();
+    if (!this.#parts.isActive()) return;
+    for (const reader of this.#ordered) reader.tick();
+    this.#parts.limits.tick();
+    const round = (this.#ticks++ * PROGRESS_PARTS) / PROGRESS_TICKS;
+    if (!Number.isInteger(round) || round === 0) return;
+    for (const { sequence, ackSubject } of this.state.ledger.entries.values())
+      if (sequence % PROGRESS_PARTS === round % PROGRESS_PARTS && ackSubject !== undefined)
+        this.#parts.jetstream.settle(ackSubject, "progress");
+  }
+
+  /** Stops delivering, completes what is under way, and ends. Undefined if the previous handover still holds. */
+  async stop(): Promise<Handover | undefined> {
+    const { letters, jetstream, clock, conditions } = this.#parts;
+    this.#pauses++;
+    const stoppedAt = new Map<Level, number | undefined>();
+    const cutOff = new Set<Level>();
+    const finish = async (reader: Reader): Promise<void> => {
+      const { level } = reader;
+      const wasPulling = await reader.endPull();
+      const isOver = (): boolean => level.isSynced || !this.#parts.isActive();
+      await Promise.all([letters.sent(STOP_TIMEOUT_MS), conditions.until(isOver, STOP_TIMEOUT_MS)]);
+      if (!this.#parts.isActive() || !level.isSynced) return;
+      const [state, isPrompt] = await Promise.all([
+        // No client has seen a message that the end of the pull has cut off.
+        wasPulling ? jetstream.consumerState(level.name) : undefined,
+        !reader.hasUnproved || jetstream.settled(level.name),
+      ]);
+      if (isPrompt) stoppedAt.set(level, state?.deliveredSequence ?? reader.deliverySequence);
+      if (state !== undefined && state.deliveredSequence !== reader.deliverySequence) cutOff.add(level);
+    };
+    await within(clock, STOP_TIMEOUT_MS * 2, Promise.all(this.#ordered.map(finish)));
+    this.#step();
+    this.#end();
+    if (!this.#ordered.some(({ hasInherited }) => hasInherited)) return undefined;
+    const isExact = stoppedAt.size === this.#ordered.length;
+    const handover = toHandover(this.#queue, this.state, stoppedAt, isExact);
+    // A level without unsettled messages has nothing to hand over.
+    const unsettled = [...cutOff, ...[...this.state.ledger.entries.values()].map(({ level }) => level)];
+    const names = new Set(unsettled.map(({ name }) => name));
+    return { ...handover, levels: handover.levels.filter(([name]) => !isExact || names.has(name)) };
+  }
+
+  /** The lease has lapsed, or the queue was deleted. */
+  abort(): Handover | undefined {
+    this.#end();
+    if (!this.#ordered.some(({ hasInherited }) => hasInherited)) return undefined;
+    const stoppedAt = new Map(this.#ordered.map(({ level, deliverySequence }) => [level, deliverySequence]));
+    return toHandover(this.#queue, this.state, stoppedAt, false);
+  }
+
+  #end(): void {
+    this.#hasEnded = true;
+    this.#expiry?.cancel();
+    this.#parts.limits.stop();
+    for (const session of this.#gateways.sessions.values()) session.isOpen = false;
+    for (const reader of this.#ordered) void reader.endPull();
+    this.#parts.conditions.changed();
+  }
+
+  #addLevel(record: Queue): Level {
+    const { flaggedUpTo, handovers, mayBeDamaged } = this.#inheritance;
+    const level = this.state.addLevel(record.name, ownPriority(record));
+    level.flaggedUpTo = flaggedUpTo;
+    const reader = new Reader(this.#parts, level, {
+      // After a restart JetStream may have forgotten deliveries, and makes them again without a requeue.
+      census: (isRequeueing) => this.#gateways.census(isRequeueing || mayBeDamaged || flaggedUpTo > 0),
+      inherit: (own, state) => inherit(own, state, handovers),
+    });
+    this.#readers.set(level, reader);
+    this.#ordered = this.state.levels.map((each) => this.#readers.get(each) as Reader);
+    reader.resync(mayBeDamaged);
+    return level;
+  }
+
+  #handle(session: Session, event: GatewayEvent): void {
+    if (event.type === "join") this.#join(session, event);
+    else if (session.gateway !== undefined) this.#apply(session, session.gateway, event);
+  }
+
+  #join(session: Session, event: JoinEvent): void {
+    const gateway = this.#gateways.join(session, event.origin);
+    const isKnown = gateway.held + event.held.length + event.settled.length === 0;
+    this.#parts.limits.release(gateway);
+    this.state.sessions.join(gateway, event);
+    if (!isKnown) this.resync();
+  }
+
+  #apply(session: Session, gateway: Gateway, event: Exclude<GatewayEvent, JoinEvent>): void {
+    const { sessions } = this.state;
+    switch (event.type) {
+      case "ack":
+        for (const sequence of event.sequences) sessions.acknowledge(gateway, sequence);
+        break;
+      case "credit":
+        this.state.credit(gateway, event);
+        break;
+      case "settle":
+        sessions.settle(gateway, event);
+        break;
+      case "subscribe":
+        sessions.subscribe(gateway, event.consumer);
+        break;
+      case "cancel":
+        sessions.cancel(gateway, event.consumer, event.received);
+        break;
+      case "release":
+        this.#parts.limits.release(gateway, event.id);
+        break;
+      case "received":
+        session.received(event.bytes);
+        gateway.isCongested = session.isCongested;
+        break;
+      case "request":
+        this.#answer(session, toOperations(this.#parts, session, gateway), event);
+    }
+  }
+
+  #answer(session: Session, operations: OwnerOperations, event: GatewayEvent & { type: "request" }): void {
+    const { id, operation, request } = event;
+    void operations[operation](request as never, id)
+      .then(
+        (value: unknown) => session.add({ type: "answer", id, value }),
+        (error: unknown) => {
+          const text = error instanceof Error ? error.message : String(error);
+          session.add({
+            type: "failure",
+            id,
+            kind: error instanceof ConsumerMissing ? "missing" : "unavailable",
+            text,
+          });
+        },
+      )
+      .then(() => this.#changed());
+  }
+
+  #effects(): Effects {
+    const sessionOf = (gateway: Gateway): Session => this.#gateways.sessions.get(gateway) as Session;
+    return {
+      settle: (entry, how) => this.#readers.get(entry.level)?.settle(entry, how),
+      deadLetter: (entry, reason) => this.#parts.letters.send(entry, reason),
+      activated: ({ gateway, spec }, isActive) =>
+        sessionOf(gateway).add({ type: "active", consumer: spec.id, isActive }),
+      deliver: (gateway: Gateway, consumer: Consumer | undefined, entry: Entry, request: number) => {
+        const session = sessionOf(gateway);
+        const message = entry.message as Message;
+        const isTaken = session.deliver({
+          type: "deliver",
+          consumer: consumer?.spec.id ?? 0,
+          generation: request > 0 ? -request : (consumer as Consumer).generation,
+          level: entry.level.name,
+          isRedelivered: entry.isSeen,
+          isReturned: entry.isReturned,
+          failures: entry.failures,
+          group: entry.group ?? undefined,
+          message: entry.properties === undefined ? message : { ...message, properties: entry.properties },
+        });
+        if (session.isRemote) gateway.isCongested = session.isCongested;
+        return isTaken;
+      },
+    };
+  }
+
+  get #isServing(): boolean {
+    return this.#pauses === 0 && this.state.levels.every(({ isSynced }) => isSynced) && this.#parts.isActive();
+  }
+
+  async #serving(): Promise<void> {
+    const { conditions, clock } = this.#parts;
+    const { name } = this.#queue;
+    for (const deadline = clock.elapsed() + ELECTION_TIMEOUT_MS; !this.#isServing; ) {
+      const now = clock.elapsed();
+      if (this.#ordered.some(({ missingSince = now }) => now - missingSince > REPAIR_WAIT_MS))
+        throw new ConsumerMissing(`queue '${name}' cannot be read: its consumer is missing in JetStream`);
+      if (this.#hasEnded || now > deadline)
+        throw new JetStreamUnavailable(`queue '${name}' cannot be read: JetStream is unavailable`);
+      await conditions.until(() => this.#isServing || this.#hasEnded, REPAIR_WAIT_MS / 4);
+    }
+    this.#advance();
+  }
+
+  async #whilePaused<T>(task: () => Promise<T>): Promise<T> {
+    this.#pauses++;
+    try {
+      return await task();
+    } finally {
+      this.#pauses--;
+      this.#changed();
+    }
+  }
+
+  #changed(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#parts.clock.soon(() => this.#step());
+  }
+
+  #step(): void {
+    this.#isScheduled = true;
+    if (this.#isServing) this.#advance();
+    this.#isScheduled = false;
+    for (const session of this.#gateways.sessions.values()) session.flush();
+    this.#parts.conditions.changed();
+  }
+
+  #advance(): void {
+    const { clock, reads } = this.#parts;
+    const { state } = this;
+    const now = clock.now();
+    const before = state.delivered + state.ledger.removed + state.ledger.dying;
+    state.advance(now);
+    for (const reader of this.#ordered) reader.request(now);
+    if (state.awaited !== undefined && state.consumers.turns.wanted(1) > 0)
+      for (const reader of this.#ordered.slice(0, -1))
+        if (reader.level === state.awaited || (reader.level.hasMore && reader.level.ready.length === 0))
+          reads.probe(reader);
+    if (state.delivered + state.ledger.removed + state.ledger.dying !== before) this.#changed();
+    const at = state.nextExpiry;
+    if (at >= (this.#expiry?.at ?? Number.POSITIVE_INFINITY)) return;
+    this.#expiry?.cancel();
+    const cancel = clock.after(Math.min(Math.max(1, at - now), MAX_TIMER_MS), () => {
+      this.#expiry = undefined;
+      this.#changed();
+    });
+    this.#expiry = { at, cancel };
+  }
+}
+
+function toInspection({ codec, topology }: QueueContext): Inspection {
+  const toPublished = ({ routed, subject, properties, format, body }: Message): Published => ({
+    ...(fromSubject(routed?.origin ?? subject, topology.root) ?? { exchange: "", routingKey: "" }),
+    properties,
+    format,
+    body,
+  });
+  return {
+    lifetimeOf: (message) => ownLifetime(message, codec),
+    groupOf: (message) => codec.groupOf?.(toPublished(message)),
+    compile: (selector) => {
+      const selects = codec.compileSelector?.(selector);
+      return (message) => selects?.(toPublished(message)) === true;
+    },
+  };
+}

@@ -1,0 +1,285 @@
+/**
+ * Connects one level of the state to its JetStream consumer: one pull for what the state demands, and a takeover whenever the
+ * consumer may have delivered a message that did not arrive.
+ */
+import { TaskStatus } from "../../../util/background.ts";
+import {
+  type ConsumerState,
+  JetStreamUnavailable,
+  type Pull,
+  type PulledMessage,
+  type Settlement,
+} from "../../ports/jetstream.ts";
+import { ConsumerMissing } from "../../storage/consumer-state.ts";
+import { pause } from "../clock.ts";
+import type { Entry, Level } from "../state/entities.ts";
+import { Membership } from "./membership.ts";
+import type { OwnerParts } from "./parts.ts";
+import { PendingCount } from "./pending-count.ts";
+import { sendDeferred, Takeover } from "./takeover.ts";
+
+const RETRY_DELAY_MS = 250;
+/** How long a message that JetStream has delivered may be on its way. */
+const TRANSIT_MS = 500;
+/** A quiet consumer's sequence is compared after so many ticks: first when the pulls of the previous owner have expired. */
+const FIRST_AUDIT_TICKS = 3;
+const AUDIT_INTERVAL_TICKS = 30;
+const LOAD_BATCH = 32;
+const COUNTED_MESSAGES = 64;
+
+export interface QueueParts extends OwnerParts {
+  /** The highest priority first. */
+  readers(): readonly Reader[];
+}
+
+export interface ReaderSteps {
+  /** Resolves when the gateways have reported their deliveries; with `isRequeueing`, when absent ones have lost theirs too. */
+  census(isRequeueing: boolean): Promise<void>;
+  /** Gets the consumer's state as the previous owner left it. */
+  inherit(level: Level, state: ConsumerState): void;
+}
+
+export class Reader {
+  readonly level: Level;
+  readonly pendingCount: PendingCount;
+  readonly membership: Membership;
+  /** The consumer sequence of the latest delivery; undefined before the first takeover. */
+  deliverySequence: number | undefined;
+  /** Rises with each reason for a takeover. */
+  faults: number = 0;
+  arrivals: number = 0;
+  /** It has read the state that the previous owner left. */
+  hasInherited: boolean = false;
+  /** When `Level.pending` was announced, by the monotonic clock. */
+  pendingAt: number = Number.NEGATIVE_INFINITY;
+  /** By the monotonic clock: since when the consumer is missing. */
+  missingSince: number | undefined;
+  readonly #parts: OwnerParts;
+  readonly #steps: ReaderSteps;
+  readonly #status: TaskStatus;
+  #pull: Pull | undefined;
+  #outstanding = 0;
+  #isSyncing: boolean = false;
+  #needsRepair: boolean = false;
+  #isLoading: boolean = false;
+  #quietTicks = 0;
+  /** The settlements that were sent, and up to which of them JetStream has processed them. */
+  #sent = 0;
+  #proved = 0;
+
+  constructor(parts: OwnerParts, level: Level, steps: ReaderSteps) {
+    this.level = level;
+    this.#parts = parts;
+    this.#steps = steps;
+    this.pendingCount = new PendingCount(level.name, parts.jetstream, parts.topology);
+    this.membership = new Membership(parts, level);
+    const fields = { queue: level.name };
+    this.#status = new TaskStatus({ name: "recovery", failure: "recovering a queue failed", fields, log: parts.log });
+  }
+
+  /** `mayBeDamaged`: a NATS server has restarted, so the leader checks the consumer before it delivers. */
+  resync(mayBeDamaged: boolean = false): void {
+    this.level.isSynced = false;
+    this.faults++;
+    this.#needsRepair ||= mayBeDamaged;
+    if (!this.#isSyncing) void this.#sync();
+  }
+
+  /** To be called after each step in which the queue is served. */
+  request(now: number): void {
+    const { state, jetstream } = this.#parts;
+    const { level } = this;
+    if (level.ready.length > 0 && !this.#isLoading) this.#load();
+    const count = state.demand(level, this.#outstanding, now);
+    if (count === 0) return;
+    level.dropped = 0;
+    this.#outstanding += count;
+    if (this.#pull === undefined) {
+      const pull: Pull = jetstream.openPull(level.name, {
+        message: (message) => this.#pulled(message),
+        ended: (missing, why) => {
+          if (pull !== this.#pull) return;
+          this.#outstanding -= missing;
+          if (why === "lost" || why === "gone") this.resync();
+          else this.#parts.changed();
+        },
+      });
+      this.#pull = pull;
+    }
+    this.#pull.request(count, true);
+  }
+
+  settle({ ackSubject }: Entry, how: Settlement): void {
+    if (ackSubject === undefined) return;
+    this.#sent++;
+    // The next takeover repeats an acknowledgement that cannot be sent.
+    if (this.#parts.isActive()) this.#parts.jetstream.settle(ackSubject, how);
+    else if (this.level.isSynced) this.resync();
+  }
+
+  /** The stream also reports a read error as a missing message. A takeover brings the message again if it exists. */
+  unreadable(entry: Entry): void {
+    this.#parts.state.ledger.forget(entry);
+    this.resync();
+  }
+
+  get hasUnproved(): boolean {
+    return this.#proved < this.#sent;
+  }
+
+  /** Resolves when JetStream has processed the settlements until now. */
+  async settled(): Promise<void> {
+    for (const sent = this.#sent; this.#proved < sent; await this.#parts.serving()) {
+      const { faults } = this;
+      const isPrompt = await this.#parts.jetstream.settled(this.level.name);
+      if (isPrompt && faults === this.faults && this.level.isSynced) this.#proved = Math.max(this.#proved, sent);
+      else if (!isPrompt) this.resync();
+    }
+  }
+
+  /** Resolves to the state once every delivery that it counts has arrived. Otherwise to undefined: a takeover has begun. */
+  async confirm(read: () => Promise<ConsumerState | undefined>): Promise<ConsumerState | undefined> {
+    const { faults, deliverySequence: before = 0 } = this;
+    const state = await read();
+    const isOver = (): boolean =>
+      faults !== this.faults || (this.deliverySequence ?? 0) >= (state?.deliveredSequence ?? 0);
+    const hasArrived = await this.#parts.conditions.until(isOver, TRANSIT_MS);
+    if (faults !== this.faults || !this.level.isSynced) return undefined;
+    if (hasArrived && state !== undefined && state.deliveredSequence >= before) return state;
+    this.resync();
+    return undefined;
+  }
+
+  /** Finds a lost delivery that no later one reveals. */
+  async audit(): Promise<void> {
+    if (!this.level.isSynced) return;
+    await this.confirm(() => this.#parts.jetstream.consumerState(this.level.name)).catch(() => undefined);
+  }
+
+  tick(): void {
+    // After a lease that seemed lapsed and was not.
+    if (!this.level.isSynced && !this.#isSyncing) void this.#sync();
+    if (this.#pull !== undefined && this.#quietTicks++ % AUDIT_INTERVAL_TICKS === FIRST_AUDIT_TICKS) void this.audit();
+    // An unused pull holds subscriptions and a share of the pull budget.
+    if (this.#quietTicks > FIRST_AUDIT_TICKS + 1 && this.#outstanding === 0) void this.endPull();
+  }
+
+  /** Resolves when nothing more can arrive, to whether there was a pull. */
+  async endPull(): Promise<boolean> {
+    const pull = this.#pull;
+    this.#pull = undefined;
+    this.#outstanding = 0;
+    this.#quietTicks = 0;
+    await pull?.drain().catch(() => undefined);
+    return pull !== undefined;
+  }
+
+  #pulled(message: PulledMessage): void {
+    const { level } = this;
+    if (this.#parts.hasEnded()) return;
+    if (this.#outstanding > 0) this.#outstanding--;
+    this.#quietTicks = 0;
+    if (level.isSynced && message.deliverySequence !== (this.deliverySequence ?? 0) + 1) this.resync();
+    if (level.isSynced) this.deliverySequence = message.deliverySequence;
+    this.pendingCount.arrived(message);
+    this.#arrived(message);
+    // Parsing the count takes time. For a single level it matters only near the end of a request.
+    if (this.#outstanding < COUNTED_MESSAGES || this.#parts.state.levels.length > 1) {
+      level.pending = message.pending ?? 0;
+      this.pendingAt = this.#parts.clock.elapsed();
+    } else level.pending = 0;
+    // Without an open request, new messages would go unnoticed.
+    level.hasMore = level.pending > 0 || this.#outstanding === 0;
+  }
+
+  #arrived(message: PulledMessage): void {
+    if (this.#parts.hasEnded()) return;
+    this.arrivals++;
+    const entry = this.#parts.state.arrived(this.level, message, this.membership.holds(message));
+    if (entry?.isUndecided === true) this.membership.decide(entry, message.subject);
+    this.#parts.changed();
+  }
+
+  /** Reads the first messages whose bodies were not kept. */
+  #load(): void {
+    const { state, jetstream, clock } = this.#parts;
+    if (!state.ledger.hasEvicted) return;
+    const entries = state.unloaded(this.level, LOAD_BATCH);
+    if (entries.length === 0) return;
+    this.#isLoading = true;
+    const load = async (entry: Entry): Promise<void> => {
+      const message = await jetstream.readMessage(entry.sequence);
+      if (!state.ledger.has(entry) || !entry.isReady) return;
+      if (message !== undefined) return state.ledger.cache(entry, message, true);
+      state.ledger.withdraw(entry);
+      this.unreadable(entry);
+    };
+    void Promise.all(entries.map(load))
+      .catch(() => pause(clock, RETRY_DELAY_MS))
+      .then(() => {
+        this.#isLoading = false;
+        this.#parts.changed();
+      });
+  }
+
+  async #sync(): Promise<void> {
+    const { level } = this;
+    this.#isSyncing = true;
+    // Not within the arrival that revealed a gap.
+    await undefined;
+    await this.endPull();
+    // A reconnect calls `resync` again.
+    while (!level.isSynced && this.#parts.isActive()) {
+      const { faults } = this;
+      try {
+        await this.#takeOver(faults);
+        this.#status.succeeded();
+      } catch (error) {
+        if (faults !== this.faults || !this.#parts.isActive()) continue;
+        if (error instanceof ConsumerMissing) {
+          this.missingSince ??= this.#parts.clock.elapsed();
+          this.#needsRepair = true;
+        }
+        this.#status.failed(error);
+        await pause(this.#parts.clock, RETRY_DELAY_MS);
+      }
+      this.#parts.changed();
+    }
+    this.#isSyncing = false;
+  }
+
+  async #takeOver(faults: number): Promise<void> {
+    const { level } = this;
+    const check = (): void => {
+      if (faults !== this.faults || !this.#parts.isActive())
+        throw new JetStreamUnavailable("a takeover was interrupted");
+    };
+    if (this.#needsRepair) await this.#parts.peers.repair(level.name);
+    check();
+    this.#needsRepair = false;
+    const isFirst = this.deliverySequence === undefined;
+    if (isFirst) await this.#steps.census(false);
+    const state = await new Takeover(this.#parts, level, {
+      check,
+      began: (first) => {
+        this.missingSince = undefined;
+        if (!this.hasInherited) this.#steps.inherit(level, first);
+        this.hasInherited = true;
+      },
+      mayRequeue: async () => (isFirst ? await this.#steps.census(true) : undefined),
+      arrived: (message) => this.#arrived(message),
+    }).run();
+    check();
+    this.pendingCount.forget();
+    this.membership.forget();
+    this.deliverySequence = state.deliveredSequence;
+    this.#proved = this.#sent;
+    this.#sent += level.deferred.length;
+    sendDeferred(this.#parts, level);
+    level.position = state.delivered;
+    level.backlog.removeUpTo(state.delivered);
+    level.pending = state.pending;
+    level.hasMore = true;
+    level.isSynced = true;
+  }
+}

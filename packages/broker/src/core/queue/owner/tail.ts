@@ -1,0 +1,96 @@
+/** Follows a level's stored messages with a cursor and records their sizes, for length limits that are too large to keep in memory. */
+import { ELECTION_TIMEOUT_MS, JetStreamUnavailable, type PulledMessage } from "../../ports/jetstream.ts";
+import { Fetch } from "../../storage/fetch.ts";
+import type { OwnerParts } from "./parts.ts";
+import type { Reader } from "./reader.ts";
+
+const BATCH_MESSAGES = 500;
+/** The cursor is closed when it has not been needed for so many ticks. */
+const IDLE_TICKS = 3;
+const SEARCH_INTERVAL_MS = 100;
+
+export class Tail {
+  readonly #parts: OwnerParts;
+  readonly #reader: Reader;
+  #readTo = 0;
+  #idleTicks = 0;
+  #reading: { failure?: unknown } | undefined;
+
+  constructor(parts: OwnerParts, reader: Reader) {
+    this.#parts = parts;
+    this.#reader = reader;
+  }
+
+  get #position(): number {
+    return Math.max(this.#readTo, this.#reader.level.position, this.#reader.level.purgeUpTo);
+  }
+
+  follow(): void {
+    this.#idleTicks = 0;
+    if (this.#reading !== undefined) return;
+    const reading: { failure?: unknown } = {};
+    this.#reading = reading;
+    void this.#read(reading)
+      .catch((error: unknown) => {
+        reading.failure = error;
+        this.#parts.log.debug({ err: error, queue: this.#reader.level.name }, "the length limit was not checked");
+      })
+      .then(() => {
+        if (this.#reading === reading) this.stop();
+        this.#parts.changed();
+      });
+  }
+
+  stop(): void {
+    this.#reading = undefined;
+  }
+
+  tick(): void {
+    if (++this.#idleTicks > IDLE_TICKS) this.stop();
+  }
+
+  /** Resolves when the backlog has every message up to `end`. */
+  async reach(end: number): Promise<void> {
+    const { conditions, clock } = this.#parts;
+    for (let deadline = clock.elapsed() + ELECTION_TIMEOUT_MS; ; ) {
+      const before = this.#position;
+      if (before >= end || !(await this.#reader.membership.hasAbove(before, end))) return;
+      this.follow();
+      const reading = this.#reading;
+      await conditions.until(() => this.#position > before || this.#reading !== reading, SEARCH_INTERVAL_MS);
+      if (reading?.failure !== undefined) throw reading.failure;
+      if (this.#position > before) deadline = clock.elapsed() + ELECTION_TIMEOUT_MS;
+      else if (clock.elapsed() > deadline || this.#parts.hasEnded())
+        throw new JetStreamUnavailable(`queue '${this.#reader.level.name}' cannot be measured`);
+    }
+  }
+
+  async #read(reading: object): Promise<void> {
+    const { jetstream, topology } = this.#parts;
+    const cursor = await jetstream.openCursor(topology.filters(this.#reader.level.name), this.#position);
+    const fetch = new Fetch(
+      (sink) => cursor.openPull(sink),
+      () => undefined,
+    );
+    try {
+      for (let isEmpty = false; this.#reading === reading; ) {
+        const { messages, reason } = await fetch.request(isEmpty ? 1 : BATCH_MESSAGES, isEmpty);
+        if (!messages.every((message) => this.#reader.membership.holds(message))) await topology.sync();
+        if (this.#reading !== reading) return;
+        for (const message of messages) this.#add(message);
+        this.#parts.changed();
+        if (reason === "gone" || reason === "lost") return;
+        isEmpty = reason !== undefined;
+      }
+    } finally {
+      await fetch.close().finally(() => cursor.close());
+    }
+  }
+
+  /** A message is dropped only for newer ones that are certainly in the queue, so every lag errs towards keeping it. */
+  #add(message: PulledMessage): void {
+    if (message.sequence <= this.#position) return;
+    this.#readTo = message.sequence;
+    if (this.#reader.membership.holds(message)) this.#reader.level.backlog.add(message.sequence, message.body.length);
+  }
+}

@@ -1,0 +1,171 @@
+/**
+ * The only recovery: brings a level's entries in line with its JetStream consumer. It runs for a new owner, after a reconnect or an
+ * election, and after a gap in the consumer sequence.
+ *
+ * JetStream tells how many messages are unacknowledged, but not which. So the owner naks the range in which they lie and pulls, until
+ * it has as many entries. A purge of the stream or a pull of the previous owner may take the naks away; then the count differs, and
+ * the round is repeated. That is safe because nobody else delivers from this consumer.
+ */
+import { antichain } from "@amqp/translator";
+import { type ConsumerState, JetStreamUnavailable, type PulledMessage } from "../../ports/jetstream.ts";
+import { ConsumerMissing, readConsumerState } from "../../storage/consumer-state.ts";
+import { Fetch } from "../../storage/fetch.ts";
+import { anyAbove, intervalsOf } from "../../storage/stream-search.ts";
+import { readCommitted } from "../../storage/transaction.ts";
+import { pause } from "../clock.ts";
+import type { Entry, Level } from "../state/entities.ts";
+import type { OwnerParts } from "./parts.ts";
+import { recoveryRanges } from "./recovery-ranges.ts";
+
+const FETCH_MESSAGES = 1_000;
+/** Naks after which JetStream's answer is awaited. */
+const NAK_BATCH = 5_000;
+/** A rebuilt consumer delivers the whole history again, which must not be read into memory. */
+const MAX_FORGOTTEN_ENTRIES = 10_000;
+const MAX_ROUNDS = 12;
+const ROUND_PAUSE_MS = 10;
+
+export interface TakeoverSteps {
+  /** Throws if the takeover has to begin again. */
+  check(): void;
+  /** Gets the first state, before any message has been pulled. */
+  began(state: ConsumerState): void;
+  /** Resolves when the messages that no gateway has reported may be requeued. */
+  mayRequeue(): Promise<void>;
+  arrived(message: PulledMessage): void;
+}
+
+export class Takeover {
+  readonly #parts: OwnerParts;
+  readonly #level: Level;
+  readonly #steps: TakeoverSteps;
+
+  constructor(parts: OwnerParts, level: Level, steps: TakeoverSteps) {
+    this.#parts = parts;
+    this.#level = level;
+    this.#steps = steps;
+  }
+
+  /** Resolves to the state at which every unacknowledged message has an entry. */
+  async run(): Promise<ConsumerState> {
+    const { clock, state: queue } = this.#parts;
+    const maxEntries = queue.ledger.entries.size + MAX_FORGOTTEN_ENTRIES;
+    let state = await this.#readState();
+    this.#steps.began(state);
+    for (let failures = 0; failures < MAX_ROUNDS; ) {
+      if (state.ackPending > 0) state = await this.#acknowledgeAgain(state);
+      const isBehind = queue.ledger.entries.size < maxEntries && (await this.#hasForgotten(state));
+      const missing = state.ackPending - this.#known(state).size;
+      if (!isBehind && missing <= 0) {
+        await this.#removeSettled();
+        return state;
+      }
+      const before = queue.ledger.entries.size;
+      if (isBehind) await this.#fetch(this.#highest - state.delivered, Number.POSITIVE_INFINITY);
+      else await this.#recover(state, missing);
+      const { delivered } = state;
+      state = await this.#readState();
+      const hasProgressed = isBehind ? state.delivered > delivered : queue.ledger.entries.size > before;
+      if (!hasProgressed && ++failures > 1) await pause(clock, ROUND_PAUSE_MS * failures ** 2);
+    }
+    throw new JetStreamUnavailable(`JetStream does not deliver the unacknowledged messages of ${this.#level.name}`);
+  }
+
+  get #highest(): number {
+    return Math.max(this.#level.position, this.#level.highestDelivered);
+  }
+
+  async #readState(): Promise<ConsumerState> {
+    const state = await readConsumerState(this.#parts, this.#level.name);
+    this.#steps.check();
+    if (state === undefined) throw new ConsumerMissing(`the consumer of the queue ${this.#level.name} is gone`);
+    return state;
+  }
+
+  /** JetStream ignores the acknowledgements that it has already. */
+  async #acknowledgeAgain({ ackFloor, delivered }: ConsumerState): Promise<ConsumerState> {
+    const { jetstream, acks } = this.#parts;
+    const { name } = this.#level;
+    do {
+      this.#steps.check();
+      sendDeferred(this.#parts, this.#level);
+      for (const sequence of new Set(acks.all))
+        if (sequence > ackFloor && sequence <= delivered) jetstream.ackOrphan(name, sequence, 1);
+    } while (!(await jetstream.settled(name)));
+    return await this.#readState();
+  }
+
+  /** A server that was killed does not know its latest deliveries, and ignores their acknowledgements until it has made them again. */
+  async #hasForgotten({ delivered, filters }: ConsumerState): Promise<boolean> {
+    return this.#highest > delivered && (await anyAbove(this.#parts.jetstream, filters, delivered, this.#highest));
+  }
+
+  /** The sequences that the state certainly counts as unacknowledged. */
+  #known({ delivered }: ConsumerState): ReadonlySet<number> {
+    const level = this.#level;
+    const known = new Set<number>();
+    const add = ({ level: own, ackSubject, sequence }: Entry): void => {
+      if (own === level && ackSubject !== undefined && sequence <= delivered) known.add(sequence);
+    };
+    for (const entry of this.#parts.state.ledger.entries.values()) add(entry);
+    for (const { entry } of level.deferred) add(entry);
+    return known;
+  }
+
+  async #recover(state: ConsumerState, missing: number): Promise<void> {
+    const { jetstream, topology } = this.#parts;
+    const { name } = this.#level;
+    const queue = topology.queue(name);
+    const bound = queue === undefined ? [] : intervalsOf(topology, queue).flatMap(({ filters }) => filters);
+    const ranges = await recoveryRanges(jetstream, state, antichain([...state.filters, ...bound]));
+    await this.#steps.mayRequeue();
+    const known = this.#known(state);
+    let sent = 0;
+    for (const { above, until } of ranges) {
+      for (let sequence = above + 1; sequence <= until; sequence++) {
+        this.#steps.check();
+        if (known.has(sequence)) continue;
+        jetstream.nakOrphan(name, sequence, state.deliveredSequence);
+        if (++sent % NAK_BATCH === 0) await jetstream.settled(name);
+      }
+    }
+    await jetstream.settled(name);
+    for (let left = missing; left > 0; ) {
+      const messages = await this.#fetch(left, state.delivered);
+      if (messages === undefined) return;
+      left -= messages.filter(({ sequence }) => !known.has(sequence)).length;
+    }
+  }
+
+  /** Undefined if JetStream has no more messages up to that sequence. */
+  async #fetch(count: number, upTo: number): Promise<readonly PulledMessage[] | undefined> {
+    this.#steps.check();
+    const arrived = (message: PulledMessage): void => this.#steps.arrived(message);
+    const fetch = new Fetch((sink) => this.#parts.jetstream.openPull(this.#level.name, sink), arrived);
+    const { messages, reason } = await fetch.request(Math.max(1, Math.min(count, FETCH_MESSAGES)));
+    for (const message of messages) arrived(message);
+    await fetch.close();
+    return reason === undefined && messages.every(({ sequence }) => sequence <= upTo) ? messages : undefined;
+  }
+
+  /** Reported messages that JetStream did not deliver were settled before, and so were those that a transaction has recorded. */
+  async #removeSettled(): Promise<void> {
+    const { jetstream, topology, state } = this.#parts;
+    const level = this.#level;
+    const committed = level.ready.length === 0 ? undefined : await readCommitted(jetstream, topology.root, level.name);
+    this.#steps.check();
+    for (const entry of state.ledger.entries.values()) {
+      const isCommitted = entry.isReady && committed?.has(entry.sequence) === true;
+      if (entry.level !== level || (entry.ackSubject !== undefined && !isCommitted)) continue;
+      state.ledger.withdraw(entry);
+      if (isCommitted || entry.death !== undefined) state.ledger.remove(entry, "ack");
+      else state.ledger.forget(entry);
+    }
+  }
+}
+
+export function sendDeferred({ jetstream }: OwnerParts, level: Level): void {
+  for (const { entry, how } of level.deferred.splice(0))
+    if (entry.ackSubject === undefined) jetstream.ackOrphan(level.name, entry.sequence, 1);
+    else jetstream.settle(entry.ackSubject, how);
+}

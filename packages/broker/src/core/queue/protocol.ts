@@ -1,0 +1,159 @@
+/**
+ * What a gateway and a queue's owner tell each other. Within one process the events are passed as they are; between processes
+ * `link.ts` encodes them.
+ *
+ * A session begins with a `join`, which reports everything that the gateway has of the queue. After any doubt, such as a lost
+ * batch or a new owner, the gateway joins again. So nothing is ever retransmitted.
+ */
+import type { Held, PulledMessage } from "../ports/jetstream.ts";
+import type { Outcome } from "../ports/message.ts";
+
+/** Stands for no limit, since JSON has no infinity. */
+export const UNLIMITED: number = 2 ** 50;
+
+/** Messages, and the bytes of their bodies. */
+export interface Size {
+  readonly messages: number;
+  readonly bytes: number;
+}
+
+export type Message = Pick<
+  PulledMessage,
+  "sequence" | "time" | "subject" | "properties" | "format" | "body" | "routed"
+>;
+
+export interface ConsumerSpec {
+  /** Unique for the queue on its gateway, and above 0. */
+  readonly id: number;
+  readonly priority: number;
+  readonly isExclusive: boolean;
+  readonly selector?: string | undefined;
+  readonly keepsGroups: boolean;
+  /** When it subscribed, in milliseconds since the epoch. A new owner orders the consumers by it. */
+  readonly since: number;
+  /** It was the single active consumer under the previous owner. */
+  readonly wasActive?: boolean;
+}
+
+/** How many deliveries a consumer can take after the first `received` of this session. */
+export interface CreditEvent {
+  readonly type: "credit";
+  readonly consumer: number;
+  /** Rises when the gateway could not take a delivery. It ignores that one and all later ones of the generation. */
+  readonly generation: number;
+  readonly received: number;
+  readonly capacity: number;
+  /** The client would take more: only the gateway limits the capacity. */
+  readonly isPaced: boolean;
+  /** Milliseconds since the epoch. */
+  readonly at: number;
+}
+
+/** A delivery that a client has, or has ended without acknowledging it. */
+export interface DeliveryReport {
+  /** The name of its priority level, or of the queue. */
+  readonly level: string;
+  readonly sequence: number;
+  /** How many deliveries before this one have failed. */
+  readonly failures: number;
+  /** 0 for a get. */
+  readonly consumer: number;
+  readonly group?: string | undefined;
+  /** Amended properties, in base64. */
+  readonly properties?: string | undefined;
+}
+
+export interface SettleEvent extends DeliveryReport {
+  readonly type: "settle";
+  /** `unseen`: no client received it. */
+  readonly outcome: Exclude<Outcome, "complete"> | "unseen";
+}
+
+export interface JoinEvent {
+  readonly type: "join";
+  /** Identifies the gateway across changes of its lease. */
+  readonly origin: string;
+  readonly consumers: readonly ConsumerSpec[];
+  readonly held: readonly DeliveryReport[];
+  /** The latest settlements, which the owner or JetStream may have missed. */
+  readonly acknowledged: readonly number[];
+  readonly settled: readonly SettleEvent[];
+  /** By level: the highest sequence that a client received. */
+  readonly highest: readonly (readonly [level: string, sequence: number])[];
+}
+
+/** A ready message that the owner has in memory: whether a client has seen it, and its amended properties in base64. */
+export type ReadyReport = readonly [sequence: number, isSeen: boolean, properties?: string];
+
+/** The requests to an owner. Each takes effect after the events before it, and may be repeated in a new session. */
+export interface OwnerOperations {
+  /** Answered once the events before it are handled. */
+  ping(request: null): Promise<null>;
+  /** Enforces the length limit, and reads the head of each priority level. */
+  prepare(request: null): Promise<null>;
+  /** Also proves that JetStream has processed the acknowledgements. */
+  count(request: null): Promise<{ readonly messages: number; readonly consumers: number }>;
+  /** Delivers up to `count` ready messages before its answer. For a get, `consumer` is 0, and the answer counts those left. */
+  take(request: { readonly consumer: number; readonly count: number }, id: number): Promise<number>;
+  purge(request: { readonly upTo: number }): Promise<number>;
+  /** Room under a `reject-publish` limit, which no other gateway gets until `release`. See `owner/reservations.ts`. */
+  reserve(load: Size, id: number): Promise<{ readonly room: Size; readonly isAll: boolean }>;
+  /** For a browser: the level's ready messages in that range. All above `position` are ready too. */
+  view(request: {
+    readonly level: string;
+    readonly above: number;
+    readonly upTo: number;
+  }): Promise<{ readonly position: number; readonly first: number; readonly ready: readonly ReadyReport[] }>;
+  /** For the trim. */
+  held(request: { readonly level: string }): Promise<Held>;
+  /** For the detection of stalls: null if nothing is ready, otherwise a number that changes when a message leaves. */
+  progress(request: null): Promise<number | null>;
+}
+
+export type Operation = keyof OwnerOperations;
+
+export type GatewayEvent =
+  | JoinEvent
+  | CreditEvent
+  | SettleEvent
+  | { readonly type: "subscribe"; readonly consumer: ConsumerSpec }
+  | { readonly type: "cancel"; readonly consumer: number; readonly received: number }
+  | { readonly type: "ack"; readonly sequences: number[] }
+  | { readonly type: "request"; readonly id: number; readonly operation: Operation; readonly request: unknown }
+  | { readonly type: "release"; readonly id: number }
+  /** The bytes of the session's deliveries that have arrived. */
+  | { readonly type: "received"; readonly bytes: number };
+
+export interface DeliverEvent {
+  readonly type: "deliver";
+  readonly consumer: number;
+  /** The consumer's generation; for a `take`, minus the id of the request. */
+  readonly generation: number;
+  readonly level: string;
+  readonly isRedelivered: boolean;
+  /** It came back unseen. Only redelivered messages may be out of order, so a gateway that has delivered a later one flags it. */
+  readonly isReturned: boolean;
+  readonly failures: number;
+  readonly group: string | undefined;
+  readonly message: Message;
+}
+
+export type OwnerEvent =
+  | DeliverEvent
+  | { readonly type: "answer"; readonly id: number; readonly value: unknown }
+  | { readonly type: "failure"; readonly id: number; readonly kind: "missing" | "unavailable"; readonly text: string }
+  | { readonly type: "active"; readonly consumer: number; readonly isActive: boolean }
+  /** Another gateway needs the room that this one has reserved. */
+  | { readonly type: "reclaim" };
+
+export function bytesOf({ body, properties }: Pick<Message, "body" | "properties">): number {
+  return body.length + properties.length;
+}
+
+export function toBase64(bytes: Uint8Array | undefined): string | undefined {
+  return bytes && Buffer.from(bytes).toString("base64");
+}
+
+export function fromBase64(text: string | undefined): Uint8Array | undefined {
+  return typeof text === "string" ? Buffer.from(text, "base64") : undefined;
+}

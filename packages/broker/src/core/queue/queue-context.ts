@@ -1,0 +1,59 @@
+/** What the queues need from their replica. */
+import type { Handover, Topology } from "@amqp/topology";
+import type { Log } from "../../logger.ts";
+import type { Tracer } from "../monitoring/tracer.ts";
+import type { JetStream } from "../ports/jetstream.ts";
+import type { PropertyCodec } from "../ports/message.ts";
+import type { Profile } from "../ports/profile.ts";
+import type { Grant, Ownership } from "../replicas/rpc.ts";
+import type { Clock } from "./clock.ts";
+import type { DeadLetters } from "./owner/dead-letters.ts";
+
+export interface QueueContext {
+  readonly jetstream: JetStream;
+  readonly topology: Topology;
+  readonly peers: Peers;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly codec: PropertyCodec;
+  readonly tracer?: Tracer | undefined;
+  readonly deadLetters: Pick<DeadLetters, "send">;
+  readonly profile: Profile;
+}
+
+/** This replica among the others, and the topology leader. */
+export interface Peers {
+  /** Stays the same when {@link self} changes. */
+  readonly origin: string;
+  /** This replica's present id. */
+  readonly self: string;
+  /** By this process's own clock, in this tick. */
+  readonly holdsLease: boolean;
+  /** The other replicas with a lease. */
+  readonly others: readonly string[];
+  /** The current id of the replica that had this id; undefined if it has no lease. */
+  presentId(id: string): string | undefined;
+  /** After all leases lapsed: resolves when each replica has returned, or had the time to. */
+  untilReturned(): Promise<void>;
+  /** The size limit of a frame. */
+  readonly maxPayload: number;
+  /** Without a guarantee of delivery. */
+  send(replica: string, frame: Uint8Array): void;
+  /** Asks who owns the queue. The caller does if nobody did. */
+  own(claim: Ownership): Promise<Grant>;
+  /** Passes an owned queue to another replica. */
+  handOver(claim: Ownership, to: string): Promise<void>;
+  /** Has a replica join the queue's owner. Resolves to false if it has nothing to report; undefined without an answer. */
+  summon(replica: string, queue: string): Promise<boolean | undefined>;
+  /**
+   * To be called before messages are requeued that no live replica holds. A replica whose lease lapsed may hold them, and learns
+   * from the bucket that it has lost them. False if a live replica has not `reported` its deliveries.
+   */
+  disown(reported: (replica: string) => boolean): Promise<boolean>;
+  /** Stores these for the queues' next owners. */
+  bequeath(handovers: readonly Handover[]): Promise<void>;
+  /** Has the leader rebuild the consumer if it is damaged. */
+  repair(queue: string): Promise<void>;
+  /** See `LeaderOperations.skip`. */
+  skip(queue: string, upTo: number): Promise<number>;
+}

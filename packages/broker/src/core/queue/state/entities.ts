@@ -1,0 +1,151 @@
+/** What the state of a queue consists of: messages in priority levels, and the consumers and gateways that hold them. */
+import { Fifo } from "../../../util/fifo.ts";
+import type { DeathReason, Properties } from "../../ports/message.ts";
+import type { ConsumerSpec, Message } from "../protocol.ts";
+import { Backlog } from "./backlog.ts";
+import { ReadyList } from "./ready-list.ts";
+import type { Member } from "./turns.ts";
+
+/** A message that JetStream has delivered to the queue's owner and that is not settled. */
+export class Entry {
+  readonly level: Level;
+  readonly sequence: number;
+  /** Undefined until it has arrived: a gateway may report a delivery of the previous owner first. */
+  ackSubject: string | undefined;
+  /** Undefined before it has arrived, and above the memory budget. */
+  message: Message | undefined;
+  /** The part of the memory budget that {@link message} takes. */
+  cachedBytes: number = 0;
+  bodyBytes: number = 0;
+  /** When it was stored, in milliseconds since the epoch, and its own time to live. */
+  time: number = 0;
+  lifetimeMs: number | undefined;
+  /** A client may have received it, not counting its present holder. */
+  isSeen: boolean = false;
+  /** It was on its way to a gateway, and came back. */
+  isReturned: boolean = false;
+  failures: number = 0;
+  /** Replace the stored ones, after a consumer has amended them. */
+  properties: Properties | undefined;
+  /** Null if it has none; undefined if that has not been looked up. */
+  group: string | null | undefined;
+  /** Whether a binding holds it is not known yet. */
+  isUndecided: boolean = false;
+  /** It was purged or went over the length limit before it arrived. */
+  fate: "purged" | "maxlen" | undefined;
+  /** The gateway whose client has it. */
+  holder: Gateway | undefined;
+  consumer: Consumer | undefined;
+  /** Set while its dead letter is being stored. */
+  death: DeathReason | undefined;
+
+  constructor(level: Level, sequence: number) {
+    this.level = level;
+    this.sequence = sequence;
+  }
+
+  get isReady(): boolean {
+    return this.holder === undefined && this.death === undefined;
+  }
+
+  /** Later messages wait for one that is not. */
+  get isDeliverable(): boolean {
+    return this.message !== undefined && !this.isUndecided;
+  }
+}
+
+/** The messages of one priority, which have a JetStream consumer of their own. Most queues have one level. */
+export class Level {
+  readonly name: string;
+  readonly priority: number;
+  readonly ready: ReadyList<Entry> = new ReadyList();
+  readonly backlog: Backlog = new Backlog();
+  /** Every unsettled message up to {@link position} has an entry. Nothing is delivered or acknowledged otherwise. */
+  isSynced: boolean = false;
+  /** Settled while it was not synced. */
+  deferred: { readonly entry: Entry; readonly how: "ack" | "term" }[] = [];
+  /** The highest sequence that JetStream has delivered. */
+  position: number = 0;
+  /** The stream may have a message above the position, so lower levels wait. */
+  hasMore: boolean = true;
+  /** JetStream's count of the messages behind the latest arrival. */
+  pending: number = 0;
+  /** How many ready messages the running operations need. */
+  asked: number = 0;
+  /** A message up to this sequence may have been delivered under an earlier owner. */
+  flaggedUpTo: number = 0;
+  highestDelivered: number = 0;
+  /** The previous owner handed over all counts. Otherwise those of JetStream stand in, which include the pulls of takeovers. */
+  knowsCounts: boolean = false;
+  /** Messages up to these sequences are removed when they arrive. */
+  overflowUpTo: number = 0;
+  purgeUpTo: number = 0;
+  purged: number = 0;
+  /** Removed without a delivery since the last pull. More are likely to follow. */
+  dropped: number = 0;
+
+  constructor(name: string, priority: number) {
+    this.name = name;
+    this.priority = priority;
+  }
+}
+
+/** A gateway that has joined the owner, which may be the owner's own. */
+export class Gateway {
+  readonly origin: string;
+  readonly isRemote: boolean;
+  readonly consumers: Map<number, Consumer> = new Map();
+  /** Too many bytes are on their way to it. */
+  isCongested: boolean = false;
+  /** How many entries it holds. */
+  held: number = 0;
+
+  constructor(origin: string, isRemote: boolean) {
+    this.origin = origin;
+    this.isRemote = isRemote;
+  }
+}
+
+export class Consumer implements Member {
+  readonly gateway: Gateway;
+  readonly spec: ConsumerSpec;
+  readonly priority: number;
+  readonly selects: ((entry: Entry) => boolean) | undefined;
+  generation: number = 0;
+  /** The deliveries of this session, and how many it allows in all. */
+  sent: number = 0;
+  allowed: number = 0;
+  isPaced: boolean = false;
+  /** The latest deliveries, which its gateway has not confirmed. */
+  readonly inFlight: Fifo<Entry> = new Fifo();
+  unsettled: number = 0;
+  /** False while it waits to become the single active consumer, or to be replaced, and after its end. */
+  isEligible: boolean = true;
+  isCancelled: boolean = false;
+
+  constructor(gateway: Gateway, spec: ConsumerSpec, selects: ((entry: Entry) => boolean) | undefined) {
+    this.gateway = gateway;
+    this.spec = spec;
+    this.priority = spec.priority;
+    this.selects = selects;
+  }
+
+  get wanted(): number {
+    return this.isEligible ? Math.max(this.allowed - this.sent, this.isPaced ? 1 : 0) : 0;
+  }
+
+  get hasRoom(): boolean {
+    return this.allowed > this.sent && !this.gateway.isCongested;
+  }
+
+  sentOne(entry: Entry): void {
+    this.sent++;
+    if (this.gateway.isRemote) this.inFlight.push(entry);
+  }
+
+  /** Its gateway is about to report the present credit. */
+  refused(): void {
+    this.allowed = this.sent;
+    this.isPaced = false;
+  }
+}

@@ -1,0 +1,73 @@
+/** The ready messages of a priority level, in the order of the stream. */
+
+interface Listed {
+  readonly sequence: number;
+  readonly bodyBytes: number;
+}
+
+/** Beyond this distance from the head, an insertion sorts the list instead of moving the entries before it. */
+const MAX_MOVED_ENTRIES = 256;
+const MIN_COMPACTED_ENTRIES = 1_024;
+
+/** Entries by ascending sequence. New ones are appended, and requeued ones return near the head. */
+export class ReadyList<Entry extends Listed> {
+  bytes: number = 0;
+  #entries: (Entry | undefined)[] = [];
+  #head = 0;
+  #isSorted: boolean = true;
+
+  get length(): number {
+    return this.#entries.length - this.#head;
+  }
+
+  at(index: number): Entry | undefined {
+    if (!this.#isSorted) this.#sort();
+    return this.#entries[this.#head + index];
+  }
+
+  add(entry: Entry): void {
+    this.bytes += entry.bodyBytes;
+    const entries = this.#entries;
+    const isLast = this.length === 0 || (entries[entries.length - 1] as Entry).sequence < entry.sequence;
+    const bound = entries[Math.min(entries.length - 1, this.#head + MAX_MOVED_ENTRIES)] as Entry;
+    if (isLast || !this.#isSorted || this.#head === 0 || bound.sequence < entry.sequence) {
+      this.#isSorted &&= isLast;
+      entries.push(entry);
+      return;
+    }
+    let at = --this.#head;
+    for (; (entries[at + 1] as Entry).sequence < entry.sequence; at++) entries[at] = entries[at + 1];
+    entries[at] = entry;
+  }
+
+  removeAt(index: number): void {
+    this.bytes -= (this.at(index) as Entry).bodyBytes;
+    const entries = this.#entries;
+    for (let at = this.#head + index; at > this.#head; at--) entries[at] = entries[at - 1];
+    entries[this.#head++] = undefined;
+    if (this.#head === entries.length) entries.length = 0;
+    else if (this.#head > MIN_COMPACTED_ENTRIES && this.#head * 2 > entries.length) entries.splice(0, this.#head);
+    else return;
+    this.#head = 0;
+  }
+
+  remove(entry: Entry): void {
+    this.removeAt(this.countUpTo(entry.sequence) - 1);
+  }
+
+  countUpTo(sequence: number): number {
+    let [low, high] = [0, this.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if ((this.at(middle) as Entry).sequence <= sequence) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  #sort(): void {
+    this.#entries = (this.#entries.slice(this.#head) as Entry[]).sort((a, b) => a.sequence - b.sequence);
+    this.#head = 0;
+    this.#isSorted = true;
+  }
+}

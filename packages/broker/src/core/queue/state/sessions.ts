@@ -1,0 +1,161 @@
+/** The transitions that gateways cause: they join, grant credit, cancel consumers, settle deliveries, and die. */
+import type { QueuePolicy } from "@amqp/topology";
+import {
+  type ConsumerSpec,
+  type CreditEvent,
+  type DeliveryReport,
+  fromBase64,
+  type JoinEvent,
+  type SettleEvent,
+} from "../protocol.ts";
+import type { Consumers } from "./consumers.ts";
+import { Consumer, Entry, type Gateway, type Level } from "./entities.ts";
+import type { Ledger, StorageEffects } from "./ledger.ts";
+import type { RecentAcks } from "./recent-acks.ts";
+
+export interface SessionParts {
+  readonly ledger: Ledger;
+  readonly consumers: Consumers;
+  readonly acks: RecentAcks;
+  readonly effects: StorageEffects;
+  policy(): QueuePolicy | undefined;
+  level(name: string): Level | undefined;
+  compile(selector: string): (entry: Entry) => boolean;
+}
+
+export class Sessions {
+  readonly #parts: SessionParts;
+
+  constructor(parts: SessionParts) {
+    this.#parts = parts;
+  }
+
+  /** The gateway's report replaces what was known of it. */
+  join(gateway: Gateway, { consumers, held, acknowledged, settled, highest }: JoinEvent): void {
+    const { ledger, acks } = this.#parts;
+    for (const consumer of [...gateway.consumers.values()]) this.#parts.consumers.remove(consumer);
+    for (const spec of consumers) this.subscribe(gateway, spec);
+    const seenUpTo = new Map(highest);
+    for (const [name, sequence] of highest) {
+      const level = this.#parts.level(name);
+      if (level !== undefined) level.highestDelivered = Math.max(level.highestDelivered, sequence);
+    }
+    for (const sequence of acknowledged) {
+      const entry = ledger.entries.get(sequence);
+      if (entry === undefined && !acks.has(sequence)) acks.add(sequence, acknowledged.length);
+      else if (entry !== undefined && (entry.isReady || entry.holder === gateway)) this.#complete(entry);
+    }
+    for (const event of settled) {
+      // A ready entry may have failed again since, elsewhere.
+      const isNew = !ledger.entries.has(event.sequence);
+      if (isNew || event.outcome === "discard") this.#adopt(gateway, event);
+      this.settle(gateway, event);
+    }
+    const kept = new Set(held.map((report) => this.#adopt(gateway, report)));
+    for (const entry of this.#heldBy(gateway)) {
+      if (kept.has(entry)) continue;
+      // It was lost on its way, or its client's settlement is void.
+      entry.isSeen ||= entry.sequence <= (seenUpTo.get(entry.level.name) ?? 0);
+      ledger.restore(entry);
+    }
+  }
+
+  subscribe(gateway: Gateway, spec: ConsumerSpec): void {
+    const selects = spec.selector === undefined ? undefined : this.#parts.compile(spec.selector);
+    this.#parts.consumers.add(new Consumer(gateway, spec, selects));
+  }
+
+  credit(gateway: Gateway, { consumer: id, generation, received, capacity, isPaced }: CreditEvent): void {
+    const consumer = gateway.consumers.get(id);
+    if (consumer === undefined) return;
+    this.#confirm(consumer, received, generation !== consumer.generation);
+    consumer.generation = generation;
+    consumer.allowed = received + capacity;
+    consumer.isPaced = isPaced;
+    if (consumer.wanted > 0) this.#parts.consumers.turns.wake(consumer);
+  }
+
+  /** The deliveries that the consumer received stay with its gateway. */
+  cancel(gateway: Gateway, id: number, received: number): void {
+    const consumer = gateway.consumers.get(id);
+    if (consumer === undefined) return;
+    this.#confirm(consumer, received, true);
+    this.#parts.consumers.remove(consumer);
+  }
+
+  acknowledge(gateway: Gateway, sequence: number): void {
+    const entry = this.#parts.ledger.entries.get(sequence);
+    if (entry?.holder === gateway) this.#complete(entry);
+  }
+
+  settle(gateway: Gateway, { sequence, outcome, failures, properties }: SettleEvent): void {
+    const { ledger, effects } = this.#parts;
+    const entry = ledger.entries.get(sequence);
+    if (entry?.holder !== gateway) return;
+    const { deliveryLimit = Number.POSITIVE_INFINITY, deadLetter } = this.#parts.policy() ?? {};
+    entry.properties = fromBase64(properties) ?? entry.properties;
+    if (outcome === "discard" || (outcome === "requeue" && failures >= deliveryLimit)) {
+      ledger.withdraw(entry);
+      if (deadLetter === undefined) ledger.remove(entry, "term");
+      else ledger.kill(entry, outcome === "discard" ? "rejected" : "delivery_limit");
+      return;
+    }
+    if (outcome === "requeue") entry.failures = Math.max(entry.failures, failures + 1);
+    ledger.restore(entry);
+    if (outcome === "unseen") return;
+    entry.isSeen = true;
+    // HIP §3. The copy that JetStream then delivers only renews the entry.
+    if (entry.level.isSynced) effects.settle(entry, "nak");
+  }
+
+  /** The gateway is dead: each of its deliveries counts as failed. */
+  evict(gateway: Gateway): void {
+    for (const consumer of [...gateway.consumers.values()]) this.#parts.consumers.remove(consumer);
+    for (const entry of this.#heldBy(gateway)) {
+      entry.failures++;
+      entry.isSeen = true;
+      this.#parts.ledger.restore(entry);
+    }
+  }
+
+  #heldBy(gateway: Gateway): Entry[] {
+    return gateway.held === 0
+      ? []
+      : [...this.#parts.ledger.entries.values()].filter(({ holder }) => holder === gateway);
+  }
+
+  #complete(entry: Entry): void {
+    this.#parts.ledger.withdraw(entry);
+    this.#parts.ledger.remove(entry, "ack");
+  }
+
+  /** Records a reported delivery as the gateway's, unless the message was settled or went to another one. */
+  #adopt(gateway: Gateway, report: DeliveryReport): Entry | undefined {
+    const { ledger, acks } = this.#parts;
+    let entry = ledger.entries.get(report.sequence);
+    if (entry === undefined) {
+      const level = this.#parts.level(report.level);
+      if (level === undefined || acks.has(report.sequence)) return undefined;
+      if (level.isSynced && report.sequence <= level.position) return undefined;
+      entry = new Entry(level, report.sequence);
+      ledger.add(entry);
+    }
+    if (!entry.isReady && entry.holder !== gateway) return undefined;
+    ledger.withdraw(entry);
+    entry.failures = Math.max(entry.failures, report.failures);
+    entry.properties ??= fromBase64(report.properties);
+    entry.group ??= report.group;
+    ledger.hold(entry, gateway, gateway.consumers.get(report.consumer));
+    return entry;
+  }
+
+  /** The gateway has the first `received` deliveries. If the others `areVoid`, they return as if they had not been sent. */
+  #confirm(consumer: Consumer, received: number, areVoid: boolean): void {
+    const { inFlight } = consumer;
+    while (inFlight.length > Math.max(0, consumer.sent - received)) inFlight.shift();
+    if (!areVoid) return;
+    consumer.sent = received;
+    for (let entry = inFlight.shift(); entry !== undefined; entry = inFlight.shift())
+      if (entry.consumer === consumer) this.#parts.ledger.restore(entry);
+  }
+}
