@@ -1,0 +1,61 @@
+// The model of JetStream and a real nats-server get the same random steps, and must give the same answers.
+import { expect, it } from "vitest";
+import { randomOf } from "../../../../../../e2e/random/torture/random.ts";
+import type { ConsumerState, PulledMessage } from "../../../../src/core/ports/jetstream.ts";
+import { Fetch } from "../../../../src/core/storage/fetch.ts";
+import { setStage } from "../stage.ts";
+import { VirtualTime } from "./clock.ts";
+import { ModelConsumer, ModelStream } from "./jetstream.ts";
+
+const stage = setStage("model");
+
+it.for([1, 2, 3])("pulls, acks, naks and purges agree with nats-server: seed %i", async (seed) => {
+  const { site, name, subject } = stage;
+  const random = randomOf(seed, "model");
+  const stream = new ModelStream(new VirtualTime());
+  const model = new ModelConsumer(stream, name, subject);
+  stream.consumers.set(name, model);
+  // A purge has to remove something.
+  await site.publish("amqp.unwanted.k", 100);
+  const base = await site.bus.lastSequence();
+  const fetch = new Fetch(
+    (sink) => site.bus.openPull(name, sink),
+    () => expect.fail("a message came unasked"),
+  );
+  const facts = (offset: number) => (message: PulledMessage) => [
+    message.sequence - offset,
+    message.deliverySequence,
+    message.attempts,
+  ];
+  const counts = ({ pending, ackPending, deliveredSequence }: Partial<ConsumerState> = {}) => [
+    pending,
+    ackPending,
+    deliveredSequence,
+  ];
+  const other = await site.connect();
+  for (let step = 0, purged = base - 99; step < 100; step++) {
+    const action = random.pick(["publish", "publish", "pull", "pull", "ack", "nak", "nak", "nak", "purge"]);
+    // Also messages that are settled, or not delivered yet.
+    const sequence = random.integer(1, stream.messages.length + 1);
+    if (action === "publish") {
+      await site.publish(subject, 1);
+      stream.store(subject, new Uint8Array(0));
+    } else if (action === "pull") {
+      const [count, expected] = [random.integer(1, 3), [] as PulledMessage[]];
+      model.request({ left: count, send: (message) => expected.push(message), ended() {} }, false);
+      expect((await fetch.request(count)).messages.map(facts(base)), `step ${step}`).toEqual(expected.map(facts(0)));
+    } else if (action === "purge") {
+      await site.bus.trim(purged++, () => undefined);
+      stream.purge();
+    } else if (sequence <= stream.messages.length && !model.redeliveries.includes(sequence)) {
+      // A plain nak: the adapter's delayed one would bring a purged nak back after a second.
+      const ackSubject = `$JS.ACK.AMQP.${name}.1.${base + sequence}.${model.state.deliveredSequence}.0.0`;
+      await other.request(ackSubject, action === "ack" ? "+ACK" : "-NAK", { timeout: 200 }).catch(() => undefined);
+      model.settle(sequence, action);
+    }
+    await site.bus.settled(name);
+    await expect.poll(async () => counts(await site.bus.consumerState(name))).toEqual(counts(model.state));
+  }
+  await fetch.close();
+  await other.close();
+});

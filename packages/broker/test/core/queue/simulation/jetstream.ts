@@ -1,0 +1,133 @@
+// A model of a stream and its pull consumers. `assumptions.test.ts` checks its rules against a real nats-server.
+import type { ConsumerState, PulledMessage, PullSink } from "../../../../src/core/ports/jetstream.ts";
+import type { VirtualTime } from "./clock.ts";
+
+const PULL_EXPIRY_MS = 2_500;
+
+interface Request {
+  left: number;
+  send(message: PulledMessage): void;
+  ended: PullSink["ended"];
+}
+
+/** What a kill of the server can undo. */
+interface Position {
+  delivered: number;
+  deliveredSequence: number;
+  /** Sequence → deliveries. */
+  pending: Map<number, number>;
+}
+
+export class ModelConsumer {
+  position: Position = { delivered: 0, deliveredSequence: 0, pending: new Map() };
+  flushed: Position = structuredClone(this.position);
+  redeliveries: number[] = [];
+  requests: Request[] = [];
+  readonly name: string;
+  readonly subject: string;
+  readonly #stream: ModelStream;
+
+  constructor(stream: ModelStream, name: string, subject: string) {
+    this.#stream = stream;
+    this.name = name;
+    this.subject = subject;
+  }
+
+  get state(): ConsumerState {
+    const { delivered, deliveredSequence, pending } = this.position;
+    return {
+      queue: this.name,
+      filters: [this.subject],
+      revision: 1,
+      queueId: 1,
+      pending: this.#stream.above(this.subject, delivered).length,
+      ackPending: pending.size,
+      ackFloor: Math.min(delivered + 1, ...pending.keys()) - 1,
+      delivered,
+      deliveredSequence,
+    };
+  }
+
+  /** Returns the function that withdraws the request. */
+  request(request: Request, wait: boolean): () => void {
+    const withdraw = (why?: "empty" | "expired") => {
+      if (!this.requests.includes(request)) return;
+      this.requests = this.requests.filter((each) => each !== request);
+      if (why !== undefined) request.ended(request.left, why);
+    };
+    this.requests.push(request);
+    this.serve();
+    if (!wait) withdraw("empty");
+    else if (request.left > 0) this.#stream.time.after(PULL_EXPIRY_MS, () => withdraw("expired"));
+    return withdraw;
+  }
+
+  /** Settlements of messages that are not pending are ignored. */
+  settle(sequence: number, how: string): void {
+    if (!this.position.pending.has(sequence) || how === "progress") return;
+    if (how !== "nak") this.position.pending.delete(sequence);
+    this.redeliveries = this.redeliveries.filter((each) => each !== sequence);
+    if (how === "nak") this.redeliveries.push(sequence);
+    this.serve();
+  }
+
+  /** Requeued messages come first, and the requests take turns. */
+  serve(): void {
+    const { position } = this;
+    for (let request = this.requests[0]; request !== undefined; request = this.requests[0]) {
+      const sequence = this.redeliveries.shift() ?? this.#stream.above(this.subject, position.delivered)[0]?.sequence;
+      if (sequence === undefined) return;
+      const attempts = (position.pending.get(sequence) ?? 0) + 1;
+      position.pending.set(sequence, attempts);
+      position.delivered = Math.max(position.delivered, sequence);
+      const pending = this.#stream.above(this.subject, position.delivered).length;
+      const known = { attempts, pending, deliverySequence: ++position.deliveredSequence };
+      request.send({ ...this.#stream.at(sequence), ...known, ackSubject: `${this.name} ${sequence}` });
+      this.requests.shift();
+      if (--request.left > 0) this.requests.push(request);
+    }
+  }
+}
+
+export class ModelStream {
+  readonly time: VirtualTime;
+  readonly consumers: Map<string, ModelConsumer> = new Map();
+  readonly messages: ReturnType<ModelStream["at"]>[] = [];
+
+  constructor(time: VirtualTime) {
+    this.time = time;
+  }
+
+  at(sequence: number): Omit<PulledMessage, "attempts" | "deliverySequence" | "ackSubject"> {
+    return this.messages[sequence - 1] as PulledMessage;
+  }
+
+  above(subject: string, sequence: number) {
+    return this.messages.slice(sequence).filter((message) => message.subject === subject);
+  }
+
+  store(subject: string, body: Uint8Array): number {
+    const content = { subject, properties: new Uint8Array(2), format: "amqp-0-9-1", body, routed: undefined } as const;
+    const sequence = this.messages.push({ ...content, sequence: this.messages.length + 1, time: this.time.epoch });
+    for (const consumer of this.consumers.values()) consumer.serve();
+    return sequence;
+  }
+
+  /** Every purge makes the consumers forget their naks. */
+  purge(): void {
+    for (const consumer of this.consumers.values()) consumer.redeliveries = [];
+  }
+
+  flush(): void {
+    for (const consumer of this.consumers.values()) consumer.flushed = structuredClone(consumer.position);
+  }
+
+  /** Requests and naks are lost; after a kill, so is everything since the last flush. */
+  interrupt(isKilled: boolean): void {
+    this.purge();
+    for (const consumer of this.consumers.values()) {
+      consumer.requests = [];
+      if (isKilled) consumer.position = structuredClone(consumer.flushed);
+    }
+  }
+}
