@@ -84,6 +84,13 @@ it.skipIf(missingHaproxy())("loses no message while two gateways are replaced un
     expect(await gateways[number]?.exited).toEqual({ code: 0, signal: null });
     await more();
   }
+  // Beside a release without queue owners, the first new gateway has kept its connections waiting.
+  const hasWaited = successors[0]?.lines.some(({ msg }) => msg.startsWith("the last gateway of an earlier release"));
+  expect(hasWaited).toBe(process.env.AMQP_UPGRADE_FROM !== undefined);
+  if (hasWaited)
+    await expect(start(places[0] as (typeof places)[number], process.env.AMQP_UPGRADE_FROM)).rejects.toThrow(
+      /a later release/,
+    );
   isOver = true;
   await Promise.all(publishers);
   await expect.poll(() => [...confirmed].filter((text) => !received.has(text)).slice(0, 5)).toEqual([]);

@@ -48,14 +48,29 @@ describe("a selector", () => {
     expect(texts).toEqual(["bob 150", "bob 151", "bob 153"]);
   });
 
-  it("is refused on a queue's consumer, with the remedy, unless it is blank", async () => {
-    const [queue, connection] = [await queueWith("alice", "bob"), await connect10()];
-    await expect(openReceiver(connection, consumerOf(queue, "queue", "who = 'bob'"))).rejects.toMatchObject({
-      condition: "amqp:not-implemented",
-      description: expect.stringContaining("subscribe to a topic"),
+  it("on a queue's consumer leaves other messages in the queue, unflagged", async () => {
+    const [queue, connection] = [await queueWith("alice", "bob", "carol", "bob"), await connect10()];
+    const bob = await openReceiver(connection, consumerOf(queue, "queue", "who = 'bob'"));
+    await expect.poll(() => bob.texts).toEqual(["bob 1", "bob 3"]);
+    const { texts, messages } = await openReceiver(connection, consumerOf(queue, "queue", " "));
+    await expect.poll(() => texts).toEqual(["alice 0", "carol 2"]);
+    expect(messages.map(({ first_acquirer }) => first_acquirer)).toEqual([true, true]);
+  });
+
+  it("on a queue's consumer looks past 999 messages, and a drain answers that there is none beyond", async () => {
+    const queue = await queueWith(...Array.from({ length: 1_000 }, () => "alice"), "bob");
+    const bob = await openReceiver(await connect10(), {
+      ...consumerOf(queue, "queue", "who = 'bob'"),
+      credit_window: 0,
     });
-    const { texts } = await openReceiver(connection, consumerOf(queue, "queue", " "));
-    await expect.poll(() => texts).toEqual(["alice 0", "bob 1"]);
+    bob.receiver.add_credit(1);
+    bob.receiver.drain_credit();
+    await once(bob.receiver, "receiver_drained");
+    expect(bob.texts).toEqual([]);
+    bob.receiver.drain = false;
+    bob.receiver.add_credit(1);
+    await (await openChannel()).get(queue, { noAck: true });
+    await expect.poll(() => bob.texts).toEqual(["bob 1000"]);
   });
 
   it.each([

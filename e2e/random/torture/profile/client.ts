@@ -109,6 +109,31 @@ export class Client {
     }
   }
 
+  /** Publishes on several connections at once, so that the order of the messages is unknown. */
+  async rush(next: () => Publish): Promise<void> {
+    this.ledger.isOrdered = false;
+    const sessions: Session[] = [];
+    for (let count = 0; count < 4; count++) await this.attempt(async (session) => sessions.push(session));
+    const burst = ({ channel }: Session) =>
+      Promise.all(Array.from({ length: 8 }, () => this.#publish(channel, next())));
+    await Promise.all(sessions.map((session) => burst(session).catch((error) => this.errors.push(String(error)))));
+  }
+
+  /** Takes the first messages on random gateways, and requeues them in a random order. */
+  async shuffle(queue: string): Promise<void> {
+    const held: (() => Promise<unknown>)[] = [];
+    for (let count = this.#random.integer(2, 6); count > 0; count--)
+      await this.attempt(async ({ channel }) => {
+        const message = await channel.get(this.fullName(queue));
+        if (message === false) return;
+        held.splice(this.#random.integer(0, held.length), 0, async () => {
+          channel.nack(message);
+          await channel.checkQueue(this.fullName(queue));
+        });
+      });
+    for (const requeue of held) await requeue().catch((error) => this.errors.push(String(error)));
+  }
+
   acknowledge(channel: Channel, queue: string, message: Received, outputs?: readonly Message[]): void {
     const { content, fields } = message;
     this.ledger.deliveries.push({

@@ -49,6 +49,8 @@ export class Ledger {
   readonly findings: string[] = [];
   /** Of the main queue. */
   limit: Limit | undefined;
+  /** False if the messages were published on several connections at once. */
+  isOrdered: boolean = true;
 
   publishing(expected: Omit<Message, "id" | "outcome">): Message {
     const message: Message = { ...expected, id: this.messages.length, outcome: "unknown" };
@@ -75,7 +77,8 @@ export class Ledger {
       ...this.#overflow(),
       ...this.#offsets(),
       ...this.#early(disturbance),
-      ...(disturbance === "none" ? [...this.#order(), ...this.#exactOverflow()] : []),
+      ...(disturbance === "none" && this.isOrdered ? [...this.#order(), ...this.#exactOverflow()] : []),
+      ...(disturbance === "none" && !this.isOrdered ? this.#exactCount() : []),
     ];
   }
 
@@ -138,7 +141,9 @@ export class Ledger {
   *#overflow(): Iterable<string> {
     if (this.limit === undefined) return;
     const { messages: limit, overflow } = this.limit;
-    if (overflow !== "drop-head" && this.#confirmed.length > limit) yield "more was confirmed than the limit allows";
+    // Reservations end with their owner, so publishers that race a fault can exceed the limit.
+    const isExact = overflow !== "drop-head" && this.isOrdered;
+    if (isExact && this.#confirmed.length > limit) yield "more was confirmed than the limit allows";
     for (const { id, outcome } of this.messages.filter((each) => this.#isConsumed(each.id, DEAD))) {
       // An unconfirmed message can be stored behind later ones.
       const newer = this.messages.filter((each) => each.id > id || (each.id < id && each.outcome !== "confirmed"));
@@ -146,6 +151,11 @@ export class Ledger {
         overflow === "drop-head" ? newer.length >= limit : overflow === "reject-publish-dlx" && outcome !== "confirmed";
       if (!isDue) yield `${id} was dead-lettered without cause`;
     }
+  }
+
+  *#exactCount(): Iterable<string> {
+    const { length } = this.#confirmed;
+    if (length !== this.limit?.messages) yield `${length} were confirmed under a limit of ${this.limit?.messages}`;
   }
 
   *#exactOverflow(): Iterable<string> {

@@ -35,6 +35,19 @@ function lengthLimit(overflow: Limit["overflow"]): Scenario {
   };
 }
 
+const contestedLimit: Scenario = async (client, random) => {
+  await declareLimited(client, drawLimit(client, random, "reject-publish"));
+  await client.rush(() => ({ queues: [MAIN, OTHER] }));
+};
+
+const requeues: Scenario = async (client) => {
+  await client.declareExchange("fanout");
+  await client.declareQueue(MAIN);
+  await client.bind(MAIN);
+  await client.fill(() => ({ queues: [MAIN] }));
+  await client.shuffle(MAIN);
+};
+
 /** A policy precedes its queue, and is then kept, changed or deleted. */
 const policies: Scenario = async (client, random) => {
   const route = random.pick(["policies", "operator-policies"]);
@@ -145,6 +158,8 @@ const stream: Scenario = async (client) => {
 
 export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   ...Object.fromEntries(OVERFLOWS.map((overflow) => [overflow, lengthLimit(overflow)])),
+  "contested-limit": contestedLimit,
+  requeues,
   policies,
   priorities,
   headers,

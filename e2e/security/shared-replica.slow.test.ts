@@ -1,0 +1,58 @@
+// The NATS logins of a gateway share its replica: their clients see one queue, and NATS still decides what each may do.
+import { openBucket, Topology } from "@amqp/topology";
+import { connect } from "@nats-io/transport-node";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { type Gateway, startGateway } from "../harness/gateway.ts";
+import { releaseAll } from "../harness/owned.ts";
+import { until } from "../harness/patience.ts";
+import { app, consumer, DocumentedBus } from "./documented-bus.ts";
+import { channelOf, closing, drain, login, publish } from "./logins.ts";
+
+const twin = { user: "twin", password: "p" };
+let bus: DocumentedBus;
+let gateway: Gateway;
+const withTwin = (text: string) => text.replace("users: [", () => "users: [ { user: twin, password: p }");
+const open = async (user: typeof app) => await channelOf(await login(gateway.port, user));
+
+beforeAll(async () => {
+  bus = await DocumentedBus.start();
+  bus.edit(withTwin);
+  gateway = await startGateway({ env: { ...bus.env, AMQP_PROFILE: "rabbitmq" } });
+});
+afterAll(releaseAll);
+
+it("keeps the order of messages that two logins requeue, with one lease", async () => {
+  const [a, b] = [await open(app), await open(twin)];
+  await a.assertQueue("order");
+  for (let round = 0; round < 20; round++) {
+    for (const text of "01") await publish(a, "", "order", text);
+    const held = [await until(() => a.get("order")), await until(() => b.get("order"))] as const;
+    b.nack(held[1]);
+    await b.checkQueue("order");
+    a.nack(held[0]);
+    expect(await drain(a, "order")).toEqual(["0", "1"]);
+  }
+  const nats = await connect({ servers: bus.env.NATS_URL, user: twin.user, pass: twin.password });
+  const topology = await Topology.open(await openBucket(nats, { provision: false }), { root: "amqp", lost() {} });
+  expect(topology.replicas().size).toBe(1);
+  await topology.close();
+  await nats.close();
+});
+
+it("confirms exactly a length limit's worth of two logins' publishes", async () => {
+  const channels = [await open(app), await open(twin)] as const;
+  await channels[0].assertQueue("limited", { maxLength: 10, overflow: "reject-publish" });
+  const publishes = channels.flatMap((channel) =>
+    Array.from({ length: 20 }, () => new Promise((done) => channel.sendToQueue("limited", Buffer.from("m"), {}, done))),
+  );
+  expect((await Promise.all(publishes)).filter((error) => error === null)).toHaveLength(10);
+});
+
+it("disconnects a subscriber whose login may no longer read the queue", async () => {
+  await (await open(app)).assertQueue("invoices");
+  const connection = await login(gateway.port, consumer);
+  await (await channelOf(connection)).consume("invoices", () => undefined);
+  const closed = closing(connection);
+  bus.edit((text) => withTwin(text).replaceAll("MSG.NEXT.AMQP.invoices", "MSG.NEXT.AMQP.another"));
+  expect(await closed).toMatchObject({ code: 320, message: expect.stringContaining("does not permit") });
+});
