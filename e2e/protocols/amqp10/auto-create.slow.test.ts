@@ -8,6 +8,7 @@ import { connectTo, openReceiver, openSender, send } from "./rhea.ts";
 
 const USERS = [
   { name: "app", password: "secret", permissions: { "/": { configure: "^own-queue$", write: ".*", read: ".*" } } },
+  { name: "owner", password: "secret", permissions: { "/": { configure: ".*", write: "^none$", read: "^none$" } } },
 ];
 
 describe.each(["hip", "rabbitmq"])("with the profile %s", (profile) => {
@@ -55,6 +56,31 @@ describe.each(["hip", "rabbitmq"])("with the profile %s", (profile) => {
     const anonymous = await openSender(connection, ANONYMOUS_PRODUCER);
     expect(await send(anonymous, textMessage("foreign", "queue", "x"))).toBe("rejected");
     await expect((await administer()).checkQueue("foreign")).rejects.toThrow("404");
+  });
+
+  // In the other profile NATS enforces the rights, so the gateway learns of a refusal only when the node is used.
+  if (profile === "rabbitmq")
+    it("a login creates only what it may use", async () => {
+      const connection = await as("owner");
+      const anonymous = await openSender(connection, ANONYMOUS_PRODUCER);
+      const denied = { condition: "amqp:unauthorized-access" };
+      for (const type of ["queue", "topic"] as const) {
+        const target = { address: "refused", capabilities: [type] };
+        await expect(openSender(connection, { target })).rejects.toMatchObject(denied);
+        await expect(openReceiver(connection, consumerOf("refused", type))).rejects.toMatchObject(denied);
+        expect(await send(anonymous, textMessage("refused", type, "x"))).toBe("rejected");
+      }
+      await expect((await administer()).checkQueue("refused")).rejects.toThrow("404");
+      await expect((await administer()).checkExchange("refused")).rejects.toThrow("404");
+    });
+
+  it("a consumer whose selector is refused creates nothing", async () => {
+    for (const type of ["queue", "topic"] as const)
+      await expect(openReceiver(await as("admin"), consumerOf("refused", type, "a = "))).rejects.toMatchObject({
+        description: expect.stringContaining("selector"),
+      });
+    await expect((await administer()).checkQueue("refused")).rejects.toThrow("404");
+    await expect((await administer()).checkExchange("refused")).rejects.toThrow("404");
   });
 
   it("a temporary queue does not come back, and a path creates nothing", async () => {

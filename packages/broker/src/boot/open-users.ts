@@ -139,7 +139,14 @@ function overCallout(
       invalid,
     });
     if (namespace === undefined) login.virtualHost.declared = root.declared;
-    return { ...login, close: () => login.close().finally(() => close()) };
+    const closeAll = async (): Promise<void> => {
+      try {
+        await login.close();
+      } finally {
+        await close();
+      }
+    };
+    return { ...login, close: closeAll };
   };
 
   const open: OpenPermitted = async (user, permission) => {

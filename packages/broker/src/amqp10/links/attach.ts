@@ -32,7 +32,7 @@ const OUTCOMES = ["amqp:accepted:list", "amqp:rejected:list", "amqp:released:lis
 /** The capability by which RabbitMQ's clients ask for direct reply-to. */
 const VOLATILE_QUEUE = "rabbitmq:volatile-queue";
 
-/** A queue's consumers share one position in the stream, so none of them can skip a message and leave it for the others. */
+/** Replies are not stored, so a skipped one would be lost. */
 const SELECTOR_ON_REPLIES = errorOf(
   ErrorCondition.NOT_IMPLEMENTED,
   "a volatile queue cannot have a message selector; use a temporary queue",
@@ -68,6 +68,10 @@ async function attachPublisher(link: Receiver, connection: LinkConnection): Prom
     const address = parseAddress(named);
     if (!isAddress(address)) return address;
     if (address.type === "management") return attachRequests(link, connection);
+    if (address.type === "name") {
+      const refusal = await createIfMissing(address.name, target.capabilities, connection, "write");
+      if (refusal !== undefined) return refusal;
+    }
     const found = await find(address, connection, target.capabilities);
     const denied = checkTarget(isRefusal(found) ? address : found, connection);
     if (denied !== undefined) return denied;
@@ -112,7 +116,12 @@ async function attachConsumer(link: Sender, connection: LinkConnection): Promise
   // A binding key may have wildcards, which a routing key has not.
   const [key, sought] =
     address.type === "exchange" ? [address.key, { ...address, key: undefined }] : [undefined, address];
-  const node = connection.quota.forConsumer() ?? (await find(sought, connection, source.capabilities));
+  const overQuota = connection.quota.forConsumer();
+  if (address.type === "name" && overQuota === undefined) {
+    const refused = await createIfMissing(address.name, source.capabilities, connection, "read");
+    if (refused !== undefined) return refused;
+  }
+  const node = overQuota ?? (await find(sought, connection, source.capabilities));
   if (isRefusal(node)) {
     // As in RabbitMQ, a missing right is reported before a missing queue.
     return (
@@ -266,10 +275,6 @@ async function find(
   capabilities: readonly string[] = [],
 ): Promise<Node | Refusal> {
   const isTopic = capabilities.includes("topic");
-  if (connection.autoCreate && address.type === "name") {
-    const refusal = await createIfMissing(address.name, capabilities, connection);
-    if (refusal !== undefined) return refusal;
-  }
   const node = findCached(address, connection, isTopic);
   if (!isRefusal(node)) return node;
   await connection.virtualHost.sync();

@@ -8,12 +8,14 @@ const GENERATED_NAME = /^(amq|client)[.-](gen|topic)-/;
 
 /**
  * @param capabilities of the terminus. Without `queue` or `topic`, a node of either kind will do, and a queue is created.
+ * @param right what the client wants to do with the node, which is not created for a client that would then be refused
  * @returns a refusal if the node is missing and cannot be created
  */
 export async function createIfMissing(
   name: string,
   capabilities: readonly string[] = [],
   { autoCreate, virtualHost, client, quota }: LinkConnection,
+  right: "read" | "write",
 ): Promise<Refusal | undefined> {
   if (!autoCreate || GENERATED_NAME.test(name) || capabilities.some((each) => each.startsWith("temporary-"))) return;
   const isTopic = capabilities.includes("topic");
@@ -26,6 +28,13 @@ export async function createIfMissing(
   if (exists()) return;
   await virtualHost.sync();
   if (exists()) return;
+  const { rights } = virtualHost;
+  // Sending to a queue needs write on the default exchange.
+  const refused =
+    isTopic || right === "write"
+      ? rights?.check(right, "exchange", isTopic ? name : "")
+      : rights?.check(right, "queue", name);
+  if (refused !== undefined) return refused;
   const common = { name, durable: true, autoDelete: false, arguments: "" };
   if (isTopic) return await virtualHost.declareExchange({ ...common, kind: "topic", internal: false });
   const declared =

@@ -238,7 +238,12 @@ export class Publisher implements IncomingLink {
       return undefined; // malformed: its publish says so
     }
     if (!isAddress(address) || address.type !== "name") return undefined;
-    return await createIfMissing(address.name, isForTopic(this.#link, message) ? ["topic"] : [], this.#connection);
+    return await createIfMissing(
+      address.name,
+      isForTopic(this.#link, message) ? ["topic"] : [],
+      this.#connection,
+      "write",
+    );
   }
 
   #refuse(delivery: IncomingDelivery, refusal: Refusal): void {
