@@ -6,92 +6,109 @@ import { connect, headers } from "@nats-io/transport-node";
 import rhea, { type Connection, type EventContext } from "rhea";
 import { entityFile, tokenFor } from "../../e2e/protocols/servicebus/entity-file.ts";
 import { cpuSeconds } from "../processes.ts";
-import type { Finding, OwnRow } from "../row.ts";
+import { type Finding, median, type OwnRow } from "../row.ts";
 import { startOurs, type Target } from "../targets.ts";
 
 const MAX_LENGTH_RATIO = 1.5;
 const MAX_FILTER_RATIO = 2;
-/** Each call is repeated for this long: CPU time is counted in steps of 10 ms. */
-const MEASURE_MS = 1_000;
-/** Longer than the interval of the background sweeps. */
-const QUIET_SECONDS = 6;
+/** The two sizes take turns, so that other load on the machine affects both. */
+const ROUNDS = 7;
+/** In each round. CPU time is counted in steps of 10 ms, so the calls continue until they have used this much. */
+const MEASURE_CPU_MS = 200;
 const SESSIONS = { RequiresSession: true };
 const QUEUES = [
   { Name: "scheduled" },
   { Name: "deferred" },
+  { Name: "expiring" },
   { Name: "sessions", Properties: SESSIONS },
   { Name: "waiting", Properties: SESSIONS },
 ];
 
-type Costs = ReadonlyMap<string, number>;
+type Call = () => Promise<unknown>;
+
+/** A running gateway with entities of one size. */
+interface Prepared {
+  readonly target: Target;
+  readonly connection: Connection;
+  readonly calls: Readonly<Record<string, Call>>;
+}
 
 export const SERVICE_BUS_LENGTHS: readonly OwnRow[] = [
   {
     name: "Service Bus growth: counts, peeks and sessions of a long queue",
     must: `CPU at most ${MAX_LENGTH_RATIO} times that of a tenth of the length`,
-    measure: (_, { scale }) => compare(100_000 * scale, measureLength, MAX_LENGTH_RATIO),
+    measure: (_, { scale }) => compare(100_000 * scale, prepareLength, MAX_LENGTH_RATIO),
   },
   {
     name: "Service Bus growth: correlation filters",
     must: `CPU at most ${MAX_FILTER_RATIO} times that of a tenth of the filters`,
-    measure: () => compare(1_000, measureFilters, MAX_FILTER_RATIO),
+    measure: () => compare(1_000, prepareFilters, MAX_FILTER_RATIO),
   },
 ];
 
-async function compare(size: number, measure: (size: number) => Promise<Costs>, most: number): Promise<Finding> {
-  const [small, large] = [await measure(size / 10), await measure(size)];
-  const rows = [...large].map(([name, ms]) => ({ name, ms, before: small.get(name) ?? 0 }));
-  const lines = rows.map(
-    ({ name, ms, before }) =>
-      `${name}: ${before.toFixed(2)} ms at ${size / 10}, ${ms.toFixed(2)} ms at ${size}: ${(ms / before).toFixed(2)}`,
-  );
-  return { lines, met: rows.every(({ ms, before }) => ms <= before * most) };
-}
-
-async function measureLength(length: number): Promise<Costs> {
-  const target = await startOurs({ env: { AMQP_SERVICEBUS_CONFIG: entityFile(QUEUES) } });
+async function compare(size: number, prepare: (size: number) => Promise<Prepared>, most: number): Promise<Finding> {
+  const [small, large] = [await prepare(size / 10), await prepare(size)];
   try {
-    await fill(target.gateway.natsUrl, length);
-    await untilIdle(target);
-    const connection = logIn(target);
-    const counts = (queue: string) => async (): Promise<unknown> =>
-      await (
-        await fetch(`http://127.0.0.1:${target.port}/${queue}`, {
-          headers: { Authorization: tokenFor(target.port).token },
-        })
-      ).text();
-    const peek = { "from-sequence-number": rhea.types.wrap_long(0), "message-count": rhea.types.wrap_int(10) };
-    const page = {
-      "last-updated-time": new Date(253_402_300_800_000),
-      skip: rhea.types.wrap_int(0),
-      top: rhea.types.wrap_int(100),
-    };
-    const sendWaiting = await sender(connection, "waiting");
-    let next = 0;
-    const calls = {
-      "counts, scheduled": counts("scheduled"),
-      "counts, deferred": counts("deferred"),
-      "counts, sessions": counts("sessions"),
-      "peek, scheduled": await operation(connection, "scheduled", "peek-message", peek),
-      "peek, deferred": await operation(connection, "deferred", "peek-message", peek),
-      "peek, sessions": await operation(connection, "sessions", "peek-message", peek),
-      "a page of sessions": await operation(connection, "sessions", "get-message-sessions", page),
-      "the next session": () => completeNextSession(connection, "sessions"),
-      "the next session, among deferred ones": async () => {
-        await sendWaiting({ group_id: `new-${next++}` });
-        await completeNextSession(connection, "waiting");
-      },
-    };
-    const costs = new Map<string, number>();
-    for (const [name, call] of Object.entries(calls)) costs.set(name, await cost(target, call));
-    connection.close();
-    return costs;
+    const lines: string[] = [];
+    let met = true;
+    for (const name of Object.keys(large.calls)) {
+      const rounds: [number, number][] = [];
+      while (rounds.length < ROUNDS) rounds.push([await cost(small, name), await cost(large, name)]);
+      const [before, after] = [median(rounds.map(([ms]) => ms)), median(rounds.map(([, ms]) => ms))];
+      const ratio = after / before;
+      lines.push(
+        `${name}: ${before.toFixed(2)} ms at ${size / 10}, ${after.toFixed(2)} ms at ${size}: ${ratio.toFixed(2)}`,
+      );
+      met &&= ratio <= most;
+    }
+    return { lines, met };
   } finally {
-    await target.stop();
+    for (const { connection, target } of [small, large]) {
+      connection.close();
+      await target.stop();
+    }
   }
 }
 
-async function measureFilters(count: number): Promise<Costs> {
+async function prepareLength(length: number): Promise<Prepared> {
+  const target = await startOurs({ env: { AMQP_SERVICEBUS_CONFIG: entityFile(QUEUES) } });
+  await fill(target.gateway.natsUrl, length);
+  const connection = logIn(target);
+  const counts = (queue: string) => async (): Promise<unknown> =>
+    await (
+      await fetch(`http://127.0.0.1:${target.port}/${queue}`, {
+        headers: { Authorization: tokenFor(target.port).token },
+      })
+    ).text();
+  // The gateway reads new messages once in the background, to learn when they expire. This one is the last.
+  await (await sender(connection, "expiring"))({ ttl: 1 });
+  while (!`${await counts("expiring")()}`.includes("<MessageCount>0<")) await sleep(500);
+  const peek = { "from-sequence-number": rhea.types.wrap_long(0), "message-count": rhea.types.wrap_int(10) };
+  const page = {
+    "last-updated-time": new Date(253_402_300_800_000),
+    skip: rhea.types.wrap_int(0),
+    top: rhea.types.wrap_int(100),
+  };
+  const sendWaiting = await sender(connection, "waiting");
+  let next = 0;
+  const calls = {
+    "counts, scheduled": counts("scheduled"),
+    "counts, deferred": counts("deferred"),
+    "counts, sessions": counts("sessions"),
+    "peek, scheduled": await operation(connection, "scheduled", "peek-message", peek),
+    "peek, deferred": await operation(connection, "deferred", "peek-message", peek),
+    "peek, sessions": await operation(connection, "sessions", "peek-message", peek),
+    "a page of sessions": await operation(connection, "sessions", "get-message-sessions", page),
+    "the next session": () => completeNextSession(connection, "sessions"),
+    "the next session, among deferred ones": async () => {
+      await sendWaiting({ group_id: `new-${next++}` });
+      await completeNextSession(connection, "waiting");
+    },
+  };
+  return { target, connection, calls };
+}
+
+async function prepareFilters(count: number): Promise<Prepared> {
   const Subscriptions = Array.from({ length: count }, (_, id) => ({
     Name: `s${id}`,
     Rules: [
@@ -101,34 +118,21 @@ async function measureFilters(count: number): Promise<Costs> {
   const target = await startOurs({
     env: { AMQP_SERVICEBUS_CONFIG: entityFile([], [{ Name: "topic", Subscriptions }]) },
   });
-  try {
-    const connection = logIn(target);
-    const send = await sender(connection, "topic");
-    const ms = await cost(target, () => send({ application_properties: { id: "7" } }));
-    connection.close();
-    return new Map([["a message", ms]]);
-  } finally {
-    await target.stop();
-  }
+  const connection = logIn(target);
+  const send = await sender(connection, "topic");
+  return { target, connection, calls: { "a message": () => send({ application_properties: { id: "7" } }) } };
 }
 
 /** CPU milliseconds of the gateway and NATS for one call, after a first one. */
-async function cost(target: Target, call: () => Promise<unknown>): Promise<number> {
+async function cost({ target, calls }: Prepared, name: string): Promise<number> {
+  const call = calls[name] as Call;
   await call();
   const pids = target.pids();
-  const [before, end] = [cpuSeconds(pids), performance.now() + MEASURE_MS];
-  let calls = 0;
-  for (; performance.now() < end && calls < 500; calls++) await call();
-  return ((cpuSeconds(pids) - before) * 1_000) / calls;
-}
-
-/** The gateway reads new messages once in the background, to learn when they are due or expire. */
-async function untilIdle(target: Target): Promise<void> {
-  const pids = target.pids();
-  for (let quietSeconds = 0; quietSeconds < QUIET_SECONDS; ) {
-    const before = cpuSeconds(pids);
-    await sleep(1_000);
-    quietSeconds = cpuSeconds(pids) - before < 0.1 ? quietSeconds + 1 : 0;
+  const before = cpuSeconds(pids);
+  for (let count = 1; ; count++) {
+    await call();
+    const usedMs = (cpuSeconds(pids) - before) * 1_000;
+    if (usedMs >= MEASURE_CPU_MS) return usedMs / count;
   }
 }
 

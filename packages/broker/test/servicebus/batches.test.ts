@@ -195,3 +195,23 @@ it.for([
   await expect.poll(() => replies.size).toBe(batches);
   expect(store.maxBatchMessages).toBe(1_000);
 });
+
+it("reads a few messages among thousands of subjects without a batch, also after the first ones are deleted", async () => {
+  const names = Array.from({ length: 5_000 }, (_, n) => `wide.${n}`);
+  await append("before");
+  for (let at = 0; at < names.length; at += 1_000) await append(...names.slice(at, at + 1_000));
+  const read = async (from: number): Promise<string> =>
+    (await store.browse(`${ROOT}.wide.*`, from, 2)).map(({ payload }) => text(payload)).join(" ");
+  expect(await read(1)).toBe("wide.0 wide.1");
+  const batches = connections[0]?.subscribe("$JS.API.DIRECT.GET.SB");
+  await connections[0]?.flush();
+  expect(await read(102)).toBe("wide.100 wide.101");
+  expect(await read(1)).toBe("wide.0 wide.1");
+  await store.remove(2);
+  expect(await read(1)).toBe("wide.1 wide.2");
+  await store.purge(`${ROOT}.wide.*`);
+  await append("wide.new");
+  expect(await read(1)).toBe("wide.new");
+  await connections[0]?.flush();
+  expect(batches?.getReceived()).toBe(0);
+});

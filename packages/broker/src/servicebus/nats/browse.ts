@@ -11,7 +11,17 @@ export interface StoredMessage {
   readonly payload: Uint8Array;
 }
 
+/** A filter that matched many subjects at its last batch, as it does with many scheduled messages or sessions. */
+export interface WideFilter {
+  /** An estimate. */
+  readonly subjects: number;
+  /** No earlier message matches. A read that starts here spares NATS a search of all subjects for the first one. */
+  readonly first: number;
+}
+
 export interface BrowseSource {
+  /** Kept between calls, by filter. */
+  readonly wideFilters: Map<string, WideFilter>;
   readonly client: NatsConnection;
   readonly directSubject: string;
   /** The first matching message from a sequence on, according to the stream's leader. Rejects if that is unreachable. */
@@ -20,6 +30,8 @@ export interface BrowseSource {
 
 export const MAX_BATCH_BYTES: number = 8 * 1024 * 1024;
 const DIRECT_GET_TIMEOUT_MS = 2_500;
+/** For each batch, NATS visits every matching subject. This many cost as much as a single read. */
+const SUBJECTS_PER_READ = 2_000;
 
 /** Returns fewer than `count` messages only at the end of the stream, or after {@link MAX_BATCH_BYTES}. */
 export async function browse(
@@ -29,10 +41,13 @@ export async function browse(
   count: number,
 ): Promise<readonly StoredMessage[]> {
   const stepBytes = stepBytesOf(source);
+  const wide = source.wideFilters.get(filter) ?? { subjects: 0, first: 1 };
+  const readsSingly = wide.subjects >= count * SUBJECTS_PER_READ;
+  const start = readsSingly ? Math.max(from, wide.first) : from;
   const found: StoredMessage[] = [];
-  let bytes = 0;
-  for (let hasMore = true; hasMore && found.length < count && bytes < MAX_BATCH_BYTES; ) {
-    const next = (found.at(-1)?.sequence ?? from - 1) + 1;
+  let [bytes, pending] = [0, 0];
+  for (let hasMore = !readsSingly; hasMore && found.length < count && bytes < MAX_BATCH_BYTES; ) {
+    const next = (found.at(-1)?.sequence ?? start - 1) + 1;
     const step = await readDirect(
       source,
       filter,
@@ -44,16 +59,28 @@ export async function browse(
       found.push(message);
       bytes += message.payload.length;
     }
-    hasMore = step.found.length > 0 && (step.pending ?? 0) > 0;
+    pending = step.pending ?? 0;
+    hasMore = step.found.length > 0 && pending > 0;
   }
   while (found.length < count && bytes < MAX_BATCH_BYTES) {
     const last = found.at(-1);
-    const next = await source.nextOnLeader(last === undefined ? from : last.sequence + 1);
+    const next = await source.nextOnLeader(last === undefined ? start : last.sequence + 1);
     if (next === undefined) break;
     found.push(next);
     bytes += next.payload.length;
   }
+  const subjects = readsSingly ? wide.subjects : estimateSubjects(found, pending);
+  const [head] = found;
+  if (head === undefined || found.length < count || subjects < SUBJECTS_PER_READ) source.wideFilters.delete(filter);
+  else source.wideFilters.set(filter, { subjects, first: from <= wide.first ? head.sequence : wide.first });
   return found;
+}
+
+/** The subjects of the `pending` later messages, if as many of them differ as of those found. */
+function estimateSubjects(found: readonly StoredMessage[], pending: number): number {
+  if (pending < SUBJECTS_PER_READ) return 0;
+  const { size } = new Set(found.map(({ subject }) => subject));
+  return size === 1 && found.length > 1 ? 1 : (pending * size) / found.length;
 }
 
 /** The first messages on a filter and the number of all, according to any replica. Undefined if none answers with a message. */

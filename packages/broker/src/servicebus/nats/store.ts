@@ -21,7 +21,7 @@ import type { Receiver } from "../../util/stalls.ts";
 import { SendAdmission, storedBytes } from "./admission.ts";
 import { Announcements, type Follower, type LockRequest } from "./announcements.ts";
 import { Batches, type NewMessage, type Terms } from "./batches.ts";
-import { browse, type StoredMessage, sampleDirect } from "./browse.ts";
+import { browse, type StoredMessage, sampleDirect, type WideFilter } from "./browse.ts";
 import { EntityConsumers, REQUEST_TIMEOUT_MS } from "./consumers.ts";
 import { Deletions } from "./deletions.ts";
 import { Holders } from "./holders.ts";
@@ -95,7 +95,8 @@ export class Store {
   readonly receivers: Set<Receiver> = new Set();
   readonly #guarded: GuardedStream;
   /** The filters that matched too many subjects for a list when they were last measured. */
-  readonly #wideFilters: Set<string> = new Set();
+  readonly #unlistedFilters: Set<string> = new Set();
+  readonly #wideFilters: Map<string, WideFilter> = new Map();
   /** Of admitted writes in the batches. */
   #pendingBytes = 0;
   readonly #options: StoreOptions;
@@ -463,7 +464,8 @@ export class Store {
     const { client } = this.#connections.delivering;
     const directSubject = this.#requests.subject(`DIRECT.GET.${this.#options.stream}`);
     const nextOnLeader = (seq: number): Promise<StoredMessage | undefined> => this.get({ seq, next_by_subj: filter });
-    return await browse({ client, directSubject, nextOnLeader }, filter, Math.max(1, from), count);
+    const source = { client, directSubject, nextOnLeader, wideFilters: this.#wideFilters };
+    return await browse(source, filter, Math.max(1, from), count);
   }
 
   /** How many messages there are on each subject of a filter. */
@@ -476,13 +478,13 @@ export class Store {
     const { client } = this.#connections.delivering;
     const directSubject = this.#requests.subject(`DIRECT.GET.${this.#options.stream}`);
     // The leader's answer is exact, but lists every subject: one for each scheduled message and session.
-    let found = this.#wideFilters.has(filter)
+    let found = this.#unlistedFilters.has(filter)
       ? await sampleDirect({ client, directSubject }, filter, SIZE_SAMPLE_MESSAGES)
       : undefined;
     if (found === undefined || found.total <= MAX_LISTED_SUBJECTS) {
       const subjects = await this.subjects(filter);
-      if (subjects.size > MAX_LISTED_SUBJECTS) this.#wideFilters.add(filter);
-      else this.#wideFilters.delete(filter);
+      if (subjects.size > MAX_LISTED_SUBJECTS) this.#unlistedFilters.add(filter);
+      else this.#unlistedFilters.delete(filter);
       const total = [...subjects.values()].reduce((sum, each) => sum + each, 0);
       found = { total, sample: total === 0 ? [] : await this.browse(filter, 1, SIZE_SAMPLE_MESSAGES) };
     }
@@ -533,6 +535,8 @@ export class Store {
       this.restarted();
     }
     this.#serverId = serverId;
+    // A server that has lost data uses sequences again.
+    this.#wideFilters.clear();
     this.#pings.up();
     this.#deletions.up();
     this.consumers.up();
