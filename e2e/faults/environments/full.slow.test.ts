@@ -9,9 +9,11 @@ import {
   type ServiceBusReceivedMessage,
   type ServiceBusSender,
 } from "@azure/service-bus";
+import { connect as connectNats } from "@nats-io/transport-node";
 import { expect, it, type TestContext } from "vitest";
 import type { BootedGateway } from "../../harness/booted.ts";
 import { freePort } from "../../harness/free-ports.ts";
+import { sample } from "../../harness/full-run.ts";
 import { until } from "../../harness/patience.ts";
 import { mountDisk, whyNoDisk } from "../../harness/power-cut.ts";
 import { connectTo, openSender, send } from "../../protocols/amqp10/rhea.ts";
@@ -236,6 +238,43 @@ it("keeps and drains Service Bus messages above a new limit", async () => {
   await deadLetterAll(second, 8);
   await sender.sendMessages(MESSAGE);
 });
+
+const FULL_STORES: Readonly<Record<string, (context: TestContext) => Promise<BootedGateway>>> = {
+  account: async () => await gateway({ NATS_URL: (await server(account("max_file: 8MB"))).url }),
+  disk: async (context) => await gateway({}, { dataDir: await smallDisk(context) }),
+  stream: () => gateway({ AMQP_STREAM_MAX_BYTES: `${4 * MIB}` }),
+  "stream with max_bytes": async () => {
+    const { url } = await server("");
+    await (await gateway({ NATS_URL: url })).stop();
+    const nats = await connectNats({ servers: url });
+    const { config } = (await nats.request("$JS.API.STREAM.INFO.AMQP_SB")).json<{ config: object }>();
+    await nats.request("$JS.API.STREAM.UPDATE.AMQP_SB", JSON.stringify({ ...config, max_bytes: 8 * MIB }));
+    await nats.close();
+    return await gateway({ NATS_URL: url });
+  },
+};
+
+it.for(sample(Object.entries(FULL_STORES), 1))(
+  "expires Service Bus messages in a full %s",
+  async ([, boot], context) => {
+    const booted = await boot(context);
+    const administration = new ServiceBusAdministrationClient(connectionString(booted.port));
+    const queue = await administration.createQueue("unread", { deadLetteringOnMessageExpiration: true });
+    const dropping = await administration.createQueue("dropping");
+    const client = connect(connectionString(booted.port));
+    const sender = client.createSender("unread");
+    for (let sent = 0; sent < 5; sent++) await client.createSender("dropping").sendMessages(MESSAGE);
+    const stored = await fill(sender);
+    await administration.updateQueue(Object.assign(queue, { defaultMessageTimeToLive: "PT1S" }));
+    await expect
+      .poll(() => administration.getQueueRuntimeProperties("unread"))
+      .toMatchObject({ activeMessageCount: 0, deadLetterMessageCount: stored });
+    expect(logOf(booted)).not.toContain("expired messages were not removed");
+    await administration.updateQueue(Object.assign(dropping, { defaultMessageTimeToLive: "PT1S" }));
+    await expect.poll(() => fill(sender)).toBeGreaterThan(0);
+    await client.close();
+  },
+);
 
 it("refuses sends above MaxSizeInMegabytes of a queue or topic, and of no other entity", async () => {
   const file = entityFile([{ Name: "jobs", Properties: { MaxSizeInMegabytes: 1 } }, { Name: "other" }]);

@@ -16,7 +16,11 @@ const MAX_SWEEP_PAUSE_MS = 60_000;
 /** A replica whose clock is behind by less than this delivers no message that is expired here. */
 const CLOCK_MARGIN_MS = 1_000;
 const RANGE_MESSAGES = 1_000;
+/** New messages are read in larger steps, because NATS visits the subjects of all stored messages for each. */
+const FIRST_READ_MESSAGES = 5_000;
 const CONCURRENT_EXPIRIES = 50;
+/** A dead letter is stored before its message is deleted, so these must fit into the reserve of a full store. */
+const CONCURRENT_BYTES: number = 256 * 1024;
 
 interface Range {
   readonly above: number;
@@ -88,24 +92,27 @@ export class Expiry {
     const ranges: Range[] = [];
     for (const range of this.#ranges) {
       if (range.dueAt > Date.now()) append(ranges, range);
-      else await this.#read(range.above, range.upTo, ranges);
+      else await this.#read(range.above, range.upTo, RANGE_MESSAGES, ranges);
     }
-    this.#readUpTo = await this.#read(this.#readUpTo, lastSequence, ranges);
+    this.#readUpTo = await this.#read(this.#readUpTo, lastSequence, FIRST_READ_MESSAGES, ranges);
     this.#ranges = ranges;
     if (this.#failure !== undefined) throw this.#failure;
   }
 
   /** Expires what is due between two sequences, and adds the rest to `ranges`. Resolves to the last sequence that it has read. */
-  async #read(above: number, upTo: number, ranges: Range[]): Promise<number> {
+  async #read(above: number, upTo: number, step: number, ranges: Range[]): Promise<number> {
     const store = this.#store;
     let position = above;
     while (position < upTo && !this.#closed.signal.aborted) {
-      const found = await store.browse(`${store.root}.*.m.>`, position + 1, Math.min(RANGE_MESSAGES, upTo - position));
-      const page = found.filter(({ sequence }) => sequence <= upTo);
-      const last = page.at(-1)?.sequence;
-      if (last === undefined) break;
-      append(ranges, { above: position, upTo: last, count: page.length, dueAt: await this.#expireAmong(page) });
-      position = last;
+      const found = await store.browse(`${store.root}.*.m.>`, position + 1, Math.min(step, upTo - position));
+      const wanted = found.filter(({ sequence }) => sequence <= upTo);
+      if (wanted.length === 0) break;
+      for (let at = 0; at < wanted.length; at += RANGE_MESSAGES) {
+        const page = wanted.slice(at, at + RANGE_MESSAGES);
+        const last = page.at(-1)?.sequence ?? position;
+        append(ranges, { above: position, upTo: last, count: page.length, dueAt: await this.#expireAmong(page) });
+        position = last;
+      }
     }
     return position;
   }
@@ -143,8 +150,8 @@ export class Expiry {
   /** Resolves to the number of deferred messages, which do not expire. */
   async #expire(queue: Queue, messages: readonly Expired[]): Promise<number> {
     let deferred = 0;
-    for (let at = 0; at < messages.length && !this.#closed.signal.aborted; at += CONCURRENT_EXPIRIES) {
-      const some = messages.slice(at, at + CONCURRENT_EXPIRIES);
+    for (const some of inGroups(messages)) {
+      if (this.#closed.signal.aborted) break;
       const results = await Promise.allSettled(
         some.map(({ stored, message }) => queue.expire(stored.sequence, message)),
       );
@@ -156,6 +163,21 @@ export class Expiry {
     }
     return deferred;
   }
+}
+
+/** The messages that may expire together. */
+function* inGroups(messages: readonly Expired[]): Generator<readonly Expired[]> {
+  let [group, bytes]: [Expired[], number] = [[], 0];
+  for (const each of messages) {
+    const { length } = each.stored.payload;
+    if (group.length === CONCURRENT_EXPIRIES || (group.length > 0 && bytes + length > CONCURRENT_BYTES)) {
+      yield group;
+      [group, bytes] = [[], 0];
+    }
+    group.push(each);
+    bytes += length;
+  }
+  if (group.length > 0) yield group;
 }
 
 /** Joins neighbours that fit into one read. */
