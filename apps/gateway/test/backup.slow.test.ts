@@ -1,5 +1,4 @@
 /** Which streams a backup has, and gateways that start in the middle of a backup or restore. e2e/operations/cli tests the commands. */
-import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
@@ -8,6 +7,7 @@ import { failToStart, startGateway } from "../../../e2e/harness/gateway.ts";
 import { startNats } from "../../../e2e/harness/nats-server.ts";
 import { releaseAll, temporaryFolder } from "../../../e2e/harness/owned.ts";
 import { Http, managementUrl } from "../../../e2e/operations/management/http.ts";
+import { verifyArchive } from "../src/admin/backup/archive.ts";
 import { backUp } from "../src/admin/backup/backup.ts";
 import type { Job } from "../src/admin/backup/job.ts";
 import { SnapshotApi } from "../src/admin/backup/nats.ts";
@@ -41,18 +41,20 @@ it("keeps gateways out of an unfinished restore, and deletes its streams when it
   expect(await job.api.streamsOn(">")).toEqual([]);
 });
 
-it("discards a backup during which a gateway ran", async () => {
+it("starts over if a gateway ran during the snapshots", async () => {
   const nats = await startNats();
-  const runGateway = async (): Promise<void> => (await startGateway({ env: { NATS_URL: nats.url } })).stop();
+  const runGateway = async (env = {}): Promise<void> =>
+    (await startGateway({ env: { NATS_URL: nats.url, ...env } })).stop();
   await runGateway();
   const job = await jobOn(nats.url, join(folder, "raced"));
   const snapshot = job.api.snapshot.bind(job.api);
   job.api.snapshot = async (stream, withConsumers) => {
-    if (stream === "KV_amqp") await runGateway();
+    if (stream === "KV_amqp") await runGateway({ AMQP_SERVICEBUS: "1" });
     return await snapshot(stream, withConsumers);
   };
-  await expect(backUp(job)).rejects.toThrow("started during the backup");
-  expect(existsSync(job.folder)).toBe(false);
+  await backUp(job);
+  const { streams } = await verifyArchive(job.folder);
+  expect(streams.map(({ config }) => config.name)).toEqual(["AMQP", "KV_amqp", "AMQP_SB"]);
 });
 
 it("agrees with the check and the storage report on the streams of a deployment", async () => {

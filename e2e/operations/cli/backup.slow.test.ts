@@ -20,6 +20,9 @@ const TIMEOUT_MS = 4 * PATIENCE + MIB * 1_000;
 const SETTINGS = { AMQP_SERVICEBUS: "1", AMQP_VHOSTS: "shop" };
 const folder = temporaryFolder("backup");
 const archive = join(folder, "archive");
+const liveArchive = join(folder, "live");
+/** The messages that were acknowledged after the first unacknowledged one. */
+const acknowledgedLater: string[] = [];
 /** The digests of the unacknowledged messages of the queue `work`. */
 const expected: string[] = [];
 
@@ -50,6 +53,7 @@ beforeAll(async () => {
     if (message === false) throw new Error("the queue is empty");
     if (index % 2 === 1) continue;
     channel.ack(message);
+    if (index > 0) acknowledgedLater.push(digest(message.content));
     expected.splice(expected.indexOf(digest(message.content)), 1);
   }
   await channel.close();
@@ -71,13 +75,13 @@ beforeAll(async () => {
   await sender.scheduleMessages({ body: "scheduled" }, new Date(Date.now() + 86_400_000));
   await client.close();
 
-  expect(await run("backup", archive, "--nats-url", gateway.natsUrl)).toMatchObject(refused("is running"));
+  expect(await run("backup", liveArchive, "--data-dir", dataDir)).toMatchObject(DONE);
   await gateway.stop();
   expect(await run("backup", archive, "--data-dir", dataDir)).toMatchObject(DONE);
 }, TIMEOUT_MS);
 afterAll(releaseAll);
 
-async function expectAllMessages(gateway: Gateway): Promise<void> {
+async function expectAllMessages(gateway: Gateway, repeated: readonly string[] = []): Promise<void> {
   const connection = await amqp.connect(gateway.url);
   const channel = await connection.createConfirmChannel();
   const last = Buffer.from("after the restore");
@@ -93,8 +97,8 @@ async function expectAllMessages(gateway: Gateway): Promise<void> {
     received.push(digest(message.content));
     channel.ack(message);
   });
-  await expect.poll(() => received.length, { timeout: TIMEOUT_MS }).toBeGreaterThan(expected.length);
-  expect(received.toSorted()).toEqual([...expected, digest(last)].sort());
+  await expect.poll(() => received.length, { timeout: TIMEOUT_MS }).toBeGreaterThan(expected.length + repeated.length);
+  expect(received.toSorted()).toEqual([...expected, ...repeated, digest(last)].sort());
   await channel.close();
   await connection.close();
 
@@ -134,6 +138,14 @@ it("moves every message from the embedded server to three servers", { timeout: T
   const single = await startGateway({ dataDir, env: SETTINGS });
   expect((await run("consume", "work", "-n", "1", "--vhost", "shop", "--data-dir", dataDir)).out).toContain("\nshop\n");
   await single.stop();
+});
+
+it("restores the backup of a running gateway", { timeout: TIMEOUT_MS }, async () => {
+  const dataDir = join(folder, "live-data");
+  expect(await run("restore", liveArchive, "--data-dir", dataDir)).toMatchObject(DONE);
+  const gateway = await startGateway({ dataDir, env: SETTINGS });
+  await expectAllMessages(gateway, acknowledgedLater);
+  await gateway.stop();
 });
 
 it.each(["max_consumers: 1000", "max_file: 4GB, max_bytes_required: true"])(

@@ -7,6 +7,8 @@ export {
   type AccountLimits,
   apiPrefix,
   fitToAccount,
+  hasQuorum,
+  mayHaveDeposedLeader,
   type StreamApi,
   type StreamLeadership,
   streamApi,
@@ -128,6 +130,7 @@ export {
   type SearchOptions,
 } from "./message/explorer.ts";
 export type { JsonObject } from "./message/json.ts";
+export { readAllPages } from "./nats/api/paging.ts";
 export { versionRisks } from "./nats/api/servers.ts";
 export { findMessage, LIST_TIMEOUT_MS, type StreamList, streamNames } from "./nats/api/streams.ts";
 export { hasSpareSubscriptions } from "./nats/connection/subscription-limit.ts";
@@ -163,3 +166,4 @@ export type { RestMessage, RestValue } from "./servicebus/rest/message.ts";
 export type { RestMessaging } from "./servicebus/rest/messaging.ts";
 export { forEachConcurrently } from "./util/concurrently.ts";
 export { type JsonFile, parseJsonFile } from "./util/json-file.ts";
+export { retry } from "./util/retry.ts";

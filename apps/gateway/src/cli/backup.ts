@@ -1,4 +1,4 @@
-/** `amqp-gateway backup` and `restore`. Without `NATS_URL` they run the embedded server themselves, since no gateway may run. */
+/** `amqp-gateway backup` and `restore`. Without `NATS_URL` they run the embedded server themselves, unless a gateway does. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
@@ -13,6 +13,7 @@ import { readStreamSize } from "../config/config.ts";
 import type { Machine } from "../config/folders.ts";
 import { gatherSettings } from "../config/gather.ts";
 import { addSettings, settingFlags } from "../config/options.ts";
+import { hasRunningGateway } from "../nats/embedded/claim.ts";
 import { flushTree } from "../nats/embedded/disk/flush.ts";
 import { EmbeddedServer } from "../nats/embedded/embedded.ts";
 import { createIssuerSeed, embeddedLogin } from "../nats/embedded-logins.ts";
@@ -23,7 +24,9 @@ import { addPlace, type Place, readPlace, withNats } from "./visit.ts";
 
 export function addBackup(line: Command, machine: Machine, examples: (...lines: string[]) => string): void {
   addPlace(line.command("backup <folder>"))
-    .description("write all messages, queues, Service Bus entities and users to a new folder; stop the gateways first")
+    .description(
+      "write all messages, queues, Service Bus entities and users to a new folder; gateways may keep running",
+    )
     .addHelpText("after", examples("amqp-gateway backup monday"))
     .action((folder: string, _, command: Command) => runBackup(readDeployment(command, machine), folder));
   addPlace(addSettings(line.command("restore <folder>"), ["streamReplicas"]))
@@ -124,7 +127,7 @@ async function runJob<T>(
 
 async function withServer<T>(place: Place, isRestore: boolean, use: (place: Place) => Promise<T>): Promise<T> {
   const { dataDir, logLevel } = place;
-  if (dataDir === undefined) return await use(place);
+  if (dataDir === undefined || (!isRestore && hasRunningGateway(dataDir))) return await use(place);
   const server = await EmbeddedServer.start({
     binary: (await findNatsServer({ tell: printError })).path,
     port: 0,

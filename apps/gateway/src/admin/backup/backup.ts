@@ -1,12 +1,15 @@
 /**
- * Writes a backup of a deployment. No gateway may run: JetStream takes one snapshot at a time, while the bucket's records
- * refer to sequences and consumers of the streams.
+ * Writes a backup of a deployment. While no gateway runs it takes JetStream's snapshots, which are compressed and have every
+ * acknowledgement. Those are consistent only if nothing changes, so a running deployment is copied by `live.ts`.
  */
-import { mkdir, rm } from "node:fs/promises";
+import { mkdir, readdir, rm } from "node:fs/promises";
+import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { BootError } from "../../boot-error.ts";
 import { type ArchivedStream, type Manifest, writeManifest, writeSnapshot } from "./archive.ts";
-import { type Job, POLL_INTERVAL_MS, tracked } from "./job.ts";
+import { type Job, mustExist, POLL_INTERVAL_MS, tracked } from "./job.ts";
+import { archiveRunning } from "./live.ts";
+import { patiently } from "./stream-copy.ts";
 
 /** The keys of leases, in the default virtual host and in the others. */
 const LEASE_KEYS: readonly string[] = ["r.*", "o.*.r.*"];
@@ -22,24 +25,16 @@ export async function backUp(job: Job): Promise<Manifest> {
     const remedy = "use the gateway's NATS login, AMQP_STREAM and AMQP_BUCKET";
     throw new BootError(`there is no deployment with the stream ${stream} and the bucket ${bucket}`, remedy);
   }
-  await untilLeasesExpire(job, topology.state.last_seq);
-  const revision = (await api.info(`KV_${bucket}`))?.state.last_seq ?? 0;
+  const isStopped = await untilLeasesExpire(job, topology.state.last_seq);
   await mkdir(folder, { mode: 0o700 });
   try {
-    const streams: ArchivedStream[] = [];
-    // Listed again: a gateway may have created a stream before it stopped.
-    for (const name of await api.streamsOf(job)) streams.push(await archiveStream(job, name));
-    // A gateway that has stopped again has left the marker of its deleted lease.
-    for (const filter of LEASE_KEYS) {
-      for await (const _ of api.entries(bucket, filter, revision))
-        throw new BootError("a gateway or command started during the backup", "stop it and back up again");
-    }
+    const streams = (isStopped ? await archiveStopped(job) : undefined) ?? (await archiveRunning(job));
     const manifest: Manifest = {
       created: new Date().toISOString(),
       natsVersion: api.server.version,
       stream,
       bucket,
-      hasUsers: await hasValues(job, USER_KEYS, 0),
+      hasUsers: await patiently(job, () => hasValues(job, USER_KEYS, 0)),
       streams,
     };
     await writeManifest(folder, manifest);
@@ -50,24 +45,39 @@ export async function backUp(job: Job): Promise<Manifest> {
   }
 }
 
+/** Resolves to undefined, with the folder empty again, if a gateway started meanwhile. */
+async function archiveStopped(job: Job): Promise<readonly ArchivedStream[] | undefined> {
+  const { api, folder, bucket } = job;
+  const revision = (await api.info(`KV_${bucket}`))?.state.last_seq ?? 0;
+  const streams: ArchivedStream[] = [];
+  // Listed again: a gateway may have created a stream before it stopped.
+  for (const name of await api.streamsOf(job)) streams.push(await archiveStream(job, name));
+  // A gateway that has stopped again has left the marker of its deleted lease.
+  for (const filter of LEASE_KEYS) {
+    for await (const _ of api.entries(bucket, filter, revision)) {
+      for (const file of await readdir(folder)) await rm(join(folder, file));
+      return undefined;
+    }
+  }
+  return streams;
+}
+
 async function archiveStream(job: Job, name: string): Promise<ArchivedStream> {
   // The bucket's consumers are watches. One that expires meanwhile would fail the snapshot of a cluster.
   const withConsumers = name !== `KV_${job.bucket}`;
-  const consumers = (withConsumers ? await job.api.consumers(name) : [])
-    .filter(({ config }) => !config.inactive_threshold && !config.mem_storage)
-    .map((consumer) => consumer.name);
+  const consumers = mustExist(withConsumers ? await job.api.consumers(name) : []);
   const { config, state, chunks } = await job.api.snapshot(name, withConsumers);
   return { config, state, consumers, sha256: await writeSnapshot(job.folder, name, tracked(job, name, chunks)) };
 }
 
-/** The lease of a killed gateway expires; that of a running one is renewed. */
-async function untilLeasesExpire(job: Job, revision: number): Promise<void> {
+/** The lease of a killed gateway expires. Resolves to false if a gateway runs, and renews its lease. */
+async function untilLeasesExpire(job: Job, revision: number): Promise<boolean> {
   const deadline = performance.now() + LEASE_EXPIRY_TIMEOUT_MS;
   while (await hasValues(job, LEASE_KEYS, 0)) {
-    if (performance.now() > deadline || (await hasValues(job, LEASE_KEYS, revision)))
-      throw new BootError("a gateway or command is running", "stop all of them, so that the backup is consistent");
+    if (performance.now() > deadline || (await hasValues(job, LEASE_KEYS, revision))) return false;
     await sleep(POLL_INTERVAL_MS, undefined, { signal: job.signal });
   }
+  return true;
 }
 
 async function hasValues({ api, bucket }: Job, filters: readonly string[], afterRevision: number): Promise<boolean> {

@@ -1,5 +1,5 @@
 /** The parts that backup and restore share. */
-import type { SnapshotApi } from "./nats.ts";
+import type { Consumer, SnapshotApi } from "./nats.ts";
 
 export interface Job {
   readonly api: SnapshotApi;
@@ -24,4 +24,9 @@ export async function* tracked(job: Job, stream: string, chunks: AsyncIterable<U
     job.progress(`${stream}: ${Math.round(bytes / 2 ** 20)} MiB`);
     yield chunk;
   }
+}
+
+/** The names of the consumers that must exist after a restore. Others may expire. */
+export function mustExist(consumers: readonly Consumer[]): readonly string[] {
+  return consumers.filter(({ config }) => !config.inactive_threshold && !config.mem_storage).map(({ name }) => name);
 }

@@ -4,6 +4,9 @@ import {
   apiPrefix,
   deploymentStreams,
   findMessage,
+  forEachConcurrently,
+  hasQuorum,
+  readAllPages,
   type StreamApi,
   type StreamLeadership,
   streamNames,
@@ -15,6 +18,16 @@ const REQUEST_TIMEOUT_MS = 10_000;
 const TRANSFER_TIMEOUT_MS = 300_000;
 const CHUNK_TIMEOUT_MS = 60_000;
 const STREAM_NOT_FOUND = 10059;
+const CONSUMER_NOT_FOUND = 10014;
+const NO_MESSAGE = 10037;
+const CONSUMER_CONCURRENCY = 64;
+/** A stream stores nothing while it serves a batch. */
+const BATCH = { batch: 2_000, max_bytes: 2 * 1024 * 1024 } as const;
+/** The headers that a direct get appends to those of the message. */
+const DIRECT_HEADERS =
+  /^Nats-Stream: .*\r\nNats-Subject: ([^\r]*)\r\nNats-Sequence: (\d+)\r\nNats-Time-Stamp: (.*)\r\n.*\r\nNats-Last-Sequence: (\d+)\r\n\r\n$/;
+const EMPTY_HEADERS = "NATS/1.0\r\n";
+const CRLF = Buffer.from("\r\n");
 
 export interface StreamConfig {
   readonly name: string;
@@ -29,9 +42,41 @@ export interface StreamDescription {
   readonly state: { readonly messages: number; readonly bytes: number; readonly last_seq: number };
 }
 
+export interface StreamInfo extends StreamDescription, StreamLeadership {
+  readonly created: string;
+  readonly state: StreamDescription["state"] & { readonly first_seq: number };
+}
+
+interface ConsumerPosition {
+  readonly consumer_seq: number;
+  readonly stream_seq: number;
+}
+
 export interface Consumer extends StreamLeadership {
   readonly name: string;
-  readonly config: { readonly inactive_threshold?: number; readonly mem_storage?: boolean };
+  readonly config: {
+    readonly durable_name?: string;
+    readonly inactive_threshold?: number;
+    readonly mem_storage?: boolean;
+  };
+  readonly delivered: ConsumerPosition;
+  readonly ack_floor: ConsumerPosition;
+  readonly num_ack_pending: number;
+}
+
+export interface StoredMessage {
+  readonly subject: string;
+  readonly sequence: number;
+  /** Nanoseconds since the epoch. */
+  readonly time: bigint;
+  readonly headers: Buffer;
+  readonly body: Uint8Array;
+}
+
+export interface Batch {
+  readonly messages: readonly StoredMessage[];
+  /** The answering server had no later message. */
+  readonly isLast: boolean;
 }
 
 class ApiError extends Error {
@@ -60,8 +105,23 @@ export class SnapshotApi {
     return this.#request("INFO");
   }
 
-  info(stream: string): Promise<(StreamDescription & StreamLeadership) | undefined> {
+  info(stream: string): Promise<StreamInfo | undefined> {
     return ignoring(STREAM_NOT_FOUND, this.#request(`STREAM.INFO.${stream}`, {}));
+  }
+
+  /** As {@link info}, but rejects an answer that may be outdated. */
+  async leaderInfo(stream: string): Promise<StreamInfo | undefined> {
+    const info = await this.info(stream);
+    return info && requireLeader(stream, info);
+  }
+
+  /** A deployment's streams by name. Rejects if one has no leader. */
+  async describeStreams(deployment: {
+    readonly stream: string;
+    readonly bucket: string;
+  }): Promise<ReadonlyMap<string, StreamInfo>> {
+    const streams = await deploymentStreams<StreamInfo>(this.#api, deployment);
+    return new Map([...streams].map(([name, info]) => [name, requireLeader(name, info)]));
   }
 
   /** The names of a deployment's streams: the message stream, the bucket, and then the others. */
@@ -92,6 +152,69 @@ export class SnapshotApi {
       all.push(...page.consumers);
       if (all.length >= page.total || page.consumers.length === 0) return all;
     }
+  }
+
+  async consumerNames(stream: string): Promise<readonly string[]> {
+    const names = await readAllPages(async (offset) => {
+      type Page = { total: number; consumers: string[] | null };
+      const page = await ignoring(STREAM_NOT_FOUND, this.#request<Page>(`CONSUMER.NAMES.${stream}`, { offset }));
+      return { entries: (page?.consumers ?? []).map((name) => [name, true] as const), total: page?.total ?? 0 };
+    });
+    return [...names.keys()];
+  }
+
+  /** The consumers that outlive their server. Unlike {@link consumers}, it misses none while others come and go. */
+  async durableConsumers(stream: string): Promise<readonly Consumer[]> {
+    const all: Consumer[] = [];
+    await forEachConcurrently(await this.consumerNames(stream), CONSUMER_CONCURRENCY, async (name) => {
+      const consumer = await ignoring(CONSUMER_NOT_FOUND, this.#request<Consumer>(`CONSUMER.INFO.${stream}.${name}`));
+      if (consumer?.config.durable_name !== undefined && consumer.config.mem_storage !== true) all.push(consumer);
+    });
+    return all;
+  }
+
+  /** The next messages above a sequence, as any one replica has them at one instant; undefined if it has none. */
+  async readBatch(stream: string, after: number): Promise<Batch | undefined> {
+    const reply = createInbox();
+    const subscription = this.#connection.subscribe(reply);
+    const stalled = setTimeout(() => subscription.unsubscribe(), REQUEST_TIMEOUT_MS);
+    const messages: StoredMessage[] = [];
+    try {
+      const request = JSON.stringify({ seq: after + 1, ...BATCH });
+      this.#connection.publish(`${this.#prefix}.DIRECT.GET.${stream}`, request, { reply });
+      for await (const answer of subscription) {
+        stalled.refresh();
+        const { message, previous = Number(answer.headers?.get("Nats-Last-Sequence")) } = parseDirect(answer) ?? {};
+        if (message === undefined && answer.headers?.code === 404) return undefined;
+        // Nothing is sent again after a reconnect.
+        if (previous !== (messages.at(-1)?.sequence ?? 0)) break;
+        if (message !== undefined) messages.push(message);
+        else if (answer.headers?.code === 204)
+          return { messages, isLast: answer.headers.get("Nats-Num-Pending") === "0" };
+        else break;
+      }
+      throw new Error(`the messages of ${stream} did not arrive; this login must publish to ${this.#prefix}.DIRECT.>`);
+    } finally {
+      clearTimeout(stalled);
+      subscription.unsubscribe();
+    }
+  }
+
+  /** The first message above a sequence, from the stream's leader. `end` is the stream's last sequence before this call. */
+  async readNext(stream: string, after: number, end: number): Promise<StoredMessage | undefined> {
+    type Found = { message: { subject: string; seq: number; time: string; hdrs?: string; data?: string } };
+    const get = async (query: object): Promise<Found["message"] | undefined> =>
+      (await ignoring(NO_MESSAGE, this.#request<Found>(`STREAM.MSG.GET.${stream}`, query)))?.message;
+    const found = await get({ seq: after + 1, next_by_subj: ">" });
+    if (found === undefined) {
+      // The server also answers "no message found" when it cannot read a block.
+      const { seq = 0 } = (await get({ last_by_subj: ">" })) ?? {};
+      if (seq > after && seq <= end) throw new Error(`NATS cannot read ${stream} above sequence ${after}`);
+      return undefined;
+    }
+    const { subject, seq, time, hdrs = "", data = "" } = found;
+    const [headers, body] = [Buffer.from(hdrs, "base64"), Buffer.from(data, "base64")];
+    return { subject, sequence: seq, time: parseTime(time), headers, body };
   }
 
   /** The entries of a bucket after a revision whose keys match a filter. Deleted and expired keys have no value. */
@@ -170,6 +293,30 @@ export class SnapshotApi {
     const data = body === undefined ? "" : JSON.stringify(body);
     return parse(await this.#connection.request(`${this.#prefix}.${verb}`, data, { timeout }));
   }
+}
+
+function requireLeader(stream: string, info: StreamInfo | undefined): StreamInfo {
+  if (info === undefined || (info.cluster !== undefined && !(info.cluster.leader && hasQuorum(info))))
+    throw new Error(`the stream ${stream} has no leader`);
+  return info;
+}
+
+/** A message of a batch, with the sequence of the one before it; undefined for a status. */
+function parseDirect(answer: Msg): { readonly message: StoredMessage; readonly previous: number } | undefined {
+  // The client's parsed headers would not give the stored bytes back.
+  const { _rdata: raw, data: body } = answer as Msg & { readonly _rdata: Uint8Array };
+  const all = Buffer.from(raw.buffer, raw.byteOffset, raw.length - body.length);
+  const start = all.lastIndexOf("\r\nNats-Stream: ") + CRLF.length;
+  const [, subject, sequence, time = "", previous] = DIRECT_HEADERS.exec(all.toString("utf8", start)) ?? [];
+  if (subject === undefined) return undefined;
+  const headers = Buffer.concat(start === EMPTY_HEADERS.length ? [] : [all.subarray(0, start), CRLF]);
+  const message = { subject, sequence: Number(sequence), time: parseTime(time), headers, body };
+  return { message, previous: Number(previous) };
+}
+
+function parseTime(text: string): bigint {
+  const [fraction = ""] = /\.\d+/.exec(text) ?? [];
+  return BigInt(Date.parse(text.replace(fraction, ""))) * 1_000_000n + BigInt(fraction.slice(1).padEnd(9, "0"));
 }
 
 function parse<T>(reply: Msg): T {

@@ -27,10 +27,11 @@ const STOP_TIMEOUT_MS = 10_000;
 /** A process counts as ended before its last thread has closed its files. */
 const LOCK_TIMEOUT_MS = 1_000;
 const POLL_MS = 50;
+const GATEWAY_FILE = "gateway.pid";
 
 /** Claims `folder`, creating it if necessary, and stops a nats-server that an earlier gateway left on it. @throws BootError */
 export async function claimFolder(folder: string, log: Logger): Promise<Claim> {
-  const gatewayFile = join(folder, "gateway.pid");
+  const gatewayFile = join(folder, GATEWAY_FILE);
   const serverFile = join(folder, "nats-server.pid");
   const descriptors: number[] = [];
   const unlock = (): void => {
@@ -66,6 +67,12 @@ export async function claimFolder(folder: string, log: Logger): Promise<Claim> {
     const remedy = "set --data-dir (AMQP_DATA_DIR) to a writable folder";
     throw new BootError(`the data folder ${folder} cannot be used (${String(error)})`, remedy);
   }
+}
+
+/** Whether a gateway that this process can see has claimed the folder. */
+export function hasRunningGateway(folder: string): boolean {
+  const holder = read(join(folder, GATEWAY_FILE));
+  return holder !== undefined && stillRuns(holder);
 }
 
 async function lockForServer(folder: string): Promise<number> {
