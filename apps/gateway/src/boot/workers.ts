@@ -43,6 +43,8 @@ const STOP_TIMEOUT_MS = 20_000;
 
 /** Covers JetStream's timeout of two seconds, with a margin. */
 const REPORT_TIMEOUT_MS = 3_000;
+/** Also covers the five seconds in which queues are counted. */
+const METRICS_TIMEOUT_MS = 8_000;
 
 /** Starts the workers; NATS is connected. */
 export async function bootWorkers(config: ConfigOnNats, log: Logger, steps: Steps): Promise<Served> {
@@ -135,7 +137,8 @@ class WorkerSupervisor {
     worker.send({ kind: "report", id, detail } satisfies ToWorker);
     const late = new AbortController();
     try {
-      return await Promise.race([answer, sleep(REPORT_TIMEOUT_MS, undefined, { signal: late.signal })]);
+      const timeoutMs = detail === "problems" ? REPORT_TIMEOUT_MS : METRICS_TIMEOUT_MS;
+      return await Promise.race([answer, sleep(timeoutMs, undefined, { signal: late.signal })]);
     } finally {
       late.abort();
       this.#pendingReports.delete(id);

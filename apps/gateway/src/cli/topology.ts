@@ -7,7 +7,7 @@ import { warnOfMissing } from "./visit.ts";
 
 export async function showTopology(management: Management, isJson: boolean): Promise<void> {
   const exchanges = [...management.exchanges()].sort(byName);
-  const { items, missing } = await management.queues();
+  const { items, missing } = await management.queues({ allowUncounted: true });
   const queues = [...items].sort(byName);
   const bindings = listedBindings(management);
   warnOfMissing(missing);
@@ -43,7 +43,13 @@ export async function showTopology(management: Management, isJson: boolean): Pro
     ["name", "ready", "unacked", "consumers", "features"],
     queues.map((queue) => {
       const { name, ready, unacked, consumers } = queue;
-      return [name, ready, unacked, consumers, features(queue, { ...queue.arguments, ...queuePolicy(queue) })];
+      return [
+        name,
+        Number.isNaN(ready) ? "unknown" : ready,
+        unacked,
+        consumers,
+        features(queue, { ...queue.arguments, ...queuePolicy(queue) }),
+      ];
     }),
   );
   title("Bindings");

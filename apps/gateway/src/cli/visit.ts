@@ -335,7 +335,8 @@ class Refused extends Error {
 /** A hint for a missing queue or exchange. Other refusals contain their own remedy. */
 async function suggestion({ name, text }: Refusal, management: Management): Promise<string | undefined> {
   if (name !== "no-queue" && name !== "no-exchange") return undefined;
-  const there = name === "no-queue" ? (await management.queues()).items : management.exchanges();
+  const there =
+    name === "no-queue" ? (await management.queues({ allowUncounted: true })).items : management.exchanges();
   const [, asked = ""] = /'([^']*)'/.exec(text) ?? [];
   const alike = nearest(
     asked,

@@ -60,7 +60,7 @@ export interface StreamStatus {
 export interface VirtualHostStatus {
   readonly vhost: string;
   readonly exchanges: number;
-  /** Queue counts may be two seconds old. */
+  /** Queue counts may be two seconds old. `ready` is NaN for a queue that cannot be counted. */
   readonly queues: readonly QueueReport[];
 }
 
@@ -107,6 +107,8 @@ export class Monitored {
 
 /** Shorter than the timeout of the probes that call the health check. */
 const CHECK_TIMEOUT_MS = 2_000;
+/** Covers the wait for a consumer without a leader, and then for a stream queue without one. */
+const COUNT_TIMEOUT_MS = 5_000;
 /** Health checks share a cached result, since anyone who reaches the port can request them at any rate. */
 const CHECK_CACHE_MS = 500;
 
@@ -197,10 +199,14 @@ export class Monitor {
   async led(): Promise<readonly VirtualHostStatus[]> {
     const led = this.#monitored.virtualHosts.filter(({ virtualHost }) => virtualHost.trimming.isLeader);
     const parts = led.map(({ vhost, isTenant, virtualHost: { inspector } }) =>
-      readPart(isTenant, async () => {
-        const { items } = await inspector.queues();
-        return { vhost, exchanges: inspector.exchanges().length, queues: items };
-      }),
+      readPart(
+        isTenant,
+        async () => {
+          const { items } = await inspector.queues({ allowUncounted: true });
+          return { vhost, exchanges: inspector.exchanges().length, queues: items };
+        },
+        COUNT_TIMEOUT_MS,
+      ),
     );
     return (await Promise.all(parts)).flat();
   }
@@ -231,9 +237,9 @@ export class Monitor {
 }
 
 /** A tenant's stream that does not answer is left out. */
-async function readPart<T>(isTenant: boolean, read: () => Promise<T>): Promise<readonly T[]> {
+async function readPart<T>(isTenant: boolean, read: () => Promise<T>, timeoutMs?: number): Promise<readonly T[]> {
   try {
-    return [await withTimeout(read())];
+    return [await withTimeout(read(), timeoutMs)];
   } catch (error) {
     if (isTenant) return [];
     throw error;
@@ -263,13 +269,10 @@ function failureOf(what: string, read: Promise<unknown>): Promise<readonly strin
   );
 }
 
-async function withTimeout<T>(answer: Promise<T>): Promise<T> {
+async function withTimeout<T>(answer: Promise<T>, timeoutMs: number = CHECK_TIMEOUT_MS): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(
-      () => reject(new Error(`JetStream does not answer within ${CHECK_TIMEOUT_MS} ms`)),
-      CHECK_TIMEOUT_MS,
-    );
+    timer = setTimeout(() => reject(new Error(`JetStream does not answer within ${timeoutMs} ms`)), timeoutMs);
   });
   return await Promise.race([answer, late]).finally(() => clearTimeout(timer));
 }

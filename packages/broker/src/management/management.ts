@@ -183,7 +183,11 @@ export class Management {
   /** Tells what declarations would do, by the topology as it is now. */
   async preview(): Promise<Previewer> {
     await this.#virtualHost.sync();
-    return new Previewer(this.#virtualHost, this.inspector, (await this.inspector.queues()).items);
+    return new Previewer(
+      this.#virtualHost,
+      this.inspector,
+      (await this.inspector.queues({ allowUncounted: true })).items,
+    );
   }
 
   async declareExchange(name: string, declaration: ExchangeDeclaration): Promise<Refusal | undefined> {

@@ -47,7 +47,7 @@ export async function exportDefinitions(vhost: string, management: Management, r
     policies.push({ vhost, name: `${applyTo}-${name}`, pattern, "apply-to": applyTo, definition, priority: 0 });
   };
   const queues: QueueDefinition[] = [];
-  const { items } = await management.queues();
+  const { items } = await management.queues({ allowUncounted: true });
   for (const queue of items) {
     const { name, durable, exclusive, autoDelete, arguments: args } = queue;
     if (!durable || exclusive || name.startsWith(RESERVED_PREFIX)) continue;

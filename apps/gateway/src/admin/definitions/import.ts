@@ -185,7 +185,9 @@ class VirtualHostPlan {
       management.exchanges().map(({ name, kind, arguments: args }) => [name, routedAs(kind, args)]),
     );
     for (const { name, type, arguments: args } of exchanges) types.set(name, routedAs(type, args));
-    const names = new Set([...(await management.queues()).items, ...queues].map(({ name }) => name));
+    const names = new Set(
+      [...(await management.queues({ allowUncounted: true })).items, ...queues].map(({ name }) => name),
+    );
     return {
       exchanges: exchanges.map(({ vhost, name, type, ...definition }) => {
         const applied = this.#policies.ofExchange(vhost, name, definition.arguments);

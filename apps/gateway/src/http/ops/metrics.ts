@@ -267,9 +267,10 @@ function ofStreams(streams: readonly StreamStatus[], prefix: string): readonly M
 function ofVirtualHosts(virtualHosts: Report["virtualHosts"], prefix: string): readonly Metric[] {
   // This gateway leads none, or JetStream did not answer: 0 would be a false count.
   if (virtualHosts.length === 0) return [];
-  const each = (read: (counts: QueueCounts) => number): readonly MetricValue[] =>
+  const isCounted = ({ name, uncounted }: QueueCounts): boolean => name === undefined || uncounted === 0;
+  const each = (read: (counts: QueueCounts) => number, isKnown = (_: QueueCounts) => true): readonly MetricValue[] =>
     virtualHosts.flatMap(({ vhost, queues }) =>
-      queues.map((counts) => ({
+      queues.filter(isKnown).map((counts) => ({
         value: read(counts),
         labels: counts.name === undefined ? {} : { vhost, queue: counts.name },
       })),
@@ -283,13 +284,19 @@ function ofVirtualHosts(virtualHosts: Report["virtualHosts"], prefix: string): r
       "gauge",
       `${queue}_messages`,
       "Messages in queues, ready or not",
-      each((q) => q.ready + q.unacked),
+      each((q) => q.ready + q.unacked, isCounted),
     ),
     many(
       "gauge",
       `${queue}_messages_ready`,
       "Messages in queues that can be delivered",
-      each((q) => q.ready),
+      each((q) => q.ready, isCounted),
+    ),
+    many(
+      "gauge",
+      `${queue}_uncounted`,
+      "Queues whose ready messages cannot be counted",
+      each((q) => q.uncounted),
     ),
     many(
       "gauge",

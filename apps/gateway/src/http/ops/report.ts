@@ -49,6 +49,8 @@ export interface QueueCounts {
   /** Undefined: all together. */
   readonly name?: string;
   readonly count: number;
+  /** How many of them cannot be counted, and are missing from `ready`. */
+  readonly uncounted: number;
   readonly ready: number;
   readonly unacked: number;
   readonly consumers: number;
@@ -93,12 +95,14 @@ export async function report(broker: RunningBroker, detail: Detail): Promise<Rep
 }
 
 function toCounts({ vhost, exchanges, queues }: VirtualHostStatus, detail: Detail): VirtualHostCounts {
-  if (detail === "queues") {
-    const each = queues.map(({ name, ready, unacked, consumers }) => ({ name, count: 1, ready, unacked, consumers }));
-    return { vhost, exchanges, queues: each };
-  }
-  const all = { count: queues.length, ready: 0, unacked: 0, consumers: 0 };
-  for (const { ready, unacked, consumers } of queues) {
+  const each = queues.map(({ name, ready, unacked, consumers }) => ({
+    ...{ name, count: 1, unacked, consumers },
+    ...(Number.isNaN(ready) ? { uncounted: 1, ready: 0 } : { uncounted: 0, ready }),
+  }));
+  if (detail === "queues") return { vhost, exchanges, queues: each };
+  const all = { count: queues.length, uncounted: 0, ready: 0, unacked: 0, consumers: 0 };
+  for (const { uncounted, ready, unacked, consumers } of each) {
+    all.uncounted += uncounted;
     all.ready += ready;
     all.unacked += unacked;
     all.consumers += consumers;

@@ -394,16 +394,25 @@ export class ReplicaInspector implements Inspector {
     const [states, uses] = await Promise.all([ownConsumers(this.#context.jetstream), this.#gather<QueueUse>("queues")]);
     const consumers = new Map(states.map((state) => [state.queue, state]));
     const uncounted = new Set<string>();
-    for (const queue of [...this.#context.topology.queues()]) {
+    const unlisted: Queue[] = [];
+    for (const queue of this.#context.topology.queues()) {
       const listed = consumers.get(queue.name);
-      if (listed?.isLeaderless === true) uncounted.add(queue.name);
-      if (queue.state !== "ready" || listed !== undefined || queue.type === "stream") continue;
-      // Most unlisted queues were declared while the list was read.
-      const read = await this.#readState(queue).catch(() => void uncounted.add(queue.name));
-      if (read !== undefined) consumers.set(queue.name, read);
+      const isUnlisted = listed === undefined && queue.state === "ready" && queue.type !== "stream";
+      if (isUnlisted) unlisted.push(queue);
+      if (isUnlisted || listed?.isLeaderless === true) uncounted.add(queue.name);
     }
+    // Most unlisted queues were declared while the list was read.
+    const reading = forEachConcurrently(unlisted, SEARCH_CONCURRENCY, (queue) =>
+      this.#readState(queue).then(
+        (state) => {
+          if (state !== undefined) consumers.set(queue.name, state);
+          uncounted.delete(queue.name);
+        },
+        () => undefined,
+      ),
+    );
     const at = uses.missing.length === 0 ? startedAt : undefined;
-    const retained = await this.#countStreams();
+    const [retained] = await Promise.all([this.#countStreams(), atMost(GATEWAY_TIMEOUT_MS, reading)]);
     return { consumers, retained, uncounted, uses: sum(uses.items), missing: uses.missing, at };
   }
 
