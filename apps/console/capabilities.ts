@@ -8,6 +8,7 @@ export interface Capabilities {
   readonly users: boolean;
   readonly policies: boolean;
   readonly storage: boolean;
+  readonly check: boolean;
   readonly servicebus: boolean;
 }
 
@@ -17,6 +18,7 @@ export const NO_CAPABILITIES: Capabilities = {
   users: false,
   policies: false,
   storage: false,
+  check: false,
   servicebus: false,
 };
 

@@ -5,6 +5,7 @@ import { Dialogs } from "./action.tsx";
 import { Admin } from "./admin.tsx";
 import { isLoggedIn, logIn, logOut } from "./api.ts";
 import { type Capabilities, CapabilitiesContext, NO_CAPABILITIES } from "./capabilities.ts";
+import { Check } from "./check.tsx";
 import { Channels, ConnectionPage, Connections } from "./connections.tsx";
 import { ExchangePage, Exchanges } from "./exchanges.tsx";
 import { onLeave, useLive } from "./live.ts";
@@ -96,6 +97,7 @@ const VIEWS: readonly ViewEntry[] = [
       policies && tags.some((tag) => /^(policymaker|monitoring|administrator)$/.test(tag)),
   },
   { path: "storage", title: "Storage", isOffered: ({ storage }) => storage },
+  { path: "check", title: "Check", isOffered: ({ check }) => check },
   { path: "admin", title: "Admin", isOffered: ({ tags }) => tags.includes("administrator") },
 ];
 
@@ -236,6 +238,8 @@ function View({ route, vhost, vhosts, name }: ViewProps): JSX.Element {
       return <Shovels vhost={vhost} />;
     case "storage":
       return <Storage />;
+    case "check":
+      return <Check />;
     case "admin":
       return <Admin vhosts={vhosts} />;
     default:

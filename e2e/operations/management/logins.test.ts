@@ -46,6 +46,7 @@ describe("users of NATS", () => {
     await as(umbrella).ask("PUT", "queues/%2F/parked", {});
     expect((await as(umbrella).get("queues/%2F/parked/history")).at(-1)).toMatchObject({ ready: 0 });
     expect(await as(umbrella).get("storage")).toMatchObject([{ name: "AMQP", messages: 0 }, { name: "KV_amqp" }]);
+    expect(await as(umbrella).ask("GET", "check")).toMatchObject({ status: 403 });
   });
 
   it("close their own connections, and not those of others", async () => {
@@ -84,6 +85,7 @@ describe("tokens", () => {
     const other = new Http(url, `ada:${await token(key, { org: "other" })}`);
     expect(await other.ask("GET", "queues/%2F/invoices")).toMatchObject({ status: 404 });
     expect(await other.ask("GET", "storage")).toMatchObject({ status: 403 });
+    expect(await other.ask("GET", "check")).toMatchObject({ status: 403 });
     expect(await new Http(url, "ada:guess").ask("GET", "overview")).toMatchObject({ status: 401 });
     const expires = Math.floor(Date.now() / 1000) + 5;
     const short = new Http(url, `ada:${await token(key, { org: "acme", exp: expires })}`);

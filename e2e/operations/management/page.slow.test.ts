@@ -26,6 +26,7 @@ const VIEWS = [
   ["connections", "connections/%2F", "AMQP 0-9-1"],
   ["channels", "channels/%2F", "Prefetch of a consumer"],
   ["storage", "storage", "KV_amqp"],
+  ["check", "check", "may do what a gateway needs"],
 ] as const;
 
 describe.skipIf(withoutBrowser !== undefined)("the page", () => {

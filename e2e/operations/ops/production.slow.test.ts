@@ -1,94 +1,29 @@
-// The reference deployment, started from the files in deploy/production without a container engine. Only addresses and the
-// store's folder differ, and each process sees only the secrets that compose.yaml gives it.
-import { execFileSync, spawn, spawnSync } from "node:child_process";
-import { cpSync, mkdirSync, readFileSync, statSync } from "node:fs";
+// The reference deployment of deploy/production.
+import { execFileSync } from "node:child_process";
+import { statSync } from "node:fs";
 import { get } from "node:https";
-import { basename, join } from "node:path";
-import { fileURLToPath } from "node:url";
-import { connect as connectNats } from "@nats-io/transport-node";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
 import { connect } from "amqplib";
 import { beforeAll, expect, it } from "vitest";
-import { parse } from "yaml";
-import { freePorts } from "../../harness/free-ports.ts";
-import { BIN, type Gateway, startGateway } from "../../harness/gateway.ts";
+import { BIN, startGateway } from "../../harness/gateway.ts";
 import { startNats } from "../../harness/nats-server.ts";
-import { own, temporaryFolder } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
+import { Http, managementUrl } from "../management/http.ts";
+import { Production } from "./production.ts";
 
-const folder = temporaryFolder("production");
-cpSync(fileURLToPath(new URL("../../../deploy/production", import.meta.url)), folder, {
-  recursive: true,
-  filter: (path) => basename(path) !== "secrets",
-});
-const read = (path: string) => readFileSync(join(folder, path), "utf8");
-const { services } = parse(read("compose.yaml"), { merge: true });
-const createSecrets = (...names: string[]) => spawnSync("sh", [join(folder, "create-secrets.sh"), ...names]).status;
-const passwordOf = (user: string) =>
-  JSON.parse(read("secrets/definitions.json")).users.find(({ name }: { name: string }) => name === user).password;
-
-/** The working directory of a service, with its files where the container has them. */
-function mount(service: string): string {
-  const { configs, secrets, working_dir: inside } = services[service];
-  const cwd = join(folder, service);
-  mkdirSync(cwd);
-  for (const { source, target } of configs) cpSync(join(folder, source), target.replace(inside, cwd));
-  for (const { source, target } of secrets) cpSync(join(folder, "secrets", source), target.replace(inside, cwd));
-  return cwd;
-}
-
-const servers: ReturnType<typeof spawn>[] = [];
-const gateways: Gateway[] = [];
-let [natsPorts, httpsPorts]: number[][] = [];
-let env: Record<string, string>;
+const site = await Production.create();
+const { folder, env, servers, gateways, httpsPorts } = site;
+const read = (path: string) => site.read(path);
+const createSecrets = (...names: string[]) => site.createSecrets(...names);
+const passwordOf = (user: string) => site.passwordOf(user);
+const nats = async (files: Record<string, string>) => (await site.connectNats(files)).close();
 
 beforeAll(async () => {
   expect(createSecrets("localhost")).toBe(0);
-  const ports = await freePorts(8);
-  const routePorts = ports.slice(3, 6);
-  [natsPorts, httpsPorts] = [ports.slice(0, 3), ports.slice(6)];
-  for (const [index, port] of natsPorts.entries()) {
-    const name = `nats-${index + 1}`;
-    const { entrypoint, environment } = services[name];
-    const local = {
-      STORE_DIR: join(folder, `${name}-data`),
-      CLUSTER_LISTEN: `"127.0.0.1:${routePorts[index]}"`,
-      ROUTES: JSON.stringify(routePorts.map((each) => `nats://localhost:${each}`)),
-    };
-    const args = [...entrypoint.slice(1), "--addr", "127.0.0.1", "--port", `${port}`];
-    const server = spawn(process.env.NATS_SERVER_BIN ?? "nats-server", args, {
-      cwd: mount(name),
-      env: { ...environment, ...local },
-      stdio: "ignore",
-    });
-    own(server);
-    servers.push(server);
-  }
-  env = { ...services["gateway-1"].environment, NATS_URL: natsPorts.map((port) => `tls://localhost:${port}`).join() };
-  await until(() =>
-    nats({ certFile: "login.pem", keyFile: "login.key" }).then(
-      () => true,
-      () => false,
-    ),
-  );
-  for (const [index, port] of httpsPorts.entries()) {
-    const addresses = ["--host", "127.0.0.1", "--management-host", "127.0.0.1", "--management-tls-port", `${port}`];
-    gateways.push(
-      await startGateway({
-        program: ["env", "-C", mount(`gateway-${index + 1}`), process.execPath, BIN],
-        args: [...addresses, "--port", "none", "--tls-port", "0"],
-        env,
-      }),
-    );
-  }
+  await site.startServers();
+  for (const index of httpsPorts.keys()) await site.startGateway(index);
 });
-
-async function nats(files: Record<string, string>): Promise<void> {
-  const paths = Object.entries({ caFile: "nats.pem", ...files }).map(([key, name]) => [
-    key,
-    join(folder, "secrets", name),
-  ]);
-  await (await connectNats({ servers: `localhost:${natsPorts?.[0]}`, tls: Object.fromEntries(paths) })).close();
-}
 
 async function channelOf(gateway: number, user: string, password = passwordOf(user)) {
   const url = `amqps://${user}:${password}@localhost:${gateways[gateway]?.tlsPort}`;
@@ -97,10 +32,13 @@ async function channelOf(gateway: number, user: string, password = passwordOf(us
   return (await connection.createConfirmChannel()).on("error", () => undefined);
 }
 
-function httpsStatus(path: string, auth?: string): Promise<number | undefined> {
-  const options = { host: "localhost", port: httpsPorts?.[1], path, auth, ca: read("secrets/tls.pem") };
+function https(path: string, auth?: string): Promise<{ status: number | undefined; body: string }> {
+  const options = { host: "localhost", port: httpsPorts[1], path, auth, ca: read("secrets/tls.pem"), agent: false };
   return new Promise((resolve, reject) =>
-    get(options, (answer) => resolve(answer.resume().statusCode)).on("error", reject),
+    get(options, (answer) => resolve(text(answer).then((body) => ({ status: answer.statusCode, body })))).on(
+      "error",
+      reject,
+    ),
   );
 }
 
@@ -115,18 +53,20 @@ it("admits nobody without a secret", async () => {
   await expect(channelOf(0, "guest", "guest")).rejects.toThrow("403");
   await expect(nats({})).rejects.toThrow();
   await expect(nats({ certFile: "tls.pem", keyFile: "tls.key" })).rejects.toThrow();
-  expect(await httpsStatus("/api/overview")).toBe(401);
-  expect(await httpsStatus("/api/overview", `admin:${passwordOf("admin")}`)).toBe(200);
+  expect(await https("/api/overview")).toMatchObject({ status: 401 });
+  expect(await https("/api/overview", `admin:${passwordOf("admin")}`)).toMatchObject({ status: 200 });
   await expect((await channelOf(1, "app")).assertQueue("other")).rejects.toThrow("403");
 });
 
-it("gives check nothing to warn about", () => {
+it("gives check nothing to warn about, in the command and on the page", async () => {
   const options = { cwd: join(folder, "gateway-1"), env, encoding: "utf8" } as const;
   const findings = JSON.parse(execFileSync(process.execPath, [BIN, "check", "--json"], options));
   expect(findings.filter(({ state }: { state: string }) => state !== "ok")).toEqual([]);
   expect(findings).toContainEqual(
     expect.objectContaining({ what: "AMQP_SB", text: expect.stringContaining("3 replicas") }),
   );
+  const { body } = await https("/api/check", `admin:${passwordOf("admin")}`);
+  expect(JSON.parse(body)).toMatchObject(findings.map(({ state, what }: Record<string, string>) => ({ state, what })));
 });
 
 it("has check name each risk of a careless setup, with its remedy", async () => {
@@ -145,6 +85,13 @@ it("has check name each risk of a careless setup, with its remedy", async () => 
   const synced = check({ AMQP_USER: "admin:change-me", AMQP_SYNC: "always" });
   expect(synced).toMatch(/^warning .*without TLS.*set AMQP_TLS_CERT/m);
   expect(synced).not.toContain("only copy");
+
+  const exposed = { ...careless, AMQP_USER: "admin:change-me", AMQP_MANAGEMENT_PORT: "0" };
+  const gateway = await startGateway({ env: exposed, args: ["--tls-port", "0"] });
+  const shown = await new Http(managementUrl(gateway), exposed.AMQP_USER).get("check");
+  for (const risk of ["only copy: use three", "set max_file", "well-known key", "renew it"])
+    expect(shown).toContainEqual(expect.objectContaining({ state: "warning", text: expect.stringContaining(risk) }));
+  await gateway.stop();
 });
 
 it("serves a Service Bus client with the generated key", () => {

@@ -144,16 +144,7 @@ async function openAndListen(config: ConfigOnNats, told: Told, steps: Steps): Pr
   if (management !== undefined) {
     const { ManagementListener } = await import("../http/management/listener.ts");
     const listener = await steps.take(
-      () =>
-        ManagementListener.open(
-          management,
-          broker.users ? "users" : config.auth.kind,
-          broker,
-          log,
-          ports,
-          config.limits,
-          config.tls,
-        ),
+      () => ManagementListener.open(management, config, broker, log, ports),
       (opened) => opened.close(),
     );
     const reload = async (): Promise<void> => void (await Promise.all([ports.reload(), listener.reload()]));

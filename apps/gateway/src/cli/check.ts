@@ -2,7 +2,8 @@
 
 import type { RunningBroker } from "@amqp/broker";
 import type { GatewayReport, Gathered as Told } from "@amqp/broker/internal";
-import { readStreamSize } from "../config/config.ts";
+import { noteGateways, noteRisks } from "../admin/check.ts";
+import { readConfig, readStreamSize } from "../config/config.ts";
 import type { Machine } from "../config/folders.ts";
 import type { Gathered } from "../config/gather.ts";
 import { hasServiceBus } from "../config/service-bus-config.ts";
@@ -10,7 +11,6 @@ import { readTenantStreamsConfig } from "../config/tenant-streams.ts";
 import { checkNats, type Finding, type Note } from "../nats/check.ts";
 import { checkLogins } from "../nats/nats.ts";
 import { printJson, render } from "./output.ts";
-import { noteRisks } from "./risks.ts";
 import { type Place, placesOf, visit, withNats } from "./visit.ts";
 
 /** Prints the findings, and resolves to whether a gateway could serve. */
@@ -37,14 +37,23 @@ export async function check(place: Place, given: Gathered, machine: Machine, isJ
       if (account !== "") await checkLogins(each.nats);
       if (isThere && !findings.slice(first).some(({ state }) => state === "failed")) {
         const { items } = await visit(each, (broker) => gateways(broker));
-        note(...describeGateways(items));
+        noteGateways(
+          items.filter(({ pid }) => pid !== process.pid),
+          note,
+        );
       }
     } catch (error) {
       if (!(error instanceof Error)) throw error;
       note("failed", "NATS", error.message);
     }
   }
-  await noteRisks(given, machine, (state, what, text) => findings.push({ state, what, text }));
+  try {
+    await noteRisks(readConfig(given, machine), (state, what, text) => findings.push({ state, what, text }));
+  } catch (error) {
+    if (!(error instanceof Error)) throw error;
+    // Only a warning: the command may run with other settings than the gateways have.
+    findings.push({ state: "warning", what: "settings", text: `a gateway would not start: ${error.message}` });
+  }
   if (isJson) printJson(findings);
   else {
     const width = Math.max(...findings.map(({ what }) => what.length));
@@ -64,11 +73,4 @@ function gateways(broker: RunningBroker): Promise<Told<GatewayReport>> {
     if (management === undefined) throw new Error("there is always a vhost /");
     return management.inspector.gateways().finally(() => management.close());
   });
-}
-
-function describeGateways(reports: readonly GatewayReport[]): readonly [Finding["state"], string, string] {
-  const others = reports.filter(({ pid }) => pid !== process.pid);
-  if (others.length === 0) return ["warning", "gateways", "none runs"];
-  const list = others.map(({ host, pid, leads }) => `${host} (process ${pid}${leads ? ", leads" : ""})`);
-  return ["ok", "gateways", `${others.length} ${others.length === 1 ? "runs" : "run"}: ${list.join(", ")}`];
 }

@@ -9,10 +9,12 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { InvalidUser, type RunningBroker, type TlsOptions } from "@amqp/broker";
 import { AdministrationError, ExplorerError, limitIn, NotStored } from "@amqp/broker/internal";
+import { type Check, createCheck } from "../../admin/check.ts";
 import { authorize } from "../../admin/users/access.ts";
 import { CertificateWatch, readCertificate } from "../../boot/certificate/certificate.ts";
 import type { Ports } from "../../boot/ports.ts";
 import type { AuthConfig } from "../../config/auth-config.ts";
+import type { ConfigOnNats } from "../../config/config.ts";
 import type { ManagementConfig } from "../../config/management.ts";
 import type { TlsConfig } from "../../config/tls-config.ts";
 import { isLoopback } from "../../config/values.ts";
@@ -70,6 +72,7 @@ export class ManagementListener {
     log: Logger,
     listeners: Listener[],
     limits: NamespaceLimits,
+    check: Check,
   ) {
     this.#host = host;
     this.#publicUrl = url === undefined ? undefined : new URL(url);
@@ -77,24 +80,23 @@ export class ManagementListener {
     this.#sessions = new Sessions(broker);
     const about = { version: readVersion(), clusterName: "amqp", listeners };
     const sampler = new Sampler(broker, auth, log);
-    this.#api = { broker, auth, isReadOnly, about, rates: new Rates(), sampler, log, limits };
+    this.#api = { broker, auth, isReadOnly, about, rates: new Rates(), sampler, log, limits, check };
   }
 
   /** `ports`: those of AMQP. @throws BootError */
   static async open(
     config: ManagementConfig,
-    auth: AuthConfig["kind"],
+    gateway: ConfigOnNats,
     broker: RunningBroker,
     log: Logger,
     ports: Pick<Ports, "port" | "tlsPort">,
-    limits: NamespaceLimits,
-    amqpTls?: TlsConfig,
   ): Promise<ManagementListener> {
+    const auth = broker.users ? "users" : gateway.auth.kind;
     const listeners: Listener[] = [];
     if (ports.port !== undefined) listeners.push({ protocol: "amqp", port: ports.port });
     if (ports.tlsPort !== undefined)
-      listeners.push({ protocol: "amqp/ssl", port: ports.tlsPort, certificate: amqpTls?.cert });
-    const listener = new ManagementListener(config, auth, broker, log, listeners, limits);
+      listeners.push({ protocol: "amqp/ssl", port: ports.tlsPort, certificate: gateway.tls?.cert });
+    const listener = new ManagementListener(config, auth, broker, log, listeners, gateway.limits, createCheck(gateway));
     const { tls } = config;
     try {
       if (config.isTlsOnly !== true) await listener.#listen(config.port, listeners);

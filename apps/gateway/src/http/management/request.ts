@@ -1,5 +1,6 @@
 /** The arguments of a management API handler. */
 import type { RunningBroker } from "@amqp/broker";
+import type { Check } from "../../admin/check.ts";
 import type { AuthConfig } from "../../config/auth-config.ts";
 import type { Logger } from "../../telemetry/log.ts";
 import type { Answer } from "./answer.ts";
@@ -32,6 +33,7 @@ export interface Api {
   readonly auth: AuthConfig["kind"];
   readonly isReadOnly: boolean;
   readonly broker: Pick<RunningBroker, "problems" | "isAway" | "users" | "serviceBus" | "storage" | "streams">;
+  readonly check: Check;
   readonly limits: NamespaceLimits;
   readonly about: About;
   readonly rates: Rates;

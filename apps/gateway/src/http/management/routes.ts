@@ -7,6 +7,7 @@ import { USER_ROUTES } from "../../admin/users/routes.ts";
 import { readFreeBytes } from "../free-storage.ts";
 import { badRequest, Failure, NO_CONTENT, notFound, ok } from "./answer.ts";
 import { checkCertificates } from "./certificates.ts";
+import { mayCheck, showCheck } from "./check.ts";
 import { readDefinitions, writeDefinitions } from "./definitions.ts";
 import { DELAYED_ROUTES } from "./delayed.ts";
 import { LIMIT_ROUTES } from "./limits.ts";
@@ -240,6 +241,7 @@ const ROUTES: Readonly<Record<string, Handler>> = {
   ...SERVICE_BUS_ROUTES,
   ...DELAYED_ROUTES,
   "GET storage": showStorage,
+  "GET check": showCheck,
   "GET capabilities": async (request, api) => {
     const { session } = request;
     const [vhost = "/"] = session.record === undefined ? [] : await session.virtualHosts();
@@ -250,6 +252,7 @@ const ROUTES: Readonly<Record<string, Handler>> = {
       users: api.broker.users !== undefined,
       policies: management?.settings !== undefined,
       storage: maySeeStorage(request, api),
+      check: mayCheck(request, api),
       // Without stored users the view stays, because its refusal says how to get access.
       servicebus:
         api.broker.serviceBus !== undefined &&

@@ -1,0 +1,34 @@
+/** The findings of `amqp-gateway check` for the gateway that serves the page, the worst first. */
+import type { JSX } from "preact";
+import { useLive } from "./live.ts";
+import { type Column, noneOf, Table, Trouble } from "./table.tsx";
+
+interface Finding {
+  readonly state: (typeof STATES)[number];
+  readonly what: string;
+  readonly text: string;
+}
+
+const STATES = ["failed", "warning", "ok"] as const;
+
+const COLUMNS: readonly Column<Finding>[] = [
+  { title: "State", cell: ({ state }) => <span class={state === "ok" ? "badge good" : "badge bad"}>{state}</span> },
+  { title: "Subject", cell: ({ what }) => what },
+  { title: "Finding", cell: ({ text }) => <span class="long">{text}</span> },
+];
+
+export function Check(): JSX.Element {
+  const { data, error } = useLive<readonly Finding[]>("check", 60_000);
+  return (
+    <>
+      <Trouble error={error} />
+      <Table
+        caption="Findings"
+        columns={COLUMNS}
+        items={STATES.flatMap((wanted) => data?.filter(({ state }) => state === wanted) ?? [])}
+        none={noneOf({ data, error }, "Nothing was checked.")}
+      />
+      <p class="faint">The settings are those of the gateway that serves this page.</p>
+    </>
+  );
+}

@@ -1,0 +1,71 @@
+/** The parts of `check` that the command and the management API share, and the check of a running gateway. */
+import type { GatewayReport } from "@amqp/broker/internal";
+import { expiryWarning, readCertificate } from "../boot/certificate/certificate.ts";
+import type { Config, ConfigOnNats } from "../config/config.ts";
+import { checkNats, type Finding, type Note } from "../nats/check.ts";
+import { connectNats } from "../nats/nats.ts";
+import { createErrorLog } from "../telemetry/log.ts";
+
+const CONNECT_TIMEOUT_MS = 5_000;
+
+type ListGateways = () => Promise<readonly GatewayReport[]>;
+
+/** Resolves to the command's findings for the settings of a running gateway. */
+export type Check = (gateways: ListGateways) => Promise<readonly Finding[]>;
+
+/** Notes the risks of a gateway's own settings: exposed listeners, well-known keys and certificates. @throws BootError */
+export async function noteRisks({ warnings, serviceBus, tls, management }: Config, note: Note): Promise<void> {
+  for (const warning of warnings) note("warning", "settings", warning);
+  if (serviceBus?.emulatorKey !== undefined && serviceBus.keysFile === undefined) {
+    const remedy = "set AMQP_SERVICEBUS_KEYS, and unset AMQP_SERVICEBUS_EMULATOR_KEY";
+    note("warning", "Service Bus", `the emulator's well-known key is offered to other machines: ${remedy}`);
+  }
+  for (const files of [tls, management?.tls]) {
+    // A development certificate renews itself.
+    if (files === undefined || files.development !== undefined) continue;
+    const warning = expiryWarning(await readCertificate(files));
+    if (warning !== undefined) note("warning", files.cert.from, warning);
+  }
+}
+
+export function noteGateways(reports: readonly GatewayReport[], note: Note): void {
+  const list = reports.map(({ host, pid, leads }) => `${host} (process ${pid}${leads ? ", leads" : ""})`);
+  if (list.length === 0) note("warning", "gateways", "none runs");
+  else note("ok", "gateways", `${list.length} ${list.length === 1 ? "runs" : "run"}: ${list.join(", ")}`);
+}
+
+/** Concurrent calls share one run, since its probes of permissions and limits need connections of their own. */
+export function createCheck(config: ConfigOnNats): Check {
+  let running: Promise<readonly Finding[]> | undefined;
+  return (gateways) =>
+    (running ??= checkRunning(config, gateways).finally(() => {
+      running = undefined;
+    }));
+}
+
+async function checkRunning(config: ConfigOnNats, gateways: ListGateways): Promise<readonly Finding[]> {
+  const { nats, stream, bucket } = config;
+  const checked = {
+    ...{ nats, stream, bucket, storeDir: nats.storeDir },
+    replicas: config.streamReplicas,
+    maxBytes: config.streamMaxBytes,
+    isSynced: config.sync === "always",
+    hasServiceBus: config.serviceBus !== undefined,
+    hasSideStreams: config.profile === "rabbitmq",
+    hasTenantStreams: config.tenantStreams !== undefined,
+  };
+  const findings: Finding[] = [];
+  const note: Note = (state, what, text) => findings.push({ state, what, text });
+  try {
+    const connections = await connectNats(nats, createErrorLog("error"), CONNECT_TIMEOUT_MS);
+    await checkNats(connections.publishing, checked, note).finally(() => connections.close());
+    noteGateways(await gateways(), note);
+  } catch (error) {
+    if (!(error instanceof Error)) throw error;
+    note("failed", "NATS", error.message);
+  }
+  await noteRisks(config, note).catch((error: Error) =>
+    note("warning", "settings", `a gateway would not start: ${error.message}`),
+  );
+  return findings;
+}
