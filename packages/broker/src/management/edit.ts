@@ -1,13 +1,14 @@
 /** Applies an operator's edit to a message of an AMQP queue. The edit names its 0-9-1 form, and the message keeps its format. */
 import { isDeepStrictEqual } from "node:util";
 import { decodeProperties, encodeProperties, getField } from "@amqp/codec";
-import { type Entries, type Message, textOf, type Value } from "@amqp/codec10";
+import { type Entries, lookup, type Message, textOf, type Value } from "@amqp/codec10";
 import type { Delivery } from "../core/ports/message.ts";
 import { contentOf } from "../message/content.ts";
-import { toAmqp10 } from "../message/convert.ts";
-import { type Changes, changesTo, inTypeOf, type MessageEdit, withChanges } from "../message/edit.ts";
+import { nestedHeaderAnnotation, toAmqp10 } from "../message/convert.ts";
+import { type Changes, changesTo, type MessageEdit, withChanges } from "../message/edit.ts";
 import { fromStored, toStored } from "../message/stored-message.ts";
 import { toTable } from "./declarations.ts";
+import { fieldLike, valueLike } from "./edited-types.ts";
 import { propertiesFromJson, propertiesToJson, toPropertyName } from "./properties.ts";
 
 export type StoredContent = Pick<Delivery, "format" | "properties" | "body">;
@@ -22,17 +23,18 @@ export function applyEdit(stored: StoredContent, edit: MessageEdit): StoredConte
   const [before, after] = [convert(shown), convert(properties)];
   const annotations = new Map(diffEntries(before.messageAnnotations, after.messageAnnotations));
   const application = new Map(diffEntries(before.applicationProperties, after.applicationProperties));
-  // A header that begins with `x-` converts to an annotation, but may have been an application property.
+  // A header that begins with `x-`, or is nested, converts to an annotation, but may have been an application property.
   for (const [name] of namedEntries(original.applicationProperties)) {
-    if (!annotations.has(name)) continue;
-    application.set(name, annotations.get(name));
-    annotations.set(name, undefined);
+    for (const annotation of [name, nestedHeaderAnnotation(name)].filter((each) => annotations.has(each))) {
+      application.set(name, annotations.get(annotation) ?? application.get(name));
+      annotations.set(annotation, undefined);
+    }
   }
   const edited = withChanges(original, {
     header: diff(Object.entries(before.header ?? {}), Object.entries(after.header ?? {})),
-    messageAnnotations: annotations,
+    messageAnnotations: inTypesOf(original.messageAnnotations, annotations),
     properties: diff(Object.entries(before.properties ?? {}), Object.entries(after.properties ?? {})),
-    applicationProperties: application,
+    applicationProperties: inTypesOf(original.applicationProperties, application),
     body: edit.body,
   });
   const { head, payload } = toStored(edited);
@@ -45,7 +47,7 @@ function editProperties(encoded: Uint8Array, edit: MessageEdit): Uint8Array {
   const { headers = [], ...others } = decodeProperties(encoded);
   const replaced = new Set([...changes.properties.keys()].map(toPropertyName));
   const added = toTable(Object.fromEntries(changes.headers)).map(
-    ([name, field]) => [name, inTypeOf(getField(headers, name), changes.headers.get(name)) ?? field] as const,
+    ([name, field]) => [name, fieldLike(getField(headers, name), changes.headers.get(name), field)] as const,
   );
   const table = [...headers.filter(([name]) => !changes.headers.has(name)), ...added];
   return encodeProperties({
@@ -53,6 +55,12 @@ function editProperties(encoded: Uint8Array, edit: MessageEdit): Uint8Array {
     ...decodeProperties(propertiesFromJson(Object.fromEntries(changes.properties))),
     headers: table.length === 0 ? undefined : table,
   });
+}
+
+function inTypesOf(entries: Entries | undefined, changes: Changes<Value>): Changes<Value> {
+  return new Map(
+    [...changes].map(([name, value]) => [name, value === undefined ? value : valueLike(lookup(entries, name), value)]),
+  );
 }
 
 function convert(properties: Uint8Array): Message {

@@ -255,6 +255,11 @@ function isNested({ type }: FieldValue): boolean {
   return type === "array" || type === "table";
 }
 
+/** The annotation that holds a header which is a table or an array. */
+export function nestedHeaderAnnotation(header: string): string {
+  return NESTED_HEADER_PREFIX + encodeURIComponent(header);
+}
+
 // --- messages ---
 
 /** A message of AMQP 0-9-1 as one of 1.0. Throws a CodecError where the properties are malformed. */
@@ -277,8 +282,7 @@ export function toAmqp10(content: Content, exchange: string, routingKey: string)
     const typedId = id && toTypedId(field, properties[id]);
     if (id !== undefined && typedId !== undefined) sections.properties[id] = typedId;
     else if (name.startsWith("x-") && isAscii(name)) messageAnnotations.push([symbol(name), toValue(field)]);
-    else if (isNested(field))
-      messageAnnotations.push([symbol(NESTED_HEADER_PREFIX + encodeURIComponent(name)), toValue(field)]);
+    else if (isNested(field)) messageAnnotations.push([symbol(nestedHeaderAnnotation(name)), toValue(field)]);
     else applicationProperties.push([name, toValue(field)]);
   }
   const head = {

@@ -1,5 +1,6 @@
 // An edit changes only what it names, in both stored formats; a search reports its progress and can be stopped.
-import { decodeProperties, encodeProperties, getField } from "@amqp/codec";
+import { decodeProperties, encodeProperties, type FieldTable, type FieldValue, getField } from "@amqp/codec";
+import { arrayOf, type Entries, encodeMessage, Message, symbol, typed, type Value } from "@amqp/codec10";
 import fc from "fast-check";
 import { expect, it, vi } from "vitest";
 import { properties } from "../../../codec/test/arbitraries.ts";
@@ -8,7 +9,7 @@ import { contentOf } from "../../src/message/content.ts";
 import { toAmqp10 } from "../../src/message/convert.ts";
 import { inTypeOf } from "../../src/message/edit.ts";
 import { type QueueExplorer, readPage } from "../../src/message/explorer.ts";
-import { toStored } from "../../src/message/stored-message.ts";
+import { fromStored, toStored } from "../../src/message/stored-message.ts";
 
 const [OLD, NEW] = [Buffer.from("old"), Buffer.from("new")];
 
@@ -40,6 +41,61 @@ it("a number keeps the replaced type only if it fits", () => {
     undefined,
     undefined,
   ]);
+});
+
+it("the values of an edited nested table keep their types", () => {
+  const bytes = (byte: number): FieldValue => ({ type: "bytes", value: Buffer.of(byte) });
+  const order = (count: number, size: FieldValue, files: readonly FieldValue[]): FieldValue => {
+    const line: FieldTable = [["count", { type: "int16", value: count }]];
+    const value: FieldTable = [
+      ["id", { type: "int64", value: 2n ** 60n }],
+      ["at", { type: "timestamp", value: 1_000n }],
+      ["price", { type: "decimal", value: { scale: 2, unscaled: 1230 } }],
+      ["weight", { type: "double", value: count }],
+      ["size", size],
+      ["lines", { type: "array", value: [{ type: "table", value: line }] }],
+      ["files", { type: "array", value: files }],
+    ];
+    return { type: "table", value };
+  };
+  const headers: FieldTable = [["order", order(1, { type: "uint8", value: 1 }, [bytes(1), bytes(2)])]];
+  const unchanged = { id: `${2n ** 60n}`, at: 1_000, price: 12.3 };
+  const { properties } = applyEdit(
+    { format: "amqp-0-9-1", properties: encodeProperties({ headers }), body: OLD },
+    {
+      properties: {
+        headers: { order: { ...unchanged, weight: 2, size: 256, lines: [{ count: 2 }], files: ["Ag=="] } },
+      },
+    },
+  );
+  const expected: FieldTable = [["order", order(2, { type: "int32", value: 256 }, [bytes(2)])]];
+  expect(decodeProperties(properties)).toEqual(decodeProperties(encodeProperties({ headers: expected })));
+});
+
+it.each([
+  ["messageAnnotations", symbol("x-order"), "x-order"],
+  ["applicationProperties", "order", "order"],
+] as const)("the values of an edited map in the %s of AMQP 1.0 keep their types", (section, key, header) => {
+  const message = (count: number, sizes: readonly number[]): Message => {
+    const value: Value = { type: "described", descriptor: symbol("count"), value: typed("ulong", BigInt(count)) };
+    const order: Entries = [
+      ["at", typed("timestamp", 1_234n)],
+      [symbol("state"), symbol("open")],
+      ["lines", [typed("map", [["count", value]])]],
+      ["sizes", arrayOf("ushort", sizes)],
+      [7, "a key that is not shown"],
+    ];
+    return new Message(encodeMessage({ [section]: [[key, typed("map", order)]], body: OLD }));
+  };
+  const { head, payload } = toStored(message(1, [1]));
+  const order = { at: 1, state: "open", lines: [{ count: 2 }], sizes: [2, 3] };
+  const { properties, body } = applyEdit(
+    { format: "amqp-1.0", properties: head, body: payload },
+    { properties: { headers: { [header]: order } } },
+  );
+  const [edited, expected] = [fromStored({ head: properties, payload: body }), message(2, [2, 3])];
+  expect(edited.messageAnnotations).toEqual(expected.messageAnnotations);
+  expect(edited.applicationProperties).toEqual(expected.applicationProperties);
 });
 
 it("a search reports each match once, and closes its scan when it is stopped", async () => {
