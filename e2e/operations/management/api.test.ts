@@ -59,6 +59,11 @@ describe("queues", () => {
       { payload: "on", payload_bytes: 3, payload_encoding: "string", redelivered: false, properties: { priority: 3 } },
       { payload: "tw" },
     ]);
+    for (const misspelled of ["peek?txet=one", "dead-letters?limt=1"])
+      expect(await http.ask("GET", `${queue}/${misspelled}`)).toMatchObject({
+        status: 400,
+        body: { reason: expect.stringMatching(/unknown field "(txet|limt)": use /) },
+      });
     const request = { count: "1", ackmode: "ack_requeue_false", encoding: "auto" };
     expect((await http.ask("POST", `${queue}/get`, request)).body).toMatchObject([
       { payload: "one", routing_key: "jobs", exchange: "", message_count: 1 },

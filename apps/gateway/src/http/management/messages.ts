@@ -31,6 +31,7 @@ export function messageRoutes(
   return {
     [`GET ${path}/peek`]: async (request, api) => {
       const query = { count: 20, offset: 0, ...Object.fromEntries(request.query) };
+      onlyFields(query, [...SELECTION_FIELDS, "offset", "truncate", "encoding"]);
       const sequences = request.query.get("sequences")?.split(",").map(Number);
       const most = count(query, "count", { least: 1, most: MAX_PEEKED_MESSAGES });
       const selection = { ...toSelection({ ...query, sequences }), count: Math.min(most, sequences?.length ?? most) };
@@ -43,7 +44,9 @@ export function messageRoutes(
       return ok(toItems(page));
     },
     [`GET ${path}/dead-letters`]: async (request, api) => {
-      const limit = count({ limit: request.query.get("limit") ?? DEFAULT_GROUPED_MESSAGES }, "limit", ANY_COUNT);
+      const query = { limit: DEFAULT_GROUPED_MESSAGES, ...Object.fromEntries(request.query) };
+      onlyFields(query, ["limit"]);
+      const limit = count(query, "limit", ANY_COUNT);
       const { isComplete, ...found } = await groupDeadLetters(await open(request, api), limit, request.signal);
       return ok({ ...found, complete: isComplete });
     },
