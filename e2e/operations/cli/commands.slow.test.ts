@@ -15,7 +15,7 @@ const exported = (name: string): string =>
 let gateway: Gateway;
 
 beforeAll(async () => {
-  gateway = await startGateway({ env: { AMQP_NAMES: "escaped" } });
+  gateway = await startGateway({ env: { AMQP_NAMES: "escaped", AMQP_VHOSTS: "empty" } });
 });
 afterAll(releaseAll);
 
@@ -201,6 +201,19 @@ describe("the command line", () => {
     expect({ code, out }).toEqual({ code: 1, out: "" });
     expect(err).toContain(said);
     expect(err.trim().split("\n")).toHaveLength(1);
+  });
+
+  it("refuses the topology of a virtual host that no gateway serves, unless it has contents", async () => {
+    expect(await run("topology", "--vhost", "shop")).toMatchObject({
+      code: 1,
+      out: "",
+      err: expect.stringContaining("there is no vhost shop: no gateway has it open, and it has no queue or exchange"),
+    });
+    expect(await done("topology", "--vhost", "empty")).toContain("amq.topic");
+    const file = `${temporaryFolder("definitions")}/shop.json`;
+    writeFileSync(file, JSON.stringify({ exchanges: [{ name: "sales", type: "topic", durable: true }] }));
+    await done("definitions", "import", file, "--vhost", "shop");
+    expect(await done("topology", "--vhost", "shop")).toContain("sales");
   });
 
   it("finds the gateway that runs on a data folder, whatever ports it has", async () => {

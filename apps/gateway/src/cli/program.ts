@@ -126,7 +126,9 @@ function addTopology(line: Command): void {
       "after",
       examples("amqp-gateway topology", "amqp-gateway topology --json | jq '.queues[] | select(.consumers == 0)'"),
     )
-    .action(({ json }: Json, command: Command) => on(command, (management) => showTopology(management, json === true)));
+    .action(({ json }: Json, command: Command) =>
+      manage(command, machine, (management) => showTopology(management, json === true), { mustExist: true }),
+    );
 }
 
 function addDefinitions(line: Command): void {

@@ -258,20 +258,28 @@ async function untilInterrupted<T>(work: Promise<T>): Promise<T> {
   }
 }
 
-/** Opens the virtual host of the option `--vhost` while `use` runs. */
+/** Opens the virtual host of the option `--vhost` while `use` runs. A visitor can open any valid name, unless `mustExist`. */
 export async function manage<T>(
   command: Command,
   machine: Machine,
   use: (management: Management, broker: RunningBroker) => Promise<T>,
+  { mustExist = false }: { readonly mustExist?: boolean } = {},
 ): Promise<T> {
   const { vhost } = command.opts<{ readonly vhost: string }>();
   const place = readPlace(command, machine);
   return await visit(place, async (broker) => {
-    const management = await broker.manage(place.accounts === undefined ? vhost : "/");
+    const name = place.accounts === undefined ? vhost : "/";
+    const management = await broker.manage(name);
     if (management === undefined) {
       throw new BootError(`there can be no vhost ${vhost}`, "use / or 1 to 63 characters A-Z a-z 0-9 _ -");
     }
     try {
+      if (mustExist && name !== "/" && !(await exists(management))) {
+        const what = `there is no vhost ${vhost}: no gateway has it open, and it has no queue or exchange`;
+        const others = (await broker.virtualHosts()).filter((other) => other !== name);
+        const alike = nearest(name, others);
+        throw new BootError(what, alike === undefined ? "check --vhost" : `did you mean ${alike}?`);
+      }
       return await use(management, broker);
     } catch (error) {
       const refusal =
@@ -282,6 +290,14 @@ export async function manage<T>(
       await management.close();
     }
   });
+}
+
+/** A visitor does not know the gateways' `AMQP_VHOSTS`, but they keep those virtual hosts open. */
+async function exists(management: Management): Promise<boolean> {
+  if (management.size.queues > 0) return true;
+  if (management.exchanges().some(({ name }) => name !== "" && !name.startsWith("amq."))) return true;
+  const { items, missing } = await management.inspector.gateways();
+  return items.length + missing.length > 0;
 }
 
 /** Opens the Service Bus entities while `use` runs. */
