@@ -2,6 +2,7 @@
 // (`setupFiles`). Helpers say with `afterTest` what they close; what the harness has started ends with the file.
 import fc from "fast-check";
 import { afterAll, afterEach } from "vitest";
+import { stopOwnTime } from "./own-time.ts";
 import { endTest, releaseAll } from "./owned.ts";
 
 const environment = { ...process.env };
@@ -11,6 +12,7 @@ fc.configureGlobal({ seed: Number(process.env.AMQP_PROPERTY_SEED ?? 1326) });
 afterEach(endTest);
 afterAll(async () => {
   await releaseAll();
+  stopOwnTime();
   for (const name of Object.keys(process.env)) if (!(name in environment)) delete process.env[name];
   Object.assign(process.env, environment);
 });
