@@ -51,7 +51,7 @@ const leftOut = [...defaultExclude, ...(isFullRun ? [] : UNDER_LOAD)];
 
 /** Long files start first, so that no worker is left with one at the end. */
 const LONG =
-  /(torture|overload|partitions|doors|differential|page|tools|attack-flood|incident|trim|cluster|alarms)\.slow/;
+  /(torture|overload|partitions|doors|differential|page|tools|attack-flood|incident|trim|cluster|alarms|servicebus.deposed-leader|durability.rollback)\.slow/;
 
 class LongFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
@@ -81,6 +81,9 @@ export default defineConfig({
     setupFiles: "e2e/harness/each-file.ts",
     // What a run has made of the sources, the next one takes.
     fsModuleCache: true,
+    // Node runs the product's sources itself. Vite would turn each use of an import into a call of a getter.
+    server: { deps: { external: [/\/(packages|apps)\/[^/]+\/src\//] } },
+    execArgv: process.features.typescript ? [] : ["--experimental-strip-types"],
     sequence: { sequencer: LongFirst },
     projects: [
       {

@@ -7,6 +7,7 @@ import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { check, lint, published, reports, types } from "./check.mjs";
 import { root, run, stopWithParent } from "./child.mjs";
+import { withFastStart } from "./fast-start.mjs";
 import { natsServer } from "./nats-server.mjs";
 import { release } from "./release.mjs";
 import { toolchain } from "./toolchain.mjs";
@@ -42,7 +43,8 @@ const verbs = {
   },
 
   /** What CI refuses besides failing tests: format and lint, types, and packages that would publish broken. */
-  async check({ env }) {
+  async check(tools) {
+    const env = await withFastStart(tools.env, tools.node);
     await buildPackages(env);
     return check(env, lint, types, reports, published);
   },
@@ -74,9 +76,7 @@ const verbs = {
 /** vitest over the whole house; what the projects are is in vitest.config.ts. */
 async function test({ env, node, args }, ...projects) {
   await buildPackages(env);
-  // Dozens of gateways boot: what Node makes of their sources is kept for the next one.
-  const compiled = { NODE_COMPILE_CACHE: fileURLToPath(new URL("node_modules/.cache/node", root)) };
-  return run(node, [...VITEST, ...projects, ...args], { env: { ...compiled, ...(await natsServer(env)) } });
+  return run(node, [...VITEST, ...projects, ...args], { env: await withFastStart(await natsServer(env), node) });
 }
 
 const [verb = "", ...args] = process.argv.slice(2);

@@ -9,6 +9,9 @@ import { PATIENCE } from "./patience.ts";
 
 /** The program. */
 export const BIN = fileURLToPath(new URL("../../apps/gateway/bin/amqp-gateway.js", import.meta.url));
+const { PATH, NODE_COMPILE_CACHE, NODE_OPTIONS } = process.env;
+/** An environment without settings for the gateway. It keeps what makes Node.js start faster (scripts/fast-start.mjs). */
+export const BARE_ENV: Readonly<NodeJS.ProcessEnv> = { PATH, NODE_COMPILE_CACHE, NODE_OPTIONS };
 const SERVING = "serving AMQP";
 const EMBEDDED = "embedded nats-server runs";
 

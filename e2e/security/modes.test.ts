@@ -267,15 +267,18 @@ describe("the end of a token", () => {
   });
 
   it("is put off by a fresh token of the same user and organisation", async () => {
-    const connection = await login(gateway.port, { password: await acme({ exp: now() + 4 }) });
+    const password = await acme({ exp: now() + 4 });
+    const connection = await login(gateway.port, { password });
+    // Its timer is set later, so it fires after one that the update has left running.
+    const expired = closing(await login(gateway.port, { password }));
     let closed = false;
     connection.on("close", () => {
       closed = true;
     });
     await connection.updateSecret(Buffer.from(await acme({ exp: now() + 60 })), "about to expire");
-    await new Promise((resolve) => setTimeout(resolve, 4500));
-    expect(closed).toBe(false);
+    expect(await expired).toMatchObject({ code: 320 });
     await (await channelOf(connection)).assertQueue("still");
+    expect(closed).toBe(false);
   });
 
   it.each([

@@ -5,6 +5,7 @@ import { connect as connectTcp } from "node:net";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import { BARE_ENV } from "../../../e2e/harness/gateway.ts";
 import { identityOf } from "../src/nats/embedded/identity.ts";
 
 /** The program's path. */
@@ -32,7 +33,7 @@ export class Program {
 
   constructor(args: readonly string[], env: NodeJS.ProcessEnv) {
     this.#child = spawn(process.execPath, [main, ...args], {
-      env: { PATH: process.env.PATH, NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE, ...env },
+      env: { ...BARE_ENV, ...env },
       stdio: ["ignore", "pipe", "pipe"],
     });
     this.ended = new Promise((resolve) => this.#child.once("close", resolve));

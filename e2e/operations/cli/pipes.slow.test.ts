@@ -2,7 +2,7 @@
 import { spawnSync } from "node:child_process";
 import amqp, { type ChannelModel, type ConfirmChannel, type Options } from "amqplib";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { BIN, startGateway } from "../../harness/gateway.ts";
+import { BARE_ENV, BIN, startGateway } from "../../harness/gateway.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { start } from "./run.ts";
@@ -32,7 +32,7 @@ async function fill(queue: string, bodies: readonly (string | Buffer)[], options
 
 function onTerminal(args: string): string {
   return spawnSync("script", ["-qc", `"$NODE" "$BIN" ${args}`, "/dev/null"], {
-    env: { ...env, PATH: process.env.PATH, NODE: process.execPath, BIN, NO_COLOR: "1" },
+    env: { ...env, ...BARE_ENV, NODE: process.execPath, BIN, NO_COLOR: "1" },
     encoding: "utf8",
     timeout: PATIENCE,
   }).stdout;

@@ -2,7 +2,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { text } from "node:stream/consumers";
-import { BIN } from "../../harness/gateway.ts";
+import { BARE_ENV, BIN } from "../../harness/gateway.ts";
 
 /** What a command has printed, and its exit code. */
 export interface Ran {
@@ -14,7 +14,7 @@ export interface Ran {
 /** Starts a command; `started.end` resolves when it has ended. */
 export function start(args: readonly string[], env: NodeJS.ProcessEnv = {}, input = ""): Started {
   const child = spawn(process.execPath, [BIN, ...args], {
-    env: { PATH: process.env.PATH, HOME: process.env.HOME, NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE, ...env },
+    env: { ...BARE_ENV, HOME: process.env.HOME, ...env },
     stdio: ["pipe", "pipe", "pipe"],
   });
   // One that does not read its input closes it.

@@ -1,15 +1,28 @@
 // Debian's Chromium, without a window, on the page of a gateway. `AMQP_CLIENTS_REQUIRED=1` (as in CI) makes its absence an error.
+import { fileURLToPath } from "node:url";
 import axe from "axe-core";
 import { type Browser, chromium, type Page } from "playwright-core";
+import { isFullRun } from "../../harness/full-run.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { missing } from "../../protocols/clients/script.ts";
 
-const CHROMIUM = "/usr/bin/chromium";
+/** The same engine as in the full browser, which spends most of a test's time on a window that nobody sees. */
+const CHROMIUM = "/usr/bin/chromium-headless-shell";
 
-export const withoutBrowser: string | undefined = missing("chromium", [CHROMIUM, "--version"]);
+export const withoutBrowser: string | undefined = missing("chromium-headless-shell", [CHROMIUM, "--version"]);
 
-export function launchBrowser(): Promise<Browser> {
-  return chromium.launch({ executablePath: CHROMIUM, args: ["--no-sandbox"] });
+export function launchBrowser(...args: readonly string[]): Promise<Browser> {
+  return chromium.launch({
+    executablePath: CHROMIUM,
+    args: ["--no-sandbox", "--disable-gpu", ...args],
+    timeout: PATIENCE,
+  });
+}
+
+/** A full run saves pictures of the page for people to look at. No test reads them. */
+export async function screenshot(page: Page, name: string, { fullPage } = { fullPage: true }): Promise<void> {
+  const path = fileURLToPath(new URL(`.tools/screenshots/${name}.png`, import.meta.url));
+  if (isFullRun) await page.screenshot({ path, fullPage });
 }
 
 export async function logIn(page: Page, user: string, password: string): Promise<void> {
@@ -23,8 +36,12 @@ export async function logIn(page: Page, user: string, password: string): Promise
 /** What axe-core finds wrong, and where. */
 export async function faultsOf(page: Page): Promise<readonly string[]> {
   // Not as a script of the page: its policy would refuse it.
-  await page.evaluate(axe.source);
-  const { violations } = await page.evaluate(() => (globalThis as unknown as { axe: typeof axe }).axe.run());
+  if (await page.evaluate(() => !("axe" in globalThis))) await page.evaluate(axe.source);
+  // To describe and transfer every element that passes takes longer than the rules do.
+  const violations = await page.evaluate(async () => {
+    const results = await (globalThis as unknown as { axe: typeof axe }).axe.run({ resultTypes: ["violations"] });
+    return results.violations;
+  });
   return violations.flatMap(({ id, nodes }) =>
     nodes.map(({ html, failureSummary }) => `${id}: ${html} ${failureSummary}`),
   );

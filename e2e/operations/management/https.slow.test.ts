@@ -5,7 +5,6 @@ import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { type RequestOptions, request } from "node:https";
 import { join } from "node:path";
 import type { TLSSocket } from "node:tls";
-import { chromium } from "playwright-core";
 import { afterAll, describe, expect, it } from "vitest";
 import { bootGateway, refusalToBoot } from "../../harness/booted.ts";
 import { freePort } from "../../harness/free-ports.ts";
@@ -13,7 +12,7 @@ import { type Gateway, startGateway } from "../../harness/gateway.ts";
 import { own, releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { missing } from "../../protocols/clients/script.ts";
 import { Authority, missingOpenssl, type Pair } from "../../security/authority.ts";
-import { logIn, withoutBrowser } from "./browser.ts";
+import { launchBrowser, logIn, withoutBrowser } from "./browser.ts";
 import { Http, managementUrl } from "./http.ts";
 
 const NGINX = "/usr/sbin/nginx";
@@ -41,8 +40,7 @@ function whoami(port: number, { ca }: Authority, options: RequestOptions = {}): 
 async function workOnPage(url: string, { cert }: Pair, gateway: Pick<Gateway, "lines">): Promise<void> {
   const publicKey = new X509Certificate(readFileSync(cert)).publicKey.export({ type: "spki", format: "der" });
   const trusted = `--ignore-certificate-errors-spki-list=${createHash("sha256").update(publicKey).digest("base64")}`;
-  const args = ["--no-sandbox", "--no-proxy-server", "--host-resolver-rules=MAP mq.example 127.0.0.1", trusted];
-  const browser = await chromium.launch({ executablePath: "/usr/bin/chromium", args });
+  const browser = await launchBrowser("--no-proxy-server", "--host-resolver-rules=MAP mq.example 127.0.0.1", trusted);
   try {
     const page = await browser.newPage();
     await page.goto(`${url}/#/queues/%2F`);

@@ -1,17 +1,15 @@
 // An operator fixes an incident in a real browser: finds a poison message, reads why it died, repairs it and sends it back.
 // biome-ignore-all lint/performance/useDomNodeTextContent: the tests check the text as it is rendered
-import { mkdirSync, readFileSync } from "node:fs";
-import { fileURLToPath } from "node:url";
+import { readFileSync } from "node:fs";
 import { connect as connectAmqp } from "amqplib";
 import type { Browser, BrowserContextOptions, Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { releaseAll } from "../../harness/owned.ts";
 import { connect, connectionString } from "../../protocols/servicebus/namespace.ts";
-import { faultsOf, launchBrowser, logIn, withoutBrowser } from "./browser.ts";
+import { faultsOf, launchBrowser, logIn, screenshot, withoutBrowser } from "./browser.ts";
 import { fillEntity, fillQueue, HAYSTACK_MESSAGES, NEEDLE } from "./haystack.ts";
 import { declareWork, poison, poisonEntity, type Site, startSite } from "./incident.ts";
 
-const SHOTS = fileURLToPath(new URL(".tools/screenshots/", import.meta.url));
 const LOGIN = "admin:secret-1";
 const POISON = '{"order":12345678901234567890,"lines":[{"sku":"A-1","price":null}]}';
 
@@ -20,7 +18,6 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
   let browser: Browser;
 
   beforeAll(async () => {
-    mkdirSync(SHOTS, { recursive: true });
     const args = ["--profile", "rabbitmq", "--stream-max-bytes", "2GiB"];
     site = await startSite({ env: { AMQP_USER: LOGIN, AMQP_SERVICEBUS_EMULATOR_KEY: "always" }, args }, LOGIN);
     browser = await launchBrowser();
@@ -324,13 +321,13 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
         await page.goto(`${site.http.url}/#/${place}`);
         await page.getByText(text).first().waitFor();
         if (text === "Send back") await page.locator("summary").last().click();
-        await page.screenshot({ path: `${SHOTS}${name}-${layout}.png`, fullPage: true });
+        await screenshot(page, `${name}-${layout}`);
         expect(await faultsOf(page), name).toEqual([]);
         expect(await page.evaluate("document.documentElement.scrollWidth - innerWidth"), name).toBe(0);
         if (name !== "dead") continue;
         await page.getByRole("button", { name: /^Edit and send/ }).click();
         await page.getByRole("dialog").waitFor();
-        await page.screenshot({ path: `${SHOTS}repair-${layout}.png` });
+        await screenshot(page, `repair-${layout}`, { fullPage: false });
         expect(await faultsOf(page), "repair").toEqual([]);
         await page.keyboard.press("Escape");
       }

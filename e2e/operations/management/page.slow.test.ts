@@ -1,19 +1,24 @@
 // The page in a real browser: what each view shows, by keyboard, in light and dark, and what names and other sites can do to it.
 import { once } from "node:events";
-import { mkdirSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { fileURLToPath } from "node:url";
 import { type ChannelModel, connect } from "amqplib";
 import type { Browser, BrowserContextOptions, Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { startGateway } from "../../harness/gateway.ts";
 import { releaseAll } from "../../harness/owned.ts";
-import { brokenAddressesOf, faultsOf, launchBrowser, logIn, overlapsOf, withoutBrowser } from "./browser.ts";
+import {
+  brokenAddressesOf,
+  faultsOf,
+  launchBrowser,
+  logIn,
+  overlapsOf,
+  screenshot,
+  withoutBrowser,
+} from "./browser.ts";
 import { Http, managementUrl } from "./http.ts";
 
 /** Kept to be looked at. */
-const SHOTS = fileURLToPath(new URL(".tools/screenshots/", import.meta.url));
 /** A name that would be markup. */
 const EVIL = `<img src=x onerror="document.title='owned'">`;
 
@@ -35,7 +40,6 @@ describe.skipIf(withoutBrowser !== undefined)("the page", () => {
   let browser: Browser;
 
   beforeAll(async () => {
-    mkdirSync(SHOTS, { recursive: true });
     const args = ["--management-port", "0", "--names", "escaped", "--vhosts", "acme"];
     const gateway = await startGateway({ args });
     url = managementUrl(gateway);
@@ -77,7 +81,7 @@ describe.skipIf(withoutBrowser !== undefined)("the page", () => {
     for (const [name, place, text] of VIEWS) {
       await page.goto(`${url}/#/${place}`);
       await page.getByText(text).filter({ visible: true }).first().waitFor();
-      await page.screenshot({ path: `${SHOTS}${name}-${scheme}.png`, fullPage: true });
+      await screenshot(page, `${name}-${scheme}`);
       expect(await faultsOf(page), name).toEqual([]);
     }
     await page.context().close();

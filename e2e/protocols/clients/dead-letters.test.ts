@@ -262,10 +262,20 @@ describe("an unused queue", () => {
   it("is deleted after its x-expires, and not while it is used", async () => {
     const channel = await openChannel();
     const [idle, consumed] = [queueName(), queueName()];
-    for (const queue of [idle, consumed]) await channel.assertQueue(queue, { expires: 1_500 });
+    await channel.assertQueue(consumed, { expires: 1_500 });
     const { consumerTag } = await channel.consume(consumed, () => undefined);
-    // Asking for it would be a use.
-    await pause(4_000);
+    // Later and with a longer time, so that the other one would be gone before it.
+    await channel.assertQueue(idle, { expires: 2_500 });
+    // Asking for a queue would be a use, but a publish is none.
+    const publisher = await openConfirmChannel();
+    const returned = new Set<string>();
+    publisher.on("return", ({ fields }: Message) => returned.add(fields.routingKey));
+    const isUnroutable = async (queue: string): Promise<boolean> => {
+      publisher.sendToQueue(queue, Buffer.alloc(0), { mandatory: true });
+      await publisher.waitForConfirms();
+      return returned.has(queue);
+    };
+    await until(() => isUnroutable(idle));
     const exists = async (queue: string): Promise<boolean> => {
       const asking = await openChannel();
       return asking.checkQueue(queue).then(
@@ -276,7 +286,7 @@ describe("an unused queue", () => {
     expect(await exists(idle)).toBe(false);
     expect(await exists(consumed)).toBe(true);
     await channel.cancel(consumerTag);
-    await pause(4_000);
+    await until(() => isUnroutable(consumed));
     expect(await exists(consumed)).toBe(false);
   });
 });

@@ -1,23 +1,15 @@
 // A web page that speaks AMQP: @cloudamqp/amqp-client, unchanged, in Chromium.
-import { spawnSync } from "node:child_process";
 import { readFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import { createRequire } from "node:module";
 import type { AddressInfo } from "node:net";
 import { dirname, join } from "node:path";
-import { type Browser, chromium } from "playwright-core";
+import type { Browser } from "playwright-core";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { startGateway } from "../../harness/gateway.ts";
 import { releaseAll } from "../../harness/owned.ts";
-import { PATIENCE } from "../../harness/patience.ts";
-import { missing } from "../clients/script.ts";
+import { launchBrowser, withoutBrowser as reason } from "../../operations/management/browser.ts";
 
-const reason = missing("Chromium", ["chromium", "--version"]);
-/** Without its calls to its maker. */
-const FLAGS = [
-  ...["--headless", "--disable-gpu", "--no-sandbox", "--no-first-run"],
-  ...["--disable-background-networking", "--disable-component-update", "--disable-sync"],
-];
 const client = dirname(dirname(dirname(createRequire(import.meta.url).resolve("@cloudamqp/amqp-client"))));
 
 const PAGE = `<!doctype html><title>shop</title><script type="module">
@@ -58,8 +50,7 @@ beforeAll(async () => {
   if (reason !== undefined) return;
   await new Promise<void>((resolve) => site.listen(0, "127.0.0.1", resolve));
   page = `http://127.0.0.1:${(site.address() as AddressInfo).port}`;
-  const executablePath = spawnSync("which", ["chromium"], { encoding: "utf8" }).stdout.trim();
-  browser = await chromium.launch({ executablePath, args: FLAGS, timeout: PATIENCE });
+  browser = await launchBrowser();
 });
 afterAll(async () => {
   await browser?.close();

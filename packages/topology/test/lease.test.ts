@@ -116,7 +116,8 @@ describe.concurrent("Lease", () => {
     };
     let lapsed = 0;
     const lease = held(await Lease.take(deaf, "r.f", { id: "f" }, { ttl: 2_000, lapsed: () => lapsed++ }));
-    await sleep(5_000);
+    // More than two lifetimes of the lease, at three refreshes in each.
+    await until(() => calls > 7 || lapsed > 0);
     expect(lease.held()).toBe(true);
     expect(lapsed).toBe(0);
     await lease.release();
