@@ -174,6 +174,7 @@ export interface Queue {
 }
 
 export interface QueueDetails extends Queue {
+  readonly owner_gateway: string | null;
   readonly head_message_timestamp: number | null;
   readonly consumer_details: readonly Consumer[];
 }

@@ -106,7 +106,9 @@ export function QueuePage({ route, vhost, name }: { route: Route; vhost: string;
     <>
       <Trouble error={error} />
       <div class="tools">
-        <span>{data.type} queue</span>
+        <span>
+          {data.type} queue{data.owner_gateway ? `, owned by ${data.owner_gateway}` : ""}
+        </span>
         <Features queue={data} />
         <div class="actions end">
           <Publish vhost={vhost} exchange="amq.default" queue={name} />

@@ -35,6 +35,25 @@ it("keeps 64-bit integers in headers and arguments exact", async () => {
 });
 
 describe("queues", () => {
+  it("name the gateway that owns them, on either worker", async () => {
+    await http.ask("PUT", "queues/acme/unowned", {});
+    expect(await http.get("queues/acme/unowned")).toMatchObject({ owner_gateway: null });
+    await http.ask("DELETE", "queues/acme/unowned");
+    const connections = [await connect(`${amqpUrl}/acme`), await connect(`${amqpUrl}/acme`)];
+    for (const [number, connection] of connections.entries()) {
+      const channel = await connection.createChannel();
+      const { queue } = await channel.assertQueue(`owned-${number}`, { autoDelete: true });
+      await channel.consume(queue, () => undefined);
+      await channel.checkQueue(queue);
+      const report = await http.get(`queues/acme/${queue}`);
+      const { connection_name: name } = report.consumer_details[0].channel_details;
+      const owned = { name: queue, owner_gateway: (await http.get(`connections/${encodeURIComponent(name)}`)).node };
+      expect(report).toMatchObject(owned);
+      await expect.poll(() => http.get("queues/acme")).toContainEqual(expect.objectContaining(owned));
+    }
+    await Promise.all(connections.map((connection) => connection.close()));
+  });
+
   it("are declared, filled, counted, read, purged and deleted", async () => {
     const queue = "queues/%2F/jobs";
     const declaration = { durable: true, arguments: { "x-message-ttl": 60_000 } };

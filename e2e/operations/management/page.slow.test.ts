@@ -26,6 +26,7 @@ const VIEWS = [
   ["overview", "", "404 no-queue"],
   ["queues", "queues/%2F", "archive"],
   ["queue", "queues/%2F/invoices", "*.paid"],
+  ["owned-queue", "queues/%2F/archive", "classic queue, owned by rabbit@"],
   ["exchanges", "exchanges/%2F", "amq.topic"],
   ["exchange", "exchanges/%2F/orders?key=eu.paid", "invoices"],
   ["connections", "connections/%2F", "AMQP 0-9-1"],

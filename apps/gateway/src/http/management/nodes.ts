@@ -38,12 +38,19 @@ export function ownNode(names: NodeNames): string {
   return names({ host: hostname(), pid: process.pid });
 }
 
-/** The name of the virtual host's topology leader. */
-export async function leaderOf(session: Session, vhost: string): Promise<string | undefined> {
+/** The node names of a virtual host's gateways. */
+export interface VhostNodes {
+  /** The topology leader. */
+  readonly leader: string | undefined;
+  readonly byId: ReadonlyMap<string | undefined, string>;
+}
+
+export async function nodesOf(session: Session, vhost: string): Promise<VhostNodes> {
   const { inspector } = await (vhost === "/" ? session.root() : session.manage(vhost));
   const { items } = await inspector.gateways();
+  const nodeName = await nodeNamesOf(session, items, vhost);
   const leader = items.find(({ leads }) => leads);
-  return leader && (await nodeNamesOf(session, items, vhost))(leader);
+  return { leader: leader && nodeName(leader), byId: new Map(items.map((each) => [each.id, nodeName(each)])) };
 }
 
 function compareStarts(a: GatewayReport, b: GatewayReport): number {

@@ -19,7 +19,7 @@ import { FILE_PARAMETERS, InvalidShovel } from "../../shovels/uri.ts";
 import { type Answer, badRequest, Failure, NO_CONTENT, notFound, ok, unlessRefused } from "./answer.ts";
 import { text } from "./body.ts";
 import { toList } from "./lists.ts";
-import { leaderOf } from "./nodes.ts";
+import { nodesOf } from "./nodes.ts";
 import type { Handler } from "./request.ts";
 import type { Session } from "./sessions.ts";
 
@@ -62,7 +62,7 @@ const listParameters: Handler = async ({ session, names: [component = SHOVEL, vh
 
 async function listStates(session: Session, vhost: string | undefined): Promise<readonly JsonObject[]> {
   const states = await visible(session, await shovelStates(await session.root()), vhost);
-  const node = states.length === 0 ? undefined : await leaderOf(session, "/");
+  const node = states.length === 0 ? undefined : (await nodesOf(session, "/")).leader;
   return states.map((state) => ({ ...state, node }));
 }
 

@@ -19,7 +19,7 @@ import type { NamedFile } from "../../config/named-file.ts";
 import { notFound } from "./answer.ts";
 import type { QueueHistory } from "./history.ts";
 import type { Costly } from "./lists.ts";
-import { leaderOf, nodeNamesOf, ownNode, resourcesOf } from "./nodes.ts";
+import { nodeNamesOf, nodesOf, ownNode, resourcesOf, type VhostNodes } from "./nodes.ts";
 import type { Rates } from "./rates.ts";
 import type { Sampler } from "./sampler.ts";
 import type { Session } from "./sessions.ts";
@@ -61,10 +61,10 @@ export function listQueues(
   query?: URLSearchParams,
 ): Promise<readonly Item[]> {
   return ofEach(session, vhost, async (management, name) => {
-    const [{ items }, node] = await Promise.all([management.queues(ALLOW_UNCOUNTED), leaderOf(session, name)]);
+    const [{ items }, nodes] = await Promise.all([management.queues(ALLOW_UNCOUNTED), nodesOf(session, name)]);
     const history = await sampler.of(session, name);
     history.recordAll(items);
-    return items.map((queue) => ({ ...toQueue(queue, name, history), node, ...history.depth(queue.name, query) }));
+    return items.map((queue) => ({ ...toQueue(queue, name, history, nodes), ...history.depth(queue.name, query) }));
   });
 }
 
@@ -83,9 +83,8 @@ export async function showQueue(
   history.record(queue);
   const consumers = (await listConsumers(session, vhost)).filter((each) => (each.queue as Item).name === name);
   return {
-    ...toQueue(queue, vhost, history),
+    ...toQueue(queue, vhost, history, await nodesOf(session, vhost)),
     ...history.depth(name, query),
-    node: await leaderOf(session, vhost),
     // Seconds, as RabbitMQ has it.
     head_message_timestamp: oldest === undefined ? null : Math.floor(oldest / 1000),
     consumer_details: consumers,
@@ -97,7 +96,7 @@ function missing({ settings }: Management, kind: string, name: string, vhost: st
   return notFound(settings === undefined ? `there is no ${kind} ${JSON.stringify(name)} in ${vhost}` : undefined);
 }
 
-function toQueue(queue: QueueItem, vhost: string, history: QueueHistory): Item {
+function toQueue(queue: QueueItem, vhost: string, history: QueueHistory, nodes: VhostNodes): Item {
   const { name, durable, exclusive, autoDelete, type, ready, unacked, consumers, owner } = queue;
   return {
     name,
@@ -108,6 +107,8 @@ function toQueue(queue: QueueItem, vhost: string, history: QueueHistory): Item {
     exclusive,
     arguments: { "x-queue-type": type, ...queue.arguments },
     state: "running",
+    node: nodes.leader,
+    owner_gateway: nodes.byId.get(queue.gateway) ?? null,
     messages: ready + unacked,
     messages_ready: ready,
     messages_unacknowledged: unacked,

@@ -57,6 +57,8 @@ interface QueueUse {
   readonly unacked: number;
   /** Absent from a gateway of an earlier version. */
   readonly counters?: QueueCounters;
+  /** That gateway's id, if it owns the queue. */
+  readonly gateway?: string | undefined;
 }
 
 const NO_TRAFFIC: QueueCounters = { delivered: 0, redelivered: 0, acknowledged: 0, removed: 0 };
@@ -486,6 +488,7 @@ function toReport(queue: Queue, states: LevelStates, use: QueueUse | undefined, 
     unacked,
     consumers: use?.consumers ?? 0,
     owner: exclusive?.connection,
+    gateway: use?.gateway,
     counters: at === undefined ? undefined : { ...(use?.counters ?? NO_TRAFFIC), at },
   };
 }
@@ -499,7 +502,7 @@ function toStreamReport(queue: Queue, state: StreamState, use: QueueUse | undefi
 
 function sum(uses: readonly QueueUse[]): ReadonlyMap<string, QueueUse> {
   const all = new Map<string, QueueUse>();
-  for (const { queue, consumers, unacked, counters: own = NO_TRAFFIC } of uses) {
+  for (const { queue, consumers, unacked, counters: own = NO_TRAFFIC, gateway = all.get(queue)?.gateway } of uses) {
     const { consumers: others = 0, unacked: more = 0, counters: before = NO_TRAFFIC } = all.get(queue) ?? {};
     const counters = {
       delivered: before.delivered + own.delivered,
@@ -507,7 +510,7 @@ function sum(uses: readonly QueueUse[]): ReadonlyMap<string, QueueUse> {
       acknowledged: before.acknowledged + own.acknowledged,
       removed: before.removed + own.removed,
     };
-    all.set(queue, { queue, consumers: consumers + others, unacked: unacked + more, counters });
+    all.set(queue, { queue, consumers: consumers + others, unacked: unacked + more, counters, gateway });
   }
   return all;
 }

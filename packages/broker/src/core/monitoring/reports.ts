@@ -159,6 +159,8 @@ export interface QueueReport extends Omit<QueueSpec, "policy"> {
   readonly consumers: number;
   /** The connection that owns an exclusive queue. */
   readonly owner: string | undefined;
+  /** The {@link GatewayReport.id} of the gateway that owns the queue. An idle queue may have no owner, and a stream queue has none. */
+  readonly gateway?: string | undefined;
   /** Absent if a gateway did not answer. `at` is when the report's numbers were read, in milliseconds since the epoch. */
   readonly counters?: (QueueCounters & { readonly at: number }) | undefined;
 }
