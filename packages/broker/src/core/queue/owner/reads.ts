@@ -158,7 +158,9 @@ export class Reads {
   async #readHead(reader: Reader, end: StreamEnd, skipped: number = 0): Promise<void> {
     const { level, membership, arrivals } = reader;
     const hasHead = (): boolean => level.ready.length > skipped && !membership.isDeciding;
-    if ((await this.reach(reader, end, skipped + 1, hasHead)) || arrivals !== reader.arrivals) return;
+    // A request that stays open behind the head shows that nothing follows it, so lower levels need not wait.
+    const count = skipped + Math.min(2, this.#parts.state.levels.length);
+    if ((await this.reach(reader, end, count, hasHead)) || arrivals !== reader.arrivals) return;
     level.hasMore = false;
     level.pending = 0;
   }
