@@ -1,7 +1,3 @@
-// A gateway, and two, on three real nats-servers with three replicas of everything, under load, while each server in
-// turn is killed and started again. Servers are picked by what they lead: the log, the bucket, a queue's cursor, or
-// by whom a gateway is connected to. What is asserted of the load is in load.ts; docs/operators/cluster.md tells what was measured.
-import { setTimeout as sleep } from "node:timers/promises";
 import amqplib from "amqplib";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { AUDIENCE, ISSUER, KeyServer, now, signing, token } from "../../../packages/broker/test/auth/issuer.ts";
@@ -39,13 +35,10 @@ async function gateway(env: Readonly<Record<string, string>> = {}): Promise<Gate
 }
 
 describe("three nats-servers", () => {
-  // The first, since a trim of the stream has every queue recovered.
-  it("deliver soon again what nobody received when a consumer was cancelled", async () => {
+  it("deliver in its place what nobody received", async () => {
     const connection = await amqplib.connect((await gateway()).url);
     const channel = await connection.createChannel();
     const { queue } = await channel.assertQueue("strays");
-    // A new leader recovers every queue, and again after three seconds.
-    await sleep(5_000);
     const received: string[] = [];
     const consume = (): Promise<amqplib.Replies.Consume> =>
       channel.consume(queue, (message) => {
@@ -61,14 +54,11 @@ describe("three nats-servers", () => {
       return info?.num_waiting === 1;
     });
     await channel.prefetch(10);
-    const { consumerTag } = await consume();
+    await consume();
     for (const body of ["first", "second", "third"]) channel.sendToQueue(queue, Buffer.from(body));
     expect((await lost).string()).toBe("first");
-    await until(() => received.length === 2);
-    await channel.cancel(consumerTag);
-    await consume();
     await until(() => received.length === 3);
-    expect(received).toEqual(["second", "third", "first"]);
+    expect(received).toEqual(["first", "second", "third"]);
     await connection.close();
   });
 

@@ -79,16 +79,10 @@ test("what a queue holds, was given back and has not been given stays, and all a
   await taker.subscription?.cancel();
   taker.deliveries[0]?.settle("complete");
   taker.deliveries[2]?.settle("requeue");
-  // The first, held, given back, ready, and the litter that the binding holds. While there is time, so does what is done and what
-  // is older than the binding: their purge would make the servers forget what was given back.
-  await soon(7);
-  await nearlyFull();
+  // The first, held, given back, ready, and the litter that the binding holds.
   await soon(5);
   taker.deliveries[1]?.settle("requeue");
-  // The servers have forgotten what was given back, until they are told again: others may come before it.
-  const left: string[] = [];
-  await expect.poll(async () => left.push(...(await drain(broker, session, "work"))), { timeout: 30_000 }).toBe(4);
-  expect(left.sort()).toEqual(["given back", "held", "litter", "ready"]);
+  expect(await drain(broker, session, "work")).toEqual(["held", "given back", "ready", "litter"]);
   await soon(1);
   expect(await drain(broker, session, "forgotten")).toEqual(["first"]);
   await soon(0);

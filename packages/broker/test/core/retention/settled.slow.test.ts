@@ -1,8 +1,3 @@
-/**
- * What a queue has settled above a message that a client holds is removed, and nothing else: whatever is held, was requeued,
- * or is needed by another queue is still there.
- */
-import { setTimeout as sleep } from "node:timers/promises";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
 import fc from "fast-check";
@@ -147,8 +142,6 @@ describe("above a message that a client holds", () => {
     const [{ broker, bus }, other] = rigs as [Rig, Rig];
     const session = broker.openClient();
     await broker.declareQueue(session, queueSpec("work"));
-    // A new leader recovers every queue, and again after three seconds.
-    await sleep(4_000);
     for (const text of ["held", "lost"]) await publish(broker, "", "work", text);
     const taker = await Taker.on(broker, session, "work", 1);
     await expect.poll(() => taker.deliveries.length).toBe(1);
@@ -158,7 +151,6 @@ describe("above a message that a client holds", () => {
     expect(Buffer.from(lost.body).toString()).toBe("lost");
     const worker = (await Worker.on(other.broker, other.broker.openClient(), "work", 100_000)) as Worker;
     await Promise.all(Array.from({ length: 1_500 }, () => publish(broker, "", "work", "work")));
-    await expect.poll(() => worker.done).toBe(1_500);
     await fill();
     await expect.poll(() => worker.done, { timeout: 30_000 }).toBe(1_501);
     await soon(other, 1);

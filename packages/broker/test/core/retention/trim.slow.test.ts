@@ -277,8 +277,6 @@ test("what was handed back before a trim is there for the next client right afte
   const session = broker.openClient();
   await broker.declareExchange(exchangeSpec("x", "topic"));
   await broker.declareQueue(session, queueSpec("q"));
-  // A new leader recovers every queue again after three seconds.
-  await pass();
   await leave();
   for (const text of ["one", "two", "three"]) await publish(broker, "", "q", text);
   const taker = await Taker.on(broker, session, "q", 3);
@@ -307,8 +305,6 @@ test("what is published and requeued while all that there was is trimmed is ther
   const session = broker.openClient();
   await broker.declareExchange(exchangeSpec("x", "topic"));
   await broker.declareQueue(session, queueSpec("q"));
-  // A new leader recovers every queue again after three seconds.
-  await pass();
   const requeued = new Promise<void>((resolve, reject) => {
     meanwhile.set("trim", async () => {
       try {
