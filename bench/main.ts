@@ -20,6 +20,7 @@ import { BOTH_PROTOCOLS } from "./own/both-protocols.ts";
 import { DELETION } from "./own/deletion.ts";
 import { IDLE_CONNECTIONS } from "./own/idle-connections.ts";
 import { IDLE_QUEUES } from "./own/idle-queues.ts";
+import { OWNER_ROWS } from "./own/owner.ts";
 import { RESTRICTED_USERS } from "./own/restricted-users.ts";
 import { SERVICE_BUS } from "./own/service-bus.ts";
 import { SERVICE_BUS_LENGTHS } from "./own/service-bus-lengths.ts";
@@ -89,6 +90,7 @@ const OWN: readonly OwnRow[] = [
   WAITING_DELAYS,
   ...TENANT_ROWS,
   ...RESTRICTED_USERS,
+  ...OWNER_ROWS,
 ];
 
 const { values, positionals } = parseArgs({
