@@ -102,6 +102,34 @@ describe("get", () => {
   });
 });
 
+describe("beside a consumer that has credit for a whole backlog", () => {
+  const BACKLOG = 40_000;
+
+  async function consume(): Promise<void> {
+    await stage.publish(BACKLOG);
+    const client = new Client(BACKLOG);
+    await new Promise((resolve) => {
+      client.onDeliver = resolve;
+      stage.subscribe(client);
+    });
+  }
+
+  it("a get takes one of its messages", async () => {
+    await consume();
+    expect(numberOf(await stage.take())).toBeLessThan(BACKLOG);
+  });
+
+  it("a count that looks for an expired head does not wait for its end", async () => {
+    const record = stage.cursor.queue.record;
+    stage.cursor.queues.queueChanged(
+      stage.name,
+      (await stage.site.topology.updateQueue(record, { policy: { ttl: 3_600_000 } })) as typeof record,
+    );
+    await consume();
+    expect((await stage.cursor.queue.count()).messages).toBeGreaterThan(0);
+  });
+});
+
 describe("purge", () => {
   it("removes what is ready, put back or never out, and spares what is held", async () => {
     await stage.publish(3_000);

@@ -34,6 +34,12 @@ interface Tally {
   readonly expiresAt: number;
 }
 
+/** The messages above a sequence, which is past the consumer's state if more have arrived since. */
+export interface Pending {
+  readonly messages: number;
+  readonly above: number;
+}
+
 export class PendingCount {
   readonly #name: string;
   readonly #jetstream: JetStream;
@@ -76,16 +82,16 @@ export class PendingCount {
   }
 
   /** `quick`: the count may miss the last milliseconds. */
-  async read(state: ConsumerState, queue: Queue, quick: boolean): Promise<number> {
-    if (quick && state.pending === 0) return 0;
+  async read(state: ConsumerState, queue: Queue, quick: boolean): Promise<Pending> {
+    const own = { messages: state.pending, above: state.delivered };
+    if (quick && state.pending === 0) return own;
     this.isPlain = isPlain(this.#segments(queue, state.delivered), state.filters);
-    if (quick && this.isPlain) return state.pending;
+    if (quick && this.isPlain) return own;
     const end = await this.#jetstream.lastSequence();
     const tally = this.#tallyAt(state);
-    const { messages: known, end: start } = tally;
+    const { messages: known, delivered: above, end: start } = tally;
     // The consumer cannot be behind if it has counted every sequence since the tally.
-    if (this.isPlain && known > 0 && tally.delivered === state.delivered && state.pending === known + end - start)
-      return state.pending;
+    if (this.isPlain && known > 0 && above === state.delivered && state.pending === known + end - start) return own;
     const segments = this.#segments(queue, start);
     const isFew =
       (known > 0 || state.pending < SEARCH_MAX_MESSAGES) &&
@@ -96,7 +102,7 @@ export class PendingCount {
     let isExact = true;
     if (!isSearched || added >= SEARCH_MAX_MESSAGES) {
       const estimate = quick ? this.#estimate(state) : undefined;
-      if (estimate !== undefined) return estimate;
+      if (estimate !== undefined) return { ...own, messages: estimate };
       ({ added, isExact } = await this.#countMany(segments, state.filters, end, state.pending - known));
     }
     // A concurrent count may have extended the tally.
@@ -105,7 +111,7 @@ export class PendingCount {
       tally.end = end;
     }
     this.#latest = { messages: known + added, state };
-    return known + added;
+    return { messages: known + added, above };
   }
 
   #segments(queue: Queue, above: number): readonly Segment[] {

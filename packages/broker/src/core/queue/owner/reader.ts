@@ -143,9 +143,10 @@ export class Reader {
     const state = await read();
     const isOver = (): boolean =>
       faults !== this.faults || (this.deliverySequence ?? 0) >= (state?.deliveredSequence ?? 0);
-    const hasArrived = await this.#parts.conditions.until(isOver, TRANSIT_MS);
+    // A timer alone cannot tell a lost delivery from a busy process. This answer comes behind the deliveries.
+    if (!(await this.#parts.conditions.until(isOver, TRANSIT_MS))) await this.#parts.jetstream.settled(this.level.name);
     if (faults !== this.faults || !this.level.isSynced) return undefined;
-    if (hasArrived && state !== undefined && state.deliveredSequence >= before) return state;
+    if (isOver() && state !== undefined && state.deliveredSequence >= before) return state;
     this.resync();
     return undefined;
   }

@@ -109,25 +109,10 @@ export class Reads {
   }
 
   /** Delivers up to `count` ready messages; resolves to their number. */
-  async take({ gateway, consumer, request, isWanted }: Taker, count: number, end: StreamEnd): Promise<number> {
-    const { state, clock } = this.#parts;
-    if (state.levels.length > 1) await this.readHeads(end);
+  async take(taker: Taker, count: number, end: StreamEnd): Promise<number> {
+    if (this.#parts.state.levels.length > 1) await this.readHeads(end);
     let taken = 0;
-    for (const reader of this.#parts.readers()) {
-      const { level } = reader;
-      for (let isExhausted = false; taken < count; ) {
-        await this.#parts.serving();
-        if (!isWanted()) return taken;
-        const result = state.take(level, gateway, consumer, { count: count - taken, request, now: clock.now() });
-        taken += result.taken;
-        this.#parts.changed();
-        if (taken === count || result.isSpent || (isExhausted && result.blocker === undefined)) break;
-        const skipped = level.ready.length;
-        const isLonger = (): boolean => level.ready.length > skipped;
-        if (result.blocker !== undefined) await this.#untilUnblocked(result.blocker);
-        else isExhausted = !(await this.reach(reader, end, skipped * 2 + count - taken, isLonger));
-      }
-    }
+    for (const reader of this.#parts.readers()) taken += await this.#takeFrom(reader, taker, count - taken, end);
     return taken;
   }
 
@@ -154,10 +139,42 @@ export class Reads {
     await this.#parts.serving();
   }
 
+  async #takeFrom(reader: Reader, taker: Taker, count: number, end: StreamEnd): Promise<number> {
+    const { state, clock } = this.#parts;
+    const { gateway, consumer, request, isWanted } = taker;
+    const { level } = reader;
+    let [taken, reserved] = [0, 0];
+    const reserve = (messages: number): void => {
+      level.reserved += messages - reserved;
+      reserved = messages;
+      this.#parts.changed();
+    };
+    try {
+      for (let isExhausted = false; taken < count; ) {
+        await this.#parts.serving();
+        if (!isWanted()) break;
+        const result = state.take(level, gateway, consumer, { count: count - taken, request, now: clock.now() });
+        taken += result.taken;
+        if (taken === count || result.isSpent || (isExhausted && result.blocker === undefined)) break;
+        const skipped = level.ready.length;
+        const isLonger = (): boolean => level.ready.length > skipped;
+        reserve(skipped + count - taken);
+        if (result.blocker !== undefined) await this.#untilUnblocked(result.blocker);
+        else isExhausted = !(await this.reach(reader, end, skipped + reserved, isLonger));
+      }
+    } finally {
+      reserve(0);
+    }
+    return taken;
+  }
+
   /** `skipped`: the ready messages that no consumer takes. */
   async #readHead(reader: Reader, end: StreamEnd, skipped: number = 0): Promise<void> {
     const { level, membership, arrivals } = reader;
-    const hasHead = (): boolean => level.ready.length > skipped && !membership.isDeciding;
+    const { highestDelivered } = level;
+    // Consumers with credit take each head as it arrives.
+    const hasHead = (): boolean =>
+      (level.ready.length > skipped || level.highestDelivered > highestDelivered) && !membership.isDeciding;
     // A request that stays open behind the head shows that nothing follows it, so lower levels need not wait.
     const count = skipped + Math.min(2, this.#parts.state.levels.length);
     if ((await this.reach(reader, end, count, hasHead)) || arrivals !== reader.arrivals) return;
@@ -192,11 +209,11 @@ export class Reads {
       const queue = topology.queue(level.name);
       if (faults !== reader.faults || (state === undefined && !isRead)) continue;
       if (state === undefined || queue === undefined) return level.ready.length;
-      const arrived = level.ready.countUpTo(state.delivered);
-      const pending = await pendingCount.read(state, queue, isQuick);
+      const { messages: pending, above } = await pendingCount.read(state, queue, isQuick);
+      const arrived = level.ready.countUpTo(above);
       if (isQuick) return arrived + pending;
       // The server that counts may be behind the stream's leader.
-      const hasUncounted = (): Promise<boolean> => membership.hasAbove(state.delivered, end.known);
+      const hasUncounted = (): Promise<boolean> => membership.hasAbove(above, end.known);
       if (pending === 0 && (await lag.isBehindOrFail(level.name, hasUncounted))) continue;
       if (arrived > 0 || pending === 0 || !(await this.#hasExpiredHead(reader, state.filters)))
         return arrived + pending;

@@ -72,6 +72,8 @@ export class Level {
   pending: number = 0;
   /** How many ready messages the running operations need. */
   asked: number = 0;
+  /** How many the consumers leave to the running gets and drains, which would otherwise wait for the end of a backlog. */
+  reserved: number = 0;
   /** A message up to this sequence may have been delivered under an earlier owner. */
   flaggedUpTo: number = 0;
   highestDelivered: number = 0;

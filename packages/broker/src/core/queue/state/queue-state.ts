@@ -298,7 +298,7 @@ export class QueueState {
       const entry = this.#at(level, index, now);
       if (entry === undefined && level.hasMore && level !== this.levels[this.levels.length - 1]) this.awaited = level;
       if (entry === undefined) return !level.hasMore;
-      if (!entry.isDeliverable || this.isCongested) return false;
+      if (!entry.isDeliverable || this.isCongested || level.ready.length <= level.reserved) return false;
       const accepts = isSelective ? (each: Consumer) => consumers.accepts(each, this.#withGroup(entry)) : undefined;
       const consumer = consumers.turns.next(accepts);
       if (consumer === "wait") return false;
