@@ -3,8 +3,8 @@
  * client's connection, and the NATS connection that carries acknowledgements, gather writes without knowing about leases.
  *
  * A replica checks its lease for each message, but writes at the end of the tick. A process that is stopped in between
- * (SIGSTOP, a long garbage collection) would deliver and acknowledge messages that another replica has meanwhile recovered and
- * given to other clients (measured: up to 296 deliveries, in one of ten stops under load).
+ * (SIGSTOP, a long garbage collection) would deliver and acknowledge messages that their queue's owner has meanwhile requeued
+ * and given to other clients (measured: up to 296 deliveries, in one of ten stops under load).
  */
 
 export class WriteGuard {

@@ -1,7 +1,6 @@
 /**
- * Composes logins by username and password. Under the RabbitMQ profile all users share the gateway's replica of a virtual host,
- * behind a guard. Without it, only a user with every right does; any other user gets a replica on NATS connections that have only
- * that user's permissions.
+ * Composes logins by username and password. All users share the gateway's replica of a virtual host. Under the RabbitMQ profile a
+ * guard checks their rights. Without it, a restricted user gets NATS connections that have only that user's permissions.
  */
 import type { Authenticator } from "../auth/authenticator.ts";
 import { keysOnly } from "../auth/keys.ts";

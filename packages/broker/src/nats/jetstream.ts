@@ -123,7 +123,7 @@ export interface JetStreamOptions extends NatsConnections {
 
 /** A login's window for the messages that the gateway's login stores in priority levels. */
 const LEVEL_WINDOW_BYTES: number = 8 * 1024 * 1024;
-/** Two inboxes for a queue's pull, and two for purges and recoveries. */
+/** Two inboxes for a queue's pull, and two for takeovers. */
 const SPARE_SUBSCRIPTIONS = 4;
 const NATS_TIMEOUT_MS = 30_000;
 /** The default timeout of a write, and expiry of a pull request. */

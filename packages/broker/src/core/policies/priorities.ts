@@ -1,6 +1,6 @@
 /**
  * Message priorities, under the RabbitMQ profile. A queue holds the messages of its default priority itself. Each other priority in use
- * has a level: a hidden queue, which recovery, expiry and the trim treat like any other.
+ * has a level: a hidden queue, which the repair and the trim treat like any other, and its queue's owner reads.
  *
  * A level's name contains a tab, which no client can use in a queue name or a routing key.
  */

@@ -88,7 +88,7 @@ export class ReplicaLease {
   #listener: ReplicaLeaseListener | undefined;
   #id: string = uniqueId();
   #lease: Lease | undefined;
-  /** The lease was in the bucket up to this revision, so recoveries until then asked this replica for its deliveries. */
+  /** The lease was in the bucket up to this revision, so takeovers until then asked this replica for its deliveries. */
   #heldAtRevision = 0;
   #state: "taking" | "held" | "lapsed" | "released" = "taking";
   /** Every former id of this process. The lease lists them, so that other replicas know who owns their queues now. */

@@ -1,6 +1,6 @@
 /**
  * Delayed retry: a delivery is stored as a delayed message for its queue alone, and then acknowledged. A delayed nak would not do,
- * since every recovery of the queue requeues what no client holds.
+ * since every takeover of the queue requeues what no client holds.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Topology } from "@amqp/topology";

@@ -3,7 +3,8 @@
  *
  * The frames between a queue's owner and the other gateways go to `_AMQP.<bucket>.[@<org>.]$queues.<replica>`.
  *
- * All replicas on a stream, of every tenant, also hear the leader that trims it (`_AMQP.<bucket>.$trimmed` and `$held`).
+ * All replicas on a stream, of every tenant, also hear the leader that trims it. It names the queues that have lost their consumers
+ * on `_AMQP.<bucket>.$trimmed`, and asks for a queue's unsettled messages on `$held`.
  */
 import { Buffer } from "node:buffer";
 import type { Msg, NatsConnection, Subscription } from "@nats-io/nats-core";
