@@ -1,8 +1,12 @@
 // All torture runs, one at a time: their clients do not slow down with the broker, so two runs at once starve each other.
 // AMQP_TORTURE_SEED is added to every seed, and AMQP_TORTURE_SECONDS replaces the durations.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { text } from "node:stream/consumers";
+import { fileURLToPath } from "node:url";
 import { afterEach, expect, it } from "vitest";
-import { sample } from "../../harness/full-run.ts";
-import { releaseAll } from "../../harness/owned.ts";
+import { isFullRun, sample } from "../../harness/full-run.ts";
+import { own, releaseAll } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { whyNoDisk } from "../../harness/power-cut.ts";
 import { missingWork } from "./coverage.ts";
@@ -73,5 +77,22 @@ testRuns(
     const { violations, summary } = await tortureProfile(options, options.scenarios);
     const command = `node e2e/random/torture/profile/main.ts ${argumentsOf(options)}`;
     expect(violations.slice(0, 20), `${summary}\n${command}`).toEqual([]);
+  },
+);
+
+// In a process of its own, since it changes the certificates that Node.js trusts.
+const productionSeconds = Number(seconds ?? 60);
+it.runIf(isFullRun)(
+  "loses nothing and never stalls on the reference deployment",
+  { timeout: productionSeconds * 1_000 + 10 * PATIENCE },
+  async () => {
+    const main = fileURLToPath(new URL("production/main.ts", import.meta.url));
+    const run = spawn(process.execPath, [main, "--seconds", `${productionSeconds}`], {
+      stdio: ["ignore", "pipe", "inherit"],
+    });
+    own(run);
+    const [output, [code]] = await Promise.all([text(run.stdout), once(run, "exit")]);
+    expect(code, output).toBe(0);
+    expect(output).toContain("no law was broken");
   },
 );
