@@ -96,7 +96,7 @@ export interface OwnerOperations {
   /** Delivers up to `count` ready messages before its answer. For a get, `consumer` is 0, and the answer counts those left. */
   take(request: { readonly consumer: number; readonly count: number }, id: number): Promise<number>;
   purge(request: { readonly upTo: number }): Promise<number>;
-  /** Room under a `reject-publish` limit, which no other gateway gets until `release`. See `owner/reservations.ts`. */
+  /** Room under a `reject-publish` limit, which no other gateway gets until `release`. See `owner/limits.ts`. */
   reserve(load: Size, id: number): Promise<{ readonly room: Size; readonly isAll: boolean }>;
   /** For a browser: the level's ready messages in that range. All above `position` are ready too. */
   view(request: {

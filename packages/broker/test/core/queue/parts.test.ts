@@ -4,12 +4,59 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { decodeFrame, Link, TO_GATEWAY, TO_OWNER } from "../../../src/core/queue/link.ts";
 import type { GatewayEvent, OwnerEvent } from "../../../src/core/queue/protocol.ts";
+import { Consumers } from "../../../src/core/queue/state/consumers.ts";
 import { Entry, Level } from "../../../src/core/queue/state/entities.ts";
+import { Ledger } from "../../../src/core/queue/state/ledger.ts";
+import { RecentAcks } from "../../../src/core/queue/state/recent-acks.ts";
 import { Turns } from "../../../src/core/queue/state/turns.ts";
 import { type FilterInterval, segmentsAbove } from "../../../src/core/storage/stream-search.ts";
 
 const taker = (wanted: number, priority = 0) => ({ priority, wanted, hasRoom: true });
 type Taker = ReturnType<typeof taker>;
+
+describe("Ledger", () => {
+  const MIB = 1024 * 1024;
+  const body = Buffer.alloc(MIB - 512);
+  const nothing = () => undefined;
+
+  function filled(shared: { bytes: number }) {
+    const consumers = new Consumers({ isSingleActive: false, isRanked: false }, nothing);
+    const ledger = new Ledger(consumers, new RecentAcks(), { settle: nothing, deadLetter: nothing });
+    ledger.share(shared);
+    const level = new Level("q", 0);
+    const entries = Array.from({ length: 40 }, (_, sequence) => {
+      const entry = new Entry(level, sequence);
+      ledger.add(entry);
+      ledger.cache(entry, {
+        sequence,
+        time: 1,
+        subject: "",
+        properties: Buffer.alloc(0),
+        format: "amqp-1.0",
+        body,
+        routed: undefined,
+      });
+      return entry;
+    });
+    return { ledger, entries, cached: entries.filter(({ message }) => message !== undefined).length };
+  }
+
+  it("caches within the budgets of a queue and of the process", () => {
+    const shared = { bytes: 0 };
+    const queues = Array.from({ length: 10 }, () => filled(shared));
+    expect(queues.map(({ cached }) => cached)).toEqual([32, 32, 32, 32, 32, 32, 32, 32, 1, 1]);
+    for (const { ledger } of queues.splice(5)) ledger.share({ bytes: 0 });
+    for (const { ledger, entries } of queues) for (const entry of entries) ledger.forget(entry);
+    expect(shared.bytes).toBe(0);
+  });
+
+  it("forgets the oldest amended properties above their budget", () => {
+    const { ledger, entries } = filled({ bytes: 0 });
+    for (const entry of [...entries, ...entries.slice(0, 1)]) ledger.amend(entry, Buffer.alloc(MIB));
+    const kept = entries.filter(({ properties }) => properties !== undefined);
+    expect(kept.map(({ sequence }) => sequence)).toEqual([0, 33, 34, 35, 36, 37, 38, 39]);
+  });
+});
 
 describe("Turns", () => {
   it("serves the highest priority that wants a message, and nobody who has left or wants none", () => {
@@ -123,7 +170,7 @@ it("a link carries any batch in frames within the limit, and notices a missing f
     for (const events of batches) sender.send(events as OwnerEvent[]);
     const receive = (arrived: readonly Uint8Array[]) => {
       const link = new Link<OwnerEvent>({ ...address, kind: TO_OWNER }, 1_024, () => undefined);
-      return arrived.flatMap((frame) => link.receive(decodeFrame(frame)) ?? "gap");
+      return arrived.flatMap<OwnerEvent | "gap">((frame) => link.receive(decodeFrame(frame)) ?? "gap");
     };
     expect(Math.max(...frames.map(({ length }) => length))).toBeLessThanOrEqual(1_024);
     expect(receive(frames)).toEqual(batches.flat());

@@ -15,6 +15,7 @@ import { Conditions, within } from "../clock.ts";
 import type { GatewayEvent, JoinEvent, Message, OwnerOperations } from "../protocol.ts";
 import type { QueueContext } from "../queue-context.ts";
 import type { Consumer, Entry, Gateway, Level } from "../state/entities.ts";
+import type { SharedCache } from "../state/ledger.ts";
 import { type Effects, type Inspection, QueueState } from "../state/queue-state.ts";
 import type { RecentAcks } from "../state/recent-acks.ts";
 import { Gateways, type Session } from "./gateways.ts";
@@ -33,6 +34,8 @@ const STOP_TIMEOUT_MS = 2_000;
 /** How long an operation waits for the leader to rebuild a missing consumer. */
 const REPAIR_WAIT_MS = 2_000;
 const MAX_TIMER_MS: number = 2 ** 30;
+
+const PROCESS_CACHE: SharedCache = { bytes: 0 };
 
 export interface Inheritance {
   readonly acks: RecentAcks;
@@ -67,6 +70,7 @@ export class Owner {
       isRanked: profile === "rabbitmq" && queue.type === "quorum",
     };
     this.state = new QueueState(rules, inheritance.acks, toInspection(context), this.#effects());
+    this.state.ledger.share(PROCESS_CACHE);
     for (const mark of inheritance.handovers.flatMap(({ marks }) => marks).sort((a, b) => a[2] - b[2]))
       this.state.marks.set(mark[0], mark);
     const parts: QueueParts = {
@@ -189,6 +193,7 @@ export class Owner {
 
   #end(): void {
     this.#hasEnded = true;
+    this.state.ledger.share({ bytes: 0 });
     this.#expiry?.cancel();
     this.#parts.limits.stop();
     for (const session of this.#gateways.sessions.values()) session.isOpen = false;

@@ -3,7 +3,7 @@
  * of an entry; `queue-state.ts` decides which to make.
  */
 import type { Settlement } from "../../ports/jetstream.ts";
-import type { DeathReason } from "../../ports/message.ts";
+import type { DeathReason, Properties } from "../../ports/message.ts";
 import { bytesOf, type Message } from "../protocol.ts";
 import type { Consumers } from "./consumers.ts";
 import type { Consumer, Entry, Gateway } from "./entities.ts";
@@ -11,6 +11,11 @@ import type { RecentAcks } from "./recent-acks.ts";
 
 /** Above this size, a queue keeps only the sequences of further messages, and reads them again when they are due. */
 const MAX_CACHED_BYTES: number = 32 * 1024 * 1024;
+/** The same for all queues of a process together, apart from a minimum for each that keeps it flowing. */
+const MAX_SHARED_BYTES: number = 256 * 1024 * 1024;
+const MIN_CACHED_BYTES: number = 1024 * 1024;
+/** Above this size, the oldest amended properties are forgotten. */
+const MAX_AMENDED_BYTES: number = 8 * 1024 * 1024;
 /** The objects of one message. */
 const MESSAGE_OVERHEAD_BYTES = 512;
 
@@ -18,6 +23,11 @@ export interface StorageEffects {
   settle(entry: Entry, how: Settlement): void;
   /** To be followed by {@link Ledger.remove} when the dead letter is stored. */
   deadLetter(entry: Entry, reason: DeathReason): void;
+}
+
+/** The cached bytes of several queues. */
+export interface SharedCache {
+  bytes: number;
 }
 
 export class Ledger {
@@ -30,7 +40,10 @@ export class Ledger {
   readonly #consumers: Consumers;
   readonly #acks: RecentAcks;
   readonly #effects: StorageEffects;
+  readonly #amended: Set<Entry> = new Set();
+  #amendedBytes = 0;
   #cachedBytes = 0;
+  #shared: SharedCache = { bytes: 0 };
 
   constructor(consumers: Consumers, acks: RecentAcks, effects: StorageEffects) {
     this.#consumers = consumers;
@@ -52,12 +65,32 @@ export class Ledger {
   cache(entry: Entry, message: Message, isDue: boolean = false): void {
     // The client of a local gateway has the same bytes, which count against that gateway's budget.
     const bytes = entry.holder?.isRemote === false ? 0 : bytesOf(message) + MESSAGE_OVERHEAD_BYTES;
-    this.#cachedBytes -= entry.cachedBytes;
-    const fits = isDue || bytes === 0 || this.#cachedBytes + bytes <= MAX_CACHED_BYTES;
+    this.#charge(entry, 0);
+    const maxBytes = this.#shared.bytes + bytes > MAX_SHARED_BYTES ? MIN_CACHED_BYTES : MAX_CACHED_BYTES;
+    const fits = isDue || bytes === 0 || this.#cachedBytes + bytes <= maxBytes;
     this.hasEvicted ||= !fits;
     entry.message = fits ? message : undefined;
-    entry.cachedBytes = fits ? bytes : 0;
-    this.#cachedBytes += entry.cachedBytes;
+    if (fits) this.#charge(entry, bytes);
+  }
+
+  /** From now on, the cached bytes count there instead. */
+  share(shared: SharedCache): void {
+    this.#shared.bytes -= this.#cachedBytes;
+    this.#shared = shared;
+    shared.bytes += this.#cachedBytes;
+  }
+
+  /** Replaces the entry's stored properties, unless there are none. */
+  amend(entry: Entry, properties: Properties | undefined): void {
+    if (properties === undefined) return;
+    this.#unamend(entry);
+    entry.properties = properties;
+    this.#amended.add(entry);
+    this.#amendedBytes += properties.length;
+    for (const oldest of this.#amended) {
+      if (this.#amendedBytes <= MAX_AMENDED_BYTES) return;
+      this.#unamend(oldest);
+    }
   }
 
   /** The entry has left the ready list. */
@@ -107,8 +140,21 @@ export class Ledger {
   forget(entry: Entry): void {
     this.entries.delete(entry.sequence);
     if (entry.death !== undefined) this.dying--;
-    this.#cachedBytes -= entry.cachedBytes;
+    this.#charge(entry, 0);
+    this.#unamend(entry);
     entry.message = undefined;
-    entry.cachedBytes = 0;
+  }
+
+  #charge(entry: Entry, bytes: number): void {
+    this.#cachedBytes += bytes - entry.cachedBytes;
+    this.#shared.bytes += bytes - entry.cachedBytes;
+    entry.cachedBytes = bytes;
+  }
+
+  #unamend(entry: Entry): void {
+    if (entry.properties === undefined) return;
+    this.#amended.delete(entry);
+    this.#amendedBytes -= entry.properties.length;
+    entry.properties = undefined;
   }
 }

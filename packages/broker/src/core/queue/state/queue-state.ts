@@ -383,7 +383,7 @@ export class QueueState {
     entry.isSeen = true;
     const [, markedTime, marked = 0, properties] = this.marks.get(sequence) ?? [];
     this.marks.delete(sequence);
-    if (markedTime === time) entry.properties ??= fromBase64(properties);
+    if (markedTime === time && entry.properties === undefined) this.ledger.amend(entry, fromBase64(properties));
     // A count of unknown origin must not bring a message closer to its delivery limit.
     const isKnown = wasReported || level.knowsCounts || this.policy?.deliveryLimit !== undefined;
     const stored = (routed?.failures ?? 0) + (isKnown || !isFlagged ? 0 : attempts - 1);

@@ -93,7 +93,7 @@ export class Sessions {
     const entry = ledger.entries.get(sequence);
     if (entry?.holder !== gateway) return;
     const { deliveryLimit = Number.POSITIVE_INFINITY, deadLetter } = this.#parts.policy() ?? {};
-    entry.properties = fromBase64(properties) ?? entry.properties;
+    ledger.amend(entry, fromBase64(properties));
     if (outcome === "discard" || (outcome === "requeue" && failures >= deliveryLimit)) {
       ledger.withdraw(entry);
       if (deadLetter === undefined) ledger.remove(entry, "term");
@@ -143,7 +143,7 @@ export class Sessions {
     if (!entry.isReady && entry.holder !== gateway) return undefined;
     ledger.withdraw(entry);
     entry.failures = Math.max(entry.failures, report.failures);
-    entry.properties ??= fromBase64(report.properties);
+    if (entry.properties === undefined) ledger.amend(entry, fromBase64(report.properties));
     entry.group ??= report.group;
     ledger.hold(entry, gateway, gateway.consumers.get(report.consumer));
     return entry;
