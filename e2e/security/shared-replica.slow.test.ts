@@ -32,7 +32,7 @@ it("keeps the order of messages that two logins requeue, with one lease", async 
     a.nack(held[0]);
     expect(await drain(a, "order")).toEqual(["0", "1"]);
   }
-  const nats = await connect({ servers: bus.env.NATS_URL, user: twin.user, pass: twin.password });
+  const nats = await connect({ servers: bus.env.NATS_URL as string, user: twin.user, pass: twin.password });
   const topology = await Topology.open(await openBucket(nats, { provision: false }), { root: "amqp", lost() {} });
   expect(topology.replicas().size).toBe(1);
   await topology.close();

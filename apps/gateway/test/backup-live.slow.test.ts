@@ -8,7 +8,7 @@ import { afterAll, expect, it, onTestFinished } from "vitest";
 import { type Gateway, startGateway } from "../../../e2e/harness/gateway.ts";
 import { startNats } from "../../../e2e/harness/nats-server.ts";
 import { releaseAll, temporaryFolder } from "../../../e2e/harness/owned.ts";
-import { until } from "../../../e2e/harness/patience.ts";
+import { PATIENCE, until } from "../../../e2e/harness/patience.ts";
 import { verifyArchive } from "../src/admin/backup/archive.ts";
 import { backUp } from "../src/admin/backup/backup.ts";
 import type { Job } from "../src/admin/backup/job.ts";
@@ -84,7 +84,7 @@ it.each([true, false])("agrees with a topology that changes, with allow_direct %
   channel.ack(acknowledged);
   const odd = headers();
   for (const value of ["a", "b"]) odd.append("Nats-Stream", value);
-  await source.connection.request("amqp.amq.topic.ü", "native", { headers: odd });
+  await source.connection.request("amqp.amq.topic.ü", "native", { headers: odd, timeout: PATIENCE });
   await source.streams.update("AMQP", { allow_direct: isDirect });
   const native = await source.streams.getMessage("AMQP", { last_by_subj: "amqp.amq.topic.ü" });
 
@@ -134,7 +134,7 @@ it("leaves out replaced records, and makes room for messages that were deleted a
   const store = (subject: string, body: string, header?: [string, string]) => {
     const block = headers();
     if (header !== undefined) block.set(...header);
-    return source.connection.request(subject, body, { headers: block });
+    return source.connection.request(subject, body, { headers: block, timeout: PATIENCE });
   };
   await store("side.first", "first");
   await store("side.record", "old");

@@ -93,7 +93,7 @@ async function reconcileLater(parts: ReconcileParts, queue: Queue, starting: boo
   });
 }
 
-/** Subscriptions are not stored, so every replica is asked for its own. */
+/** Subscriptions and owners are not stored, so every replica is asked for its own. */
 async function learnUses({ context, subscriptions, owners }: ReconcileParts): Promise<void> {
   subscriptions.clear();
   owners.clear();

@@ -1,7 +1,7 @@
 /**
  * Purges a long queue by moving its start, without fetching its messages.
  *
- * The write of the queue's record is the purge. Replacing the consumer only spares it the messages that the binding filter would
+ * The write of the queue's record is the purge. Replacing the consumer only spares it the messages that the queue's owner would
  * discard. The new consumer starts at the beginning of the stream and is then reset, so no failure makes it miss a later message.
  * It knows no deliveries, so the queue's owner asks for this while it pauses and has no unsettled message.
  */

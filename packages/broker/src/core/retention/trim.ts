@@ -177,10 +177,7 @@ export class Trim {
     if (isDue) await this.#compaction.run(view, floor.wanted, began);
   }
 
-  /**
-   * Whether a replica of a version without the trim is alive: it would not repeat the naks that a trim makes the
-   * servers forget.
-   */
+  /** Whether a replica of a version without the trim is alive. It relies on naks, which a trim makes the servers forget. */
   #hasOlderReplicas(): boolean {
     const { topology, log } = this.#context;
     const older = [...topology.replicas(), ...topology.tenantReplicas()]
