@@ -19,7 +19,9 @@ import { BINDS_ROW } from "./own/binds.ts";
 import { BOTH_PROTOCOLS } from "./own/both-protocols.ts";
 import { DELETION } from "./own/deletion.ts";
 import { IDLE_CONNECTIONS } from "./own/idle-connections.ts";
+import { IDLE_MEMORY } from "./own/idle-memory.ts";
 import { IDLE_QUEUES } from "./own/idle-queues.ts";
+import { OVERLOAD } from "./own/overload.ts";
 import { OWNER_ROWS } from "./own/owner.ts";
 import { RESTRICTED_USERS } from "./own/restricted-users.ts";
 import { SERVICE_BUS } from "./own/service-bus.ts";
@@ -79,6 +81,8 @@ const PARTS: readonly Part[] = [
 const OWN: readonly OwnRow[] = [
   BINDS_ROW,
   IDLE_CONNECTIONS,
+  IDLE_MEMORY,
+  OVERLOAD,
   UNROUTABLE,
   ...IDLE_QUEUES,
   DELETION,

@@ -27,6 +27,7 @@ import type { Client, VirtualHost } from "../core/ports/virtual-host.ts";
 import { free } from "../free.ts";
 import { toRefusal } from "../nats-limits.ts";
 import { isRefusal, type Refusal, refuse } from "../refusals.ts";
+import { Admission } from "../server/admission.ts";
 import type { DeliveryGateOwner } from "../server/delivery-gate.ts";
 import { ReadPauses } from "../server/flow-control.ts";
 import type { Limits } from "../server/limits.ts";
@@ -59,6 +60,7 @@ export class Connection
   readonly outbox: Outbox;
   readonly login: Login;
   readonly quota: Quota;
+  readonly admission: Admission = new Admission();
   readonly inbound: InboundLimits;
   readonly traffic: Traffic;
   vhost: string = "/";

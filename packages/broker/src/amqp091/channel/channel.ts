@@ -17,6 +17,7 @@ import {
 import type { Delivery } from "../../core/ports/message.ts";
 import { type Client, refuseDenied, type VirtualHost } from "../../core/ports/virtual-host.ts";
 import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
+import type { Admission } from "../../server/admission.ts";
 import type { Limits } from "../../server/limits.ts";
 import type { Quota } from "../../server/quota.ts";
 import type { Traffic } from "../../traffic.ts";
@@ -40,6 +41,7 @@ export interface ChannelConnection extends PublisherConnection {
   /** The client wants to be told when a consumer is cancelled. */
   readonly wantsCancel: boolean;
   readonly quota: Quota;
+  readonly admission: Admission;
   readonly inbound: InboundLimits;
   readonly limits: Limits;
   /** Closes the connection for a refusal, malformed input or an exception. */

@@ -22,7 +22,7 @@ export const QUEUE: Handlers<"queue"> = {
         ? await checkReplies(channel, name)
         : passive
           ? await channel.virtualHost.checkQueue(channel.connection.client, name)
-          : await declare(channel, { ...fields, queue: name }).catch(refuseAtLimit);
+          : await inTurn(channel, () => declare(channel, { ...fields, queue: name })).catch(refuseAtLimit);
     if (isRefusal(declared)) return declared;
     const { name: queue, messages: messageCount, consumers: consumerCount } = declared;
     channel.lastQueue = queue;
@@ -46,8 +46,9 @@ export const QUEUE: Handlers<"queue"> = {
     }
     const bound =
       specs.length > 0
-        ? await channel.virtualHost.bind(channel.connection.client, specs)
+        ? await inTurn(channel, () => channel.virtualHost.bind(channel.connection.client, specs))
         : { done: 0, refusal: undefined };
+    if (isRefusal(bound)) return bound;
     for (const { queue } of specs.slice(0, bound.done)) channel.connection.quota.bound(queue);
     for (const bind of binds.slice(0, bound.done)) if (!bind.nowait) channel.reply("queue.bind-ok", {});
     return bound.refusal ?? refusal;
@@ -88,6 +89,12 @@ export const QUEUE: Handlers<"queue"> = {
     return undefined;
   },
 };
+
+/** A client that has left while it waited would leave its exclusive queue behind. Its refusal is not sent. */
+function inTurn<T>(channel: Channel, work: () => Promise<T>): Promise<T | Refusal> {
+  const { admission, vhost } = channel.connection;
+  return admission.run<T | Refusal>(vhost, async () => (channel.isOpen ? await work() : refuse("forced")));
+}
 
 /** A server asks whether its client still waits for the reply. The client's own name for its address always exists. */
 async function checkReplies(channel: Channel, name: string): Promise<Refusal | QueueCounts> {
