@@ -11,7 +11,7 @@ import type { Msg, NatsConnection, Subscription } from "@nats-io/nats-core";
 import type { Held, JetStreamListener } from "../../core/ports/jetstream.ts";
 import { NoSuchReplica, RemoteError, type ReplicaRpc, type RpcHandler, RpcTimeout } from "../../core/replicas/rpc.ts";
 import { isNoResponders, isTimeout } from "../client-errors.ts";
-import type { Connection } from "../connection/connection.ts";
+import { type Connection, sharedBy } from "../connection/connection.ts";
 
 interface Answer {
   readonly value?: unknown;
@@ -67,7 +67,8 @@ export class NatsRpc implements ReplicaRpc {
 
   send(replica: string, frame: Uint8Array): void {
     if (this.#delivering.isClosed() || this.#delivering.isDraining()) return;
-    this.#delivering.publish(`${this.#prefix}${FRAMES}.${replica}`, frame);
+    // In one socket write with the acknowledgements and pulls of this turn.
+    sharedBy(this.#delivering).wire.publish(`${this.#prefix}${FRAMES}.${replica}`, "", frame);
   }
 
   serve(replica: string, answer: RpcHandler, receive: (frame: Uint8Array) => void = () => undefined): void {
@@ -96,6 +97,7 @@ export class NatsRpc implements ReplicaRpc {
 
   close(): void {
     this.#isClosed = true;
+    if (this.#serving.length > 0 && !this.#delivering.isClosed()) sharedBy(this.#delivering).wire.flush();
     for (const subscription of this.#serving) subscription.unsubscribe();
     this.#serving = [];
   }

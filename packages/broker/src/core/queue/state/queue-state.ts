@@ -31,6 +31,9 @@ const MAX_DYING = 1_000;
 /** Reading ahead begins after so many small deliveries in quick succession, from a backlog of small messages. */
 const READ_AHEAD = { streak: 32, smallMessages: 4, intervalMs: 10, bodyBytes: 32 * 1024, batch: 32, refillAt: 16 };
 
+/** While many deliveries go to another gateway, its credit takes a round trip. A pull for each would add a second one. */
+const REMOTE_READ_AHEAD = { bodyBytes: 4 * 1024, batch: 300, refillAt: 100 };
+
 export interface Effects extends StorageEffects {
   /** `request`: the id of a `take`, or 0. False if the consumer has no credit after all. */
   deliver(gateway: Gateway, consumer: Consumer | undefined, entry: Entry, request: number): boolean;
@@ -67,6 +70,7 @@ export class QueueState {
   #isSearching: boolean = false;
   #streak = 0;
   #deliveredAt = 0;
+  #forwardedAt = 0;
   #lastBodyBytes = 0;
 
   constructor(rules: ConsumerRules, acks: RecentAcks, inspection: Inspection, effects: Effects) {
@@ -285,6 +289,8 @@ export class QueueState {
     const isFast = this.#streak >= streak && now - this.#deliveredAt < intervalMs;
     if (isFast && level.pending >= batch && this.#lastBodyBytes <= bodyBytes && supply + outstanding <= refillAt)
       credit += batch + refillAt;
+    const isForwarding = this.#forwardedAt > now - intervalMs && this.#lastBodyBytes <= REMOTE_READ_AHEAD.bodyBytes;
+    if (isForwarding && supply + outstanding <= REMOTE_READ_AHEAD.refillAt) credit += REMOTE_READ_AHEAD.batch;
     if (this.policy === undefined || !this.isWatched) return credit;
     const holdsAll = dropHeadLimit(this.policy) !== undefined && !this.needsBacklog;
     return Math.max(credit, holdsAll ? supply + REMOVAL_BATCH : 1);
@@ -305,6 +311,7 @@ export class QueueState {
       if (consumer !== undefined) {
         if (!this.#deliver(entry, index, consumer.gateway, consumer, 0)) consumer.refused();
         else consumer.sentOne(entry);
+        if (consumer.inFlight.length > READ_AHEAD.batch) this.#forwardedAt = now;
         continue;
       }
       if (!isSelective || consumers.turns.wanted(1) === 0) return false;
