@@ -8,6 +8,7 @@ import { ownLifetime } from "../../ports/message.ts";
 import { ConsumerLag } from "../../storage/consumer-lag.ts";
 import { readConsumerState } from "../../storage/consumer-state.ts";
 import type { Consumer, Entry, Gateway } from "../state/entities.ts";
+import { MAX_CREDIT } from "../state/queue-state.ts";
 import type { QueueParts, Reader } from "./reader.ts";
 
 /** How long a message that JetStream has announced is awaited before the stream is searched. */
@@ -80,9 +81,11 @@ export class Reads {
           const last = await end.read();
           if (!hasChanged() && !(await reader.membership.hasUnread(last)) && !hasChanged()) return false;
         }
-        if (await conditions.until(hasChanged, pauseMs)) [pauseMs, since] = [ARRIVAL_MS, clock.elapsed()];
-        else if (clock.elapsed() - since > ELECTION_TIMEOUT_MS)
-          throw new JetStreamUnavailable(`queue '${level.name}' cannot be read: its consumer lags behind the stream`);
+        const isChanged = await conditions.until(hasChanged, pauseMs);
+        if (arrivals !== reader.arrivals || isEnough()) since = clock.elapsed();
+        if (clock.elapsed() - since > ELECTION_TIMEOUT_MS)
+          throw new JetStreamUnavailable(`queue '${level.name}' cannot be read: its consumer delivers nothing`);
+        if (isChanged) pauseMs = ARRIVAL_MS;
         else if (pauseMs < MAX_PAUSE_MS) pauseMs *= 2;
         else await reader.audit();
       }
@@ -143,6 +146,8 @@ export class Reads {
     const { state, clock } = this.#parts;
     const { gateway, consumer, request, isWanted } = taker;
     const { level } = reader;
+    // The consumers were first with the credit that they have now.
+    const owedUpTo = state.delivered + state.consumers.turns.wanted(MAX_CREDIT);
     let [taken, reserved] = [0, 0];
     const reserve = (messages: number): void => {
       level.reserved += messages - reserved;
@@ -157,10 +162,10 @@ export class Reads {
         taken += result.taken;
         if (taken === count || result.isSpent || (isExhausted && result.blocker === undefined)) break;
         const skipped = level.ready.length;
-        const isLonger = (): boolean => level.ready.length > skipped;
-        reserve(skipped + count - taken);
+        if (state.delivered >= owedUpTo) reserve(skipped + count - taken);
+        const isDue = (): boolean => level.ready.length > skipped || (reserved === 0 && state.delivered >= owedUpTo);
         if (result.blocker !== undefined) await this.#untilUnblocked(result.blocker);
-        else isExhausted = !(await this.reach(reader, end, skipped + reserved, isLonger));
+        else isExhausted = !(await this.reach(reader, end, skipped * 2 + count - taken, isDue));
       }
     } finally {
       reserve(0);
