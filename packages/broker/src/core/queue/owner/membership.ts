@@ -55,7 +55,9 @@ export class Membership {
     const version = this.#version;
     const above = Math.max(this.#level.position, this.#emptyUpTo);
     if (above < end && (await this.hasAbove(above, end))) return true;
-    if (version === this.#version) this.#emptyUpTo = Math.max(this.#emptyUpTo, end);
+    // On a cluster, a deposed leader may have answered, and its mistake must not outlast it.
+    if (version === this.#version && !this.#parts.jetstream.isClustered)
+      this.#emptyUpTo = Math.max(this.#emptyUpTo, end);
     return false;
   }
 
