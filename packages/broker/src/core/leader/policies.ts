@@ -2,11 +2,13 @@
  * Stores the settings of a virtual host, and writes the effect of its policies into the records of queues and exchanges. So only the
  * leader matches patterns. A new leader completes its predecessor's updates.
  */
+
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { type ExchangeRecord, type Queue, type QueueRecord, SETTINGS_KEY } from "@amqp/topology";
 import { toName } from "@amqp/translator";
 import { type Refusal, refuse } from "../../refusals.ts";
+import { atMost } from "../../util/at-most.ts";
 import { exchangeLock, queueLock, type ReplicaContext, retryConflicts } from "../host/context.ts";
 import { applyChange, checkSettingsChange, type SettingsChange } from "../policies/changes.ts";
 import { declaredPolicy, dropHeadLimit, effectiveOfExchange, effectiveOfQueue } from "../policies/effective.ts";
@@ -17,6 +19,9 @@ import { provisionStream } from "./stream-queues.ts";
 
 /** Records that are updated at once. */
 const BATCH_SIZE = 64;
+
+/** An owner that is regaining its lease waits for the queue's mutex, so the mutex's holder cannot wait long for the owner. */
+const OWNER_TIMEOUT_MS = 5_000;
 
 export class Policies {
   readonly #context: ReplicaContext;
@@ -89,7 +94,7 @@ export class Policies {
       // Messages over the former limit must not come back under a higher one.
       return dropHeadLimit(queue.policy) === undefined
         ? write
-        : () => this.#context.localQueues.of(queue).prepare().then(write);
+        : () => atMost(OWNER_TIMEOUT_MS, this.#context.localQueues.of(queue).prepare()).then(write);
     });
   }
 

@@ -132,37 +132,48 @@ export class Queues {
     name: string,
     options: { readonly ifUnused: boolean; readonly ifEmpty: boolean },
   ): Promise<Refusal | { readonly messages: number }> {
+    // Outside the mutex: the queue's owner may be regaining its lease, which needs the mutex.
+    const counted = await this.#countToDelete(asker, name, options.ifEmpty);
     const deleted = await this.#locked(name, async () => {
       const queue = await readyQueue(this.#context, name);
       if (queue === undefined || queue.level !== undefined) return { messages: 0, removed: undefined };
       if (isForeign(asker.connection, queue)) return refuse("queue-locked", { queue: name });
       if (options.ifUnused && (await this.#isInUse(queue))) return refuse("queue-in-use", { queue: name });
-      const { jetstream, localQueues, streamQueues } = this.#context;
-      const isStream = queue.type === "stream";
-      // A deposed leader of the stream finds none of the messages that its successor has confirmed.
-      const mayMiss =
-        options.ifEmpty && !isStream && jetstream.isClustered && (await jetstream.streamState()).mayHaveDeposedLeader;
-      const messages = await (isStream
-        ? streamQueues.count(queue)
-        : localQueues
-            .of(queue)
-            .count()
-            .then((counts) => counts.messages)
-      ).catch((error: unknown) => {
-        // A damaged queue can still be deleted, unless the client requires it to be empty.
-        if ((isStream ? isRejection(error) : error instanceof ConsumerMissing) && !options.ifEmpty) return 0;
-        throw error;
-      });
+      if (counted?.queueId !== queue.id) return undefined;
+      const { messages, mayMiss } = counted;
       if (options.ifEmpty && messages > 0) return refuse("queue-not-empty", { queue: name });
-      return mayMiss === true ? undefined : { messages, removed: await this.#remove(queue) };
+      return mayMiss ? undefined : { messages, removed: await this.#remove(queue) };
     });
     if (deleted === undefined) {
       await sleep(DEPOSED_LEADER_POLL_MS);
-      throw new AskAgain("a deposed leader of the stream may have counted the queue's messages");
+      throw new AskAgain("the queue is new, or a deposed leader of the stream may have counted its messages");
     }
     if (isRefusal(deleted)) return deleted;
     await this.#finishRemoved(deleted.removed);
     return { messages: deleted.messages };
+  }
+
+  /** `mayMiss`: a deposed leader of the stream finds none of the messages that its successor has confirmed. */
+  async #countToDelete(
+    asker: Owner,
+    name: string,
+    ifEmpty: boolean,
+  ): Promise<{ readonly queueId: number; readonly messages: number; readonly mayMiss: boolean } | undefined> {
+    const { jetstream, topology, localQueues, streamQueues } = this.#context;
+    const isStream = (await readyQueue(this.#context, name))?.type === "stream";
+    const mayMiss =
+      ifEmpty && !isStream && jetstream.isClustered && (await jetstream.streamState()).mayHaveDeposedLeader === true;
+    const queue = topology.queue(name);
+    if (queue?.state !== "ready" || queue.level !== undefined || isForeign(asker.connection, queue)) return undefined;
+    if (isStream !== (queue.type === "stream")) return undefined;
+    try {
+      const messages = isStream ? await streamQueues.count(queue) : (await localQueues.of(queue).count()).messages;
+      return { queueId: queue.id, messages, mayMiss };
+    } catch (error) {
+      // A damaged queue can still be deleted, unless the client requires it to be empty.
+      if (ifEmpty || !(isStream ? isRejection(error) : error instanceof ConsumerMissing)) throw error;
+      return { queueId: queue.id, messages: 0, mayMiss };
+    }
   }
 
   /** The leader is not told of the consumers of a stream queue. */
