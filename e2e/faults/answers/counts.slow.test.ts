@@ -16,7 +16,7 @@ afterAll(async () => {
   await cluster?.stop();
 });
 
-it("the management API lists it as null, the command line fails, and the metrics have no sample", async () => {
+it("the management API lists it as null, the command line as unknown, and the metrics have no sample of it", async () => {
   cluster = await NatsCluster.start();
   const tap = await NatsTap.start(cluster.server("n1").port);
   const env = { NATS_URL: tap.url, AMQP_NATS_TIMEOUT: "5" };
@@ -31,14 +31,16 @@ it("the management API lists it as null, the command line fails, and the metrics
   const [list, command, metrics] = await Promise.all([
     http.ask("GET", "queues"),
     start(["topology"], env).end,
-    ask(opsPort(gateway), "/metrics"),
+    ask(opsPort(gateway), "/metrics/per-object"),
   ]);
   expect.soft(list.body).toMatchObject([
     { name: "plain", messages: null, messages_ready: null },
     { name: "sound", messages: 0 },
   ]);
-  expect.soft(command).toMatchObject({ code: 1, out: "", err: expect.stringMatching(/NATS|JetStream|nobody answers/) });
-  expect.soft(metrics.text.match(/^amqp_(queues|exchanges|queue_messages)\b.*/gm)).toBeNull();
+  expect.soft(command).toMatchObject({ code: 0, out: expect.stringMatching(/plain +unknown .*\nsound +0 /) });
+  expect
+    .soft(metrics.text.match(/^amqp_queue_messages\b.*/gm))
+    .toEqual(['amqp_queue_messages{vhost="/",queue="sound"} 0']);
   tap.release();
   await expect
     .poll(async () => (await http.ask("GET", "queues")).body)

@@ -18,7 +18,7 @@ describe.skipIf(missingGo() !== undefined)("go-amqp", () => {
   it.each([
     ["settlement", ["a 0 <nil>", "a 0 <nil>", "a 1 busy", "b 0 <nil>"]],
     ["large", ["true"]],
-    ["selectors", ["bob", "amqp:not-implemented"]],
+    ["selectors", ["bob", "dan"]],
     ["dynamic", ["reply"]],
     ["refusals", ["amqp:not-found", "amqp:not-found"]],
   ])("%s", async (check, lines) => {

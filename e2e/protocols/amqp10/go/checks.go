@@ -74,8 +74,8 @@ func selectors(session *amqp.Session, queue string) {
 	receiver := must(session.NewReceiver(ctx, topic, options))
 	send(session, topic, "alice", "bob")
 	fmt.Println(string(must(receiver.Receive(ctx, nil)).GetData()))
-	_, err := session.NewReceiver(ctx, queue, options)
-	fmt.Println(condition(err))
+	send(session, queue, "carol", "dan")
+	fmt.Println(string(must(must(session.NewReceiver(ctx, queue, options)).Receive(ctx, nil)).GetData()))
 }
 
 func dynamic(session *amqp.Session, _ string) {
