@@ -30,8 +30,9 @@ describe.each([
     }
     await channel.assertExchange("keys", "direct");
     for (const key of keys) await channel.bindQueue("plain", "keys", key);
-    await channel.assertQueue("first", { deadLetterExchange: "keys" });
     const publisher = await openChannel(gateway.url);
+    // A queue's owner publishes its dead letters, and an exclusive queue belongs to its connection's gateway.
+    await publisher.assertQueue("first", { deadLetterExchange: "keys", exclusive: true });
     tap.hold(/^amqp\.(keys\.|_\.plain)/);
     if (kind === "dead letter") {
       publisher.sendToQueue("first", Buffer.from("m"), { CC: "second" });

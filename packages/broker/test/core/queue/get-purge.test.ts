@@ -50,10 +50,10 @@ describe("get", () => {
     await stage.expectEmpty();
   });
 
-  it("serves callers that come together in their order, and the others with nothing", async () => {
+  it("gives each message to one of the callers that come together, and the others nothing", async () => {
     await stage.publish(5);
     const got = await Promise.all(Array.from({ length: 8 }, () => stage.cursor.get()));
-    expect(got.map((delivery) => delivery && numberOf(delivery))).toEqual([
+    expect(got.map((delivery) => delivery && numberOf(delivery)).sort()).toEqual([
       ...numbers(5),
       ...Array.from({ length: 3 }, () => undefined),
     ]);

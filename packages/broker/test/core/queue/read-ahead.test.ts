@@ -168,16 +168,21 @@ it("gets, requeues, counts and recoveries in any order behave as one queue", asy
   await stage.publish(6_000);
   let next = 0;
   let seen = -1;
-  const take = async () => {
-    const delivery = await stage.take();
+  const expectNext = (delivery: Delivery) => {
     expect([numberOf(delivery), delivery.redelivered]).toEqual([next, next <= seen]);
     seen = next++;
     return delivery;
   };
+  const take = async () => expectNext(await stage.take());
+  /** Concurrent gets are on different channels, which have no order among them. */
+  const takeTogether = async () => {
+    const got = await Promise.all([stage.take(), stage.take(), stage.take()]);
+    for (const delivery of got.sort((a, b) => numberOf(a) - numberOf(b))) expectNext(delivery).settle("complete");
+  };
   for (const each of fc.sample(step, { seed: 35, numRuns: 60 })) {
     if (each === "count") expect(await stage.cursor.ready()).toBe(6_000 - next);
     else if (each === "recover") stage.cursor.queues.consumerChanged(stage.name);
-    else if (each === "together") for (const got of await Promise.all([take(), take(), take()])) got.settle("complete");
+    else if (each === "together") await takeTogether();
     else if (each === "requeue") {
       (await take()).settle("requeue");
       next--;
