@@ -16,6 +16,47 @@ async function oneByOne(client: Client, count: number): Promise<void> {
   }
 }
 
+/** A JetStream whose count of unacknowledged messages is off by so many. */
+function miscounting(error: number): JetStream {
+  const { bus } = stage.site;
+  const consumerState = async (queue: string) => {
+    const state = await bus.consumerState(queue);
+    return state && { ...state, ackPending: state.ackPending + error };
+  };
+  return new Proxy(bus, {
+    get: (target, name) => {
+      const member: unknown = name === "consumerState" ? consumerState : Reflect.get(target, name, target);
+      return typeof member === "function" ? member.bind(target) : member;
+    },
+  });
+}
+
+describe("a takeover", () => {
+  it("ends although a damaged consumer counts a message that it cannot deliver", async () => {
+    await stage.publish(3);
+    await stage.take();
+    stage.site.abandon(stage.cursor);
+    const next = stage.site.cursorOn(stage.name, miscounting(1));
+    const got = [await next.get(), await next.get(), await next.get()];
+    expect(got.map((delivery) => delivery && numberOf(delivery))).toEqual(numbers(3));
+    await expect(next.queue.held(stage.name)).rejects.toThrow("not known");
+    await next.close();
+  });
+
+  it("keeps a reported message that a late acknowledgement hides from JetStream's count", async () => {
+    await stage.publish(2);
+    await stage.take();
+    const next = stage.site.cursorOn(stage.name, miscounting(-1));
+    const held = await next.get();
+    stage.site.abandon(stage.cursor);
+    expect((await next.queue.held(stage.name)).sequences).toHaveLength(2);
+    held?.settle("requeue");
+    const got = [await next.get(), await next.get()];
+    expect(got.map((delivery) => delivery && numberOf(delivery))).toEqual(numbers(2));
+    await next.close();
+  });
+});
+
 describe("a process that died", () => {
   it("leaves nothing behind that the next owner does not deliver, in order and flagged", async () => {
     const dead = new Client(100);

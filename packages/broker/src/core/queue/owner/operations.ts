@@ -91,8 +91,13 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
       return { position, first: ready.at(0)?.sequence ?? position + 1, ready: reports };
     },
     held: async ({ level: name }) => {
-      const { level } = await readerOf(name);
-      if (!level.isSynced) throw new JetStreamUnavailable(`the queue ${name} is being recovered`);
+      const reader = await readerOf(name);
+      const { level } = reader;
+      // All other messages are about to be deleted, so JetStream has to agree on the number of these.
+      reader.resync();
+      await parts.serving();
+      if (!level.isSynced || reader.undeliverable > 0)
+        throw new JetStreamUnavailable(`the unacknowledged messages of the queue ${name} are not known`);
       const own = [...state.ledger.entries.values()].filter((entry) => entry.level === level);
       return { upTo: level.position, sequences: own.map(({ sequence }) => sequence) };
     },

@@ -99,7 +99,7 @@ export class Owner {
   /** The replica to which the queue should move: it has consumers, and this one has none. */
   get successor(): string | undefined {
     const consuming = [...this.#gateways.sessions].filter(([{ consumers }]) => consumers.size > 0);
-    if (this.#pauses > 0 || consuming.some(([{ isRemote }]) => !isRemote)) return undefined;
+    if (!this.#isServing || consuming.some(([{ isRemote }]) => !isRemote)) return undefined;
     return consuming.find(([, { isOpen }]) => isOpen)?.[1].replica;
   }
 

@@ -48,6 +48,8 @@ export class Reader {
   /** Rises with each reason for a takeover. */
   faults: number = 0;
   arrivals: number = 0;
+  /** See `Takeover.undeliverable`. */
+  undeliverable: number = 0;
   /** It has read the state that the previous owner left. */
   hasInherited: boolean = false;
   /** When `Level.pending` was announced, by the monotonic clock. */
@@ -151,10 +153,18 @@ export class Reader {
     return undefined;
   }
 
-  /** Finds a lost delivery that no later one reveals. */
+  /** Finds a lost delivery that no later one reveals, and an unacknowledged message that a takeover has missed. */
   async audit(): Promise<void> {
-    if (!this.level.isSynced) return;
-    await this.confirm(() => this.#parts.jetstream.consumerState(this.level.name)).catch(() => undefined);
+    const { level } = this;
+    const { jetstream, state } = this.#parts;
+    if (!level.isSynced) return;
+    const sent = this.#sent;
+    const read = (): Promise<ConsumerState | undefined> =>
+      this.settled().then(() => jetstream.consumerState(level.name));
+    const { ackPending = 0 } = (await this.confirm(read).catch(() => undefined)) ?? {};
+    if (ackPending === 0 || sent !== this.#sent) return;
+    const known = [...state.ledger.entries.values()].filter((entry) => entry.level === level).length;
+    if (ackPending > known + this.undeliverable) this.resync();
   }
 
   tick(): void {
@@ -260,7 +270,7 @@ export class Reader {
     this.#needsRepair = false;
     const isFirst = this.deliverySequence === undefined;
     if (isFirst) await this.#steps.census(false);
-    const state = await new Takeover(this.#parts, level, {
+    const takeover = new Takeover(this.#parts, level, {
       check,
       began: (first) => {
         this.missingSince = undefined;
@@ -269,8 +279,15 @@ export class Reader {
       },
       mayRequeue: async () => (isFirst ? await this.#steps.census(true) : undefined),
       arrived: (message) => this.#arrived(message),
-    }).run();
+    });
+    const state = await takeover.run();
     check();
+    this.undeliverable = takeover.undeliverable;
+    if (this.undeliverable > 0)
+      this.#parts.log.warn(
+        { queue: level.name, messages: this.undeliverable },
+        "JetStream counts unacknowledged messages that it does not deliver; the queue continues without them",
+      );
     this.pendingCount.forget();
     this.membership.forget();
     this.deliverySequence = state.deliveredSequence;

@@ -23,6 +23,8 @@ const NAK_BATCH = 5_000;
 /** A rebuilt consumer delivers the whole history again, which must not be read into memory. */
 const MAX_FORGOTTEN_ENTRIES = 10_000;
 const MAX_ROUNDS = 12;
+/** After so many rounds without a missing message, JetStream counts messages that it cannot deliver, as after damage to its files. */
+const MAX_EMPTY_ROUNDS = 8;
 const ROUND_PAUSE_MS = 10;
 
 export interface TakeoverSteps {
@@ -36,9 +38,15 @@ export interface TakeoverSteps {
 }
 
 export class Takeover {
+  /** How many messages JetStream counts as unacknowledged, and did not deliver. */
+  undeliverable: number = 0;
   readonly #parts: OwnerParts;
   readonly #level: Level;
   readonly #steps: TakeoverSteps;
+  /** JetStream no longer counts these, although the owner may hear of their acknowledgements only later. */
+  readonly #acknowledged: Set<number> = new Set();
+  /** The consumer sequence, if every delivery of this round has arrived. */
+  #expectedSequence = 0;
 
   constructor(parts: OwnerParts, level: Level, steps: TakeoverSteps) {
     this.#parts = parts;
@@ -52,27 +60,42 @@ export class Takeover {
     const maxEntries = queue.ledger.entries.size + MAX_FORGOTTEN_ENTRIES;
     let state = await this.#readState();
     this.#steps.began(state);
-    for (let failures = 0; failures < MAX_ROUNDS; ) {
+    let [isVerified, hasProgressed] = [false, true];
+    let [failures, emptyRounds, fewest] = [0, 0, Number.POSITIVE_INFINITY];
+    while (failures < MAX_ROUNDS) {
       if (state.ackPending > 0) state = await this.#acknowledgeAgain(state);
       const isBehind = queue.ledger.entries.size < maxEntries && (await this.#hasForgotten(state));
       const missing = state.ackPending - this.#known(state).size;
-      if (!isBehind && missing <= 0) {
+      if (!isBehind && missing < fewest) [fewest, emptyRounds, hasProgressed] = [missing, 0, true];
+      const isComplete = !isBehind && missing <= 0;
+      if (emptyRounds >= MAX_EMPTY_ROUNDS || (isComplete && (isVerified || !this.#isDoubtful(state, missing)))) {
+        this.undeliverable = Math.max(0, missing);
         await this.#removeSettled();
         return state;
       }
-      const before = queue.ledger.entries.size;
+      if (!hasProgressed && !isComplete && ++failures > 1) await pause(clock, ROUND_PAUSE_MS * failures ** 2);
+      const before = state;
+      this.#expectedSequence = state.deliveredSequence;
       if (isBehind) await this.#fetch(this.#highest - state.delivered, Number.POSITIVE_INFINITY);
-      else await this.#recover(state, missing);
-      const { delivered } = state;
+      else await this.#recover(state, isComplete ? state.ackPending : missing);
+      isVerified ||= isComplete;
       state = await this.#readState();
-      const hasProgressed = isBehind ? state.delivered > delivered : queue.ledger.entries.size > before;
-      if (!hasProgressed && ++failures > 1) await pause(clock, ROUND_PAUSE_MS * failures ** 2);
+      hasProgressed = isBehind && state.delivered > before.delivered;
+      // A round says nothing if the pull of a previous owner took a message.
+      emptyRounds = !isBehind && state.deliveredSequence === this.#expectedSequence ? emptyRounds + 1 : 0;
     }
     throw new JetStreamUnavailable(`JetStream does not deliver the unacknowledged messages of ${this.#level.name}`);
   }
 
   get #highest(): number {
     return Math.max(this.#level.position, this.#level.highestDelivered);
+  }
+
+  /** A late acknowledgement of the previous owner lowers JetStream's count, and can so hide a message that has not arrived. */
+  #isDoubtful({ ackPending, ackFloor, delivered }: ConsumerState, missing: number): boolean {
+    const isAbsent = ({ level, ackSubject, sequence }: Entry): boolean =>
+      level === this.#level && ackSubject === undefined && sequence > ackFloor && sequence <= delivered;
+    return ackPending > 0 && (missing < 0 || [...this.#parts.state.ledger.entries.values()].some(isAbsent));
   }
 
   async #readState(): Promise<ConsumerState> {
@@ -90,7 +113,10 @@ export class Takeover {
       this.#steps.check();
       sendDeferred(this.#parts, this.#level);
       for (const sequence of new Set(acks.all))
-        if (sequence > ackFloor && sequence <= delivered) jetstream.ackOrphan(name, sequence, 1);
+        if (sequence > ackFloor && sequence <= delivered) {
+          jetstream.ackOrphan(name, sequence, 1);
+          this.#acknowledged.add(sequence);
+        }
     } while (!(await jetstream.settled(name)));
     return await this.#readState();
   }
@@ -105,7 +131,8 @@ export class Takeover {
     const level = this.#level;
     const known = new Set<number>();
     const add = ({ level: own, ackSubject, sequence }: Entry): void => {
-      if (own === level && ackSubject !== undefined && sequence <= delivered) known.add(sequence);
+      const isCounted = ackSubject !== undefined && sequence <= delivered && !this.#acknowledged.has(sequence);
+      if (own === level && isCounted) known.add(sequence);
     };
     for (const entry of this.#parts.state.ledger.entries.values()) add(entry);
     for (const { entry } of level.deferred) add(entry);
@@ -140,11 +167,15 @@ export class Takeover {
   /** Undefined if JetStream has no more messages up to that sequence. */
   async #fetch(count: number, upTo: number): Promise<readonly PulledMessage[] | undefined> {
     this.#steps.check();
-    const arrived = (message: PulledMessage): void => this.#steps.arrived(message);
+    const arrived = (message: PulledMessage): void => {
+      this.#expectedSequence++;
+      this.#steps.arrived(message);
+    };
     const fetch = new Fetch((sink) => this.#parts.jetstream.openPull(this.#level.name, sink), arrived);
     const { messages, reason } = await fetch.request(Math.max(1, Math.min(count, FETCH_MESSAGES)));
     for (const message of messages) arrived(message);
     await fetch.close();
+    if (reason === "lost" || reason === "gone") this.#expectedSequence = Number.NaN;
     return reason === undefined && messages.every(({ sequence }) => sequence <= upTo) ? messages : undefined;
   }
 
