@@ -81,13 +81,14 @@ export class PendingCount {
     }
   }
 
-  /** `quick`: the count may miss the last milliseconds. */
-  async read(state: ConsumerState, queue: Queue, quick: boolean): Promise<Pending> {
+  /** Without the stream's end at the start of the count, it is quick: it may miss the last milliseconds. */
+  async read(state: ConsumerState, queue: Queue, streamEnd: number | undefined): Promise<Pending> {
+    const quick = streamEnd === undefined;
     const own = { messages: state.pending, above: state.delivered };
     if (quick && state.pending === 0) return own;
     this.isPlain = isPlain(this.#segments(queue, state.delivered), state.filters);
     if (quick && this.isPlain) return own;
-    const end = await this.#jetstream.lastSequence();
+    const end = streamEnd ?? (await this.#jetstream.lastSequence());
     const tally = this.#tallyAt(state);
     const { messages: known, delivered: above, end: start } = tally;
     // The consumer cannot be behind if it has counted every sequence since the tally.

@@ -214,7 +214,7 @@ export class Reads {
       const queue = topology.queue(level.name);
       if (faults !== reader.faults || (state === undefined && !isRead)) continue;
       if (state === undefined || queue === undefined) return level.ready.length;
-      const { messages: pending, above } = await pendingCount.read(state, queue, isQuick);
+      const { messages: pending, above } = await pendingCount.read(state, queue, isQuick ? undefined : end.known);
       const arrived = level.ready.countUpTo(above);
       if (isQuick) return arrived + pending;
       // The server that counts may be behind the stream's leader.
