@@ -102,26 +102,25 @@ it("counts, redeclare, expiry and delete work without a spare consumer", async (
   expect((await channel.deleteQueue("long")).messageCount).toBe(1_500);
 });
 
-it("no purge makes NATS forget a requeued backlog while it is drained", async () => {
+it("a requeued backlog survives a trim without being requeued again", async () => {
   await declareBound(channel, "work", "work");
   await publish(channel, 12_000, () => "work");
   await consume(gateway.url, "work", 12_000, "requeue");
   await channel.checkQueue("work");
-  const purges = await counter("$JS.API.STREAM.PURGE.AMQP");
+  const settlements = await counter("$JS.ACK.>");
   const held: Message[] = [];
   await channel.prefetch(5_000);
   await channel.consume("work", (message) => message !== null && held.push(message));
   await until(() => held.length === 5_000);
-  // Each check of the trim lists the consumers, and finds that this one has advanced.
-  const views = await counter("$JS.API.CONSUMER.NAMES.AMQP");
-  await until(async () => {
-    channel.ack(held.shift() as Message);
-    return (await views()) >= 4;
-  });
-  await channel.checkQueue("work");
-  expect(await purges()).toBe(0);
-  // The trim does not wait for a consumer that has stopped.
-  await expect.poll(stored).toBeLessThan(12_000);
+  channel.ackAll();
+  await expect.poll(stored).toBe(7_000);
+  await until(() => held.length === 10_000);
+  channel.ackAll();
+  await until(() => held.length === 12_000);
+  channel.ackAll();
+  await expect.poll(stored).toBe(0);
+  // Reports of progress are few.
+  expect(await settlements()).toBeLessThan(16_000);
 });
 
 it("with ids in routing keys, one compaction starts a scan that removes all but an unread queue's messages", async () => {
