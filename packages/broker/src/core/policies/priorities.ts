@@ -23,11 +23,6 @@ export function levelName({ id }: Queue, priority: number): string {
   return `priority-${priority}=09${id}`;
 }
 
-/** The queue that clients see. */
-export function visibleQueue({ name, level }: Queue): string {
-  return level?.queue ?? name;
-}
-
 /** The settings that apply to single messages. The queue itself enforces the others for all its levels. */
 export function levelPolicy(queue: Queue): QueuePolicy {
   const { expires, isSingleActive, maxLength, maxBytes, maxPriority, ...policy } = queue.policy ?? {};

@@ -92,6 +92,6 @@ export class Admission {
   }
 }
 
-function isWithin(load: Load, room: Load): boolean {
+export function isWithin(load: Load, room: Load): boolean {
   return load.messages <= room.messages && load.bytes <= room.bytes;
 }

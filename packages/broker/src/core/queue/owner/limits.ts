@@ -4,6 +4,7 @@
  */
 import { dropHeadLimit } from "../../policies/effective.ts";
 import { ELECTION_TIMEOUT_MS, JetStreamUnavailable } from "../../ports/jetstream.ts";
+import { isWithin } from "../../routing/admission.ts";
 import { pause } from "../clock.ts";
 import { type Size, UNLIMITED } from "../protocol.ts";
 import type { Gateway } from "../state/entities.ts";
@@ -105,12 +106,17 @@ export class Limits {
       // A reserved message that is stored meanwhile counts twice, so only a count without reservations can reject.
       const reserved = [...this.#reservations.values()].map(({ room }) => room);
       const unreserved = reserved.reduce(minus, { messages: maxLength, bytes: maxBytes });
-      const isShared = reserved.length === 0 || fits(load, shareOf(unreserved));
+      const isShared = reserved.length === 0 || isWithin(load, shareOf(unreserved));
       const ready = isShared ? await this.#size() : unreserved;
       const room = minus(unreserved, ready);
-      if (fits(load, shareOf(room))) return { room: shareOf(room), isAll: false };
+      if (isWithin(load, shareOf(room))) return { room: shareOf(room), isAll: false };
       if (reserved.length > 0) await this.#reclaim();
-      else if (fits(load, room) || ready.messages + ready.bytes === 0 || recounts >= MAX_RECOUNTS || !state.hasCredit)
+      else if (
+        isWithin(load, room) ||
+        ready.messages + ready.bytes === 0 ||
+        recounts >= MAX_RECOUNTS ||
+        !state.hasCredit
+      )
         return { room, isAll: true };
       else await pause(clock, RECOUNT_DELAY_MS);
     }
@@ -166,8 +172,4 @@ function minus(a: Size, b: Size): Size {
 function shareOf(room: Size): Size {
   const { messages, bytes } = minus(room, MARGIN);
   return { messages: Math.floor(messages / 2), bytes: Math.floor(bytes / 2) };
-}
-
-function fits(load: Size, room: Size): boolean {
-  return load.messages <= room.messages && load.bytes <= room.bytes;
 }

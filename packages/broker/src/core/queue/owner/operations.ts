@@ -98,8 +98,7 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
       await parts.serving();
       if (!level.isSynced || reader.undeliverable > 0)
         throw new JetStreamUnavailable(`the unacknowledged messages of the queue ${name} are not known`);
-      const own = [...state.ledger.entries.values()].filter((entry) => entry.level === level);
-      return { upTo: level.position, sequences: own.map(({ sequence }) => sequence) };
+      return { upTo: level.position, sequences: state.ledger.entriesOf(level).map(({ sequence }) => sequence) };
     },
     progress: async () => {
       const progress = state.delivered + state.ledger.removed;
@@ -131,7 +130,7 @@ async function skipBacklog(parts: OperationParts, reader: Reader, upTo: number):
     // The new consumer knows no deliveries, so there must be none.
     const isEmpty = (): boolean => {
       state.purgeArrived(level, upTo, parts.clock.now());
-      return ![...state.ledger.entries.values()].some((entry) => entry.level === level);
+      return state.ledger.entriesOf(level).length === 0;
     };
     try {
       if (!(await conditions.until(isEmpty, Math.min(pending * ACK_WAIT_PER_MESSAGE_MS, MAX_ACK_WAIT_MS)))) return 0;

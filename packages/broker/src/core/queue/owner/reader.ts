@@ -163,8 +163,7 @@ export class Reader {
       this.settled().then(() => jetstream.consumerState(level.name));
     const { ackPending = 0 } = (await this.confirm(read).catch(() => undefined)) ?? {};
     if (ackPending === 0 || sent !== this.#sent) return;
-    const known = [...state.ledger.entries.values()].filter((entry) => entry.level === level).length;
-    if (ackPending > known + this.undeliverable) this.resync();
+    if (ackPending > state.ledger.entriesOf(level).length + this.undeliverable) this.resync();
   }
 
   tick(): void {

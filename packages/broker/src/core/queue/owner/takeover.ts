@@ -93,9 +93,9 @@ export class Takeover {
 
   /** A late acknowledgement of the previous owner lowers JetStream's count, and can so hide a message that has not arrived. */
   #isDoubtful({ ackPending, ackFloor, delivered }: ConsumerState, missing: number): boolean {
-    const isAbsent = ({ level, ackSubject, sequence }: Entry): boolean =>
-      level === this.#level && ackSubject === undefined && sequence > ackFloor && sequence <= delivered;
-    return ackPending > 0 && (missing < 0 || [...this.#parts.state.ledger.entries.values()].some(isAbsent));
+    const isAbsent = ({ ackSubject, sequence }: Entry): boolean =>
+      ackSubject === undefined && sequence > ackFloor && sequence <= delivered;
+    return ackPending > 0 && (missing < 0 || this.#parts.state.ledger.entriesOf(this.#level).some(isAbsent));
   }
 
   async #readState(): Promise<ConsumerState> {
@@ -130,11 +130,11 @@ export class Takeover {
   #known({ delivered }: ConsumerState): ReadonlySet<number> {
     const level = this.#level;
     const known = new Set<number>();
-    const add = ({ level: own, ackSubject, sequence }: Entry): void => {
+    const add = ({ ackSubject, sequence }: Entry): void => {
       const isCounted = ackSubject !== undefined && sequence <= delivered && !this.#acknowledged.has(sequence);
-      if (own === level && isCounted) known.add(sequence);
+      if (isCounted) known.add(sequence);
     };
-    for (const entry of this.#parts.state.ledger.entries.values()) add(entry);
+    for (const entry of this.#parts.state.ledger.entriesOf(level)) add(entry);
     for (const { entry } of level.deferred) add(entry);
     return known;
   }
@@ -185,9 +185,9 @@ export class Takeover {
     const level = this.#level;
     const committed = level.ready.length === 0 ? undefined : await readCommitted(jetstream, topology.root, level.name);
     this.#steps.check();
-    for (const entry of state.ledger.entries.values()) {
+    for (const entry of state.ledger.entriesOf(level)) {
       const isCommitted = entry.isReady && committed?.has(entry.sequence) === true;
-      if (entry.level !== level || (entry.ackSubject !== undefined && !isCommitted)) continue;
+      if (entry.ackSubject !== undefined && !isCommitted) continue;
       state.ledger.withdraw(entry);
       if (isCommitted || entry.death !== undefined) state.ledger.remove(entry, "ack");
       else state.ledger.forget(entry);

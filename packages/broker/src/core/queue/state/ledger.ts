@@ -6,7 +6,7 @@ import type { Settlement } from "../../ports/jetstream.ts";
 import type { DeathReason, Properties } from "../../ports/message.ts";
 import { bytesOf, type Message } from "../protocol.ts";
 import type { Consumers } from "./consumers.ts";
-import type { Consumer, Entry, Gateway } from "./entities.ts";
+import type { Consumer, Entry, Gateway, Level } from "./entities.ts";
 import type { RecentAcks } from "./recent-acks.ts";
 
 /** Above this size, a queue keeps only the sequences of further messages, and reads them again when they are due. */
@@ -55,6 +55,10 @@ export class Ledger {
   add(entry: Entry): void {
     this.entries.set(entry.sequence, entry);
     entry.level.ready.add(entry);
+  }
+
+  entriesOf(level: Level): Entry[] {
+    return [...this.entries.values()].filter((entry) => entry.level === level);
   }
 
   has(entry: Entry): boolean {
