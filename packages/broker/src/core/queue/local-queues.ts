@@ -195,7 +195,9 @@ export class LocalQueues {
   #toOwner(frame: Frame): void {
     const { topology, peers } = this.#context;
     const queue = topology.queue(frame.queue);
-    if (queue?.id === frame.queueId && queue.state === "ready" && !this.#isClosed) {
+    // An owner that is stopping still needs the gateways' reports, to complete its takeover.
+    const isServed = !this.#isClosed || this.#queues.get(frame.queue)?.claim.owner !== undefined;
+    if (queue?.id === frame.queueId && queue.state === "ready" && isServed) {
       this.of(queue).claim.receive(frame);
       return;
     }

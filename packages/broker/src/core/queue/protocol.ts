@@ -95,7 +95,13 @@ export interface OwnerOperations {
   count(request: null): Promise<{ readonly messages: number; readonly consumers: number }>;
   /** Delivers up to `count` ready messages before its answer. For a get, `consumer` is 0, and the answer counts those left. */
   take(request: { readonly consumer: number; readonly count: number }, id: number): Promise<number>;
-  purge(request: { readonly upTo: number }): Promise<number>;
+  /** Before a purge: the number of ready messages up to that sequence, and the sequences of the other unsettled ones. */
+  survey(request: { readonly upTo: number }): Promise<{ readonly ready: number; readonly held: readonly number[] }>;
+  /** `returned`: how many of the survey's `held` messages were ready by now. */
+  purge(request: {
+    readonly upTo: number;
+    readonly held: readonly number[];
+  }): Promise<{ readonly purged: number; readonly returned: number }>;
   /** Room under a `reject-publish` limit, which no other gateway gets until `release`. See `owner/limits.ts`. */
   reserve(load: Size, id: number): Promise<{ readonly room: Size; readonly isAll: boolean }>;
   /** For a browser: the level's ready messages in that range. All above `position` are ready too. */

@@ -158,7 +158,7 @@ export class LocalQueue implements OwnerListener {
   /** Removes what is ready and was in the stream at the start. Resolves to the number of messages; expired ones do not count. */
   async purge(): Promise<number> {
     const upTo = await this.#context.jetstream.lastSequence();
-    return await this.#unlessDeleted(this.owner.request("purge", { upTo }), 0);
+    return await this.#unlessDeleted(this.#purge(upTo), 0);
   }
 
   /** See `Limits.reserve`. `end` is called when the room has to be given back, or is void. */
@@ -284,6 +284,16 @@ export class LocalQueue implements OwnerListener {
     subscription.received++;
     this.deliveries.deliver(subscription, event, true);
     return true;
+  }
+
+  /** A purge that is repeated in a new session does not find what its first attempt removed, so the survey counts for it. */
+  async #purge(upTo: number): Promise<number> {
+    const { owner } = this;
+    const { ready, held } = await owner.request("survey", { upTo });
+    const { sessionId } = owner;
+    return await owner.request("purge", { upTo, held }, ({ purged, returned }) =>
+      owner.sessionId === sessionId ? purged : Math.max(purged, ready + returned),
+    );
   }
 
   #touch(subscription: LocalSubscription): void {

@@ -91,6 +91,10 @@ export class OwnerClient {
     return this.#changes > 0;
   }
 
+  get sessionId(): number | undefined {
+    return this.#session?.id;
+  }
+
   get isUnconfirmed(): boolean {
     return this.#confirmed < this.#changes;
   }
@@ -136,7 +140,8 @@ export class OwnerClient {
 
   /** Ends the session, and begins another one if there is a reason. */
   rejoin(isDue: boolean = false): void {
-    if (isDue) this.#changes++;
+    // A reservation ends with the session here, but the owner keeps it until the next join.
+    if (isDue || this.#listener.isBusy) this.#changes++;
     this.#leave();
     if (this.#isNeeded) this.#connect();
   }

@@ -16,6 +16,8 @@ export class Session {
   /** Known from its first event. */
   gateway: Gateway | undefined;
   isOpen: boolean = true;
+  /** Resolves when the latest get that took a message is answered. */
+  latestGet: Promise<unknown> | undefined;
   readonly #send: (events: readonly OwnerEvent[]) => void;
   readonly #deliver: ((event: DeliverEvent) => boolean) | undefined;
   #outbox: OwnerEvent[] = [];

@@ -59,11 +59,20 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
       const end = await withinLimit();
       const taken = await reads.take({ gateway, consumer, request, isWanted: mayTake }, count, end);
       if (id > 0 || taken === 0) return 0;
-      return reads.announcedCount() ?? (await reads.count(end, true));
+      // The answers carry the messages, so they leave in the order in which those were taken.
+      const counting = Promise.all([reads.announcedCount() ?? reads.count(end, true), session.latestGet]);
+      session.latestGet = counting.catch(() => undefined);
+      return (await counting)[0];
     },
-    purge: async ({ upTo }) => {
+    survey: async ({ upTo }) => {
       await withinLimit();
+      const ready = await reads.count(new StreamEnd(parts, upTo));
+      const held = [...state.ledger.entries.values()].filter(({ isReady, sequence }) => !isReady && sequence <= upTo);
+      return { ready, held: held.map(({ sequence }) => sequence) };
+    },
+    purge: async ({ upTo, held }) => {
       await parts.serving();
+      const returned = held.filter((sequence) => state.ledger.entries.get(sequence)?.isReady).length;
       const purged = (): number => state.levels.reduce((sum, level) => sum + level.purged, 0);
       let count = -purged();
       for (const reader of parts.readers()) count += await skipBacklog(parts, reader, upTo);
@@ -72,7 +81,7 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
       await Promise.all(parts.readers().map((reader) => reads.readAll(reader, end)));
       state.purgeUndecided(parts.clock.now());
       await settled();
-      return count + purged();
+      return { purged: count + purged(), returned };
     },
     reserve: (load, id) => {
       const reclaim = (): void => {

@@ -215,9 +215,9 @@ export class Gateway {
     this.self = `replica-${++cluster.lastId}`;
     this.queues.leaseLost();
     cluster.leases.set(this.self, this);
-    const { isDisowned } = this;
-    this.isDisowned = false;
     this.hear(() => {
+      const { isDisowned } = this;
+      this.isDisowned = false;
       this.holdsLease = true;
       if (isDisowned) this.voided();
       this.queues.leaseRegained(isDisowned);

@@ -238,7 +238,9 @@ class Run {
   }
 
   #received(gateway: Gateway, receiver: unknown, delivery: Delivery, credit?: Credit): void {
-    this.#note(`deliver ${delivery.sequence} ${gateway.self} ${delivery.redelivered} ${delivery.deliveryCount}`);
+    const { sequence, queue, redelivered, deliveryCount } = delivery;
+    const how = receiver === gateway ? "get" : "deliver";
+    this.#note(`${how} ${sequence} of ${queue} ${gateway.self} ${redelivered} ${deliveryCount}`);
     const seen = this.cluster.handovers.flatMap(({ levels }) => levels.map(([, , seenUpTo]) => seenUpTo));
     this.laws.handedOverUpTo = Math.max(this.laws.handedOverUpTo, ...seen);
     // An owner waits only two seconds for a takeover before it hands the queue over.

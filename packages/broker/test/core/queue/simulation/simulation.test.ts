@@ -23,6 +23,14 @@ it(`keeps every law with ${SEEDS} seeds`, { timeout: 300_000 }, async () => {
   expect(await firstFailure()).toBeUndefined();
 });
 
+it.for([
+  ["concurrent gets are answered in order", [4178, 10465]],
+  ["a lost session releases its reservation", [4923]],
+  ["an owner that stops during its takeover hands the delivery counts over", [6052, 8525]],
+] as const)("%s", async ([, seeds]) => {
+  for (const seed of seeds) expect((await simulate(seed)).violations, `seed ${seed}`).toEqual([]);
+});
+
 it("replays a seed exactly", async () => {
   for (let seed = 1; seed <= 10; seed++) expect(await simulate(seed)).toEqual(await simulate(seed));
 });
