@@ -68,6 +68,9 @@ const REQUEST_TIMEOUT_MS = 2_000;
 const FURTHER_REPLY_TIMEOUT_MS = 300;
 /** The time between attempts to reach a login's connection from inside its account. */
 const PROOF_RETRY_INTERVAL_MS = 20;
+const MAX_ATTEMPTS = 3;
+/** Less than a client's handshake may take by default. */
+const RETRY_WINDOW_MS = 8_000;
 
 export class NatsAuthenticator implements Authenticator {
   readonly #accounts: ReadonlyMap<string, KnownAccount>;
@@ -95,7 +98,7 @@ export class NatsAuthenticator implements Authenticator {
       .update(JSON.stringify([user, password]))
       .digest("base64");
     try {
-      const { resource, leave } = await this.#logins.use(key, () => this.#open(key, login));
+      const { resource, leave } = await this.#logins.use(key, () => this.#openWithRetries(key, login));
       return { virtualHost: resource.virtualHost, user: userOf(login), vhosts: [resource.account], leave };
     } catch (error) {
       if (error instanceof Denied) return { refused: error.message };
@@ -114,6 +117,18 @@ export class NatsAuthenticator implements Authenticator {
   /** After the connections of clients are closed: closes those to NATS. */
   async close(): Promise<void> {
     await this.#logins.close();
+  }
+
+  /** A request or a move to another server may fail while a cluster changes. New connections start afresh. */
+  async #openWithRetries(key: string, login: NatsLogin): Promise<OpenLogin> {
+    const deadline = performance.now() + RETRY_WINDOW_MS;
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await this.#open(key, login);
+      } catch (error) {
+        if (error instanceof Denied || attempt === MAX_ATTEMPTS || performance.now() > deadline) throw error;
+      }
+    }
   }
 
   async #open(key: string, login: NatsLogin): Promise<OpenLogin> {

@@ -1,0 +1,33 @@
+import { connect, type NatsConnection } from "@nats-io/transport-node";
+import { expect, it, onTestFinished } from "vitest";
+import { startNats } from "../../../../e2e/harness/nats-server.ts";
+import { type Account, NatsAuthenticator, type NatsLogin } from "../../src/auth/nats.ts";
+import { Health } from "../../src/core/host/health.ts";
+
+const log = { debug() {}, info() {}, warn() {}, error() {} };
+
+it("tries a login again with new connections, unless NATS has refused it", async () => {
+  const nats = await startNats({ conf: "accounts { shop: { users: [{ user: ada, password: secret }] } }" });
+  onTestFinished(() => nats.stop());
+  const own = await connect({ servers: nats.url, user: "ada", pass: "secret" });
+  onTestFinished(() => own.close());
+  const dialed: NatsLogin[] = [];
+  const dial = async (login: NatsLogin) => {
+    const count = dialed.push(login);
+    const pass = login.kind === "user" ? login.password : "";
+    const connection: NatsConnection = await connect({ servers: nats.url, user: "ada", pass });
+    if (count === 1) await connection.close();
+    return { publishing: connection, delivering: connection, close: () => connection.close() };
+  };
+  const open = async () => ({ virtualHost: {}, holdsTransient: false, close: async () => undefined });
+  const accounts = new Map([["shop", { account: { connection: own, open } as unknown as Account }]]);
+  const authenticator = new NatsAuthenticator(accounts, dial, new Health(log, 1_000));
+  onTestFinished(() => authenticator.close());
+  const logIn = (password: string) =>
+    authenticator.authenticate({ mechanism: "PLAIN", user: "ada", password, peer: "" });
+
+  expect(await logIn("secret")).toMatchObject({ user: "ada", vhosts: ["shop"] });
+  expect(dialed).toHaveLength(2);
+  expect(await logIn("wrong")).toEqual({ refused: expect.stringContaining("NATS refuses this login") });
+  expect(dialed).toHaveLength(3);
+});
