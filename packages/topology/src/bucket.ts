@@ -67,6 +67,8 @@ export interface Bucket {
   update(key: string, value: Uint8Array, revision: number, leaseCheck?: LeaseCheck): Promise<Written>;
   /** Deletes a key whose latest revision must be `revision`. */
   remove(key: string, revision: number, leaseCheck?: LeaseCheck): Promise<Written>;
+  /** As {@link remove}, but watchers see an expiry. */
+  expire?(key: string, revision: number): Promise<Written>;
   /** The latest entry of a key, asked of the stream's leader; without a value where it is deleted or never was. */
   read(key: string): Promise<Entry>;
   /**

@@ -66,6 +66,8 @@ export interface NamespaceRecords {
 /** The key of an exchange, a queue, a binding or the settings, after an optional tenant prefix. */
 const RECORD_KEY = /^(?:o\.([^.]+)\.)?([xqbec]\..+|settings|stream)$/;
 
+const TENANT_LEASE_KEY = /^o\.[^.]+\.(?:r\.[^.]+|leader)$/;
+
 /** A key's latest value, kept to write back the fields that this version does not know. */
 interface Held {
   readonly raw: RawRecord;
@@ -81,6 +83,8 @@ export class TopologyCache {
   /** {@link Topology.lastChange}. */
   lastChange: Entry | undefined;
   hasOwnStream: boolean = false;
+  /** {@link Topology.tenantLeases}. */
+  readonly tenantLeases: Map<string, ReplicaRecord> = new Map();
   /** {@link Topology.users}. */
   readonly users: { readonly entries: Map<string, Entry>; changed?: () => void } = { entries: new Map() };
   readonly root: string;
@@ -260,6 +264,7 @@ export class TopologyCache {
     if (key !== undefined && tenant !== undefined) this.#applyToTenant(tenant, { ...entry, key });
     if (entry.key === TENANT_STREAM_KEY)
       this.hasOwnStream = entry.value !== undefined && decodeRecord(entry.value)?.stream !== undefined;
+    if (TENANT_LEASE_KEY.test(entry.key)) this.#setTenantLease(entry);
     const parsed = parseKey(entry.key);
     if (parsed === undefined && entry.key !== SETTINGS_KEY && !isRoutedKey(entry.key)) return;
     const raw = entry.value === undefined ? undefined : decodeRecord(entry.value);
@@ -275,6 +280,12 @@ export class TopologyCache {
     }
     const readable = parsed === undefined ? this.#setRouted(entry, raw) : this.#applyTo(parsed, entry, raw);
     if (entry.value !== undefined && !readable) this.#unreadable(entry.key);
+  }
+
+  #setTenantLease({ key, value, revision }: Entry): void {
+    const raw = value && decodeRecord(value);
+    if (raw === undefined) this.tenantLeases.delete(key);
+    else this.tenantLeases.set(key, toReplica(raw, revision));
   }
 
   #applyToTenant(name: string, entry: Entry): void {

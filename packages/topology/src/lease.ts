@@ -15,6 +15,8 @@ export interface LeaseOptions {
   readonly ttl?: number;
   /** While writes to the bucket are slow, the time to live grows up to this many milliseconds. By default it is fixed. */
   readonly maxTtl?: number;
+  /** The lease lapses as soon as this is found to be false. Such a lease may have a longer time to live. */
+  requires?(): boolean;
   /** Called once, when the lease is lost (not when it is released). Another process may hold the key from now on. */
   lapsed(): void;
 }
@@ -68,11 +70,11 @@ export class Lease {
    * Takes a free key with a time to live and keeps refreshing it; "conflict" if another process holds it. The value must be
    * unique to this holder (include its id), because it identifies a write of unknown outcome. Rejects if JetStream does not
    * answer; a retry with the same value takes over the key that the first attempt may have written. Throws a RangeError for a
-   * ttl outside 1,000 to 5,000.
+   * ttl outside 1,000 to 5,000, unless the lease `requires` something else.
    */
   static async take(bucket: Bucket, key: string, value: object, options: LeaseOptions): Promise<Lease | "conflict"> {
     const ttl = options.ttl ?? DEFAULT_TTL_MS;
-    if (!(ttl >= MIN_TTL_MS && ttl <= MAX_TTL_MS)) {
+    if (!(ttl >= MIN_TTL_MS && (ttl <= MAX_TTL_MS || options.requires !== undefined))) {
       throw new RangeError(`a lease lives ${MIN_TTL_MS} to ${MAX_TTL_MS} ms, not ${ttl}`);
     }
     const octets = encodeRecord(value);
@@ -92,7 +94,7 @@ export class Lease {
   /** Whether the key is surely ours in this very tick, by this process's own clock. Once false, for ever. */
   held(): boolean {
     if (this.#state !== "held") return false;
-    if (performance.now() < this.#deadline) return true;
+    if (performance.now() < this.#deadline && this.#options.requires?.() !== false) return true;
     this.#lapse();
     return false;
   }

@@ -122,8 +122,16 @@ class KvBucket implements Bucket {
   }
 
   remove(key: string, revision: number, leaseCheck?: LeaseCheck): Promise<Written> {
+    return this.#mark("DEL", key, revision, leaseCheck);
+  }
+
+  expire(key: string, revision: number): Promise<Written> {
+    return this.#mark("PURGE", key, revision);
+  }
+
+  #mark(operation: "DEL" | "PURGE", key: string, revision: number, leaseCheck?: LeaseCheck): Promise<Written> {
     // Without a time to live the markers of queues that came and went would fill the bucket for ever.
-    const marker = { "KV-Operation": "DEL", "Nats-TTL": `${MARKER_TTL_MS / 1_000}s` };
+    const marker = { "KV-Operation": operation, "Nats-TTL": `${MARKER_TTL_MS / 1_000}s` };
     const limits = { ...this.#options, leaseCheck };
     return this.#window.run(async () => {
       const written = await this.#write(key, new Uint8Array(), revision, marker, limits);

@@ -174,6 +174,11 @@ export class Topology {
     return this.#cache.tenantReplicas();
   }
 
+  /** The leases of the replicas and leaders of every namespace inside this one, by key. */
+  tenantLeases(): ReadonlyMap<string, ReplicaRecord> {
+    return this.#cache.tenantLeases;
+  }
+
   /** The records of every namespace inside this one, by its name, whether or not a replica has it open. */
   tenants(): ReadonlyMap<string, NamespaceRecords> {
     return this.#cache.tenants();

@@ -1,10 +1,12 @@
 /** Opens a message stream with its records in the bucket: the deployment's stream, or one virtual host's own. */
+
 import { BucketRolledBack, openBucket } from "@amqp/topology";
 import { ROOT } from "@amqp/translator";
 import type { NatsPair } from "../auth/nats.ts";
 import { JetStreamListeners } from "../core/host/health.ts";
 import { JetStreamUnavailable } from "../core/ports/jetstream.ts";
 import { type Namespace, rpcScope } from "../core/storage/namespace.ts";
+import { withSharedWatch } from "../core/storage/shared-watch.ts";
 import type { Log } from "../logger.ts";
 import { BootError, retryUnanswered } from "../nats/api/api.ts";
 import { type NatsConnections, unguarded } from "../nats/connection/connection.ts";
@@ -105,7 +107,7 @@ export async function openStorage(
     root,
     jetstream,
     trim: visits === true ? undefined : { stream: jetstream, keep },
-    bucket: namespace === undefined ? bucket : bucket.within(namespace.keyPrefix),
+    bucket: namespace === undefined ? withSharedWatch(bucket) : bucket.within(namespace.keyPrefix),
     isTenant: tenant !== undefined,
     rpc: rpc(),
     replies: replies(),

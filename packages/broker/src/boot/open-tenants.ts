@@ -4,6 +4,7 @@ import { toName } from "@amqp/translator";
 import { TENANT_LINGER_MS, type Tenant } from "../auth/jwt.ts";
 import { RefCounted } from "../auth/ref-counted.ts";
 import type { LocalVirtualHost } from "../core/host/local-virtual-host.ts";
+import type { TenantLeases } from "../core/replicas/tenant-leases.ts";
 import { type Namespace, toNamespace, withOwnStream } from "../core/storage/namespace.ts";
 import { childLogger } from "../logger.ts";
 import { BootError, retryUnanswered } from "../nats/api/api.ts";
@@ -43,8 +44,11 @@ export class Tenants {
   /** The tenants whose messages were flagged after a rollback. */
   readonly #flagged: Set<string> = new Set();
 
+  readonly #leases: TenantLeases;
+
   constructor(options: TenantsOptions) {
     this.#options = options;
+    this.#leases = options.root.tenantLeases;
   }
 
   /** The virtual hosts that have queues, whether they are open or not, and those of `open`. */
@@ -104,9 +108,10 @@ export class Tenants {
     const tenancy = this.#tenancyOf(namespace);
     const { log } = tenancy;
     const own = await retryUnanswered(() => placement.of(tenancy), natsTimeout, log);
+    const leases = this.#leases.within(namespace.keyPrefix);
     const { virtualHost, storage, close } =
       own === undefined
-        ? { ...(await openVirtualHost(inNamespace(shared, namespace))), storage: undefined }
+        ? { ...(await openVirtualHost({ ...inNamespace(shared, namespace), leases })), storage: undefined }
         : await this.#openOwn(withOwnStream(namespace), own);
     log.info({}, "virtual host opened");
     return {

@@ -11,8 +11,8 @@ import { type Job, mustExist, POLL_INTERVAL_MS, tracked } from "./job.ts";
 import { archiveRunning } from "./live.ts";
 import { patiently } from "./stream-copy.ts";
 
-/** The keys of leases, in the default virtual host and in the others. */
-const LEASE_KEYS: readonly string[] = ["r.*", "o.*.r.*"];
+/** Every gateway has a lease in the default virtual host. */
+const LEASE_KEYS: readonly string[] = ["r.*"];
 const USER_KEYS: readonly string[] = ["u.*"];
 /** Twice the longest lifetime of a lease. */
 const LEASE_EXPIRY_TIMEOUT_MS = 30_000;

@@ -195,6 +195,11 @@ export class LocalVirtualHost implements VirtualHost {
     return this.#replica.context.topology.tenants();
   }
 
+  /** See {@link Replica.tenantLeases}. */
+  get tenantLeases(): Replica["tenantLeases"] {
+    return this.#replica.tenantLeases;
+  }
+
   /** See {@link Topology.users}. */
   get users(): Topology["users"] {
     return this.#replica.context.topology.users;

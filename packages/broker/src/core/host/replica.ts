@@ -26,14 +26,17 @@ import { LeaderClient } from "../replicas/leader-client.ts";
 import { LeaderElection } from "../replicas/leader-election.ts";
 import {
   type Absence,
+  type Leases,
   namesOfLease,
   PROFILE_NAMES,
   ReplicaLease,
   type ReplicaLeaseListener,
+  renewedLeases,
   wasRequeued,
 } from "../replicas/replica-lease.ts";
 import { Replicas } from "../replicas/replicas.ts";
 import { type ReplicaRpc, UNKNOWN_QUESTION } from "../replicas/rpc.ts";
+import { TenantLeases } from "../replicas/tenant-leases.ts";
 import type { TrimOptions } from "../retention/trim.ts";
 import { Routing, type RoutingOptions } from "../routing/routing.ts";
 import { highestSequence } from "../storage/stream-search.ts";
@@ -55,6 +58,8 @@ export interface ReplicaOptions {
   /** Messages up to this sequence are flagged as redelivered. */
   readonly flaggedUpTo?: number;
   readonly bucket: Bucket;
+  /** Set for a virtual host on the shared stream: see {@link Replica.tenantLeases}. */
+  readonly leases?: Leases | undefined;
   readonly rpc: ReplicaRpc;
   /**
    * This replica is a visitor: it belongs to a short-lived program and has no clients. It never leads, and works without
@@ -124,6 +129,8 @@ export class Replica {
   readonly #rpc: ReplicaRpc;
   readonly #lease: ReplicaLease;
   readonly #election: LeaderElection;
+  readonly #bucket: Bucket;
+  #tenantLeases: TenantLeases | undefined;
   /** No other replica was alive when this one booted, and none has served since. */
   #starting: boolean;
   readonly #visits: boolean;
@@ -136,7 +143,7 @@ export class Replica {
 
   /** Opens the topology, takes the lease, and reconciles if this replica leads. Resolves when clients can be served. */
   static async open(options: ReplicaOptions): Promise<Replica> {
-    const { jetstream, bucket, health, log, visits = false } = options;
+    const { jetstream, bucket, health, log, visits = false, leases = renewedLeases(bucket) } = options;
     let replica: Replica | undefined;
     const topology = await Topology.open(bucket, {
       root: options.root,
@@ -154,7 +161,7 @@ export class Replica {
     if (options.trim !== undefined) options.witness?.follow(topology);
     const profile = options.profile ?? (visits ? profileOf(topology) : "hip");
     const names = profile === "rabbitmq" ? "escaped" : (options.names ?? (visits ? namesOf(topology) : "strict"));
-    const lease = new ReplicaLease(bucket, topology, profile === "rabbitmq" ? PROFILE_NAMES : names, log, visits);
+    const lease = new ReplicaLease(leases, topology, profile === "rabbitmq" ? PROFILE_NAMES : names, log, visits);
     try {
       const starting = !visits && (await lease.others()).length === 0;
       lease.requireSameNames();
@@ -166,7 +173,7 @@ export class Replica {
       // After a crash of all replicas, the last deliveries are unknown.
       const flaggedUpTo =
         starting && !topology.fleet().clean ? await jetstream.lastSequence() : (options.flaggedUpTo ?? 0);
-      replica = new Replica({ ...options, names, profile }, topology, lease, { starting, flaggedUpTo });
+      replica = new Replica({ ...options, names, profile, leases }, topology, lease, { starting, flaggedUpTo });
       await lease.take(replica.#leaseListener());
       // From now on changes wait for this replica; earlier ones are in the cache after this.
       await topology.sync();
@@ -193,7 +200,7 @@ export class Replica {
   }
 
   private constructor(
-    options: ReplicaOptions,
+    options: ReplicaOptions & { readonly leases: Leases },
     topology: Topology,
     lease: ReplicaLease,
     boot: { readonly starting: boolean; readonly flaggedUpTo: number },
@@ -242,7 +249,7 @@ export class Replica {
     const mayLead = (): boolean =>
       replicas.older.length === 0 &&
       (!this.#visits || (options.opensOnDemand === true && replicas.serving.length === 0));
-    const election = new LeaderElection(bucket, topology, lease, log, mayLead, () =>
+    const election = new LeaderElection(options.leases, topology, lease, log, mayLead, () =>
       this.leader.takeOver(this.#starting),
     );
     this.context = {
@@ -267,6 +274,7 @@ export class Replica {
     this.health = health;
     this.#rpc = rpc;
     this.#lease = lease;
+    this.#bucket = bucket;
     this.#election = election;
     this.clients = new Clients();
     this.claims = new Claims(this.context);
@@ -294,6 +302,7 @@ export class Replica {
         } else {
           replicas.replicaExpired(id);
           localQueues.replicaExpired(id);
+          this.#tenantLeases?.sweep();
           void this.leader.replicaExpired(id, isReleased);
         }
         this.#checkOlder();
@@ -368,6 +377,7 @@ export class Replica {
   async #end(last: () => Promise<void>): Promise<void> {
     const { localQueues, topology, log } = this.context;
     this.#stalls.close();
+    this.#tenantLeases?.close();
     // A step that fails because JetStream is unavailable must not keep the others from running. No step is awaited during an
     // outage: leases expire by themselves.
     for (const step of [
@@ -409,6 +419,14 @@ export class Replica {
     return false;
   }
 
+  /** The leases of the virtual hosts inside this one's bucket, which depend on this replica's. */
+  get tenantLeases(): TenantLeases {
+    const { topology, replicas, log } = this.context;
+    const hasOlder = (): boolean => replicas.older.length > 0;
+    this.#tenantLeases ??= new TenantLeases({ bucket: this.#bucket, topology, parent: this.#lease, hasOlder, log });
+    return this.#tenantLeases;
+  }
+
   /** The present id; it changes when the lease lapses. */
   get id(): string {
     return this.#lease.id;
@@ -439,6 +457,7 @@ export class Replica {
       lost: () => {
         this.health.leaseLost();
         this.context.replicas.leaseChanged();
+        this.#tenantLeases?.parentLapsed();
       },
       renamed: (former, absence) => this.#renamed(former, absence),
     };

@@ -6,10 +6,10 @@
  * `requireLease` is called in the tick in which a write is sent: a process that was stopped must not write after another one
  * took over.
  */
-import { type Bucket, LEADER_KEY, Lease, type LeaseCheck, type Topology } from "@amqp/topology";
+import { LEADER_KEY, type LeaseCheck, type Topology } from "@amqp/topology";
 import type { Log } from "../../logger.ts";
 import { TaskStatus } from "../../util/background.ts";
-import { LEASE_TTL_MS, MAX_LEASE_TTL_MS, type ReplicaLease } from "./replica-lease.ts";
+import type { HeldLease, Leases, ReplicaLease } from "./replica-lease.ts";
 
 /**
  * Thrown to a writer that is not the leader (any more); the call is then repeated on the new one. Part of the RPC
@@ -23,7 +23,7 @@ export class NotLeading extends Error {
 const RETRY_DELAY_MS = 200;
 
 export class LeaderElection {
-  readonly #bucket: Bucket;
+  readonly #leases: Leases;
   readonly #topology: Topology;
   readonly #replicaLease: ReplicaLease;
   readonly #log: Log;
@@ -31,7 +31,7 @@ export class LeaderElection {
   readonly #reconcile: () => Promise<void>;
   readonly #status: TaskStatus;
   #state: "following" | "reconciling" | "leading" | "closed" = "following";
-  #lease: Lease | undefined;
+  #lease: HeldLease | undefined;
   #trying: Promise<void> | undefined;
   #timer: NodeJS.Timeout | undefined;
 
@@ -39,7 +39,7 @@ export class LeaderElection {
    * While `mayLead` is false it does not take the lease. `reconcile` runs before this replica leads, when it may already write.
    */
   constructor(
-    bucket: Bucket,
+    leases: Leases,
     topology: Topology,
     replicaLease: ReplicaLease,
     log: Log,
@@ -47,7 +47,7 @@ export class LeaderElection {
     reconcile: () => Promise<void>,
   ) {
     this.#mayLead = mayLead;
-    this.#bucket = bucket;
+    this.#leases = leases;
     this.#topology = topology;
     this.#replicaLease = replicaLease;
     this.#log = log;
@@ -112,11 +112,7 @@ export class LeaderElection {
     if (this.#topology.leader() !== undefined) return;
     try {
       const value = { replica: this.#replicaLease.id };
-      const lease = await Lease.take(this.#bucket, LEADER_KEY, value, {
-        ttl: LEASE_TTL_MS,
-        maxTtl: MAX_LEASE_TTL_MS,
-        lapsed: () => this.#lost(),
-      });
+      const lease = await this.#leases.take(LEADER_KEY, value, () => this.#lost());
       if (lease === "conflict") {
         await this.#topology.sync();
         // The lease may have been released in between.

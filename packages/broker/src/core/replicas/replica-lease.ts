@@ -9,6 +9,7 @@ import { randomBytes } from "node:crypto";
 import { type Bucket, type Fleet, Lease, type ReplicaRecord, replicaKey, type Topology } from "@amqp/topology";
 import type { NameRule } from "@amqp/translator";
 import type { Log } from "../../logger.ts";
+import { atMostUntil } from "../../util/at-most.ts";
 import { untilDone } from "../../util/background.ts";
 import { SettingsMismatch } from "../ports/profile.ts";
 
@@ -68,6 +69,25 @@ export function namesOfLease({ value }: ReplicaRecord): string {
   return String(value.names ?? "strict").replace(WITH_OWNERS, "");
 }
 
+export type HeldLease = Pick<Lease, "revision" | "held" | "release">;
+
+/** How the leases of a virtual host are taken. */
+export interface Leases {
+  /** See `Lease.take`. */
+  take(key: string, value: { readonly replica: string }, lapsed: () => void): Promise<HeldLease | "conflict">;
+  /** A number that changes about once a second while the lease's holder lives; undefined if the lease is about to expire. */
+  renewalOf(lease: ReplicaRecord): number | undefined;
+}
+
+/** Leases that are renewed one by one. */
+export function renewedLeases(bucket: Bucket): Leases {
+  return {
+    take: (key, value, lapsed) =>
+      Lease.take(bucket, key, value, { ttl: LEASE_TTL_MS, maxTtl: MAX_LEASE_TTL_MS, lapsed }),
+    renewalOf: ({ revision }) => revision,
+  };
+}
+
 export interface ReplicaLeaseListener {
   /** The lease lapsed. */
   lost(): void;
@@ -81,13 +101,13 @@ export interface ReplicaLeaseListener {
 }
 
 export class ReplicaLease {
-  readonly #bucket: Bucket;
+  readonly #leases: Leases;
   readonly #topology: Topology;
   readonly #names: LeaseNames;
   readonly #log: Log;
   #listener: ReplicaLeaseListener | undefined;
   #id: string = uniqueId();
-  #lease: Lease | undefined;
+  #lease: HeldLease | undefined;
   /** The lease was in the bucket up to this revision, so takeovers until then asked this replica for its deliveries. */
   #heldAtRevision = 0;
   #state: "taking" | "held" | "lapsed" | "released" = "taking";
@@ -97,9 +117,9 @@ export class ReplicaLease {
   readonly #visits: boolean;
 
   /** `visits`: see {@link isVisitor}. */
-  constructor(bucket: Bucket, topology: Topology, names: LeaseNames, log: Log, visits: boolean) {
+  constructor(leases: Leases, topology: Topology, names: LeaseNames, log: Log, visits: boolean) {
     this.#visits = visits;
-    this.#bucket = bucket;
+    this.#leases = leases;
     this.#topology = topology;
     this.#names = names;
     this.#log = log;
@@ -121,13 +141,13 @@ export class ReplicaLease {
    * visitors. A lease left by a crash expires within its time.
    */
   async others(): Promise<readonly string[]> {
-    const seen = new Map([...this.#topology.replicas()].map(([id, record]) => [id, record.revision]));
-    const end = Date.now() + MAX_LEASE_TTL_MS + 2500;
-    for (;;) {
-      const waiting = [...seen].filter(([id, revision]) => this.#topology.replicas().get(id)?.revision === revision);
-      if (waiting.length === 0 || Date.now() > end) break;
-      await new Promise((resolve) => setTimeout(resolve, 50));
-    }
+    const { renewalOf } = this.#leases;
+    const seen = [...this.#topology.replicas()].map(([id, record]) => [id, renewalOf(record)] as const);
+    const isKnown = ([id, renewal]: (typeof seen)[number]): boolean => {
+      const record = this.#topology.replicas().get(id);
+      return record === undefined || (renewalOf(record) ?? renewal) !== renewal;
+    };
+    await atMostUntil(MAX_LEASE_TTL_MS + 2500, () => seen.every(isKnown));
     return [...this.#topology.replicas()].flatMap(([id, record]) => (id === this.#id || isVisitor(record) ? [] : [id]));
   }
 
@@ -157,24 +177,16 @@ export class ReplicaLease {
 
   async #take(): Promise<void> {
     this.#listener?.taking(this.#id);
-    const lease = await Lease.take(
-      this.#bucket,
-      replicaKey(this.#id),
-      {
-        replica: this.#id,
-        format: STREAM_FORMAT,
-        names: this.#names + WITH_OWNERS,
-        queues: QUEUE_PROTOCOL,
-        pid: process.pid,
-        former: [...this.#former].slice(-MAX_FORMER_IDS),
-        ...(this.#visits ? { visits: true } : {}),
-      },
-      {
-        ttl: LEASE_TTL_MS,
-        maxTtl: MAX_LEASE_TTL_MS,
-        lapsed: () => void this.#lapsed(),
-      },
-    );
+    const value = {
+      replica: this.#id,
+      format: STREAM_FORMAT,
+      names: this.#names + WITH_OWNERS,
+      queues: QUEUE_PROTOCOL,
+      pid: process.pid,
+      former: [...this.#former].slice(-MAX_FORMER_IDS),
+      ...(this.#visits ? { visits: true } : {}),
+    };
+    const lease = await this.#leases.take(replicaKey(this.#id), value, () => void this.#lapsed());
     if (lease === "conflict") throw new Error(`the replica id ${this.#id} is taken`);
     if (this.#isReleased()) await lease.release();
     else this.#lease = lease;

@@ -6,6 +6,7 @@ import type { Routed } from "../../core/ports/jetstream.ts";
 import type { MessageContent } from "../../core/ports/message.ts";
 import type { Log } from "../../logger.ts";
 import { TaskStatus } from "../../util/background.ts";
+import { deriveBucket } from "../../util/derive-bucket.ts";
 
 /** Resolves when everything that the stream has stored so far is on the disk. */
 export type SyncStream = (stream: string) => Promise<void>;
@@ -77,14 +78,10 @@ export function withSyncedWrites(bucket: Bucket, sync: () => Promise<void>): Buc
     if (!(isTransientQueue && ["q", "b", "c"].includes(kind))) await sync();
     return written;
   };
-  return {
+  return deriveBucket(bucket, {
     within: (prefix) => withSyncedWrites(bucket.within(prefix), sync),
     create: (key, value, leaseCheck) => synced(key, value, bucket.create(key, value, leaseCheck)),
     update: (key, value, revision, leaseCheck) => synced(key, value, bucket.update(key, value, revision, leaseCheck)),
     remove: (key, revision, leaseCheck) => synced(key, undefined, bucket.remove(key, revision, leaseCheck)),
-    read: (key) => bucket.read(key),
-    refresh: (key, value, revision, ttl) => bucket.refresh(key, value, revision, ttl),
-    lastRevision: () => bucket.lastRevision(),
-    watch: (listener) => bucket.watch(listener),
-  };
+  });
 }

@@ -1,7 +1,7 @@
 import { openBucket, Topology } from "@amqp/topology";
 import { expect, it, onTestFinished } from "vitest";
 import { NatsServer } from "../../../../topology/test/nats-server.ts";
-import { type Absence, ReplicaLease, wasRequeued } from "../../../src/core/replicas/replica-lease.ts";
+import { type Absence, ReplicaLease, renewedLeases, wasRequeued } from "../../../src/core/replicas/replica-lease.ts";
 
 const QUIET = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 
@@ -13,7 +13,7 @@ it("a recovery between the last renewal and the lapse does not void a replica's 
   const refresh = bucket.refresh.bind(bucket);
   bucket.refresh = (key, value, revision, ttl) =>
     revision === 0 ? refresh(key, value, revision, ttl) : Promise.reject(new Error("no renewal"));
-  const lease = new ReplicaLease(bucket, topology, "strict", QUIET, false);
+  const lease = new ReplicaLease(renewedLeases(bucket), topology, "strict", QUIET, false);
   const absences: Absence[] = [];
   await lease.take({ lost: () => {}, taking: () => {}, renamed: async (_, absent) => void absences.push(absent) });
   await topology.writeFleet({ clean: false });

@@ -3,7 +3,7 @@ import { type Bucket, openBucket, Topology } from "@amqp/topology";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
 import { NatsServer } from "../../../../topology/test/nats-server.ts";
-import { ReplicaLease, type ReplicaLeaseListener } from "../../../src/core/replicas/replica-lease.ts";
+import { ReplicaLease, type ReplicaLeaseListener, renewedLeases } from "../../../src/core/replicas/replica-lease.ts";
 
 const quiet = (): void => undefined;
 const log = { debug: quiet, info: quiet, warn: quiet, error: quiet };
@@ -28,7 +28,13 @@ beforeEach(async () => {
   connection = await connect({ servers: server.url });
   const bucket = guarded(await openBucket(connection, { name: "amqp" }));
   topology = await Topology.open(bucket, { root: "amqp", lost: quiet });
-  presence = new ReplicaLease(bucket, topology, "strict", { ...log, info: () => told.push("regained") }, false);
+  presence = new ReplicaLease(
+    renewedLeases(bucket),
+    topology,
+    "strict",
+    { ...log, info: () => told.push("regained") },
+    false,
+  );
   const listener: ReplicaLeaseListener = {
     lost: () => told.push("lapsed"),
     taking: quiet,

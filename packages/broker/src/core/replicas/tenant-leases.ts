@@ -1,0 +1,144 @@
+/**
+ * The leases of the virtual hosts on the shared stream. Each depends on the gateway's lease in `/`, which its value names as
+ * `parent`, so only that one has to be renewed every second.
+ *
+ * A dependent lease lapses with its parent. Every gateway expires the keys whose parent is gone, and its own that nobody holds, as
+ * after an unanswered write or removal. Their long time to live only covers the case that no gateway of this release runs.
+ */
+import { type Bucket, BucketSilent, Lease, type ReplicaRecord, type Topology } from "@amqp/topology";
+import type { Log } from "../../logger.ts";
+import { atMostUntil } from "../../util/at-most.ts";
+import { TaskStatus } from "../../util/background.ts";
+import { type HeldLease, type Leases, type ReplicaLease, renewedLeases } from "./replica-lease.ts";
+
+const TTL_MS = 300_000;
+const SWEEP_INTERVAL_MS = 1_000;
+/** How long taking a lease waits for a new parent. */
+const PARENT_TIMEOUT_MS = 2_000;
+
+export interface TenantLeasesOptions {
+  /** The whole bucket, with its topology and this gateway's lease in it. */
+  readonly bucket: Bucket;
+  readonly topology: Topology;
+  readonly parent: ReplicaLease;
+  /** Whether gateways of an earlier release run, which would not expire the keys of this one after a crash. */
+  hasOlder(): boolean;
+  readonly log: Log;
+}
+
+export class TenantLeases {
+  readonly #options: TenantLeasesOptions;
+  readonly #status: TaskStatus;
+  /** By {@link nameOf}. Undefined while the lease is being taken. */
+  readonly #own: Map<string, Lease | undefined> = new Map();
+  readonly #timer: NodeJS.Timeout = setInterval(() => this.sweep(), SWEEP_INTERVAL_MS).unref();
+  #awaitingParent: Promise<void> | undefined;
+  #isSweeping: boolean = false;
+
+  constructor(options: TenantLeasesOptions) {
+    this.#options = options;
+    const failure = "the leases of a gateway that has ended were not removed";
+    this.#status = new TaskStatus({ name: "lease", failure, log: options.log });
+  }
+
+  /** The leases of the virtual host with that key prefix. */
+  within(prefix: string): Leases {
+    const { bucket, topology, hasOlder } = this.#options;
+    const renewed = renewedLeases(bucket.within(prefix));
+    return {
+      take: (key, value, lapsed) =>
+        hasOlder() ? renewed.take(key, value, lapsed) : this.#take(prefix + key, value, lapsed),
+      renewalOf: ({ revision, value: { parent } }) =>
+        typeof parent === "string" ? topology.replicas().get(parent)?.revision : revision,
+    };
+  }
+
+  /** Has the dependent leases notice it. */
+  parentLapsed(): void {
+    for (const lease of [...this.#own.values()]) lease?.held();
+  }
+
+  /** Expires the keys that nobody holds. */
+  sweep(): void {
+    if (this.#isSweeping || this.#orphans().length === 0) return;
+    this.#isSweeping = true;
+    void this.#expireOrphans()
+      .then(
+        () => this.#status.succeeded(),
+        (error: unknown) => this.#status.failed(error),
+      )
+      .then(() => {
+        this.#isSweeping = false;
+      });
+  }
+
+  close(): void {
+    clearInterval(this.#timer);
+  }
+
+  async #take(key: string, value: { readonly replica: string }, lapsed: () => void): Promise<HeldLease | "conflict"> {
+    const { bucket, parent } = this.#options;
+    if (!parent.held()) await this.#untilParent();
+    const { id } = parent;
+    const name = nameOf(key, value.replica);
+    const forget = (): void => void this.#own.delete(name);
+    this.#own.set(name, undefined);
+    const options = {
+      ttl: TTL_MS,
+      requires: () => parent.id === id && parent.held(),
+      lapsed: () => {
+        forget();
+        lapsed();
+      },
+    };
+    const lease = await Lease.take(bucket, key, { ...value, parent: id }, options).catch((error: unknown) => {
+      forget();
+      throw error;
+    });
+    if (lease === "conflict") {
+      forget();
+      return lease;
+    }
+    this.#own.set(name, lease);
+    return {
+      get revision() {
+        return lease.revision;
+      },
+      held: () => lease.held(),
+      release: () => lease.release().finally(forget),
+    };
+  }
+
+  async #untilParent(): Promise<void> {
+    const { parent } = this.#options;
+    this.#awaitingParent ??= atMostUntil(PARENT_TIMEOUT_MS, () => parent.held()).finally(() => {
+      this.#awaitingParent = undefined;
+    });
+    await this.#awaitingParent;
+    if (!parent.held()) throw new BucketSilent("the gateway has no lease");
+  }
+
+  #orphans(): [key: string, record: ReplicaRecord][] {
+    const { topology, parent: own } = this.#options;
+    return [...topology.tenantLeases()].filter(([key, { value }]) => {
+      const { parent, replica } = value;
+      if (typeof parent !== "string") return false;
+      return !topology.replicas().has(parent) || (parent === own.id && !this.#own.has(nameOf(key, replica)));
+    });
+  }
+
+  async #expireOrphans(): Promise<void> {
+    const { topology, bucket } = this.#options;
+    for (let suspects = new Map(this.#orphans()); suspects.size > 0; suspects = new Map(this.#orphans())) {
+      // A parent that was renewed before the watch sent it arrives after its dependents.
+      await topology.sync();
+      const orphans = this.#orphans().filter(([key, { revision }]) => suspects.get(key)?.revision === revision);
+      await Promise.all(orphans.map(([key, { revision }]) => bucket.expire?.(key, revision)));
+      await topology.sync();
+    }
+  }
+}
+
+function nameOf(key: string, replica: unknown): string {
+  return `${key} ${replica}`;
+}
