@@ -1,6 +1,6 @@
 #!/bin/sh
 # Creates the folder secrets/ beside this script, with random passwords and keys and with self-signed certificates.
-# The arguments are the DNS names by which clients reach the gateways.
+# The arguments are the DNS names or IPv4 addresses by which clients reach the gateways.
 set -eu
 cd "$(dirname "$0")"
 if [ "$#" -eq 0 ]; then
@@ -11,8 +11,9 @@ names=
 for name in "$@"; do
   case $name in
     "" | *[!A-Za-z0-9.-]*) echo "error: a DNS name has only letters, digits, dots and hyphens" >&2 && exit 2 ;;
+    *[!0-9.]*) names="$names,DNS:$name" ;;
+    *) names="$names,IP:$name" ;;
   esac
-  names="$names,DNS:$name"
 done
 if [ -e secrets ]; then
   echo "error: $PWD/secrets exists; a running deployment depends on it" >&2

@@ -1,11 +1,12 @@
 // The reference deployment of deploy/production.
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { statSync } from "node:fs";
 import { get } from "node:https";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { connect } from "amqplib";
 import { beforeAll, expect, it } from "vitest";
+import { freePort } from "../../harness/free-ports.ts";
 import { BIN, startGateway } from "../../harness/gateway.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { until } from "../../harness/patience.ts";
@@ -14,6 +15,7 @@ import { Production } from "./production.ts";
 
 const site = await Production.create();
 const { folder, env, servers, gateways, httpsPorts } = site;
+const opsPort = await freePort();
 const read = (path: string) => site.read(path);
 const createSecrets = (...names: string[]) => site.createSecrets(...names);
 const passwordOf = (user: string) => site.passwordOf(user);
@@ -22,7 +24,8 @@ const nats = async (files: Record<string, string>) => (await site.connectNats(fi
 beforeAll(async () => {
   expect(createSecrets("localhost")).toBe(0);
   await site.startServers();
-  for (const index of httpsPorts.keys()) await site.startGateway(index);
+  for (const index of httpsPorts.keys())
+    await site.startGateway(index, {}, index === 0 ? ["--ops-port", `${opsPort}`] : []);
 });
 
 async function channelOf(gateway: number, user: string, password = passwordOf(user)) {
@@ -30,6 +33,11 @@ async function channelOf(gateway: number, user: string, password = passwordOf(us
   const connection = await connect(url, { ca: [read("secrets/tls.pem")] });
   connection.on("error", () => undefined);
   return (await connection.createConfirmChannel()).on("error", () => undefined);
+}
+
+async function metric(name: string): Promise<number> {
+  const lines = (await (await fetch(`http://127.0.0.1:${opsPort}/metrics`)).text()).split("\n");
+  return Number(lines.find((line) => line.startsWith(`${name} `))?.slice(name.length));
 }
 
 function https(path: string, auth?: string): Promise<{ status: number | undefined; body: string }> {
@@ -94,7 +102,19 @@ it("has check name each risk of a careless setup, with its remedy", async () => 
   await gateway.stop();
 });
 
-it("serves a Service Bus client with the generated key", () => {
+it("reports the account's limit as that of the streams, for the alert", async () => {
+  for (const stream of ["AMQP", "AMQP_SB"])
+    expect(await metric(`amqp_stream_max_bytes{vhost="/",stream="${stream}"}`), stream).toBeGreaterThan(2 ** 30);
+});
+
+it("refuses a restore that names a data folder beside NATS_URL", () => {
+  const options = { cwd: join(folder, "gateway-1"), env, encoding: "utf8" } as const;
+  const { status, stderr } = spawnSync(process.execPath, [BIN, "restore", "monday", "--data-dir", "new"], options);
+  expect([status, stderr]).toEqual([1, expect.stringContaining("omit --data-dir")]);
+});
+
+it("serves a Service Bus client with the generated key, and counts a wrong one", async () => {
+  const failures = await metric("amqp_auth_attempts_failed_total");
   const { key } = JSON.parse(read("secrets/servicebus-keys.json")).RootManageSharedAccessKey;
   const url = `Endpoint=sb://localhost:${gateways[0]?.tlsPort};SharedAccessKeyName=RootManageSharedAccessKey;SharedAccessKey=${key}`;
   const program = `
@@ -104,9 +124,13 @@ it("serves a Service Bus client with the generated key", () => {
     const client = new ServiceBusClient(url);
     await client.createSender("orders").sendMessages({ body: "hello" });
     console.log((await client.createReceiver("orders").receiveMessages(1))[0].body);
-    await client.close();`;
+    await client.close();
+    const stranger = new ServiceBusClient(url + "x", { retryOptions: { maxRetries: 0 } });
+    await stranger.createSender("orders").sendMessages({ body: "hello" }).catch(() => undefined);
+    await stranger.close();`;
   const options = { cwd: import.meta.dirname, env: { NODE_EXTRA_CA_CERTS: join(folder, "secrets/tls.pem") } };
   expect(`${execFileSync(process.execPath, ["--input-type=module", "-e", program, url], options)}`).toBe("hello\n");
+  expect(await metric("amqp_auth_attempts_failed_total")).toBeGreaterThan(failures);
 });
 
 it("keeps confirmed messages when a server and a gateway are killed", async () => {

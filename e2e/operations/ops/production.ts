@@ -90,11 +90,11 @@ export class Production {
     this.servers[index] = server;
   }
 
-  async startGateway(index: number, env: Readonly<Record<string, string>> = {}): Promise<Gateway> {
+  async startGateway(index: number, env: Readonly<Record<string, string>> = {}, args: string[] = []): Promise<Gateway> {
     const management = ["--management-host", "127.0.0.1", "--management-tls-port", `${this.httpsPorts[index]}`];
     const gateway = await startGateway({
       program: ["env", "-C", this.mount(`gateway-${index + 1}`), process.execPath, BIN],
-      args: [...management, "--host", "127.0.0.1", "--port", "none", "--tls-port", `${this.amqpPorts[index]}`],
+      args: [...management, "--host", "127.0.0.1", "--port", "none", "--tls-port", `${this.amqpPorts[index]}`, ...args],
       env: { ...this.env, ...env },
     });
     this.gateways[index] = gateway;

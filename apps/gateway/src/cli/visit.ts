@@ -100,6 +100,11 @@ function locate(command: Command, machine: Machine): Place {
   // A gateway's start and stop messages would be noise in a command's output.
   const logLevel = gathered.logLevel?.isDefault ? "warn" : readLogLevel(gathered);
   const nats = readNatsConfig(gathered, machine);
+  if (nats.kind === "servers" && command.getOptionValueSource("dataDir") === "cli") {
+    if (command.name() === "restore")
+      throw new BootError("a restore has one target", "omit --data-dir to restore into NATS_URL, or unset NATS_URL");
+    warn("--data-dir has no effect, because NATS_URL is set");
+  }
   // An explicit login selects its own account.
   if (nats.kind === "servers" && nats.login.kind === "none" && gathered.auth?.text === "nats") {
     const accounts = { file: readNats(gathered).accountsFile, selected: command.opts<{ vhost: string }>().vhost };

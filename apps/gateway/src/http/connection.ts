@@ -260,6 +260,7 @@ function observed(services: Services, opened: () => void): Services {
     ...{ id, limits, log, authenticator, version, product, clusterName, profile },
     loginDelay: (atMost) => services.loginDelay(atMost),
     loginFailed: () => services.loginFailed(),
+    tokenRefused: () => services.tokenRefused?.(),
     opened: (user) => {
       const refusal = services.opened(user);
       if (refusal === undefined) opened();

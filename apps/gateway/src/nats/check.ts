@@ -174,7 +174,7 @@ function noteUsage(
     return;
   }
   const { config, state } = info;
-  const limit = config.max_bytes > 0 ? ` of ${size(config.max_bytes)}` : ", without a limit";
+  const limit = config.max_bytes > 0 ? ` of ${size(config.max_bytes)}` : ", without a limit of its own";
   note("ok", `${state.messages} ${isBucket ? "records" : `messages, ${size(state.bytes)}${limit}`}, ${copies(info)}`);
   if (config.max_consumers > 0 && state.consumer_count >= 0.9 * config.max_consumers)
     note(

@@ -123,6 +123,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     this.#nodes = nodes?.open({
       remote: transport.remote,
       isServiceBusOnly: () => this.#login.isServiceBusOnly,
+      tokenRefused: () => services.tokenRefused?.(),
       traffic: this.traffic,
       transactions: this.transactions,
       idle: () => this.idle(),

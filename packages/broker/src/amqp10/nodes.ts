@@ -30,4 +30,5 @@ export interface NodeConnection
   readonly remote: string;
   /** Whether the client may use no queue or exchange. */
   isServiceBusOnly(): boolean;
+  tokenRefused(): void;
 }

@@ -46,7 +46,7 @@ export interface StreamStatus {
   readonly hasTopology: boolean;
   readonly messages: number;
   readonly octets: number;
-  /** Undefined: no limit of its own. */
+  /** Its own limit, or what the account's limit leaves it. Undefined if there is neither. */
   readonly maxOctets: number | undefined;
   /** When its first message was stored, milliseconds since the epoch; undefined while it is empty. */
   readonly oldest: number | undefined;
@@ -162,7 +162,20 @@ export class Monitor {
     const entities = (this.#serviceBus?.streams ?? []).map((each) =>
       readPart(each.isTenant, () => this.#ofEntities(each)),
     );
-    return (await Promise.all([...streams, ...entities])).flat();
+    const [found, limits] = await Promise.all([Promise.all([...streams, ...entities]), this.#accountLimits()]);
+    return found.flat().map((status) => {
+      const limit = (limits.get(status.vhost) ?? limits.get("/"))?.get(status.stream);
+      return limit === undefined ? status : { ...status, maxOctets: Math.min(limit, status.maxOctets ?? limit) };
+    });
+  }
+
+  /** By account and stream: the size at which the stream fills its account. An account that does not answer is left out. */
+  async #accountLimits(): Promise<ReadonlyMap<string, ReadonlyMap<string, number | undefined>>> {
+    const reading = [...this.#monitored.storage].map(async ([account, read]) => {
+      const limited = (await withTimeout(read()).catch(() => [])).filter(({ limitedBy }) => limitedBy === "account");
+      return [account, new Map(limited.map(({ name, maxBytes }) => [name, maxBytes]))] as const;
+    });
+    return new Map(await Promise.all(reading));
   }
 
   /** See `RunningBroker.storage`. */

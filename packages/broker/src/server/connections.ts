@@ -144,6 +144,10 @@ class AcceptedConnection implements Services, RegisteredConnection {
     return this.#rateLimiter.delay(this.origin, performance.now(), atMost);
   }
 
+  tokenRefused(): void {
+    this.#registry.loginFailed();
+  }
+
   loginFailed(): void {
     this.#registry.loginFailed();
     this.#rateLimiter.failed(this.origin, performance.now());

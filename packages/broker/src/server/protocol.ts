@@ -71,6 +71,8 @@ export interface Services {
    */
   loginDelay(atMost: number): number | undefined;
   loginFailed(): void;
+  /** Counts as a failed login, but delays no other: SDKs also present tokens that have just expired. */
+  tokenRefused?(): void;
   /** The handshake is complete: from now on the connection counts as that user's. Refuses where a limit is reached. */
   opened(user: string): Refusal | undefined;
   /** The connection ends, once; `released` resolves when everything that it held is given back. */

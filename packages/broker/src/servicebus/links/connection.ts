@@ -135,7 +135,10 @@ export class ServiceBusConnection implements ConnectionNodes {
           const { entities } = this.#shared;
           return (await entities.read(audience)) !== undefined || entities.hasBelow(audience);
         },
-        refused: (reason) => log.warn({ peer, reason }, "token refused"),
+        refused: (reason) => {
+          this.#connection.tokenRefused();
+          log.warn({ peer, reason }, "token refused");
+        },
       });
       this.#attachNode(link, cbs);
       return true;
