@@ -12,7 +12,8 @@ const SERVERS = 6;
 const MAX_CPU_SHARE = 0.22;
 const MESSAGES = 20_000;
 const IDLE_TENANTS = 1_000;
-const SETTLING_MS = 20_000;
+/** The gateway has returned its unused memory by then, and renews the tenants' leases during the measurement. */
+const SETTLING_MS = 100_000;
 const IDLE_MS = 20_000;
 const START_TIMEOUT_MS = 600_000;
 
