@@ -36,7 +36,9 @@ async function channelOf(gateway: number, user: string, password = passwordOf(us
 }
 
 async function metric(name: string): Promise<number> {
-  const lines = (await (await fetch(`http://127.0.0.1:${opsPort}/metrics`)).text()).split("\n");
+  // Synchronous tests would outlast a kept connection.
+  const answer = await fetch(`http://127.0.0.1:${opsPort}/metrics`, { headers: { connection: "close" } });
+  const lines = (await answer.text()).split("\n");
   return Number(lines.find((line) => line.startsWith(`${name} `))?.slice(name.length));
 }
 

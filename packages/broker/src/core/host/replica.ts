@@ -457,7 +457,7 @@ export class Replica {
       lost: () => {
         this.health.leaseLost();
         this.context.replicas.leaseChanged();
-        this.#tenantLeases?.parentLapsed();
+        this.#tenantLeases?.sweep();
       },
       renamed: (former, absence) => this.#renamed(former, absence),
     };

@@ -26,11 +26,17 @@ export interface TenantLeasesOptions {
   readonly log: Log;
 }
 
+interface OwnLease {
+  readonly key: string;
+  readonly replica: string;
+  /** Undefined while it is being taken. */
+  lease: Lease | undefined;
+}
+
 export class TenantLeases {
   readonly #options: TenantLeasesOptions;
   readonly #status: TaskStatus;
-  /** By {@link nameOf}. Undefined while the lease is being taken. */
-  readonly #own: Map<string, Lease | undefined> = new Map();
+  readonly #own: Set<OwnLease> = new Set();
   readonly #timer: NodeJS.Timeout = setInterval(() => this.sweep(), SWEEP_INTERVAL_MS).unref();
   #awaitingParent: Promise<void> | undefined;
   #isSweeping: boolean = false;
@@ -53,13 +59,9 @@ export class TenantLeases {
     };
   }
 
-  /** Has the dependent leases notice it. */
-  parentLapsed(): void {
-    for (const lease of [...this.#own.values()]) lease?.held();
-  }
-
-  /** Expires the keys that nobody holds. */
+  /** Ends the own leases that are lost, and expires the keys that nobody holds. */
   sweep(): void {
+    for (const { lease } of [...this.#own]) lease?.held();
     if (this.#isSweeping || this.#orphans().length === 0) return;
     this.#isSweeping = true;
     void this.#expireOrphans()
@@ -77,36 +79,38 @@ export class TenantLeases {
   }
 
   async #take(key: string, value: { readonly replica: string }, lapsed: () => void): Promise<HeldLease | "conflict"> {
-    const { bucket, parent } = this.#options;
+    const { bucket, topology, parent } = this.#options;
     if (!parent.held()) await this.#untilParent();
     const { id } = parent;
-    const name = nameOf(key, value.replica);
-    const forget = (): void => void this.#own.delete(name);
-    this.#own.set(name, undefined);
+    const own: OwnLease = { key, replica: value.replica, lease: undefined };
+    const forget = (): void => void this.#own.delete(own);
+    // Its next renewal would find a removed key too late.
+    const isStored = (): boolean =>
+      topology.revision < (own.lease?.revision ?? Number.POSITIVE_INFINITY) ||
+      topology.tenantLeases().get(key)?.value.replica === value.replica;
     const options = {
       ttl: TTL_MS,
-      requires: () => parent.id === id && parent.held(),
+      requires: () => parent.id === id && parent.held() && isStored(),
       lapsed: () => {
         forget();
         lapsed();
       },
     };
-    const lease = await Lease.take(bucket, key, { ...value, parent: id }, options).catch((error: unknown) => {
-      forget();
-      throw error;
-    });
-    if (lease === "conflict") {
-      forget();
-      return lease;
+    this.#own.add(own);
+    try {
+      const lease = await Lease.take(bucket, key, { ...value, parent: id }, options);
+      if (lease === "conflict") return lease;
+      own.lease = lease;
+      return {
+        get revision() {
+          return lease.revision;
+        },
+        held: () => lease.held(),
+        release: () => lease.release().finally(forget),
+      };
+    } finally {
+      if (own.lease === undefined) forget();
     }
-    this.#own.set(name, lease);
-    return {
-      get revision() {
-        return lease.revision;
-      },
-      held: () => lease.held(),
-      release: () => lease.release().finally(forget),
-    };
   }
 
   async #untilParent(): Promise<void> {
@@ -120,10 +124,14 @@ export class TenantLeases {
 
   #orphans(): [key: string, record: ReplicaRecord][] {
     const { topology, parent: own } = this.#options;
-    return [...topology.tenantLeases()].filter(([key, { value }]) => {
-      const { parent, replica } = value;
-      if (typeof parent !== "string") return false;
-      return !topology.replicas().has(parent) || (parent === own.id && !this.#own.has(nameOf(key, replica)));
+    const leases = topology.tenantLeases();
+    const held = new Set<ReplicaRecord | undefined>();
+    for (const { key, replica } of this.#own) if (leases.get(key)?.value.replica === replica) held.add(leases.get(key));
+    return [...leases].filter(([, record]) => {
+      const { parent } = record.value;
+      return (
+        typeof parent === "string" && (!topology.replicas().has(parent) || (parent === own.id && !held.has(record)))
+      );
     });
   }
 
@@ -137,8 +145,4 @@ export class TenantLeases {
       await topology.sync();
     }
   }
-}
-
-function nameOf(key: string, replica: unknown): string {
-  return `${key} ${replica}`;
 }

@@ -18,7 +18,7 @@ async function gateway(name: string, faults: (bucket: Bucket) => Partial<Bucket>
   const topology = await Topology.open(bucket, { root: "amqp", lost() {} });
   const parent = new ReplicaLease(renewedLeases(bucket), topology, "strict", log, false);
   const leases = new TenantLeases({ bucket, topology, parent, hasOlder: () => hasOlder, log });
-  await parent.take({ lost: () => leases.parentLapsed(), taking() {}, renamed: async () => undefined });
+  await parent.take({ lost: () => leases.sweep(), taking() {}, renamed: async () => undefined });
   const tenant = await Topology.open(bucket.within("o.acme."), { root: "amqp.@acme", lost() {} });
   const ended: unknown[] = [];
   tenant.listen({
@@ -76,6 +76,14 @@ it("expires its own keys after an unanswered write or removal", async () => {
   await expect(take("r.written", "written")).rejects.toThrow("no answer");
   await expect(((await take("r.removed", "removed")) as HeldLease).release()).rejects.toThrow("lost");
   await expect.poll(() => ended).toEqual(["written", "removed"].map((id) => ({ id, isReleased: false })));
+});
+
+it("loses a tenant's lease whose key was removed", async () => {
+  const { take, bucket, lapsed } = await gateway("removed");
+  const lease = (await take("leader", "one")) as HeldLease;
+  await bucket.remove("o.acme.leader", lease.revision);
+  await expect.poll(() => lapsed.mock.calls).toHaveLength(1);
+  expect(lease.held()).toBe(false);
 });
 
 it("renews a tenant's lease by itself beside a gateway of an earlier release", async () => {
