@@ -47,8 +47,11 @@ export async function startRemoteHost(): Promise<RemoteHost> {
   const here = (command: string): unknown => execFileSync("ip", command.split(" "));
   const there = (command: string): unknown => execFileSync("nsenter", [`-t${pid}`, "-n", "ip", ...command.split(" ")]);
   here(`link add ${link} type veth peer name remote netns ${pid}`);
-  here(`address add ${target}/30 dev ${link}`);
+  // Routes instead of addresses: when the machine's addresses change, the Chromium of another test fails its open requests.
+  here(`link set ${link} addrgenmode none`);
   here(`link set ${link} up`);
+  here(`route add local ${target} dev ${link}`);
+  here(`route add ${address} dev ${link} src ${target}`);
   there(`address add ${address}/30 dev remote`);
   there("link set remote up");
   return {
