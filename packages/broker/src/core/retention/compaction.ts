@@ -81,7 +81,7 @@ export class Compaction {
     return isMore || bytes > maxBytes * NEARLY_FULL_RATIO;
   }
 
-  /** `wanted`: the intervals that the view's consumers may still need. `began`: when reading the view began. */
+  /** `wanted`: the intervals to spare for the view's consumers. `began`: when reading the view began. */
   async run(view: RetentionView, wanted: readonly WantedBy[], began: number): Promise<void> {
     const { stream: read, consumers: states } = view;
     if (this.#afterLastRun?.created !== read.created) {
@@ -113,14 +113,20 @@ export class Compaction {
     this.#afterLastRun = { ...left, lastSequence: read.lastSequence };
   }
 
-  /** For each filter, the first stored message that a consumer needs. */
+  /** For each interval, its first stored message. */
   async #wants({ lastSequence }: StreamState, wanted: readonly WantedBy[]): Promise<readonly FirstWanted[]> {
-    const wants: FirstWanted[] = [];
-    await forEachConcurrently(wanted, SEARCH_CONCURRENCY, async ({ filter, above, until = lastSequence, by }) => {
-      const first = await this.#stream.nextAbove(filter, above);
-      if (first !== undefined && first <= Math.min(until, lastSequence)) wants.push({ filter, first, by: by.queue });
-    });
-    return wants;
+    const [outside, wants]: [FirstWanted[], FirstWanted[]] = [[], []];
+    await forEachConcurrently(
+      wanted,
+      SEARCH_CONCURRENCY,
+      async ({ filter, above, until = lastSequence, by, isOutside }) => {
+        const first = await this.#stream.nextAbove(filter, above);
+        if (first === undefined || first > Math.min(until, lastSequence)) return;
+        if (isOutside === true) outside.push({ filter, first, by: undefined });
+        else wants.push({ filter, first, by: by.queue });
+      },
+    );
+    return [...outside, ...wants];
   }
 
   async #subjects({ subjects, messages }: StreamState): Promise<ReadonlyMap<string, number>> {
@@ -152,15 +158,17 @@ export class Compaction {
     }
   }
 
-  /** Whether many subjects are left that may have messages which nobody needs. */
-  #areScattered(plan: readonly Removable[], { messages, subjects, firstSequence, canPurge }: StreamState): boolean {
-    if (subjects > MAX_EXAMINED_SUBJECTS) return true;
+  /** Whether many messages are left that nobody may need: on many subjects, or behind one that must not be purged. */
+  #areScattered(plan: readonly Removable[], read: StreamState): boolean {
+    const { messages, subjects, firstSequence, lastSequence, canPurge } = read;
+    const areMany = (some: readonly Removable[]): boolean =>
+      some.reduce((sum, each) => sum + each.messages, 0) > messages * MIN_SCATTERED_RATIO;
+    const outside = plan.filter(({ below, wantedBy }) => below <= lastSequence && wantedBy === undefined);
+    if (subjects > MAX_EXAMINED_SUBJECTS || areMany(outside)) return true;
     const left = plan
       .filter(({ filter, below }) => below > (this.#purged.get(filter) ?? firstSequence))
       .filter((each) => !canPurge || each.messages <= MAX_SCATTERED_PER_SUBJECT);
-    return (
-      left.length > MAX_PURGES && left.reduce((sum, each) => sum + each.messages, 0) > messages * MIN_SCATTERED_RATIO
-    );
+    return left.length > MAX_PURGES && areMany(left);
   }
 
   #scheduleNext(durationMs: number, didRemove: boolean): void {

@@ -13,6 +13,8 @@ export interface WantedInterval {
   readonly filter: string;
   readonly above: number;
   readonly until: number | undefined;
+  /** It includes messages that no binding holds: see {@link outsideOf}. */
+  readonly isOutside?: boolean;
 }
 
 /**
@@ -35,6 +37,20 @@ export function wantedBy(state: ConsumerState, topology: QueueBindings, queue: Q
 }
 
 /**
+ * The filters on which the queue's consumer may still deliver messages outside `wanted`. Those must be deleted one by one. If a
+ * purge removes an unacknowledged message, nats-server lets the next ack move the ack floor past all earlier ones, which are lost.
+ */
+export function outsideOf(state: ConsumerState, wanted: readonly WantedInterval[], queue: Queue): WantedInterval[] {
+  const start = Math.max(settledTo(state), queue.from);
+  const whole = new Set(
+    wanted.flatMap(({ filter, above, until }) => (above <= start && until === undefined ? filter : [])),
+  );
+  return state.filters
+    .filter((filter) => !whole.has(filter))
+    .map((filter) => ({ filter, above: start, until: undefined, isOutside: true }));
+}
+
+/**
  * The sequence up to which the consumer has settled everything: its ack floor, or its last delivery if no ack is
  * pending.
  */
@@ -46,8 +62,8 @@ export function settledTo({ ackPending, ackFloor, delivered }: ConsumerState): n
 export interface FirstWanted {
   readonly filter: string;
   readonly first: number;
-  /** The consumer that needs it. */
-  readonly by: string;
+  /** The consumer that needs it; undefined if none does, but it must not be purged. */
+  readonly by: string | undefined;
 }
 
 /** Nothing that matches the filter below that sequence is needed. */
@@ -83,6 +99,7 @@ export function removable(
   function add(path: readonly string[], within: readonly Subject[], wanted: readonly WantedOn[]): void {
     if (within.length === 0) return;
     let oldest: FirstWanted | undefined;
+    // Of two with the same message, the later one counts.
     for (const want of wanted) if (want.first <= Math.min(oldest?.first ?? end, end)) oldest = want;
     found.push({
       filter: path.join("."),

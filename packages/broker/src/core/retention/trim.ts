@@ -44,7 +44,7 @@ interface Floor {
   readonly sequence: number;
   /** The consumer that needs the next message; undefined if none does. */
   readonly holder: ConsumerState | undefined;
-  /** The intervals that the consumers may still need of the stream as it was read. */
+  /** The intervals that a compaction has to spare. */
   readonly wanted: readonly WantedBy[];
 }
 
@@ -228,8 +228,8 @@ export class Trim {
     const { stream } = view;
     const all = new Map<string, WantedBy>();
     for (const by of view.consumers) {
-      for (const wanted of view.wantedBy(by)) {
-        const key = `${wanted.filter} ${wanted.until ?? ""}`;
+      for (const wanted of view.sparedFor(by)) {
+        const key = `${wanted.filter} ${wanted.until} ${wanted.isOutside}`;
         const least = all.get(key);
         if (wanted.above < Math.min(least?.above ?? stream.lastSequence, stream.lastSequence))
           all.set(key, { ...wanted, by });
@@ -245,7 +245,7 @@ export class Trim {
     await forEachConcurrently(left, SEARCH_CONCURRENCY, async (wanted) => {
       const { filter, above, until = stream.lastSequence, by } = wanted;
       // Consumers that are further ahead need nothing before the floor either.
-      if (above >= floor.sequence) return;
+      if (above >= floor.sequence || wanted.isOutside === true) return;
       const first = await this.#stream.nextAbove(filter, above);
       // The server also answers "no message found" when it cannot read a block.
       if (first === undefined && areListed && above < stream.firstSequence)

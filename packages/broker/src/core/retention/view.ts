@@ -9,7 +9,7 @@ import type { ReplicaContext } from "../host/context.ts";
 import type { ConsumerState, StreamState, TrimmedStream } from "../ports/jetstream.ts";
 import type { QueueBindings } from "../storage/stream-search.ts";
 import type { ConsumerStates } from "./consumer-states.ts";
-import { type WantedInterval, wantedBy } from "./removable.ts";
+import { outsideOf, type WantedInterval, wantedBy } from "./removable.ts";
 
 /** Nothing may be deleted now. The message names the reason. */
 export class IncompleteView extends Error {
@@ -84,12 +84,18 @@ export class RetentionView {
 
   /** The intervals of the stream that a consumer may still need. */
   wantedBy(state: ConsumerState): readonly WantedInterval[] {
+    return this.sparedFor(state).filter(({ isOutside }) => isOutside !== true);
+  }
+
+  /** The intervals that a purge above the first needed message has to spare for a consumer. */
+  sparedFor(state: ConsumerState): readonly WantedInterval[] {
     const { topology } = this.#context;
     const recorded = findQueue(topology, state.queue, state.queueId);
     if (recorded === undefined) return wantedBy(state, topology, undefined);
     // A consumer that has delivered nothing has settled nothing, wherever it stands: it may have lost its state file.
     const position = state.deliveredSequence === 0 ? { ...state, ...AT_START } : state;
-    return wantedBy(position, recorded.namespace, recorded.queue);
+    const wanted = wantedBy(position, recorded.namespace, recorded.queue);
+    return [...wanted, ...outsideOf(position, wanted, recorded.queue)];
   }
 
   /** Deletes every message up to that sequence. */

@@ -2,7 +2,7 @@
  * Above a message that a queue keeps, what nobody wants goes, and nothing else: whatever a queue holds, was given back, or
  * comes to want between any two steps is still there.
  */
-import { jetstreamManager } from "@nats-io/jetstream";
+import { jetstream as jetstreamClient, jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { NatsServer } from "../../../../topology/test/nats-server.ts";
@@ -86,6 +86,28 @@ test("what a queue holds, was given back and has not been given stays, and all a
   await soon(1);
   expect(await drain(broker, session, "forgotten")).toEqual(["first"]);
   await soon(0);
+});
+
+test("an unacknowledged first message stays when one that its queue never held is removed behind it", async () => {
+  const { broker } = rig;
+  const session = broker.openClient();
+  const connection = await connect({ servers: server.url });
+  const deliver = async () => {
+    await publish(broker, "x", "late", "before its binding");
+    await broker.bind(session, [{ queue: "forgotten", exchange: "x", key: "late", arguments: "" }]);
+    await publish(broker, "", "forgotten", "acknowledged");
+    // As an owner that died has left them, or a server that was killed remembers them.
+    const consumer = await jetstreamClient(connection).consumers.get("AMQP", "forgotten");
+    return await Array.fromAsync(await consumer.fetch({ max_messages: 3 }));
+  };
+  const [, , last] = await new Promise<Awaited<ReturnType<typeof deliver>>>((resolve, reject) =>
+    meanwhile.set("allConsumers", () => deliver().then(resolve, reject)),
+  );
+  await nearlyFull();
+  await soon(2);
+  await last?.ackAck();
+  await connection.close();
+  expect(await drain(broker, session, "forgotten")).toEqual(["first"]);
 });
 
 test("messages on thousands of subjects go together, but for those that a queue needs", {
