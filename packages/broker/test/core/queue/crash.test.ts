@@ -43,6 +43,33 @@ describe("a takeover", () => {
     await next.close();
   });
 
+  it("clears unacknowledged messages that the stream no longer has from a sparse queue", async () => {
+    const { site, subject } = stage;
+    const others = (count: number): Promise<void> => site.publish("amqp._.others", count);
+    // A purge leaves them in a consumer with several filters whose ack floor is above the stream's first message.
+    await site.bind(stage.name, "x", "unused");
+    await others(1);
+    await stage.publish(1);
+    (await stage.take()).settle("complete");
+    await stage.publish(2);
+    const below = (await site.bus.lastSequence()) + 1;
+    for (let first = 0; first < 24; first += 8) {
+      await others(1_000);
+      await stage.publish(8, { first });
+    }
+    for (let taken = 0; taken < 26; taken++) await stage.take();
+    await site.bus.purge(subject, below, () => undefined);
+    site.abandon(stage.cursor);
+    const next = site.cursor(stage.name);
+    for (const number of numbers(24)) {
+      const delivery = await next.get();
+      expect(delivery && numberOf(delivery)).toBe(number);
+      delivery?.settle("complete");
+    }
+    await stage.expectEmpty();
+    await next.close();
+  });
+
   it("keeps a reported message that a late acknowledgement hides from JetStream's count", async () => {
     await stage.publish(2);
     await stage.take();

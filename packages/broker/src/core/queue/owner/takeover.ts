@@ -25,6 +25,8 @@ const MAX_FORGOTTEN_ENTRIES = 10_000;
 const MAX_ROUNDS = 12;
 /** After so many rounds without a missing message, JetStream counts messages that it cannot deliver, as after damage to its files. */
 const MAX_EMPTY_ROUNDS = 8;
+/** These of the empty rounds nak the whole span: no search finds a message that was deleted, and only its nak clears it. */
+const WHOLE_SPAN_ROUNDS: readonly number[] = [1, 4];
 const ROUND_PAUSE_MS = 10;
 
 export interface TakeoverSteps {
@@ -77,7 +79,12 @@ export class Takeover {
       const before = state;
       this.#expectedSequence = state.deliveredSequence;
       if (isBehind) await this.#fetch(this.#highest - state.delivered, Number.POSITIVE_INFINITY);
-      else await this.#recover(state, isComplete ? state.ackPending : missing);
+      else
+        await this.#recover(
+          state,
+          isComplete ? state.ackPending : missing,
+          !isComplete && WHOLE_SPAN_ROUNDS.includes(emptyRounds),
+        );
       isVerified ||= isComplete;
       state = await this.#readState();
       hasProgressed = isBehind && state.delivered > before.delivered;
@@ -139,12 +146,14 @@ export class Takeover {
     return known;
   }
 
-  async #recover(state: ConsumerState, missing: number): Promise<void> {
+  async #recover(state: ConsumerState, missing: number, isWhole: boolean): Promise<void> {
     const { jetstream, topology } = this.#parts;
     const { name } = this.#level;
     const queue = topology.queue(name);
     const bound = queue === undefined ? [] : intervalsOf(topology, queue).flatMap(({ filters }) => filters);
-    const ranges = await recoveryRanges(jetstream, state, antichain([...state.filters, ...bound]));
+    const ranges = isWhole
+      ? [{ above: state.ackFloor, until: state.delivered }]
+      : await recoveryRanges(jetstream, state, antichain([...state.filters, ...bound]));
     await this.#steps.mayRequeue();
     const known = this.#known(state);
     let sent = 0;
@@ -152,7 +161,8 @@ export class Takeover {
       for (let sequence = above + 1; sequence <= until; sequence++) {
         this.#steps.check();
         if (known.has(sequence)) continue;
-        jetstream.nakOrphan(name, sequence, state.deliveredSequence);
+        // JetStream ignores a consumer sequence up to its ack floor, which a purge can raise to the latest delivery.
+        jetstream.nakOrphan(name, sequence, state.deliveredSequence + 1);
         if (++sent % NAK_BATCH === 0) await jetstream.settled(name);
       }
     }
