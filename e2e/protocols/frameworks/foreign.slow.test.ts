@@ -34,7 +34,10 @@ describe.each([
     if (reason !== undefined) skip(reason);
     const file = new URL(script, import.meta.url).href;
     const { checks, code, stderr } = await runScript(program, file, { PYTHONPATH });
-    expect(checks.filter(({ ok }) => !ok)).toEqual([]);
+    expect(
+      checks.filter(({ ok }) => !ok),
+      stderr,
+    ).toEqual([]);
     expect(checks.length, stderr).toBe(count);
     expect(code, stderr).toBe(0);
   });

@@ -1,5 +1,6 @@
 """Celery, unchanged: a default worker over AMQP with results by rpc://, and an application that calls it."""
 import os
+import signal
 import subprocess
 import sys
 import tempfile
@@ -104,11 +105,27 @@ def takes_no_more_than_its_prefetch():
     assert left >= 8, left
 
 
+def is_idle(inspect):
+    with shop.app.connection() as connection:
+        if connection.default_channel.queue_declare(QUEUE, passive=True).message_count > 0:
+            return False
+    return all(list((ask() or {}).values()) == [[]] for ask in (inspect.reserved, inspect.active))
+
+
 @check
 def stops():
+    # Each pool process that ends a task during the shutdown waits 30 s for its parent to read the result.
+    inspect = shop.app.control.inspect(timeout=2, limit=1)
+    while not is_idle(inspect):
+        time.sleep(0.2)
     worker.terminate()
-    # A pool process that ends a task during the shutdown can wait 30 s for its parent to read the result.
-    assert worker.wait(timeout=60) == 0
+    try:
+        assert worker.wait(timeout=60) == 0
+    except subprocess.TimeoutExpired:
+        # The worker writes the stacks of its threads to the log.
+        worker.send_signal(signal.SIGUSR1)
+        time.sleep(1)
+        raise
     with shop.app.connection() as connection:
         connection.default_channel.queue_delete(QUEUE)
 
