@@ -39,6 +39,15 @@ export interface WantedBy extends WantedInterval {
   readonly by: ConsumerState;
 }
 
+/** The highest sequence up to which no consumer needs a message. */
+export interface Floor {
+  readonly sequence: number;
+  /** The consumer that needs the next message; undefined if none does. */
+  readonly holder: ConsumerState | undefined;
+  /** The intervals that a compaction has to spare. */
+  readonly wanted: readonly WantedBy[];
+}
+
 export class Compaction {
   readonly #context: ReplicaContext;
   readonly #stream: TrimmedStream;
@@ -81,9 +90,10 @@ export class Compaction {
     return isMore || bytes > maxBytes * NEARLY_FULL_RATIO;
   }
 
-  /** `wanted`: the intervals to spare for the view's consumers. `began`: when reading the view began. */
-  async run(view: RetentionView, wanted: readonly WantedBy[], began: number): Promise<void> {
-    const { stream: read, consumers: states } = view;
+  /** `began`: when reading the view began. */
+  async run(view: RetentionView, { sequence: floor, wanted }: Floor, began: number): Promise<void> {
+    const read = { ...view.stream, firstSequence: floor + 1 };
+    const states = view.consumers;
     if (this.#afterLastRun?.created !== read.created) {
       this.#afterLastRun = undefined;
       this.#purged = new Map();
@@ -92,7 +102,7 @@ export class Compaction {
     const old = this.#afterLastRun?.lastSequence ?? read.lastSequence + 1;
     const plan = removable(
       await this.#subjects(read),
-      [...wants, ...recordsWanted(this.#context.topology.root, states)],
+      [...wants, ...headsWanted(states, wants, floor), ...recordsWanted(this.#context.topology.root, states)],
       read.lastSequence,
       old,
     );
@@ -100,7 +110,7 @@ export class Compaction {
     const removed = new Map<string, number>();
     let purgedAt: number | undefined;
     try {
-      if (canPurge) await this.#purge(plan, view, removed);
+      if (canPurge) await this.#purge(plan, view, read.firstSequence, removed);
       purgedAt = performance.now();
       const scattered = this.#areScattered(plan, read) ? await this.#scattered.remove(view) : 0;
       if (scattered > 0) removed.set("scattered", scattered);
@@ -143,9 +153,13 @@ export class Compaction {
   }
 
   /** `removed` receives the number of messages that each purge removed, if any. */
-  async #purge(plan: readonly Removable[], view: RetentionView, removed: Map<string, number>): Promise<void> {
-    const { firstSequence } = view.stream;
-    const purged = new Map(plan.map(({ filter }) => [filter, this.#purged.get(filter) ?? firstSequence]));
+  async #purge(
+    plan: readonly Removable[],
+    view: RetentionView,
+    head: number,
+    removed: Map<string, number>,
+  ): Promise<void> {
+    const purged = new Map(plan.map(({ filter }) => [filter, Math.max(this.#purged.get(filter) ?? 0, head)]));
     this.#purged = purged;
     const worth = plan
       .filter(({ filter, below }) => below > (purged.get(filter) ?? 0))
@@ -216,6 +230,17 @@ function mergeRecords(subjects: ReadonlyMap<string, number>): ReadonlyMap<string
     merged.set(branch, (merged.get(branch) ?? 0) + messages);
   }
   return merged;
+}
+
+/**
+ * Keeps purges off the filters of the consumers that have unacknowledged messages at the stream's head. After a kill of the server,
+ * one of those may be deleted, and any purge on the filters then moves the ack floor as `outsideOf` describes.
+ */
+function headsWanted(states: readonly ConsumerState[], wants: readonly FirstWanted[], floor: number): FirstWanted[] {
+  const wantedBy = new Map(wants.map(({ filter, by }) => [filter, by]));
+  return states
+    .filter(({ ackPending, ackFloor }) => ackPending > 0 && ackFloor <= floor)
+    .flatMap(({ filters }) => filters.map((filter) => ({ filter, first: floor + 1, by: wantedBy.get(filter) })));
 }
 
 /** A queue needs the records above its ack floor: they say which of its messages are acknowledged. */

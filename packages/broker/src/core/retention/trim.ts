@@ -10,7 +10,7 @@ import { forEachConcurrently } from "../../util/concurrently.ts";
 import type { ReplicaContext } from "../host/context.ts";
 import type { ConsumerState, StreamState, TrimmedStream } from "../ports/jetstream.ts";
 import { STREAM_FORMAT } from "../replicas/replica-lease.ts";
-import { Compaction, type WantedBy } from "./compaction.ts";
+import { Compaction, type Floor, type WantedBy } from "./compaction.ts";
 import { type ConsumerFilters, ConsumerStates } from "./consumer-states.ts";
 import { CONSUMER_COST_US, cheapestPurges, EVERYTHING, readingCost } from "./purges.ts";
 import { settledTo } from "./removable.ts";
@@ -37,15 +37,6 @@ export interface TrimOptions {
   readonly stream: TrimmedStream;
   /** How much is kept though no consumer needs it; undefined: nothing. */
   readonly keep: Keep | undefined;
-}
-
-/** The highest sequence up to which no consumer needs a message. */
-interface Floor {
-  readonly sequence: number;
-  /** The consumer that needs the next message; undefined if none does. */
-  readonly holder: ConsumerState | undefined;
-  /** The intervals that a compaction has to spare. */
-  readonly wanted: readonly WantedBy[];
 }
 
 export class Trim {
@@ -174,7 +165,7 @@ export class Trim {
     const isDue = this.#compaction.isDue(await this.#stream.streamState());
     // Remove settled messages first, since the compaction logs which queue retains the rest.
     if ((isDue || mayRemove) && this.#settled.run(view)) return;
-    if (isDue) await this.#compaction.run(view, floor.wanted, began);
+    if (isDue) await this.#compaction.run(view, floor, began);
   }
 
   /** Whether a replica of a version without the trim is alive. It relies on naks, which a trim makes the servers forget. */

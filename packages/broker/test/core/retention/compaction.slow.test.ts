@@ -110,6 +110,28 @@ test("an unacknowledged first message stays when one that its queue never held i
   expect(await drain(broker, session, "forgotten")).toEqual(["first"]);
 });
 
+test("an unacknowledged first message stays when its consumer counts a deleted one, as after a kill of the server", async () => {
+  const { broker } = rig;
+  const session = broker.openClient();
+  const connection = await connect({ servers: server.url });
+  await broker.declareQueue(session, queueSpec("work"));
+  await broker.bind(session, [{ queue: "work", exchange: "x", key: "a.*", arguments: "" }]);
+  for (const key of ["a.held", "a.gone", "a.gone", "a.last"]) await publish(broker, "x", key, key);
+  const consumer = await jetstreamClient(connection).consumers.get("AMQP", "work");
+  const last = (await Array.fromAsync(await consumer.fetch({ max_messages: 4 }))).at(-1);
+  // The consumer does not notice this while another queue holds the stream's head.
+  await jetstream.purge("amqp.x.a.gone", 5, () => undefined);
+  expect(await rig.bus.consumerState("work")).toMatchObject({ ackPending: 4 });
+  await broker.deleteQueue(session, "forgotten", { ifUnused: false, ifEmpty: false });
+  await soon(2);
+  await litter();
+  await nearlyFull();
+  await soon(3);
+  await last?.ackAck();
+  await connection.close();
+  expect(await drain(broker, session, "work")).toEqual(["a.held", "litter"]);
+});
+
 test("messages on thousands of subjects go together, but for those that a queue needs", {
   timeout: 150_000,
 }, async () => {
