@@ -141,7 +141,9 @@ export class TenantLeases {
       // A parent that was renewed before the watch sent it arrives after its dependents.
       await topology.sync();
       const orphans = this.#orphans().filter(([key, { revision }]) => suspects.get(key)?.revision === revision);
-      await Promise.all(orphans.map(([key, { revision }]) => bucket.expire?.(key, revision)));
+      await Promise.all(
+        orphans.map(([key, { revision }]) => bucket.expire?.(key, revision) ?? bucket.remove(key, revision)),
+      );
       await topology.sync();
     }
   }
