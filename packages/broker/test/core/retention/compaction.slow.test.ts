@@ -62,6 +62,18 @@ async function nearlyFull(): Promise<void> {
   await connection.close();
 }
 
+/** Leaves so many messages unacknowledged, as an owner that died does. Resolves to a function that acknowledges the last. */
+async function pull(queue: string, count: number): Promise<() => Promise<void>> {
+  const connection = await connect({ servers: server.url });
+  const consumer = await jetstreamClient(connection).consumers.get("AMQP", queue);
+  for (let pulled = 1; pulled < count; pulled++) await consumer.next();
+  const last = await consumer.next();
+  return async () => {
+    expect(await last?.ackAck()).toBe(true);
+    await connection.close();
+  };
+}
+
 async function litter(): Promise<void> {
   for (const key of ["nobody's", "a.b", "a.c.d", "nobody's"]) await publish(rig.broker, "x", key, "litter");
 }
@@ -91,34 +103,28 @@ test("what a queue holds, was given back and has not been given stays, and all a
 test("an unacknowledged first message stays when one that its queue never held is removed behind it", async () => {
   const { broker } = rig;
   const session = broker.openClient();
-  const connection = await connect({ servers: server.url });
   const deliver = async () => {
     await publish(broker, "x", "late", "before its binding");
     await broker.bind(session, [{ queue: "forgotten", exchange: "x", key: "late", arguments: "" }]);
     await publish(broker, "", "forgotten", "acknowledged");
-    // As an owner that died has left them, or a server that was killed remembers them.
-    const consumer = await jetstreamClient(connection).consumers.get("AMQP", "forgotten");
-    return await Array.fromAsync(await consumer.fetch({ max_messages: 3 }));
+    return await pull("forgotten", 3);
   };
-  const [, , last] = await new Promise<Awaited<ReturnType<typeof deliver>>>((resolve, reject) =>
+  const acknowledgeLast = await new Promise<() => Promise<void>>((resolve, reject) =>
     meanwhile.set("allConsumers", () => deliver().then(resolve, reject)),
   );
   await nearlyFull();
   await soon(2);
-  await last?.ackAck();
-  await connection.close();
+  await acknowledgeLast();
   expect(await drain(broker, session, "forgotten")).toEqual(["first"]);
 });
 
 test("an unacknowledged first message stays when its consumer counts a deleted one, as after a kill of the server", async () => {
   const { broker } = rig;
   const session = broker.openClient();
-  const connection = await connect({ servers: server.url });
   await broker.declareQueue(session, queueSpec("work"));
   await broker.bind(session, [{ queue: "work", exchange: "x", key: "a.*", arguments: "" }]);
   for (const key of ["a.held", "a.gone", "a.gone", "a.last"]) await publish(broker, "x", key, key);
-  const consumer = await jetstreamClient(connection).consumers.get("AMQP", "work");
-  const last = (await Array.fromAsync(await consumer.fetch({ max_messages: 4 }))).at(-1);
+  const acknowledgeLast = await pull("work", 4);
   // The consumer does not notice this while another queue holds the stream's head.
   await jetstream.purge("amqp.x.a.gone", 5, () => undefined);
   expect(await rig.bus.consumerState("work")).toMatchObject({ ackPending: 4 });
@@ -127,8 +133,7 @@ test("an unacknowledged first message stays when its consumer counts a deleted o
   await litter();
   await nearlyFull();
   await soon(3);
-  await last?.ackAck();
-  await connection.close();
+  await acknowledgeLast();
   expect(await drain(broker, session, "work")).toEqual(["a.held", "litter"]);
 });
 
