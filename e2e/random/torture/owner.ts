@@ -7,6 +7,7 @@ import { Consuming, WAYS } from "./consuming.ts";
 import { now, type Ownership } from "./history.ts";
 import type { Answer, Peer, PeerListener } from "./peer.ts";
 import type { Random } from "./random.ts";
+import { declareExchange } from "./topologist.ts";
 import { CHURNED_EXCHANGE, EXCHANGES, OWNED_NAMES, type World } from "./world.ts";
 
 const LASTING_EXCHANGES: readonly string[] = Object.keys(EXCHANGES).filter((name) => name !== CHURNED_EXCHANGE);
@@ -102,10 +103,12 @@ async function knock(world: World, random: Random, ownership: Ownership, end: nu
   }
 }
 
-function tryIt(world: World, peer: Peer, random: Random, queue: string, asker: string): Promise<Answer> {
+async function tryIt(world: World, peer: Peer, random: Random, queue: string, asker: string): Promise<Answer> {
   const kind = random.pick(["passive", "consume", "get", "bind", "purge", "delete"] as const);
   // One that stands: an exchange that is not found is said first.
   const exchange = kind === "bind" ? random.pick(LASTING_EXCHANGES) : "";
+  if (kind === "bind" && world.history.storageFailure?.mayLoseTopology === true)
+    await declareExchange(world, peer, exchange);
   const ask = (): Promise<Answer> => {
     switch (kind) {
       case "passive":
@@ -122,7 +125,7 @@ function tryIt(world: World, peer: Peer, random: Random, queue: string, asker: s
         return peer.ask(1, "queue.delete", { queue });
     }
   };
-  return world.operate(peer, kind, { queue, exchange, key: "stranger", asker }, ask).then(({ answer }) => answer);
+  return (await world.operate(peer, kind, { queue, exchange, key: "stranger", asker }, ask)).answer;
 }
 
 /** Asks for it until it is not found, or another one has declared it. */
