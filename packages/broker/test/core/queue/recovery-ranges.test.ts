@@ -32,3 +32,18 @@ it("covers the whole span if the search finds fewer messages than are unacknowle
     { above: 5, until: 9_000 },
   ]);
 });
+
+it("gives up a slow search for the whole span, unless that is far longer", async () => {
+  let searches = 0;
+  const spaced = (gap: number) => ({
+    nextAbove: async (_: string, above: number): Promise<number> => {
+      searches++;
+      return above + gap - (above % gap);
+    },
+  });
+  const ranges = (gap: number) =>
+    recoveryRanges(spaced(gap), { ackFloor: 0, delivered: gap * 200, ackPending: 1 }, ["a"], () => true);
+  expect(await ranges(50)).toEqual([{ above: 0, until: 10_000 }]);
+  expect(searches).toBeLessThan(25);
+  expect(await ranges(5_000)).toHaveLength(200);
+});

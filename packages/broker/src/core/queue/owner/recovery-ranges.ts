@@ -12,22 +12,31 @@ export interface SequenceRange {
 
 /** One search costs about as much as naks for this many sequences. */
 const SEARCH_COST_SEQUENCES = 32;
+/** The same on a busy server, where each search waits behind other requests. */
+const SLOW_SEARCH_COST_SEQUENCES = 512;
 const MAX_RANGE_SEQUENCES = 4_096;
 /** Each reply contains a whole message, so few are requested at once. */
 const SEARCH_CONCURRENCY = 4;
 
-/** Ascending, disjoint ranges that contain every message on the filters between the ack floor and the last delivery. */
+/**
+ * Ascending, disjoint ranges that contain every message on the filters between the ack floor and the last delivery. Once the search
+ * `isSlow` and has cost more than naks for all of them, it gives up.
+ */
 export async function recoveryRanges(
   stream: Pick<StreamReader, "nextAbove">,
   { ackFloor, delivered, ackPending }: Pick<ConsumerState, "ackFloor" | "delivered" | "ackPending">,
   filters: readonly string[],
+  isSlow: () => boolean = () => false,
 ): Promise<readonly SequenceRange[]> {
   const whole = [{ above: ackFloor, until: delivered }];
   const span = delivered - ackFloor;
   if (span <= (ackPending + filters.length * SEARCH_CONCURRENCY) * SEARCH_COST_SEQUENCES) return whole;
   const found: SequenceRange[] = [];
+  let searches = 0;
+  const isWasteful = (): boolean => searches * SLOW_SEARCH_COST_SEQUENCES > span && isSlow();
   const search = async (filter: string, start: number, end: number): Promise<void> => {
-    for (let above = start, length = 1; above < end; ) {
+    for (let above = start, length = 1; above < end && !isWasteful(); ) {
+      searches++;
       const next = await stream.nextAbove(filter, above);
       if (next === undefined || next > end) return;
       // Ranges grow where the queue's messages are dense.
@@ -39,6 +48,7 @@ export async function recoveryRanges(
   const edge = (part: number): number => ackFloor + Math.floor((span * part) / SEARCH_CONCURRENCY);
   for (const filter of filters)
     await Promise.all(Array.from({ length: SEARCH_CONCURRENCY }, (_, at) => search(filter, edge(at), edge(at + 1))));
+  if (isWasteful()) return whole;
   const ranges = withoutOverlaps(found);
   // A delivery is missing if its message was deleted, or matched a filter that the consumer no longer has.
   return ranges.reduce((sum, { above, until }) => sum + until - above, 0) < ackPending ? whole : ranges;

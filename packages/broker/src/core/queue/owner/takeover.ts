@@ -28,6 +28,7 @@ const MAX_EMPTY_ROUNDS = 8;
 /** These of the empty rounds nak the whole span: no search finds a message that was deleted, and only its nak clears it. */
 const WHOLE_SPAN_ROUNDS: readonly number[] = [1, 4];
 const ROUND_PAUSE_MS = 10;
+const SLOW_SEARCH_MS = 1_000;
 
 export interface TakeoverSteps {
   /** Throws if the takeover has to begin again. */
@@ -147,13 +148,14 @@ export class Takeover {
   }
 
   async #recover(state: ConsumerState, missing: number, isWhole: boolean): Promise<void> {
-    const { jetstream, topology } = this.#parts;
+    const { jetstream, topology, clock } = this.#parts;
     const { name } = this.#level;
+    const slowAt = clock.elapsed() + SLOW_SEARCH_MS;
     const queue = topology.queue(name);
     const bound = queue === undefined ? [] : intervalsOf(topology, queue).flatMap(({ filters }) => filters);
     const ranges = isWhole
       ? [{ above: state.ackFloor, until: state.delivered }]
-      : await recoveryRanges(jetstream, state, antichain([...state.filters, ...bound]));
+      : await recoveryRanges(jetstream, state, antichain([...state.filters, ...bound]), () => clock.elapsed() > slowAt);
     await this.#steps.mayRequeue();
     const known = this.#known(state);
     let sent = 0;
