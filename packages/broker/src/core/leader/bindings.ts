@@ -375,6 +375,7 @@ export class ConsumerFilters {
   readonly #jetstream: JetStream;
   readonly #election: LeaderElection;
   readonly #written: Map<string, Written> = new Map<string, Written>();
+  #hold: { readonly queues: ReadonlySet<string>; readonly until: Promise<unknown> } | undefined;
 
   constructor(jetstream: JetStream, election: LeaderElection) {
     this.#jetstream = jetstream;
@@ -407,6 +408,11 @@ export class ConsumerFilters {
     return performance.now() - (this.#written.get(name)?.at ?? Number.NEGATIVE_INFINITY) < RECENT_CHANGE_MS;
   }
 
+  /** Postpones changes to these queues' filters until the purge has ended. The trim makes one purge at a time. */
+  holdDuring(queues: ReadonlySet<string>, purge: Promise<unknown>): void {
+    this.#hold = { queues, until: Promise.allSettled([purge]) };
+  }
+
   /** Another replica may have led meanwhile, so the consumers' filters are unknown. */
   forgetAll(): void {
     this.#written.clear();
@@ -420,6 +426,7 @@ export class ConsumerFilters {
     const wanted = toSignature(queue.id, filters);
     if (this.#written.get(queue.name)?.signature === wanted) return true;
     this.#written.delete(queue.name);
+    if (this.#hold?.queues.has(queue.name)) await this.#hold.until;
     const { leaseCheck } = this.#election;
     const isSingleCopy = queue.server !== undefined;
     const update = (): Promise<boolean> =>

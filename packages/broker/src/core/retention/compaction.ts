@@ -9,6 +9,7 @@ import { forEachConcurrently } from "../../util/concurrently.ts";
 import type { ReplicaContext } from "../host/context.ts";
 import type { ConsumerState, StreamState, TrimmedStream } from "../ports/jetstream.ts";
 import { recordFilter, recordsLike } from "../storage/transaction.ts";
+import type { ConsumerFilters } from "./consumer-states.ts";
 import { type FirstWanted, type Removable, removable, settledTo, type WantedInterval } from "./removable.ts";
 import type { ScatteredMessages } from "./scattered.ts";
 import type { RetentionView } from "./view.ts";
@@ -52,6 +53,7 @@ export class Compaction {
   readonly #context: ReplicaContext;
   readonly #stream: TrimmedStream;
   readonly #scattered: ScatteredMessages;
+  readonly #filters: ConsumerFilters;
   /** The stream after the last compaction, with the last sequence that was read before it. */
   #afterLastRun: StreamState | undefined;
   /** How long the last compaction took, milliseconds; an upper estimate before the first one. */
@@ -64,10 +66,11 @@ export class Compaction {
   /** The queue that was logged last, and how many messages it kept. */
   #lastWarning: { readonly queue: string; readonly messages: number } | undefined;
 
-  constructor(context: ReplicaContext, stream: TrimmedStream, scattered: ScatteredMessages) {
+  constructor(context: ReplicaContext, stream: TrimmedStream, scattered: ScatteredMessages, filters: ConsumerFilters) {
     this.#context = context;
     this.#stream = stream;
     this.#scattered = scattered;
+    this.#filters = filters;
   }
 
   /** Whether a compaction may be worthwhile. */
@@ -110,9 +113,9 @@ export class Compaction {
     const removed = new Map<string, number>();
     let purgedAt: number | undefined;
     try {
-      if (canPurge) await this.#purge(plan, view, read.firstSequence, removed);
+      const wasInterrupted = canPurge && !(await this.#purge(plan, view, read.firstSequence, removed));
       purgedAt = performance.now();
-      const scattered = this.#areScattered(plan, read) ? await this.#scattered.remove(view) : 0;
+      const scattered = wasInterrupted || this.#areScattered(plan, read) ? await this.#scattered.remove(view) : 0;
       if (scattered > 0) removed.set("scattered", scattered);
     } finally {
       this.#scheduleNext((purgedAt ?? performance.now()) - began, removed.size > 0);
@@ -152,24 +155,35 @@ export class Compaction {
       : new Map([...all].sort(([, a], [, b]) => b - a).slice(0, MAX_EXAMINED_SUBJECTS));
   }
 
-  /** `removed` receives the number of messages that each purge removed, if any. */
+  /**
+   * `removed` receives the number of messages that each purge removed, if any. False if a queue with a backlog at the head was bound
+   * meanwhile: its consumer may now deliver messages that the plan removes (see `outsideOf`).
+   */
   async #purge(
     plan: readonly Removable[],
     view: RetentionView,
     head: number,
     removed: Map<string, number>,
-  ): Promise<void> {
+  ): Promise<boolean> {
     const purged = new Map(plan.map(({ filter }) => [filter, Math.max(this.#purged.get(filter) ?? 0, head)]));
     this.#purged = purged;
     const worth = plan
       .filter(({ filter, below }) => below > (purged.get(filter) ?? 0))
       .sort((a, b) => b.messages - a.messages)
       .slice(0, MAX_PURGES);
+    const atHead = view.consumers.filter(
+      ({ ackFloor, pending, ackPending }) => ackFloor < head && pending + ackPending > 0,
+    );
+    const queues = new Set(atHead.map(({ queue }) => queue));
     for (const { filter, below } of worth) {
-      const messages = await view.purge(filter, below);
+      if (atHead.some((state) => view.mayHaveNewFilter(state, this.#filters))) return false;
+      const purge = view.purge(filter, below);
+      this.#filters.holdDuring(queues, purge);
+      const messages = await purge;
       if (messages > 0) removed.set(filter, messages);
       purged.set(filter, below);
     }
+    return true;
   }
 
   /** Whether many messages are left that nobody may need: on many subjects, or behind one that must not be purged. */

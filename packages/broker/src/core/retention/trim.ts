@@ -68,7 +68,7 @@ export class Trim {
     this.#stream = stream;
     this.#consumers = new ConsumerStates(context, stream, filters);
     this.#scattered = new ScatteredMessages(context, stream);
-    this.#compaction = new Compaction(context, stream, this.#scattered);
+    this.#compaction = new Compaction(context, stream, this.#scattered, filters);
     this.#settled = new SettledMessages(context, stream);
     this.#schedule(CHECK_INTERVAL_MS);
   }
@@ -266,8 +266,11 @@ export class Trim {
   /** The filters of the purges that remove the head. The stream's subjects are read after its end. */
   async #purges(sequence: number, { stream: read, consumers: states }: RetentionView): Promise<readonly string[]> {
     const canPurge = read.canPurge && states.every((state) => state.canPurge !== false);
+    // A consumer at the head may count a deleted message as unacknowledged: see `headsWanted`.
+    const hasGaps = read.messages <= read.lastSequence - read.firstSequence;
     if (
       !canPurge ||
+      (hasGaps && states.some(({ ackPending, ackFloor }) => ackPending > 1 && ackFloor <= sequence)) ||
       states.length < FILTERED_PURGE_MIN_CONSUMERS ||
       read.subjects > states.length * MAX_SUBJECTS_PER_FILTER
     )

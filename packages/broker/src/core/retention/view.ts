@@ -8,7 +8,7 @@ import type { Queue, Topology } from "@amqp/topology";
 import type { ReplicaContext } from "../host/context.ts";
 import type { ConsumerState, StreamState, TrimmedStream } from "../ports/jetstream.ts";
 import type { QueueBindings } from "../storage/stream-search.ts";
-import type { ConsumerStates } from "./consumer-states.ts";
+import type { ConsumerFilters, ConsumerStates } from "./consumer-states.ts";
 import { outsideOf, type WantedInterval, wantedBy } from "./removable.ts";
 
 /** Nothing may be deleted now. The message names the reason. */
@@ -96,6 +96,17 @@ export class RetentionView {
     const position = state.deliveredSequence === 0 ? { ...state, ...AT_START } : state;
     const wanted = wantedBy(position, recorded.namespace, recorded.queue);
     return [...wanted, ...outsideOf(position, wanted, recorded.queue)];
+  }
+
+  /** Whether the consumer may have gained a filter since it was read. A tenant has its own leader, so only its records tell. */
+  mayHaveNewFilter(state: ConsumerState, written: ConsumerFilters): boolean {
+    const { topology } = this.#context;
+    const recorded = findQueue(topology, state.queue, state.queueId);
+    if (recorded === undefined) return false;
+    const { queue, namespace } = recorded;
+    if (namespace === topology) return !written.match(queue, state.filters);
+    const read = new Set(state.filters);
+    return !namespace.filters(queue.name).every((filter) => read.has(filter));
   }
 
   /** Deletes every message up to that sequence. */

@@ -2,6 +2,7 @@
  * Above a message that a queue keeps, what nobody wants goes, and nothing else: whatever a queue holds, was given back, or
  * comes to want between any two steps is still there.
  */
+import { setTimeout as sleep } from "node:timers/promises";
 import { jetstream as jetstreamClient, jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
@@ -118,24 +119,51 @@ test("an unacknowledged first message stays when one that its queue never held i
   expect(await drain(broker, session, "forgotten")).toEqual(["first"]);
 });
 
-test("an unacknowledged first message stays when its consumer counts a deleted one, as after a kill of the server", async () => {
-  const { broker } = rig;
-  const session = broker.openClient();
-  await broker.declareQueue(session, queueSpec("work"));
-  await broker.bind(session, [{ queue: "work", exchange: "x", key: "a.*", arguments: "" }]);
-  for (const key of ["a.held", "a.gone", "a.gone", "a.last"]) await publish(broker, "x", key, key);
-  const acknowledgeLast = await pull("work", 4);
-  // The consumer does not notice this while another queue holds the stream's head.
-  await jetstream.purge("amqp.x.a.gone", 5, () => undefined);
-  expect(await rig.bus.consumerState("work")).toMatchObject({ ackPending: 4 });
-  await broker.deleteQueue(session, "forgotten", { ifUnused: false, ifEmpty: false });
-  await soon(2);
-  await litter();
-  await nearlyFull();
-  await soon(3);
-  await acknowledgeLast();
-  expect(await drain(broker, session, "work")).toEqual(["a.held", "litter"]);
-});
+test.for(["subjects", "purge"] as const)(
+  "an unacknowledged first message stays when its queue is bound during a compaction, before the step %s",
+  async (step) => {
+    const { broker } = rig;
+    const session = broker.openClient();
+    const deliver = async () => {
+      await broker.bind(session, [{ queue: "forgotten", exchange: "x", key: "late", arguments: "" }]);
+      return await pull("forgotten", await stored(rig.bus));
+    };
+    await publish(broker, "x", "late", "before its binding");
+    await publish(broker, "", "forgotten", "acknowledged");
+    const delivered = new Promise<() => Promise<void>>((resolve, reject) =>
+      // The bind may wait for the purge.
+      meanwhile.set(step, () => Promise.race([deliver().then(resolve, reject), sleep(1_000)])),
+    );
+    await nearlyFull();
+    const acknowledgeLast = await delivered;
+    await soon(2);
+    await acknowledgeLast();
+    expect(await drain(broker, session, "forgotten")).toEqual(["first"]);
+  },
+);
+
+test.for([0, 100])(
+  "an unacknowledged first message stays when its consumer counts a deleted one, as after a kill of the server, beside %i idle queues",
+  async (idle) => {
+    const { broker } = rig;
+    const session = broker.openClient();
+    for (let n = 0; n < idle; n++) await broker.declareQueue(session, queueSpec(`idle-${n}`));
+    await broker.declareQueue(session, queueSpec("work"));
+    await broker.bind(session, [{ queue: "work", exchange: "x", key: "a.*", arguments: "" }]);
+    for (const key of ["a.held", "a.gone", "a.gone", "a.last"]) await publish(broker, "x", key, key);
+    const acknowledgeLast = await pull("work", 4);
+    // The consumer does not notice this while another queue holds the stream's head.
+    await jetstream.purge("amqp.x.a.gone", 5, () => undefined);
+    expect(await rig.bus.consumerState("work")).toMatchObject({ ackPending: 4 });
+    await broker.deleteQueue(session, "forgotten", { ifUnused: false, ifEmpty: false });
+    await soon(2);
+    await litter();
+    await nearlyFull();
+    await soon(3);
+    await acknowledgeLast();
+    expect(await drain(broker, session, "work")).toEqual(["a.held", "litter"]);
+  },
+);
 
 test("messages on thousands of subjects go together, but for those that a queue needs", {
   timeout: 150_000,
