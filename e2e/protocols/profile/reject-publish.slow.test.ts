@@ -111,22 +111,25 @@ it("dead-letters a rejected message once with reject-publish-dlx, also if the qu
   expect(await drain(channel, "spilled")).toEqual(["2", "3"]);
 });
 
-it.each(["at-least-once", "at-most-once"])("dead letters with a missing, then a full target: %s", async (name) => {
+it.each(["at-least-once", "at-most-once"])("dead letters with a missing, then a full target: %s", async (strategy) => {
   const channel = await open(1);
-  const args = { "x-queue-type": "quorum", "x-dead-letter-strategy": name };
+  const name = `app.${strategy}`;
+  const args = { "x-queue-type": "quorum", "x-dead-letter-strategy": strategy };
   const [full, free] = [`${name}-full`, `${name}-free`];
   const next = async (queue: string) => `${(await until(() => channel.get(queue, { noAck: true }))).content}`;
   const discard = async (text: string) => {
     await publish(channel, "", name, text);
     channel.reject(await until(() => channel.get(name)), false);
   };
-  const keeps = name === "at-least-once";
+  const keeps = strategy === "at-least-once";
   const unacked = async () => (await http().get(`queues/%2F/${name}`)).messages_unacknowledged;
   await channel.assertQueue(name, { overflow, deadLetterExchange: name, arguments: args });
   await discard("early");
   if (keeps)
     await until(() =>
-      [...gateway(0).lines, ...gateway(1).lines].some(({ msg }) => msg.startsWith("dead letters wait")),
+      [...gateway(0).lines, ...gateway(1).lines].some(
+        ({ msg, queue }) => msg.startsWith("dead letters wait") && queue === name,
+      ),
     );
   else await expect.poll(unacked).toBe(0);
   await channel.assertExchange(name, "fanout");

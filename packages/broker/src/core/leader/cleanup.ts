@@ -9,6 +9,7 @@ import { isFault, toFilters, toName } from "@amqp/translator";
 import { TaskStatus, untilDone } from "../../util/background.ts";
 import { leaderTask, queueLock, type ReplicaContext, retryConflicts } from "../host/context.ts";
 import { type ConsumerState, ELECTION_TIMEOUT_MS } from "../ports/jetstream.ts";
+import { shownName } from "../ports/shown-name.ts";
 import { ownConsumers } from "../storage/namespace.ts";
 import { anyAbove } from "../storage/stream-search.ts";
 import type { ConsumerFilters, IntervalCloser } from "./bindings.ts";
@@ -142,7 +143,7 @@ export class Cleanup {
     if (!hasMessages || (await topology.wasDeleted(name))) await jetstream.deleteConsumer(name, election.leaseCheck);
     else
       log.warn(
-        { queue: name, messages: state.pending + state.ackPending },
+        { queue: shownName(name), messages: state.pending + state.ackPending },
         "a consumer has messages but its queue has no record; they are kept until the bucket is restored, or the consumer is deleted or replaced by declaring the queue",
       );
   }

@@ -7,6 +7,7 @@ import type { Queue } from "@amqp/topology";
 import { TaskStatus } from "../../util/background.ts";
 import type { ReplicaContext } from "../host/context.ts";
 import { needsWatching } from "../policies/effective.ts";
+import { shownName } from "../ports/shown-name.ts";
 import type { OwnerRegistry } from "./owners.ts";
 import type { SubscriptionRegistry } from "./subscriptions.ts";
 
@@ -93,7 +94,7 @@ export class Expiry {
   #expire(watched: Watched): void {
     if (watched.isBusy) return;
     const { log } = this.#context;
-    const fields = { queue: watched.queue.name };
+    const fields = { queue: shownName(watched.queue) };
     watched.isBusy = true;
     watched.status ??= new TaskStatus({ name: "expiry", failure: "deleting an unused queue failed", fields, log });
     log.debug({ ...fields, expires: watched.queue.policy?.expires }, "deleting a queue that was not used");

@@ -4,6 +4,7 @@ import { untilDone } from "../../util/background.ts";
 import { leaderTask, type ReplicaContext, readyQueue } from "../host/context.ts";
 import { type Held, JetStreamUnavailable, NameClash } from "../ports/jetstream.ts";
 import { DELAYED_KIND } from "../ports/profile.ts";
+import { shownName } from "../ports/shown-name.ts";
 import { NotLeading } from "../replicas/leader-election.ts";
 import type { Grant, LeaderOperations, Ownership } from "../replicas/rpc.ts";
 import { Trim, type TrimOptions } from "../retention/trim.ts";
@@ -53,7 +54,10 @@ export class Leader {
     this.#cleanup = new Cleanup(context, this.#filters, this.#lifecycle, this.#closer, (exchange) => {
       // Not awaited under the queue's mutex: deleting an exchange waits for the mutexes of queues.
       void this.exchanges.bindingsRemoved(exchange).catch((error: unknown) => {
-        context.log.error({ err: error, exchange }, "an auto-delete exchange without bindings could not be deleted");
+        context.log.error(
+          { err: error, exchange: shownName(exchange) },
+          "an auto-delete exchange without bindings could not be deleted",
+        );
       });
     });
     const bindings = new Bindings(context, this.#filters, this.#closer, this.#cleanup, this.#lifecycle);
@@ -171,7 +175,9 @@ export class Leader {
     // A leader that has just begun again may not have heard of all owners.
     if (!election.isLeader) throw new NotLeading("another replica leads");
     if (replicas.presentId(replica) !== replica || topology.queue(claim.queue)?.id !== claim.queueId)
-      throw new JetStreamUnavailable(`queue '${claim.queue}' cannot be claimed: it is gone, or the replica's lease is`);
+      throw new JetStreamUnavailable(
+        `queue '${shownName(claim.queue)}' cannot be claimed: it is gone, or the replica's lease is`,
+      );
     // A visitor is about to leave.
     const isVisiting = replica !== replicas.self && !replicas.serving.includes(replica);
     const isOwner = this.#owners.ownerOf(claim.queue, claim.queueId) === replica;

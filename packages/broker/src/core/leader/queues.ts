@@ -23,6 +23,7 @@ import {
   isUnanswered,
   NameClash,
 } from "../ports/jetstream.ts";
+import { shownName } from "../ports/shown-name.ts";
 import { checkQuorum, type QueueSpec } from "../ports/specs.ts";
 import { NotLeading } from "../replicas/leader-election.ts";
 import type { Done, Subscribed } from "../replicas/rpc.ts";
@@ -368,14 +369,17 @@ export class Queues {
   }
 
   #failed(error: unknown, exchange: string): void {
-    this.#context.log.error({ err: error, exchange }, "an auto-delete exchange without bindings could not be deleted");
+    this.#context.log.error(
+      { err: error, exchange: shownName(exchange) },
+      "an auto-delete exchange without bindings could not be deleted",
+    );
   }
 
   async #locked<T>(name: string, task: () => Promise<T>): Promise<T> {
     try {
       return await this.#context.mutex.run(queueLock(name), task);
     } catch (error) {
-      this.#context.log.warn({ err: error, queue: name }, "changing a queue failed");
+      this.#context.log.warn({ err: error, queue: shownName(name) }, "changing a queue failed");
       throw error;
     }
   }
@@ -554,7 +558,7 @@ export class QueueLifecycle {
     await flagRedelivered(this.#context, queue.name, await jetstream.lastSequence());
     await this.replaceConsumer(queue);
     log.error(
-      { queue: queue.name },
+      { queue: shownName(queue) },
       `a queue's consumer ${damage} and was rebuilt; acknowledged messages may be delivered again`,
     );
   }

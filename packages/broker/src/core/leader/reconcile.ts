@@ -11,6 +11,7 @@ import { untilDone } from "../../util/background.ts";
 import { forEachConcurrently } from "../../util/concurrently.ts";
 import { leaderTask, queueLock, type ReplicaContext } from "../host/context.ts";
 import { type ConsumerState, isUnanswered } from "../ports/jetstream.ts";
+import { shownName } from "../ports/shown-name.ts";
 import type { QueueUses } from "../replicas/rpc.ts";
 import { ownConsumers } from "../storage/namespace.ts";
 import type { ConsumerFilters, IntervalCloser } from "./bindings.ts";
@@ -55,7 +56,7 @@ export async function reconcile(parts: ReconcileParts, starting: boolean): Promi
         );
       if (queue.server === undefined)
         context.log.warn(
-          { queue: queue.name },
+          { queue: shownName(queue) },
           "a queue's consumer has no leader; the queue is available when it has one",
         );
     } catch (error) {

@@ -8,6 +8,7 @@
 import type { Queue } from "@amqp/topology";
 import { queueLock, type ReplicaContext } from "../host/context.ts";
 import { type ConsumerState, isRejection } from "../ports/jetstream.ts";
+import { shownName } from "../ports/shown-name.ts";
 import type { LeaderOperations } from "../replicas/rpc.ts";
 import { countByConsumers } from "../storage/stream-count.ts";
 import { intervalsOf, segmentsAbove } from "../storage/stream-search.ts";
@@ -65,7 +66,7 @@ export class BacklogSkip {
       await jetstream.resetConsumer?.(queue.name, upTo, election.leaseCheck);
     } catch (error) {
       // The owner has a missing consumer rebuilt.
-      log.warn({ queue: queue.name, err: error }, "the consumer of a purged queue could not be replaced");
+      log.warn({ queue: shownName(queue), err: error }, "the consumer of a purged queue could not be replaced");
     }
     return messages;
   }

@@ -5,6 +5,7 @@
 import { type Queue, StreamRefused } from "@amqp/topology";
 import type { ReplicaContext } from "../host/context.ts";
 import { ELECTION_TIMEOUT_MS, isRejection } from "../ports/jetstream.ts";
+import { shownName } from "../ports/shown-name.ts";
 
 export async function createStream(
   { jetstream, topology, election }: ReplicaContext,
@@ -21,11 +22,11 @@ export async function createStream(
 export async function provisionStream({ streamQueues, election, log }: ReplicaContext, queue: Queue): Promise<void> {
   try {
     if (await streamQueues.streamOf(queue).provision(election.leaseCheck))
-      log.error({ queue: queue.name }, "the stream of a stream queue was missing, and was created empty");
+      log.error({ queue: shownName(queue) }, "the stream of a stream queue was missing, and was created empty");
   } catch (err) {
     // The failure must not keep a policy from reaching the other queues.
     if (!(err instanceof StreamRefused || isRejection(err))) throw err;
-    log.error({ err, queue: queue.name }, "the retention of a stream queue was not applied");
+    log.error({ err, queue: shownName(queue) }, "the retention of a stream queue was not applied");
   }
 }
 

@@ -4,6 +4,7 @@
  */
 import type { Handover, Queue } from "@amqp/topology";
 import { JetStreamUnavailable } from "../ports/jetstream.ts";
+import { shownName } from "../ports/shown-name.ts";
 import type { Ownership } from "../replicas/rpc.ts";
 import { encodeFrame, type Frame, GONE, Link, TO_GATEWAY } from "./link.ts";
 import { Session } from "./owner/gateways.ts";
@@ -139,7 +140,7 @@ export class Claim {
       await this.#leaving;
       const queue = topology.queue(this.#queue.name);
       if (this.#isClosed || queue?.id !== this.#queue.id || !peers.holdsLease)
-        throw new JetStreamUnavailable(`queue '${this.#queue.name}' cannot be read: this replica has no lease`);
+        throw new JetStreamUnavailable(`queue '${shownName(this.#queue)}' cannot be read: this replica has no lease`);
       const { self } = peers;
       if (this.owner !== undefined) return self;
       if (queue.exclusive !== null) {
@@ -171,7 +172,8 @@ export class Claim {
 
   async #moveTo(owner: Owner, successor: string): Promise<void> {
     const { peers, log } = this.#context;
-    const failed = (err: unknown): void => log.debug({ err, queue: this.#queue.name }, "a handover was incomplete");
+    const failed = (err: unknown): void =>
+      log.debug({ err, queue: shownName(this.#queue) }, "a handover was incomplete");
     const handover = await owner.stop();
     if (handover !== undefined) await peers.bequeath([handover]).catch(failed);
     // If the leader does not hear of it, the next gateway that joins makes this replica the owner again.

@@ -4,6 +4,7 @@
 import type { Owner, Topology } from "@amqp/topology";
 import type { Log } from "../../logger.ts";
 import { atMostUntil } from "../../util/at-most.ts";
+import { shownName } from "../ports/shown-name.ts";
 import { isVisitor } from "./replica-lease.ts";
 import { NoSuchReplica, RemoteError, type ReplicaRpc, RpcTimeout, UNKNOWN_QUESTION } from "./rpc.ts";
 
@@ -226,7 +227,10 @@ export class Replicas {
   async subscriptionsElsewhere(queue: string): Promise<number> {
     const { answers, unresponsive } = await this.callAll<number>("consumers", { queue }, COUNT_TIMEOUT_MS);
     if (unresponsive.length > 0)
-      this.#log.warn({ queue, unresponsive }, "a replica did not answer: the counts of this queue are lower bounds");
+      this.#log.warn(
+        { queue: shownName(queue), unresponsive },
+        "a replica did not answer: the counts of this queue are lower bounds",
+      );
     return [...answers.values()].reduce((sum, each) => sum + each, 0);
   }
 }

@@ -8,6 +8,7 @@
 import { forEachConcurrently } from "../../util/concurrently.ts";
 import type { ReplicaContext } from "../host/context.ts";
 import type { ConsumerState, StreamState, TrimmedStream } from "../ports/jetstream.ts";
+import { consumerFields } from "../ports/shown-name.ts";
 import { recordFilter, recordsLike } from "../storage/transaction.ts";
 import type { ConsumerFilters } from "./consumer-states.ts";
 import { type FirstWanted, type Removable, removable, settledTo, type WantedInterval } from "./removable.ts";
@@ -230,7 +231,7 @@ export class Compaction {
     this.#lastWarning = { queue, messages };
     const since = new Date((await this.#stream.publishedAt(first)) ?? Date.now()).toISOString();
     this.#context.log.warn(
-      { queue, messages, since },
+      { ...consumerFields(queue), messages, since },
       "a queue keeps much of the stream until it is consumed, purged or deleted",
     );
   }

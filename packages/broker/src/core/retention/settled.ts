@@ -9,6 +9,7 @@ import { FilterIndex } from "@amqp/translator";
 import { TaskStatus } from "../../util/background.ts";
 import type { ReplicaContext } from "../host/context.ts";
 import type { ConsumerState, Held, StoredMessage, StreamState, TrimmedStream } from "../ports/jetstream.ts";
+import { consumerFields } from "../ports/shown-name.ts";
 import type { WantedInterval } from "./removable.ts";
 import type { RetentionView } from "./view.ts";
 
@@ -118,7 +119,7 @@ export class SettledMessages {
       this.#recordExamination(state, removed);
       this.#next = performance.now() + PAUSE_MS;
       this.#context.log.debug(
-        { queue: state.queue, removed },
+        { ...consumerFields(state.queue), removed },
         "removed what a queue has settled above a message that a client holds",
       );
     }

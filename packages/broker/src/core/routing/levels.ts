@@ -2,6 +2,7 @@
 import type { Queue, Topology } from "@amqp/topology";
 import type { Log } from "../../logger.ts";
 import { levelName, maxPriority, ownPriority } from "../policies/priorities.ts";
+import { shownName } from "../ports/shown-name.ts";
 import type { LeaderOperations } from "../replicas/rpc.ts";
 import type { Wait } from "./backlog.ts";
 
@@ -56,7 +57,7 @@ export class Levels {
     targets.set(priority, reason === undefined ? levelName(queue, priority) : name);
     if (reason === undefined) return;
     this.#log.warn(
-      { queue: name, priority, reason },
+      { queue: shownName(queue), priority, reason },
       "a priority level could not be created; its messages get the default priority",
     );
     setTimeout(() => targets.delete(priority), RETRY_DELAY_MS).unref();

@@ -1,6 +1,7 @@
 /** Waits for a consumer that has not seen the latest messages of its stream. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { ELECTION_TIMEOUT_MS, JetStreamUnavailable, type StreamReader } from "../ports/jetstream.ts";
+import { shownName } from "../ports/shown-name.ts";
 
 /**
  * A single server's consumer is milliseconds behind. On a cluster, what only the last leader knew to be confirmed is
@@ -54,7 +55,7 @@ export class ConsumerLag {
   async isBehindOrFail(queue: string, holdsAny: (until: number | undefined) => Promise<boolean>): Promise<boolean> {
     const isBehind = await this.isBehind(holdsAny);
     if (this.#hasTimedOut)
-      throw new JetStreamUnavailable(`queue '${queue}' cannot be read: its consumer lags behind the stream`);
+      throw new JetStreamUnavailable(`queue '${shownName(queue)}' cannot be read: its consumer lags behind the stream`);
     return isBehind;
   }
 }

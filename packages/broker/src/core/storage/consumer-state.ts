@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Topology } from "@amqp/topology";
 import { type ConsumerState, ELECTION_TIMEOUT_MS, type JetStream, JetStreamUnavailable } from "../ports/jetstream.ts";
+import { shownName } from "../ports/shown-name.ts";
 
 const RETRY_DELAY_MS = 20;
 
@@ -22,5 +23,5 @@ export async function readConsumerState(
   // A purge is replacing the consumer.
   if (Math.abs(Date.now() - (after.purged?.at ?? 0)) < ELECTION_TIMEOUT_MS)
     return await sleep(RETRY_DELAY_MS).then(() => readConsumerState({ jetstream, topology }, name));
-  throw new ConsumerMissing(`queue '${name}' cannot be read: its consumer is missing in JetStream`);
+  throw new ConsumerMissing(`queue '${shownName(name)}' cannot be read: its consumer is missing in JetStream`);
 }

@@ -299,7 +299,7 @@ export class DueMessages {
     const { topology, routing, log } = this.#parts;
     if (retry !== undefined && topology.queue(toWord("queue", keys[0] ?? ""))?.id !== retry.queueId) return [];
     if (exchange !== "" && topology.exchange(exchange)?.state !== "ready") {
-      log.debug({ exchange }, "a delayed message is dropped: its exchange was deleted");
+      log.debug({ exchange: toName(exchange) }, "a delayed message is dropped: its exchange was deleted");
       return [];
     }
     return keys.map((key) => routing.toRoute(exchange, key)).flatMap((route) => (isFault(route) ? [] : [route]));

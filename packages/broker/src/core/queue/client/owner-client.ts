@@ -4,6 +4,7 @@
  */
 import type { Queue } from "@amqp/topology";
 import { ELECTION_TIMEOUT_MS, JetStreamUnavailable } from "../../ports/jetstream.ts";
+import { shownName } from "../../ports/shown-name.ts";
 import { ConsumerMissing } from "../../storage/consumer-state.ts";
 import type { Claim, ClaimContext } from "../claim.ts";
 import { pause } from "../clock.ts";
@@ -209,7 +210,8 @@ export class OwnerClient {
   #unavailable(): Error {
     const cause = this.#failure;
     const reason = cause instanceof Error ? cause.message : "its owner does not answer";
-    return new JetStreamUnavailable(`queue '${this.#queue.name}' cannot be read: ${reason}`, { cause });
+    const prefix = `queue '${shownName(this.#queue)}' cannot be read: `;
+    return new JetStreamUnavailable(reason.startsWith(prefix) ? reason : prefix + reason, { cause });
   }
 
   #leave(): void {

@@ -13,6 +13,7 @@ import type { Log } from "../../../logger.ts";
 import { untilDone } from "../../../util/background.ts";
 import { ELECTION_TIMEOUT_MS, type PublishOutcome } from "../../ports/jetstream.ts";
 import type { DeathReason, Delivery, MessageContent, PastDeath, PropertyCodec } from "../../ports/message.ts";
+import { shownName } from "../../ports/shown-name.ts";
 import type { Route } from "../../ports/virtual-host.ts";
 import type { Routing } from "../../routing/routing.ts";
 
@@ -62,7 +63,7 @@ export class DeadLetters {
     const fits = (properties: number, body: number): boolean => this.#routing.fits(properties, body);
     const letter = this.#codec.toDeadLetter(message, death, policy.key !== undefined, fits);
     if (letter.isShortened) {
-      this.#log.warn({ queue }, "a dead letter has no room for x-death: sent without it");
+      this.#log.warn({ queue: death.queue }, "a dead letter has no room for x-death: sent without it");
       // Whether it goes round in a circle cannot be told any more: then at least slowly.
       await sleep(RETRY_DELAY_MS, undefined, { ref: false });
     }
@@ -73,7 +74,12 @@ export class DeadLetters {
     const accepted = (queues: readonly string[]): void => {
       for (const each of queues) excluded.add(each);
     };
-    const task = { name: "dead-letter", failure: "a dead letter was not stored", fields: { queue }, log: this.#log };
+    const task = {
+      name: "dead-letter",
+      failure: "a dead letter was not stored",
+      fields: { queue: death.queue },
+      log: this.#log,
+    };
     for (let target = policy; ; target = this.#topology.queue(queue)?.policy?.deadLetter ?? target) {
       const keys = target.key === undefined ? [message.routingKey, ...letter.copies] : [target.key];
       const isTaken = await untilDone({ ...task, delayMs: RETRY_DELAY_MS, isWanted: isHeld }, async () => {
@@ -117,7 +123,7 @@ export class DeadLetters {
   #warnOfParked(queue: Queue): void {
     if (isRecent(this.#warnedAt.get(queue))) return;
     this.#warnedAt.set(queue, performance.now());
-    this.#log.warn({ queue: queue.name }, "dead letters wait, because their target queue is missing or full");
+    this.#log.warn({ queue: shownName(queue) }, "dead letters wait, because their target queue is missing or full");
   }
 
   #warnOfCycle(
@@ -132,7 +138,7 @@ export class DeadLetters {
     if (target === undefined) return;
     this.#warnedOfCycleAt.set(queue, performance.now());
     this.#log.warn(
-      { queue: name, target },
+      { queue: shownName(queue), target: shownName(target) },
       "dropping messages in a dead-letter cycle: they already died in the target queue",
     );
   }

@@ -1,6 +1,7 @@
 /** The gateways that have joined an owner: their sessions, the census of a new owner, and the eviction of dead ones. */
 import { TaskStatus } from "../../../util/background.ts";
 import { JetStreamUnavailable } from "../../ports/jetstream.ts";
+import { shownName } from "../../ports/shown-name.ts";
 import { bytesOf, type DeliverEvent, type OwnerEvent } from "../protocol.ts";
 import { Gateway } from "../state/entities.ts";
 import type { OwnerParts } from "./parts.ts";
@@ -84,7 +85,7 @@ export class Gateways {
     this.#isShared = isShared;
     this.#evicted = evicted;
     const failure = "recovery after a replica's end failed";
-    this.#status = new TaskStatus({ name: "recovery", failure, fields: { queue }, log: parts.log });
+    this.#status = new TaskStatus({ name: "recovery", failure, fields: { queue: shownName(queue) }, log: parts.log });
   }
 
   /** The session replaces any earlier one of that origin. */

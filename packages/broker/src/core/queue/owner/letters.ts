@@ -3,6 +3,7 @@ import type { Queue } from "@amqp/topology";
 import { fromSubject } from "@amqp/translator";
 import { untilDone } from "../../../util/background.ts";
 import type { DeathReason } from "../../ports/message.ts";
+import { shownName } from "../../ports/shown-name.ts";
 import { within } from "../clock.ts";
 import type { Message } from "../protocol.ts";
 import type { Entry } from "../state/entities.ts";
@@ -66,7 +67,12 @@ export class Letters {
   /** One at a time, which keeps their order. */
   #load({ sequence, level }: Entry, isWanted: () => boolean): Promise<Message | undefined> {
     const { jetstream, log } = this.#parts;
-    const task = { name: "dead-letter", failure: "a dead letter was not stored", fields: { queue: level.name }, log };
+    const task = {
+      name: "dead-letter",
+      failure: "a dead letter was not stored",
+      fields: { queue: shownName(level.name) },
+      log,
+    };
     const loading = this.#loading.then(() =>
       untilDone({ ...task, delayMs: RETRY_DELAY_MS, isWanted }, () => jetstream.readMessage(sequence)),
     );

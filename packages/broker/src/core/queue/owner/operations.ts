@@ -1,5 +1,6 @@
 /** Answers the requests of one gateway's session. */
 import { JetStreamUnavailable } from "../../ports/jetstream.ts";
+import { shownName } from "../../ports/shown-name.ts";
 import { type OwnerOperations, type ReadyReport, toBase64 } from "../protocol.ts";
 import type { Entry, Gateway } from "../state/entities.ts";
 import type { Session } from "./gateways.ts";
@@ -106,7 +107,7 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
       reader.resync();
       await parts.serving();
       if (!level.isSynced || reader.undeliverable > 0)
-        throw new JetStreamUnavailable(`the unacknowledged messages of the queue ${name} are not known`);
+        throw new JetStreamUnavailable(`the unacknowledged messages of the queue ${shownName(name)} are not known`);
       return { upTo: level.position, sequences: state.ledger.entriesOf(level).map(({ sequence }) => sequence) };
     },
     progress: async () => {

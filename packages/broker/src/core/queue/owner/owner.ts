@@ -9,6 +9,7 @@ import { fromSubject } from "@amqp/translator";
 import { ownPriority } from "../../policies/priorities.ts";
 import { ELECTION_TIMEOUT_MS, JetStreamUnavailable } from "../../ports/jetstream.ts";
 import { ownLifetime } from "../../ports/message.ts";
+import { shownName } from "../../ports/shown-name.ts";
 import type { Published } from "../../ports/virtual-host.ts";
 import { ConsumerMissing } from "../../storage/consumer-state.ts";
 import { Conditions, within } from "../clock.ts";
@@ -310,7 +311,7 @@ export class Owner {
 
   async #serving(): Promise<void> {
     const { conditions, clock } = this.#parts;
-    const { name } = this.#queue;
+    const name = shownName(this.#queue);
     for (const deadline = clock.elapsed() + ELECTION_TIMEOUT_MS; !this.#isServing; ) {
       const now = clock.elapsed();
       if (this.#ordered.some(({ missingSince = now }) => now - missingSince > REPAIR_WAIT_MS))

@@ -10,6 +10,7 @@ import {
   type PulledMessage,
   type Settlement,
 } from "../../ports/jetstream.ts";
+import { shownName } from "../../ports/shown-name.ts";
 import { ConsumerMissing } from "../../storage/consumer-state.ts";
 import { pause } from "../clock.ts";
 import type { Entry, Level } from "../state/entities.ts";
@@ -75,7 +76,7 @@ export class Reader {
     this.#steps = steps;
     this.pendingCount = new PendingCount(level.name, parts.jetstream, parts.topology);
     this.membership = new Membership(parts, level);
-    const fields = { queue: level.name };
+    const fields = { queue: shownName(level.name) };
     this.#status = new TaskStatus({ name: "recovery", failure: "recovering a queue failed", fields, log: parts.log });
   }
 
@@ -284,7 +285,7 @@ export class Reader {
     this.undeliverable = takeover.undeliverable;
     if (this.undeliverable > 0)
       this.#parts.log.warn(
-        { queue: level.name, messages: this.undeliverable },
+        { queue: shownName(level.name), messages: this.undeliverable },
         "JetStream counts unacknowledged messages that it does not deliver; the queue continues without them",
       );
     this.pendingCount.forget();

@@ -5,6 +5,7 @@
 import { isClosing } from "@amqp/topology";
 import { ELECTION_TIMEOUT_MS, JetStreamUnavailable } from "../../ports/jetstream.ts";
 import { ownLifetime } from "../../ports/message.ts";
+import { shownName } from "../../ports/shown-name.ts";
 import { ConsumerLag } from "../../storage/consumer-lag.ts";
 import { readConsumerState } from "../../storage/consumer-state.ts";
 import type { Consumer, Entry, Gateway } from "../state/entities.ts";
@@ -84,7 +85,9 @@ export class Reads {
         const isChanged = await conditions.until(hasChanged, pauseMs);
         if (arrivals !== reader.arrivals || isEnough()) since = clock.elapsed();
         if (clock.elapsed() - since > ELECTION_TIMEOUT_MS)
-          throw new JetStreamUnavailable(`queue '${level.name}' cannot be read: its consumer delivers nothing`);
+          throw new JetStreamUnavailable(
+            `queue '${shownName(level.name)}' cannot be read: its consumer delivers nothing`,
+          );
         if (isChanged) pauseMs = ARRIVAL_MS;
         else if (pauseMs < MAX_PAUSE_MS) pauseMs *= 2;
         else await reader.audit();
@@ -192,7 +195,9 @@ export class Reads {
     const { level } = entry;
     const isOver = (): boolean => entry.isDeliverable || !entry.isReady || !state.ledger.has(entry);
     if (!(await conditions.until(() => isOver() || this.#parts.hasEnded(), ELECTION_TIMEOUT_MS)))
-      throw new JetStreamUnavailable(`queue '${level.name}' cannot be read: a binding of it is being undone`);
+      throw new JetStreamUnavailable(
+        `queue '${shownName(level.name)}' cannot be read: a binding of it is being undone`,
+      );
   }
 
   async #count(reader: Reader, end: StreamEnd, isQuick: boolean): Promise<number> {

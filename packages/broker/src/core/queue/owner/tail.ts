@@ -1,5 +1,6 @@
 /** Follows a level's stored messages with a cursor and records their sizes, for length limits that are too large to keep in memory. */
 import { ELECTION_TIMEOUT_MS, JetStreamUnavailable, type PulledMessage } from "../../ports/jetstream.ts";
+import { shownName } from "../../ports/shown-name.ts";
 import { Fetch } from "../../storage/fetch.ts";
 import type { OwnerParts } from "./parts.ts";
 import type { Reader } from "./reader.ts";
@@ -33,7 +34,10 @@ export class Tail {
     void this.#read(reading)
       .catch((error: unknown) => {
         reading.failure = error;
-        this.#parts.log.debug({ err: error, queue: this.#reader.level.name }, "the length limit was not checked");
+        this.#parts.log.debug(
+          { err: error, queue: shownName(this.#reader.level.name) },
+          "the length limit was not checked",
+        );
       })
       .then(() => {
         if (this.#reading === reading) this.stop();
@@ -61,7 +65,7 @@ export class Tail {
       if (reading?.failure !== undefined) throw reading.failure;
       if (this.#position > before) deadline = clock.elapsed() + ELECTION_TIMEOUT_MS;
       else if (clock.elapsed() > deadline || this.#parts.hasEnded())
-        throw new JetStreamUnavailable(`queue '${this.#reader.level.name}' cannot be measured`);
+        throw new JetStreamUnavailable(`queue '${shownName(this.#reader.level.name)}' cannot be measured`);
     }
   }
 

@@ -8,6 +8,7 @@
  */
 import { antichain } from "@amqp/translator";
 import { type ConsumerState, JetStreamUnavailable, type PulledMessage } from "../../ports/jetstream.ts";
+import { shownName } from "../../ports/shown-name.ts";
 import { ConsumerMissing, readConsumerState } from "../../storage/consumer-state.ts";
 import { Fetch } from "../../storage/fetch.ts";
 import { anyAbove, intervalsOf } from "../../storage/stream-search.ts";
@@ -109,7 +110,8 @@ export class Takeover {
   async #readState(): Promise<ConsumerState> {
     const state = await readConsumerState(this.#parts, this.#level.name);
     this.#steps.check();
-    if (state === undefined) throw new ConsumerMissing(`the consumer of the queue ${this.#level.name} is gone`);
+    if (state === undefined)
+      throw new ConsumerMissing(`the consumer of the queue ${shownName(this.#level.name)} is gone`);
     return state;
   }
 
