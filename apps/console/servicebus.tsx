@@ -7,6 +7,7 @@ import { History } from "./history.tsx";
 import { useLive } from "./live.ts";
 import { filterOf, Messages, showOnly } from "./messages.tsx";
 import { linkTo, type Route } from "./route.ts";
+import { SEARCHES } from "./search.tsx";
 import { CreateEntity, EditEntity, EditRule, PROPERTIES_HINT, Send } from "./servicebus-actions.tsx";
 import { type Column, List, noneOf, Pairs, Table, Totals, Trouble, Waiting } from "./table.tsx";
 import { Remove } from "./topology-actions.tsx";
@@ -169,9 +170,9 @@ export function EntityPage({ route, name }: { readonly route: Route; readonly na
   );
 }
 
-/** Each tab shows one state of the entity's messages, or one of its dead-letter queues. */
+/** Each tab shows one state of the entity's messages, or one of its dead-letter queues. A search carries over. */
 const TABS: readonly { readonly label: string; readonly part: string; readonly state?: string }[] = [
-  { label: "All", part: "" },
+  { label: "Main queue", part: "" },
   { label: "Active", part: "", state: "active" },
   { label: "Scheduled", part: "", state: "scheduled" },
   { label: "Deferred", part: "", state: "deferred" },
@@ -184,7 +185,8 @@ function EntityMessages({ route, name, isTopic }: { route: Route; name: string; 
   const suffix = part === "dead" ? "/$DeadLetterQueue" : part === "transfer" ? "/$Transfer/$DeadLetterQueue" : "";
   const namespace = name.slice(0, name.indexOf(":") + 1);
   const linkToOrigin = (origin: string): string => linkToEntity(namespace + origin);
-  const { state: shown } = filterOf(route);
+  const filter = filterOf(route);
+  const search = Object.fromEntries(Object.entries(filter).filter(([name]) => name in SEARCHES));
   return (
     <>
       {!isTopic && (
@@ -193,8 +195,8 @@ function EntityMessages({ route, name, isTopic }: { route: Route; name: string; 
             <button
               type="button"
               key={label}
-              aria-pressed={tab.part === part && state === shown}
-              onClick={() => showOnly(route, state === undefined ? {} : { state }, tab)}
+              aria-pressed={tab.part === part && state === filter.state}
+              onClick={() => showOnly(route, state === undefined ? search : { ...search, state }, tab)}
             >
               {label}
             </button>

@@ -59,7 +59,7 @@ export function Table<T>({ caption, columns: all, items, none, sorting }: TableP
           {items.length === 0 && (
             <tr>
               <td class="none" colSpan={columns.length}>
-                {none}
+                <span>{none}</span>
               </td>
             </tr>
           )}

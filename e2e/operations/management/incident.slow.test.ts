@@ -90,6 +90,20 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
     await page.close();
   });
 
+  it("keeps a search when the tab changes to the dead letters", async () => {
+    const client = connect(connectionString(site.gateway.port));
+    await poisonEntity(client, ["parked"], { body: "needle" }, "Wanted");
+    await poisonEntity(client, ["parked"], { body: "hay" }, "Unwanted");
+    const page = await open("servicebus/parked");
+    await page.getByLabel("Search for").fill("needle");
+    await page.keyboard.press("Enter");
+    await page.getByText("Only text “needle”").waitFor();
+    await page.getByRole("button", { name: "Dead-lettered", exact: true }).click();
+    await expect.poll(() => page.locator("summary .badge").allInnerTexts()).toEqual(["Wanted"]);
+    expect(await page.getByLabel("Search for").inputValue()).toBe("needle");
+    await page.close();
+  });
+
   describe(`among ${HAYSTACK_MESSAGES} dead letters`, () => {
     const FIXED = NEEDLE.replace("null", "5");
     let large: Site;
