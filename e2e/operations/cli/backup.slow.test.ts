@@ -177,6 +177,13 @@ it("restores the users of a killed gateway", async () => {
   await restored.stop();
 });
 
+it("refuses the folder of a killed backup as interrupted", async () => {
+  const copy = join(folder, "killed");
+  cpSync(archive, copy, { recursive: true });
+  rmSync(join(copy, "manifest.json"));
+  expect(await run("restore", copy, "--data-dir", join(folder, "untouched"))).toMatchObject(refused("interrupted"));
+});
+
 it.each<[string, (path: string) => void]>([
   ["AMQP_SB.snapshot", (path) => truncateSync(path, 100)],
   ["KV_amqp.snapshot", (path) => rmSync(path)],

@@ -1,7 +1,7 @@
 /** A backup on disk: a folder with one JetStream snapshot for each stream, and a manifest, which is written last. */
 import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
-import { readFile, writeFile } from "node:fs/promises";
+import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { BootError } from "../../boot-error.ts";
 import type { StreamDescription } from "./nats.ts";
@@ -57,6 +57,9 @@ export async function writeManifest(folder: string, manifest: Manifest): Promise
 /** Reads the whole backup and compares its checksums. @throws BootError */
 export async function verifyArchive(folder: string): Promise<Manifest> {
   try {
+    // The manifest is written last.
+    if (!(await readdir(folder)).includes(MANIFEST_FILE))
+      throw new Error(`it has no ${MANIFEST_FILE}: the backup was interrupted, or this is another folder`);
     const text = await readFile(join(folder, MANIFEST_FILE), "utf8");
     const { format, sha256, manifest } = JSON.parse(text) as { format?: number; sha256?: string; manifest: Manifest };
     if (format !== FORMAT) throw new Error(`${MANIFEST_FILE} has format ${format}, and this version reads ${FORMAT}`);
