@@ -5,7 +5,7 @@ import { toName } from "@amqp/translator";
 import type { LocalVirtualHost } from "../core/host/local-virtual-host.ts";
 import { queueChurn } from "../core/monitoring/queue-churn.ts";
 import type { QueueReport } from "../core/monitoring/reports.ts";
-import type { StreamState } from "../core/ports/jetstream.ts";
+import { type StreamState, splitConsumerName } from "../core/ports/jetstream.ts";
 import { LATENCY_BOUNDS, Latencies, type LatencyCounts } from "../nats/latency.ts";
 import type { StoredStream } from "../nats/stream/storage-report.ts";
 import type { ConnectionStatistics, ProtocolName } from "../server/connection-registry.ts";
@@ -187,13 +187,10 @@ export class Monitor {
         // Every account has a stream of the same name.
         const own = account === "/" ? trimmed[0] : trimmed.find(({ vhost }) => vhost === account);
         const gateways = await own?.virtualHost.inspector.gateways();
-        const [queue, tenant] =
-          gateways?.items
-            .find(({ leads }) => leads)
-            ?.streamHeldBy?.split("@")
-            .reverse() ?? [];
+        const consumer = gateways?.items.find(({ leads }) => leads)?.streamHeldBy;
+        const { queue, tenant } = splitConsumerName(consumer ?? "");
         const vhost = tenant === undefined ? (own?.vhost ?? account) : toName(tenant);
-        const heldBy = queue === undefined ? undefined : { vhost, name: toName(queue) };
+        const heldBy = consumer === undefined ? undefined : { vhost, name: toName(queue) };
         const maxBytes = this.#serviceBus?.streams.find(({ store }) => store.stream === stream.name)?.store.maxBytes;
         const isLower = maxBytes !== undefined && maxBytes < (stream.maxBytes ?? Number.POSITIVE_INFINITY);
         return { ...stream, ...(isLower && { maxBytes, limitedBy: "stream" as const }), account, heldBy };

@@ -2,7 +2,7 @@ import type { Queue } from "@amqp/topology";
 import { isRefusal } from "../../refusals.ts";
 import { untilDone } from "../../util/background.ts";
 import { leaderTask, type ReplicaContext, readyQueue } from "../host/context.ts";
-import { type Held, JetStreamUnavailable, NameClash } from "../ports/jetstream.ts";
+import { type Held, JetStreamUnavailable, NameClash, splitConsumerName } from "../ports/jetstream.ts";
 import { DELAYED_KIND } from "../ports/profile.ts";
 import { shownName } from "../ports/shown-name.ts";
 import { NotLeading } from "../replicas/leader-election.ts";
@@ -112,7 +112,7 @@ export class Leader {
   get streamHeldBy(): string | undefined {
     const consumer = this.#trim?.heldBy;
     const { topology } = this.#context;
-    const [name = "", tenant] = consumer?.split("@").reverse() ?? [];
+    const { queue: name, tenant } = splitConsumerName(consumer ?? "");
     const level = (tenant === undefined ? topology : topology.tenants().get(tenant))?.queue(name)?.level;
     return level === undefined ? consumer : consumer?.replace(name, level.queue);
   }

@@ -532,6 +532,12 @@ export function namesLevel(text: string): boolean {
   return text.includes("=09");
 }
 
+/** The escaped names in a consumer's name. On the shared stream, that of a tenant is `<tenant>@<queue>`. */
+export function splitConsumerName(consumer: string): { readonly queue: string; readonly tenant: string | undefined } {
+  const [queue = "", tenant] = consumer.split("@").reverse();
+  return { queue, tenant };
+}
+
 /** Whether a message on this subject is stored in a priority level. */
 export function isLevelSubject(subject: string): boolean {
   return subject.includes("#09");
