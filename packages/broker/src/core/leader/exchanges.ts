@@ -11,6 +11,7 @@ import { type Refusal, refuse, refuseFault } from "../../refusals.ts";
 import { exchangeLock, type ReplicaContext, retryConflicts } from "../host/context.ts";
 import { firstDifference } from "../ports/difference.ts";
 import { checkExchangeKind, declaredKind, delayedTypeOf } from "../ports/profile.ts";
+import { shownName } from "../ports/shown-name.ts";
 import type { ExchangeSpec } from "../ports/virtual-host.ts";
 import type { Bindings } from "./bindings.ts";
 import { removeRouted } from "./routed-bindings.ts";
@@ -72,6 +73,14 @@ export class Exchanges {
   async bindingsRemoved(name: string): Promise<void> {
     if (this.#context.topology.exchange(name)?.autoDelete !== true) return;
     await this.#locked(name, (unbound) => this.#delete(name, true, unbound));
+  }
+
+  /** For callers that hold a queue's mutex, and so must not wait: deleting an exchange waits for the mutexes of queues. */
+  bindingsRemovedInBackground(name: string): void {
+    void this.bindingsRemoved(name).catch((error: unknown) => {
+      const fields = { err: error, exchange: shownName(name) };
+      this.#context.log.error(fields, "an auto-delete exchange without bindings could not be deleted");
+    });
   }
 
   /** `task` collects the exchanges that lost a binding. They are checked after the mutex is released, because bindings can form cycles. */

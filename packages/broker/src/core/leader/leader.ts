@@ -51,15 +51,9 @@ export class Leader {
     this.#singleCopies = new SingleCopyQueues(context, (queue) => this.#queues.remove(queue));
     this.#lifecycle = new QueueLifecycle(context, this.#filters, this.#singleCopies);
     this.#closer = new IntervalCloser(context);
-    this.#cleanup = new Cleanup(context, this.#filters, this.#lifecycle, this.#closer, (exchange) => {
-      // Not awaited under the queue's mutex: deleting an exchange waits for the mutexes of queues.
-      void this.exchanges.bindingsRemoved(exchange).catch((error: unknown) => {
-        context.log.error(
-          { err: error, exchange: shownName(exchange) },
-          "an auto-delete exchange without bindings could not be deleted",
-        );
-      });
-    });
+    this.#cleanup = new Cleanup(context, this.#filters, this.#lifecycle, this.#closer, (exchange) =>
+      this.exchanges.bindingsRemovedInBackground(exchange),
+    );
     const bindings = new Bindings(context, this.#filters, this.#closer, this.#cleanup, this.#lifecycle);
     this.#repair = new Repair(context, this.#filters, this.#lifecycle, (queue) => this.#queues.remove(queue));
     this.exchanges = new Exchanges(context, bindings);

@@ -359,20 +359,11 @@ export class Queues {
   async #finish(queue: Queue): Promise<void> {
     try {
       const exchanges = await this.#lifecycle.finishDeletion(queue);
-      // Not awaited under the queue's mutex: deleting an exchange waits for the mutexes of queues.
-      for (const name of exchanges)
-        void this.#exchanges.bindingsRemoved(name).catch((error) => this.#failed(error, name));
+      for (const name of exchanges) this.#exchanges.bindingsRemovedInBackground(name);
     } catch (error) {
       this.#cleanup.schedule(queue.name);
       throw error;
     }
-  }
-
-  #failed(error: unknown, exchange: string): void {
-    this.#context.log.error(
-      { err: error, exchange: shownName(exchange) },
-      "an auto-delete exchange without bindings could not be deleted",
-    );
   }
 
   async #locked<T>(name: string, task: () => Promise<T>): Promise<T> {
