@@ -5,7 +5,7 @@
  * can take precedence.
  */
 
-import type { AuthConfig } from "./config/auth-config.ts";
+import type { AuthConfig } from "./config/auth/auth-config.ts";
 import type { BusConfig } from "./config/bus-config.ts";
 import type { Config } from "./config/config.ts";
 import { type NamedFile, toFile } from "./config/named-file.ts";

@@ -5,7 +5,7 @@
 export { boot, type Gateway } from "./boot/boot.ts";
 export type { Ports } from "./boot/ports.ts";
 export { BootError } from "./boot-error.ts";
-export type { AuthConfig } from "./config/auth-config.ts";
+export type { AuthConfig } from "./config/auth/auth-config.ts";
 export type { BusConfig } from "./config/bus-config.ts";
 export type { Config, LOG_LEVELS, LogLevel } from "./config/config.ts";
 export type { Machine } from "./config/folders.ts";
@@ -14,7 +14,7 @@ export type { ManagementConfig } from "./config/management.ts";
 export type { NamedFile } from "./config/named-file.ts";
 export type { Login, NatsConfig, NatsTls } from "./config/nats-config.ts";
 export { type Command, parseConfig } from "./config/parse.ts";
-export type { ServiceBusConfig } from "./config/service-bus-config.ts";
+export type { ServiceBusConfig } from "./config/servicebus/service-bus-config.ts";
 export type { Setting, SettingName } from "./config/settings.ts";
 export type { SyncMode } from "./config/sync.ts";
 export type { TenantStreamsConfig } from "./config/tenant-streams.ts";

@@ -12,8 +12,8 @@ import { PATIENCE, until } from "../../../e2e/harness/patience.ts";
 import { verifyArchive } from "../src/admin/backup/archive.ts";
 import { backUp } from "../src/admin/backup/backup.ts";
 import type { Job } from "../src/admin/backup/job.ts";
-import { SnapshotApi } from "../src/admin/backup/nats.ts";
 import { restore } from "../src/admin/backup/restore.ts";
+import { SnapshotApi } from "../src/nats/snapshots.ts";
 
 afterAll(releaseAll);
 

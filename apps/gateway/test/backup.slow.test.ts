@@ -10,9 +10,9 @@ import { Http, managementUrl } from "../../../e2e/operations/management/http.ts"
 import { verifyArchive } from "../src/admin/backup/archive.ts";
 import { backUp } from "../src/admin/backup/backup.ts";
 import type { Job } from "../src/admin/backup/job.ts";
-import { SnapshotApi } from "../src/admin/backup/nats.ts";
 import { checkTarget, restore } from "../src/admin/backup/restore.ts";
 import { checkNats } from "../src/nats/check.ts";
+import { SnapshotApi } from "../src/nats/snapshots.ts";
 
 const folder = temporaryFolder("backup");
 afterAll(releaseAll);

@@ -2,7 +2,7 @@
 import { expect, expectTypeOf, it } from "vitest";
 import { MANAGEMENT_ROUTES, PAGE_FILES, type SERVICE_BUS_ROUTES } from "../../../e2e/security/door-routes.ts";
 import { FILES } from "../src/http/management/page.ts";
-import { ROUTE_NAMES } from "../src/http/management/routes.ts";
+import { ROUTE_NAMES } from "../src/http/management/routes/routes.ts";
 import type { Resource } from "../src/http/servicebus/resource.ts";
 import type { RestRoute } from "../src/http/servicebus/rest.ts";
 

@@ -6,9 +6,9 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { readDefinitionsFile } from "../src/admin/definitions/load.ts";
 import { readDefinitions } from "../src/cli/definitions.ts";
-import { readAccounts } from "../src/config/accounts.ts";
+import { readAccounts } from "../src/config/auth/accounts.ts";
 import { gatherSettings } from "../src/config/gather.ts";
-import { readServiceBus } from "../src/config/service-bus.ts";
+import { readServiceBus } from "../src/config/servicebus/service-bus.ts";
 import { config, error } from "./parsed.ts";
 import { Site } from "./site.ts";
 

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { QueueHistory, type Reading } from "../src/http/management/history.ts";
+import { QueueHistory, type Reading } from "../src/http/management/reports/history.ts";
 
 function reading(at: number, ready: number, removed: number): Reading {
   return {

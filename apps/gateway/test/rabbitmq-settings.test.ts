@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { gatherSettings } from "../src/config/gather.ts";
-import { withRabbitMqSettings } from "../src/config/rabbitmq.ts";
+import { withRabbitMqSettings } from "../src/config/rabbitmq/rabbitmq.ts";
 import { config, type Env, error } from "./parsed.ts";
 import { Site } from "./site.ts";
 

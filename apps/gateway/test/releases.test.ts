@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { listCommands, RELEASES, recorded } from "../../../e2e/operations/releases/releases.ts";
 import { program } from "../src/cli/program.ts";
 import { gatherSettings, parseConfigFile } from "../src/config/gather.ts";
-import { findRoute } from "../src/http/management/routes.ts";
+import { findRoute } from "../src/http/management/routes/routes.ts";
 
 describe.each(RELEASES)("release %s", (release) => {
   it("keeps its commands and flags", () => {

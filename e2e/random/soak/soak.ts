@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { freePort } from "../../harness/free-ports.ts";
 import { startNats } from "../../harness/nats-server.ts";
-import { oneServer } from "../torture/bus.ts";
-import { Processes } from "../torture/processes.ts";
+import { oneServer } from "../torture/faults/bus.ts";
+import { Processes } from "../torture/faults/processes.ts";
 import { randomOf } from "../torture/random.ts";
 import { caller, clear, prepare, RPC, type Site, STEADY, server, steady, subscriber, type Work } from "./load.ts";
 import { type Counts, count, look, type Memory, residentMemory, slope } from "./watch.ts";

@@ -6,8 +6,8 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { releaseAll } from "../../harness/owned.ts";
-import { parseFaults } from "./faults.ts";
-import type { RunOptions } from "./schedule.ts";
+import { parseFaults } from "./faults/faults.ts";
+import type { RunOptions } from "./faults/schedule.ts";
 
 export interface Verdict {
   readonly violations: readonly string[];

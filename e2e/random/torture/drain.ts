@@ -4,13 +4,13 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Bus } from "../../crosswire/bus.ts";
 import { until } from "../../harness/patience.ts";
+import { idOf } from "./actors/publisher.ts";
+import { insistent } from "./actors/reader.ts";
+import { deleteExchange, deleteQueue } from "./actors/topologist.ts";
+import type { Processes } from "./faults/processes.ts";
 import { type Leftovers, now } from "./history.ts";
-import type { Processes } from "./processes.ts";
-import { idOf } from "./publisher.ts";
 import type { Random } from "./random.ts";
-import { insistent } from "./reader.ts";
 import { RELAYED_QUEUES, relayOf } from "./relays.ts";
-import { deleteExchange, deleteQueue } from "./topologist.ts";
 import { EXCHANGES, PRIORITY_QUEUES, QUEUES, type World } from "./world.ts";
 
 /** What was in nobody's hands comes again within this: HIP-1326 as this project reads it, a dead replica's 15 s. */

@@ -7,7 +7,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { releaseAll } from "../../harness/owned.ts";
-import { parseFaults } from "./faults.ts";
+import { parseFaults } from "./faults/faults.ts";
 import { report, type TortureOptions, type TortureResult, torture } from "./run.ts";
 
 const { values } = parseArgs({

@@ -6,7 +6,7 @@ import { AUDIENCE, ISSUER, now, signing, token } from "../../../packages/broker/
 import { temporaryFolder } from "../../harness/owned.ts";
 import { documented } from "../../security/documented.ts";
 import { app } from "../../security/documented-bus.ts";
-import { GUEST, type Login } from "./peer.ts";
+import { GUEST, type Login } from "./actors/peer.ts";
 import type { Setup } from "./setup.ts";
 
 export const TENANT = "shop";

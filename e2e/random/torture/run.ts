@@ -2,32 +2,32 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { openBus } from "../../crosswire/bus.ts";
-import { consumer10, publisher10 } from "./actors10.ts";
-import { bulkClient } from "./bulk-client.ts";
-import { startBus } from "./bus.ts";
-import { consumer } from "./consumer.ts";
+import { consumer10, publisher10 } from "./actors/actors10.ts";
+import { bulkClient } from "./actors/bulk-client.ts";
+import { consumer } from "./actors/consumer.ts";
+import { forgetful } from "./actors/forgetful.ts";
+import { mover } from "./actors/mover.ts";
+import { noAckConsumer } from "./actors/no-ack-consumer.ts";
+import { owner } from "./actors/owner.ts";
+import { publisher } from "./actors/publisher.ts";
+import { purger } from "./actors/purger.ts";
+import { Reader } from "./actors/reader.ts";
+import { replyClient } from "./actors/reply-client.ts";
+import { topologist } from "./actors/topologist.ts";
 import { missingWork } from "./coverage.ts";
 import { deleteAll, drain } from "./drain.ts";
-import { forgetful } from "./forgetful.ts";
+import { startBus } from "./faults/bus.ts";
+import { Processes } from "./faults/processes.ts";
+import { argumentsOf, playSchedule, type RunOptions } from "./faults/schedule.ts";
+import { createStorage } from "./faults/storage.ts";
 import { type History, now } from "./history.ts";
 import { check, explain } from "./laws/check.ts";
 import { nothingStalls } from "./laws/stalls.ts";
 import type { Violation } from "./laws/violation.ts";
-import { mover } from "./mover.ts";
 import { createNamespace, withOwnStream } from "./namespaces.ts";
-import { noAckConsumer } from "./no-ack-consumer.ts";
-import { owner } from "./owner.ts";
 import { prepare } from "./prepare.ts";
-import { Processes } from "./processes.ts";
-import { publisher } from "./publisher.ts";
-import { purger } from "./purger.ts";
 import { type Random, randomOf } from "./random.ts";
-import { Reader } from "./reader.ts";
-import { replyClient } from "./reply-client.ts";
-import { argumentsOf, playSchedule, type RunOptions } from "./schedule.ts";
 import { DIMENSIONS, describeSetup, drawSetup } from "./setup.ts";
-import { createStorage } from "./storage.ts";
-import { topologist } from "./topologist.ts";
 import { PATIENCE, PATIENCE_OF_THREE, PURGED_QUEUES, World } from "./world.ts";
 
 export interface TortureOptions extends RunOptions {

@@ -1,7 +1,7 @@
 // The runs of the torture test. setup.test.ts checks that they cover the dimensions, so a new value may need another seed.
 // `.ci/run` takes the first ones of each list, which have every kind of fault.
-import type { FaultKind } from "./faults.ts";
-import type { RunOptions } from "./schedule.ts";
+import type { FaultKind } from "./faults/faults.ts";
+import type { RunOptions } from "./faults/schedule.ts";
 
 const ALL: readonly FaultKind[] = ["kill", "stop", "restart", "bus"];
 const KILLS: readonly FaultKind[] = ["kill", "restart", "bus"];

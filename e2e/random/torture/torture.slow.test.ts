@@ -10,13 +10,13 @@ import { own, releaseAll } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { whyNoDisk } from "../../harness/power-cut.ts";
 import { missingWork } from "./coverage.ts";
+import { argumentsOf, type RunOptions } from "./faults/schedule.ts";
+import { whyUnsupported } from "./faults/storage.ts";
 import { tortureProfile } from "./profile/run.ts";
 import { report, torture } from "./run.ts";
-import { argumentsOf, type RunOptions } from "./schedule.ts";
 import { AMQP_RUNS, PROFILE_RUNS, SERVICE_BUS_RUNS } from "./seeds.ts";
 import { tortureServiceBus } from "./servicebus/run.ts";
 import { DIMENSIONS, drawSetup, SERVICE_BUS_DIMENSIONS } from "./setup.ts";
-import { whyUnsupported } from "./storage.ts";
 
 const { AMQP_TORTURE_SEED: offset, AMQP_TORTURE_SECONDS: seconds } = process.env;
 

@@ -1,10 +1,10 @@
 /** The parts of `check` that the command and the management API share, and the check of a running gateway. */
 import type { GatewayReport } from "@amqp/broker/internal";
-import { expiryWarning, readCertificate } from "../boot/certificate/certificate.ts";
 import type { Config, ConfigOnNats } from "../config/config.ts";
 import { checkNats, type Finding, type Note } from "../nats/check.ts";
 import { connectNats } from "../nats/nats.ts";
 import { createErrorLog } from "../telemetry/log.ts";
+import { expiryWarning, readCertificate } from "../tls/certificate.ts";
 
 const CONNECT_TIMEOUT_MS = 5_000;
 

@@ -7,13 +7,13 @@ import { findFreePort } from "@amqp/broker/internal";
 import { BootError } from "../boot-error.ts";
 import type { Config } from "../config/config.ts";
 import type { ManagementConfig } from "../config/management.ts";
-import type { ServiceBusConfig } from "../config/service-bus-config.ts";
+import type { ServiceBusConfig } from "../config/servicebus/service-bus-config.ts";
 import type { TlsConfig } from "../config/tls-config.ts";
 import type { Reporting } from "../http/ops/listener.ts";
 import { codeOf, refuseListen } from "../listen-error.ts";
 import type { Logger } from "../telemetry/log.ts";
+import { CertificateWatch, readCertificate } from "../tls/certificate.ts";
 import { readVersion } from "../version.ts";
-import { CertificateWatch, readCertificate } from "./certificate/certificate.ts";
 import { openIdentity } from "./development-identity.ts";
 import type { Steps } from "./steps.ts";
 

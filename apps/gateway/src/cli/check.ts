@@ -6,7 +6,7 @@ import { noteGateways, noteRisks } from "../admin/check.ts";
 import { readConfig, readStreamSize } from "../config/config.ts";
 import type { Machine } from "../config/folders.ts";
 import type { Gathered } from "../config/gather.ts";
-import { hasServiceBus } from "../config/service-bus-config.ts";
+import { hasServiceBus } from "../config/servicebus/service-bus-config.ts";
 import { readTenantStreamsConfig } from "../config/tenant-streams.ts";
 import { checkNats, type Finding, type Note } from "../nats/check.ts";
 import { checkLogins } from "../nats/nats.ts";

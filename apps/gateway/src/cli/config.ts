@@ -3,7 +3,7 @@
  * and the like are masked.
  */
 import { stringify } from "smol-toml";
-import { readAuthMode } from "../admin/users/settings.ts";
+import { readAuthMode } from "../config/auth/users.ts";
 import { fileKey, type Gathered, type Given } from "../config/gather.ts";
 import { SETTING_NAMES, SETTINGS, type SettingName } from "../config/settings.ts";
 

@@ -7,10 +7,10 @@ import { BadDefinitions, type Definitions, parseDefinitions } from "../admin/def
 import { type Plan, phasesOf, planImport, runImport } from "../admin/definitions/import.ts";
 import type { Step } from "../admin/definitions/step.ts";
 import { withVirtualHosts } from "../admin/definitions/virtual-hosts.ts";
+import type { NamespaceLimits } from "../admin/quota.ts";
 import { exportUsers } from "../admin/users/definitions.ts";
 import { BootError } from "../boot-error.ts";
 import { decodeText, jsonContent } from "../config/encoding.ts";
-import type { NamespaceLimits } from "../http/management/quota.ts";
 import { readVersion } from "../version.ts";
 import { print, withProgress } from "./output.ts";
 import { writePrivateFile } from "./private-file.ts";

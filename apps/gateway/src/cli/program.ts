@@ -10,7 +10,7 @@ import type { Machine } from "../config/folders.ts";
 import { gatherSettings } from "../config/gather.ts";
 import { readLimits } from "../config/limits.ts";
 import { acceptSettingsFirst, addSettings, settingFlags } from "../config/options.ts";
-import { withRabbitMqSettings } from "../config/rabbitmq.ts";
+import { withRabbitMqSettings } from "../config/rabbitmq/rabbitmq.ts";
 import { SETTING_NAMES } from "../config/settings.ts";
 import { readTenantStreams } from "../config/tenant-streams.ts";
 import { readVersion } from "../version.ts";

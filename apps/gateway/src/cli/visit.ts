@@ -16,8 +16,8 @@ import {
 } from "@amqp/broker/internal";
 import type { Command } from "commander";
 import { BootError } from "../boot-error.ts";
-import { readAccounts } from "../config/accounts.ts";
-import { readNats } from "../config/auth-config.ts";
+import { readAccounts } from "../config/auth/accounts.ts";
+import { readNats } from "../config/auth/auth-config.ts";
 import { type LogLevel, readLogLevel } from "../config/config.ts";
 import type { Machine } from "../config/folders.ts";
 import { gatherSettings, unknownVariables } from "../config/gather.ts";

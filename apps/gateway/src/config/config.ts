@@ -4,10 +4,8 @@
  */
 
 import type { Keep, Limits, NameRule, Profile } from "@amqp/broker";
-import { type AuthConfig, readAuth } from "./auth-config.ts";
+import { type AuthConfig, readAuth } from "./auth/auth-config.ts";
 import type { BusConfig } from "./bus-config.ts";
-import { readIdentityFolder, withDevelopmentIdentity } from "./development-identity.ts";
-import { withEmulatorSettings } from "./emulator.ts";
 import type { Machine } from "./folders.ts";
 import { type Gathered, type Given, unknownVariables } from "./gather.ts";
 import { readLimits } from "./limits.ts";
@@ -24,8 +22,10 @@ import { type ManagementConfig, readManagement } from "./management.ts";
 import { type NamedFile, toFile } from "./named-file.ts";
 import { type NatsConfig, readNatsConfig } from "./nats-config.ts";
 import { readProfileSettings } from "./profile-settings.ts";
-import { withRabbitMqSettings } from "./rabbitmq.ts";
-import { readServiceBusFiles, type ServiceBusConfig } from "./service-bus-config.ts";
+import { withRabbitMqSettings } from "./rabbitmq/rabbitmq.ts";
+import { readIdentityFolder, withDevelopmentIdentity } from "./servicebus/development-identity.ts";
+import { withEmulatorSettings } from "./servicebus/emulator.ts";
+import { readServiceBusFiles, type ServiceBusConfig } from "./servicebus/service-bus-config.ts";
 import { EXTERNAL_SYNC_WARNING, readSync, type SyncMode } from "./sync.ts";
 import { readTenantStreamsConfig, type TenantStreamsConfig } from "./tenant-streams.ts";
 import { readTls, type TlsConfig } from "./tls-config.ts";

@@ -1,9 +1,9 @@
 import { parseNetwork } from "@amqp/broker/internal";
-import { userWarnings } from "../admin/users/settings.ts";
-import type { AuthConfig } from "./auth-config.ts";
+import type { AuthConfig } from "./auth/auth-config.ts";
+import { userWarnings } from "./auth/users.ts";
 import type { Gathered, Given } from "./gather.ts";
 import type { ManagementConfig } from "./management.ts";
-import { hasServiceBus } from "./service-bus-config.ts";
+import { hasServiceBus } from "./servicebus/service-bus-config.ts";
 import type { SettingName } from "./settings.ts";
 import type { TlsConfig } from "./tls-config.ts";
 import { bad, integer, isLoopback, list, quoted, required, toggle } from "./values.ts";

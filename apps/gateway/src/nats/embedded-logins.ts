@@ -2,11 +2,11 @@
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { nkeys } from "@nats-io/nats-core";
-import { SnapshotApi } from "../admin/backup/nats.ts";
 import { BootError } from "../boot-error.ts";
 import type { Login } from "../config/nats-config.ts";
 import type { Logger } from "../telemetry/log.ts";
 import { connectNats, type NatsAddress } from "./nats.ts";
+import { SnapshotApi } from "./snapshots.ts";
 
 const SEED_FILE = "gateway.nk";
 const CALLOUT_TIMEOUT_S = 5;

@@ -4,16 +4,16 @@ import type { ErrorInput } from "@amqp/engine10";
 import { ServiceBusClient } from "@azure/service-bus";
 import { PATIENCE, until } from "../../../harness/patience.ts";
 import { connectionString, entityFile } from "../../../protocols/servicebus/entity-file.ts";
-import { startBus } from "../bus.ts";
 import type { Verdict } from "../command.ts";
+import { startBus } from "../faults/bus.ts";
+import { Processes } from "../faults/processes.ts";
+import { playSchedule, type RunOptions } from "../faults/schedule.ts";
+import { createStorage } from "../faults/storage.ts";
 import type { Fault } from "../history.ts";
 import { nothingStalls } from "../laws/stalls.ts";
 import { createNamespace, TENANT, withOwnStream } from "../namespaces.ts";
-import { Processes } from "../processes.ts";
 import { randomOf } from "../random.ts";
-import { playSchedule, type RunOptions } from "../schedule.ts";
 import { describeSetup, drawSetup, SERVICE_BUS_DIMENSIONS } from "../setup.ts";
-import { createStorage } from "../storage.ts";
 import { drainBacklogs, park, receiveAndDelete } from "./backlogs.ts";
 import {
   drain,

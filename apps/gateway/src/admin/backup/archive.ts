@@ -4,7 +4,7 @@ import { createReadStream } from "node:fs";
 import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { BootError } from "../../boot-error.ts";
-import type { StreamDescription } from "./nats.ts";
+import type { StreamDescription } from "../../nats/snapshots.ts";
 
 const FORMAT = 1;
 const MANIFEST_FILE = "manifest.json";

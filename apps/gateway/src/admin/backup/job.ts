@@ -1,5 +1,5 @@
 /** The parts that backup and restore share. */
-import type { Consumer, SnapshotApi } from "./nats.ts";
+import type { Consumer, SnapshotApi } from "../../nats/snapshots.ts";
 
 export interface Job {
   readonly api: SnapshotApi;

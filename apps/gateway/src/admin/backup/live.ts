@@ -6,9 +6,9 @@
  * See docs/contributors/design-notes.md, "Backup".
  */
 import { forEachConcurrently } from "@amqp/broker/internal";
+import type { StreamInfo } from "../../nats/snapshots.ts";
 import type { ArchivedStream } from "./archive.ts";
 import type { Job } from "./job.ts";
-import type { StreamInfo } from "./nats.ts";
 import { patiently, StreamCopy } from "./stream-copy.ts";
 
 const MAX_ROUNDS = 100;

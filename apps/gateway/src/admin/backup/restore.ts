@@ -2,9 +2,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { fitToAccount, requiredSizeOf, type StreamLeadership } from "@amqp/broker/internal";
 import { BootError } from "../../boot-error.ts";
+import type { StreamConfig } from "../../nats/snapshots.ts";
 import { type ArchivedStream, type Manifest, readSnapshot } from "./archive.ts";
 import { type Job, OWNER_BUCKET, OWNER_STREAM, POLL_INTERVAL_MS, tracked } from "./job.ts";
-import type { StreamConfig } from "./nats.ts";
 
 /** Owns the streams until all are complete, so that gateways refuse them even if this process is killed. */
 const UNFINISHED = "(unfinished restore)";

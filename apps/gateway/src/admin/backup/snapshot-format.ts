@@ -2,7 +2,7 @@
  * Encodes the snapshot that nats-server restores (`server/stream_backup.go` and `server/archive`): entries for the stream's state,
  * its consumers and its messages, in uncompressed chunks of an S2 stream.
  */
-import type { Consumer, StoredMessage } from "./nats.ts";
+import type { Consumer, StoredMessage } from "../../nats/snapshots.ts";
 
 const S2_START = Buffer.from("\xff\x06\x00\x00S2sTwO", "latin1");
 const S2_UNCOMPRESSED = 1;

@@ -5,9 +5,9 @@
 import { appendFile, open, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { mayHaveDeposedLeader, retry } from "@amqp/broker/internal";
+import type { Batch, Consumer, StoredMessage, StreamConfig, StreamInfo } from "../../nats/snapshots.ts";
 import { type ArchivedStream, writeSnapshot } from "./archive.ts";
 import { type Job, mustExist, POLL_INTERVAL_MS, tracked } from "./job.ts";
-import type { Batch, Consumer, StoredMessage, StreamConfig, StreamInfo } from "./nats.ts";
 import { decodeEntries, type Entry, encodeEntry, encodeSnapshot } from "./snapshot-format.ts";
 
 /** Outlasts an election, and the restart of a server. */

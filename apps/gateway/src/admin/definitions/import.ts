@@ -11,8 +11,8 @@ import {
   type Preview,
   type Users,
 } from "@amqp/broker/internal";
-import { lackOfRoom, type NamespaceLimits } from "../../http/management/quota.ts";
 import { fromVhostLimits } from "../limits.ts";
+import { lackOfRoom, type NamespaceLimits } from "../quota.ts";
 import { planUsers } from "../users/definitions.ts";
 import type { BindingDefinition, Definitions, ExchangeDefinition, QueueDefinition } from "./format.ts";
 import { isFederationKey, planParameters } from "./parameters.ts";

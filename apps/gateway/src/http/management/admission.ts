@@ -5,7 +5,7 @@ import { readBytes } from "../body.ts";
 import { Failure, unlessRefused } from "./answer.ts";
 import { type Body, parseBody } from "./body.ts";
 import type { Api, ApiRequest } from "./request.ts";
-import { serviceBusDenial } from "./servicebus.ts";
+import { serviceBusDenial } from "./routes/servicebus.ts";
 
 /** A declaration, a policy, a user or a selection of messages: the size of an AMQP frame. */
 const MAX_ITEM_BYTES = 128 * 1024;

@@ -1,14 +1,14 @@
 /** The arguments of a management API handler. */
 import type { RunningBroker } from "@amqp/broker";
 import type { Check } from "../../admin/check.ts";
-import type { AuthConfig } from "../../config/auth-config.ts";
+import type { NamespaceLimits } from "../../admin/quota.ts";
+import type { AuthConfig } from "../../config/auth/auth-config.ts";
 import type { Logger } from "../../telemetry/log.ts";
 import type { Answer } from "./answer.ts";
 import type { Body } from "./body.ts";
-import type { NamespaceLimits } from "./quota.ts";
-import type { Rates } from "./rates.ts";
-import type { About } from "./reports.ts";
-import type { Sampler } from "./sampler.ts";
+import type { Rates } from "./reports/rates.ts";
+import type { About } from "./reports/reports.ts";
+import type { Sampler } from "./reports/sampler.ts";
 import type { Session } from "./sessions.ts";
 
 export interface ApiRequest {

@@ -1,0 +1,37 @@
+/** Reads the rules for accepting JWTs. */
+import { resolve } from "node:path";
+import type { ServiceBusTokens } from "@amqp/broker";
+import { TOKEN_ALGORITHMS } from "@amqp/broker/internal";
+import type { Gathered, Given } from "../gather.ts";
+import { bad, isLoopback, list, needed, quoted } from "../values.ts";
+
+/** The rules for accepting tokens. @throws BadSetting */
+export function readTokens(given: Gathered, by: string): Omit<ServiceBusTokens, "identities"> {
+  return {
+    keys: keySet(needed(given, "jwtJwks", by)),
+    issuer: needed(given, "jwtIssuer", by).text,
+    audience: list(needed(given, "jwtAudience", by)),
+    algorithms: algorithms(needed(given, "jwtAlgorithms", by)),
+  };
+}
+
+/** Validates the key set's location: keys that can be altered in transit cannot be trusted. */
+function keySet(given: Given): string {
+  if (!/^[a-z][a-z0-9+.-]*:\/\//i.test(given.text)) return resolve(given.text);
+  const url = URL.parse(given.text);
+  const instead = "use an https URL (http only on loopback), or a file";
+  // The text itself is not shown: it may hold a password.
+  if (url === null) throw bad(given, "is not a valid URL", { instead });
+  if (url.username !== "" || url.password !== "") throw bad(given, "must not contain a login", { instead });
+  if (url.protocol === "https:" || (url.protocol === "http:" && isLoopback(url.hostname))) return given.text;
+  throw bad(given, "is not a secure URL", { instead });
+}
+
+function algorithms(given: Given): string[] {
+  const known: readonly string[] = TOKEN_ALGORITHMS;
+  const chosen = list(given);
+  if (chosen.length > 0 && chosen.every((name) => known.includes(name))) return chosen;
+  throw bad(given, `cannot be ${quoted(given)}`, {
+    instead: `use ${known.join(", ")} (a shared secret lets anybody in)`,
+  });
+}

@@ -1,0 +1,79 @@
+/** Reads the `key = value` files that RABBITMQ_CONFIG_FILE and RABBITMQ_CONFIG_FILES name, with the files that they include. */
+import { existsSync, globSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
+import { dirname, join, resolve } from "node:path";
+import { decodeText } from "../encoding.ts";
+import { BadSetting, type Given } from "../gather.ts";
+import { toFile, unreadable } from "../named-file.ts";
+
+/** The keys that no setting has taken yet. */
+export type Conf = Map<string, Given>;
+
+/** `isFinal`: the value is a file's content, in which nothing is replaced. */
+type Entry = readonly [key: string, value: Given & { readonly isFinal?: true }];
+
+/** No key contains a blank. */
+const INCLUDE = " include";
+
+export function take(conf: Conf, key: string): Given | undefined {
+  const value = conf.get(key);
+  conf.delete(key);
+  return value;
+}
+
+/** Takes the keys below a prefix, and returns them without it. */
+export function takeAll(conf: Conf, prefix: string): readonly (readonly [name: string, value: Given])[] {
+  const found = [...conf].filter(([key]) => key.startsWith(prefix));
+  for (const [key] of found) conf.delete(key);
+  return found.map(([key, value]) => [key.slice(prefix.length), value]);
+}
+
+/**
+ * Reads a file, whose `.conf` may be omitted, or in alphabetical order a directory's `.conf` files or those that match a pattern.
+ * @throws BadSetting
+ */
+export function readRabbitMqConf({ text, from }: Given, including: readonly string[] = []): readonly Entry[] {
+  const path = !existsSync(text) && existsSync(`${text}.conf`) ? `${text}.conf` : text;
+  const readAll = (paths: string[]): readonly Entry[] =>
+    paths.sort().flatMap((each) => readRabbitMqConf({ text: each, from }, including));
+  try {
+    if (!existsSync(path) && /[*?[{]/.test(path)) return readAll(globSync(path).filter(isFile));
+    if (statSync(path).isDirectory())
+      return readAll(readdirSync(path).flatMap((name) => (name.endsWith(".conf") ? join(path, name) : [])));
+    const real = realpathSync(path);
+    if (including.includes(real)) throw new BadSetting(`${from} makes ${path} include itself: remove it`);
+    const parse = (content: string): readonly Entry[] => parseConf(content, path);
+    return parse(decodeText(readFileSync(path), parse)).flatMap(([key, value]): readonly Entry[] => {
+      const beside = (name: string): Given => ({ ...value, text: resolve(dirname(path), name) });
+      if (key === INCLUDE) return readRabbitMqConf(beside(value.text), [...including, real]);
+      const [, file] = /^\$\(<\s*(.+?)\s*\)$/.exec(value.text) ?? [];
+      return [[key, file === undefined ? value : { ...readValue(beside(file)), isFinal: true }]];
+    });
+  } catch (error) {
+    throw error instanceof BadSetting ? error : new BadSetting(unreadable(toFile({ text: path, from }), error));
+  }
+}
+
+/** The content of the named file without its last line break, as RabbitMQ reads it. @throws BadSetting */
+export function readValue(file: Given): Given {
+  try {
+    return { from: file.from, text: decodeText(readFileSync(file.text), (text) => text).replace(/\r?\n$/, "") };
+  } catch (error) {
+    throw new BadSetting(unreadable(toFile(file), error));
+  }
+}
+
+function isFile(path: string): boolean {
+  return !statSync(path).isDirectory();
+}
+
+function parseConf(text: string, path: string): readonly Entry[] {
+  return text.split(/\r\n?|\n/).flatMap((line, index): Entry[] => {
+    if (/^\s*(#|$)/.test(line)) return [];
+    const place = `${path}:${index + 1}`;
+    const [, included] = /^\s*include\s+([^\s=#]+)\s*(?:#|$)/.exec(line) ?? [];
+    if (included !== undefined) return [[INCLUDE, { text: included, from: `include in ${place}` }]];
+    const [, key, quoted, bare = ""] = /^\s*([^\s=]+)\s*=\s*(?:'([^']*)'|([^#]*))/.exec(line) ?? [];
+    if (key === undefined) throw new SyntaxError(`invalid setting at line ${index + 1}: write key = value`);
+    return [[key, { text: quoted ?? bare.trim(), from: `${key} in ${place}` }]];
+  });
+}

@@ -1,0 +1,129 @@
+/**
+ * Maps the listeners of rabbitmq.conf, with their TLS options, onto settings. No port serves more addresses or more clients than
+ * the file allows, unless one of the gateway's own settings names that port or address.
+ */
+import type { Gathered, Given } from "../gather.ts";
+import type { SettingName } from "../settings.ts";
+import { bad, isLoopback } from "../values.ts";
+import { type Conf, take, takeAll } from "./conf.ts";
+
+const EVERY_ADDRESS = ["0.0.0.0", "::"];
+
+/** Changes `given`, and takes the keys that it applies out of `conf`. @throws BadSetting */
+export function applyListeners(given: Gathered, conf: Conf, warnings: string[]): void {
+  const listeners = new Listeners(given, conf, warnings);
+  listeners.amqp();
+  listeners.management();
+  listeners.narrow("opsHost", [take(conf, "prometheus.tcp.ip")]);
+}
+
+interface Listener {
+  readonly port: Given;
+  readonly address: Given | undefined;
+}
+
+class Listeners {
+  readonly #given: Gathered;
+  readonly #conf: Conf;
+  readonly #warnings: string[];
+
+  constructor(given: Gathered, conf: Conf, warnings: string[]) {
+    this.#given = given;
+    this.#conf = conf;
+    this.#warnings = warnings;
+  }
+
+  amqp(): void {
+    const address = take(this.#conf, "RABBITMQ_NODE_IP_ADDRESS");
+    const [plain, secure] = [this.#listener("listeners.tcp"), this.#listener("listeners.ssl")];
+    this.#set("port", plain?.port);
+    if (plain?.port.text === "none" && this.#given.port?.text !== "none")
+      this.#warnings.push(`${plain.port.from} is ignored because ${this.#given.port?.from} is set`);
+    this.narrow("host", [address ?? plain?.address, secure?.address]);
+    if (secure === undefined || secure.port.text === "none") return;
+    this.#set("tlsPort", secure.port);
+    const ca = this.#tlsOptions("ssl_options", "tlsCert", "tlsKey", "tlsCa");
+    this.#set("tlsVerify", ca && { ...ca, text: "require" });
+  }
+
+  management(): void {
+    const conf = this.#conf;
+    const [port, address] = [take(conf, "management.listener.port"), take(conf, "management.listener.ip")];
+    const isLegacyTls = take(conf, "management.listener.ssl")?.text === "true";
+    const secure = take(conf, "management.ssl.port") ?? (isLegacyTls ? port : undefined);
+    const [tcpPort, tcpAddress] = [take(conf, "management.tcp.port"), take(conf, "management.tcp.ip")];
+    // As in RabbitMQ, the default plain port is closed once there is one with TLS.
+    const chosen = isImageDefault(tcpPort) && (secure ?? port) ? undefined : tcpPort;
+    const plain = chosen ?? (isLegacyTls ? undefined : port);
+    this.#set("managementPort", plain);
+    this.narrow("managementHost", [tcpAddress, address, secure && take(conf, "management.ssl.ip")]);
+    if (secure === undefined) return;
+    this.#set("managementTlsPort", secure);
+    const prefix = isLegacyTls ? "management.listener.ssl_opts" : "management.ssl";
+    this.#tlsOptions(prefix, "managementTlsCert", "managementTlsKey", "managementTlsCa");
+  }
+
+  /** Several ports share one address setting, which gets the narrowest. An image's 0.0.0.0 must not widen it. */
+  narrow(name: SettingName, addresses: readonly (Given | undefined)[]): void {
+    const all = addresses.filter((each) => each !== undefined);
+    const [first, ...others] = all.filter(({ text }) => !EVERY_ADDRESS.includes(text));
+    const other = others.find(({ text }) => text !== first?.text);
+    if (first !== undefined && other !== undefined)
+      throw bad(other, `differs from the address of ${first.from}`, { instead: "use one address for both" });
+    const own = this.#given[name];
+    if (first === undefined) this.#set(name, all[0]);
+    else if (own === undefined || own.isDefault || EVERY_ADDRESS.includes(own.text)) this.#given[name] = first;
+    else if (own.text !== first.text)
+      this.#warnings.push(`the address of ${first.from} is ignored because ${own.from} is set`);
+  }
+
+  /** The gateway has one port of each kind. */
+  #listener(prefix: string): Listener | undefined {
+    const [none, named] = [take(this.#conf, prefix), takeAll(this.#conf, `${prefix}.`)];
+    if (none !== undefined) {
+      if (none.text === "none") return { port: none, address: undefined };
+      throw bad(none, "can only be none", { instead: `write ${prefix}.default` });
+    }
+    const [first, ...others] = named.map(([, value]) => toListener(value));
+    if (first === undefined) return undefined;
+    const isTwin = ({ port, address }: Listener): boolean =>
+      port.text === first.port.text && [address, first.address].every((each) => each && isLoopback(each.text));
+    for (const { port } of others.filter((each) => !isTwin(each)))
+      this.#warnings.push(`${port.from} is not opened: only ${first.port.from} is`);
+    return others.some(isTwin) ? { ...first, address: { ...first.port, text: "localhost" } } : first;
+  }
+
+  /** Returns the CA if clients need a certificate. Options that are left in the file are checked by rabbitmq-restrictions.ts. */
+  #tlsOptions(prefix: string, cert: SettingName, key: SettingName, caSetting: SettingName): Given | undefined {
+    const option = (name: string): Given | undefined => take(this.#conf, `${prefix}.${name}`);
+    const files = [option("certfile"), option("keyfile")];
+    if (this.#given.tlsDevelopment === undefined) {
+      this.#set(cert, files[0]);
+      // The certificate's file may hold the key too.
+      this.#set(key, files[1] ?? files[0]);
+    }
+    const [verify, mustHave, ca] = [option("verify"), option("fail_if_no_peer_cert"), option("cacertfile")];
+    // Since Erlang/OTP 26, verify_peer alone requires a certificate.
+    const isRequired = mustHave === undefined ? verify?.text === "verify_peer" : mustHave.text !== "false";
+    const demand = mustHave ?? verify;
+    if (!isRequired || demand === undefined) return undefined;
+    if (ca === undefined) throw bad(demand, "needs a CA", { instead: `set ${prefix}.cacertfile` });
+    this.#set(caSetting, ca);
+    return ca;
+  }
+
+  #set(name: SettingName, value: Given | undefined): void {
+    if (value !== undefined && (this.#given[name]?.isDefault ?? this.#given[name] === undefined))
+      this.#given[name] = value;
+  }
+}
+
+function toListener(value: Given): Listener {
+  const [, address, port = value.text] = /^\[?(.+?)\]?:(\d+)$/.exec(value.text) ?? [];
+  return { port: { ...value, text: port }, address: address === undefined ? undefined : { ...value, text: address } };
+}
+
+/** Whether the value is from deploy/docker/rabbitmq-defaults.conf. */
+function isImageDefault(value: Given | undefined): boolean {
+  return /[\\/]rabbitmq-defaults\.conf:\d+$/.test(value?.from ?? "");
+}

@@ -1,0 +1,130 @@
+/** Maps RabbitMQ's default user, its tags and permissions, and the users of loaded definitions onto settings. */
+import { readFileSync } from "node:fs";
+import { decodeText, jsonContent } from "../encoding.ts";
+import { BadSetting, type Gathered, type Given } from "../gather.ts";
+import { isObject, jsonFilesOf, toFile, unreadable } from "../named-file.ts";
+import { bad, isLoopback, required, toggle } from "../values.ts";
+import { type Conf, take, takeAll } from "./conf.ts";
+import { hasLogins, unenforced } from "./restrictions.ts";
+
+const RIGHTS = ["configure", "write", "read"] as const;
+
+interface Context {
+  /** The definitions are named by RabbitMQ's settings, not by the gateway's. */
+  readonly loadsDefinitions: boolean;
+  readonly defaultVhost: string;
+  readonly warnings: string[];
+}
+
+/** Changes `given`, and takes the keys that it applies out of `conf`. @throws BadSetting */
+export function applyLogins(given: Gathered, conf: Conf, context: Context): void {
+  const loopback = [...takeAll(conf, "loopback_users."), ["guest", take(conf, "loopback_users")] as const].flatMap(
+    ([name, value]) => (value ? { name, value, isLocal: value.text !== "false" && value.text !== "none" } : []),
+  );
+  const guest = loopback.filter(({ name }) => name === "guest");
+  const remoteGuest = guest.some(({ isLocal }) => isLocal) ? undefined : guest[0]?.value;
+  Object.assign(given, readLogins(given, conf, remoteGuest, context));
+  for (const { name, value, isLocal } of loopback) {
+    if (!isLocal || !isExposed(given)) continue;
+    if (name !== "guest" || hasGuest(given))
+      throw unenforced(value, "users log in from any address; remove it, and give that user a secret password");
+    context.warnings.push(`${value.from} is not enforced: a user guest, if you add one, may log in from any address`);
+  }
+}
+
+function isExposed(given: Gathered): boolean {
+  return !isLoopback(required(given, "host").text) || !isLoopback(required(given, "managementHost").text);
+}
+
+function hasGuest(given: Gathered): boolean {
+  if (!hasLogins(given)) return toggle(required(given, "allowAnonymous"));
+  const names = [given.user?.text.split(":")[0], ...namesOf(listedUsers(given)), ...definedUsers(given)];
+  return names.includes("guest");
+}
+
+function readLogins(given: Gathered, conf: Conf, remoteGuest: Given | undefined, context: Context): Gathered {
+  const { loadsDefinitions, warnings } = context;
+  const [user, password] = [take(conf, "default_user"), take(conf, "default_pass")];
+  const rights = readRights(conf, context.defaultVhost);
+  const explicit = user ?? password ?? rights?.source;
+  const auth = required(given, "auth");
+  const ownLogin = given.user?.text.includes(":")
+    ? given.user
+    : auth.isDefault || auth.text === "users"
+      ? undefined
+      : auth;
+  if (ownLogin !== undefined) {
+    if (explicit !== undefined) warnings.push(`${explicit.from} is ignored because ${ownLogin.from} is set`);
+    return {};
+  }
+  const hasOtherAccess =
+    !auth.isDefault ||
+    given.users ||
+    given.natsUrl ||
+    given.serviceBusKeys ||
+    toggle(required(given, "allowAnonymous"));
+  const source =
+    explicit ?? (hasOtherAccess ? undefined : remoteGuest) ?? (loadsDefinitions ? given.definitions : undefined);
+  if (source === undefined) return {};
+  const [name, secret] = [user?.text ?? "guest", password?.text ?? "guest"];
+  const defined = definedUsers(given);
+  if (explicit === undefined ? defined.length > 0 : defined.includes(name)) {
+    if (explicit !== undefined)
+      warnings.push(`${explicit.from} is ignored because the definitions have the user ${name}`);
+    return { auth: { ...source, text: "users" } };
+  }
+  if (source === given.definitions) return {};
+  if (name.includes(":")) throw bad(source, "contains a colon", { instead: "use another username" });
+  if (password?.text.startsWith("encrypted:"))
+    throw bad(password, "is encrypted, which is not supported", { instead: "write $(<FILE) to read it from a file" });
+  if (secret === "guest")
+    warnings.push(
+      `the ${rights ? "user" : "administrator"} ${name} has the default password: set RABBITMQ_DEFAULT_PASS`,
+    );
+  if (rights === undefined) return { user: { ...source, text: `${name}:${secret}` } };
+  const listed = listedUsers(given);
+  // An invalid list is reported where it is read.
+  if (listed === undefined) return {};
+  const restricted = { name, password: secret, tags: rights.tags, permissions: rights.permissions };
+  return { users: { ...(given.users ?? rights.source), text: JSON.stringify([...listed, restricted]) } };
+}
+
+/** Undefined if the default user is an administrator with every right. */
+function readRights(
+  conf: Conf,
+  vhost: string,
+): { readonly source: Given; readonly tags: readonly string[]; readonly permissions: object } | undefined {
+  const named = takeAll(conf, "default_user_tags.");
+  const tags = named.length === 0 ? ["administrator"] : named.flatMap(([tag, value]) => (toggle(value) ? tag : []));
+  const patterns = RIGHTS.map((right) => take(conf, `default_permissions.${right}`));
+  const isAdministrator = tags.includes("administrator") && !tags.includes("impersonator");
+  const source = patterns.find((each) => each && each.text !== ".*") ?? (isAdministrator ? undefined : named[0]?.[1]);
+  const rights = Object.fromEntries(RIGHTS.map((right, at) => [right, patterns[at]?.text ?? ".*"]));
+  return source && { source, tags, permissions: { [vhost]: rights } };
+}
+
+/** The users of AMQP_USERS; undefined if it is not a list. */
+function listedUsers({ users }: Gathered): readonly unknown[] | undefined {
+  try {
+    const list: unknown = JSON.parse(users?.text ?? "[]");
+    return Array.isArray(list) ? list : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function definedUsers({ definitions }: Gathered): readonly unknown[] {
+  if (definitions === undefined) return [];
+  return jsonFilesOf(toFile(definitions)).flatMap((file) => {
+    try {
+      const content = jsonContent(decodeText(readFileSync(file.path), jsonContent));
+      return namesOf(isObject(content) ? content.users : undefined);
+    } catch (error) {
+      throw new BadSetting(unreadable(file, error));
+    }
+  });
+}
+
+function namesOf(users: unknown): readonly unknown[] {
+  return Array.isArray(users) ? users.filter(isObject).map(({ name }) => name) : [];
+}

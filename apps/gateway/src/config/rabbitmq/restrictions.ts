@@ -1,0 +1,103 @@
+/** Stops the start where rabbitmq.conf restricts access in a way that the gateway cannot enforce. Other unknown keys only warn. */
+import type { Gathered, Given } from "../gather.ts";
+import { bad, isLoopback, required } from "../values.ts";
+import type { Conf } from "./conf.ts";
+
+interface Restriction {
+  readonly keys: RegExp;
+  /** Whether the gateway is at least as strict as these values, which are those of all matching keys. */
+  readonly holds: (values: readonly string[], given: Gathered) => boolean;
+  readonly instead: string;
+}
+
+const never = (): boolean => false;
+const isOff = (values: readonly string[]): boolean => values.every((text) => text === "false");
+const hasOtherBackend = ({ auth }: Gathered): boolean => ["jwt", "nats", "keys"].includes(auth?.text ?? "");
+const isOpsLocal = (given: Gathered): boolean =>
+  given.opsPort?.text === "none" || isLoopback(required(given, "opsHost").text);
+
+export function hasLogins(given: Gathered): boolean {
+  return given.user?.text.includes(":") === true || given.users !== undefined || given.auth?.text !== "none";
+}
+
+const TLS_PROXY = "remove it, or end TLS in a proxy";
+
+function tlsRestrictions(prefix: string, port: keyof Gathered, ca: keyof Gathered): readonly Restriction[] {
+  const restriction = (names: string, holds: Restriction["holds"], instead = TLS_PROXY): Restriction => ({
+    keys: new RegExp(`^${prefix}\\.(${names})(\\.|$)`),
+    holds: (values, given) => given[port] === undefined || holds(values, given),
+    instead,
+  });
+  return [
+    restriction("versions", (values) => values.includes("tlsv1.2"), `TLS 1.2 and 1.3 are served; ${TLS_PROXY}`),
+    restriction("ciphers|psk_identity", never),
+    restriction("password", never, "use a key without a passphrase"),
+    restriction("crl_check|depth", (values, given) => given[ca] === undefined || isOff(values)),
+  ];
+}
+
+const RESTRICTIONS: readonly Restriction[] = [
+  {
+    keys: /^auth_backends\./,
+    holds: (values, given) =>
+      hasOtherBackend(given) || values.every((text) => /^(rabbit_auth_backend_)?internal$/.test(text)),
+    instead: "set AMQP_AUTH=jwt or nats, or remove it and define users",
+  },
+  {
+    keys: /^auth_mechanisms\./,
+    holds: (values) => values.includes("PLAIN"),
+    instead: "clients log in with PLAIN; list it too, and require certificates with ssl_options.verify = verify_peer",
+  },
+  {
+    keys: /^anonymous_login_user$/,
+    holds: (values, given) => !values.includes("none") || hasLogins(given),
+    instead: "set default_user and default_pass",
+  },
+  {
+    keys: /^definitions\.(https\.url|import_backend)$/,
+    holds: never,
+    instead: "name a file in definitions.local.path",
+  },
+  { keys: /^credential_validator\./, holds: never, instead: "remove it; passwords are not validated" },
+  {
+    keys: /^management\.(disable_basic_auth|restrictions\.operator_policy_changes\.disabled)$/,
+    holds: (values, given) => isOff(values) || (given.managementPort?.text === "none" && !given.managementTlsPort),
+    instead: "remove it, or set AMQP_MANAGEMENT_PORT=none",
+  },
+  {
+    keys: /^proxy_protocol$/,
+    holds: (values, given) => isOff(values) || given.trustedProxies !== undefined,
+    instead: "name the proxies in AMQP_TRUSTED_PROXIES",
+  },
+  {
+    keys: /^prometheus\.(authentication\.enabled|ssl\.port)$/,
+    holds: (values, given) => isOff(values) || isOpsLocal(given),
+    instead: "the ops port has neither logins nor TLS; remove it, or set AMQP_OPS_HOST=127.0.0.1",
+  },
+  {
+    keys: /^RABBITMQ_(MANAGEMENT_)?SSL_/,
+    holds: (_, given) => given.tlsCert !== undefined,
+    instead: "configure TLS in rabbitmq.conf, or set AMQP_TLS_CERT and AMQP_TLS_KEY",
+  },
+  {
+    keys: /^RABBITMQ_PASSWORD(_FILE)?$/,
+    holds: (_, given) => given.user?.text !== "guest:guest" || given.user.from.startsWith("RABBITMQ_DEFAULT"),
+    instead: "set RABBITMQ_DEFAULT_USER and RABBITMQ_DEFAULT_PASS",
+  },
+  ...tlsRestrictions("ssl_options", "tlsCert", "tlsCa"),
+  ...tlsRestrictions("management\\.(ssl|listener\\.ssl_opts)", "managementTlsPort", "managementTlsCa"),
+];
+
+/** `conf` holds the keys that were not applied. @throws BadSetting */
+export function checkRestrictions(given: Gathered, conf: Conf): void {
+  for (const { keys, holds, instead } of RESTRICTIONS) {
+    const found = [...conf].filter(([key]) => keys.test(key)).map(([, value]) => value);
+    const values = found.map(({ text }) => text);
+    const last = found.at(-1);
+    if (last !== undefined && !holds(values, given)) throw unenforced(last, instead);
+  }
+}
+
+export function unenforced(key: Given, instead: string): Error {
+  return bad(key, "restricts access, and cannot be enforced", { instead });
+}

@@ -1,0 +1,87 @@
+/**
+ * Reads the Service Bus files: the entities, and the keys with which clients sign tokens. An invalid file is reported in one
+ * line with a remedy, before anything is started.
+ *
+ * A key named `*` is for all other names, each with a namespace of its own.
+ *
+ *     { "RootManageSharedAccessKey": { "key": "…", "rights": ["Listen", "Send", "Manage"] } }
+ *     { "<id of an identity of Microsoft Entra>": { "rights": ["Send"] } }
+ */
+import {
+  type EntityFile,
+  EntityFileError,
+  type Identity,
+  parseEntityFile,
+  SERVICE_BUS_RIGHTS,
+  type ServiceBusTokens,
+  type SharedAccessKey,
+} from "@amqp/broker";
+import { BootError } from "../../boot-error.ts";
+import { jsonContent } from "../encoding.ts";
+import { isObject, type NamedFile, readEntries, readNamedFile } from "../named-file.ts";
+import type { ServiceBusConfig } from "./service-bus-config.ts";
+
+const REMEDY = 'write { "<name>": { "key": "…", "rights": ["Listen", "Send"] } }';
+
+const IDENTITY = 'write { "<object id>": { "rights": ["Listen", "Send"] } } into its file, or unset AMQP_JWT_JWKS';
+
+export interface ServiceBusFiles extends Pick<ServiceBusConfig, "emulatorKey" | "exchanges"> {
+  readonly entities?: EntityFile;
+  readonly keys?: readonly SharedAccessKey[];
+  readonly tokens?: ServiceBusTokens;
+}
+
+type Entry = SharedAccessKey | Identity;
+
+/** @throws BootError */
+export async function readServiceBus(config: ServiceBusConfig): Promise<ServiceBusFiles> {
+  const { entitiesFile, entitiesText, keysFile, tokens, emulatorKey, exchanges } = config;
+  const entities =
+    entitiesFile === undefined
+      ? entitiesText && parseEntities(entitiesText.text, entitiesText.from, "correct its value")
+      : parseEntities(await readNamedFile(entitiesFile, jsonContent), entitiesFile.path, "correct the file");
+  const entries = keysFile === undefined ? undefined : await readKeys(keysFile);
+  const identities = entries?.filter((entry) => "id" in entry) ?? [];
+  if (tokens !== undefined && identities.length === 0) {
+    throw new BootError("AMQP_JWT_JWKS is set, and AMQP_SERVICEBUS_KEYS gives no identity any rights", IDENTITY);
+  }
+  if (tokens === undefined && identities.length > 0) {
+    const remedy = "set AMQP_JWT_JWKS, AMQP_JWT_ISSUER and AMQP_JWT_AUDIENCE, or add the keys that are missing";
+    throw new BootError(`AMQP_SERVICEBUS_KEYS has no key for ${identities.map(({ id }) => id).join(", ")}`, remedy);
+  }
+  return {
+    ...(emulatorKey && { emulatorKey }),
+    ...(exchanges && { exchanges }),
+    ...(entities !== undefined && { entities }),
+    ...(entries !== undefined && { keys: entries.filter((entry) => "key" in entry) }),
+    ...(tokens !== undefined && { tokens: { ...tokens, identities } }),
+  };
+}
+
+function parseEntities(text: string, source: string, remedy: string): EntityFile {
+  try {
+    return parseEntityFile(text);
+  } catch (error) {
+    if (error instanceof EntityFileError) throw new BootError(`${source}: ${error.message}`, remedy);
+    throw error;
+  }
+}
+
+async function readKeys(file: NamedFile): Promise<readonly Entry[]> {
+  const entries = await readEntries(file, "has no key", REMEDY);
+  return entries.map(([name, entry, location]) => toEntry(location, name, entry));
+}
+
+/** An entry without a key is an identity. */
+function toEntry(location: string, name: string, entry: unknown): Entry {
+  if (isObject(entry) && ["key,rights", "rights"].includes(Object.keys(entry).sort().join())) {
+    const { key, rights } = entry;
+    const known = Array.isArray(rights) ? SERVICE_BUS_RIGHTS.filter((right) => rights.includes(right)) : [];
+    const isComplete = Array.isArray(rights) && rights.length > 0 && known.length === rights.length;
+    if (!isComplete)
+      throw new BootError(`${location}invalid rights for ${name}`, `list any of ${SERVICE_BUS_RIGHTS.join(", ")}`);
+    if (key === undefined) return { id: name, rights: known };
+    if (typeof key === "string" && key !== "") return { name, key, rights: known };
+  }
+  throw new BootError(`${location}no key and rights for ${name}`, REMEDY);
+}

@@ -1,0 +1,541 @@
+/**
+ * The reports of the management API, with RabbitMQ's field names, omitting fields that do not apply to this broker. Without a
+ * named virtual host, a report covers all that the user may use.
+ */
+
+import type { QueueReport, TrafficCounts } from "@amqp/broker";
+import {
+  type ChannelReport,
+  type ConnectionReport,
+  type ConsumerReport,
+  type GatewayReport,
+  type Management,
+  queuePolicy,
+} from "@amqp/broker/internal";
+import { listedBindings } from "../../../admin/definitions/bindings.ts";
+import { fromMetadata } from "../../../admin/definitions/settings.ts";
+import type { NamedFile } from "../../../config/named-file.ts";
+import { maySeeUser } from "../access.ts";
+import { notFound } from "../answer.ts";
+import type { Costly } from "../lists.ts";
+import type { Session } from "../sessions.ts";
+import type { QueueHistory } from "./history.ts";
+import { nodeNamesOf, nodesOf, ownNode, resourcesOf, type VhostNodes } from "./nodes.ts";
+import type { Rates } from "./rates.ts";
+import type { Sampler } from "./sampler.ts";
+
+export type Item = Record<string, unknown>;
+
+type QueueItem = Awaited<ReturnType<Management["queues"]>>["items"][number];
+
+/** How paths name the default exchange, which has no name. */
+export const DEFAULT_EXCHANGE = "amq.default";
+
+/** The virtual hosts that are meant, opened. One whose stream is unavailable must not hide the others: `listVhosts` shows it. */
+async function opened(session: Session, vhost: string | undefined): Promise<(readonly [string, Management])[]> {
+  const names = vhost === undefined ? await session.virtualHosts() : [vhost];
+  const results = await Promise.allSettled(names.map(async (name) => [name, await session.manage(name)] as const));
+  const open = results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));
+  if (open.length === 0 && results[0]?.status === "rejected") throw results[0].reason;
+  return open;
+}
+
+export async function ofEach(
+  session: Session,
+  vhost: string | undefined,
+  list: (management: Management, vhost: string) => Promise<readonly Item[]> | readonly Item[],
+): Promise<readonly Item[]> {
+  const all = await opened(session, vhost);
+  return (await Promise.all(all.map(([name, management]) => list(management, name)))).flat();
+}
+
+// --- queues ---
+
+/** An unknown count is NaN, and so is every total that includes it. JSON has `null` for both. */
+const ALLOW_UNCOUNTED = { allowUncounted: true } as const;
+
+export function listQueues(
+  session: Session,
+  sampler: Sampler,
+  vhost?: string,
+  query?: URLSearchParams,
+): Promise<readonly Item[]> {
+  return ofEach(session, vhost, async (management, name) => {
+    const [{ items }, nodes] = await Promise.all([management.queues(ALLOW_UNCOUNTED), nodesOf(session, name)]);
+    const history = await sampler.of(session, name);
+    history.recordAll(items);
+    return items.map((queue) => ({ ...toQueue(queue, name, history, nodes), ...history.depth(queue.name, query) }));
+  });
+}
+
+export async function showQueue(
+  session: Session,
+  sampler: Sampler,
+  vhost: string,
+  name: string,
+  query?: URLSearchParams,
+): Promise<Item> {
+  const management = await session.manage(vhost);
+  const queue = await management.queue(name);
+  if (queue === undefined) throw missing(management, "queue", name, vhost);
+  const { oldest } = queue;
+  const history = await sampler.of(session, vhost);
+  history.record(queue);
+  const consumers = (await listConsumers(session, vhost)).filter((each) => (each.queue as Item).name === name);
+  return {
+    ...toQueue(queue, vhost, history, await nodesOf(session, vhost)),
+    ...history.depth(name, query),
+    // Seconds, as RabbitMQ has it.
+    head_message_timestamp: oldest === undefined ? null : Math.floor(oldest / 1000),
+    consumer_details: consumers,
+  };
+}
+
+/** RabbitMQ's clients compare the reason with its own. */
+function missing({ settings }: Management, kind: string, name: string, vhost: string): Error {
+  return notFound(settings === undefined ? `there is no ${kind} ${JSON.stringify(name)} in ${vhost}` : undefined);
+}
+
+function toQueue(queue: QueueItem, vhost: string, history: QueueHistory, nodes: VhostNodes): Item {
+  const { name, durable, exclusive, autoDelete, type, ready, unacked, consumers, owner } = queue;
+  return {
+    name,
+    vhost,
+    type,
+    durable,
+    auto_delete: autoDelete,
+    exclusive,
+    arguments: { "x-queue-type": type, ...queue.arguments },
+    state: "running",
+    node: nodes.leader,
+    owner_gateway: nodes.byId.get(queue.gateway) ?? null,
+    messages: ready + unacked,
+    messages_ready: ready,
+    messages_unacknowledged: unacked,
+    consumers,
+    message_stats: history.stats(name),
+    policy: queue.applied?.policy ?? null,
+    operator_policy: queue.applied?.operatorPolicy ?? null,
+    effective_policy_definition: queue.applied?.definition ?? queuePolicy(queue),
+    ...(type === "quorum" && { delivery_limit: queue.policy?.deliveryLimit ?? "unlimited" }),
+    ...(owner === undefined ? {} : { owner_pid_details: { name: owner } }),
+  };
+}
+
+/** Message ages are looked up for at most this many queues: the longest ones. */
+const MAX_AGE_LOOKUPS = 500;
+
+/** `message_age`: how long the oldest message has been in the queue, seconds. Absent where there is none. */
+export function agesOf(session: Session): Costly {
+  const add = async (queues: readonly Item[]): Promise<readonly Item[]> => {
+    const longest = queues
+      .filter(({ messages }) => Number(messages) > 0)
+      .sort((a, b) => Number(b.messages) - Number(a.messages))
+      .slice(0, MAX_AGE_LOOKUPS);
+    const now = Date.now();
+    const ages = new Map<Item, number>();
+    const ofVhost = async (vhost: string): Promise<void> => {
+      const own = longest.filter((queue) => queue.vhost === vhost);
+      const { inspector } = await session.manage(vhost);
+      const oldest = await inspector.oldest(own.map(({ name }) => String(name)));
+      for (const queue of own) {
+        const time = oldest.get(String(queue.name));
+        if (time !== undefined) ages.set(queue, Math.max(0, Math.round((now - time) / 1000)));
+      }
+    };
+    await Promise.all([...new Set(longest.map(({ vhost }) => String(vhost)))].map(ofVhost));
+    return queues.map((queue) => (ages.has(queue) ? { ...queue, message_age: ages.get(queue) } : queue));
+  };
+  return { field: "message_age", add };
+}
+
+// --- exchanges and bindings ---
+
+export function listExchanges(session: Session, vhost?: string): Promise<readonly Item[]> {
+  return ofEach(session, vhost, (management, name) => {
+    const kind = {
+      kind: "direct",
+      durable: true,
+      autoDelete: false,
+      internal: false,
+      arguments: {},
+      applied: undefined,
+      alternate: undefined,
+    };
+    return [{ name: "", ...kind }, ...management.exchanges()].map((exchange) => ({
+      name: exchange.name,
+      vhost: name,
+      type: exchange.kind,
+      durable: exchange.durable,
+      auto_delete: exchange.autoDelete,
+      internal: exchange.internal,
+      arguments: exchange.arguments,
+      policy: exchange.applied?.policy ?? null,
+      alternate_exchange: exchange.alternate,
+    }));
+  });
+}
+
+export async function showExchange(session: Session, vhost: string, name: string): Promise<Item> {
+  const wanted = name === DEFAULT_EXCHANGE ? "" : name;
+  const found = (await listExchanges(session, vhost)).find((exchange) => exchange.name === wanted);
+  if (found === undefined) throw missing(await session.manage(vhost), "exchange", name, vhost);
+  return found;
+}
+
+export interface BindingFilter {
+  /** An empty one is the default exchange. */
+  readonly exchange?: string;
+  readonly queue?: string;
+  /** A destination exchange. */
+  readonly destination?: string;
+}
+
+export function listBindings(session: Session, vhost?: string, filter: BindingFilter = {}): Promise<readonly Item[]> {
+  return ofEach(session, vhost, async (management, name) => {
+    const { exchange, queue, destination } = filter;
+    const wanted = listedBindings(management, queue)
+      .filter(({ source }) => exchange === undefined || source === exchange)
+      .filter(
+        (each) =>
+          destination === undefined || (each.destination_type === "exchange" && each.destination === destination),
+      );
+    // Each queue is bound to the default exchange by its name.
+    const isWithDefault = destination === undefined && (exchange === undefined || exchange === "");
+    const names = isWithDefault ? (queue === undefined ? await queueNames(management) : [queue]) : [];
+    const implicit = names.map((each) => ({
+      source: "",
+      destination: each,
+      destination_type: "queue",
+      routing_key: each,
+      arguments: {},
+    }));
+    return [...implicit, ...wanted].map(({ source, ...binding }) => ({
+      source,
+      vhost: name,
+      ...binding,
+      properties_key: propertiesKey(binding.routing_key, binding.arguments),
+    }));
+  });
+}
+
+async function queueNames(management: Management): Promise<readonly string[]> {
+  return (await management.queues(ALLOW_UNCOUNTED)).items.map(({ name }) => name);
+}
+
+/** Identifies a binding between an exchange and a queue: its key, and its arguments if it has any. */
+export function propertiesKey(key: string, args: object): string {
+  const isPlain = Object.keys(args).length === 0;
+  const escaped = encodeURIComponent(key).replaceAll("~", "%7E");
+  if (isPlain) return escaped === "" ? "~" : escaped;
+  return `${escaped}~${Buffer.from(JSON.stringify(args, sortKeys)).toString("base64url")}`;
+}
+
+/** Stored arguments are sorted, so the key must not depend on the order in a request. */
+function sortKeys(_: string, value: unknown): unknown {
+  // As stored arguments are reported.
+  if (typeof value === "bigint") return String(value);
+  if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
+  return Object.fromEntries(Object.entries(value).sort(([one], [other]) => (one < other ? -1 : 1)));
+}
+
+// --- connections, channels, consumers ---
+
+interface Connected {
+  readonly management: Management;
+  readonly vhost: string;
+  readonly connections: readonly ConnectionReport[];
+  /** Gateway → the name of its node. */
+  readonly nodes: ReadonlyMap<string, string>;
+}
+
+async function connectedTo(session: Session, management: Management, vhost: string): Promise<Connected> {
+  const { inspector } = management;
+  const [connections, gateways] = await Promise.all([inspector.connections(), inspector.gateways()]);
+  const nodeName = await nodeNamesOf(session, gateways.items, vhost);
+  const nodes = new Map(gateways.items.map((gateway) => [gateway.id, nodeName(gateway)]));
+  return { management, vhost, connections: connections.items.filter(({ user }) => maySeeUser(session, user)), nodes };
+}
+
+function connectionName({ peer, gateway }: ConnectionReport, { nodes }: Connected): string {
+  return `${peer} -> ${nodes.get(gateway) ?? gateway}`;
+}
+
+function peerOf({ peer }: ConnectionReport): Item {
+  const colon = peer.lastIndexOf(":");
+  return { peer_host: peer.slice(0, colon), peer_port: Number(peer.slice(colon + 1)) };
+}
+
+function localOf({ local }: ConnectionReport): Item {
+  const [, host, port] = /^(.*):(\d+)$/.exec(local ?? "") ?? [];
+  return host === undefined ? {} : { host, port: Number(port) };
+}
+
+export function listConnections(session: Session, vhost?: string): Promise<readonly Item[]> {
+  return ofEach(session, vhost, async (management, name) => {
+    const connected = await connectedTo(session, management, name);
+    return connected.connections.map((connection) => {
+      const { user, protocol, clientProperties, frameMax, channelMax, heartbeat, channels, unacked } = connection;
+      return {
+        name: connectionName(connection, connected),
+        vhost: name,
+        user,
+        node: connected.nodes.get(connection.gateway),
+        ...peerOf(connection),
+        ...localOf(connection),
+        ssl: connection.isEncrypted,
+        ...(typeof clientProperties.connection_name === "string" && {
+          user_provided_name: clientProperties.connection_name,
+        }),
+        protocol,
+        state: "running",
+        type: "network",
+        channels,
+        messages_unacknowledged: unacked,
+        container_id: connection.containerId,
+        client_properties: clientProperties,
+        frame_max: frameMax,
+        channel_max: channelMax,
+        timeout: heartbeat,
+        connected_at: connection.openedAt,
+        message_stats: toStats(connection.traffic),
+      };
+    });
+  });
+}
+
+/** With its virtual host. */
+export async function findConnection(session: Session, name: string): Promise<readonly [Management, ConnectionReport]> {
+  for (const [vhost, management] of await opened(session, undefined)) {
+    const connected = await connectedTo(session, management, vhost);
+    const found = connected.connections.find((connection) => connectionName(connection, connected) === name);
+    if (found !== undefined) return [management, found];
+  }
+  throw notFound(`there is no connection ${JSON.stringify(name)}`);
+}
+
+export function listChannels(session: Session, vhost?: string): Promise<readonly Item[]> {
+  return ofEach(session, vhost, async (management, name) => {
+    const [connected, { items }] = await Promise.all([
+      connectedTo(session, management, name),
+      management.inspector.channels(),
+    ]);
+    const byId = new Map(connected.connections.map((connection) => [connection.id, connection]));
+    return items.flatMap((channel) => {
+      const connection = byId.get(channel.connection);
+      return connection === undefined ? [] : [toChannel(channel, connection, connected)];
+    });
+  });
+}
+
+function toChannel(channel: ChannelReport, connection: ConnectionReport, connected: Connected): Item {
+  const name = connectionName(connection, connected);
+  return {
+    name: `${name} (${channel.number})`,
+    number: channel.number,
+    vhost: connected.vhost,
+    user: connection.user,
+    node: connected.nodes.get(connection.gateway),
+    connection_details: { name, ...peerOf(connection) },
+    state: "running",
+    confirm: channel.confirms,
+    transactional: channel.transactional === true,
+    consumer_count: channel.consumers,
+    prefetch_count: channel.prefetch,
+    global_prefetch_count: channel.globalPrefetch,
+    messages_unacknowledged: channel.unacked,
+    messages_unconfirmed: channel.unconfirmed,
+  };
+}
+
+export function listConsumers(session: Session, vhost?: string): Promise<readonly Item[]> {
+  return ofEach(session, vhost, async (management, name) => {
+    const [connected, { items }] = await Promise.all([
+      connectedTo(session, management, name),
+      management.inspector.consumers(),
+    ]);
+    const byId = new Map(connected.connections.map((connection) => [connection.id, connection]));
+    return items.flatMap((consumer) => {
+      const connection = byId.get(consumer.connection);
+      return connection === undefined ? [] : [toConsumer(consumer, connection, connected)];
+    });
+  });
+}
+
+function toConsumer(consumer: ConsumerReport, connection: ConnectionReport, connected: Connected): Item {
+  const name = connectionName(connection, connected);
+  return {
+    consumer_tag: consumer.tag,
+    queue: { name: consumer.queue, vhost: connected.vhost },
+    active: consumer.activity !== "waiting",
+    activity_status: consumer.activity ?? "up",
+    ack_required: consumer.acknowledge,
+    exclusive: consumer.exclusive,
+    prefetch_count: consumer.prefetch,
+    messages_unacknowledged: consumer.unacked ?? null,
+    channel_details: {
+      name: `${name} (${consumer.channel})`,
+      number: consumer.channel,
+      connection_name: name,
+      user: connection.user,
+      ...peerOf(connection),
+    },
+  };
+}
+
+// --- the whole ---
+
+/** The gateways of all virtual hosts that the user may use. A process that serves several counts once. */
+async function gateways(session: Session): Promise<readonly GatewayReport[]> {
+  const all = await opened(session, undefined);
+  return (await Promise.all(all.map(([, { inspector }]) => inspector.gateways()))).flatMap(({ items }) => items);
+}
+
+export async function listNodes(session: Session, diskFree: number | undefined): Promise<readonly Item[]> {
+  const nodes = new Map<string, Item>();
+  const all = await gateways(session);
+  const nodeName = await nodeNamesOf(session, all);
+  for (const gateway of all) {
+    const name = nodeName(gateway);
+    const isLeader = gateway.leads || nodes.get(name)?.leads === true;
+    nodes.set(name, {
+      name,
+      type: "disc",
+      running: true,
+      os_pid: String(gateway.pid),
+      uptime: Date.now() - gateway.startedAt,
+      mem_used: gateway.memory,
+      ...resourcesOf(gateway, diskFree),
+      ...(nodes.get(name)?.disk_free_alarm === true && { disk_free_alarm: true }),
+      partitions: [],
+      leads: isLeader,
+    });
+  }
+  return [...nodes.values()];
+}
+
+export async function listVhosts(session: Session): Promise<readonly Item[]> {
+  const names = await session.virtualHosts();
+  const open = await ofEach(session, undefined, async (management, name) => {
+    const { items } = await management.queues(ALLOW_UNCOUNTED);
+    const serving = (await management.inspector.gateways()).items;
+    const nodeName = await nodeNamesOf(session, serving, name);
+    const state = {
+      cluster_state: Object.fromEntries(serving.map((gateway) => [nodeName(gateway), "running"])),
+      message_stats: sumStats(serving),
+    };
+    return [{ name, tracing: false, ...fromMetadata(management.settings?.metadata), ...totalsOf(items), ...state }];
+  });
+  const byName = new Map(open.map((item) => [item.name, item]));
+  return names.map((name) => byName.get(name) ?? { name, tracing: false, state: "unavailable" });
+}
+
+function totalsOf(queues: readonly Pick<QueueReport, "ready" | "unacked">[]): Record<string, number> {
+  const ready = queues.reduce((all, queue) => all + queue.ready, 0);
+  const unacked = queues.reduce((all, queue) => all + queue.unacked, 0);
+  return { messages: ready + unacked, messages_ready: ready, messages_unacknowledged: unacked };
+}
+
+export interface About {
+  readonly version: string;
+  readonly clusterName: string;
+  readonly listeners: readonly Listener[];
+}
+
+/** A port of this gateway. */
+export interface Listener {
+  /** As RabbitMQ calls it. */
+  readonly protocol: "amqp" | "amqp/ssl" | "http" | "https";
+  readonly port: number;
+  readonly certificate?: NamedFile | undefined;
+}
+
+export async function overview(
+  session: Session,
+  rates: Rates,
+  { version, clusterName, listeners }: About,
+): Promise<Item> {
+  const all = await opened(session, undefined);
+  const managements = all.map(([, management]) => management);
+  const [queues, reports] = await Promise.all([
+    Promise.all(managements.map(async (management) => (await management.queues(ALLOW_UNCOUNTED)).items)),
+    gateways(session),
+  ]);
+  const counts = sumStats(reports);
+  const node = ownNode(await nodeNamesOf(session, reports));
+  const hasProfile = managements[0]?.settings !== undefined;
+  const rising = rates.of(`${session.user}\0${all.map(([name]) => name).join("\0")}`, counts);
+  const count = (of: "connections" | "channels" | "consumers"): number =>
+    reports.reduce((sum, report) => sum + report[of], 0);
+  return {
+    management_version: version,
+    // Tools compare this with the RabbitMQ versions that they know.
+    rabbitmq_version: "4.0.0",
+    product_name: "amqp",
+    product_version: version,
+    cluster_name: clusterName,
+    node,
+    listeners: listeners.map(({ protocol, port }) => ({ node, protocol, port })),
+    contexts: listeners
+      .filter(({ protocol }) => protocol.startsWith("http"))
+      .map(({ port }) => ({ node, description: "RabbitMQ Management", path: "/", port: `${port}` })),
+    exchange_types: [...EXCHANGE_TYPES, ...(hasProfile ? PROFILE_EXCHANGE_TYPES : [])].map((name) => ({
+      name,
+      enabled: true,
+    })),
+    disable_stats: false,
+    rates_mode: "basic",
+    message_stats: withRates(counts, rising),
+    queue_totals: totalsOf(queues.flat()),
+    object_totals: {
+      channels: count("channels"),
+      connections: count("connections"),
+      consumers: count("consumers"),
+      exchanges: managements.reduce((sum, management) => sum + management.exchanges().length + 1, 0),
+      queues: queues.reduce((sum, each) => sum + each.length, 0),
+    },
+    refusals: reports
+      .flatMap(({ refusals }) => refusals)
+      .filter(({ user }) => maySeeUser(session, user))
+      .sort((a, b) => b.time - a.time)
+      .slice(0, 50),
+  };
+}
+
+const EXCHANGE_TYPES = ["direct", "fanout", "topic"];
+const PROFILE_EXCHANGE_TYPES = ["headers", "x-consistent-hash", "x-modulus-hash", "x-delayed-message"];
+
+function sumStats(reports: readonly GatewayReport[]): Record<string, number> {
+  const counts: Record<string, number> = {};
+  for (const { traffic } of reports)
+    for (const [name, count] of Object.entries(toStats(traffic))) counts[name] = (counts[name] ?? 0) + count;
+  return counts;
+}
+
+function withRates(counts: Readonly<Record<string, number>>, rates: Readonly<Record<string, number>>): Item {
+  return Object.fromEntries(
+    Object.entries(counts).flatMap(([name, count]) => [
+      [name, count],
+      [`${name}_details`, { rate: rates[name] ?? 0 }],
+    ]),
+  );
+}
+
+/** Counts by RabbitMQ's names. */
+function toStats(traffic: TrafficCounts): Record<string, number> {
+  const { deliveredConsumeManualAck, deliveredConsumeAutoAck, deliveredGetManualAck, deliveredGetAutoAck } = traffic;
+  return {
+    publish: traffic.received,
+    confirm: traffic.confirmed,
+    return_unroutable: traffic.unroutableReturned,
+    drop_unroutable: traffic.unroutableDropped,
+    deliver: deliveredConsumeManualAck,
+    deliver_no_ack: deliveredConsumeAutoAck,
+    get: deliveredGetManualAck,
+    get_no_ack: deliveredGetAutoAck,
+    get_empty: traffic.getEmpty,
+    deliver_get: deliveredConsumeManualAck + deliveredConsumeAutoAck + deliveredGetManualAck + deliveredGetAutoAck,
+    redeliver: traffic.redelivered,
+    ack: traffic.acknowledged,
+  };
+}

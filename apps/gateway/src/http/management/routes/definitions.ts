@@ -1,0 +1,103 @@
+/** `definitions` of the management API: RabbitMQ's definitions file, written and read as `amqp-gateway definitions` does. */
+
+import type { Management } from "@amqp/broker/internal";
+import { exportDefinitions } from "../../../admin/definitions/export.ts";
+import { BadDefinitions, type Definitions, parseDefinitions } from "../../../admin/definitions/format.ts";
+import { planImport, runImport, vhostsIn } from "../../../admin/definitions/import.ts";
+import { exportUsers } from "../../../admin/users/definitions.ts";
+import { runsShovels } from "../../../shovels/store.ts";
+import { type Answer, badRequest, Failure, NO_CONTENT, ok } from "../answer.ts";
+import type { Body } from "../body.ts";
+import type { About } from "../reports/reports.ts";
+import type { Api, ApiRequest } from "../request.ts";
+import type { Session } from "../sessions.ts";
+import { globalParameters } from "./parameters.ts";
+import type { UsersApi } from "./users.ts";
+
+/** Proxies limit the size of headers; the log has all notes. */
+const MAX_NOTES_CHARS = 2_000;
+
+/** Exports all virtual hosts that the user may use, or one. The export of one omits its name, so another can import it. */
+export async function writeDefinitions(
+  session: Session,
+  { about: { version }, broker }: UsersApi & { readonly about: About },
+  vhost?: string,
+): Promise<Answer> {
+  const names = vhost === undefined ? await session.virtualHosts() : [vhost];
+  const root = await session.root();
+  const all = await Promise.all(names.map(async (name) => exportDefinitions(name, await session.manage(name), root)));
+  const items = <T extends { readonly vhost: string }>(lists: readonly (readonly T[])[]): readonly object[] =>
+    lists.flat().map(({ vhost: own, ...item }) => (vhost === undefined ? { vhost: own, ...item } : item));
+  return ok({
+    product_name: "amqp-gateway",
+    product_version: version,
+    ...(vhost === undefined
+      ? {
+          ...(await exportUsers(broker.users, names)),
+          vhosts: all.flatMap(({ vhosts }) => vhosts),
+          global_parameters: globalParameters(root),
+        }
+      : {}),
+    parameters: items(all.map(({ parameters }) => parameters)),
+    policies: items(all.map(({ policies }) => policies)),
+    queues: items(all.map(({ queues }) => queues)),
+    exchanges: items(all.map(({ exchanges }) => exchanges)),
+    bindings: items(all.map(({ bindings }) => bindings)),
+  });
+}
+
+/** Imports all items or none. Items without a virtual host get the one in the path. */
+export async function readDefinitions(
+  { session, body, audit, names: [vhost = "/"] }: ApiRequest,
+  { auth, log, broker, limits }: Api,
+): Promise<Answer> {
+  const definitions = parse(body, vhost);
+  const root = await session.manage("/");
+  const present = await session.virtualHosts();
+  const mayCreate = root.settings !== undefined && (auth === "none" || auth === "users");
+  // A virtual host must exist before the plan can look into it. An invalid name becomes a problem of the plan.
+  const created = mayCreate ? vhostsIn(definitions, true).filter((name) => !present.includes(name)) : [];
+  for (const add of created) await root.changeSettings({ part: "vhosts", add });
+  const manage = async (name: string): Promise<Management | undefined> => {
+    try {
+      return await session.manage(name);
+    } catch (error) {
+      if (error instanceof Failure) return undefined;
+      throw error;
+    }
+  };
+  const plan = await planImport(definitions, manage, false, broker.users, limits, runsShovels(auth));
+  if (plan.problems.length > 0) {
+    for (const remove of created) await root.changeSettings({ part: "vhosts", remove });
+    throw badRequest(`nothing was imported: ${plan.problems.join("; ")}`);
+  }
+  for (const name of created) audit({ audit: "import", object: `vhost ${name}` });
+  const refusals = await runImport(
+    plan,
+    (_, made) => made && audit({ audit: "import", object: made.name, ...made.audit }),
+  );
+  if (refusals.length > 0) throw badRequest(`something changed meanwhile, import it again: ${refusals.join("; ")}`);
+  const { notes } = plan;
+  if (notes.length === 0) return NO_CONTENT;
+  // RabbitMQ's tools expect a 204, which has no body.
+  log.warn({ notes }, "definitions were imported with differences");
+  return {
+    ...NO_CONTENT,
+    headers: {
+      "import-notes": notes
+        .join("; ")
+        .replace(/[^ -~]/g, "?")
+        .slice(0, MAX_NOTES_CHARS),
+    },
+  };
+}
+
+/** @throws Failure */
+function parse(body: Body, vhost: string): Definitions {
+  try {
+    return parseDefinitions(JSON.stringify(body), vhost);
+  } catch (error) {
+    if (error instanceof BadDefinitions) throw badRequest(error.problems.join("; "));
+    throw error;
+  }
+}

@@ -1,0 +1,140 @@
+/**
+ * Reads and validates the gateway's TLS certificate, and reloads it when its files change, so that a renewal closes no
+ * connection. The broker itself takes only PEM text.
+ */
+import { createPrivateKey, X509Certificate } from "node:crypto";
+import { stat } from "node:fs/promises";
+import type { TlsOptions } from "@amqp/broker";
+import { BootError } from "../boot-error.ts";
+import { type NamedFile, readNamedFile } from "../config/named-file.ts";
+import type { TlsConfig } from "../config/tls-config.ts";
+import type { Logger } from "../telemetry/log.ts";
+
+/** Each poll is one stat per file. */
+const POLL_INTERVAL_MS = 2_000;
+/** A certificate that expires within this time logs a warning. */
+const EXPIRY_WARNING_MS = 14 * 24 * 3_600_000;
+
+/** Reads the certificate's files. @throws BootError with the setting that names the file, and the remedy */
+export async function readCertificate(files: TlsConfig): Promise<TlsOptions> {
+  const [cert, key, ca] = await Promise.all([
+    readNamedFile(files.cert),
+    readNamedFile(files.key),
+    files.ca && readNamedFile(files.ca),
+  ]);
+  const leaf = parse(files.cert, "certificate", "-----BEGIN CERTIFICATE-----", () => {
+    return new X509Certificate(cert);
+  });
+  const fits = parse(files.key, "private key without a passphrase", "openssl pkey writes one", () => {
+    return leaf.checkPrivateKey(createPrivateKey(key));
+  });
+  if (!fits) {
+    const { key, cert } = files;
+    const what = `the key in ${key.path} (${key.from}) does not match the certificate in ${cert.path} (${cert.from})`;
+    throw new BootError(what, "use the matching key, and put the server certificate first in its file");
+  }
+  if (ca !== undefined && files.ca !== undefined) {
+    parse(files.ca, "certificate", "-----BEGIN CERTIFICATE-----", () => new X509Certificate(ca));
+  }
+  return { cert, key, requireClientCertificate: files.verify, ...(ca === undefined ? {} : { ca }) };
+}
+
+function parse<T>({ path, from }: NamedFile, what: string, how: string, read: () => T): T {
+  try {
+    return read();
+  } catch (error) {
+    throw new BootError(`the file ${path} of ${from} holds no ${what}`, `name a PEM file (${how})`, { cause: error });
+  }
+}
+
+/** Watches the files of a served certificate. */
+export class CertificateWatch {
+  readonly #files: TlsConfig;
+  readonly #log: Logger;
+  readonly #serve: (certificate: TlsOptions) => void;
+  readonly #timer: NodeJS.Timeout;
+  #seen = "";
+  #polling: Promise<void> | undefined;
+
+  /** @param serve installs the certificate for new connections; throws if it is unusable */
+  private constructor(files: TlsConfig, log: Logger, serve: (certificate: TlsOptions) => void) {
+    this.#files = files;
+    this.#log = log;
+    this.#serve = serve;
+    this.#timer = setInterval(() => void this.#poll(), POLL_INTERVAL_MS);
+    this.#timer.unref();
+  }
+
+  /** Starts watching the files. `certificate` is the one currently served. */
+  static async start(
+    files: TlsConfig,
+    certificate: TlsOptions,
+    log: Logger,
+    serve: (certificate: TlsOptions) => void,
+  ): Promise<CertificateWatch> {
+    const watch = new CertificateWatch(files, log, serve);
+    watch.#seen = await fingerprint(files);
+    logCertificate(log, certificate, "the certificate is read");
+    return watch;
+  }
+
+  /** Reads the files even if they are unchanged. Never rejects: an unusable certificate is logged, and the old one stays. */
+  async reload(): Promise<void> {
+    await this.#polling;
+    this.#seen = await fingerprint(this.#files);
+    await this.#read();
+  }
+
+  stop(): void {
+    clearInterval(this.#timer);
+  }
+
+  async #poll(): Promise<void> {
+    if (this.#polling !== undefined) return;
+    this.#polling = this.#readChanged();
+    await this.#polling;
+    this.#polling = undefined;
+  }
+
+  async #readChanged(): Promise<void> {
+    const now = await fingerprint(this.#files);
+    if (now === this.#seen) return;
+    this.#seen = now;
+    await this.#read();
+  }
+
+  async #read(): Promise<void> {
+    try {
+      const certificate = await readCertificate(this.#files);
+      this.#serve(certificate);
+      logCertificate(this.#log, certificate, "reloaded the certificate for new connections");
+    } catch (error) {
+      // Only one file of the pair may have been written so far; writing the other triggers another reload.
+      const why = error instanceof Error ? error.message : String(error);
+      this.#log.error(`keeping the previous certificate: ${why}`);
+    }
+  }
+}
+
+/** A value that changes when a file is written or replaced, or its symlink changes. */
+async function fingerprint({ cert, key, ca }: TlsConfig): Promise<string> {
+  const files = [cert, key, ...(ca === undefined ? [] : [ca])];
+  const states = await Promise.all(files.map(({ path }) => stat(path).catch(() => undefined)));
+  return states.map((state) => (state ? `${state.ino} ${state.size} ${state.mtimeMs}` : "none")).join(",");
+}
+
+/** Undefined unless the certificate has expired, or will soon. */
+export function expiryWarning({ cert }: TlsOptions): string | undefined {
+  const { validTo } = new X509Certificate(cert);
+  const left = Date.parse(validTo) - Date.now();
+  if (left < 0) return `the certificate expired on ${validTo}: clients will refuse it; renew it`;
+  return left < EXPIRY_WARNING_MS ? `the certificate expires on ${validTo}: renew it` : undefined;
+}
+
+function logCertificate(log: Logger, options: TlsOptions, what: string): void {
+  const { subject, validTo, fingerprint256 } = new X509Certificate(options.cert);
+  const fields = { subject: subject?.replaceAll("\n", ", "), validTo, fingerprint: fingerprint256 };
+  log.info(fields, what);
+  const warning = expiryWarning(options);
+  if (warning !== undefined) log.warn(fields, warning);
+}
