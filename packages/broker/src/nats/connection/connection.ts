@@ -183,6 +183,7 @@ export class Connection {
     this.#api = guarding?.api ?? connection;
     const { wire, replies } = sharedBy(connection);
     this.wire = wire;
+    wire.handlerFailed = (err) => log.warn({ err }, "a message from NATS could not be handled, and is ignored");
     this.#replies = replies;
     this.#name = name;
     this.#listener = listener;

@@ -7,6 +7,7 @@
  * with a version that breaks any of them, `ClientWire` is used:
  *
  *   in:  for await (chunk of transport) this.parser.parse(chunk);     parser is created anew for each connection
+ *        this.processMsg(message, data)                               calls a subscription's callback
  *   out: this.transport.send(this.outbound.drain())                   in flushPending(), while connected
  */
 import { Buffer } from "node:buffer";
@@ -36,6 +37,7 @@ const HPUB: Buffer = Buffer.from("HPUB ");
 
 export class RawWire implements Wire, SplitterListener {
   mayWrite: () => boolean = () => true;
+  handlerFailed: (error: unknown) => void = () => undefined;
   yieldAfterBytes: number = Number.POSITIVE_INFINITY;
   readonly #connection: NatsConnection;
   readonly #protocol: ClientProtocol;
@@ -55,6 +57,7 @@ export class RawWire implements Wire, SplitterListener {
     this.#protocol = protocol;
     this.#parser = protocol.parser;
     this.#intercept();
+    protocol.processMsg = this.#guarded(protocol.processMsg.bind(protocol));
   }
 
   subscribe(subject: string, handler: FrameHandler, failed: (error: Error) => void): WireSubscription {
@@ -64,7 +67,7 @@ export class RawWire implements Wire, SplitterListener {
       },
     });
     const sid = subscription.getID();
-    this.#handlers.set(sid, handler);
+    this.#handlers.set(sid, this.#guarded(handler));
     return {
       drain: async () => {
         this.flush();
@@ -171,6 +174,17 @@ export class RawWire implements Wire, SplitterListener {
   /** SplitterListener. */
   rest(octets: Buffer): void {
     this.#parser.parse(octets);
+  }
+
+  /** Anyone in the account can send to a subscription. If its handler threw, the client would stop reading the socket. */
+  #guarded<Message>(handle: (message: Message, data?: Uint8Array) => void): typeof handle {
+    return (message, data) => {
+      try {
+        handle(message, data);
+      } catch (error) {
+        this.handlerFailed(error);
+      }
+    };
   }
 
   /** Installs itself before the client's parser, and before the ones that it creates for later connections. */
@@ -287,6 +301,7 @@ export interface ClientProtocol {
   readonly info?: { readonly max_payload: number };
   /** Writes what the client has buffered. */
   flushPending(): void;
+  processMsg(message: unknown, data?: Uint8Array): void;
 }
 
 /** The client's internals, or undefined if they are not as expected. */
@@ -301,6 +316,7 @@ export function clientInternals(connection: NatsConnection): ClientProtocol | un
     typeof parser?.parse === "function" &&
     typeof parser.state === "number" &&
     typeof protocol.flushPending === "function" &&
+    typeof protocol.processMsg === "function" &&
     typeof protocol.connected === "boolean" &&
     typeof transport?.socket?.write === "function" &&
     typeof transport.socket.cork === "function" &&

@@ -28,6 +28,8 @@ export interface Wire {
    * connection is opened again. Not called for the client's own calls.
    */
   mayWrite: () => boolean;
+  /** Called when a subscription's handler throws, also one that was given to the client itself. `ClientWire` does not call it. */
+  handlerFailed?: (error: unknown) => void;
   /** After so many received bytes, other sockets get a turn. Node.js would read up to 2 MiB first. `ClientWire` cannot yield. */
   yieldAfterBytes?: number;
   /** `failed` is called if the server does not permit the subscription. */
