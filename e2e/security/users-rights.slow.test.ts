@@ -72,6 +72,17 @@ describe.each([
     return stop;
   });
 
+  if (profile === "rabbitmq")
+    it.each(["configure", "write", "read"])("a passive declare needs a right, such as %s", async (right) => {
+      const connection = await login(port, await addUser(vhost, { [right]: "^(q|x)$" }));
+      await (await channelOf(connection)).checkQueue("q");
+      await (await channelOf(connection)).checkExchange("x");
+      for (const name of ["d", "missing"]) {
+        await expect((await channelOf(connection)).checkQueue(name)).rejects.toThrow("403");
+        await expect((await channelOf(connection)).checkExchange(name)).rejects.toThrow("403");
+      }
+    });
+
   it.each([
     [{ configure: "^other$", write: "^other$", read: "^other$" }, ""],
     [{ configure: ".*" }, "declareQueue declareExchange"],

@@ -1,5 +1,6 @@
 // A random program of users, their rights, and what they try over AMQP 0-9-1, AMQP 1.0 and HTTP. A step's result is "ok", the
 // text of a refused right ("refused" over HTTP), or "failed". Left out: HTTP status codes, and whether AMQP 1.0 ends the session or only the link.
+// Passive declares are tested in e2e/security, because their rights differ between the patch releases of RabbitMQ 4.2.
 import type { ConfirmChannel } from "amqplib";
 import type { EventContext } from "rhea";
 import { Http } from "../../../operations/management/http.ts";
@@ -162,7 +163,7 @@ export function rightsProgramOf(seed: number, length: number): readonly RightsSt
       () => [call(user, "assertQueue", random.pick([q, fresh, ""]), { exclusive: false })],
       () => [call(user, "assertQueue", fresh, { deadLetterExchange: random.pick([x, ""]) })],
       () => [call(user, "assertExchange", fresh, "fanout", random.chance(0.7) ? { alternateExchange: x } : {})],
-      () => [call(user, random.pick(["checkQueue", "purgeQueue", "get"] as const), random.pick([q, q, "app.none"]))],
+      () => [call(user, random.pick(["purgeQueue", "get"] as const), random.pick([q, q, "app.none"]))],
       () => [classic(user, `consume ${q}`, (channel) => channel.consume(q, () => undefined))],
       () => [call(user, "deleteQueue", q), ...redeclare("queues", q)],
       () => [call(user, "deleteExchange", x), ...redeclare("exchanges", x), ...(topicGrants.get(x)?.values() ?? [])],

@@ -130,6 +130,14 @@ export class GuardedVirtualHost implements Host, UserRights {
     );
   }
 
+  async checkExchange(...[name]: Args<"checkExchange">): Result<"checkExchange"> {
+    return (await this.#checkAny("exchange", name)) ?? this.#host.checkExchange(name);
+  }
+
+  async checkQueue(...[client, name]: Args<"checkQueue">): Result<"checkQueue"> {
+    return (await this.#checkAny("queue", name)) ?? this.#host.checkQueue(client, name);
+  }
+
   async deleteExchange(...[name, options]: Args<"deleteExchange">): Result<"deleteExchange"> {
     return (await this.#check("configure", "exchange", name)) ?? this.#host.deleteExchange(name, options);
   }
@@ -283,7 +291,7 @@ export class GuardedVirtualHost implements Host, UserRights {
     this.#host.leave(frontEnd);
   }
 
-  // --- needs no right; in RabbitMQ 4.2 a passive declare needs none ---
+  // --- needs no right ---
 
   get profile(): Host["profile"] {
     return this.#host.profile;
@@ -347,14 +355,6 @@ export class GuardedVirtualHost implements Host, UserRights {
     return this.#host.checkBindingKey(...args);
   }
 
-  checkExchange(...args: Args<"checkExchange">): Result<"checkExchange"> {
-    return this.#host.checkExchange(...args);
-  }
-
-  checkQueue(...args: Args<"checkQueue">): Result<"checkQueue"> {
-    return this.#host.checkQueue(...args);
-  }
-
   describeQueue(...args: Args<"describeQueue">): Result<"describeQueue"> {
     return this.#host.describeQueue(...args);
   }
@@ -407,6 +407,12 @@ export class GuardedVirtualHost implements Host, UserRights {
   async #check(right: Need["right"], kind: Named, name: string): Promise<Refusal | undefined> {
     if (!this.#root.holdsLease) await this.#untilCurrent();
     return this.check(right, kind, name);
+  }
+
+  /** A passive declare needs any one right, as in RabbitMQ since 4.2.7. */
+  async #checkAny(kind: Named, name: string): Promise<Refusal | undefined> {
+    const refusal = await this.#check("configure", kind, name);
+    return this.check("read", kind, name) && this.check("write", kind, name) && refusal;
   }
 
   async #checkAdministrator(): Promise<Refusal | undefined> {

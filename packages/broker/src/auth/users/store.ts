@@ -60,13 +60,20 @@ export class UserStore implements Users {
     return this.#write(name, (existing) => {
       const user = update(existing);
       if (user !== undefined) this.check(user, existing);
-      return existing?.isConfigured ? keepConfigured(existing, user) : user;
+      if (existing?.isConfigured) return keepConfigured(existing, user);
+      if (user === undefined) return undefined;
+      const { isDefault: _, ...chosen } = user;
+      return existing?.isDefault && existing.passwordHash === user.passwordHash
+        ? { ...chosen, isDefault: true }
+        : chosen;
     });
   }
 
   /** Replaces the users that the settings of an earlier start defined. What was added to them at run time stays. */
   async configure(users: readonly User[], changed: (action: "set" | "delete", name: string) => void): Promise<void> {
     for (const user of users) this.check(user, undefined);
+    const [first] = users;
+    if (first?.isDefault && users.length === 1) return await this.#createDefault(first, changed);
     // Written first: a bucket without users would let a gateway without settings start without logins.
     for (const user of users) {
       const before = await this.#write(user.name, (existing) => {
@@ -84,11 +91,23 @@ export class UserStore implements Users {
       });
       if (before?.isConfigured !== true) changed("set", user.name);
     }
-    for (const { name, isConfigured } of await this.list()) {
-      if (!isConfigured || users.some((user) => user.name === name)) continue;
+    for (const { name, isConfigured, isDefault } of await this.list()) {
+      const isReplaced = isConfigured || (isDefault && users.length > 0);
+      if (!isReplaced || users.some((user) => user.name === name)) continue;
       await this.#write(name, () => undefined);
       changed("delete", name);
     }
+  }
+
+  async #createDefault(user: User, changed: (action: "set", name: string) => void): Promise<void> {
+    const isEmpty = (await this.list()).length === 0;
+    await this.#write(user.name, (existing) => {
+      if (!existing?.isConfigured) return existing ?? (isEmpty ? user : undefined);
+      // Earlier releases stored the default user as one of the settings.
+      const { isConfigured: _, addedTags: __, ...stored } = existing;
+      return { ...stored, isDefault: true };
+    });
+    if (isEmpty) changed("set", user.name);
   }
 
   async #write(name: string, update: (existing: User | undefined) => User | undefined): Promise<User | undefined> {

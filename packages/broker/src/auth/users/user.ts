@@ -32,6 +32,11 @@ export interface User {
   readonly limits?: Readonly<Partial<Record<"max-connections" | "max-channels", number>>>;
   /** Its password, permissions and tags are defined by the gateway's settings, and changed only there. */
   readonly isConfigured?: true;
+  /**
+   * Nobody chose this login. It is created only while no user is stored, and can be changed and deleted. Until its password is
+   * changed, users in the settings replace it.
+   */
+  readonly isDefault?: true;
   /** Those `tags` of a configured user that were added at run time. */
   readonly addedTags?: readonly string[];
 }
