@@ -129,10 +129,13 @@ it("whoever guesses by one protocol is slowed down in both", async () => {
     const refused = gateway.lines.slice(length).filter(({ msg }) => msg === "login refused");
     return refused.filter(({ reason }) => !`${reason}`.includes("has to wait")).length;
   };
-  const by10 = (): Promise<unknown> => connectTo(gateway.port, { password: "guess" });
+  let tried = 0;
+  const by10 = (): Promise<unknown> => connectTo(gateway.port, { username: "ada", password: `guess${tried++}` });
   expect(await guess(20, by10)).toBeGreaterThan(3);
   // One is looked at in a second now, and none waits for longer than half of the handshake's time.
-  expect(await guess(20, () => login(gateway.port, { password: "guess" }))).toBeLessThanOrEqual(3);
+  expect(await guess(20, () => login(gateway.port, { user: "ada", password: `guess${tried++}` }))).toBeLessThanOrEqual(
+    3,
+  );
   await gateway.stop();
 });
 

@@ -162,13 +162,13 @@ export class HttpConnection implements ProtocolConnection, HttpClient {
 
   async login(user: string, check: () => Promise<string | undefined>): Promise<string | undefined> {
     const { limits } = this.services;
-    const delay = this.#isTrusted ? 0 : this.services.loginDelay(limits.handshake / 2);
+    const delay = this.#isTrusted ? 0 : this.services.loginDelay(limits.handshake / 2, user);
     if (delay === undefined) return "too many logins from this address failed: wait a moment";
     if (delay > 0) await sleep(delay);
     const fault = await check();
     this.#isTrusted = fault === undefined;
     if (fault !== undefined) {
-      this.services.loginFailed();
+      this.services.loginFailed({ user });
       return fault;
     }
     if (this.#isLoggedIn) return undefined;
@@ -258,8 +258,8 @@ function observed(services: Services, opened: () => void): Services {
   const { id, limits, log, authenticator, version, product, clusterName, profile } = services;
   return {
     ...{ id, limits, log, authenticator, version, product, clusterName, profile },
-    loginDelay: (atMost) => services.loginDelay(atMost),
-    loginFailed: () => services.loginFailed(),
+    loginDelay: (atMost, user) => services.loginDelay(atMost, user),
+    loginFailed: (credentials) => services.loginFailed(credentials),
     tokenRefused: () => services.tokenRefused?.(),
     opened: (user) => {
       const refusal = services.opened(user);

@@ -15,7 +15,7 @@ import {
   type RegisteredConnection,
 } from "./connection-registry.ts";
 import type { Limits } from "./limits.ts";
-import type { LoginRateLimiter } from "./login.ts";
+import type { LoginRateLimiter } from "./login-rate-limiter.ts";
 import type { Protocol, ProtocolConnection, Services } from "./protocol.ts";
 import type { Transport } from "./transport.ts";
 
@@ -140,17 +140,17 @@ class AcceptedConnection implements Services, RegisteredConnection {
     if (this.#traffic !== undefined) this.#registry.trafficEnded(this.#traffic);
   }
 
-  loginDelay(atMost: number): number | undefined {
-    return this.#rateLimiter.delay(this.origin, performance.now(), atMost);
+  loginDelay(atMost: number, user?: string): number | undefined {
+    return this.#rateLimiter.delay(this.origin, performance.now(), atMost, user);
   }
 
   tokenRefused(): void {
     this.#registry.loginFailed();
   }
 
-  loginFailed(): void {
+  loginFailed(...[credentials]: Parameters<Services["loginFailed"]>): void {
     this.#registry.loginFailed();
-    this.#rateLimiter.failed(this.origin, performance.now());
+    this.#rateLimiter.failed(this.origin, performance.now(), credentials);
   }
 
   refused(name: RefusalName): void {

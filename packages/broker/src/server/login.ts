@@ -1,12 +1,11 @@
 /**
- * A connection's login, in any protocol, and how fast an address may try to log in.
+ * A connection's login, in any protocol.
  *
  *   new ── authenticate ──► logged in ⇄ (renewed) ── leave ──► left
  *                               └─ expired, or its virtual host closes: the owner is told, and ends the connection
  *
  * A `Login` asks the authenticator within the time and rate limits, holds the user and its virtual host, tracks the expiry and
- * relays the virtual host's health. It may end before its connection, and a connection may end before it logs in. A process has
- * one `LoginRateLimiter`.
+ * relays the virtual host's health. It may end before its connection, and a connection may end before it logs in.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import {
@@ -134,7 +133,7 @@ export class Login implements FrontEnd {
   }
 
   /**
-   * Logs in, or says why not. It answers at once where the authenticator does. An address with failed logins waits, and is
+   * Logs in, or says why not. It answers at once where the authenticator does. A user with failed logins from that address waits, and is
    * refused where that would take more than half of the handshake's time.
    *
    * @param isKey whether the credentials are a Service Bus key, which admits a client that is no user: see {@link isServiceBusOnly}
@@ -144,12 +143,14 @@ export class Login implements FrontEnd {
     isKey?: () => Promise<boolean>,
   ): LoginRefused | undefined | Promise<LoginRefused | undefined> {
     const { authenticator, limits } = this.#services;
-    const delay = this.#services.loginDelay(limits.handshake / 2);
-    if (delay === undefined) return this.#accept(TOO_MANY_FAILED);
+    const delay = this.#services.loginDelay(limits.handshake / 2, credentials.user);
+    if (delay === undefined) return this.#accept(TOO_MANY_FAILED, credentials);
     const check = (): ReturnType<Authenticator["authenticate"]> =>
       isKey === undefined ? authenticator.authenticate(credentials) : this.#checkUserOrKey(credentials, isKey);
     const answer = delay === 0 ? check() : sleep(delay).then(() => (this.#left ? DISCONNECTED : check()));
-    return answer instanceof Promise ? answer.then((late) => this.#accept(late)) : this.#accept(answer);
+    return answer instanceof Promise
+      ? answer.then((late) => this.#accept(late, credentials))
+      : this.#accept(answer, credentials);
   }
 
   async #checkUserOrKey(
@@ -174,7 +175,7 @@ export class Login implements FrontEnd {
     return virtualHost && { virtualHost, user: "", vhosts: [], leave: () => undefined };
   }
 
-  /** A login failed, or was malformed: counts for the address. */
+  /** A login was malformed: counts as a failure without a username. */
   failed(): void {
     this.#services.loginFailed();
   }
@@ -225,9 +226,9 @@ export class Login implements FrontEnd {
   /** FrontEnd: the port is told too, and accepts connections again. */
   serving(): void {}
 
-  #accept(answer: AuthenticatedUser | LoginRefused): LoginRefused | undefined {
+  #accept(answer: AuthenticatedUser | LoginRefused, credentials?: Credentials): LoginRefused | undefined {
     if (isLoginRefused(answer)) {
-      if (!this.#left) this.failed();
+      if (!this.#left) this.#services.loginFailed(credentials);
       return answer;
     }
     if (this.#left) {
@@ -251,77 +252,5 @@ export class Login implements FrontEnd {
       Math.min(Math.max(left, 0), MAX_TIMER_DELAY_MS),
     );
     this.#timer.unref();
-  }
-}
-
-/** A few failures are free: people mistype, and clients retry. */
-const FAILURES_BEFORE_DELAY = 3;
-/** Doubles with each further failure. */
-const INITIAL_DELAY_MS = 250;
-/** An address is forgotten after this long without a failure. */
-const FAILURE_RETENTION_MS = 60_000;
-/** Beyond this, the address whose last failure is oldest is forgotten. */
-const MAX_TRACKED_ADDRESSES = 10_000;
-
-interface FailedLogins {
-  failures: number;
-  last: number;
-  /** When the next login may be tried. */
-  next: number;
-}
-
-/**
- * Delays the logins of an address after failures, longer each time, so that guessing is slow however many sockets are open. The
- * caller supplies the time. A successful login resets nothing, or someone with one password could guess others in between.
- */
-export class LoginRateLimiter {
-  readonly #longest: number;
-  readonly #addresses: Map<string, FailedLogins> = new Map<string, FailedLogins>();
-
-  /** @param longest milliseconds between two logins of an address at most; 0: no delay. */
-  constructor(longest: number) {
-    this.#longest = longest;
-  }
-
-  /** A login from there failed. */
-  failed(origin: string, now: number): void {
-    const address = this.#recent(origin, now) ?? { failures: 0, last: now, next: now };
-    address.failures++;
-    address.last = now;
-    address.next = Math.max(address.next, now + this.#step(address));
-    this.#addresses.delete(origin);
-    this.#addresses.set(origin, address);
-    if (this.#addresses.size > MAX_TRACKED_ADDRESSES) {
-      for (const [oldest] of this.#addresses) {
-        this.#addresses.delete(oldest);
-        break;
-      }
-    }
-  }
-
-  /**
-   * Reserves the address's next login slot and returns the wait in milliseconds. Undefined, and nothing is reserved, if the wait
-   * would exceed `atMost`.
-   */
-  delay(origin: string, now: number, atMost: number): number | undefined {
-    const address = this.#recent(origin, now);
-    if (address === undefined || address.failures < FAILURES_BEFORE_DELAY) return 0;
-    const at = Math.max(now, address.next);
-    if (at - now > atMost) return undefined;
-    address.next = at + this.#step(address);
-    return at - now;
-  }
-
-  #step({ failures }: FailedLogins): number {
-    return failures < FAILURES_BEFORE_DELAY
-      ? 0
-      : Math.min(INITIAL_DELAY_MS * 2 ** (failures - FAILURES_BEFORE_DELAY), this.#longest);
-  }
-
-  #recent(origin: string, now: number): FailedLogins | undefined {
-    const address = this.#addresses.get(origin);
-    if (address === undefined || now - address.last < FAILURE_RETENTION_MS) return address;
-    this.#addresses.delete(origin);
-    return undefined;
   }
 }

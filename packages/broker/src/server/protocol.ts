@@ -66,11 +66,12 @@ export interface Services {
   /** Where the connection counts what it carries, until it is {@link closed}. Called once. */
   countTraffic(protocol: ProtocolName): Traffic;
   /**
-   * Milliseconds that this connection's login has to wait after others from its address have failed, on whatever port;
+   * Milliseconds that this connection's login has to wait after others of that user from its address have failed, on whatever port;
    * undefined where that is more than `atMost`, and the login is to be refused.
    */
-  loginDelay(atMost: number): number | undefined;
-  loginFailed(): void;
+  loginDelay(atMost: number, user?: string): number | undefined;
+  /** With the password, a repeat of the same credentials delays nobody. */
+  loginFailed(credentials?: { readonly user: string; readonly password?: string }): void;
   /** Counts as a failed login, but delays no other: SDKs also present tokens that have just expired. */
   tokenRefused?(): void;
   /** The handshake is complete: from now on the connection counts as that user's. Refuses where a limit is reached. */

@@ -27,7 +27,8 @@ import {
 } from "./connection-registry.ts";
 import { Connections } from "./connections.ts";
 import { DEFAULT_LIMITS, type Limits } from "./limits.ts";
-import { LoginRateLimiter, TOO_MANY_FAILED } from "./login.ts";
+import { TOO_MANY_FAILED } from "./login.ts";
+import { LoginRateLimiter } from "./login-rate-limiter.ts";
 import type { ProtocolConnection, SharedProtocol } from "./protocol.ts";
 import { byProtocolHeader, type Protocols } from "./protocol-header.ts";
 import { readProxyHeader, TrustedProxies } from "./proxy-protocol.ts";
@@ -120,13 +121,13 @@ export class Server {
   async logIn(credentials: Credentials): Promise<AuthenticatedUser | LoginRefused> {
     this.#rateLimiter ??= new LoginRateLimiter(DEFAULT_LIMITS.loginDelay);
     const origin = originOf(credentials.peer);
-    const delay = this.#rateLimiter.delay(origin, performance.now(), DEFAULT_LIMITS.handshake / 2);
+    const delay = this.#rateLimiter.delay(origin, performance.now(), DEFAULT_LIMITS.handshake / 2, credentials.user);
     if (delay === undefined) return TOO_MANY_FAILED;
     if (delay > 0) await sleep(delay);
     const answer = await this.#options.authenticator.authenticate(credentials);
     if (!isLoginRefused(answer)) return answer;
     this.#registry.loginFailed();
-    this.#rateLimiter.failed(origin, performance.now());
+    this.#rateLimiter.failed(origin, performance.now(), credentials);
     return answer;
   }
 

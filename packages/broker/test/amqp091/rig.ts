@@ -9,7 +9,7 @@ import { refuse } from "../../src/refusals.ts";
 import { ConnectionRegistry } from "../../src/server/connection-registry.ts";
 import { Connections } from "../../src/server/connections.ts";
 import { DEFAULT_LIMITS, type Limits } from "../../src/server/limits.ts";
-import { LoginRateLimiter } from "../../src/server/login.ts";
+import { LoginRateLimiter } from "../../src/server/login-rate-limiter.ts";
 import type { Transport } from "../../src/server/transport.ts";
 
 export const HEADER: Buffer = Buffer.from(PROTOCOL_HEADER);

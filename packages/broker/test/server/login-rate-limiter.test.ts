@@ -1,11 +1,17 @@
 // How long logins are delayed after some have failed: longer and longer, up to a limit, and until a quiet minute has passed.
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { LoginRateLimiter } from "../../src/server/login.ts";
+import { LoginRateLimiter } from "../../src/server/login-rate-limiter.ts";
 
 const LONGEST_WAIT = 5_000;
 
 describe("LoginRateLimiter", () => {
+  it("slows an address that tries one password on many users", () => {
+    const limiter = new LoginRateLimiter(1_000);
+    for (let n = 0; n < 30; n++) limiter.failed("a", 0, { user: `user${n}`, password: "123456" });
+    expect(limiter.delay("a", 0, LONGEST_WAIT, "next")).toBe(1_000);
+  });
+
   it("delays no login until three have failed", () => {
     const limiter = new LoginRateLimiter(4_000);
     for (let failures = 0; failures < 3; failures++) {
