@@ -102,6 +102,8 @@ export interface ServiceBusSettings {
   readonly delivering: NatsConnections["delivering"];
   /** Octets of a message; the maximum of NATS counts too. */
   readonly messageSize?: number | undefined;
+  /** Refuses the transactions and properties that this tier of Azure refuses. `messageSize` sets its size limit. */
+  readonly tier?: "standard" | undefined;
   /** Applied when the broker opens. Without a file, the existing entities are served. */
   readonly entities?: EntityFile;
   /** The keys with which clients sign their tokens. By default the emulator's key, as far as `emulatorKey` allows. */

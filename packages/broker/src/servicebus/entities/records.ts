@@ -2,12 +2,12 @@
 // all records and is notified of changes. A write succeeds only if the record is still the one that its writer read, so only one
 // of several concurrent writers wins.
 import { MAX_BATCH_MESSAGES, type NewMessage } from "../nats/batches.ts";
-import type { Store } from "../nats/store.ts";
+import type { Store, StoredMessage } from "../nats/store.ts";
 import { pathFromToken, pathOf, splitSubscription, tokenIn, tokenOf } from "./addresses.ts";
 import type { AuthorizationRule } from "./authorization-rules.ts";
-import type { EntityDescription, EntityKind, Properties } from "./description.ts";
+import { type EntityDescription, type EntityKind, type Properties, readOptions } from "./description.ts";
 import type { Described } from "./forwarding.ts";
-import type { RuleDescription } from "./rule.ts";
+import { compileRule, type RuleDescription } from "./rule.ts";
 
 /** What the file of entities says of one. */
 export interface FileEntry {
@@ -51,17 +51,16 @@ export class EntityRecords implements Described {
 
   /** Loads all records from the stream. */
   async open(): Promise<void> {
-    const paths = new Set(
-      [...(await this.#store.subjects(`${this.#subject}.>`)).keys()].map((subject) =>
-        pathFromToken(tokenIn(this.#subject, subject)),
-      ),
-    );
+    const subjects = await this.#store.subjects(`${this.#subject}.>`);
+    const paths = new Set([...subjects.keys()].flatMap((subject) => this.#pathIn(subject) ?? []));
     const missing = new Set(paths);
     for (let next = 1; missing.size > 0; ) {
       const stored = await this.#store.browse(`${this.#subject}.>`, next, MAX_BATCH_MESSAGES);
-      for (const { payload, sequence } of stored) {
+      for (const message of stored) {
+        const { sequence } = message;
         next = sequence + 1;
-        const record = JSON.parse(payload.toString()) as EntityRecord;
+        const record = this.#parse(message);
+        if (record === undefined) continue;
         const path = pathOf(record.path);
         missing.delete(path);
         if ((this.#byPath.get(path)?.sequence ?? 0) >= sequence) continue;
@@ -110,8 +109,9 @@ export class EntityRecords implements Described {
       // Something newer may have come meanwhile.
       if (this.#byPath.get(path)?.sequence !== before) continue;
       if (stored?.sequence === before) return this.#byPath.get(path)?.record;
-      if (stored === undefined) this.#forget(path);
-      else this.#keep({ record: JSON.parse(stored.payload.toString()) as EntityRecord, sequence: stored.sequence });
+      const record = stored && (this.#parse(stored) ?? this.#byPath.get(path)?.record);
+      if (stored === undefined || record === undefined) this.#forget(path);
+      else this.#keep({ record, sequence: stored.sequence });
       this.changed(path);
       return this.#byPath.get(path)?.record;
     }
@@ -183,6 +183,33 @@ export class EntityRecords implements Described {
     );
     const [path, ...others] = removed.flat();
     if (path !== undefined) await this.#store.announce(others.length === 0 ? path : undefined);
+  }
+
+  /** Undefined for a subject that no gateway writes. */
+  #pathIn(subject: string): string | undefined {
+    try {
+      return pathFromToken(tokenIn(this.#subject, subject));
+    } catch {
+      return undefined;
+    }
+  }
+
+  /** Undefined for a message of another NATS client that is not a record. */
+  #parse({ subject, sequence, payload }: StoredMessage): EntityRecord | undefined {
+    try {
+      const record = JSON.parse(payload.toString()) as EntityRecord;
+      if (subject !== `${this.#subject}.${tokenOf(pathOf(record.path))}`)
+        throw new Error("it describes another entity");
+      readOptions(record);
+      record.rules.forEach(compileRule);
+      return record;
+    } catch (err) {
+      this.#store.log.warn(
+        { err, subject, sequence },
+        "a malformed entity record was ignored: delete it from the stream",
+      );
+      return undefined;
+    }
   }
 
   #keep(kept: CachedRecord): void {

@@ -3,6 +3,7 @@
 // others from their messages, and forgets one that stops answering.
 import { randomBytes } from "node:crypto";
 import { createInbox, type Msg, type NatsConnection, type Subscription } from "@nats-io/nats-core";
+import type { Log } from "../../logger.ts";
 import { atMost } from "../../util/at-most.ts";
 
 /** The operations of Azure Service Bus's REST interface on a locked message. */
@@ -85,15 +86,19 @@ export class Announcements {
   readonly #subscriptions: readonly Subscription[];
   #latest = 0;
 
-  constructor(connection: NatsConnection, follower: Follower, subject: string = SUBJECT) {
+  constructor(connection: NatsConnection, follower: Follower, log: Log, subject: string = SUBJECT) {
     this.#subject = subject;
     this.#connection = connection;
     this.#follower = follower;
-    const listen = (subject: string, heard: (message: Msg) => void): Subscription =>
-      connection.subscribe(subject, { callback: (error, message) => void (error === null && heard(message)) });
+    const listen = (subject: string, heard: (message: Msg) => Promise<void>): Subscription => {
+      const ignore = (err: unknown): void => log.warn({ err, subject }, "a message between gateways was ignored");
+      return connection.subscribe(subject, {
+        callback: (error, message) => void (error === null && heard(message).catch(ignore)),
+      });
+    };
     this.#subscriptions = [
-      listen(subject, (message) => void this.#heard(message)),
-      listen(`${this.#inbox}.*`, (message) => this.#answered(message)),
+      listen(subject, (message) => this.#heard(message)),
+      listen(`${this.#inbox}.*`, async (message) => this.#answered(message)),
     ];
     this.greet();
   }
@@ -158,7 +163,7 @@ export class Announcements {
   }
 
   async #heard(message: Msg): Promise<void> {
-    const { from, says, path, lock, holders } = message.json<Announcement>();
+    const { from, says, path, lock, holders } = parse<Announcement>(message);
     if (from === this.#id) return;
     if (says === "gone") {
       this.#others.delete(from);
@@ -187,7 +192,7 @@ export class Announcements {
   }
 
   #answered(message: Msg): void {
-    const answer = message.json<Answer>();
+    const answer = parse<Answer>(message);
     this.#others.add(answer.from);
     this.#note(message.subject.slice(this.#inbox.length + 1), answer);
   }
@@ -198,4 +203,11 @@ export class Announcements {
     waiting.answers.push(answer);
     if (waiting.missing.size === 0) waiting.resolve();
   }
+}
+
+/** Any NATS client can publish on these subjects. @throws Error if the message does not name a replica */
+function parse<T extends { readonly from: string }>(message: Msg): T {
+  const parsed = message.json<T | null>();
+  if (typeof parsed?.from !== "string") throw new Error("the message does not name its sender");
+  return parsed;
 }

@@ -137,11 +137,16 @@ function isGone({ code, description }: Failure): boolean {
   return code === Code.noMessage || code === Code.sequenceNotFound;
 }
 
-/** The error in a reply, if any. An empty reply means no responders. */
+/** The error in a reply, if any. An empty or malformed reply counts as no responders, so the request is repeated. */
 function errorOf(body: Uint8Array): Failure | undefined {
-  if (body.length === 0) return { code: Code.noResponders, description: "" };
-  const { error } = JSON.parse(Buffer.from(body).toString()) as {
-    readonly error?: { readonly code: number; readonly err_code?: number; readonly description?: string };
-  };
-  return error && { code: error.err_code ?? error.code, description: error.description ?? "refused" };
+  try {
+    const { error, success } = JSON.parse(Buffer.from(body).toString()) as {
+      readonly success?: boolean;
+      readonly error: { readonly code: number; readonly err_code?: number; readonly description?: string };
+    };
+    if (success === true) return undefined;
+    return { code: Number(error.err_code ?? error.code), description: String(error.description ?? "refused") };
+  } catch {
+    return { code: Code.noResponders, description: "" };
+  }
 }

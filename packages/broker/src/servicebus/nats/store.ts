@@ -52,6 +52,7 @@ export interface StoreOptions {
   readonly domain?: string | undefined;
   /** The maximum size of a client's message in bytes, if lower than the limit of NATS. */
   readonly messageSize?: number | undefined;
+  readonly tier?: "standard" | undefined;
   /** How long NATS may be silent, milliseconds. */
   readonly natsTimeout: number;
   /** Called once: NATS has lost data, and the store must be opened again. */
@@ -246,6 +247,15 @@ export class Store {
     return this.#options.maxBytes;
   }
 
+  get log(): Log {
+    return this.#options.log;
+  }
+
+  /** Requests that this tier of Azure refuses are refused. */
+  get tier(): StoreOptions["tier"] {
+    return this.#options.tier;
+  }
+
   get stream(): string {
     return this.#options.stream;
   }
@@ -401,6 +411,7 @@ export class Store {
     this.#announcements = new Announcements(
       this.#connections.publishing.client,
       { ...follower, held: (query) => this.holders.heldHere(query) },
+      this.log,
       this.#options.tenant?.announcements,
     );
   }
