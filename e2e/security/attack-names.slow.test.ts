@@ -1,6 +1,6 @@
 // A tenant who writes into every field of AMQP what could reach beyond his own: other tenants' names, NATS's wildcards
 // and its own subjects, lines of its protocol. Nothing of it appears on the bus outside his own namespace, and what
-// another tenant has stays as it was, octet for octet. issue 4, part 5.
+// another tenant has stays as it was, octet for octet.
 import { fromPlain } from "@amqp/codec";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { Kvm } from "@nats-io/kv";

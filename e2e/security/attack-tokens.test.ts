@@ -1,5 +1,5 @@
 // Tokens that must not let anybody in, each over a real socket: forged, stale, meant for others, naming no organisation
-// or one that would be a pattern, huge; and a guesser who is slowed down. issue 4, part 5.
+// or one that would be a pattern, huge; and a guesser who is slowed down.
 import { createPublicKey, createSign } from "node:crypto";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import {

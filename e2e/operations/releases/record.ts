@@ -1,6 +1,6 @@
 /** Records a release's public names and a data directory that it wrote: `node e2e/operations/releases/record.ts NAME BUILT_CHECKOUT`. */
 import { execFileSync } from "node:child_process";
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { ApiNames } from "../../../scripts/api-names.ts";
@@ -18,10 +18,11 @@ const settings = Object.values(release.SETTINGS);
 const has = (setting: string): boolean => setting in release.SETTINGS;
 
 const program = inGateway("src/cli/program.ts");
-const routesFile = ["src/http/management/routes.ts", "src/management/routes.ts"]
+const routesFile = ["src/http/management/routes/routes.ts", "src/http/management/routes.ts"]
   .map(inGateway)
   .find((file) => existsSync(file));
-const routes = routesFile === undefined ? "" : readFileSync(routesFile, "utf8");
+if (routesFile === undefined) throw new Error(`${checkout} has no table of routes`);
+const routes: readonly string[] = (await import(routesFile.href)).ROUTE_NAMES;
 const lists = {
   api: new ApiNames(resolve(checkout)).list(),
   commands: has("config")
@@ -29,7 +30,7 @@ const lists = {
     : settings.map(({ flag }) => `serve ${flag}`),
   variables: settings.map(({ env }) => env),
   "file-keys": has("config") ? settings.map(({ flag }) => flag.slice(2)).filter((key) => key !== "config") : [],
-  routes: routes.match(/(?<=^ {2}")[A-Z]+ [^"]+(?=":)/gm) ?? [],
+  routes,
 };
 const folder = join(FOLDER, name);
 if (existsSync(folder)) throw new Error(`${name} is already recorded`);

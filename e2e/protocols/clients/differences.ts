@@ -74,23 +74,23 @@ export const DIFFERENCES = {
   "queue-arguments": {
     rabbitmq: "x-max-length, x-max-length-bytes and x-max-priority are honoured, unknown ones ignored",
     here: "540 on the channel, naming the argument",
-    clause: "issue 2, queues",
+    clause: "a choice of this broker",
   },
   "confirms-in-order": {
     rabbitmq: "combines confirms with multiple=true, and confirms unroutable messages first",
     here: "one basic.ack for each message, in order",
     clause: "HIP §4.1",
   },
-  "empty-vhost": { rabbitmq: "530 for vhost ''", here: "the same as vhost /", clause: "issue 2, handshake" },
+  "empty-vhost": { rabbitmq: "530 for vhost ''", here: "the same as vhost /", clause: "a choice of this broker" },
   "tune-refusal": {
     rabbitmq: "closes the socket after some seconds when channel-max or frame-max is too large",
     here: "530 on the connection first",
-    clause: "issue 2, handshake",
+    clause: "a choice of this broker",
   },
   "content-too-large": {
     rabbitmq: "406 on the channel after the whole body was received",
     here: "311 on the channel then",
-    clause: "HIP Security Considerations, issue 2, sizes",
+    clause: "HIP Security Considerations",
   },
   "large-properties": {
     rabbitmq: "accepts properties up to the size of a frame",

@@ -473,6 +473,6 @@ function faultText(result: unknown): string {
 }
 
 /** A refusal's text with the name that the client has for its virtual host, of which the refusal knows nothing. */
-export function textIn({ text }: Refusal, vhost: string): string {
+export function textIn({ text }: Pick<Refusal, "text">, vhost: string): string {
   return vhost === "/" ? text : text.replaceAll("in vhost '/'", () => `in vhost '${vhost}'`);
 }

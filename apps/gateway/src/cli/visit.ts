@@ -12,6 +12,7 @@ import {
   type Management,
   type Refusal,
   type ServiceBusExplorer,
+  textIn,
   visitServiceBus,
 } from "@amqp/broker/internal";
 import type { Command } from "commander";
@@ -27,7 +28,6 @@ import { nearest } from "../config/nearest.ts";
 import { addSettings, settingFlags } from "../config/options.ts";
 import type { SettingName } from "../config/settings.ts";
 import { required, word } from "../config/values.ts";
-import { inVhost } from "../http/management/answer.ts";
 import { describeCommand, reporting } from "../nats/command-audit.ts";
 import { createStreamSync } from "../nats/embedded/disk/confirm-sync.ts";
 import { syncsBeforeConfirm } from "../nats/embedded/disk/synced-store.ts";
@@ -289,8 +289,8 @@ export async function manage<T>(
     } catch (error) {
       const refusal =
         error instanceof Refused ? error.refusal : error instanceof ExplorerError ? error.cause : undefined;
-      if (isRefusal(refusal)) throw new BootError(inVhost(refusal.text, vhost), await suggestion(refusal, management));
-      throw error instanceof ExplorerError ? new BootError(inVhost(error.message, vhost)) : error;
+      if (isRefusal(refusal)) throw new BootError(textIn(refusal, vhost), await suggestion(refusal, management));
+      throw error instanceof ExplorerError ? new BootError(textIn({ text: error.message }, vhost)) : error;
     } finally {
       await management.close();
     }

@@ -148,10 +148,8 @@ async function checkStreams(connection: NatsConnection, checked: Checked, note: 
       note("warning", what, "there is no such bucket: the next gateway creates an empty one");
     for (const warning of warnings) note("warning", what, warning);
   }
-  for (const name of all.keys()) {
-    if (!reports.some(({ stream }) => stream === name))
-      noteUsage(connection, all, name, false, (state, text) => note(state, name, text));
-  }
+  const others = [...all.keys()].filter((name) => !reports.some(({ stream }) => stream === name));
+  for (const name of others) noteUsage(connection, all, name, false, (state, text) => note(state, name, text));
   const isSingleCopy = (all.get(checked.stream)?.config.num_replicas ?? checked.replicas ?? 1) === 1;
   // The embedded server's gateway syncs by itself.
   if (isSingleCopy && checked.storeDir === undefined && checked.isSynced !== true) {

@@ -204,14 +204,16 @@ export function planStream(spec: StreamSpec, { config, state }: StreamSnapshot, 
   const placed = (config.placement as { readonly tags?: readonly string[] } | undefined)?.tags ?? [];
   if (spec.tags?.some((tag) => !placed.includes(tag)))
     warnings.push(`${label}: is not placed by the tags ${spec.tags}: move it with nats stream edit ${spec.name} --tag`);
-  if (quota !== undefined && spec.protective.discard === undefined) {
-    const sizes = Object.entries(quota).flatMap(([unit, most]) => (Number.isFinite(most) ? [`${most} ${unit}`] : []));
-    warnings.push(
-      `${label}: NATS drops its oldest messages at max_bytes or max_msgs, so sends are slower, and refused above ` +
-        `${sizes.join(" or ")}: set both to -1 to lift this, unless the account requires max_bytes`,
-    );
-  }
-  return { changes, warnings, hazards, ...(quota && { quota }) };
+  return { changes, warnings: [...warnings, ...quotaWarnings(spec, quota)], hazards, ...(quota && { quota }) };
+}
+
+function quotaWarnings({ label, protective }: StreamSpec, quota: object | undefined): readonly string[] {
+  if (quota === undefined || protective.discard !== undefined) return [];
+  const sizes = Object.entries(quota).flatMap(([unit, most]) => (Number.isFinite(most) ? [`${most} ${unit}`] : []));
+  return [
+    `${label}: NATS drops its oldest messages at max_bytes or max_msgs, so sends are slower, and refused above ` +
+      `${sizes.join(" or ")}: set both to -1 to lift this, unless the account requires max_bytes`,
+  ];
 }
 
 function refusalOf(spec: StreamSpec, config: StreamSettings): string | undefined {

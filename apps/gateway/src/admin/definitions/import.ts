@@ -89,14 +89,8 @@ export async function planImport(
       here(queues).map((queue) => (isLive ? withDefaultType(queue, metadata.defaultQueueType) : queue)),
       here(bindings),
     );
-    for (const kind of ["queues", "bindings"] as const) {
-      const lack = lackOfRoom(management, limits, kind, planned[kind].filter(({ state }) => state === "new").length);
-      if (lack !== undefined) problems.push(`vhost ${vhost}: ${lack}`);
-    }
     const { maxQueues = -1 } = { ...settings?.metadata, ...metadata };
-    const added = planned.queues.filter(({ state }) => state === "new").length;
-    if (maxQueues >= 0 && added > 0 && management.size.queues + added > maxQueues)
-      problems.push(`vhost ${vhost}: ${added} more queues would exceed its max-queues of ${maxQueues}`);
+    problems.push(...exceededLimits(planned, management, limits, maxQueues).map((text) => `vhost ${vhost}: ${text}`));
     steps.exchanges.push(...planned.exchanges);
     steps.queues.push(...planned.queues);
     steps.bindings.push(...planned.bindings);
@@ -105,12 +99,7 @@ export async function planImport(
   const { steps: parameters, notes: leftOut } = planParameters(definitions, root, hasShovels);
   for (const { name, state } of [...Object.values(steps).flat(), ...users, ...parameters])
     if (typeof state === "object") problems.push(`${name}: ${state.refused}`);
-  for (const vhost of isLive ? [] : vhostsIn(definitions, true)) {
-    const metadata = metadataIn(definitions, vhost);
-    if (typeof metadata === "string") problems.push(`vhost ${vhost}: ${metadata}`);
-    else if (fromVhostLimits(metadata) !== undefined)
-      problems.push(`vhost ${vhost}: its limits need AMQP_PROFILE=rabbitmq: set it, or remove them from the file`);
-  }
+  if (!isLive) problems.push(...vhostProblemsWithoutProfile(definitions));
   return {
     ...steps,
     users,
@@ -118,6 +107,31 @@ export async function planImport(
     problems,
     notes: [...notes, ...leftOut, ...notesOn(definitions, vhosts, isLive)],
   };
+}
+
+function exceededLimits(
+  plan: Pick<Plan, "queues" | "bindings">,
+  management: Management,
+  limits: NamespaceLimits,
+  maxQueues: number,
+): readonly string[] {
+  const countNew = (kind: keyof typeof plan): number => plan[kind].filter(({ state }) => state === "new").length;
+  const lacks = (["queues", "bindings"] as const).flatMap(
+    (kind) => lackOfRoom(management, limits, kind, countNew(kind)) ?? [],
+  );
+  const added = countNew("queues");
+  if (maxQueues >= 0 && added > 0 && management.size.queues + added > maxQueues)
+    lacks.push(`${added} more queues would exceed its max-queues of ${maxQueues}`);
+  return lacks;
+}
+
+function vhostProblemsWithoutProfile(definitions: Definitions): readonly string[] {
+  return vhostsIn(definitions, true).flatMap((vhost) => {
+    const metadata = metadataIn(definitions, vhost);
+    if (typeof metadata === "string") return `vhost ${vhost}: ${metadata}`;
+    if (fromVhostLimits(metadata) === undefined) return [];
+    return `vhost ${vhost}: its limits need AMQP_PROFILE=rabbitmq: set it, or remove them from the file`;
+  });
 }
 
 /** In the order in which they run. */

@@ -44,11 +44,6 @@ export function refused({ code, text }: Refusal): Failure {
   return code === 403 ? new Failure(403, "not_authorised", text) : badRequest(text);
 }
 
-/** Refusals name the virtual host `/`, because a virtual host does not know the name that its clients use. */
-export function inVhost(text: string, vhost: string): string {
-  return text.replaceAll("in vhost '/'", () => `in vhost '${vhost}'`);
-}
-
 /** The answer itself, unless it is a refusal. */
 export function unlessRefused<T>(answer: T | Refusal): Exclude<T, Refusal> {
   if (typeof answer === "object" && answer !== null && "kind" in answer && answer.kind === "refusal") {

@@ -8,10 +8,9 @@
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { InvalidUser, type RunningBroker, type TlsOptions } from "@amqp/broker";
-import { AdministrationError, ExplorerError, limitIn, NotStored } from "@amqp/broker/internal";
+import { AdministrationError, ExplorerError, limitIn, NotStored, textIn } from "@amqp/broker/internal";
 import { type Check, createCheck } from "../../admin/check.ts";
 import type { NamespaceLimits } from "../../admin/quota.ts";
-import type { Ports } from "../../boot/ports.ts";
 import type { AuthConfig } from "../../config/auth/auth-config.ts";
 import type { ConfigOnNats } from "../../config/config.ts";
 import type { ManagementConfig } from "../../config/management.ts";
@@ -25,7 +24,7 @@ import { HttpPort } from "../port.ts";
 import { targetOf } from "../target.ts";
 import { authorize } from "./access.ts";
 import { admit, readJson } from "./admission.ts";
-import { type Answer, badRequest, Failure, inVhost, ok } from "./answer.ts";
+import { type Answer, badRequest, Failure, ok } from "./answer.ts";
 import { describeChange, isAudited } from "./audit.ts";
 import type { Body } from "./body.ts";
 import { findFile } from "./page.ts";
@@ -89,7 +88,7 @@ export class ManagementListener {
     gateway: ConfigOnNats,
     broker: RunningBroker,
     log: Logger,
-    ports: Pick<Ports, "port" | "tlsPort">,
+    ports: Readonly<Record<"port" | "tlsPort", number | undefined>>,
   ): Promise<ManagementListener> {
     const auth = broker.users ? "users" : gateway.auth.kind;
     const listeners: Listener[] = [];
@@ -223,7 +222,7 @@ export class ManagementListener {
         answer = await handler({ ...asked, body }, this.#api);
       } catch (error) {
         if ((error instanceof Failure || error instanceof ExplorerError) && VHOST_ROUTES.test(route))
-          error.message = inVhost(error.message, names[0] ?? "/");
+          error.message = textIn({ text: error.message }, names[0] ?? "/");
         answer = this.#failed(error, method, request.url);
       }
       if (isAudited(route)) audit(describeChange(route, names, body, answer));

@@ -117,27 +117,37 @@ export class Publisher implements IncomingLink {
       this.#confirms.settle(delivery, isDropped ? ACCEPTED : RELEASED);
       return true;
     }
-    const { head, payload } = stored;
-    const refusal = checkSize(this.#connection.virtualHost, head.length, payload.length);
+    const refusal = checkSize(virtualHost, stored.head.length, stored.payload.length);
     if (refusal !== undefined) {
       this.#refuse(delivery, refusal);
       return true;
     }
     this.#count(delivery, "routed");
     if (dueAt !== undefined) route = { ...route, dueAt };
+    this.#store(delivery, message, route, stored, mayBeUnbound);
+    return true;
+  }
+
+  #store(
+    delivery: IncomingDelivery,
+    message: Message,
+    route: Route,
+    stored: StoredMessage,
+    mayBeUnbound: boolean,
+  ): void {
+    const { head, payload } = stored;
     if (delivery.state?.type === "transactional-state") {
       const mandatory = !mayBeUnbound && !isForTopic(this.#link, message);
       const routed = { route, mandatory, properties: head, body: [payload], format: "amqp-1.0" } as const;
       const error = this.#connection.transactions.publish(delivery.state, routed, delivery.message.length);
       if (error === undefined) this.#confirms.settle(delivery, ACCEPTED);
       else this.#confirms.reject(delivery, error);
-      return true;
+      return;
     }
     const isFreed = payload.length >= MIN_FREED_BYTES && route.isReply !== true;
     const sink = isFreed ? freeing(this.#confirms, [delivery.message]) : this.#confirms;
-    virtualHost.publish(route, head, [payload], sink, this.#confirms.expect(delivery), "amqp-1.0");
+    this.#connection.virtualHost.publish(route, head, [payload], sink, this.#confirms.expect(delivery), "amqp-1.0");
     this.#connection.published();
-    return true;
   }
 
   #count({ settled }: IncomingDelivery, where: "routed" | "unroutableDropped" | "unroutableReturned"): void {

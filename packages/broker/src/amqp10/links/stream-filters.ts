@@ -55,21 +55,20 @@ export function readStreamFilters(filter: Entries = []): StreamFilters | ErrorIn
   const tests: Test[] = [];
   const others: Entries[number][] = [];
   for (const entry of filter) {
-    const [key, given] = entry;
-    // Older clients of RabbitMQ name a filter by its key alone.
-    const [name, value] = isDescribed(given) ? [textOf(given.descriptor), given.value] : [textOf(key), given];
+    const [name, value] = nameAndValue(entry);
     if (name === "rabbitmq:stream-offset-spec") {
       offset = toOffset(value);
       if (offset === undefined) return invalid(name, OFFSET_FORMS);
     } else if (name === "rabbitmq:stream-filter") {
-      const texts = (Array.isArray(value) ? value : [value]).map(textOf);
+      const texts = [value].flat().map(textOf);
       if (!texts.every((text) => text !== undefined)) return invalid(name, "use a string, or a list of strings");
       values = texts;
     } else if (name === "rabbitmq:stream-match-unfiltered") {
       if (typeof value !== "boolean") return invalid(name, "use a boolean");
       matchesUnfiltered = value;
-    } else {
-      const test = isDescribed(given) ? toTest(given) : undefined;
+    } else if (!isDescribed(entry[1])) others.push(entry);
+    else {
+      const test = toTest(entry[1]);
       if (typeof test === "object") return test;
       if (test === undefined) others.push(entry);
       else tests.push(test);
@@ -77,16 +76,22 @@ export function readStreamFilters(filter: Entries = []): StreamFilters | ErrorIn
   }
   const selected = readFilters(others, "queue");
   if ("condition" in selected) return selected;
-  const conditions = [
-    values && byFilterValue(values, matchesUnfiltered),
-    tests.length > 0 ? (message: Published) => passes(frontOf(message), tests) : undefined,
-    toAccepts(selected, ""),
-  ].filter((condition) => condition !== undefined);
   return {
     offset,
-    accepts: conditions.length === 0 ? undefined : (message) => conditions.every((holds) => holds(message)),
+    accepts: allOf(tests, values && byFilterValue(values, matchesUnfiltered), toAccepts(selected, "")),
     taken: filter.filter((entry) => !others.includes(entry) || selected.taken.includes(entry)),
   };
+}
+
+/** Older clients of RabbitMQ name a filter by its key alone. */
+function nameAndValue([key, given]: Entries[number]): readonly [string | undefined, Value] {
+  return isDescribed(given) ? [textOf(given.descriptor), given.value] : [textOf(key), given];
+}
+
+function allOf(tests: readonly Test[], ...others: readonly StreamFilters["accepts"][]): StreamFilters["accepts"] {
+  const conditions = others.filter((condition) => condition !== undefined);
+  if (tests.length > 0) conditions.push((message) => passes(frontOf(message), tests));
+  return conditions.length === 0 ? undefined : (message) => conditions.every((holds) => holds(message));
 }
 
 function passes(front: Message, tests: readonly Test[]): boolean {

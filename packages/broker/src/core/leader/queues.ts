@@ -72,7 +72,7 @@ export class Queues {
     if (fault !== undefined) return refuseFault(fault);
     const unfit = checkQuorum(spec);
     if (unfit !== undefined) return unfit;
-    const { topology, mutex, replicas } = this.#context;
+    const { topology, mutex } = this.#context;
     queueChurn.declared++;
     return mutex.run(queueLock(name), () =>
       retryConflicts(this.#context, async () => {
@@ -83,25 +83,31 @@ export class Queues {
         const { maxQueues = -1 } = topology.settings().metadata;
         if (maxQueues >= 0 && topology.size.queues + this.#creating >= maxQueues)
           return refuse("queue-limit", { queue: name, present: `${maxQueues}` });
-        try {
-          const owner = { ...asker, replica: replicas.presentId(asker.replica) ?? asker.replica };
-          this.#creating++;
-          const made = await this.#lifecycle
-            .make(name, spec, spec.exclusive ? owner : null)
-            .finally(() => this.#creating--);
-          if (made === "conflict" || isRefusal(made)) return made;
-          queueChurn.created++;
-          return { made: true };
-        } catch (error) {
-          if (error instanceof NameClash) return error.refusal;
-          if (topology.queue(name) !== undefined) return "conflict";
-          // There may be a consumer without a record, or the record still comes: servers that elect a leader keep requests.
-          this.#cleanup.scheduleLater(name, ELECTION_TIMEOUT_MS);
-          if (spec.type === "stream") this.#cleanup.searchOrphansLater();
-          throw error;
-        }
+        return await this.#create(asker, spec);
       }),
     );
+  }
+
+  async #create(asker: Owner, spec: QueueSpec): Promise<Refusal | "conflict" | { readonly made: boolean }> {
+    const { topology, replicas } = this.#context;
+    const { name } = spec;
+    try {
+      const owner = { ...asker, replica: replicas.presentId(asker.replica) ?? asker.replica };
+      this.#creating++;
+      const made = await this.#lifecycle
+        .make(name, spec, spec.exclusive ? owner : null)
+        .finally(() => this.#creating--);
+      if (made === "conflict" || isRefusal(made)) return made;
+      queueChurn.created++;
+      return { made: true };
+    } catch (error) {
+      if (error instanceof NameClash) return error.refusal;
+      if (topology.queue(name) !== undefined) return "conflict";
+      // There may be a consumer without a record, or the record still comes: servers that elect a leader keep requests.
+      this.#cleanup.scheduleLater(name, ELECTION_TIMEOUT_MS);
+      if (spec.type === "stream") this.#cleanup.searchOrphansLater();
+      throw error;
+    }
   }
 
   /** A level is durable and replicated whatever its queue is, so that it ends only with its queue. Resolves to the reason of a failure. */

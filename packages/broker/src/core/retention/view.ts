@@ -6,7 +6,7 @@
  */
 import type { Queue, Topology } from "@amqp/topology";
 import type { ReplicaContext } from "../host/context.ts";
-import type { ConsumerState, StreamState, TrimmedStream } from "../ports/jetstream.ts";
+import { type ConsumerState, type StreamState, splitConsumerName, type TrimmedStream } from "../ports/jetstream.ts";
 import type { QueueBindings } from "../storage/stream-search.ts";
 import type { ConsumerFilters, ConsumerStates } from "./consumer-states.ts";
 import { outsideOf, type WantedInterval, wantedBy } from "./removable.ts";
@@ -150,8 +150,8 @@ function readyQueues(topology: Topology): Map<string, number> {
 }
 
 function findQueue(topology: Topology, consumer: string, queueId: number): RecordedQueue | undefined {
-  const at = consumer.indexOf("@");
-  const namespace = at < 0 ? topology : topology.tenants().get(consumer.slice(0, at));
-  const queue = namespace?.queue(consumer.slice(at + 1));
+  const { queue: name, tenant } = splitConsumerName(consumer);
+  const namespace = tenant === undefined ? topology : topology.tenants().get(tenant);
+  const queue = namespace?.queue(name);
   return namespace !== undefined && queue?.id === queueId ? { queue, namespace } : undefined;
 }

@@ -345,12 +345,7 @@ export class Routing {
       for (const subject of plan.subjects)
         publications.push(subject === route.subject ? { ...message, subject } : { ...message, subject, routed });
     }
-    for (const [admission, load] of loads) {
-      const fits = admission.fits(load, arrival);
-      if (fits !== true) return fits === false ? "rejected" : fits;
-    }
-    for (const [admission, load] of loads) admission.admit(load);
-    return publications;
+    return admitAll(loads, arrival) ?? publications;
   }
 
   /** Starts a sync if the cache may lack a confirmed binding that decides where the message is stored. */
@@ -489,4 +484,14 @@ function targetsOf(
 
 function bodySize({ body }: MessageContent): number {
   return body.reduce((bytes, piece) => bytes + piece.length, 0);
+}
+
+/** Admits every load or none. Undefined if they were admitted. */
+function admitAll(loads: ReadonlyMap<Admission, Load>, arrival: number): "rejected" | Wait | undefined {
+  for (const [admission, load] of loads) {
+    const fits = admission.fits(load, arrival);
+    if (fits !== true) return fits === false ? "rejected" : fits;
+  }
+  for (const [admission, load] of loads) admission.admit(load);
+  return undefined;
 }

@@ -7,7 +7,13 @@
  * client, that client's transaction fails, because a subject takes only one record. The trim keeps a record for as long as its
  * queue may need it.
  */
-import { type JetStream, MAX_TRANSACTION_MESSAGES, type Publication, type PublishOutcome } from "../ports/jetstream.ts";
+import {
+  type JetStream,
+  MAX_TRANSACTION_MESSAGES,
+  type Publication,
+  type PublishOutcome,
+  splitConsumerName,
+} from "../ports/jetstream.ts";
 import type { Delivery, Outcome, Properties } from "../ports/message.ts";
 
 /** No exchange has this name, since none contains a `$`. */
@@ -75,7 +81,7 @@ export async function readCommitted(jetstream: JetStream, root: string, queue: s
 
 /** The records of a queue, by the name of its consumer, which begins with the tenant's where there is one: `acme@orders`. */
 export function recordFilter(root: string, consumer: string): string {
-  const [queue = "", tenant] = consumer.split("@").reverse();
+  const { queue, tenant } = splitConsumerName(consumer);
   return `${root}${tenant === undefined ? "" : `.@${tenant}`}.${RECORD_TOKEN}.${queue}.>`;
 }
 

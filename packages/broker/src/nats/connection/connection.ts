@@ -88,11 +88,6 @@ export class Connections {
     return this.#isUp;
   }
 
-  /** Changes when either server was restarted. */
-  get serverRuns(): string {
-    return this.#serverRuns;
-  }
-
   /** Reports nothing more. The caller closes the connections. */
   close(): void {
     this.#leaveWatch();
