@@ -45,9 +45,9 @@ it("lets four times the stream's size pass beside one forgotten delivery", async
     new Promise((resolve) => {
       publisher.sendToQueue("work", BODY, {}, (error: unknown) => resolve(error ? publish() : undefined));
     });
-  const total = (4 * LIMIT) / BODY.length;
-  for (let sent = 0; sent < total; sent += 200) await Promise.all(Array.from({ length: 200 }, publish));
-  await expect.poll(() => passed).toBeGreaterThanOrEqual(total);
+  let sent = 0;
+  for (; sent * BODY.length < 4 * LIMIT; sent += 200) await Promise.all(Array.from({ length: 200 }, publish));
+  await expect.poll(() => passed).toBe(sent);
 
   // A client that cancels and gives it back: it comes again, and then nothing is left.
   await worker.cancel(consumerTag);
