@@ -145,7 +145,9 @@ async function look(bus: Bus, live: number, tenant: string | undefined): Promise
       .map((key) => key.replace(`o.${tenant}.`, ""))
       .filter(
         (key) =>
-          !key.startsWith("r.") && !["fleet", "leader", "stream", "streams"].includes(key) && !isPredeclared(key),
+          !key.startsWith("r.") &&
+          !["fleet", "leader", "manifest", "stream", "streams"].includes(key) &&
+          !isPredeclared(key),
       ),
     leases: keys.filter((key) => key.startsWith("r.")).length,
     live,

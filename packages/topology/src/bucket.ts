@@ -69,6 +69,11 @@ export interface Bucket {
   remove(key: string, revision: number, leaseCheck?: LeaseCheck): Promise<Written>;
   /** As {@link remove}, but watchers see an expiry. */
   expire?(key: string, revision: number): Promise<Written>;
+  /**
+   * Lets the markers of all deleted keys expire, and keeps those keys deleted by a manifest of the whole bucket. Markers stay until
+   * then, so call it regularly. Does nothing if any process has swept the bucket within the last `minAgeMs`.
+   */
+  sweep?(minAgeMs: number): Promise<void>;
   /** The latest entry of a key, asked of the stream's leader; without a value where it is deleted or never was. */
   read(key: string): Promise<Entry>;
   /**

@@ -10,6 +10,7 @@ import type { Bucket, BucketListener, Entry, LeaseCheck, Watch, Written } from "
 import {
   ApiError,
   ERROR,
+  isGone,
   isGoneBlock,
   type RequestLimits,
   request,
@@ -17,8 +18,10 @@ import {
   sendBy,
   streamApi,
 } from "./nats/api.ts";
+import { encodeManifest, MANIFEST_KEY, Manifest } from "./nats/manifest.ts";
 import { mayHaveDeposedLeader, type StreamLeadership } from "./nats/quorum.ts";
-import { BucketWatch } from "./nats/watch.ts";
+import { takeInventory } from "./nats/sweep.ts";
+import { BucketWatch, type Watched } from "./nats/watch.ts";
 import { Window } from "./nats/window.ts";
 import { bucketSpec, MARKER_TTL_MS } from "./provision/bucket-spec.ts";
 import { Provisioner } from "./provision/provisioner.ts";
@@ -46,6 +49,11 @@ const MAX_REMEMBERED_DELETIONS = 1_000;
 
 /** Writes in flight at once. Lease refreshes are not counted and never wait. */
 const MAX_CONCURRENT_WRITES = 128;
+const MAX_CONCURRENT_SWEEP_WRITES = 16;
+
+/** Far below the life of a marker, which hides a deleted value from readers with an earlier manifest. */
+const MANIFEST_MAX_AGE_MS = 60_000;
+const EXPIRING_MARKER = { "KV-Operation": "PURGE", "Nats-TTL": `${MARKER_TTL_MS / 1_000}s` } as const;
 
 /**
  * Opens the topology bucket, or creates it: file storage, one revision per key, and keys that can expire and leave a marker. An
@@ -89,6 +97,10 @@ class KvBucket implements Bucket {
   readonly #window = new Window(MAX_CONCURRENT_WRITES);
   /** The keys deleted last by this process, with the revisions of their markers. */
   readonly #deleted = new Map<string, number>();
+  /** The view without a prefix, which keeps the manifest for all views. */
+  readonly #whole: KvBucket;
+  #manifest: Manifest = new Manifest({ value: undefined, revision: 0 });
+  #manifestReadAt: number = Number.NEGATIVE_INFINITY;
 
   constructor(
     connection: NatsConnection,
@@ -96,7 +108,9 @@ class KvBucket implements Bucket {
     api: string,
     options: KvBucketOptions,
     within = "",
+    whole?: KvBucket,
   ) {
+    this.#whole = whole ?? this;
     const { name } = options;
     this.#connection = connection;
     this.#manager = manager;
@@ -110,7 +124,7 @@ class KvBucket implements Bucket {
 
   within(prefix: string): Bucket {
     const inner = this.#within + prefix;
-    return new KvBucket(this.#connection, this.#manager, this.#api, this.#options, inner);
+    return new KvBucket(this.#connection, this.#manager, this.#api, this.#options, inner, this.#whole);
   }
 
   create(key: string, value: Uint8Array, leaseCheck?: LeaseCheck): Promise<Written> {
@@ -130,8 +144,7 @@ class KvBucket implements Bucket {
   }
 
   #mark(operation: "DEL" | "PURGE", key: string, revision: number, leaseCheck?: LeaseCheck): Promise<Written> {
-    // Without a time to live the markers of queues that came and went would fill the bucket for ever.
-    const marker = { "KV-Operation": operation, "Nats-TTL": `${MARKER_TTL_MS / 1_000}s` };
+    const marker = { "KV-Operation": operation };
     const limits = { ...this.#options, leaseCheck };
     return this.#window.run(async () => {
       const written = await this.#write(key, new Uint8Array(), revision, marker, limits);
@@ -152,7 +165,41 @@ class KvBucket implements Bucket {
     return this.#put(key, value, revision, fields, { timeout: Math.min(this.#options.timeout, ttl / 3) });
   }
 
+  async sweep(minAgeMs: number): Promise<void> {
+    if (this.#whole !== this) return await this.#whole.sweep(minAgeMs);
+    const previous = await this.#readManifest();
+    if (Math.abs(Date.now() - previous.writtenAt) < minAgeMs) return;
+    const { upTo, live, obsolete } = await takeInventory(this.#watched(), previous, () => this.#info());
+    if ((await this.update(MANIFEST_KEY, encodeManifest(upTo, live, Date.now()), previous.revision)) === "conflict")
+      return;
+    for (let at = 0; at < obsolete.length; at += MAX_CONCURRENT_SWEEP_WRITES) {
+      const some = obsolete.slice(at, at + MAX_CONCURRENT_SWEEP_WRITES);
+      // A key that was written meanwhile is a conflict, and stays.
+      await Promise.all(
+        some.map(({ key, revision }) => this.#write(key, new Uint8Array(), revision, EXPIRING_MARKER, this.#options)),
+      );
+    }
+  }
+
+  async #readManifest(): Promise<Manifest> {
+    const entry = await this.#readStored(MANIFEST_KEY);
+    this.#manifestReadAt = performance.now();
+    if (entry.revision !== this.#manifest.revision) this.#manifest = new Manifest(entry);
+    return this.#manifest;
+  }
+
   async read(key: string): Promise<Entry> {
+    const whole = this.#whole;
+    const entry = await this.#readStored(key);
+    if (entry.value === undefined) return entry;
+    if (performance.now() - whole.#manifestReadAt > MANIFEST_MAX_AGE_MS) await whole.#readManifest();
+    if (!whole.#manifest.hides(entry.revision)) return entry;
+    // The value may also have been replaced between the read and the manifest.
+    const again = await this.#readStored(key);
+    return again.revision === entry.revision ? { ...entry, value: undefined } : again;
+  }
+
+  async #readStored(key: string): Promise<Entry> {
     const found = await this.#message({ last_by_subj: this.#prefix + key });
     if (found === undefined) return { key, value: undefined, revision: 0 };
     const gone = isGoneBlock(Buffer.from(found.hdrs ?? "", "base64").toString("latin1"));
@@ -179,7 +226,12 @@ class KvBucket implements Bucket {
   }
 
   watch(listener: BucketListener): Promise<Watch> {
-    const watched = {
+    return new BucketWatch(this.#watched(), listener).start();
+  }
+
+  #watched(): Watched {
+    const whole = this.#whole;
+    return {
       connection: this.#connection,
       manager: this.#manager,
       stream: this.#stream,
@@ -187,8 +239,13 @@ class KvBucket implements Bucket {
       created: async () => (await this.#info()).created,
       lastRevision: () => this.lastRevision(),
       holdsAbove: (revision: number) => this.#holdsAbove(revision),
+      prepare: () => whole.#readManifest(),
+      accepts: (key, revision, { headers, data: value }) => {
+        if (whole === this && key === MANIFEST_KEY && revision > this.#manifest.revision)
+          this.#manifest = new Manifest({ value, revision });
+        return !whole.#manifest.hides(revision) || isGone(headers);
+      },
     };
-    return new BucketWatch(watched, listener).start();
   }
 
   /** With `revision` 0, also writes over the marker of a deleted or expired key. */
@@ -203,8 +260,14 @@ class KvBucket implements Bucket {
     this.#deleted.delete(key);
     const written = await this.#write(key, value, revision === 0 ? marker : revision, fields, limits);
     if (written !== "conflict" || revision > 0) return written;
-    const present = await this.read(key);
-    return present.value === undefined ? this.#write(key, value, present.revision, fields, limits) : "conflict";
+    // A sweep may replace the marker in between, once.
+    for (let attempt = 0; attempt < 2; attempt++) {
+      const present = await this.read(key);
+      if (present.value !== undefined) break;
+      const again = await this.#write(key, value, present.revision, fields, limits);
+      if (again !== "conflict") return again;
+    }
+    return "conflict";
   }
 
   async #write(

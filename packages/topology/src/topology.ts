@@ -194,7 +194,7 @@ export class Topology {
     return this.#cache.lastChange;
   }
 
-  /** Whether the bucket has the deletion marker of this queue. A marker expires after an hour. */
+  /** Whether the bucket has the deletion marker of this queue. A marker stays for at least an hour. */
   async wasDeleted(queue: string): Promise<boolean> {
     const { value, revision } = await this.#bucket.read(queueKey(queue));
     return value === undefined && revision > 0;

@@ -8,6 +8,7 @@ export function deriveBucket(bucket: Bucket, methods: Partial<Bucket>): Bucket {
     update: (...write) => bucket.update(...write),
     remove: (...write) => bucket.remove(...write),
     ...(bucket.expire && { expire: bucket.expire.bind(bucket) }),
+    ...(bucket.sweep && { sweep: bucket.sweep.bind(bucket) }),
     refresh: (...write) => bucket.refresh(...write),
     read: (key) => bucket.read(key),
     lastRevision: () => bucket.lastRevision(),

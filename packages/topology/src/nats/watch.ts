@@ -33,6 +33,10 @@ export interface Watched {
   lastRevision(): Promise<number>;
   /** Whether the stream may still hold anything above this revision, asked of its leader. */
   holdsAbove(revision: number): Promise<boolean>;
+  /** Runs before each replay. */
+  prepare(): Promise<unknown>;
+  /** Sees every entry. False keeps it out of a replay. */
+  accepts(key: string, revision: number, message: Msg): boolean;
 }
 
 const HEARTBEAT_INTERVAL_MS = 1_000;
@@ -119,7 +123,7 @@ export class BucketWatch implements Watch {
   async #open(generation: number, isHurried = false): Promise<void> {
     const { connection, manager, stream, prefix } = this.#bucket;
     const { reached } = this.#waiters;
-    const created = await this.#bucket.created();
+    const [created] = await Promise.all([this.#bucket.created(), this.#bucket.prepare()]);
     this.#created ??= created;
     if (created !== this.#created) throw new BucketGone("the bucket was deleted, and made anew");
     const last = await latestRevision(() => this.#bucket.lastRevision(), reached);
@@ -220,6 +224,8 @@ export class BucketWatch implements Watch {
 
   #report(message: Msg, revision: number): void {
     const key = message.subject.slice(this.#bucket.prefix.length);
+    // Only a replay can bring a deleted value. Later entries are reported even if they are outdated: their writers wait for them.
+    if (!this.#bucket.accepts(key, revision, message) && this.#replayed !== undefined) return;
     this.#replayed?.add(key);
     // A member that lags replays keys that were deleted since.
     if (revision <= (this.#reported.get(key) ?? this.#waiters.reached)) return;

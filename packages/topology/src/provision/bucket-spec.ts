@@ -2,7 +2,7 @@
 import type { StreamSpec } from "./rules.ts";
 
 /**
- * How long the marker of a deletion or an expiry stays. Longer than any connection survives in silence: a watch that sleeps
+ * How long a marker stays after an expiry or a sweep. Longer than any connection survives in silence: a watch that sleeps
  * past it is cut off by the server and replays.
  */
 export const MARKER_TTL_MS: number = 60 * 60 * 1_000;

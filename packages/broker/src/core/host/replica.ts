@@ -5,7 +5,7 @@
  */
 
 import { type Bucket, type Fleet, isClosing, type Queue, Topology } from "@amqp/topology";
-import type { NameRule } from "@amqp/translator";
+import { type NameRule, ROOT } from "@amqp/translator";
 import type { Log } from "../../logger.ts";
 import { AlarmWatch } from "../../util/alarms.ts";
 import { atMostUntil } from "../../util/at-most.ts";
@@ -39,6 +39,7 @@ import { type ReplicaRpc, UNKNOWN_QUESTION } from "../replicas/rpc.ts";
 import { TenantLeases } from "../replicas/tenant-leases.ts";
 import type { TrimOptions } from "../retention/trim.ts";
 import { Routing, type RoutingOptions } from "../routing/routing.ts";
+import { startSweeps } from "../storage/bucket-sweeps.ts";
 import { highestSequence } from "../storage/stream-search.ts";
 import { DueMessages } from "../streams/due.ts";
 import { StreamQueues } from "../streams/stream-queues.ts";
@@ -122,6 +123,7 @@ export class Replica {
   /** See `VirtualHost.upgraded`. */
   upgraded: Promise<void> | undefined;
   #endUpgrade: () => void = () => undefined;
+  #endSweeps: () => void = () => undefined;
   readonly #routingOptions: RoutingOptions;
   /** Its own, and one for each login. */
   readonly #routings: Set<Routing> = new Set();
@@ -187,6 +189,7 @@ export class Replica {
         await replica.leaderClient.call("ready", null);
         // The records are repaired now, so the stream's end covers all their sequences.
         options.witness?.sawSequence(await jetstream.lastSequence());
+        if (options.root === ROOT) replica.#endSweeps = await startSweeps(bucket, starting, log);
       }
       replica.#election.logRole();
       replica.#starting = false;
@@ -377,6 +380,7 @@ export class Replica {
   async #end(last: () => Promise<void>): Promise<void> {
     const { localQueues, topology, log } = this.context;
     this.#stalls.close();
+    this.#endSweeps();
     this.#tenantLeases?.close();
     // A step that fails because JetStream is unavailable must not keep the others from running. No step is awaited during an
     // outage: leases expire by themselves.

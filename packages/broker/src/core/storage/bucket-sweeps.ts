@@ -1,0 +1,34 @@
+/** Sweeps the bucket regularly, so that the markers of deleted records do not accumulate. Any gateway may do it. */
+import type { Bucket } from "@amqp/topology";
+import type { Log } from "../../logger.ts";
+import { atMost } from "../../util/at-most.ts";
+import { TaskStatus } from "../../util/background.ts";
+
+/** Well below the hour after which the markers of earlier releases and of leases expire by themselves. */
+const SWEEP_INTERVAL_MS = 600_000;
+const CHECK_INTERVAL_MS = 60_000;
+const MAX_START_DELAY_MS = 2_000;
+
+/**
+ * Sweeps at once if no other gateway runs, or if a sweep is due: the deletions of an earlier release are final only after the
+ * first one. Resolves to the function that ends the sweeps.
+ */
+export async function startSweeps(bucket: Bucket, isAlone: boolean, log: Log): Promise<() => void> {
+  const status = new TaskStatus({ name: "sweep", failure: "the markers of deleted records were not removed", log });
+  let timer: NodeJS.Timeout | undefined;
+  let isEnded = false;
+  const sweep = async (minAgeMs: number): Promise<void> => {
+    try {
+      await bucket.sweep?.(minAgeMs);
+      status.succeeded();
+    } catch (error) {
+      if (!isEnded) status.failed(error);
+    }
+    if (!isEnded) timer = setTimeout(() => void sweep(SWEEP_INTERVAL_MS), CHECK_INTERVAL_MS).unref();
+  };
+  await atMost(MAX_START_DELAY_MS, sweep(isAlone ? 0 : SWEEP_INTERVAL_MS));
+  return () => {
+    isEnded = true;
+    clearTimeout(timer);
+  };
+}
