@@ -476,3 +476,7 @@ function faultText(result: unknown): string {
 export function textIn({ text }: Pick<Refusal, "text">, vhost: string): string {
   return vhost === "/" ? text : text.replaceAll("in vhost '/'", () => `in vhost '${vhost}'`);
 }
+
+/** The reason for closing the connection of a publisher that asked for no outcome. */
+export const UNCONFIRMED_LOSS =
+  "NATS may not have stored a message that was published without a confirm; connect again";

@@ -26,7 +26,7 @@ import type { Delivery } from "../core/ports/message.ts";
 import type { Client, VirtualHost } from "../core/ports/virtual-host.ts";
 import { free } from "../free.ts";
 import { toRefusal } from "../nats-limits.ts";
-import { isRefusal, type Refusal, refuse } from "../refusals.ts";
+import { isRefusal, type Refusal, refuse, UNCONFIRMED_LOSS } from "../refusals.ts";
 import { Admission } from "../server/admission.ts";
 import type { DeliveryGateOwner } from "../server/delivery-gate.ts";
 import { ReadPauses } from "../server/flow-control.ts";
@@ -335,9 +335,11 @@ export class Connection
     if (!this.virtualHost.hasCapacity) this.#pauses.pause("capacity");
   }
 
+  /** Nothing else tells a publisher without confirms, and applications recover when their connection ends. */
   notStored(outcome: PublishOutcome): void {
-    if (outcome !== "rejected" && this.#notStored++ === 0)
-      this.warn({ outcome }, "a publish without confirm was not stored");
+    if (outcome === "rejected" || this.#notStored++ > 0) return;
+    this.warn({ outcome }, "a publish without confirm was not stored");
+    this.fail(refuse("forced", { text: UNCONFIRMED_LOSS }));
   }
 
   channelRefused({ number }: Channel, refusal: Refusal): void {

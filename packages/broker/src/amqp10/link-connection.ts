@@ -55,6 +55,8 @@ export interface LinkConnection {
   auditDeletion(kind: "queues" | "exchanges", name: string, ...part: string[]): void;
   /** For the log and the statistics: a link was refused or detached with this error. */
   refused(refusal: Refusal): void;
+  /** Closes the connection with this error. */
+  fail(refusal: Refusal): void;
   /** Logs an exception (a JetStream timeout, or a bug) and returns the refusal for the client. */
   broke(error: unknown): Refusal;
   /** Registers a link's cleanup. The connection waits for it before it ends. */

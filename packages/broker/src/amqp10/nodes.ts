@@ -24,7 +24,7 @@ export interface ConnectionNodes {
 export interface NodeConnection
   extends Pick<
     LinkConnection,
-    "traffic" | "ready" | "refused" | "broke" | "finish" | "failTransaction" | "transactions" | "idle"
+    "traffic" | "ready" | "refused" | "broke" | "finish" | "fail" | "failTransaction" | "transactions" | "idle"
   > {
   /** The client's address. */
   readonly remote: string;

@@ -52,8 +52,8 @@ import { TrimCalls } from "./peers/rpc.ts";
 import { provisionDeployment, provisionTenantStream } from "./provision/deployment.ts";
 import { StreamGuard } from "./provision/guard.ts";
 import { type DeploymentOptions, messageSpec, topologySpec } from "./provision/specs.ts";
+import { BATCH_HEADER_BYTES } from "./publish/batch.ts";
 import { Batches } from "./publish/batches.ts";
-import { BATCH_HEADER_BYTES } from "./publish/group-commit.ts";
 import { type SyncStream, syncOf } from "./publish/persistence.ts";
 import { Publisher } from "./publish/publisher.ts";
 import { RECORD_BYTES, type SpaceWriter, type StreamSpace } from "./publish/space.ts";
@@ -182,7 +182,7 @@ export class NatsJetStream implements JetStream, TrimmedStream {
       reconnected: (restarted: boolean) => {
         if (options.guardedBy === undefined) this.#stream.reconnected();
         // The announcement of an election may have been missed.
-        if (this.isClustered) this.#publisher.elected();
+        this.#repeatUnanswered();
         listener.reconnected(restarted);
       },
       down: (use: ConnectionUse) => this.#down(use),
@@ -215,10 +215,10 @@ export class NatsJetStream implements JetStream, TrimmedStream {
     };
     this.#space.writers.add(this.#spaceWriter);
     if (this.#space.isFull) listener.full(true);
+    const sending = { link: publishing, guard: publishing.guard, settings: () => this.#space.settings, timeout, log };
     this.#publisher = new Publisher({
+      ...sending,
       windowOctets: options.unconfirmed,
-      link: publishing,
-      guard: publishing.guard,
       space: this.#space,
       groupCommit: options.groupCommit,
       sync: syncOf(options),
@@ -233,17 +233,9 @@ export class NatsJetStream implements JetStream, TrimmedStream {
         full: (octets) => this.#space.refused(octets),
       },
       inboxPrefix,
-      timeout,
-      log,
       latency: latencies?.publish,
     });
-    this.#batches = new Batches({
-      sync: syncOf(options),
-      connection: publishing,
-      timeout,
-      full: (octets) => this.#space.refused(octets),
-      log,
-    });
+    this.#batches = new Batches({ ...sending, sync: syncOf(options), full: (bytes) => this.#space.refused(bytes) });
     const isDeleted = async (queue: string): Promise<boolean> => (await this.#consumers.state(queue)) === undefined;
     this.#acks = new Acks({ link: delivering, requests: this.#deliveryRequests, stream, timeout, isDeleted });
     const pulling = {
@@ -272,7 +264,7 @@ export class NatsJetStream implements JetStream, TrimmedStream {
       connection: api.client,
       stream,
       elected: (queue) => listener.consumerLeaderChanged?.(queue),
-      logElected: () => this.#publisher.elected(),
+      logElected: () => this.#repeatUnanswered(),
     });
   }
 
@@ -571,6 +563,11 @@ export class NatsJetStream implements JetStream, TrimmedStream {
     else lost?.(new Error(`the stream ${stream} was deleted, and with it the messages of all queues`));
   }
 
+  #repeatUnanswered(): void {
+    if (this.isClustered) this.#publisher.elected();
+    for (const batch of this.#batches.running) batch.send();
+  }
+
   #down(use: ConnectionUse): void {
     if (use === "publishing") this.#publisher.down();
     if (use === "delivering") this.#pulls.down();
@@ -594,7 +591,7 @@ export class NatsJetStream implements JetStream, TrimmedStream {
 
   #denied(use: ConnectionUse, subject: string): void {
     if (use === "publishing") {
-      this.#batches.denied(subject);
+      for (const batch of this.#batches.running) batch.denied(subject);
       this.#publisher.denied(subject);
       if (this.#options.guardedBy === undefined) this.sideStreams.denied(subject);
     }

@@ -27,10 +27,4 @@ export class Fifo<T> {
     }
     return item;
   }
-
-  /** Puts these before all others, in their order. */
-  unshift(items: readonly T[]): void {
-    this.#items = [...items, ...this.#items.slice(this.#head)];
-    this.#head = 0;
-  }
 }

@@ -77,14 +77,14 @@ it("keeps the order while the stream has no leader", async () => {
   expect((await stored(600)).numbers).toEqual(range(0, 600));
 });
 
-it("answers unknown for the batch that a killed server had, and stores the waiting publishes afterwards", async () => {
+it("repeats the batch that a killed server had, and stores the waiting publishes afterwards", async () => {
   const { server, bus, publish, stored, outcomes } = await start();
   server.freeze();
   publish(range(0, 550));
   await new Promise(setImmediate);
   await server.kill();
-  await until(() => outcomes.count("unknown") === 500);
   await server.run();
   await until(() => bus.isConnected);
-  expect((await stored(550)).numbers).toEqual(range(500, 550));
+  expect((await stored(550)).numbers).toEqual(range(0, 550));
+  expect(outcomes.count("stored")).toBe(550);
 });

@@ -18,7 +18,7 @@ import {
   PULL_OCTETS,
   PullBudget,
 } from "../../src/nats/consume/pull-request.ts";
-import { isStored } from "../../src/nats/publish/publisher.ts";
+import { isStored } from "../../src/nats/publish/pub-ack.ts";
 import { Fifo } from "../../src/util/fifo.ts";
 
 const name = fc.stringMatching(/^[A-Za-z0-9_-]{1,20}$/);
@@ -128,24 +128,17 @@ describe("answers to publishes", () => {
 });
 
 describe("the queue", () => {
-  it("is an array with push, shift and unshift", () => {
-    const step = fc.oneof(
-      fc.record({ push: fc.nat() }),
-      fc.record({ unshift: fc.array(fc.nat(), { maxLength: 3 }) }),
-      fc.constant("shift" as const),
-    );
+  it("is an array with push and shift", () => {
+    const step = fc.oneof(fc.record({ push: fc.nat() }), fc.constant("shift" as const));
     fc.assert(
       fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
         const queue = new Fifo<number>();
         const model: number[] = [];
         for (const each of steps) {
           if (each === "shift") expect(queue.shift()).toBe(model.shift());
-          else if ("push" in each) {
+          else {
             queue.push(each.push);
             model.push(each.push);
-          } else {
-            queue.unshift(each.unshift);
-            model.unshift(...each.unshift);
           }
           expect(queue.length).toBe(model.length);
         }

@@ -6,7 +6,7 @@ import { Health } from "../../src/core/host/health.ts";
 import { Requests } from "../../src/nats/api/api.ts";
 import { unguarded } from "../../src/nats/connection/connection.ts";
 import { openJetStream } from "../../src/nats/jetstream.ts";
-import { readSequence } from "../../src/nats/publish/publisher.ts";
+import { readSequence } from "../../src/nats/publish/pub-ack.ts";
 import { RollbackGuard } from "../../src/nats/stream/rollback.ts";
 import { readStreamState } from "../../src/nats/stream/stream.ts";
 

@@ -181,7 +181,12 @@ export function planStream(spec: StreamSpec, { config, state }: StreamSnapshot, 
   };
   const changes: StreamChange[] = [];
   const change = (setting: string, value: unknown, text = `from ${show(config[setting])} to ${show(value)}`): void => {
-    changes.push({ setting, update: { ...clamped, [setting]: value }, text });
+    // The server refuses a `max_age` below the duplicate window.
+    const window =
+      setting === "max_age" && value && Number(config.duplicate_window) > Number(value)
+        ? { duplicate_window: value }
+        : {};
+    changes.push({ setting, update: { ...clamped, ...window, [setting]: value }, text });
   };
   const warnings = storageWarnings(spec, config);
 

@@ -3,6 +3,7 @@
 
 import type { ErrorInput, IncomingDelivery, Receiver, StateInput } from "@amqp/engine10";
 import type { PublishOutcome, PublishSink } from "../../core/ports/jetstream.ts";
+import { refuse, UNCONFIRMED_LOSS } from "../../refusals.ts";
 import { mayReject } from "../errors.ts";
 import type { LinkConnection } from "../link-connection.ts";
 import { inTransaction } from "../transactions/transactions.ts";
@@ -23,7 +24,7 @@ export type NotStored = Readonly<Record<Exclude<PublishOutcome, "stored" | "unkn
   readonly deniedOn?: (subject: string) => ErrorInput;
 };
 
-type ConfirmsConnection = Pick<LinkConnection, "traffic" | "failTransaction">;
+type ConfirmsConnection = Pick<LinkConnection, "traffic" | "failTransaction" | "fail">;
 
 export class Confirms implements PublishSink {
   readonly #link: Receiver;
@@ -59,7 +60,9 @@ export class Confirms implements PublishSink {
     if (delivery === undefined) return;
     if (outcome === "stored") {
       this.settle(delivery, ACCEPTED);
-    } else if (outcome === "unknown") this.settle(delivery, RELEASED);
+    } else if (outcome === "unknown" && delivery.settled)
+      this.#connection.fail(refuse("forced", { text: UNCONFIRMED_LOSS }));
+    else if (outcome === "unknown") this.settle(delivery, RELEASED);
     // A full queue drops a settled message without ending its link.
     else if (outcome === "rejected") this.settle(delivery, QUEUE_FULL);
     else if (outcome === "denied") this.reject(delivery, this.#notStored.deniedOn?.(subject) ?? this.#notStored.denied);

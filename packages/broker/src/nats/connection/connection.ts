@@ -226,6 +226,7 @@ export class Connection {
       else if (status.type === "reconnect") void this.#reconnected();
       else if (status.type === "error") this.#failed(status.error);
       else if (status.type === "ping") this.#pinged();
+      else if (status.type === "ldm" && this.isClustered) void this.#leaveLameDuck();
       else if (status.type === "staleConnection") this.wire.abandon();
     }
     if (!this.#closing) this.#down("close");
@@ -237,6 +238,14 @@ export class Connection {
     this.#silentPings = received !== undefined && received === this.#received ? this.#silentPings + 1 : 0;
     this.#received = received;
     if (this.isClustered && this.#silentPings >= MAX_SILENT_PINGS) this.leaveServer("is silent");
+  }
+
+  /** The server has stopped its JetStream, but still forwards messages. The flush lets the latest acknowledgements through. */
+  async #leaveLameDuck(): Promise<void> {
+    const disconnects = this.#disconnects;
+    this.wire.flush();
+    await this.client.flush().catch(() => undefined);
+    if (disconnects === this.#disconnects) this.leaveServer("is in lame duck mode");
   }
 
   leaveServer(reason: string): void {

@@ -10,10 +10,12 @@ export interface Publish extends Outgoing {
   readonly usesReserve?: boolean;
   /** It is answered at its PubAck, without a disk sync. */
   readonly isTransient?: boolean;
-  /** Its number when it was last sent. */
+  /** Its position in the window. */
   number: number;
   /** The highest stream sequence known when it was sent: it must be stored above that. */
   floor: number;
+  /** It was sent by itself, with its number in the reply subject, and is not answered yet. */
+  awaitsPubAck: boolean;
 }
 
 /** The most publishes in flight, so that the server does not answer 429. */
@@ -27,7 +29,6 @@ export class InFlight {
   readonly #ring: (Publish | undefined)[] = new Array<Publish | undefined>(RING_SLOTS).fill(undefined);
   readonly #windowOctets: number;
   #next = 1;
-  #oldest = 1;
   #count = 0;
   #octets = 0;
   #subjectBytes = 0;
@@ -83,23 +84,13 @@ export class InFlight {
     this.#subjectBytes -= publish.subject.length;
   }
 
-  /** The first unanswered publish to that subject. */
-  oldestOn(subject: string): Publish | undefined {
-    for (let number = Math.max(1, this.#next - RING_SLOTS); number < this.#next; number++) {
+  /** The publishes with lower numbers, oldest first. */
+  below(below: number): Publish[] {
+    const found: Publish[] = [];
+    for (let number = Math.max(1, this.#next - RING_SLOTS); number < below && this.#count > 0; number++) {
       const publish = this.find(number);
-      if (publish?.subject === subject) return publish;
+      if (publish !== undefined) found.push(publish);
     }
-    return undefined;
-  }
-
-  /** Removes all numbers below, oldest first. */
-  removeBelow(below: number, each: (publish: Publish) => void): void {
-    for (let number = this.#oldest; number < below; number++) {
-      const publish = this.find(number);
-      if (publish === undefined) continue;
-      this.remove(publish);
-      each(publish);
-    }
-    this.#oldest = Math.max(this.#oldest, below);
+    return found;
   }
 }

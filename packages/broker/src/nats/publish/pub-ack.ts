@@ -1,4 +1,5 @@
 // Parses JetStream's answer to a publish.
+import { Code } from "../api/api.ts";
 
 export interface PubAckError {
   /** JetStream's error code, or the HTTP-like status if there is none. */
@@ -30,4 +31,33 @@ export function parsePubAck(answer: string): PubAck | undefined {
   } catch {
     return undefined;
   }
+}
+
+/** A PubAck begins with `{"stream"`, an error with `{"error"`; a status has no payload. */
+export function isStored(payload: Uint8Array): boolean {
+  return payload.length > 10 && payload[0] === 0x7b && payload[2] === 0x73;
+}
+
+/** The sequence in a PubAck, `{"stream":"AMQP","seq":7}`, without parsing the JSON: the digits after the first `q":`. */
+export function readSequence(payload: Uint8Array): number {
+  let at = '{"stream":"'.length;
+  while (at < payload.length && !(payload[at] === 0x71 && payload[at + 1] === 0x22 && payload[at + 2] === 0x3a)) at++;
+  let sequence = 0;
+  for (at += 3; at < payload.length; at++) {
+    const digit = (payload[at] as number) - 0x30;
+    if (digit < 0 || digit > 9) break;
+    sequence = sequence * 10 + digit;
+  }
+  return sequence;
+}
+
+/** Whether that error means that there is no room for the message. */
+export function isFull(code: number, text: string): boolean {
+  if (code === Code.storeFailed) return text.startsWith("maximum");
+  return (
+    code === Code.storageResources ||
+    code === Code.insufficientResources ||
+    code === Code.accountResources ||
+    code === Code.memoryResources
+  );
 }

@@ -6,7 +6,7 @@
  */
 import { statfs } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type AccountLimits, quotaOf, type StreamSnapshot } from "@amqp/topology";
+import { type AccountLimits, quotaOf, type StreamSettings, type StreamSnapshot } from "@amqp/topology";
 import type { Log } from "../../logger.ts";
 import type { Requests } from "../api/api.ts";
 import { accountUsage, orUnlimited, type Room, roomOf } from "./room.ts";
@@ -54,6 +54,8 @@ export interface StreamSpaceOptions {
 }
 
 export class StreamSpace {
+  /** The stream's configuration at the latest reading; empty before the first one. */
+  settings: StreamSettings = {};
   /** One for each login that publishes. */
   readonly writers: Set<SpaceWriter> = new Set();
   readonly #options: StreamSpaceOptions;
@@ -209,6 +211,7 @@ export class StreamSpace {
       requests.read<AccountLimits>("INFO", undefined, READ_TIMEOUT_MS),
       storeDir === undefined ? undefined : statfs(storeDir),
     ]);
+    this.settings = config;
     const { accountBytes, accountLimit } = accountUsage(account, config.num_replicas ?? 1);
     if (state.bytes !== this.#streamBytes) this.#streamChangedAt = performance.now();
     this.#streamBytes = state.bytes;

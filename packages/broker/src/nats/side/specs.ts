@@ -3,8 +3,8 @@ import { type AccountLimits, ownerOf, type Queue, type StreamSettings, type Stre
 import { toName } from "@amqp/translator";
 
 const NANOSECONDS_PER_MS = 1_000_000;
-/** NATS requires a window within `max_age`, of which one second is the least. */
-const DUPLICATE_WINDOW_NS: number = 1_000 * NANOSECONDS_PER_MS;
+/** A publish is repeated only within this window. NATS requires one within `max_age`. */
+const DUPLICATE_WINDOW_MS = 120_000;
 
 export interface SideAddress {
   readonly name: string;
@@ -56,7 +56,7 @@ function sideSpec({ name, subject }: SideAddress, parent: StreamSettings, descri
     maxConsumers: 100_000,
     // With `discard: old`, the gateway has to keep below a size limit that the account requires.
     protective: { retention: "limits", discard: "old", max_msgs: -1, max_msgs_per_subject: -1 },
-    corrected: { max_msg_size: -1, no_ack: false, consumer_limits: {} },
+    corrected: { max_msg_size: -1, no_ack: false, allow_atomic: true, consumer_limits: {} },
     defaults: { allow_direct: true, ...(placement !== undefined && { placement }) },
     identifying: ["description"],
     remedy: "delete that stream, or use another NATS account",
@@ -76,9 +76,8 @@ export function queueSpec(
   const maxBytes = policy.retainedBytes ?? (limits?.max_bytes_required === true ? undefined : -1);
   const corrected = {
     ...spec.corrected,
-    allow_atomic: true,
-    duplicate_window: DUPLICATE_WINDOW_NS,
     max_age: (policy.retainedMs ?? 0) * NANOSECONDS_PER_MS,
+    duplicate_window: Math.min(DUPLICATE_WINDOW_MS, policy.retainedMs || DUPLICATE_WINDOW_MS) * NANOSECONDS_PER_MS,
     // NATS takes 0 for no limit.
     ...(maxBytes !== undefined && { max_bytes: maxBytes || 1 }),
   };

@@ -10,6 +10,8 @@ import type { SpaceWriter, StreamSpace } from "../publish/space.ts";
 import type { GuardedStream } from "../stream/guarded-stream.ts";
 import { LargeSchedules } from "./large-schedules.ts";
 
+const ASSUMED_SETTINGS = { num_replicas: 3 } as const;
+
 export interface WriterOptions {
   readonly publishing: Connection;
   readonly api: Connection;
@@ -47,6 +49,8 @@ export class SideWriter {
     this.publisher = new Publisher({
       link: publishing,
       guard: guarded.rollback,
+      // During an election the first reading can fail. A repeatable write is right for any stream.
+      settings: () => (space.settings.num_replicas === undefined ? ASSUMED_SETTINGS : space.settings),
       space: {
         admit: (bytes, usesReserve) => (space.readAt === 0 ? "wait" : space.admit(bytes, usesReserve)),
         admitOverflow: (bytes) => space.admitOverflow(bytes),

@@ -50,6 +50,7 @@ export class GuardedStream {
 
   /** Starts to apply the provisioning rules to the stream, which exists. */
   enforce(spec: StreamSpec, present: StreamSnapshot): void {
+    this.space.settings = present.config;
     if (!this.space.isClosed) this.#settings = new StreamGuard(spec, present, this.#options);
   }
 

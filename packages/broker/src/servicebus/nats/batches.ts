@@ -16,7 +16,7 @@ import {
 } from "../../nats/api/api.ts";
 import type { Connection } from "../../nats/connection/connection.ts";
 import { encodeHeaders, type RequestOptions } from "../../nats/connection/reply-inbox.ts";
-import { LAST_ANSWER_MS } from "../../nats/publish/publisher.ts";
+import { LAST_ANSWER_MS } from "../../nats/publish/sender.ts";
 import { atMost } from "../../util/at-most.ts";
 import { type Barrier, type Conflict, confirmRefusal, readPubAck } from "./refusals.ts";
 

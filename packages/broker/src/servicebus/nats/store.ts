@@ -12,7 +12,8 @@ import { Consumers } from "../../nats/consume/consumers.ts";
 import { provisionStream, provisionTenantStream } from "../../nats/provision/deployment.ts";
 import { SERVICE_BUS_ROOT, serviceBusSpec } from "../../nats/provision/specs.ts";
 import { type SyncStream, syncOf } from "../../nats/publish/persistence.ts";
-import { isFull, Publisher } from "../../nats/publish/publisher.ts";
+import { isFull } from "../../nats/publish/pub-ack.ts";
+import { Publisher } from "../../nats/publish/publisher.ts";
 import { GuardedStream } from "../../nats/stream/guarded-stream.ts";
 import { OverdueSchedules, type Schedule } from "../../nats/stream/overdue.ts";
 import { RollbackGuard } from "../../nats/stream/rollback.ts";
@@ -157,6 +158,7 @@ export class Store {
     this.#publisher = new Publisher({
       link,
       guard: link.guard,
+      settings: () => this.#guarded.space.settings,
       listener,
       sync: this.#sync,
       inboxPrefix: "_INBOX",
