@@ -130,6 +130,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
       ready: () => this.ready(),
       refused: (refusal) => this.refused(refusal),
       broke: (error) => this.broke(error),
+      fail: (refusal) => this.fail(refusal),
       finish: (work) => this.finish(work),
       failTransaction: (txnId, reason) => this.failTransaction(txnId, reason),
     });
