@@ -191,6 +191,8 @@ const repository = zone(
     ...natsAdapters,
   ),
   broker,
+  exempt("apps/console/api.ts", deepImport),
+  exempt("e2e/docs/readme/tables.test.ts", deepImport),
   zone("apps/*/src", [natsClient, sockets], ...natsAdapters),
 );
 

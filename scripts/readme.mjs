@@ -1,6 +1,6 @@
 /**
- * Prints the tables that come from the code into the documentation: what is not implemented, the differences from RabbitMQ and
- * the settings.
+ * Prints the tables that come from the code into the documentation: what is not implemented, the differences from RabbitMQ,
+ * the settings and the HTTP routes.
  *
  * Run `node scripts/readme.mjs` after changing any of them and building. e2e/docs/readme/tables.test.ts compares the files with
  * the code.
@@ -9,7 +9,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { pathToFileURL } from "node:url";
 
 /** The documents with tables, relative to the repository. */
-export const DOCUMENTS = ["docs/users/clients.md", "docs/operators/settings.md"];
+export const DOCUMENTS = ["docs/users/clients.md", "docs/operators/settings.md", "docs/operators/management.md"];
 
 /** Markdown table rows may hold no bare bar. */
 const cell = (text) => text.replaceAll("|", "\\|");
@@ -40,6 +40,19 @@ const TABLES = {
         .map(([id, { rabbitmq, here }]) => [id.replaceAll("-", " "), cell(rabbitmq), cell(here)]),
     ),
 
+  routes: ({ routes }) => {
+    const additions = Map.groupBy(
+      routes.filter(({ summary }) => summary),
+      ({ summary }) => summary,
+    );
+    const show = ({ method, parts }) =>
+      `\`${method} ${parts.join("/").replace(/:(\w+)/g, (_, name) => name.toUpperCase())}\``;
+    return table(
+      ["request", "effect"],
+      [...additions].map(([summary, alike]) => [alike.map(show).join(", "), summary]),
+    );
+  },
+
   settings: ({ settings }) =>
     table(
       ["variable", "flag", "default", "description"],
@@ -54,7 +67,7 @@ const TABLES = {
 
 /**
  * A document as it should be: what stands between `<!-- name -->` and `<!-- /name -->` is replaced by the table of that name.
- * `code` has the rows: `refusals`, `differences`, `settings`.
+ * `code` has the rows: `refusals`, `differences`, `settings`, `routes`.
  */
 export function withTables(text, code) {
   return text.replace(/<!-- (\w+) -->[\s\S]*?<!-- \/\1 -->/g, (_, name) => {
@@ -69,7 +82,8 @@ if (process.argv[1] !== undefined && import.meta.url === pathToFileURL(process.a
   const { notImplemented } = await load("packages/broker/dist/index.js");
   const { SETTINGS } = await load("apps/gateway/dist/index.js");
   const { DIFFERENCES } = await load("e2e/protocols/clients/differences.ts");
-  const code = { refusals: notImplemented(), differences: DIFFERENCES, settings: SETTINGS };
+  const { ROUTES } = await load("apps/gateway/src/http/management/routes/routes.ts");
+  const code = { refusals: notImplemented(), differences: DIFFERENCES, settings: SETTINGS, routes: ROUTES };
   for (const path of DOCUMENTS) {
     const file = new URL(`../${path}`, import.meta.url);
     writeFileSync(file, withTables(readFileSync(file, "utf8"), code));

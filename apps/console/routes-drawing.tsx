@@ -16,7 +16,7 @@ interface DrawingProps {
 
 interface End {
   readonly name: string;
-  readonly kind: "queue" | "exchange";
+  readonly kind: string;
   readonly keys: string[];
 }
 

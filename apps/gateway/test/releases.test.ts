@@ -27,6 +27,6 @@ it("keeps the management API's routes", () => {
     const [method = "", path = ""] = route.split(" ");
     expect(() => findRoute(method, path), route).not.toThrow();
     // A route with a wildcard in place of a fixed part is another route.
-    expect(findRoute(method, path).names, route).toEqual(path.match(/\*/g) ?? []);
+    expect(Object.values(findRoute(method, path).params), route).toEqual(path.match(/\*/g) ?? []);
   }
 });

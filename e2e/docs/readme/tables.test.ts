@@ -3,10 +3,11 @@ import { readFileSync } from "node:fs";
 import { notImplemented } from "@amqp/broker";
 import { SETTINGS } from "@amqp/gateway";
 import { expect, test } from "vitest";
+import { ROUTES } from "../../../apps/gateway/src/http/management/routes/routes.ts";
 import { DOCUMENTS, withTables } from "../../../scripts/readme.mjs";
 import { DIFFERENCES } from "../../protocols/clients/differences.ts";
 
-const code = { refusals: notImplemented(), differences: DIFFERENCES, settings: SETTINGS };
+const code = { refusals: notImplemented(), differences: DIFFERENCES, settings: SETTINGS, routes: ROUTES };
 
 test.each(DOCUMENTS)("%s has the tables of the code (node scripts/readme.mjs updates it)", (path) => {
   const text = readFileSync(new URL(`../../../${path}`, import.meta.url), "utf8");

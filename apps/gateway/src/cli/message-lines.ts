@@ -1,20 +1,16 @@
 /** Messages as lines of JSON: `--json` of `consume`, `queue peek` and `trace` writes them, and `publish --json` reads them. */
 import { isUtf8 } from "node:buffer";
 import type { ManagedMessage, MessageToPublish } from "@amqp/broker/internal";
+import * as v from "valibot";
 import { isObject } from "../config/named-file.ts";
+import { only, parse, text } from "../input/fields.ts";
+import { Content, decodePayload } from "../input/objects.ts";
 import { escapeLine } from "./output.ts";
 
-const FIELDS: readonly string[] = [
-  "exchange",
-  "routing_key",
-  "redelivered",
-  "time",
-  "sequence",
-  "properties",
-  "typed_headers",
-  "payload",
-  "payload_encoding",
-];
+const Line = only({
+  ...{ exchange: text, routing_key: text, typed_headers: v.optional(text), ...Content.entries },
+  ...v.entriesFromList(["redelivered", "time", "sequence"], v.optional(v.unknown())),
+});
 
 /** A browsed message has a sequence number. */
 export type ShownMessage = ManagedMessage & { readonly sequence?: number };
@@ -46,28 +42,18 @@ export function payloadToJson(body: Uint8Array): { readonly payload: string; rea
 /** `exchange` and `routingKey` replace those of the line. Undefined for a blank line. @throws Error */
 export function fromJsonLine(line: Buffer, exchange?: string, routingKey?: string): MessageToPublish | undefined {
   if (!isUtf8(line)) throw new Error("the input is not UTF-8");
-  const text = line.toString().trim();
-  if (text === "") return undefined;
-  const fields: unknown = JSON.parse(text);
+  const json = line.toString().trim();
+  if (json === "") return undefined;
+  const fields: unknown = JSON.parse(json);
   if (!isObject(fields)) throw new Error("a message must be a JSON object");
-  const unknown = Object.keys(fields).find((name) => !FIELDS.includes(name));
-  if (unknown !== undefined) throw new Error(`unknown field ${unknown}`);
-  const string = (name: string): string => {
-    const value = fields[name];
-    if (typeof value !== "string") throw new Error(`${name} must be a string`);
-    return value;
-  };
-  const { properties = {}, payload_encoding: encoding = "string" } = fields;
-  if (!isObject(properties)) throw new Error("properties must be an object");
-  if (encoding !== "string" && encoding !== "base64") throw new Error("payload_encoding must be string or base64");
-  const body = Buffer.from(string("payload"), encoding === "string" ? "utf8" : "base64");
-  if (encoding === "base64" && body.toString("base64") !== fields.payload) throw new Error("payload is invalid base64");
+  const address = { exchange: exchange ?? fields.exchange, routing_key: routingKey ?? fields.routing_key };
+  const message = parse(Line, { ...fields, ...address });
   return {
-    exchange: exchange ?? string("exchange"),
-    routingKey: routingKey ?? string("routing_key"),
-    properties,
-    typedHeaders: fields.typed_headers === undefined ? undefined : Buffer.from(string("typed_headers"), "base64"),
-    body,
+    exchange: message.exchange,
+    routingKey: message.routing_key,
+    properties: message.properties,
+    typedHeaders: message.typed_headers === undefined ? undefined : Buffer.from(message.typed_headers, "base64"),
+    body: decodePayload(message),
   };
 }
 

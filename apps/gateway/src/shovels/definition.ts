@@ -1,6 +1,10 @@
 /** Reads the value of a `shovel` parameter, by the keys of RabbitMQ's dynamic shovels. */
+
+import { isDeepStrictEqual } from "node:util";
 import { changeProperties, type JsonObject } from "@amqp/broker/internal";
+import * as v from "valibot";
 import { isObject } from "../config/named-file.ts";
+import { describeIssue, oneOf } from "../input/fields.ts";
 import { type AmqpUri, InvalidShovel, PASSWORD_MASK, parseUri } from "./uri.ts";
 
 /** The source or the destination. It has a queue or an exchange; a destination may have neither. */
@@ -34,68 +38,48 @@ const DEFAULT_RECONNECT_DELAY_S = 5;
 const MAX_RECONNECT_DELAY_S = 86_400;
 const NO_PROPERTIES = new Uint8Array(2);
 
-type Kind = readonly [what: string, fits: (value: unknown) => boolean];
-
-const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && Number(value) >= 0;
-const NAME: Kind = [
-  "a string of at most 255 bytes",
-  (value) => typeof value === "string" && Buffer.byteLength(value) < 256,
-];
-const FLAG: Kind = ["true or false", (value) => typeof value === "boolean"];
+const NAME = "a string of at most 255 bytes";
+const URIS = "a URI or a list of them";
+const DELETE_AFTER = "never, queue-length or a number";
+const count = (what: string) => v.pipe(v.number(what), v.safeInteger(what), v.minValue(0, what));
+const flag = v.boolean("true or false");
 // RabbitMQ exports an empty table as [].
-const TABLE: Kind = ["an object", (value) => isObject(value) || (Array.isArray(value) && value.length === 0)];
-const COUNT: Kind = ["a whole number", isCount];
-const DELETE_AFTER: Kind = [
-  "never, queue-length or a number",
-  (value) => value === "never" || value === "queue-length" || isCount(value),
-];
-const PROTOCOL: Kind = [
-  "amqp091, the only protocol of shovels here",
-  (value) => value === "amqp091" || value === "local",
-];
-const URIS: Kind = [
-  "a URI or a list of them",
-  (value) => [value].flat().length > 0 && [value].flat().every((uri) => typeof uri === "string"),
-];
+const table = v.custom<JsonObject>((value) => isObject(value) || isDeepStrictEqual(value, []), "an object");
+const ofEnds = <K extends string>(...keys: K[]) => keys.flatMap((key) => [`src-${key}`, `dest-${key}`] as const);
+const fields = <const K extends string, S extends v.GenericSchema>(keys: readonly K[], schema: S) =>
+  v.entriesFromList(keys, v.optional(schema));
 
-const KEYS: ReadonlyMap<string, Kind> = new Map([
-  ...["src", "dest"].flatMap((end): [string, Kind][] => [
-    [`${end}-protocol`, PROTOCOL],
-    [`${end}-uri`, URIS],
-    [`${end}-queue`, NAME],
-    [`${end}-queue-args`, TABLE],
-    [`${end}-predeclared`, FLAG],
-    [`${end}-exchange`, NAME],
-    [`${end}-exchange-key`, NAME],
-  ]),
-  ["src-consumer-args", TABLE],
+/** The value is stored as it was given, and earlier releases read it: so numbers and booleans cannot be strings. */
+export const ShovelValue = v.strictObject({
+  ...fields(ofEnds("protocol"), v.picklist(["amqp091", "local"], "amqp091, the only protocol of shovels here")),
+  ...v.entriesFromList(URI_KEYS, v.union([v.string(), v.pipe(v.array(v.string()), v.nonEmpty(URIS))], URIS)),
+  ...fields(ofEnds("queue", "exchange", "exchange-key"), v.pipe(v.string(NAME), v.maxBytes(255, NAME))),
+  ...fields([...ofEnds("queue-args"), "src-consumer-args"], table),
+  ...fields(ofEnds("predeclared"), flag),
   // The keys without a prefix are those of RabbitMQ before 3.7.
-  ...["src-", ""].flatMap((prefix): [string, Kind][] => [
-    [`${prefix}prefetch-count`, COUNT],
-    [`${prefix}delete-after`, DELETE_AFTER],
-  ]),
-  ...["dest-", ""].flatMap((prefix): [string, Kind][] => [
-    [`${prefix}add-forward-headers`, FLAG],
-    [`${prefix}add-timestamp-header`, FLAG],
-    [`${prefix}publish-properties`, TABLE],
-  ]),
+  ...fields(["src-prefetch-count", "prefetch-count"], count("a whole number")),
+  ...fields(
+    ["src-delete-after", "delete-after"],
+    v.union([oneOf("never", "queue-length"), count(DELETE_AFTER)], DELETE_AFTER),
+  ),
+  ...fields(["dest-add-forward-headers", "add-forward-headers"], flag),
+  ...fields(["dest-add-timestamp-header", "add-timestamp-header"], flag),
+  ...fields(["dest-publish-properties", "publish-properties"], table),
   // Every mode acknowledges after the confirm, which keeps the promises of the weaker ones.
-  ["ack-mode", ["on-confirm, on-publish or no-ack", (value) => /^(on-confirm|on-publish|no-ack)$/.test(`${value}`)]],
-  ["reconnect-delay", ["a number of seconds", (value) => typeof value === "number" && value >= 0]],
-]);
+  "ack-mode": v.optional(oneOf("on-confirm", "on-publish", "no-ack")),
+  "reconnect-delay": v.optional(v.pipe(v.number("a number of seconds"), v.minValue(0, "a number of seconds"))),
+});
 
 /** @throws InvalidShovel */
-export function parseShovel(value: unknown): Shovel {
-  if (!isObject(value)) throw new InvalidShovel("the value of a shovel must be an object");
-  for (const [key, [what, fits]] of KEYS)
-    if (value[key] !== undefined && !fits(value[key])) throw new InvalidShovel(`${key} must be ${what}`);
-  const unknown = Object.keys(value).find((key) => !KEYS.has(key));
-  if (unknown !== undefined)
-    throw new InvalidShovel(`${JSON.stringify(unknown.slice(0, 40))} is not a key of an AMQP 0-9-1 shovel`);
-  const either = <T>(prefix: string, key: string): T | undefined => (value[`${prefix}-${key}`] ?? value[key]) as T;
+export function parseShovel(given: unknown): Shovel {
+  if (!isObject(given)) throw new InvalidShovel("the value of a shovel must be an object");
+  const { success, output: value, issues } = v.safeParse(ShovelValue, given, { abortEarly: true });
+  if (issues?.[0].expected === "never")
+    throw new InvalidShovel(`${issues[0].received.slice(0, 40)} is not a key of an AMQP 0-9-1 shovel`);
+  if (!success) throw new InvalidShovel(describeIssue(issues[0]));
   const [source, destination] = [readEnd(value, "src"), readEnd(value, "dest")];
   if ((source.queue ?? source.exchange) === undefined) throw new InvalidShovel("src-queue or src-exchange is missing");
-  const properties = either<JsonObject>("dest", "publish-properties");
+  const properties = value["dest-publish-properties"] ?? value["publish-properties"];
   try {
     changeProperties(NO_PROPERTIES, { set: properties });
   } catch (error) {
@@ -105,28 +89,34 @@ export function parseShovel(value: unknown): Shovel {
   return {
     source,
     destination,
-    prefetch: Math.min((either<number>("src", "prefetch-count") ?? DEFAULT_PREFETCH) || MAX_PREFETCH, MAX_PREFETCH),
-    consumerArguments: { ...(value["src-consumer-args"] as JsonObject) },
-    deleteAfter: either<Shovel["deleteAfter"]>("src", "delete-after") ?? "never",
+    prefetch: Math.min(
+      (value["src-prefetch-count"] ?? value["prefetch-count"] ?? DEFAULT_PREFETCH) || MAX_PREFETCH,
+      MAX_PREFETCH,
+    ),
+    consumerArguments: { ...value["src-consumer-args"] },
+    deleteAfter: value["src-delete-after"] ?? value["delete-after"] ?? "never",
     reconnectDelayMs: Math.ceil(delay) * 1000,
-    addsForwardHeaders: either<boolean>("dest", "add-forward-headers") === true,
-    addsTimestamp: either<boolean>("dest", "add-timestamp-header") === true,
+    addsForwardHeaders: (value["dest-add-forward-headers"] ?? value["add-forward-headers"]) === true,
+    addsTimestamp: (value["dest-add-timestamp-header"] ?? value["add-timestamp-header"]) === true,
     properties: properties && { ...properties },
   };
 }
 
-function readEnd(value: JsonObject, end: "src" | "dest"): ShovelEnd {
-  const [queue, exchange, key] = ["queue", "exchange", "exchange-key"].map(
-    (name) => value[`${end}-${name}`] as string | undefined,
-  );
-  if (value[`${end}-uri`] === undefined) throw new InvalidShovel(`${end}-uri is missing`);
+function readEnd(value: v.InferOutput<typeof ShovelValue>, end: "src" | "dest"): ShovelEnd {
+  const [queue, exchange, key] = [value[`${end}-queue`], value[`${end}-exchange`], value[`${end}-exchange-key`]];
   if (queue !== undefined && exchange !== undefined)
     throw new InvalidShovel(`${end}-queue and ${end}-exchange are both set: remove one`);
   if (queue === "") throw new InvalidShovel(`${end}-queue is empty`);
-  const uris = [value[`${end}-uri`]].flat().map((uri) => parseUri(String(uri), `${end}-uri`));
-  const queueArguments =
-    value[`${end}-predeclared`] === true ? undefined : { ...(value[`${end}-queue-args`] as JsonObject) };
+  const uris = [value[`${end}-uri`]].flat().map((uri) => parseUri(uri, `${end}-uri`));
+  const queueArguments = value[`${end}-predeclared`] === true ? undefined : { ...value[`${end}-queue-args`] };
   return { uris, queue, queueArguments, exchange, key };
+}
+
+/** Whether both take the same messages to the same place, by URIs that differ at most in their passwords. */
+export function hasSameEnds(one: unknown, other: unknown): boolean {
+  const [a, b] = [one, other].map((value) => parseShovel(withoutPasswords(value)));
+  const parts = ["source", "destination", "consumerArguments", "properties"] as const;
+  return parts.every((part) => isDeepStrictEqual(a?.[part], b?.[part]));
 }
 
 export function urisOf({ source, destination }: Shovel): readonly AmqpUri[] {

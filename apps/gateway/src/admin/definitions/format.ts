@@ -4,52 +4,27 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import { type JsonFile, type JsonObject, parseJsonFile } from "@amqp/broker/internal";
+import * as v from "valibot";
 import { isObject } from "../../config/named-file.ts";
 import { nearest } from "../../config/nearest.ts";
+import { describeIssue, text } from "../../input/fields.ts";
+import { Binding, Exchange, Policy, Queue } from "../../input/objects.ts";
 
-export interface ExchangeDefinition {
-  readonly vhost: string;
-  readonly name: string;
-  readonly type: string;
-  readonly durable: boolean;
-  readonly auto_delete: boolean;
-  readonly internal: boolean;
-  readonly arguments: JsonObject;
-}
+type Definition<Schema extends v.GenericSchema, Names extends string = "name"> = Readonly<
+  v.InferOutput<Schema> & Record<"vhost" | Names, string>
+>;
 
-export interface QueueDefinition {
-  /** The type as the file gives it beside the arguments. */
-  readonly type?: string;
-  readonly vhost: string;
-  readonly name: string;
-  readonly durable: boolean;
-  readonly auto_delete: boolean;
-  readonly arguments: JsonObject;
-}
-
-export interface BindingDefinition {
-  readonly vhost: string;
-  readonly source: string;
-  readonly destination: string;
-  readonly destination_type: string;
-  readonly routing_key: string;
-  readonly arguments: JsonObject;
-}
-
-export interface PolicyDefinition {
-  readonly vhost: string;
-  readonly name: string;
-  readonly pattern: string;
-  readonly "apply-to": string;
-  readonly definition: JsonObject;
-  readonly priority: number;
-}
+export type ExchangeDefinition = Definition<typeof Exchange>;
+/** `type` is the type as the file gives it beside the arguments. */
+export type QueueDefinition = Definition<typeof Queue> & { readonly type?: string };
+export type BindingDefinition = Definition<typeof Binding, "source" | "destination" | "destination_type">;
+export type PolicyDefinition = Definition<typeof Policy>;
 
 export interface ParameterDefinition {
   readonly component: string;
   readonly vhost: string;
   readonly name: string;
-  readonly value: unknown;
+  readonly value?: unknown;
 }
 
 export interface Definitions {
@@ -100,86 +75,50 @@ const METADATA_KEYS: ReadonlySet<string> = new Set([
  * @param vhost of definitions that name none
  * @throws BadDefinitions
  */
-export function parseDefinitions(text: string, vhost: string): Definitions {
-  const json = parseSections(text);
+export function parseDefinitions(source: string, vhost: string): Definitions {
+  const json = parseSections(source);
   const file = json.value;
   const ignored = json.duplicates.map((duplicate) => `a repeated key (${duplicate})`);
   if (!isObject(file) || ![...SECTIONS, "topic_permissions", "global_parameters"].some((part) => part in file)) {
     throw new BadDefinitions(["this is not a definitions file: it has no exchanges, queues or bindings"]);
   }
   const problems: string[] = [];
-  const items = <T>(part: string, read: (item: Reader) => T, list: unknown = file[part] ?? []): T[] => {
-    if (!Array.isArray(list)) {
-      problems.push(`${json.at(file, part)}${part} is not a list`);
-      return [];
-    }
-    return list.map((item: unknown, at) => read(new Reader(item, `${part}[${at}]`, { json, problems, ignored })));
+  const refuse = (...found: readonly string[]): [] => {
+    problems.push(...found);
+    return [];
   };
-  const readPolicy = (item: Reader): PolicyDefinition => ({
-    vhost: item.text("vhost", vhost),
-    name: item.text("name"),
-    pattern: item.text("pattern"),
-    "apply-to": item.text("apply-to", "all"),
-    definition: item.object("definition"),
-    priority: item.number("priority", 0),
-  });
-  const operatorPolicies = Array.isArray(file.parameters) ? file.parameters.filter(isOperatorPolicy) : [];
+  const items = <T>(part: string, schema: ItemSchema<T>, list: unknown = file[part] ?? []): T[] => {
+    if (!Array.isArray(list)) return refuse(`${json.at(file, part)}${part} is not a list`);
+    return list.flatMap((item: unknown, at) => {
+      if (!isObject(item)) return refuse(`${part}[${at}] is not an object`);
+      ignored.push(...misspellings(item, Object.keys(schema.entries)));
+      const { success, output, issues } = v.safeParse(schema, item);
+      const place = ({ path }: v.GenericIssue): string => `${json.at(item, String(path?.[0].key))}${part}[${at}]`;
+      return success ? [output] : refuse(...issues.map((issue) => `${place(issue)}.${describeIssue(issue, "is not")}`));
+    });
+  };
+  const [inVhost, orEmpty, value] = [v.nullish(text, vhost), v.nullish(text, ""), v.optional(v.unknown())];
+  const named = { vhost: inVhost, name: text };
+  const ends = { source: text, destination: text, destination_type: v.nullish(text, "queue") };
+  const policy = v.object({ ...named, ...Policy.entries });
+  const permission = v.looseObject({ user: orEmpty, vhost: inVhost });
+  const parameter = v.object({ component: text, vhost: inVhost, name: orEmpty, value });
+  const operatorPolicies = [file.parameters]
+    .flat()
+    .flatMap((item) => (isOperatorPolicy(item) ? { ...item, ...(item.value as object) } : []));
   const definitions = {
-    exchanges: items("exchanges", (item) => ({
-      vhost: item.text("vhost", vhost),
-      name: item.text("name"),
-      type: item.text("type", "direct"),
-      durable: item.flag("durable", true),
-      auto_delete: item.flag("auto_delete", false),
-      internal: item.flag("internal", false),
-      arguments: item.object("arguments"),
-    })),
-    queues: items("queues", (item) => ({
-      vhost: item.text("vhost", vhost),
-      name: item.text("name"),
-      durable: item.flag("durable", true),
-      auto_delete: item.flag("auto_delete", false),
-      ...(item.text("type", "") === "classic" && { type: "classic" }),
-      arguments: withType(item.text("type", "classic"), item.object("arguments")),
-    })),
-    bindings: items("bindings", (item) => ({
-      vhost: item.text("vhost", vhost),
-      source: item.text("source"),
-      destination: item.text("destination"),
-      destination_type: item.text("destination_type", "queue"),
-      routing_key: item.text("routing_key", ""),
-      arguments: item.object("arguments"),
-    })),
-    users: items("users", (item) => ({ ...item.fields, name: item.text("name", "") })),
-    permissions: items("permissions", (item) => ({
-      ...item.fields,
-      user: item.text("user", ""),
-      vhost: item.text("vhost", vhost),
-    })),
-    topic_permissions: items("topic_permissions", (item) => ({
-      ...item.fields,
-      user: item.text("user", ""),
-      vhost: item.text("vhost", vhost),
-    })),
-    parameters: items("parameters", (item) => ({
-      component: item.text("component"),
-      vhost: item.text("vhost", vhost),
-      name: item.text("name", ""),
-      value: item.fields.value,
-    })).filter((item) => !isOperatorPolicy(item)),
-    global_parameters: items("global_parameters", (item) => ({ name: item.text("name"), value: item.fields.value })),
-    policies: items("policies", readPolicy),
-    operatorPolicies: items(
-      "operator policies",
-      readPolicy,
-      operatorPolicies.map((item) => ({ ...item, ...(item.value as object) })),
-    ),
+    exchanges: items("exchanges", v.object({ ...named, ...Exchange.entries })),
+    queues: items("queues", v.object({ ...named, ...Queue.entries, type: orEmpty })).map(withType),
+    bindings: items("bindings", v.object({ vhost: inVhost, ...ends, ...Binding.entries })),
+    users: items("users", v.looseObject({ name: orEmpty })),
+    permissions: items("permissions", permission),
+    topic_permissions: items("topic_permissions", permission),
+    parameters: items("parameters", parameter).filter((item) => !isOperatorPolicy(item)),
+    global_parameters: items("global_parameters", v.object({ name: text, value })),
+    policies: items("policies", policy),
+    operatorPolicies: items("operator policies", policy, operatorPolicies),
     // A file of one virtual host has its properties at the top.
-    vhosts: items(
-      "vhosts",
-      (item) => ({ ...item.fields, name: item.text("name") }),
-      file.vhosts ?? [{ ...file, name: vhost }],
-    ),
+    vhosts: items("vhosts", v.looseObject({ name: text }), file.vhosts ?? [{ ...file, name: vhost }]),
   };
   problems.push(...contradictions("exchanges", definitions.exchanges), ...contradictions("queues", definitions.queues));
   if (problems.length > 0) throw new BadDefinitions(problems);
@@ -196,18 +135,18 @@ export function parseDefinitions(text: string, vhost: string): Definitions {
   );
   const made = definitions.exchanges.length - exchanges.length;
   if (made > 0) others.set("exchanges that only RabbitMQ makes", made);
-  const named = definitions.queues.length - queues.length;
-  if (named > 0) others.set("queues that the server named, which clients declare anew", named);
+  const generated = definitions.queues.length - queues.length;
+  if (generated > 0) others.set("queues that the server named, which clients declare anew", generated);
   return { ...definitions, exchanges, queues, bindings, others };
 }
 
 const SECTIONS = ["queues", "exchanges", "bindings", "policies", "parameters", "vhosts", "users", "permissions"];
 
 /** @throws BadDefinitions for invalid JSON or a misspelled section */
-function parseSections(text: string): JsonFile {
+function parseSections(source: string): JsonFile {
   let json: JsonFile;
   try {
-    json = parseJsonFile(text);
+    json = parseJsonFile(source);
   } catch (error) {
     throw error instanceof SyntaxError ? new BadDefinitions([error.message]) : error;
   }
@@ -239,8 +178,9 @@ function contradictions(part: string, items: readonly { readonly vhost: string; 
 }
 
 /** The type need not be among the arguments: it can be the default of its virtual host. */
-function withType(type: string, args: JsonObject): JsonObject {
-  return type === "classic" || "x-queue-type" in args ? args : { "x-queue-type": type, ...args };
+function withType({ type, ...queue }: QueueDefinition): QueueDefinition {
+  if (type === "classic") return { ...queue, type };
+  return type ? { ...queue, arguments: { "x-queue-type": type, ...queue.arguments } } : queue;
 }
 
 function countOthers(file: JsonObject, known: object): Map<string, number> {
@@ -252,65 +192,13 @@ function countOthers(file: JsonObject, known: object): Map<string, number> {
   return others;
 }
 
-interface Source {
-  readonly json: JsonFile;
-  readonly problems: string[];
-  /** Keys without effect. */
-  readonly ignored: string[];
-}
+type ItemSchema<T> = v.GenericSchema<unknown, T> & { readonly entries: object };
 
-/** Reads one definition and records its problems. */
-class Reader {
-  readonly #item: JsonObject;
-  readonly #place: string;
-  readonly #source: Source;
-
-  constructor(item: unknown, place: string, source: Source) {
-    if (!isObject(item)) source.problems.push(`${place} is not an object`);
-    this.#item = isObject(item) ? item : {};
-    this.#place = place;
-    this.#source = source;
-  }
-
-  get fields(): JsonObject {
-    return this.#item;
-  }
-
-  text(name: string, fallback?: string): string {
-    return this.#read(name, fallback, "", (value) => typeof value === "string", "a string");
-  }
-
-  flag(name: string, fallback: boolean): boolean {
-    return this.#read(name, fallback, false, (value) => typeof value === "boolean", "true or false");
-  }
-
-  number(name: string, fallback: number): number {
-    return this.#read(name, fallback, 0, (value) => typeof value === "number", "a number");
-  }
-
-  object(name: string): JsonObject {
-    // Some versions export a table as a list of pairs, and an empty one as [].
-    const value = this.#item[name];
-    if (Array.isArray(value) && value.every((pair) => Array.isArray(pair) && pair.length === 2))
-      return Object.fromEntries(value);
-    return this.#read<JsonObject>(name, {}, {}, isObject, "an object");
-  }
-
-  #read<T>(name: string, fallback: T | undefined, empty: T, fits: (value: unknown) => boolean, what: string): T {
-    const { json, problems, ignored } = this.#source;
-    const alike = name in this.#item ? undefined : Object.keys(this.#item).find((key) => isMisspelling(key, name));
-    if (alike !== undefined) ignored.push(`the key ${alike}, which should be ${name}`);
-    const value = this.#item[name] ?? fallback;
-    if (value !== undefined && fits(value)) return value as T;
-    problems.push(
-      `${json.at(this.#item, name)}${this.#place}.${name} is ${value === undefined ? "missing" : `not ${what}`}`,
-    );
-    return empty;
-  }
-}
-
-function isMisspelling(key: string, name: string): boolean {
-  return nearest(key.toLowerCase(), [name]) !== undefined;
+function misspellings(item: JsonObject, names: readonly string[]): readonly string[] {
+  return names.flatMap((name) => {
+    const alike = name in item ? undefined : Object.keys(item).find((key) => nearest(key.toLowerCase(), [name]));
+    return alike === undefined ? [] : `the key ${alike}, which should be ${name}`;
+  });
 }
 
 function isOperatorPolicy(item: unknown): item is JsonObject {

@@ -1,11 +1,12 @@
 /** Reads a request's body, but only after the user's rights allow the route, and only as much as the route can use. */
 import type { IncomingMessage } from "node:http";
+import type { Management } from "@amqp/broker/internal";
 import { checkRight } from "@amqp/broker/internal";
 import { readBytes } from "../body.ts";
 import { Failure, unlessRefused } from "./answer.ts";
 import { type Body, parseBody } from "./body.ts";
-import type { Api, ApiRequest } from "./request.ts";
-import { serviceBusDenial } from "./routes/servicebus.ts";
+import type { Route } from "./route.ts";
+import type { Session } from "./sessions.ts";
 
 /** A declaration, a policy, a user or a selection of messages: the size of an AMQP frame. */
 const MAX_ITEM_BYTES = 128 * 1024;
@@ -13,55 +14,30 @@ const MAX_ITEM_BYTES = 128 * 1024;
 const MAX_BODY_BYTES = 32 * 1024 * 1024;
 /** Parsed JSON needs memory for each value, however short it is. Real definitions of the largest size have fewer. */
 const MAX_DEFINITIONS_VALUES = 2_000_000;
-
-const MESSAGE_ROUTES = [
-  "POST exchanges/*/*/publish",
-  "POST servicebus/*/send",
-  "POST queues/*/*/repair",
-  "POST servicebus/*/repair",
-];
-type Need = readonly [right: "configure" | "write" | "read", kind: "queue" | "exchange"];
-
-/** For the routes whose bodies are costly to convert: the right on each object that the path names after its virtual host. */
-const NEEDS: Readonly<Record<string, readonly Need[]>> = {
-  "PUT queues/*/*": [["configure", "queue"]],
-  "POST queues/*/*/repair": [["read", "queue"]],
-  "PUT exchanges/*/*": [["configure", "exchange"]],
-  "POST exchanges/*/*/publish": [["write", "exchange"]],
-  "POST bindings/*/e/*/q/*": [
-    ["read", "exchange"],
-    ["write", "queue"],
-  ],
-  "POST bindings/*/e/*/e/*": [
-    ["read", "exchange"],
-    ["write", "exchange"],
-  ],
-};
 const [QUOTE, BACKSLASH, COMMA, BRACKET, BRACE] = Buffer.from('"\\,[{');
 
-/** The checks that need no body. The handler makes them again, with those that do. @throws Failure */
-export async function admit(route: string, request: Omit<ApiRequest, "body">, api: Api): Promise<void> {
-  const { session, names } = request;
-  const denial = /^\w+ servicebus\//.test(route) && api.broker.serviceBus && serviceBusDenial(request, api, false);
-  if (denial) throw new Failure(403, "not_authorised", denial);
-  if (!/^\w+ (queues|exchanges|bindings|policies|operator-policies)\//.test(route)) return;
-  const [vhost = "", ...objects] = names;
-  await session.manage(vhost);
-  const { record } = session;
-  if (record === undefined) return;
-  // RabbitMQ names a binding's missing right on the destination first.
-  for (const [at, need] of [...(NEEDS[route] ?? []).entries()].reverse())
-    unlessRefused(checkRight(record, vhost, ...need, objects[at] ?? ""));
+/** Opens the path's virtual host, and checks the rights that need no body. @throws Failure */
+export async function admit(
+  { access }: Route,
+  session: Session,
+  params: Record<string, string>,
+): Promise<Management | undefined> {
+  if (params.vhost === undefined) return undefined;
+  const management = await session.manage(params.vhost);
+  for (const [param, right] of Object.entries(access.needs ?? {})) {
+    const kind = param === "queue" ? "queue" : "exchange";
+    unlessRefused(session.record && checkRight(session.record, params.vhost, right, kind, params[param] ?? ""));
+  }
+  return management;
 }
 
 /** @throws Failure */
-export async function readJson(route: string, request: IncomingMessage, timeoutMs: number): Promise<Body> {
-  const isDefinitions = route.startsWith("POST definitions");
-  const limit = isDefinitions || MESSAGE_ROUTES.includes(route) ? MAX_BODY_BYTES : MAX_ITEM_BYTES;
+export async function readJson({ carries }: Route, request: IncomingMessage, timeoutMs: number): Promise<Body> {
+  const limit = carries === undefined ? MAX_ITEM_BYTES : MAX_BODY_BYTES;
   const isAnnounced = Number(request.headers["content-length"]) > limit;
   const bytes = isAnnounced ? undefined : await readBytes(request, limit, timeoutMs);
   if (bytes === undefined) throw tooLarge(`the body of this request has at most ${limit} bytes`);
-  if (!isDefinitions) {
+  if (carries !== "definitions") {
     if (hasLargeStructure(bytes)) throw tooLarge(`a message's properties have at most ${MAX_ITEM_BYTES} bytes`);
     return parseBody(bytes, false);
   }

@@ -1,5 +1,5 @@
 /** The responses of the management API in RabbitMQ's format: a status with a JSON body, or an error with `error` and `reason`. */
-import type { Refusal } from "@amqp/broker/internal";
+import { isRefusal, type Refusal } from "@amqp/broker/internal";
 
 export interface Answer {
   readonly status: number;
@@ -9,6 +9,11 @@ export interface Answer {
 }
 
 export const NO_CONTENT: Answer = { status: 204 };
+
+/** The answer to a PUT. */
+export function stored(isNew: boolean): Answer {
+  return isNew ? { status: 201 } : NO_CONTENT;
+}
 
 export function ok(body: unknown): Answer {
   return { status: 200, body };
@@ -34,20 +39,28 @@ export function notFound(reason = "Not Found"): Failure {
   return new Failure(404, "Object Not Found", reason);
 }
 
+/** @throws Failure */
+export function found<T>(value: T | undefined): T {
+  if (value === undefined) throw notFound();
+  return value;
+}
+
+export function forbidden(reason: string): Failure {
+  return new Failure(403, "not_authorised", reason);
+}
+
 export function badRequest(reason: string): Failure {
   return new Failure(400, "bad_request", reason);
 }
 
-/** The HTTP error for an AMQP refusal. */
-export function refused({ code, text }: Refusal): Failure {
-  if (code === 404) return notFound(text);
-  return code === 403 ? new Failure(403, "not_authorised", text) : badRequest(text);
+/** Throws an AMQP refusal as its HTTP error. */
+export function unlessRefused<T>(answer: T | Refusal): T {
+  if (!isRefusal(answer)) return answer;
+  throw (answer.code === 404 ? notFound : answer.code === 403 ? forbidden : badRequest)(answer.text);
 }
 
-/** The answer itself, unless it is a refusal. */
-export function unlessRefused<T>(answer: T | Refusal): Exclude<T, Refusal> {
-  if (typeof answer === "object" && answer !== null && "kind" in answer && answer.kind === "refusal") {
-    throw refused(answer as Refusal);
-  }
-  return answer as Exclude<T, Refusal>;
+/** The answer to a change that has no result. */
+export async function done(change: Promise<unknown>): Promise<Answer> {
+  unlessRefused(await change);
+  return NO_CONTENT;
 }

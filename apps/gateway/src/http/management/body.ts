@@ -1,5 +1,4 @@
-/** Fields of a request's JSON body. Tools send numbers and booleans as strings too, as `rabbitmqadmin` does. */
-import type { JsonObject } from "@amqp/broker/internal";
+/** Parses a request's JSON body. */
 import { decodeText, jsonContent } from "../../config/encoding.ts";
 import { isObject } from "../../config/named-file.ts";
 import { badRequest } from "./answer.ts";
@@ -37,41 +36,4 @@ function withExactTables(body: Body, text: string): Body {
     ...(isObject(exact.arguments) && { arguments: exact.arguments }),
     ...(isObject(properties) && isObject(headers) && { properties: { ...properties, headers } }),
   };
-}
-
-export function text(body: Body, name: string, absent?: string): string {
-  const value = body[name] ?? absent;
-  if (typeof value === "string") return value;
-  throw badRequest(value === undefined ? `${name} is missing` : `${name} is not a string`);
-}
-
-export function optionalText(body: Body, name: string): string | undefined {
-  return body[name] === undefined ? undefined : text(body, name);
-}
-
-/** A misspelled filter must not select every message. */
-export function onlyFields(body: Body, known: readonly string[]): void {
-  const unknown = Object.keys(body).find((name) => !known.includes(name));
-  if (unknown !== undefined) throw badRequest(`unknown field ${JSON.stringify(unknown)}: use ${known.join(", ")}`);
-}
-
-export function flag(body: Body, name: string, absent: boolean): boolean {
-  const value = body[name] ?? absent;
-  if (typeof value === "boolean") return value;
-  if (value === "true" || value === "false") return value === "true";
-  throw badRequest(`${name} is ${JSON.stringify(value)}: use true or false`);
-}
-
-export function count(body: Body, name: string, { least, most }: { least: number; most: number }): number {
-  const value = Number(body[name] ?? Number.NaN);
-  if (Number.isInteger(value) && value >= least && value <= most) return value;
-  throw badRequest(`${name} is ${JSON.stringify(body[name])}: use a whole number, ${least} to ${most}`);
-}
-
-export function object(body: Body, name: string): JsonObject {
-  const value = body[name] ?? {};
-  // PHP's empty array is an empty table.
-  if (Array.isArray(value) && value.length === 0) return {};
-  if (isObject(value)) return value;
-  throw badRequest(`${name} is no JSON object`);
 }

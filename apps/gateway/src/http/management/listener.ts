@@ -16,6 +16,7 @@ import type { ConfigOnNats } from "../../config/config.ts";
 import type { ManagementConfig } from "../../config/management.ts";
 import type { TlsConfig } from "../../config/tls-config.ts";
 import { isLoopback } from "../../config/values.ts";
+import { InvalidInput, parse } from "../../input/fields.ts";
 import { refuseListen } from "../../listen-error.ts";
 import type { Logger } from "../../telemetry/log.ts";
 import { CertificateWatch, readCertificate } from "../../tls/certificate.ts";
@@ -25,7 +26,7 @@ import { targetOf } from "../target.ts";
 import { authorize } from "./access.ts";
 import { admit, readJson } from "./admission.ts";
 import { type Answer, badRequest, Failure, ok } from "./answer.ts";
-import { describeChange, isAudited } from "./audit.ts";
+import { describeChange } from "./audit.ts";
 import type { Body } from "./body.ts";
 import { findFile } from "./page.ts";
 import { Rates } from "./reports/rates.ts";
@@ -42,8 +43,6 @@ const DISCONNECTED_REASON = "NATS is disconnected: try again when it is back; a 
 const READ_ONLY = "the management API is read-only: unset AMQP_MANAGEMENT_READ_ONLY, or use the command line";
 const LINES_TYPE = "application/x-ndjson";
 const COMMON_HEADERS = { "cache-control": "no-store", "x-content-type-options": "nosniff" } as const;
-/** Routes whose first name is a virtual host. */
-const VHOST_ROUTES = /^\w+ (queues|exchanges|bindings|policies|operator-policies|definitions)\/\*/;
 const FAILURES = {
   "not-found": [404, "Object Not Found"],
   invalid: [400, "bad_request"],
@@ -192,8 +191,9 @@ export class ManagementListener {
     query: URLSearchParams,
   ): Promise<Answer> {
     const { method = "GET", headers, socket } = request;
-    // Needs no login: the page uses it to tell users which credentials to enter.
+    // These two need no login. The page uses the first to tell users which credentials to enter.
     if (method === "GET" && path === "auth") return ok({ mode: this.#api.auth });
+    if (method === "GET" && path === "openapi.json") return ok((await import("./openapi.ts")).OPENAPI);
     const peer = `${socket.remoteAddress}:${socket.remotePort}`;
     const ended = new AbortController();
     response.once("close", () => ended.abort());
@@ -203,29 +203,30 @@ export class ManagementListener {
       response.write(`${JSON.stringify(line)}\n`);
     };
     const answering = this.#sessions.run(headers.authorization, peer, async (login) => {
-      const { handler, names, route } = findRoute(method, path);
+      const { route, params } = findRoute(method, path);
       // A proxy or the client itself sets this header, so it is only logged.
       const forwardedFor = this.#publicUrl && headers["x-forwarded-for"];
       const audit = (change: object): void =>
         this.#log.info({ user: login.user, peer, forwardedFor, ...change }, "audit");
+      const isChange = route.method !== "GET";
       let body: Body = {};
       let answer: Answer;
       try {
-        const session = authorize(login, route, names);
+        const session = authorize(route.access, { ...params, session: login, peer }, this.#api);
+        if (isChange && this.#api.isReadOnly) throw new Failure(403, "read_only", READ_ONLY);
+        const management = await admit(route, session, params);
+        if (isChange) body = await readJson(route, request, LIMITS.requestTimeout);
+        // A handler sees only parsed input, so malformed input cannot fail a request after its first effect.
+        const options = route.options && parse(route.options, Object.fromEntries(query));
         const reason = headers["x-reason"]?.toString();
-        const asked = { session, names, query, reason, peer, signal: ended.signal, progress, audit };
-        if (!route.startsWith("GET ")) {
-          if (this.#api.isReadOnly) throw new Failure(403, "read_only", READ_ONLY);
-          await admit(route, asked, this.#api);
-          body = await readJson(route, request, LIMITS.requestTimeout);
-        }
-        answer = await handler({ ...asked, body }, this.#api);
+        const asked = { session, management, query, options, reason, peer, signal: ended.signal, progress, audit };
+        answer = await route.run({ ...params, ...asked, body: route.body && parse(route.body, body) }, this.#api);
       } catch (error) {
-        if ((error instanceof Failure || error instanceof ExplorerError) && VHOST_ROUTES.test(route))
-          error.message = textIn({ text: error.message }, names[0] ?? "/");
+        if (error instanceof Failure || error instanceof ExplorerError)
+          error.message = textIn({ text: error.message }, params.vhost ?? params.vhostName ?? "/");
         answer = this.#failed(error, method, request.url);
       }
-      if (isAudited(route)) audit(describeChange(route, names, body, answer));
+      if (isChange && route.audit !== false) audit(describeChange(route, params, body, answer));
       return answer;
     });
     return await this.#unlessAway(answering);
@@ -244,7 +245,7 @@ export class ManagementListener {
 
   #failed(error: unknown, method: string, url: string | undefined): Answer {
     if (error instanceof Failure) return error.answer;
-    if (error instanceof InvalidUser) return badRequest(error.message).answer;
+    if (error instanceof InvalidUser || error instanceof InvalidInput) return badRequest(error.message).answer;
     if (error instanceof ExplorerError || error instanceof AdministrationError) {
       const [status, kind] = FAILURES[error.failure];
       return { status, body: { error: kind, reason: error.message } };

@@ -1,7 +1,7 @@
 /** Filters, sorts and pages lists and selects their columns, by the query parameters of RabbitMQ's HTTP API. */
 import { isObject } from "../../config/named-file.ts";
 import { matchNames } from "../../patterns.ts";
-import { badRequest, Failure } from "./answer.ts";
+import { type Answer, badRequest, Failure, found, ok } from "./answer.ts";
 
 type Item = Readonly<Record<string, unknown>>;
 
@@ -20,9 +20,9 @@ export interface Costly {
 /** An array, or an object with one page of it where the query asks for a page. */
 export async function toList(all: readonly Item[], query: URLSearchParams, costly?: Costly): Promise<unknown> {
   const page = integerOf(query, "page");
-  const named = page === undefined ? all : await filter(all, query);
+  const matching = page === undefined ? all : await filter(all, query);
   const by = query.get("sort");
-  const found = costly !== undefined && by === costly.field ? await costly.add(named) : named;
+  const found = costly !== undefined && by === costly.field ? await costly.add(matching) : matching;
   const sorted = sort(found, by, query.get("sort_reverse") === "true");
   const columns = query.get("columns")?.split(",").filter(Boolean) ?? [];
   const complete = async (items: readonly Item[]): Promise<readonly Item[]> =>
@@ -53,6 +53,11 @@ export async function toList(all: readonly Item[], query: URLSearchParams, costl
 export function toItem(item: Item, query: URLSearchParams): Item {
   const columns = query.get("columns")?.split(",").filter(Boolean) ?? [];
   return columns.length === 0 ? item : pickColumns(item, columns);
+}
+
+/** Answers with the item of that name. @throws Failure */
+export function named(items: readonly Item[], { name, query }: { name: string; query: URLSearchParams }): Answer {
+  return ok(toItem(found(items.find((item) => item.name === name)), query));
 }
 
 function integerOf(query: URLSearchParams, name: string): number | undefined {

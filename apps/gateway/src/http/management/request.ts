@@ -4,8 +4,6 @@ import type { Check } from "../../admin/check.ts";
 import type { NamespaceLimits } from "../../admin/quota.ts";
 import type { AuthConfig } from "../../config/auth/auth-config.ts";
 import type { Logger } from "../../telemetry/log.ts";
-import type { Answer } from "./answer.ts";
-import type { Body } from "./body.ts";
 import type { Rates } from "./reports/rates.ts";
 import type { About } from "./reports/reports.ts";
 import type { Sampler } from "./reports/sampler.ts";
@@ -13,10 +11,7 @@ import type { Session } from "./sessions.ts";
 
 export interface ApiRequest {
   readonly session: Session;
-  /** The decoded values of the path's `*` parts. */
-  readonly names: readonly string[];
   readonly query: URLSearchParams;
-  readonly body: Body;
   /** The header `X-Reason`. */
   readonly reason?: string | undefined;
   /** The client's `address:port`. */
@@ -40,5 +35,3 @@ export interface Api {
   readonly sampler: Sampler;
   readonly log: Logger;
 }
-
-export type Handler = (request: ApiRequest, api: Api) => Promise<Answer> | Answer;

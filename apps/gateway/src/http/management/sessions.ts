@@ -45,6 +45,13 @@ export class Session {
     return this.#unrestricted;
   }
 
+  /** Whether it may see what a user's connections do. Without the tag `monitoring` it sees only its own. */
+  maySee(user: unknown): boolean {
+    return (
+      this.record?.tags.some((tag) => tag === "monitoring" || tag === "administrator") !== false || this.user === user
+    );
+  }
+
   /** Whether the stored user has changed since the login. */
   async isOutdated(): Promise<boolean> {
     return !isDeepStrictEqual(await this.#broker.users?.find(this.user), this.record);

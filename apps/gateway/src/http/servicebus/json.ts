@@ -1,5 +1,6 @@
 /** Service Bus messages, entities and sessions in the JSON of the management API and the command line. */
 import type { ExploredEntity, ExploredSession, RestMessage, RestValue } from "@amqp/broker/internal";
+import type { Entity } from "../management/responses.ts";
 
 /** Each property with its name in Azure's `BrokerProperties`. */
 const BROKER_PROPERTIES: ReadonlyMap<string, string> = new Map([
@@ -37,7 +38,7 @@ function toValue(name: string, value: unknown): RestValue {
 }
 
 /** An entity as the management API and the command line show it. */
-export function entityToJson(entity: ExploredEntity): Record<string, unknown> {
+export function entityToJson(entity: ExploredEntity): Entity & Record<string, unknown> {
   const { path: name, kind, active, scheduled, deadLetter, transferDeadLetter, properties, rules } = entity;
   return {
     name,

@@ -1,5 +1,7 @@
 /** The depth and message rates of queues over the last ten minutes, kept in this gateway's memory. */
+
 import type { QueueReport } from "@amqp/broker";
+import type { Queue } from "../responses.ts";
 
 /** A queue at one time. Rates are per second since the sample before, and absent in the first. */
 export interface Sample {
@@ -93,13 +95,11 @@ export class QueueHistory {
   }
 
   /** RabbitMQ's `message_stats`; undefined until there are two samples. */
-  stats(name: string): Readonly<Record<string, unknown>> | undefined {
+  stats(name: string): Queue["message_stats"] {
     const series = this.#series.get(name);
     const rates = series?.samples.at(-1)?.rates;
     if (series === undefined || rates === undefined) return undefined;
-    const stats: Record<string, unknown> = { ...series.totals };
-    for (const key of NAMES) stats[`${key}_details`] = { rate: rates[key] };
-    return stats;
+    return { ...series.totals, ...Object.fromEntries(NAMES.map((key) => [`${key}_details`, { rate: rates[key] }])) };
   }
 }
 

@@ -15,9 +15,9 @@ import {
 import { listedBindings } from "../../../admin/definitions/bindings.ts";
 import { fromMetadata } from "../../../admin/definitions/settings.ts";
 import type { NamedFile } from "../../../config/named-file.ts";
-import { maySeeUser } from "../access.ts";
 import { notFound } from "../answer.ts";
 import type { Costly } from "../lists.ts";
+import type * as shown from "../responses.ts";
 import type { Session } from "../sessions.ts";
 import type { QueueHistory } from "./history.ts";
 import { nodeNamesOf, nodesOf, ownNode, resourcesOf, type VhostNodes } from "./nodes.ts";
@@ -26,10 +26,11 @@ import type { Sampler } from "./sampler.ts";
 
 export type Item = Record<string, unknown>;
 
+type Listed<T> = Promise<readonly (Item & T)[]>;
 type QueueItem = Awaited<ReturnType<Management["queues"]>>["items"][number];
 
-/** How paths name the default exchange, which has no name. */
-export const DEFAULT_EXCHANGE = "amq.default";
+/** Paths name the default exchange `amq.default`. */
+export const exchangeNamed = (name: string): string => (name === "amq.default" ? "" : name);
 
 /** The virtual hosts that are meant, opened. One whose stream is unavailable must not hide the others: `listVhosts` shows it. */
 async function opened(session: Session, vhost: string | undefined): Promise<(readonly [string, Management])[]> {
@@ -40,11 +41,11 @@ async function opened(session: Session, vhost: string | undefined): Promise<(rea
   return open;
 }
 
-export async function ofEach(
+export async function ofEach<T>(
   session: Session,
   vhost: string | undefined,
-  list: (management: Management, vhost: string) => Promise<readonly Item[]> | readonly Item[],
-): Promise<readonly Item[]> {
+  list: (management: Management, vhost: string) => Promise<readonly T[]> | readonly T[],
+): Promise<readonly T[]> {
   const all = await opened(session, vhost);
   return (await Promise.all(all.map(([name, management]) => list(management, name)))).flat();
 }
@@ -59,7 +60,7 @@ export function listQueues(
   sampler: Sampler,
   vhost?: string,
   query?: URLSearchParams,
-): Promise<readonly Item[]> {
+): Listed<shown.Queue> {
   return ofEach(session, vhost, async (management, name) => {
     const [{ items }, nodes] = await Promise.all([management.queues(ALLOW_UNCOUNTED), nodesOf(session, name)]);
     const history = await sampler.of(session, name);
@@ -74,14 +75,14 @@ export async function showQueue(
   vhost: string,
   name: string,
   query?: URLSearchParams,
-): Promise<Item> {
+): Promise<Item & shown.QueueDetails> {
   const management = await session.manage(vhost);
   const queue = await management.queue(name);
   if (queue === undefined) throw missing(management, "queue", name, vhost);
   const { oldest } = queue;
   const history = await sampler.of(session, vhost);
   history.record(queue);
-  const consumers = (await listConsumers(session, vhost)).filter((each) => (each.queue as Item).name === name);
+  const consumers = (await listConsumers(session, vhost)).filter((each) => each.queue.name === name);
   return {
     ...toQueue(queue, vhost, history, await nodesOf(session, vhost)),
     ...history.depth(name, query),
@@ -96,7 +97,7 @@ function missing({ settings }: Management, kind: string, name: string, vhost: st
   return notFound(settings === undefined ? `there is no ${kind} ${JSON.stringify(name)} in ${vhost}` : undefined);
 }
 
-function toQueue(queue: QueueItem, vhost: string, history: QueueHistory, nodes: VhostNodes): Item {
+function toQueue(queue: QueueItem, vhost: string, history: QueueHistory, nodes: VhostNodes): Item & shown.Queue {
   const { name, durable, exclusive, autoDelete, type, ready, unacked, consumers, owner } = queue;
   return {
     name,
@@ -151,7 +152,7 @@ export function agesOf(session: Session): Costly {
 
 // --- exchanges and bindings ---
 
-export function listExchanges(session: Session, vhost?: string): Promise<readonly Item[]> {
+export function listExchanges(session: Session, vhost?: string): Listed<shown.Exchange> {
   return ofEach(session, vhost, (management, name) => {
     const kind = {
       kind: "direct",
@@ -177,31 +178,30 @@ export function listExchanges(session: Session, vhost?: string): Promise<readonl
 }
 
 export async function showExchange(session: Session, vhost: string, name: string): Promise<Item> {
-  const wanted = name === DEFAULT_EXCHANGE ? "" : name;
-  const found = (await listExchanges(session, vhost)).find((exchange) => exchange.name === wanted);
+  const found = (await listExchanges(session, vhost)).find((exchange) => exchange.name === exchangeNamed(name));
   if (found === undefined) throw missing(await session.manage(vhost), "exchange", name, vhost);
   return found;
 }
 
 export interface BindingFilter {
-  /** An empty one is the default exchange. */
   readonly exchange?: string;
   readonly queue?: string;
   /** A destination exchange. */
   readonly destination?: string;
 }
 
-export function listBindings(session: Session, vhost?: string, filter: BindingFilter = {}): Promise<readonly Item[]> {
+export function bindingsBetween(management: Management, filter: BindingFilter): ReturnType<typeof listedBindings> {
+  const { exchange, queue, destination: to } = filter;
+  return listedBindings(management, queue)
+    .filter(({ source }) => exchange === undefined || source === exchangeNamed(exchange))
+    .filter((each) => to === undefined || (each.destination_type === "exchange" && each.destination === to));
+}
+
+export function listBindings(filter: BindingFilter & { session: Session; vhost?: string }): Listed<shown.Binding> {
+  const { session, vhost, exchange, queue, destination } = filter;
   return ofEach(session, vhost, async (management, name) => {
-    const { exchange, queue, destination } = filter;
-    const wanted = listedBindings(management, queue)
-      .filter(({ source }) => exchange === undefined || source === exchange)
-      .filter(
-        (each) =>
-          destination === undefined || (each.destination_type === "exchange" && each.destination === destination),
-      );
     // Each queue is bound to the default exchange by its name.
-    const isWithDefault = destination === undefined && (exchange === undefined || exchange === "");
+    const isWithDefault = destination === undefined && exchangeNamed(exchange ?? "") === "";
     const names = isWithDefault ? (queue === undefined ? await queueNames(management) : [queue]) : [];
     const implicit = names.map((each) => ({
       source: "",
@@ -210,7 +210,7 @@ export function listBindings(session: Session, vhost?: string, filter: BindingFi
       routing_key: each,
       arguments: {},
     }));
-    return [...implicit, ...wanted].map(({ source, ...binding }) => ({
+    return [...implicit, ...bindingsBetween(management, filter)].map(({ source, ...binding }) => ({
       source,
       vhost: name,
       ...binding,
@@ -254,7 +254,7 @@ async function connectedTo(session: Session, management: Management, vhost: stri
   const [connections, gateways] = await Promise.all([inspector.connections(), inspector.gateways()]);
   const nodeName = await nodeNamesOf(session, gateways.items, vhost);
   const nodes = new Map(gateways.items.map((gateway) => [gateway.id, nodeName(gateway)]));
-  return { management, vhost, connections: connections.items.filter(({ user }) => maySeeUser(session, user)), nodes };
+  return { management, vhost, connections: connections.items.filter(({ user }) => session.maySee(user)), nodes };
 }
 
 function connectionName({ peer, gateway }: ConnectionReport, { nodes }: Connected): string {
@@ -271,7 +271,7 @@ function localOf({ local }: ConnectionReport): Item {
   return host === undefined ? {} : { host, port: Number(port) };
 }
 
-export function listConnections(session: Session, vhost?: string): Promise<readonly Item[]> {
+export function listConnections(session: Session, vhost?: string): Listed<shown.Connection> {
   return ofEach(session, vhost, async (management, name) => {
     const connected = await connectedTo(session, management, name);
     return connected.connections.map((connection) => {
@@ -314,7 +314,7 @@ export async function findConnection(session: Session, name: string): Promise<re
   throw notFound(`there is no connection ${JSON.stringify(name)}`);
 }
 
-export function listChannels(session: Session, vhost?: string): Promise<readonly Item[]> {
+export function listChannels(session: Session, vhost?: string): Listed<shown.Channel> {
   return ofEach(session, vhost, async (management, name) => {
     const [connected, { items }] = await Promise.all([
       connectedTo(session, management, name),
@@ -328,7 +328,7 @@ export function listChannels(session: Session, vhost?: string): Promise<readonly
   });
 }
 
-function toChannel(channel: ChannelReport, connection: ConnectionReport, connected: Connected): Item {
+function toChannel(channel: ChannelReport, connection: ConnectionReport, connected: Connected): Item & shown.Channel {
   const name = connectionName(connection, connected);
   return {
     name: `${name} (${channel.number})`,
@@ -348,7 +348,7 @@ function toChannel(channel: ChannelReport, connection: ConnectionReport, connect
   };
 }
 
-export function listConsumers(session: Session, vhost?: string): Promise<readonly Item[]> {
+export function listConsumers(session: Session, vhost?: string): Listed<shown.Consumer> {
   return ofEach(session, vhost, async (management, name) => {
     const [connected, { items }] = await Promise.all([
       connectedTo(session, management, name),
@@ -362,7 +362,11 @@ export function listConsumers(session: Session, vhost?: string): Promise<readonl
   });
 }
 
-function toConsumer(consumer: ConsumerReport, connection: ConnectionReport, connected: Connected): Item {
+function toConsumer(
+  consumer: ConsumerReport,
+  connection: ConnectionReport,
+  connected: Connected,
+): Item & shown.Consumer {
   const name = connectionName(connection, connected);
   return {
     consumer_tag: consumer.tag,
@@ -391,8 +395,8 @@ async function gateways(session: Session): Promise<readonly GatewayReport[]> {
   return (await Promise.all(all.map(([, { inspector }]) => inspector.gateways()))).flatMap(({ items }) => items);
 }
 
-export async function listNodes(session: Session, diskFree: number | undefined): Promise<readonly Item[]> {
-  const nodes = new Map<string, Item>();
+export async function listNodes(session: Session, diskFree: number | undefined): Listed<shown.GatewayNode> {
+  const nodes = new Map<string, Item & shown.GatewayNode>();
   const all = await gateways(session);
   const nodeName = await nodeNamesOf(session, all);
   for (const gateway of all) {
@@ -430,7 +434,7 @@ export async function listVhosts(session: Session): Promise<readonly Item[]> {
   return names.map((name) => byName.get(name) ?? { name, tracing: false, state: "unavailable" });
 }
 
-function totalsOf(queues: readonly Pick<QueueReport, "ready" | "unacked">[]): Record<string, number> {
+function totalsOf(queues: readonly Pick<QueueReport, "ready" | "unacked">[]): Item & shown.Overview["queue_totals"] {
   const ready = queues.reduce((all, queue) => all + queue.ready, 0);
   const unacked = queues.reduce((all, queue) => all + queue.unacked, 0);
   return { messages: ready + unacked, messages_ready: ready, messages_unacknowledged: unacked };
@@ -454,7 +458,7 @@ export async function overview(
   session: Session,
   rates: Rates,
   { version, clusterName, listeners }: About,
-): Promise<Item> {
+): Promise<Item & shown.Overview> {
   const all = await opened(session, undefined);
   const managements = all.map(([, management]) => management);
   const [queues, reports] = await Promise.all([
@@ -496,7 +500,7 @@ export async function overview(
     },
     refusals: reports
       .flatMap(({ refusals }) => refusals)
-      .filter(({ user }) => maySeeUser(session, user))
+      .filter(({ user }) => session.maySee(user))
       .sort((a, b) => b.time - a.time)
       .slice(0, 50),
   };
@@ -512,7 +516,10 @@ function sumStats(reports: readonly GatewayReport[]): Record<string, number> {
   return counts;
 }
 
-function withRates(counts: Readonly<Record<string, number>>, rates: Readonly<Record<string, number>>): Item {
+function withRates(
+  counts: Readonly<Record<string, number>>,
+  rates: Readonly<Record<string, number>>,
+): shown.Overview["message_stats"] {
   return Object.fromEntries(
     Object.entries(counts).flatMap(([name, count]) => [
       [name, count],

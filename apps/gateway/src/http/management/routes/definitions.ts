@@ -5,24 +5,27 @@ import { exportDefinitions } from "../../../admin/definitions/export.ts";
 import { BadDefinitions, type Definitions, parseDefinitions } from "../../../admin/definitions/format.ts";
 import { planImport, runImport, vhostsIn } from "../../../admin/definitions/import.ts";
 import { exportUsers } from "../../../admin/users/definitions.ts";
+import { table } from "../../../input/fields.ts";
 import { runsShovels } from "../../../shovels/store.ts";
+import { ADMIN } from "../access.ts";
 import { type Answer, badRequest, Failure, NO_CONTENT, ok } from "../answer.ts";
 import type { Body } from "../body.ts";
-import type { About } from "../reports/reports.ts";
-import type { Api, ApiRequest } from "../request.ts";
-import type { Session } from "../sessions.ts";
+import type { Api } from "../request.ts";
+import { type RequestTo, type Route, route } from "../route.ts";
 import { globalParameters } from "./parameters.ts";
-import type { UsersApi } from "./users.ts";
 
 /** Proxies limit the size of headers; the log has all notes. */
 const MAX_NOTES_CHARS = 2_000;
 
+export const DEFINITIONS_ROUTES: readonly Route[] = [
+  route("GET definitions/:vhostName?", ADMIN, writeDefinitions),
+  route("POST definitions/:vhostName?", ADMIN, { body: table, carries: "definitions", run: readDefinitions }),
+];
+
+type Request = RequestTo<":vhostName?">;
+
 /** Exports all virtual hosts that the user may use, or one. The export of one omits its name, so another can import it. */
-export async function writeDefinitions(
-  session: Session,
-  { about: { version }, broker }: UsersApi & { readonly about: About },
-  vhost?: string,
-): Promise<Answer> {
+async function writeDefinitions({ session, vhostName: vhost }: Request, { about, broker }: Api): Promise<Answer> {
   const names = vhost === undefined ? await session.virtualHosts() : [vhost];
   const root = await session.root();
   const all = await Promise.all(names.map(async (name) => exportDefinitions(name, await session.manage(name), root)));
@@ -30,7 +33,7 @@ export async function writeDefinitions(
     lists.flat().map(({ vhost: own, ...item }) => (vhost === undefined ? { vhost: own, ...item } : item));
   return ok({
     product_name: "amqp-gateway",
-    product_version: version,
+    product_version: about.version,
     ...(vhost === undefined
       ? {
           ...(await exportUsers(broker.users, names)),
@@ -47,8 +50,8 @@ export async function writeDefinitions(
 }
 
 /** Imports all items or none. Items without a virtual host get the one in the path. */
-export async function readDefinitions(
-  { session, body, audit, names: [vhost = "/"] }: ApiRequest,
+async function readDefinitions(
+  { session, body, audit, vhostName: vhost = "/" }: Request & { readonly body: Body },
   { auth, log, broker, limits }: Api,
 ): Promise<Answer> {
   const definitions = parse(body, vhost);
@@ -66,11 +69,12 @@ export async function readDefinitions(
       throw error;
     }
   };
-  const plan = await planImport(definitions, manage, false, broker.users, limits, runsShovels(auth));
-  if (plan.problems.length > 0) {
+  const undo = async (error: unknown): Promise<never> => {
     for (const remove of created) await root.changeSettings({ part: "vhosts", remove });
-    throw badRequest(`nothing was imported: ${plan.problems.join("; ")}`);
-  }
+    throw error;
+  };
+  const plan = await planImport(definitions, manage, false, broker.users, limits, runsShovels(auth)).catch(undo);
+  if (plan.problems.length > 0) await undo(badRequest(`nothing was imported: ${plan.problems.join("; ")}`));
   for (const name of created) audit({ audit: "import", object: `vhost ${name}` });
   const refusals = await runImport(
     plan,

@@ -1,51 +1,46 @@
 /** The routes of the management API for the limits of virtual hosts and users. */
+
+import * as v from "valibot";
 import { fromVhostLimits, toVhostLimits, withUserLimits } from "../../../admin/limits.ts";
-import { type Answer, badRequest, NO_CONTENT, notFound, ok, unlessRefused } from "../answer.ts";
-import { ofEach } from "../reports/reports.ts";
-import type { Api, ApiRequest, Handler } from "../request.ts";
+import { ADMIN, OBSERVER } from "../access.ts";
+import { type Answer, badRequest, done, NO_CONTENT, notFound, ok } from "../answer.ts";
+import * as reports from "../reports/reports.ts";
+import type { Api } from "../request.ts";
+import { type RequestTo, type Route, route } from "../route.ts";
 
-const NO_LIMIT = -1;
+const Limit = v.object({ value: v.number("a whole number") });
+/** Without a body, it removes the limit. */
+type Change<Path> = RequestTo<Path> & { readonly body?: v.InferOutput<typeof Limit> };
 
-const listVhostLimits: Handler = async ({ session, names: [only] }) =>
-  ok(
-    await ofEach(session, only, ({ settings }, vhost) => {
+export const LIMIT_ROUTES: readonly Route[] = [
+  route("GET vhost-limits/:vhost?", OBSERVER, async ({ session, vhost: only }) => {
+    const limits = await reports.ofEach(session, only, ({ settings }, vhost) => {
       const value = fromVhostLimits(settings?.metadata);
       return value === undefined ? [] : [{ vhost, value }];
-    }),
-  );
+    });
+    return ok(limits);
+  }),
+  route("PUT vhost-limits/:vhost/:name", ADMIN, { body: Limit, run: setVhostLimit }),
+  route("DELETE vhost-limits/:vhost/:name", ADMIN, setVhostLimit),
+  route("GET user-limits/:user?", ADMIN, async ({ user: only }, { broker }) => {
+    const users = ((await broker.users?.list()) ?? []).filter(({ name }) => name === (only ?? name));
+    if (only !== undefined && users.length === 0) throw notFound();
+    return ok(users.flatMap(({ name, limits }) => (limits === undefined ? [] : [{ user: name, value: limits }])));
+  }),
+  route("PUT user-limits/:user/:name", ADMIN, { body: Limit, run: setUserLimit }),
+  route("DELETE user-limits/:user/:name", ADMIN, setUserLimit),
+];
 
-async function setVhostLimit({ session, names: [vhost = "", name = ""] }: ApiRequest, value: unknown): Promise<Answer> {
-  const management = await session.manage(vhost);
+async function setVhostLimit({ management, name, body }: Change<":vhost/:name">): Promise<Answer> {
   if (management.settings === undefined) throw badRequest("the limits of a virtual host need AMQP_PROFILE=rabbitmq");
-  const merge = toVhostLimits([[name, value]]);
+  const merge = toVhostLimits([[name, body?.value ?? -1]]);
   if (typeof merge === "string") throw badRequest(merge);
-  unlessRefused(await management.changeSettings({ part: "metadata", merge }));
-  return NO_CONTENT;
+  return await done(management.changeSettings({ part: "metadata", merge }));
 }
 
-const listUserLimits: Handler = async ({ names: [only] }, { broker }) => {
-  const users = ((await broker.users?.list()) ?? []).filter(({ name }) => name === (only ?? name));
-  if (only !== undefined && users.length === 0) throw notFound();
-  return ok(users.flatMap(({ name, limits }) => (limits === undefined ? [] : [{ user: name, value: limits }])));
-};
-
-async function setUserLimit(
-  { names: [user = "", name = ""] }: ApiRequest,
-  { broker }: Api,
-  value: unknown,
-): Promise<Answer> {
+async function setUserLimit({ user, name, body }: Change<":user/:name">, { broker }: Api): Promise<Answer> {
+  const value = body?.value ?? -1;
   const before = await broker.users?.change(user, (existing) => existing && withUserLimits(existing, [[name, value]]));
   if (before === undefined) throw notFound(`there is no stored user ${JSON.stringify(user)}`);
   return NO_CONTENT;
 }
-
-export const LIMIT_ROUTES: Readonly<Record<string, Handler>> = {
-  "GET vhost-limits": listVhostLimits,
-  "GET vhost-limits/*": listVhostLimits,
-  "PUT vhost-limits/*/*": (request) => setVhostLimit(request, request.body.value),
-  "DELETE vhost-limits/*/*": (request) => setVhostLimit(request, NO_LIMIT),
-  "GET user-limits": listUserLimits,
-  "GET user-limits/*": listUserLimits,
-  "PUT user-limits/*/*": (request, api) => setUserLimit(request, api, request.body.value),
-  "DELETE user-limits/*/*": (request, api) => setUserLimit(request, api, NO_LIMIT),
-};

@@ -1,8 +1,10 @@
 /** The routes of the management API for shovels, other runtime parameters and the cluster's name. */
 import type { User } from "@amqp/broker";
 import { isUnrestricted, type JsonObject, type Management, permissionIn } from "@amqp/broker/internal";
+import * as v from "valibot";
 import { NO_FEDERATION } from "../../../admin/definitions/parameters.ts";
-import { parseShovel, type Shovel, urisOf } from "../../../shovels/definition.ts";
+import { text } from "../../../input/fields.ts";
+import { hasSameEnds, parseShovel, ShovelValue, urisOf } from "../../../shovels/definition.ts";
 import {
   describeShovel,
   findShovel,
@@ -15,15 +17,15 @@ import {
   storedShovels,
   toShovelParameter,
 } from "../../../shovels/store.ts";
-import { FILE_PARAMETERS, InvalidShovel } from "../../../shovels/uri.ts";
-import { type Answer, badRequest, Failure, NO_CONTENT, notFound, ok, unlessRefused } from "../answer.ts";
-import { text } from "../body.ts";
-import { toList } from "../lists.ts";
+import { FILE_PARAMETERS, InvalidShovel, PASSWORD_MASK } from "../../../shovels/uri.ts";
+import { type Access, ADMIN, OBSERVER, POLICYMAKER } from "../access.ts";
+import { type Answer, badRequest, done, forbidden, found, ok, stored, unlessRefused } from "../answer.ts";
+import { named } from "../lists.ts";
 import { nodesOf } from "../reports/nodes.ts";
-import type { Handler } from "../request.ts";
+import { type Handler, list, type RequestTo, type Route, route } from "../route.ts";
 import type { Session } from "../sessions.ts";
 
-const CREATED: Answer = { status: 201 };
+const SHOVEL_OBSERVER: Access = { ...OBSERVER, tags: ["policymaker", "monitoring", "administrator"] };
 const CLUSTER_NAME = "cluster_name";
 
 /** The virtual host `/`, with every change that another gateway has answered. */
@@ -44,122 +46,112 @@ export async function clusterNameOf(session: Session, fallback: string): Promise
   return typeof stored === "string" ? stored : fallback;
 }
 
-/** Keeps the items of one virtual host, or of all that the user may use. @throws Failure */
-async function visible<T extends JsonObject>(
-  session: Session,
-  items: readonly T[],
-  vhost: string | undefined,
-): Promise<readonly T[]> {
-  if (vhost !== undefined) await session.manage(vhost);
+/** Keeps the items of one virtual host, or of all that the user may use. */
+async function visible({ session, vhost }: RequestTo<":vhost?">, items: readonly JsonObject[]): Promise<JsonObject[]> {
   const vhosts: readonly unknown[] = vhost === undefined ? await session.virtualHosts() : [vhost];
   return items.filter((item) => vhosts.includes(item.vhost));
 }
 
-const listParameters: Handler = async ({ session, names: [component = SHOVEL, vhost], query }) => {
-  const all = component === SHOVEL ? storedShovels(await session.root()).map(describeShovel) : [];
-  return ok(await toList(await visible(session, all, vhost), query));
-};
-
-async function listStates(session: Session, vhost: string | undefined): Promise<readonly JsonObject[]> {
-  const states = await visible(session, await shovelStates(await session.root()), vhost);
-  const node = states.length === 0 ? undefined : (await nodesOf(session, "/")).leader;
+async function listStates(request: RequestTo<":vhost?">): Promise<readonly JsonObject[]> {
+  const states = await visible(request, await shovelStates(await request.session.root()));
+  const node = states.length === 0 ? undefined : (await nodesOf(request.session, "/")).leader;
   return states.map((state) => ({ ...state, node }));
 }
 
-const shovels: Handler = async ({ session, names: [vhost], query }) =>
-  ok(await toList(await listStates(session, vhost), query));
+type ShovelRequest = RequestTo<":vhost/:name/:component?">;
 
 /** @throws Failure */
-async function existing(session: Session, [component, vhost = "", name = ""]: readonly string[]): Promise<Parameter> {
-  await session.manage(vhost);
-  const found = component === SHOVEL ? findShovel(await currentRoot(session), vhost, name) : undefined;
-  if (found === undefined) throw notFound();
-  return found;
+async function existing({ session, component = SHOVEL, vhost, name }: ShovelRequest): Promise<Parameter> {
+  return found(component === SHOVEL ? findShovel(await currentRoot(session), vhost, name) : undefined);
 }
 
-async function set(session: Session, parameter: Parameter): Promise<void> {
+const removeShovel: Handler<ShovelRequest> = async (request) => clear(request.session, await existing(request));
+
+const findGlobal = async ({ session, name }: RequestTo<":name">): Promise<object | undefined> =>
+  globalParameters(await session.root()).find((each) => each.name === name);
+
+async function set(session: Session, parameter: Parameter, isNew = false): Promise<Answer> {
   unlessRefused(await (await session.root()).changeSettings({ part: "parameters", set: parameter }));
+  return stored(isNew);
 }
 
 async function clear(session: Session, { component, vhost, name }: Omit<Parameter, "value">): Promise<Answer> {
-  unlessRefused(await (await session.root()).changeSettings({ part: "parameters", clear: { component, vhost, name } }));
-  return NO_CONTENT;
+  return await done((await session.root()).changeSettings({ part: "parameters", clear: { component, vhost, name } }));
 }
 
-/** A shovel must not lend its author the gateway's files, or rights that the author lacks. @throws Failure */
-function checkAuthor(author: User | undefined, shovel: Shovel): void {
+/** A shovel must not lend its author the gateway's files, a stored login, or rights that the author lacks. @throws Failure */
+function checkAuthor(author: User | undefined, value: unknown, before: Parameter | undefined): void {
   if (author === undefined || author.tags.includes("administrator")) return;
-  for (const { host, user, vhost, query, shown } of urisOf(shovel)) {
+  for (const { host, user, password, vhost, query, shown } of urisOf(parseShovel(value))) {
+    // Either end counts: a new destination would get the messages that the source's login reads.
+    if (password === PASSWORD_MASK && before !== undefined && !hasSameEnds(value, before.value))
+      throw forbidden(`to change the source or destination, write the password of ${shown}, or ask an administrator`);
     if (FILE_PARAMETERS.some((name) => name in query))
-      throw new Failure(403, "not_authorised", "a URI that names files needs the tag administrator");
+      throw forbidden("a URI that names files needs the tag administrator");
     if (host !== "" || user !== undefined) continue;
     const permission = permissionIn(author, vhost);
     if (permission && isUnrestricted(permission) && !author.topicPermissions?.some((each) => each.vhost === vhost))
       continue;
     const reason = `${shown} has every right in vhost ${vhost}, and ${author.name} has not: write amqp://USER:PASSWORD@/VHOST`;
-    throw new Failure(403, "not_authorised", reason);
+    throw forbidden(reason);
   }
 }
 
-export const PARAMETER_ROUTES: Readonly<Record<string, Handler>> = {
-  "GET parameters": listParameters,
-  "GET parameters/*": listParameters,
-  "GET parameters/*/*": listParameters,
-  "GET parameters/*/*/*": async ({ session, names }) => ok(describeShovel(await existing(session, names))),
-  "PUT parameters/*/*/*": async ({ session, names: [component = "", vhost = "", name = ""], body }, { auth }) => {
-    await session.manage(vhost);
-    if (component !== SHOVEL)
-      throw badRequest(
-        `Validation failed: ${component.startsWith("federation") ? NO_FEDERATION : "the only component is shovel"}`,
-      );
-    if (!runsShovels(auth)) throw badRequest(NEEDS_OWN_USERS);
-    const root = await currentRoot(session);
-    if (root.settings === undefined) throw badRequest(NEEDS_PROFILE);
-    const isNew = findShovel(root, vhost, name) === undefined;
-    try {
-      checkAuthor(session.record, parseShovel(body.value));
-      await set(session, toShovelParameter(root, vhost, name, body.value));
-    } catch (error) {
-      throw error instanceof InvalidShovel ? badRequest(`Validation failed: ${error.message}`) : error;
-    }
-    return isNew ? CREATED : NO_CONTENT;
-  },
-  "DELETE parameters/*/*/*": async ({ session, names }) => clear(session, await existing(session, names)),
+export const PARAMETER_ROUTES: readonly Route[] = [
+  list("GET parameters/:component?/:vhost?", POLICYMAKER, async ({ component = SHOVEL, ...request }) =>
+    visible(request, component === SHOVEL ? storedShovels(await request.session.root()).map(describeShovel) : []),
+  ),
+  route("GET parameters/:component/:vhost/:name", POLICYMAKER, async (request) =>
+    ok(describeShovel(await existing(request))),
+  ),
+  route("PUT parameters/:component/:vhost/:name", POLICYMAKER, {
+    // Any other value passes here, so that the refusal can name its component or its key.
+    body: v.object({ value: v.optional(v.union([v.unknown(), ShovelValue])) }),
+    run: async ({ session, component, vhost, name, body }, { auth }) => {
+      if (component !== SHOVEL)
+        throw badRequest(
+          `Validation failed: ${component.startsWith("federation") ? NO_FEDERATION : "the only component is shovel"}`,
+        );
+      if (!runsShovels(auth)) throw badRequest(NEEDS_OWN_USERS);
+      const root = await currentRoot(session);
+      if (root.settings === undefined) throw badRequest(NEEDS_PROFILE);
+      const before = findShovel(root, vhost, name);
+      try {
+        checkAuthor(session.record, body.value, before);
+        return await set(session, toShovelParameter(root, vhost, name, body.value), before === undefined);
+      } catch (error) {
+        throw error instanceof InvalidShovel ? badRequest(`Validation failed: ${error.message}`) : error;
+      }
+    },
+  }),
+  route("DELETE parameters/:component/:vhost/:name", POLICYMAKER, removeShovel),
 
-  "GET shovels": shovels,
-  "GET shovels/*": shovels,
-  "GET shovels/vhost/*/*": async ({ session, names: [vhost = "", name] }) => {
-    const found = (await listStates(session, vhost)).find((each) => each.name === name);
-    if (found === undefined) throw notFound();
-    return ok(found);
-  },
-  "DELETE shovels/vhost/*/*": async ({ session, names }) => clear(session, await existing(session, [SHOVEL, ...names])),
-  "DELETE shovels/vhost/*/*/restart": async ({ session, names }) => {
-    await set(session, { ...(await existing(session, [SHOVEL, ...names])), restartedAt: Date.now() });
-    return NO_CONTENT;
-  },
-  "GET federation-links": () => ok([]),
-  "GET federation-links/*": () => ok([]),
+  list("GET shovels/:vhost?", SHOVEL_OBSERVER, listStates),
+  route("GET shovels/vhost/:vhost/:name", SHOVEL_OBSERVER, async (request) =>
+    named(await listStates(request), request),
+  ),
+  route("DELETE shovels/vhost/:vhost/:name", POLICYMAKER, removeShovel),
+  route("DELETE shovels/vhost/:vhost/:name/restart", POLICYMAKER, async (request) =>
+    set(request.session, { ...(await existing(request)), restartedAt: Date.now() }),
+  ),
+  route("GET federation-links/:vhostName?", OBSERVER, () => ok([])),
 
-  "GET global-parameters": async ({ session }) => ok(globalParameters(await session.root())),
-  "GET global-parameters/*": async ({ session, names: [name] }) => {
-    const found = globalParameters(await session.root()).find((each) => each.name === name);
-    if (found === undefined) throw notFound();
-    return ok(found);
-  },
-  "PUT global-parameters/*": async ({ session, names: [name = ""], body: { value } }) => {
-    if (value === undefined) throw badRequest("value is missing");
-    const isNew = !globalParameters(await session.root()).some((each) => each.name === name);
-    await set(session, { component: "", vhost: "", name, value });
-    return isNew ? CREATED : NO_CONTENT;
-  },
-  "DELETE global-parameters/*": async ({ session, names: [name = ""] }) => {
-    if (!globalParameters(await session.root()).some((each) => each.name === name)) throw notFound();
-    return await clear(session, { component: "", vhost: "", name });
-  },
-  "GET cluster-name": async ({ session }, { about }) => ok({ name: await clusterNameOf(session, about.clusterName) }),
-  "PUT cluster-name": async ({ session, body }) => {
-    await set(session, { component: "", vhost: "", name: CLUSTER_NAME, value: text(body, "name") });
-    return NO_CONTENT;
-  },
-};
+  route("GET global-parameters", POLICYMAKER, async ({ session }) => ok(globalParameters(await session.root()))),
+  route("GET global-parameters/:name", POLICYMAKER, async (request) => ok(found(await findGlobal(request)))),
+  route("PUT global-parameters/:name", ADMIN, {
+    body: v.object({ value: v.unknown() }),
+    run: async ({ body: { value }, ...request }) =>
+      set(request.session, { component: "", vhost: "", name: request.name, value }, !(await findGlobal(request))),
+  }),
+  route("DELETE global-parameters/:name", ADMIN, async (request) => {
+    found(await findGlobal(request));
+    return await clear(request.session, { component: "", vhost: "", name: request.name });
+  }),
+  route("GET cluster-name", OBSERVER, async ({ session }, { about }) =>
+    ok({ name: await clusterNameOf(session, about.clusterName) }),
+  ),
+  route("PUT cluster-name", ADMIN, {
+    body: v.object({ name: text }),
+    run: ({ session, body }) => set(session, { component: "", vhost: "", name: CLUSTER_NAME, value: body.name }),
+  }),
+];

@@ -1,37 +1,28 @@
 /** The routes of the management API for Service Bus. An entity's path is one percent-encoded part of the URL. */
-import { type RestMessage, type ServiceBusAdministration, splitSubscription } from "@amqp/broker/internal";
+import { type ServiceBusAdministration, splitSubscription } from "@amqp/broker/internal";
+import * as v from "valibot";
+import { oneOf, only, parse, text } from "../../../input/fields.ts";
+import { Content, decodePayload, optionalTable } from "../../../input/objects.ts";
 import { entityToJson, sessionToJson, toRestMessage } from "../../servicebus/json.ts";
-import { badRequest, Failure, NO_CONTENT, notFound, ok } from "../answer.ts";
-import { type Body, object, onlyFields, optionalText, parseBody, text } from "../body.ts";
-import { toList } from "../lists.ts";
-import type { Api, ApiRequest, Handler } from "../request.ts";
-import { messageRoutes } from "./messages.ts";
-import { decodePayload } from "./operations.ts";
+import { type Access, ADMIN, MONITOR } from "../access.ts";
+import { badRequest, done, notFound, ok, stored } from "../answer.ts";
+import { parseBody } from "../body.ts";
+import type { Api } from "../request.ts";
+import { list, type Route, route } from "../route.ts";
+import { explorerRoutes } from "./explorer.ts";
 
-/**
- * Why a request may not use Service Bus. The management API bypasses its keys, so it needs an administrator, or a client that
- * could use the emulator's well-known key anyway. `isReport`: the request reads no message and changes nothing.
- */
-export function serviceBusDenial(
-  { session, peer }: Pick<ApiRequest, "session" | "peer">,
-  { broker }: Api,
-  isReport: boolean,
-): string | undefined {
-  const tags = session.record?.tags;
-  if (tags === undefined)
-    return broker.serviceBus?.isOpenTo(peer) === true
-      ? undefined
-      : "Service Bus is protected by keys: set AMQP_USER, and log in as that user";
-  const isAllowed = tags.includes("administrator") || (isReport && tags.includes("monitoring"));
-  return isAllowed ? undefined : `this needs the tag ${isReport ? "monitoring" : "administrator"}`;
-}
+/** These routes bypass the keys, so a client without a tag must be one that could use the emulator's key anyway. */
+const denial: Access["denial"] = ({ session, peer }, { broker }) =>
+  session.record === undefined && broker.serviceBus?.isOpenTo(peer) === false
+    ? "Service Bus is protected by keys: set AMQP_USER, and log in as that user"
+    : undefined;
+/** For routes that read no message and change nothing. */
+export const SERVICE_BUS_MONITOR: Access = { ...MONITOR, denial };
+const SERVICE_BUS_ADMIN: Access = { ...ADMIN, denial };
 
 /** @throws Failure */
-function open(request: ApiRequest, api: Api, isReport: boolean = false): ServiceBusAdministration {
-  const { serviceBus } = api.broker;
+function open({ broker: { serviceBus } }: Api): ServiceBusAdministration {
   if (serviceBus === undefined) throw notFound("Service Bus is not served: set AMQP_SERVICEBUS=1");
-  const denial = serviceBusDenial(request, api, isReport);
-  if (denial !== undefined) throw new Failure(403, "not_authorised", denial);
   return serviceBus;
 }
 
@@ -43,91 +34,86 @@ const ENTITY_PROPERTIES = [
   ...["ForwardTo", "ForwardDeadLetteredMessagesTo", "MaxSizeInMegabytes", "MaxMessageSizeInKilobytes"],
 ];
 
-const pathIn = ({ names: [path = ""] }: ApiRequest): string => path;
-
 /** @throws Failure */
-function editablePathIn(request: ApiRequest): string {
-  const path = pathIn(request);
+function editable(path: string): string {
   if (path.includes(":")) throw badRequest("an entity in a key's own namespace can be changed only with that key");
   return path;
 }
 
-export const SERVICE_BUS_ROUTES: Readonly<Record<string, Handler>> = {
-  "GET servicebus": async (request, api) =>
-    ok(await toList((await open(request, api, true).explorer.entities()).map(entityToJson), request.query)),
-
-  "GET servicebus/*": async (request, api) => {
-    const [entity, ...subscriptions] = await open(request, api, true).explorer.entity(pathIn(request));
-    if (entity === undefined) throw notFound();
-    api.sampler.recordEntity(entity);
-    const history = api.sampler.entities
-      .samples(entity.path)
-      .map(({ time, ready, unacked }) => ({ time, active: ready, dead_letters: unacked }));
-    return ok({ ...entityToJson(entity), subscriptions: subscriptions.map(entityToJson), history });
-  },
-
-  /** Creates an entity. Without `kind`, it changes the given properties of an existing one. */
-  "PUT servicebus/*": async (request, api) => {
-    const [serviceBus, path] = [open(request, api), editablePathIn(request)];
-    onlyFields(request.body, ["kind", "properties"]);
-    const given = Object.entries(object(request.body, "properties")).map(([name, value]) => [name, String(value)]);
-    const present = await serviceBus.get(path);
-    onlyFields(Object.fromEntries(given), [
-      ...new Set([...ENTITY_PROPERTIES, ...Object.keys(present?.properties ?? {})]),
-    ]);
-    const kind = text(request.body, "kind", present?.kind ?? (splitSubscription(path) ? "subscription" : "queue"));
-    if (kind !== "queue" && kind !== "topic" && kind !== "subscription")
-      throw badRequest(`kind is ${JSON.stringify(kind)}: use queue, topic or subscription`);
-    if (present === undefined || request.body.kind !== undefined) {
-      await serviceBus.create(kind, path, Object.fromEntries(given));
-      return { status: 201 };
-    }
-    await serviceBus.update(path, { ...present.properties, ...Object.fromEntries(given) });
-    return NO_CONTENT;
-  },
-
-  "DELETE servicebus/*": async (request, api) => {
-    await open(request, api).delete(editablePathIn(request));
-    return NO_CONTENT;
-  },
-
-  "PUT servicebus/*/rules/*": async (request, api) => {
-    const [serviceBus, path, name] = [open(request, api), editablePathIn(request), request.names[1] ?? ""];
-    onlyFields(request.body, ["filter", "action"]);
-    const action = optionalText(request.body, "action");
-    const rule = { name, filter: text(request.body, "filter"), ...(action && { action }), createdAt: Date.now() };
-    const isNew = (await serviceBus.rule(path, name)) === undefined;
-    await (isNew ? serviceBus.createRule(path, rule) : serviceBus.updateRule(path, rule));
-    return isNew ? { status: 201 } : NO_CONTENT;
-  },
-
-  "DELETE servicebus/*/rules/*": async (request, api) => {
-    await open(request, api).deleteRule(editablePathIn(request), request.names[1] ?? "");
-    return NO_CONTENT;
-  },
-
-  "GET servicebus/*/sessions": async (request, api) =>
-    ok(
-      await toList(
-        (await open(request, api, true).explorer.sessions(pathIn(request))).map(sessionToJson),
-        request.query,
-      ),
-    ),
-
-  "POST servicebus/*/send": async (request, api) => {
-    onlyFields(request.body, ["properties", "payload", "payload_encoding"]);
-    await open(request, api).explorer.send(pathIn(request), toMessage(request.body));
-    return NO_CONTENT;
-  },
-
-  "GET servicebus/*/match": async (request, api) => {
-    const properties = parseBody(Buffer.from(request.query.get("properties") ?? ""), false);
-    return ok(await open(request, api, true).explorer.match(pathIn(request), toMessage({ properties, payload: "" })));
-  },
-
-  ...messageRoutes("servicebus/*", (request, api) => open(request, api).explorer.explore(pathIn(request))),
-};
-
-function toMessage(body: Body): RestMessage {
-  return toRestMessage(object(body, "properties"), decodePayload(body));
-}
+export const SERVICE_BUS_ROUTES: readonly Route[] = [
+  list(
+    "GET servicebus",
+    SERVICE_BUS_MONITOR,
+    async (_, api) => (await open(api).explorer.entities()).map(entityToJson),
+    "Lists the entities with their counts",
+  ),
+  route("GET servicebus/:entity", SERVICE_BUS_MONITOR, {
+    summary: "Reports an entity with its rules, subscriptions and history",
+    run: async (request, api) => {
+      const [entity, ...subscriptions] = await open(api).explorer.entity(request.entity);
+      if (entity === undefined) throw notFound();
+      api.sampler.recordEntity(entity);
+      const history = api.sampler.entities
+        .samples(entity.path)
+        .map(({ time, ready, unacked }) => ({ time, active: ready, dead_letters: unacked }));
+      return ok({ ...entityToJson(entity), subscriptions: subscriptions.map(entityToJson), history });
+    },
+  }),
+  route("PUT servicebus/:entity", SERVICE_BUS_ADMIN, {
+    summary: "Creates an entity, or without `kind` changes the given `properties` of an existing one",
+    body: only({ kind: v.nullish(oneOf("queue", "topic", "subscription")), properties: optionalTable }),
+    audit: ["kind"],
+    run: async ({ entity, body: { kind, properties } }, api) => {
+      const given = Object.fromEntries(Object.entries(properties).map(([name, value]) => [name, String(value)]));
+      const present = await open(api).get(editable(entity));
+      const known = [...ENTITY_PROPERTIES, ...Object.keys(present?.properties ?? {})];
+      parse(only(v.entriesFromList(known, v.optional(text))), given);
+      const isNew = present === undefined || kind !== undefined;
+      if (isNew) await open(api).create(kind ?? (splitSubscription(entity) ? "subscription" : "queue"), entity, given);
+      else await open(api).update(entity, { ...present.properties, ...given });
+      return stored(isNew);
+    },
+  }),
+  route("DELETE servicebus/:entity", SERVICE_BUS_ADMIN, {
+    summary: "Deletes an entity with its messages",
+    run: ({ entity }, api) => done(open(api).delete(editable(entity))),
+  }),
+  route("PUT servicebus/:entity/rules/:name", SERVICE_BUS_ADMIN, {
+    summary: "Sets a rule's SQL `filter` and `action`",
+    body: only({ filter: text, action: v.optional(text) }),
+    audit: ["filter"],
+    run: async ({ entity, name, body: { filter, action } }, api) => {
+      const rule = { name, filter, ...(action && { action }), createdAt: Date.now() };
+      const isNew = (await open(api).rule(editable(entity), name)) === undefined;
+      await (isNew ? open(api).createRule(entity, rule) : open(api).updateRule(entity, rule));
+      return stored(isNew);
+    },
+  }),
+  route("DELETE servicebus/:entity/rules/:name", SERVICE_BUS_ADMIN, {
+    summary: "Deletes a rule",
+    run: ({ entity, name }, api) => done(open(api).deleteRule(editable(entity), name)),
+  }),
+  list(
+    "GET servicebus/:entity/sessions",
+    SERVICE_BUS_MONITOR,
+    async ({ entity }, api) => (await open(api).explorer.sessions(entity)).map(sessionToJson),
+    "Lists the sessions",
+  ),
+  route("POST servicebus/:entity/send", SERVICE_BUS_ADMIN, {
+    summary: "Sends `payload` with `properties`, named as in `peek`",
+    body: only(Content.entries),
+    carries: "message",
+    audit: false,
+    run: ({ entity, body }, api) =>
+      done(open(api).explorer.send(entity, toRestMessage(body.properties, decodePayload(body)))),
+  }),
+  route("GET servicebus/:entity/match", SERVICE_BUS_MONITOR, {
+    summary: "Lists the subscriptions that a message with the JSON `properties` would reach",
+    options: v.object({ properties: v.optional(text, "") }),
+    run: async ({ entity, options }, api) => {
+      const message = toRestMessage(parseBody(Buffer.from(options.properties), false), Buffer.alloc(0));
+      return ok(await open(api).explorer.match(entity, message));
+    },
+  }),
+  ...explorerRoutes("servicebus/:entity", SERVICE_BUS_ADMIN, ({ entity }, api) => open(api).explorer.explore(entity)),
+];

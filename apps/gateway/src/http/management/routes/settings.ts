@@ -1,103 +1,103 @@
 /** The routes of the management API for policies, virtual hosts and feature flags. */
-import { limitIn, type Management, type PolicyKind, type SettingsChange } from "@amqp/broker/internal";
+import {
+  checkSettingsChange,
+  limitIn,
+  type Management,
+  type PolicyKind,
+  permissionIn,
+  type SettingsChange,
+} from "@amqp/broker/internal";
+import * as v from "valibot";
 import { toMetadata, withInitialQueueType } from "../../../admin/definitions/settings.ts";
 import { NO_VHOST_LIMITS } from "../../../admin/limits.ts";
-import { type Answer, badRequest, NO_CONTENT, notFound, ok, unlessRefused } from "../answer.ts";
-import { type Body, object, text } from "../body.ts";
-import { ofEach } from "../reports/reports.ts";
-import type { Api } from "../request.ts";
-import type { Session } from "../sessions.ts";
+import { Policy } from "../../../input/objects.ts";
+import { type Access, ADMIN, MEMBER, OBSERVER, POLICYMAKER } from "../access.ts";
+import { type Answer, badRequest, done, found, NO_CONTENT, ok, stored, unlessRefused } from "../answer.ts";
+import { named } from "../lists.ts";
+import * as reports from "../reports/reports.ts";
+import { list, type RequestTo, type Route, route } from "../route.ts";
 import { grantCreator, revokeAll } from "./users.ts";
 
-interface SettingsRequest {
-  readonly session: Session;
-  readonly names: readonly string[];
-  readonly body: Body;
-}
-
-type Handler = (request: SettingsRequest, api: Api) => Promise<Answer>;
-
-const CREATED: Answer = { status: 201 };
 const FIXED_VHOSTS =
   "virtual hosts are named by AMQP_VHOSTS, the token issuer or NATS: change them there. With AMQP_PROFILE=rabbitmq and AMQP_AUTH=none or users they can be created";
 /** NServiceBus requires `stream_queue` as a proof of RabbitMQ 3.10's quorum queues, and declares no stream. */
 const FEATURE_FLAGS = ["quorum_queue", "stream_queue", "implicit_default_bindings", "virtual_host_metadata"];
 
-function policyRoutes(path: string, part: PolicyKind): Readonly<Record<string, Handler>> {
-  const list: Handler = async ({ session, names: [only] }) =>
-    ok(
-      await ofEach(
-        session,
-        only,
-        ({ settings }, vhost) => settings?.[part].map((policy) => ({ vhost, ...policy })) ?? [],
-      ),
-    );
-  const find = ({ settings }: Management, name: string): object | undefined =>
-    settings?.[part].find((policy) => policy.name === name);
-  return {
-    [`GET ${path}`]: list,
-    [`GET ${path}/*`]: list,
-    [`GET ${path}/*/*`]: async ({ session, names: [vhost = "", name = ""] }) => {
-      const policy = find(await session.manage(vhost), name);
-      if (policy === undefined) throw notFound();
-      return ok({ vhost, ...policy });
-    },
-    [`PUT ${path}/*/*`]: async ({ session, names: [vhost = "", name = ""], body }) => {
-      const management = await session.manage(vhost);
-      const isNew = find(management, name) === undefined;
-      const put = {
-        name,
-        pattern: text(body, "pattern", management.settings === undefined ? "" : undefined),
-        "apply-to": text(body, "apply-to", part === "policies" ? "all" : "queues"),
-        priority: Number(body.priority ?? 0),
-        definition: object(body, "definition"),
-      };
-      await change(management, { part, put });
-      return isNew ? CREATED : NO_CONTENT;
-    },
-    [`DELETE ${path}/*/*`]: async ({ session, names: [vhost = "", name = ""] }) => {
-      const management = await session.manage(vhost);
-      if (find(management, name) === undefined) throw notFound();
-      await change(management, { part, remove: name });
-      return NO_CONTENT;
-    },
-  };
+/** A policymaker sets the policies of its own virtual hosts, whatever its permissions there. */
+const POLICY_AUTHOR: Access = {
+  ...POLICYMAKER,
+  elevated: POLICYMAKER.tags,
+  denial: ({ session: { record }, vhost = "" }) =>
+    record?.tags.includes("administrator") === false && permissionIn(record, vhost) === undefined
+      ? "this needs the tag administrator"
+      : undefined,
+};
+
+function policyRoutes(path: "policies" | "operator-policies", part: PolicyKind, author: Access): readonly Route[] {
+  const all = ({ settings }: Management, vhost: string): readonly reports.Item[] =>
+    settings?.[part].map((policy) => ({ vhost, ...policy })) ?? [];
+  const find = ({ management, vhost, name }: RequestTo<":vhost/:name">): object | undefined =>
+    all(management, vhost).find((policy) => policy.name === name);
+  return [
+    route(`GET ${path}/:vhost?`, MEMBER, async ({ session, vhost }) => ok(await reports.ofEach(session, vhost, all))),
+    route(`GET ${path}/:vhost/:name`, author, (request) => ok(found(find(request)))),
+    route(`PUT ${path}/:vhost/:name`, author, {
+      body: Policy,
+      audit: ["pattern", "apply-to", "definition"],
+      run: async (request) => {
+        const isNew = find(request) === undefined;
+        await change(request.management, { part, put: { name: request.name, ...request.body } });
+        return stored(isNew);
+      },
+    }),
+    route(`DELETE ${path}/:vhost/:name`, author, (request) => {
+      found(find(request));
+      return change(request.management, { part, remove: request.name });
+    }),
+  ];
 }
 
-export const SETTINGS_ROUTES: Readonly<Record<string, Handler>> = {
-  ...policyRoutes("policies", "policies"),
-  ...policyRoutes("operator-policies", "operatorPolicies"),
+export const SETTINGS_ROUTES: readonly Route[] = [
+  ...policyRoutes("policies", "policies", POLICY_AUTHOR),
+  ...policyRoutes("operator-policies", "operatorPolicies", ADMIN),
 
-  "GET feature-flags": async ({ session }) => {
-    const names = (await session.manage("/")).settings === undefined ? [] : FEATURE_FLAGS;
+  route("GET feature-flags", MEMBER, async ({ session }) => {
+    const names = (await session.root()).settings === undefined ? [] : FEATURE_FLAGS;
     return ok(names.map((name) => ({ name, state: "enabled", stability: "required", provided_by: "rabbit" })));
-  },
-
-  "PUT feature-flags/*/enable": async ({ session, names: [name = ""] }) => {
+  }),
+  route("PUT feature-flags/:name/enable", ADMIN, async ({ session, name }) => {
     if ((await session.manage("/")).settings === undefined || !FEATURE_FLAGS.includes(name))
       throw badRequest(`there is no feature flag ${JSON.stringify(name)}`);
     return NO_CONTENT;
-  },
+  }),
 
-  "PUT vhosts/*": async ({ session, names: [name = ""], body }, api) => {
-    const root = await session.manage("/");
-    const isNew = !["/", ...(await session.virtualHosts())].includes(name);
-    if (root.settings === undefined || (isNew && api.auth !== "none" && api.auth !== "users"))
-      throw badRequest(FIXED_VHOSTS);
-    const merge = toMetadata(body);
-    if (typeof merge === "string") throw badRequest(merge);
-    if (isNew) await change(root, { part: "vhosts", add: name });
-    const management = await session.manage(name).catch(async (error: unknown) => {
-      if (isNew) await change(root, { part: "vhosts", remove: name });
-      throw error;
-    });
-    const present = isNew ? undefined : management.settings?.metadata;
-    await change(management, { part: "metadata", merge: withInitialQueueType(merge, present, root) });
-    if (isNew) await grantCreator(api, session, name);
-    return isNew ? CREATED : NO_CONTENT;
-  },
-
-  "DELETE vhosts/*": async ({ session, names: [name = ""] }, api) => {
+  list("GET vhosts", OBSERVER, ({ session }) => reports.listVhosts(session)),
+  route("GET vhosts/:name", ADMIN, async (request) => named(await reports.listVhosts(request.session), request)),
+  route("PUT vhosts/:name", ADMIN, {
+    body: v.object(
+      v.entriesFromList(["description", "tags", "default_queue_type", "metadata"], v.optional(v.unknown())),
+    ),
+    audit: ["tags"],
+    run: async ({ session, name, body }, api) => {
+      const root = await session.manage("/");
+      const isNew = !["/", ...(await session.virtualHosts())].includes(name);
+      if (root.settings === undefined || (isNew && api.auth !== "none" && api.auth !== "users"))
+        throw badRequest(FIXED_VHOSTS);
+      const merge = toMetadata(body);
+      if (typeof merge === "string") throw badRequest(merge);
+      unlessRefused(checkSettingsChange({ part: "metadata", merge }));
+      if (isNew) await change(root, { part: "vhosts", add: name });
+      const management = await session.manage(name).catch(async (error: unknown) => {
+        if (isNew) await change(root, { part: "vhosts", remove: name });
+        throw error;
+      });
+      const present = isNew ? undefined : management.settings?.metadata;
+      await change(management, { part: "metadata", merge: withInitialQueueType(merge, present, root) });
+      if (isNew) await grantCreator(api, session, name);
+      return stored(isNew);
+    },
+  }),
+  route("DELETE vhosts/:name", ADMIN, async ({ session, name }, api) => {
     const root = await session.manage("/");
     if (root.settings === undefined) throw badRequest(FIXED_VHOSTS);
     // One whose stream could not be created is empty.
@@ -112,11 +112,11 @@ export const SETTINGS_ROUTES: Readonly<Record<string, Handler>> = {
     await change(root, { part: "vhosts", remove: name });
     if (management) await empty(management);
     return NO_CONTENT;
-  },
-};
+  }),
+];
 
-async function change(management: Management, wanted: SettingsChange): Promise<void> {
-  unlessRefused(await management.changeSettings(wanted));
+function change(management: Management, wanted: SettingsChange): Promise<Answer> {
+  return done(management.changeSettings(wanted));
 }
 
 async function empty(management: Management): Promise<void> {

@@ -1,8 +1,7 @@
-/** The routes of the management API for users and permissions. `access.ts` reserves them for administrators. */
+/** The routes of the management API for users and permissions. */
 import { isDeepStrictEqual } from "node:util";
 import { readUser, type User } from "@amqp/broker";
 import {
-  type BrokerManagement,
   describeUser,
   permissionIn,
   type Users,
@@ -10,107 +9,108 @@ import {
   withPermission,
   withTopicPermission,
 } from "@amqp/broker/internal";
+import * as v from "valibot";
 import { listPermissions, listTopicPermissions } from "../../../admin/users/definitions.ts";
-import { type Answer, badRequest, NO_CONTENT, notFound, ok } from "../answer.ts";
-import type { Body } from "../body.ts";
-import { toList } from "../lists.ts";
+import { text } from "../../../input/fields.ts";
+import { ADMIN } from "../access.ts";
+import { badRequest, found, NO_CONTENT, ok, stored } from "../answer.ts";
+import type { Api } from "../request.ts";
+import { list, type RequestTo, type Route, route } from "../route.ts";
 import type { Session } from "../sessions.ts";
 
-interface UsersRequest {
-  readonly session: Session;
-  readonly names: readonly string[];
-  readonly query: URLSearchParams;
-  readonly body: Body;
-}
+const names = v.array(v.string("a list of names"), "a list of names");
 
-export interface UsersApi {
-  readonly broker: Pick<BrokerManagement, "users">;
-}
-
-const CREATED: Answer = { status: 201 };
-
-export const USER_ROUTES: Readonly<Record<string, (request: UsersRequest, api: UsersApi) => Promise<Answer>>> = {
-  "GET users": async ({ query }, api) => ok(await toList((await all(api)).map(describeUser), query)),
-  "GET users/without-permissions": async (_, api) =>
+export const USER_ROUTES: readonly Route[] = [
+  list("GET users", ADMIN, async (_, api) => (await all(api)).map(describeUser)),
+  route("GET users/without-permissions", ADMIN, async (_, api) =>
     ok((await all(api)).filter(({ permissions }) => permissions.length === 0).map(describeUser)),
-  "POST users/bulk-delete": async ({ body: { users: names } }, api) => {
-    if (!Array.isArray(names) || !names.every((name) => typeof name === "string"))
-      throw badRequest("users must be a list of names");
-    const configured = (await all(api)).find(({ name, isConfigured }) => isConfigured && names.includes(name));
-    if (configured !== undefined) throw badRequest(`the gateway's settings define the user ${configured.name}`);
-    for (const name of names) await storeOf(api).change(name, () => undefined);
+  ),
+  route("POST users/bulk-delete", ADMIN, {
+    body: v.object({ users: names }),
+    audit: ["users"],
+    run: async ({ body }, api) => {
+      const users = (await storeOf(api).list()).filter(({ name }) => body.users.includes(name));
+      const configured = users.find(({ isConfigured }) => isConfigured);
+      if (configured !== undefined) throw badRequest(`the gateway's settings define the user ${configured.name}`);
+      for (const { name } of users) await storeOf(api).change(name, () => undefined);
+      return NO_CONTENT;
+    },
+  }),
+  route("GET users/:user", ADMIN, async ({ user }, api) => ok(describeUser(await existing(api, user)))),
+  route("PUT users/:user", ADMIN, {
+    body: v.object({
+      ...v.entriesFromList(["password", "password_hash", "hashing_algorithm"], v.nullish(text)),
+      tags: v.nullish(v.union([text, names], "a list of strings")),
+    }),
+    audit: ["tags"],
+    run: async ({ user, body }, api) => stored(!(await storeOf(api).change(user, (old) => readUser(user, body, old)))),
+  }),
+  route("DELETE users/:user", ADMIN, async ({ user }, api) => {
+    found(await storeOf(api).change(user, () => undefined));
     return NO_CONTENT;
-  },
-  "GET users/*": async ({ names: [name = ""] }, { broker }) => ok(describeUser(found(await broker.users?.find(name)))),
-  "PUT users/*": async ({ names: [name = ""], body }, api) => {
-    const before = await storeOf(api).change(name, (existing) => readUser(name, body, existing));
-    return before === undefined ? CREATED : NO_CONTENT;
-  },
-  "DELETE users/*": async ({ names: [name = ""] }, api) => {
-    found(await storeOf(api).change(name, () => undefined));
-    return NO_CONTENT;
-  },
+  }),
 
-  "GET permissions": async ({ session }, api) => ok(listPermissions(await all(api), await vhostsOf(session, api))),
-  "GET users/*/permissions": async ({ session, names: [name = ""] }, api) =>
-    ok(listPermissions([found(await api.broker.users?.find(name))], await vhostsOf(session, api))),
-  "GET vhosts/*/permissions": async ({ session, names: [vhost = ""] }, api) => {
-    await session.manage(vhost);
-    return ok(listPermissions(await all(api), [vhost]));
-  },
-  "GET permissions/*/*": async ({ names: [vhost = "", name = ""] }, { broker }) =>
-    ok({ user: name, ...found(permissionIn(found(await broker.users?.find(name)), vhost)) }),
-  "PUT permissions/*/*": async ({ session, names: [vhost = "", name = ""], body }, api) => {
-    const store = storeOf(api);
-    await session.manage(vhost);
-    const before = await store.change(name, (user) => {
-      if (user === undefined) throw badRequest(`there is no user ${name}`);
-      return withPermission(user, vhost, body);
-    });
-    return permissionIn(found(before), vhost) === undefined ? CREATED : NO_CONTENT;
-  },
-  "DELETE permissions/*/*": async ({ names: [vhost = "", name = ""] }, api) => {
-    const before = await storeOf(api).change(name, (user) => withPermission(found(user), vhost, undefined));
-    found(permissionIn(found(before), vhost));
+  route("GET permissions", ADMIN, async ({ session }, api) =>
+    ok(listPermissions(await all(api), await vhostsOf(session, api))),
+  ),
+  route("GET users/:user/permissions", ADMIN, async ({ session, user }, api) =>
+    ok(listPermissions([await existing(api, user)], await vhostsOf(session, api))),
+  ),
+  route("GET vhosts/:vhost/permissions", ADMIN, async ({ vhost }, api) => ok(listPermissions(await all(api), [vhost]))),
+  route("GET permissions/:vhostName/:user", ADMIN, async ({ vhostName, user }, api) =>
+    ok({ user, ...found(permissionIn(await existing(api, user), vhostName)) }),
+  ),
+  route("PUT permissions/:vhostName/:user", ADMIN, {
+    body: v.object({ configure: text, write: text, read: text }),
+    audit: ["configure", "write", "read"],
+    run: async (request, api) => stored(!permissionIn(await grant(request, api, withPermission), request.vhostName)),
+  }),
+  route("DELETE permissions/:vhostName/:user", ADMIN, async ({ vhostName, user }, api) => {
+    const before = await storeOf(api).change(user, (old) => withPermission(found(old), vhostName, undefined));
+    found(permissionIn(found(before), vhostName));
     return NO_CONTENT;
-  },
+  }),
 
-  "GET topic-permissions": async (_, api) => ok(listTopicPermissions(await all(api))),
-  "GET users/*/topic-permissions": async ({ names: [name = ""] }, { broker }) =>
-    ok(listTopicPermissions([found(await broker.users?.find(name))])),
-  "GET vhosts/*/topic-permissions": async ({ session, names: [vhost = ""] }, api) => {
-    await session.manage(vhost);
-    return ok(listTopicPermissions(await all(api), [vhost]));
-  },
-  "GET topic-permissions/*/*": async ({ names: [vhost = "", name = ""] }, { broker }) => {
-    const topics = listTopicPermissions([found(await broker.users?.find(name))], [vhost]);
+  route("GET topic-permissions", ADMIN, async (_, api) => ok(listTopicPermissions(await all(api)))),
+  route("GET users/:user/topic-permissions", ADMIN, async ({ user }, api) =>
+    ok(listTopicPermissions([await existing(api, user)])),
+  ),
+  route("GET vhosts/:vhost/topic-permissions", ADMIN, async ({ vhost }, api) =>
+    ok(listTopicPermissions(await all(api), [vhost])),
+  ),
+  route("GET topic-permissions/:vhostName/:user", ADMIN, async ({ vhostName, user }, api) => {
+    const topics = listTopicPermissions([await existing(api, user)], [vhostName]);
     found(topics[0]);
     return ok(topics);
-  },
-  "PUT topic-permissions/*/*": async ({ session, names: [vhost = "", name = ""], body }, api) => {
-    const store = storeOf(api);
-    await session.manage(vhost);
-    const before = await store.change(name, (user) => {
-      if (user === undefined) throw badRequest(`there is no user ${name}`);
-      return withTopicPermission(user, vhost, body);
-    });
-    return listTopicPermissions([found(before)], [vhost]).length === 0 ? CREATED : NO_CONTENT;
-  },
-  "DELETE topic-permissions/*/*": deleteTopicPermissions,
-  "DELETE topic-permissions/*/*/*": deleteTopicPermissions,
-};
+  }),
+  route("PUT topic-permissions/:vhostName/:user", ADMIN, {
+    body: v.object({ exchange: text, write: text, read: text }),
+    audit: ["exchange", "write", "read"],
+    run: async (request, api) =>
+      stored(listTopicPermissions([await grant(request, api, withTopicPermission)], [request.vhostName]).length === 0),
+  }),
+  route("DELETE topic-permissions/:vhostName/:user/:exchange?", ADMIN, async ({ vhostName, user, exchange }, api) => {
+    const before = await storeOf(api).change(user, (old) => withoutTopicPermissions(found(old), vhostName, exchange));
+    found(listTopicPermissions([found(before)], [vhostName])[0]);
+    return NO_CONTENT;
+  }),
+];
 
-async function deleteTopicPermissions(
-  { names: [vhost = "", name = "", exchange] }: UsersRequest,
-  api: UsersApi,
-): Promise<Answer> {
-  const before = await storeOf(api).change(name, (user) => withoutTopicPermissions(found(user), vhost, exchange));
-  found(listTopicPermissions([found(before)], [vhost])[0]);
-  return NO_CONTENT;
+type Grant = RequestTo<":vhostName/:user"> & { readonly body: Record<string, string> };
+
+/** Resolves to the user as it was before. */
+async function grant(request: Grant, api: Api, add: typeof withTopicPermission): Promise<User> {
+  const store = storeOf(api);
+  await request.session.manage(request.vhostName);
+  const before = await store.change(request.user, (user) => {
+    if (user === undefined) throw badRequest(`there is no user ${request.user}`);
+    return add(user, request.vhostName, request.body);
+  });
+  return found(before);
 }
 
 /** The creator of a virtual host gets every right in it. */
-export async function grantCreator(api: UsersApi, { record }: Session, vhost: string): Promise<void> {
+export async function grantCreator(api: Api, { record }: Session, vhost: string): Promise<void> {
   if (record === undefined || record.isConfigured) return;
   await storeOf(api).change(
     record.name,
@@ -119,7 +119,7 @@ export async function grantCreator(api: UsersApi, { record }: Session, vhost: st
 }
 
 /** A later virtual host of the same name must not inherit permissions. */
-export async function revokeAll(api: UsersApi, vhost: string): Promise<void> {
+export async function revokeAll(api: Api, vhost: string): Promise<void> {
   const revoked = (user: User): User =>
     withoutTopicPermissions(user.isConfigured ? user : withPermission(user, vhost, undefined), vhost);
   for (const user of await all(api))
@@ -128,22 +128,21 @@ export async function revokeAll(api: UsersApi, vhost: string): Promise<void> {
 }
 
 /** Includes virtual hosts that are named by a permission and do not exist yet. */
-async function vhostsOf(session: Session, api: UsersApi): Promise<readonly string[]> {
+async function vhostsOf(session: Session, api: Api): Promise<readonly string[]> {
   const granted = (await all(api)).flatMap(({ permissions }) => (permissions === "all" ? [] : permissions));
   return [...new Set([...(await session.virtualHosts()), ...granted.map(({ vhost }) => vhost)])];
 }
 
 /** Empty where users come from elsewhere, as in RabbitMQ. */
-async function all({ broker }: UsersApi): Promise<readonly User[]> {
+async function all({ broker }: Api): Promise<readonly User[]> {
   return (await broker.users?.list()) ?? [];
 }
 
-function storeOf({ broker }: UsersApi): Users {
+function storeOf({ broker }: Api): Users {
   if (broker.users !== undefined) return broker.users;
   throw badRequest("users are those of the token issuer or of NATS (AMQP_AUTH): change them there, or set AMQP_USER");
 }
 
-function found<T>(value: T | undefined): T {
-  if (value === undefined) throw notFound();
-  return value;
+async function existing({ broker }: Api, name: string): Promise<User> {
+  return found(await broker.users?.find(name));
 }

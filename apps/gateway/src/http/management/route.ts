@@ -1,0 +1,67 @@
+/**
+ * A row of the management API's table. In its path, `:name` is one percent-encoded part, and `:name?` an optional one
+ * at the end. The handler gets each by its name. A `:vhost` must exist, and is opened as `management`.
+ */
+import type { Management } from "@amqp/broker/internal";
+import * as v from "valibot";
+import type { Access } from "./access.ts";
+import { type Answer, ok } from "./answer.ts";
+import { toList } from "./lists.ts";
+import type { Item } from "./reports/reports.ts";
+import type { Api, ApiRequest } from "./request.ts";
+
+type Params<Path> = Path extends `${infer Head}/${infer Rest}`
+  ? Params<Head> & Params<Rest>
+  : Path extends `:${infer Name}?`
+    ? Partial<Record<Name, string>>
+    : Path extends `:${infer Name}`
+      ? Record<Name, string> & (Name extends "vhost" ? { management: Management } : unknown)
+      : unknown;
+
+export type RequestTo<Path> = ApiRequest & Params<Path>;
+export type Handler<Request = ApiRequest, Result = Answer> = (request: Request, api: Api) => Promise<Result> | Result;
+
+interface Operation<Request, Body = unknown, Options = unknown> {
+  /** Describes a route that RabbitMQ lacks. */
+  readonly summary?: string;
+  readonly body?: v.GenericSchema<unknown, Body>;
+  /** The query parameters. */
+  readonly options?: v.GenericSchema<unknown, Options>;
+  /** Permits a large body. */
+  readonly carries?: "message" | "definitions";
+  /** The body's fields for the audit line, which every method but GET writes unless this is false. No secrets. */
+  readonly audit?: readonly string[] | false;
+  readonly auditsResult?: boolean;
+  readonly run: Handler<Request & { readonly body: Body; readonly options: Options }>;
+}
+
+export interface Route extends Operation<ApiRequest> {
+  readonly method: string;
+  readonly parts: readonly string[];
+  readonly access: Access;
+}
+
+export function route<Name extends `${"GET" | "PUT" | "POST" | "DELETE"} ${string}`, Body, Options>(
+  name: Name,
+  access: Access,
+  operation: Handler<RequestTo<Name>> | Operation<RequestTo<Name>, Body, Options>,
+): Route {
+  const [method = "", ...parts] = name.split(/[ /]/);
+  const rest: unknown = typeof operation === "function" ? { run: operation } : operation;
+  return { method, parts, access, ...(rest as Operation<ApiRequest>) };
+}
+
+const LIST_KEYS = ["page", "page_size", "name", "use_regex", "sort", "sort_reverse", "columns"];
+export const ListOptions = v.object(v.entriesFromList(LIST_KEYS, v.optional(v.string())));
+
+/** A route that answers with a list, which the query can filter, sort and page. */
+export function list<Name extends `GET ${string}`>(
+  name: Name,
+  access: Access,
+  items: Handler<RequestTo<Name>, readonly Item[]>,
+  summary?: string,
+): Route {
+  const run: Handler<RequestTo<Name>> = async (request, api) =>
+    ok(await toList(await items(request, api), request.query));
+  return route(name, access, { options: ListOptions, run, ...(summary && { summary }) });
+}

@@ -1,0 +1,136 @@
+/** The routes that browse, search, group, move, repair and discard messages, for AMQP queues and Service Bus entities alike. */
+import {
+  type BrowsedMessage,
+  groupDeadLetters,
+  type MessageSelection,
+  type MoveTarget,
+  type QueueExplorer,
+  readPage,
+  repairMessage,
+} from "@amqp/broker/internal";
+import * as v from "valibot";
+import { integer, oneOf, only, parse, text } from "../../../input/fields.ts";
+import { Content, decodePayload } from "../../../input/objects.ts";
+import { type Access, userWith } from "../access.ts";
+import { type Answer, badRequest, ok } from "../answer.ts";
+import { exchangeNamed } from "../reports/reports.ts";
+import type { Api, ApiRequest } from "../request.ts";
+import type { Message } from "../responses.ts";
+import { type Handler, type RequestTo, type Route, route } from "../route.ts";
+import { PayloadFormat, payloadOf, ScanLimit } from "./messages.ts";
+
+const SEQUENCES = "a list of whole numbers";
+const sequences = v.array(v.pipe(v.number(SEQUENCES), v.safeInteger(SEQUENCES)), SEQUENCES);
+const commaSeparated = v.transform((list: string) => list.split(",").map(Number));
+
+/** Neither a misspelled filter nor an empty term, as from an unset variable, may select every message. */
+const Selection = only({
+  sequences: v.optional(sequences),
+  ...v.entriesFromList(["reason", "origin", "session", "message_id"], v.optional(text)),
+  ...v.entriesFromList(
+    ["header", "text"],
+    v.optional(v.pipe(text, v.nonEmpty("the text to search for, but is empty"))),
+  ),
+  state: v.optional(oneOf("active", "scheduled", "deferred")),
+  count: v.optional(integer(1)),
+});
+const Target = v.object(v.entriesFromList(["to_queue", "to_exchange", "routing_key"], v.optional(text)));
+const Move = only({ ...Selection.entries, ...Target.entries });
+const AUDITED = { audit: ["sequence", ...Object.keys(Move.entries)], auditsResult: true };
+
+type QueuePath = "queues/:vhost/:queue" | "servicebus/:entity";
+
+/** `path` is the route of one queue, for which `openQueue` returns the explorer. */
+export function explorerRoutes<Path extends QueuePath>(
+  path: Path,
+  access: Access,
+  openQueue: Handler<RequestTo<Path>, QueueExplorer>,
+): readonly Route[] {
+  const open = async (request: ApiRequest, api: Api): Promise<QueueExplorer> =>
+    openQueue(request as RequestTo<Path>, api);
+  const move = async (request: ApiRequest & { body: Selected }, api: Api, target: MoveTarget): Promise<Answer> => {
+    const { body, signal, progress: onProgress } = request;
+    return ok(await (await open(request, api)).move(toSelection(body), target, { onProgress, signal }));
+  };
+  return [
+    route(`GET ${path}/peek`, access, {
+      summary: "Reads a selection from `offset` on, and changes nothing",
+      options: only({
+        ...Selection.entries,
+        ...PayloadFormat.entries,
+        sequences: v.optional(v.pipe(text, commaSeparated, sequences)),
+        count: v.optional(integer(1, 500), 20),
+        offset: v.optional(integer(0), 0),
+      }),
+      run: async (request, api) => {
+        const { options, signal } = request;
+        const count = Math.min(options.count, options.sequences?.length ?? options.count);
+        const toItem = (message: BrowsedMessage): Message => {
+          const { sequence, exchange, routingKey, redelivered, state, death, properties, time, body } = message;
+          const place = { sequence, exchange, routing_key: routingKey, redelivered, state, death };
+          return { ...place, properties, ...payloadOf(body, options), published_at: time };
+        };
+        const page = await readPage(await open(request, api), { ...toSelection(options), count }, options.offset, {
+          signal,
+          onProgress: (scanned, found) => request.progress({ scanned, found: found.map(toItem) }),
+        });
+        return ok(page.map(toItem));
+      },
+    }),
+    route(`GET ${path}/dead-letters`, access, {
+      summary: "Groups the first 10,000 messages (`limit`) by reason and origin",
+      options: only(ScanLimit.entries),
+      run: async (request, api) => {
+        const { options, signal } = request;
+        const { isComplete, ...found } = await groupDeadLetters(await open(request, api), options.limit, signal);
+        return ok({ ...found, complete: isComplete });
+      },
+    }),
+    route(`POST ${path}/move`, access, {
+      summary: "Sends a selection back, `to_queue`, or `to_exchange` with an optional `routing_key`",
+      body: Move,
+      ...AUDITED,
+      run: (request, api) => move(request, api, toTarget(request.body)),
+    }),
+    route(`POST ${path}/repair`, access, {
+      summary: "Moves the message `sequence` with a new `payload` or changed `properties`",
+      body: only({ sequence: integer(1), ...Content.entries, payload: v.optional(text), ...Target.entries }),
+      carries: "message",
+      ...AUDITED,
+      run: async (request, api) => {
+        const { body, signal, progress: onProgress } = request;
+        const isKept = body.payload === undefined && body.payload_encoding === undefined;
+        const edit = { body: isKept ? undefined : decodePayload(parse(Content, body)), properties: body.properties };
+        const target = toTarget(body);
+        return ok(await repairMessage(await open(request, api), body.sequence, target, { edit, onProgress, signal }));
+      },
+    }),
+    route(`POST ${path}/discard`, access, {
+      summary: "Deletes a selection",
+      body: Selection,
+      ...AUDITED,
+      run: (request, api) => move(request, api, { kind: "discard" }),
+    }),
+  ];
+}
+
+export const QUEUE_EXPLORER_ROUTES: readonly Route[] = explorerRoutes(
+  "queues/:vhost/:queue",
+  userWith({ queue: "read" }),
+  ({ management, queue }) => management.explore(queue),
+);
+
+type Selected = v.InferOutput<typeof Selection>;
+
+function toSelection(selected: Selected): MessageSelection {
+  const { sequences, message_id: messageId, reason, origin, session, header, text, state, count } = selected;
+  return { sequences: sequences && new Set(sequences), messageId, reason, origin, session, header, text, state, count };
+}
+
+function toTarget(target: v.InferOutput<typeof Target>): MoveTarget {
+  const { to_queue: queue, to_exchange: exchange, routing_key: routingKey } = target;
+  if (queue !== undefined && exchange !== undefined) throw badRequest("give to_queue or to_exchange, not both");
+  if (exchange !== undefined) return { kind: "exchange", name: exchangeNamed(exchange), routingKey };
+  if (routingKey !== undefined) throw badRequest("routing_key needs to_exchange");
+  return queue === undefined ? { kind: "back" } : { kind: "queue", name: queue };
+}

@@ -1,0 +1,80 @@
+/** The routes that report on the broker as a whole. */
+import { readFreeBytes } from "../../free-storage.ts";
+import { type Access, ADMIN, denialOf, MONITOR, OBSERVER } from "../access.ts";
+import { type Answer, ok } from "../answer.ts";
+import { named, toItem } from "../lists.ts";
+import * as reports from "../reports/reports.ts";
+import type { Api, ApiRequest } from "../request.ts";
+import { type Handler, list, type Route, route } from "../route.ts";
+import type { Session } from "../sessions.ts";
+import { clusterNameOf } from "./parameters.ts";
+import { SERVICE_BUS_MONITOR } from "./servicebus.ts";
+
+/** Tenants and NATS accounts share the gateway, and none of them is its administrator. */
+const isShared = ({ auth }: Api): boolean => auth === "jwt" || auth === "nats";
+const CHECK: Access = {
+  ...ADMIN,
+  denial: (_, api) => (isShared(api) ? "this needs the tag administrator; or run amqp-gateway check" : undefined),
+};
+const STORAGE: Access = {
+  ...MONITOR,
+  denial: (_, { auth }) => (auth === "jwt" ? "tenants share the storage: use the metrics" : undefined),
+};
+
+const tagsOf = ({ record }: Session): readonly string[] => record?.tags ?? ["administrator"];
+
+const listNodes: Handler<ApiRequest, readonly reports.Item[]> = async ({ session }, api) =>
+  reports.listNodes(session, isShared(api) ? undefined : await readFreeBytes(api.broker));
+
+export const STATUS_ROUTES: readonly Route[] = [
+  route("GET overview", OBSERVER, async ({ session, query }, { rates, about }) => {
+    const clusterName = await clusterNameOf(session, about.clusterName);
+    return ok(toItem(await reports.overview(session, rates, { ...about, clusterName }), query));
+  }),
+  route("GET whoami", OBSERVER, ({ session }) => ok({ name: session.user, tags: tagsOf(session) })),
+  list("GET nodes", MONITOR, listNodes),
+  route("GET nodes/:name", MONITOR, async (request, api) => named(await listNodes(request, api), request)),
+  route("GET storage", STORAGE, {
+    summary: "Lists the streams with their sizes, limits and replicas",
+    run: showStorage,
+  }),
+  route("GET check", CHECK, {
+    summary: "Lists the findings of `amqp-gateway check`",
+    run: async ({ session }, { check }) =>
+      ok(await check(async () => (await (await session.manage("/")).inspector.gateways()).items)),
+  }),
+  route("GET capabilities", OBSERVER, { summary: "Reports what the page offers to this user", run: showCapabilities }),
+];
+
+async function showCapabilities(request: ApiRequest, api: Api): Promise<Answer> {
+  const may = (access: Access): boolean => denialOf(access, request, api) === undefined;
+  const { session } = request;
+  const [vhost = "/"] = session.record === undefined ? [] : await session.virtualHosts();
+  const management = await session.manage(vhost).catch(() => undefined);
+  return ok({
+    read_only: api.isReadOnly,
+    tags: tagsOf(session),
+    users: api.broker.users !== undefined,
+    policies: management?.settings !== undefined,
+    storage: may(STORAGE),
+    check: may(CHECK),
+    // Without stored users the view stays, because its refusal says how to get access.
+    servicebus: api.broker.serviceBus !== undefined && (session.record === undefined || may(SERVICE_BUS_MONITOR)),
+  });
+}
+
+async function showStorage(request: ApiRequest, api: Api): Promise<Answer> {
+  const accounts = api.auth === "nats" ? await request.session.virtualHosts() : ["/"];
+  const streams = (await Promise.all(accounts.map((account) => api.broker.storage(account)))).flat();
+  return ok(
+    streams.map(({ maxBytes, limitedBy, oldest, configuredReplicas, heldBy, queue, ...stream }) => ({
+      ...stream,
+      max_bytes: maxBytes ?? null,
+      limited_by: limitedBy ?? null,
+      oldest: oldest ?? null,
+      configured_replicas: configuredReplicas,
+      queue: queue === undefined ? null : { vhost: queue.vhost ?? stream.account, name: queue.name },
+      held_by: heldBy ?? null,
+    })),
+  );
+}

@@ -1,0 +1,139 @@
+/** The routes for queues, exchanges and bindings. Each change is the AMQP operation, with the same refusals. */
+import type { Management } from "@amqp/broker/internal";
+import * as v from "valibot";
+import { lackOfRoom } from "../../../admin/quota.ts";
+import { text } from "../../../input/fields.ts";
+import { Binding, Exchange, Queue } from "../../../input/objects.ts";
+import { type Access, MEMBER, USER, userWith } from "../access.ts";
+import { type Answer, done, Failure, found, notFound, ok, stored, unlessRefused } from "../answer.ts";
+import { toItem, toList } from "../lists.ts";
+import * as reports from "../reports/reports.ts";
+import type { Api } from "../request.ts";
+import { ListOptions, list, type RequestTo, type Route, route } from "../route.ts";
+
+const { exchangeNamed, listBindings, propertiesKey } = reports;
+
+/** A condition that is not understood must not turn into an unconditional deletion. */
+const condition = v.pipe(
+  v.optional(text, "false"),
+  v.check((value) => /^(true|false|1|0|)$/i.test(value), "true or false"),
+  v.transform((value) => /true|1/i.test(value)),
+);
+
+export const TOPOLOGY_ROUTES: readonly Route[] = [
+  route("GET queues/:vhost?", MEMBER, {
+    options: ListOptions,
+    run: async ({ session, vhost, query }, { sampler }) =>
+      ok(await toList(await reports.listQueues(session, sampler, vhost, query), query, reports.agesOf(session))),
+  }),
+  route("GET queues/:vhost/:queue", MEMBER, async ({ session, vhost, queue, query }, { sampler }) =>
+    ok(toItem(await reports.showQueue(session, sampler, vhost, queue, query), query)),
+  ),
+  route("PUT queues/:vhost/:queue", userWith({ queue: "configure" }), {
+    body: Queue,
+    run: async ({ management, queue, body: { auto_delete: autoDelete, ...body } }, api) => {
+      const isNew = (await management.queue(queue)) === undefined;
+      checkRoom(management, api, "queues", () => isNew);
+      unlessRefused(await management.declareQueue(queue, { ...body, autoDelete }));
+      return stored(isNew);
+    },
+  }),
+  route("DELETE queues/:vhost/:queue", USER, {
+    options: v.object({ "if-unused": condition, "if-empty": condition }),
+    run: async ({ management, queue, options: { "if-unused": ifUnused, "if-empty": ifEmpty } }) => {
+      found(await management.queue(queue));
+      return done(management.deleteQueue(queue, { ifUnused, ifEmpty }));
+    },
+  }),
+  route("DELETE queues/:vhost/:queue/contents", USER, ({ management, queue }) => done(management.purgeQueue(queue))),
+  route("GET queues/:vhost/:queue/history", MEMBER, {
+    summary: "Reports the depth and rates of the last ten minutes",
+    run: async ({ session, vhost, queue }, { sampler }) => {
+      await reports.showQueue(session, sampler, vhost, queue);
+      return ok((await sampler.of(session, vhost)).samples(queue));
+    },
+  }),
+
+  list("GET exchanges/:vhost?", MEMBER, ({ session, vhost }) => reports.listExchanges(session, vhost)),
+  route("GET exchanges/:vhost/:exchange", MEMBER, async ({ session, vhost, exchange, query }) =>
+    ok(toItem(await reports.showExchange(session, vhost, exchange), query)),
+  ),
+  route("PUT exchanges/:vhost/:exchange", userWith({ exchange: "configure" }), {
+    body: Exchange,
+    run: async ({ management, exchange, body: { auto_delete: autoDelete, ...body } }) => {
+      const isNew = !management.exchanges().some(({ name }) => name === exchange);
+      unlessRefused(await management.declareExchange(exchange, { ...body, autoDelete }));
+      return stored(isNew);
+    },
+  }),
+  route("DELETE exchanges/:vhost/:exchange", USER, {
+    options: v.object({ "if-unused": condition }),
+    run: ({ management, exchange, options }) => {
+      found(management.exchanges().find(({ name }) => name === exchange));
+      return done(management.deleteExchange(exchange, { ifUnused: options["if-unused"] }));
+    },
+  }),
+  route("GET exchanges/:vhost/:exchange/route", MEMBER, {
+    summary: "Lists the queues that `routing_key` reaches",
+    options: v.object({ routing_key: v.optional(text, "") }),
+    run: async ({ management, vhost, exchange, options }) => {
+      const queues = await management.inspector.queuesFor(exchangeNamed(exchange), options.routing_key);
+      if (queues === undefined) throw notFound(`there is no exchange ${JSON.stringify(exchange)} in ${vhost}`);
+      return ok({ queues });
+    },
+  }),
+
+  list("GET bindings/:vhost?", MEMBER, listBindings),
+  list("GET queues/:vhost/:queue/bindings", MEMBER, listBindings),
+  list("GET exchanges/:vhost/:exchange/bindings/source", MEMBER, listBindings),
+  list("GET exchanges/:vhost/:destination/bindings/destination", MEMBER, listBindings),
+  // RabbitMQ names a missing right on the destination first.
+  ...bindingRoutes("bindings/:vhost/e/:exchange/q/:queue", userWith({ queue: "write", exchange: "read" })),
+  ...bindingRoutes("bindings/:vhost/e/:exchange/e/:destination", userWith({ destination: "write", exchange: "read" })),
+];
+
+type BindingPath = `bindings/:vhost/e/:exchange/${"q/:queue" | "e/:destination"}`;
+
+function bindingRoutes(path: BindingPath, toBind: Access): readonly Route[] {
+  return [
+    list(`GET ${path}`, MEMBER, listBindings),
+    route(`GET ${path}/:key`, MEMBER, async (request) =>
+      ok(found((await listBindings(request)).find((each) => each.properties_key === request.key))),
+    ),
+    route(`POST ${path}`, toBind, {
+      body: Binding,
+      audit: ["routing_key"],
+      run: async (request, api) => {
+        const key = propertiesKey(request.body.routing_key, request.body.arguments);
+        checkRoom(request.management, api, "bindings", () => findBinding(request, key) === undefined);
+        await changeBinding("bind", request, request.body);
+        // Relative to the path of the request, whose last part is the destination.
+        const location = ["queue" in request ? request.queue : request.destination, key].map(encodeURIComponent);
+        return { status: 201, headers: { location: location.join("/") } };
+      },
+    }),
+    route(`DELETE ${path}/:key`, USER, (request) =>
+      changeBinding("unbind", request, found(findBinding(request, request.key))),
+    ),
+  ];
+}
+
+type BindingFields = v.InferOutput<typeof Binding>;
+
+function changeBinding(verb: "bind" | "unbind", ends: RequestTo<BindingPath>, fields: BindingFields): Promise<Answer> {
+  const [source, rest] = [exchangeNamed(ends.exchange), { key: fields.routing_key, arguments: fields.arguments }];
+  if ("queue" in ends) return done(ends.management[verb]({ exchange: source, queue: ends.queue, ...rest }));
+  return done(ends.management[`${verb}Exchange`]({ source, destination: exchangeNamed(ends.destination), ...rest }));
+}
+
+function findBinding(ends: RequestTo<BindingPath>, key: string): BindingFields | undefined {
+  return reports
+    .bindingsBetween(ends.management, ends)
+    .find((each) => propertiesKey(each.routing_key, each.arguments) === key);
+}
+
+/** A full virtual host still accepts the declarations that it has. @throws Failure */
+function checkRoom(management: Management, { limits }: Api, kind: "queues" | "bindings", isNew: () => boolean): void {
+  const lack = lackOfRoom(management, limits, kind, 1);
+  if (lack !== undefined && isNew()) throw new Failure(400, "resource_error", lack);
+}
