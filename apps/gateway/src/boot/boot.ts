@@ -28,7 +28,7 @@ import { announceIdentity, openIdentity } from "./development-identity.ts";
 import { openPorts, type Ports, probePorts, type Served } from "./ports.ts";
 import { startShovels, storeDefaultQueueType } from "./profile.ts";
 import { serveReopening } from "./reopen.ts";
-import { Steps } from "./steps.ts";
+import { SELF_LIMITED_TIMEOUT_MS, Steps } from "./steps.ts";
 import { bootWorkers } from "./workers.ts";
 
 /** A gateway that serves. Its ports are the configured ones unless those were 0. */
@@ -264,6 +264,7 @@ async function startEmbedded(
         log,
       }),
     (embedded) => embedded.stop(),
+    SELF_LIMITED_TIMEOUT_MS,
   );
   return {
     kind: "servers",

@@ -7,8 +7,8 @@ import type { Logger } from "../telemetry/log.ts";
 
 /** The time limit for undoing one step. The remaining steps must still be undone before an orchestrator kills the process. */
 const UNDO_TIMEOUT_MS = 10_000;
-/** Each nested step has its own timeout. */
-const NESTED_TIMEOUT_MS = 60_000;
+/** For steps that limit themselves: nested ones, and the embedded server, whose stop takes longer with each queue. */
+export const SELF_LIMITED_TIMEOUT_MS = 1_800_000;
 
 /** The completed steps, and how to undo them. */
 export class Steps {
@@ -66,7 +66,7 @@ export class Steps {
   nested(): Steps {
     const signal = AbortSignal.any([this.#undoing.signal, ...(this.#signal === undefined ? [] : [this.#signal])]);
     const steps = new Steps(this.#log, signal);
-    this.#undos.push({ undo: () => steps.undo(), timeoutMs: NESTED_TIMEOUT_MS });
+    this.#undos.push({ undo: () => steps.undo(), timeoutMs: SELF_LIMITED_TIMEOUT_MS });
     return steps;
   }
 

@@ -56,6 +56,7 @@ function readAdministrator(given: Given): User {
   return explained(given.from, () => ({
     ...readUser(name, { password, tags: ["administrator"] }),
     permissions: "all",
+    ...(given.isDefault && { isDefault: true }),
   }));
 }
 

@@ -121,7 +121,10 @@ export async function grantCreator(api: Api, { record }: Session, vhost: string)
 /** A later virtual host of the same name must not inherit permissions. */
 export async function revokeAll(api: Api, vhost: string): Promise<void> {
   const revoked = (user: User): User =>
-    withoutTopicPermissions(user.isConfigured ? user : withPermission(user, vhost, undefined), vhost);
+    withoutTopicPermissions(
+      user.isConfigured || user.permissions === "all" ? user : withPermission(user, vhost, undefined),
+      vhost,
+    );
   for (const user of await all(api))
     if (!isDeepStrictEqual(revoked(user), user))
       await storeOf(api).change(user.name, (current) => current && revoked(current));
