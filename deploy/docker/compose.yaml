@@ -8,6 +8,9 @@ name: amqp
 x-nats: &nats
   image: nats:2.15.1
   restart: unless-stopped
+  # Lame duck mode.
+  stop_signal: SIGUSR2
+  stop_grace_period: 90s
   networks: [amqp]
 
 x-gateway: &gateway

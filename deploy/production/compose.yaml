@@ -4,6 +4,9 @@ name: amqp-production
 x-nats: &nats
   image: nats:2.15.1
   restart: unless-stopped
+  # Lame duck mode. The period covers its 30 seconds, and about 12 for each 1,000 queues.
+  stop_signal: SIGUSR2
+  stop_grace_period: 90s
   working_dir: /etc/amqp
   entrypoint: [/nats-server, --config, nats.conf]
   configs: [{ source: nats.conf, target: /etc/amqp/nats.conf }]

@@ -8,6 +8,7 @@ spec:
   replicas: 3
   # No server is ready without a majority.
   podManagementPolicy: Parallel
+  minReadySeconds: 10
   selector:
     matchLabels: { app.kubernetes.io/name: nats }
   template:
@@ -15,7 +16,10 @@ spec:
       labels: { app.kubernetes.io/name: nats }
     spec:
       automountServiceAccountToken: false
+      # The 30 seconds of lame duck mode, and about 12 for each 1,000 queues.
+      terminationGracePeriodSeconds: 90
       securityContext:
+        runAsNonRoot: true
         runAsUser: 1000
         fsGroup: 1000
         seccompProfile: { type: RuntimeDefault }
@@ -40,6 +44,10 @@ spec:
           readinessProbe:
             httpGet: { path: /healthz, port: 8222 }
             timeoutSeconds: 5
+          lifecycle:
+            # Lame duck mode, in which the server ignores the SIGTERM that follows.
+            preStop:
+              exec: { command: [/nats-server, --signal, ldm=1] }
           resources:
             requests: { cpu: "1", memory: 1Gi }
           securityContext:

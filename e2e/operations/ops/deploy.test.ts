@@ -67,6 +67,24 @@ describe("deploy/", () => {
     expect([...named].filter((name) => !known.has(name))).toEqual([]);
   });
 
+  it("stops NATS servers in lame duck mode, and waits for longer than that lasts", () => {
+    const duration = Number(/^lame_duck_duration: (\d+)s$/m.exec(read("production/nats.conf"))?.[1]);
+    for (const folder of ["production", "docker"]) {
+      const { services } = parse(read(`${folder}/compose.yaml`), { merge: true });
+      for (const name of ["nats-1", "nats-2", "nats-3"]) {
+        expect(services[name].stop_signal).toBe("SIGUSR2");
+        expect(Number.parseInt(services[name].stop_grace_period, 10)).toBeGreaterThan(duration);
+      }
+    }
+    const pod = parseAllDocuments(read("production/kubernetes.yaml"))[0]?.toJS().spec.template.spec;
+    expect(pod.containers[0].lifecycle.preStop.exec.command).toEqual([
+      pod.containers[0].command[0],
+      "--signal",
+      "ldm=1",
+    ]);
+    expect(pod.terminationGracePeriodSeconds).toBeGreaterThan(duration);
+  });
+
   it("has systemd start a gateway until there is a NATS server", () => {
     const unit = read("systemd/amqp-gateway.service");
     expect(unit).toMatch(/^Restart=always$/m);
