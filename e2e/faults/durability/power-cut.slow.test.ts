@@ -1,6 +1,8 @@
 // Power cuts under the embedded server, one after the other on the same disk, with publishers of all three protocols.
 // AMQP_POWER_CUTS sets their number.
 import { once } from "node:events";
+import { statSync } from "node:fs";
+import { join } from "node:path";
 import { ServiceBusClient } from "@azure/service-bus";
 import amqplib from "amqplib";
 import rhea from "rhea";
@@ -73,6 +75,44 @@ it.for([
     await after.close();
   }
   await gateway.stop();
+});
+
+it("repeats only the latest messages of a busy queue whose old ones another queue keeps", async ({ skip }) => {
+  const reason = await whyNoDisk();
+  skip(reason !== undefined, reason);
+  const disk = await mountDisk(["noauto_da_alloc"]);
+  const open = async () => {
+    const gateway = await startGateway({ dataDir: disk.path });
+    const channel = await (await amqplib.connect(gateway.url)).on("error", () => undefined).createConfirmChannel();
+    const received: string[] = [];
+    for (const queue of ["fast", "audit"])
+      await channel.bindQueue((await channel.assertQueue(queue)).queue, "amq.fanout", "");
+    await channel.consume("fast", (message) => message && received.push(`${message.content}`) && channel.ack(message));
+    const send = async (text: string): Promise<void> => {
+      channel.publish("amq.fanout", "", Buffer.from(text), { persistent: true });
+      await Promise.all([channel.waitForConfirms(), until(() => received.includes(text))]);
+    };
+    return { gateway, channel, received, send };
+  };
+  const before = await open();
+  for (let n = 0; n < 200; n++) before.channel.publish("amq.fanout", "", Buffer.from("old"), { persistent: true });
+  await before.send("recent");
+  await disk.sync();
+  // Of three versions of the copy, the last one was begun well after the old messages were acknowledged.
+  const copies = new Set<number | undefined>();
+  for (let n = 0; copies.size < 3 && n < 1_000; n++) {
+    await before.send(`recent ${n}`);
+    copies.add(statSync(join(disk.path, "consumers.json"), { throwIfNoEntry: false })?.mtimeMs);
+    await new Promise((resolve) => setTimeout(resolve, 50));
+  }
+  await before.gateway.crash();
+  await disk.commitJournal();
+  await disk.cutPower();
+  const after = await open();
+  await after.send("new");
+  expect(after.received).not.toContain("old");
+  expect((await after.channel.checkQueue("audit")).messageCount).toBe(before.received.length + 1);
+  await after.gateway.stop();
 });
 
 async function pass(gateway: Gateway, queue: string, batches: number): Promise<void> {

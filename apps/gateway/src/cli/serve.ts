@@ -59,10 +59,12 @@ export async function serve(config: Config): Promise<number> {
     return 1;
   });
   const code = await Promise.race([asked, lost]);
-  const late = setTimeout(() => {
+  const giveUp = (): void => {
     log.fatal(`the stop takes longer than ${STOP_TIMEOUT_MS} ms: giving up`);
     process.exit(1);
-  }, STOP_TIMEOUT_MS);
+  };
+  // The embedded server takes longer with many queues. Each step of the stop still has its own timeout.
+  const late = gateway.embedded ? undefined : setTimeout(giveUp, STOP_TIMEOUT_MS);
   await gateway.stop();
   clearTimeout(late);
   log.info("stopped");

@@ -4,7 +4,7 @@
  * The gateway holds one lock. Its nats-server inherits a second one, because it outlives a killed gateway: the next gateway stops
  * it, and is refused if it cannot. The PID files name the holders, and keep out earlier releases, which take no lock.
  */
-import { closeSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { closeSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { BootError } from "../../boot-error.ts";
@@ -12,6 +12,7 @@ import { makeFolder } from "../../make-folder.ts";
 import type { Logger } from "../../telemetry/log.ts";
 import { identityOf, type ProcessIdentity, stillRuns } from "./identity.ts";
 import { tryLock } from "./lock.ts";
+import { stopServer } from "./stop.ts";
 
 /** A data folder that belongs to this process until it is released. */
 export interface Claim {
@@ -22,11 +23,10 @@ export interface Claim {
   release(): void;
 }
 
-/** How long an orphaned nats-server may take to shut down gracefully. */
-const STOP_TIMEOUT_MS = 10_000;
 /** A process counts as ended before its last thread has closed its files. */
 const LOCK_TIMEOUT_MS = 1_000;
 const POLL_MS = 50;
+const SERVER_NAME = "amqp-gateway";
 const GATEWAY_FILE = "gateway.pid";
 
 /** Claims `folder`, creating it if necessary, and stops a nats-server that an earlier gateway left on it. @throws BootError */
@@ -48,7 +48,7 @@ export async function claimFolder(folder: string, log: Logger): Promise<Claim> {
       const risk = "a gateway in another container would not be kept out; install flock, or use a local file system";
       log.warn(`the data folder ${folder} cannot be locked (${lock.unavailable}): ${risk}`);
     }
-    await stopOrphan(serverFile, log);
+    await stopOrphan(folder, serverFile, log);
     const serverLock = await lockForServer(folder);
     descriptors.push(serverLock);
     write(gatewayFile, identityOf(process.pid));
@@ -75,6 +75,17 @@ export function hasRunningGateway(folder: string): boolean {
   return holder !== undefined && stillRuns(holder);
 }
 
+/** The name of the nats-server on this folder. It is the same through every path to the folder, and differs for a copy. */
+export function serverNameOf(folder: string): string {
+  const stats = statSync(folder, { bigint: true, throwIfNoEntry: false });
+  return `${SERVER_NAME}-${stats?.dev}-${stats?.ino}`;
+}
+
+/** Whether the server of that name runs on this folder. Earlier releases give every server the same name. */
+export function isServerOf(folder: string, name: string | undefined): boolean {
+  return name === serverNameOf(folder) || (name === SERVER_NAME && hasRunningGateway(folder));
+}
+
 async function lockForServer(folder: string): Promise<number> {
   for (const deadline = performance.now() + LOCK_TIMEOUT_MS; performance.now() < deadline; await sleep(POLL_MS)) {
     const lock = tryLock(join(folder, "nats-server.lock"));
@@ -90,15 +101,15 @@ function inUse(folder: string, holder: string): BootError {
   );
 }
 
-async function stopOrphan(file: string, log: Logger): Promise<void> {
+async function stopOrphan(folder: string, file: string, log: Logger): Promise<void> {
   const server = read(file);
   // Without a start time, the id may belong to any process by now.
   if (server === undefined || server.started === "" || !stillRuns(server)) return;
   log.warn({ pid: server.pid }, "stopping the nats-server that an earlier gateway left behind");
-  process.kill(server.pid, "SIGTERM");
-  for (let waited = 0; waited < STOP_TIMEOUT_MS && stillRuns(server); waited += POLL_MS) await sleep(POLL_MS);
-  if (stillRuns(server)) process.kill(server.pid, "SIGKILL");
-  while (stillRuns(server)) await sleep(POLL_MS);
+  const untilEnded = async (): Promise<void> => {
+    while (stillRuns(server)) await sleep(POLL_MS);
+  };
+  await stopServer((signal) => stillRuns(server) && process.kill(server.pid, signal), untilEnded(), folder, log);
 }
 
 function write(file: string, identity: ProcessIdentity | undefined): void {

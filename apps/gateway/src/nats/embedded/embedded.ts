@@ -18,10 +18,11 @@ import type { SyncMode } from "../../config/sync.ts";
 import type { Logger } from "../../telemetry/log.ts";
 import { authorization, embeddedLogin } from "../embedded-logins.ts";
 import { connectNats } from "../nats.ts";
-import { type Claim, claimFolder } from "./claim.ts";
+import { type Claim, claimFolder, serverNameOf } from "./claim.ts";
 import { findSyncObstacle } from "./disk/probe.ts";
 import { SyncedStore } from "./disk/synced-store.ts";
 import { NeverReady, type Serving, serveNats } from "./process.ts";
+import { stopServer } from "./stop.ts";
 
 /** What an embedded server is started with. */
 export interface EmbeddedOptions {
@@ -55,8 +56,6 @@ const DURABILITY: Readonly<Record<SyncMode, string>> = {
 };
 /** A run of this length resets the restart backoff. */
 const STABLE_RUN_MS = 30_000;
-/** How long the server may take to shut down gracefully. */
-const STOP_TIMEOUT_MS = 8_000;
 /** After a full disk, the server is restarted once it has room to rewrite a block of its store. */
 const RESTART_FREE_BYTES = 8 * 1024 * 1024;
 const DISK_POLL_MS = 250;
@@ -155,10 +154,8 @@ export class EmbeddedServer {
 
   async #stop(): Promise<void> {
     this.#stopping.abort();
-    this.#serving.signal("SIGTERM");
-    const late = setTimeout(() => this.#serving.signal("SIGKILL"), STOP_TIMEOUT_MS);
-    await this.#supervising;
-    clearTimeout(late);
+    const { dataDir, log } = this.#options;
+    await stopServer((name) => this.#serving.signal(name), this.#supervising, dataDir, log);
     await this.#store.close();
     this.#claim.release();
   }
@@ -200,10 +197,7 @@ export class EmbeddedServer {
         () => 0,
       );
     }
-    serving.signal("SIGTERM");
-    const late = setTimeout(() => serving.signal("SIGKILL"), STOP_TIMEOUT_MS);
-    await serving.ended;
-    clearTimeout(late);
+    await stopServer(serving.signal, serving.ended, dataDir, log);
   }
 
   async #restart(): Promise<boolean> {
@@ -242,7 +236,7 @@ function configure(options: EmbeddedOptions, port: number): string {
     "# Written by amqp-gateway at every start; edits are overwritten.",
     `host: "${HOST}"`,
     `port: ${port === 0 ? -1 : port}`,
-    'server_name: "amqp-gateway"',
+    `server_name: "${serverNameOf(dataDir)}"`,
     `max_payload: ${options.profile === "rabbitmq" ? PROFILE_MAX_PAYLOAD_BYTES : MAX_PAYLOAD_BYTES}`,
     // Replies and acks have unique subjects that always miss the cache; disabling it gains 5 % throughput.
     "disable_sublist_cache: true",

@@ -4,6 +4,7 @@
  *
  *     jetstream/$G/streams/<stream>/meta.inf, meta.sum   the configuration and its checksum
  *                                   msgs/<n>.blk         message blocks; only the one with the highest number grows
+ *                                   obs/<consumer>/      meta.inf and meta.sum, and the consumer's state in o.dat
  *                                   synced/              the gateway's hard links: see stream-sync.ts
  */
 import { readdirSync } from "node:fs";
@@ -26,6 +27,14 @@ export function streamsFolder(dataDir: string): string {
 /** nats-server renames a stream's folder to a name with a leading dot before it deletes it. */
 export function listStreams(dataDir: string): readonly string[] {
   return listFolder(streamsFolder(dataDir)).filter((name) => !name.startsWith("."));
+}
+
+/** The folders of all streams' consumers. */
+export function listConsumerFolders(dataDir: string): readonly string[] {
+  return listStreams(dataDir).flatMap((stream) => {
+    const parent = join(streamsFolder(dataDir), stream, "obs");
+    return listFolder(parent).map((name) => join(parent, name));
+  });
 }
 
 export function blockPath(streamFolder: string, index: number): string {

@@ -21,6 +21,7 @@ import {
   listBlocks,
   listLinks,
 } from "./layout.ts";
+import { returnToOwner } from "./ownership.ts";
 
 /** A folder can change again without a new modification time for this long: a few clock ticks, or two seconds on old file systems. */
 const FINE_TIMESTAMP_MS = 30;
@@ -139,7 +140,10 @@ export class StreamSync {
     if (existsSync(path)) return true;
     try {
       // Not recursive, which would create the folder of a deleted stream again.
-      if (!existsSync(dirname(path))) mkdirSync(dirname(path), { mode: 0o700 });
+      if (!existsSync(dirname(path))) {
+        mkdirSync(dirname(path), { mode: 0o700 });
+        returnToOwner(this.#folder);
+      }
       linkSync(original, path);
       return true;
     } catch (error) {

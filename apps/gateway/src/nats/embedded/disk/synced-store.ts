@@ -5,9 +5,10 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { rm } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Logger } from "../../../telemetry/log.ts";
+import { ConsumerStates } from "./consumer-states.ts";
 import { flushFolder } from "./flush.ts";
 import { LINKS_FOLDER, listStreams, streamsFolder } from "./layout.ts";
 import { recoverStream } from "./recovery.ts";
@@ -16,6 +17,7 @@ import { StreamSync } from "./stream-sync.ts";
 /** Exists while the store has links. It names the page cache that holds the store's unsynced data. */
 const MARKER_FILE = "synced.id";
 const RELEASE_INTERVAL_MS = 500;
+const SAVE_INTERVAL_MS = 3_000;
 
 /** Whether the gateway that runs on this folder syncs before it confirms. */
 export function syncsBeforeConfirm(dataDir: string): boolean {
@@ -28,7 +30,7 @@ export class SyncedStore {
   readonly #streams: Map<string, StreamSync> = new Map();
   readonly #warnings: Set<string> = new Set();
   readonly #closing: AbortController = new AbortController();
-  #releasing: Promise<void> | undefined;
+  #protecting: Promise<unknown> | undefined;
 
   constructor(dataDir: string, log: Logger) {
     this.#dataDir = dataDir;
@@ -37,6 +39,11 @@ export class SyncedStore {
 
   /** Call this before nats-server starts. A killed process loses no cached data, so only a new cache needs a repair. */
   async recover(): Promise<void> {
+    // Also after an orderly stop, at which nats-server replaces the states once more.
+    for (const folder of new ConsumerStates(this.#dataDir).restore()) {
+      const text = "the machine stopped before a queue's position was synced: it repeats its latest messages";
+      this.#log.warn({ consumer: basename(folder) }, text);
+    }
     if (!syncsBeforeConfirm(this.#dataDir)) return;
     const cache = identifyPageCache(this.#dataDir);
     if (cache === undefined || cache !== readFileSync(join(this.#dataDir, MARKER_FILE), "utf8")) {
@@ -52,19 +59,19 @@ export class SyncedStore {
     await this.#unlink();
   }
 
-  /** Links every block, and from then on releases the links that are no longer needed. */
+  /** Links every block, and from then on releases the links that are no longer needed and saves the consumers' states. */
   async protect(): Promise<void> {
     writeFileSync(join(this.#dataDir, MARKER_FILE), identifyPageCache(this.#dataDir) ?? "", { flush: true });
     await Promise.all([this.#dataDir, dirname(this.#dataDir)].map((path) => flushFolder(path).catch(() => false)));
     await this.#eachStream((stream) => stream.syncMessages());
-    this.#releasing = this.#releaseLinks();
+    this.#protecting = Promise.all([this.#releaseLinks(), this.#saveConsumers()]);
   }
 
   /** Call this after nats-server has exited. Never rejects. */
   async close(): Promise<void> {
-    if (this.#releasing === undefined) return;
+    if (this.#protecting === undefined) return;
     this.#closing.abort();
-    await this.#releasing;
+    await this.#protecting;
     await this.#unlink().catch((err: unknown) => this.#log.warn({ err }, "the store was not synced at the stop"));
   }
 
@@ -74,6 +81,18 @@ export class SyncedStore {
       await this.#eachStream((stream) => stream.releaseLinks()).catch((error: unknown) =>
         this.#warnOnce("the store cannot be synced, so deleted blocks keep their disk space", error),
       );
+    }
+  }
+
+  async #saveConsumers(): Promise<void> {
+    const { signal } = this.#closing;
+    const states = new ConsumerStates(this.#dataDir);
+    while (await sleep(SAVE_INTERVAL_MS, true, { signal, ref: false }).catch(() => false)) {
+      await states
+        .save(signal)
+        .catch((error: unknown) =>
+          this.#warnOnce("the queues' positions cannot be saved, so a power cut can repeat old messages", error),
+        );
     }
   }
 
