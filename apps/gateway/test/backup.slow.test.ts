@@ -41,6 +41,17 @@ it("keeps gateways out of an unfinished restore, and deletes its streams when it
   expect(await job.api.streamsOn(">")).toEqual([]);
 });
 
+it("refuses to restore a live backup to a server that lacks its format", async () => {
+  const source = await startNats();
+  const gateway = await startGateway({ env: { NATS_URL: source.url } });
+  const manifest = { ...(await backUp(await jobOn(source.url, join(folder, "live")))), natsVersion: "2.14.2" };
+  await gateway.stop();
+  const job = await jobOn((await startNats()).url, join(folder, "live"));
+  await checkTarget(job, manifest);
+  Object.defineProperty(job.api, "server", { value: { ...job.api.server, version: "2.14.2" } });
+  await expect(checkTarget(job, manifest)).rejects.toThrow("only to nats-server 2.15.0 or newer, not to 2.14.2");
+});
+
 it("starts over if a gateway ran during the snapshots", async () => {
   const nats = await startNats();
   const runGateway = async (env = {}): Promise<void> =>

@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
 import type { Command } from "commander";
-import { type Manifest, verifyArchive } from "../admin/backup/archive.ts";
+import { type Manifest, verifyArchive, whyUnreadable } from "../admin/backup/archive.ts";
 import { backUp } from "../admin/backup/backup.ts";
 import type { Job } from "../admin/backup/job.ts";
 import { checkTarget, restore } from "../admin/backup/restore.ts";
@@ -14,6 +14,7 @@ import { gatherSettings } from "../config/gather.ts";
 import { addSettings, settingFlags } from "../config/options.ts";
 import { hasRunningGateway } from "../nats/embedded/claim.ts";
 import { flushTree } from "../nats/embedded/disk/flush.ts";
+import { returnToOwner } from "../nats/embedded/disk/ownership.ts";
 import { EmbeddedServer } from "../nats/embedded/embedded.ts";
 import { createIssuerSeed, embeddedLogin } from "../nats/embedded-logins.ts";
 import { findNatsServer } from "../nats/install/nats-server.ts";
@@ -62,6 +63,8 @@ async function runBackup(place: Place, folder: string): Promise<void> {
   await flushTree(folder);
   printStreams(manifest);
   print(`backed up to ${folder}`);
+  const reason = await whyUnreadable(folder, manifest, manifest.natsVersion);
+  if (reason !== undefined) warn(`${reason}: upgrade NATS, or stop the gateways and back up again`);
 }
 
 async function runRestore(place: Place, folder: string, wantedReplicas: number | undefined): Promise<void> {
@@ -137,10 +140,11 @@ async function withServer<T>(place: Place, isRestore: boolean, use: (place: Plac
     // A backup may contain the profile's larger messages. The server warns about that limit at each start.
     profile: isRestore ? "rabbitmq" : undefined,
     log: createErrorLog(isRestore && logLevel === "warn" ? "error" : logLevel),
-  });
+  }).finally(() => returnToOwner(dataDir));
   try {
     return await use({ ...place, nats: { ...place.nats, servers: [server.url], login: embeddedLogin(dataDir) } });
   } finally {
     await server.stop();
+    returnToOwner(dataDir);
   }
 }

@@ -1,10 +1,11 @@
 /** `amqp-gateway user`: the stored users. Access to the data folder or to the bucket makes the caller an administrator. */
 import process from "node:process";
-import { text } from "node:stream/consumers";
+import { buffer } from "node:stream/consumers";
 import { InvalidUser, readUser, type User } from "@amqp/broker";
 import { permissionIn, type Users, withPermission } from "@amqp/broker/internal";
 import type { Command } from "commander";
 import { BootError } from "../boot-error.ts";
+import { decodeText } from "../config/encoding.ts";
 import type { Machine } from "../config/folders.ts";
 import { printJson } from "./output.ts";
 import { addPlace, readPlace, visit } from "./visit.ts";
@@ -54,7 +55,7 @@ export function addUsers(line: Command, machine: Machine, examples: (line: strin
     .option("--password <text>", "the password; - reads it from standard input")
     .option("--tags <tag,...>", TAGS.join(", "));
   addPlace(set).action(async (name: string, options: { password?: string; tags?: string }) => {
-    const password = options.password === "-" ? (await text(process.stdin)).replace(/\r?\n$/, "") : options.password;
+    const password = options.password === "-" ? await readPassword() : options.password;
     if (password === "") throw new BootError("the password is empty");
     const unknown = options.tags?.split(/[\s,]+/).find((tag) => tag !== "" && !TAGS.includes(tag));
     if (unknown !== undefined) throw new BootError(`unknown tag ${unknown}`, `use ${TAGS.join(", ")}`);
@@ -86,4 +87,13 @@ export function addUsers(line: Command, machine: Machine, examples: (line: strin
       return withPermission(user, vhost, undefined);
     }),
   );
+}
+
+async function readPassword(): Promise<string> {
+  const bytes = await buffer(process.stdin);
+  try {
+    return decodeText(bytes, (text) => text).replace(/\r?\n$/, "");
+  } catch (error) {
+    throw new BootError("the password on standard input cannot be read", (error as Error).message);
+  }
 }

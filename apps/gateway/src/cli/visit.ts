@@ -29,6 +29,7 @@ import { addSettings, settingFlags } from "../config/options.ts";
 import type { SettingName } from "../config/settings.ts";
 import { required, word } from "../config/values.ts";
 import { describeCommand, reporting } from "../nats/command-audit.ts";
+import { isServerOf } from "../nats/embedded/claim.ts";
 import { createStreamSync } from "../nats/embedded/disk/confirm-sync.ts";
 import { syncsBeforeConfirm } from "../nats/embedded/disk/synced-store.ts";
 import { portServedFrom } from "../nats/embedded/process.ts";
@@ -79,6 +80,8 @@ export interface Place {
   readonly bucket: string;
   /** Set if no servers were named: the data folder of the gateway to look for. */
   readonly dataDir?: string;
+  /** No folder was named, and the default one has no server: whichever server has the port is meant. */
+  readonly isAnyFolder?: boolean;
   /** With `AMQP_AUTH=nats`: the gateway's logins, and the account that `--vhost` names (`/`: none). */
   readonly accounts?: { readonly file: NamedFile; readonly selected: string };
   /** `AMQP_AUTH=users`: the first user can be created on external servers. */
@@ -103,6 +106,8 @@ function locate(command: Command, machine: Machine): Place {
   if (nats.kind === "servers" && command.getOptionValueSource("dataDir") === "cli") {
     if (command.name() === "restore")
       throw new BootError("a restore has one target", "omit --data-dir to restore into NATS_URL, or unset NATS_URL");
+    if (describeCommand(command) !== undefined || command.name() === "consume")
+      throw new BootError("--data-dir and NATS_URL name two brokers", "omit --data-dir, or unset NATS_URL");
     warn("--data-dir has no effect, because NATS_URL is set");
   }
   // An explicit login selects its own account.
@@ -112,7 +117,8 @@ function locate(command: Command, machine: Machine): Place {
   }
   if (nats.kind === "servers") return { nats, stream, bucket, logLevel, hasUsers: gathered.auth?.text === "users" };
   const { dataDir, port } = nats;
-  const servers = [`nats://127.0.0.1:${portServedFrom(dataDir) ?? port}`];
+  const served = portServedFrom(dataDir);
+  const servers = [`nats://127.0.0.1:${served ?? port}`];
   const embedded = {
     kind: "servers",
     servers,
@@ -120,7 +126,7 @@ function locate(command: Command, machine: Machine): Place {
     login: embeddedLogin(dataDir),
     domain: undefined,
   } as const;
-  return { nats: embedded, stream, bucket, logLevel, dataDir };
+  return { nats: embedded, stream, bucket, logLevel, dataDir, isAnyFolder: (gathered.dataDir ?? served) === undefined };
 }
 
 /** The place with the login of each selected account, by its name. Without accounts, the place itself under "". @throws BootError */
@@ -144,18 +150,22 @@ export async function withNats<T>(place: Place, use: (connections: NatsConnectio
   if (places.size > 1) throw new BootError("the gateway serves several NATS accounts", chooseAccount(places));
   const [{ nats, dataDir, logLevel } = place] = places.values();
   const connections = await connectNats(nats, createErrorLog(logLevel), COMMAND_TIMEOUT_MS).catch((error: unknown) => {
-    if (dataDir === undefined) throw error;
-    const what = `no gateway with an embedded nats-server runs on ${dataDir}`;
-    const remedy =
-      "start one, name the --data-dir (AMQP_DATA_DIR) that it has, or set NATS_URL to the broker's servers";
-    throw new BootError(what, remedy, { cause: error });
+    throw dataDir === undefined ? error : noGatewayOn(dataDir, error);
   });
   try {
+    // The port is the default one, or from the file that a killed server has left: another broker may have it.
+    if (dataDir !== undefined && !place.isAnyFolder && !isServerOf(dataDir, connections.publishing.info?.server_name))
+      throw noGatewayOn(dataDir);
     const work = use(connections);
     return await (place.audit === undefined ? work : reporting(connections, place.bucket, place.audit, work));
   } finally {
     await connections.close();
   }
+}
+
+function noGatewayOn(dataDir: string, cause?: unknown): BootError {
+  const remedy = "start one, name the --data-dir (AMQP_DATA_DIR) that it has, or set NATS_URL to the broker's servers";
+  return new BootError(`no gateway with an embedded nats-server runs on ${dataDir}`, remedy, { cause });
 }
 
 /** A command syncs the messages that it publishes or moves if the gateway on that folder does. */

@@ -14,6 +14,8 @@ import {
 } from "@amqp/broker/internal";
 import { jetstreamManager, type StreamInfo } from "@nats-io/jetstream";
 import { headers, type NatsConnection, PermissionViolationError } from "@nats-io/nats-core";
+import { compareVersions } from "./install/version.ts";
+import { ARCHIVE_VERSION } from "./snapshots.ts";
 
 export interface Finding {
   readonly state: "ok" | "warning" | "failed";
@@ -35,6 +37,7 @@ export interface Checked extends Omit<InspectOptions, "domain"> {
 
 /** A gateway cannot start without room for its leases. */
 const LEASE_BYTES = 1_024;
+const RABBITMQ_MAX_BODY_BYTES = 16 * 1024 * 1024;
 const MIN_SUBSCRIPTIONS = 20;
 const AMPLE_SUBSCRIPTIONS = 500;
 
@@ -46,7 +49,7 @@ export async function checkNats(connection: NatsConnection, checked: Checked, no
   return await checkStreams(connection, checked, note);
 }
 
-function checkServer({ info }: NatsConnection, { nats }: Checked, note: Note): void {
+function checkServer({ info }: NatsConnection, { nats, hasSideStreams: hasProfile }: Checked, note: Note): void {
   const { version = "unknown", cluster, max_payload: octets = 0, tls_required: isSecure = false } = info ?? {};
   const about = `nats-server ${version} at ${nats.servers.join(", ")}${cluster === undefined ? "" : `, cluster ${cluster}`}`;
   note("ok", "NATS", about);
@@ -54,7 +57,16 @@ function checkServer({ info }: NatsConnection, { nats }: Checked, note: Note): v
   const isLocal = nats.servers.every((server) => /\/\/(127\.|localhost|\[::1\])/.test(server));
   if (!isSecure && !isLocal)
     note("warning", "TLS", "the connection to NATS is not encrypted: see docs/operators/tls.md");
-  note("ok", "message size", `at most ${size(octets)} with its properties (max_payload of NATS)`);
+  const limit = `at most ${size(octets)} with its properties (max_payload of NATS)`;
+  if (hasProfile === true && octets <= RABBITMQ_MAX_BODY_BYTES)
+    note("warning", "message size", `${limit}, where RabbitMQ takes 16 MiB: set max_payload to 17MB`);
+  else note("ok", "message size", limit);
+  if (compareVersions(version, ARCHIVE_VERSION) < 0)
+    note(
+      "warning",
+      "backups",
+      `one that is taken while gateways run can be restored only to nats-server ${ARCHIVE_VERSION} or newer`,
+    );
 }
 
 /** Tests the subjects that a gateway publishes and subscribes to, with requests that change nothing. */

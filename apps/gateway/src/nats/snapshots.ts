@@ -13,6 +13,9 @@ import {
 } from "@amqp/broker/internal";
 import { createInbox, type Msg, type NatsConnection, type ServerInfo } from "@nats-io/nats-core";
 
+/** Snapshots have a new format since this version of nats-server. Earlier versions cannot restore it. */
+export const ARCHIVE_VERSION = "2.15.0";
+
 const REQUEST_TIMEOUT_MS = 10_000;
 /** The server may process the whole stream before it answers a part of a transfer. */
 const TRANSFER_TIMEOUT_MS = 300_000;

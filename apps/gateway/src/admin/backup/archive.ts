@@ -4,7 +4,9 @@ import { createReadStream } from "node:fs";
 import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { BootError } from "../../boot-error.ts";
-import type { StreamDescription } from "../../nats/snapshots.ts";
+import { compareVersions } from "../../nats/install/version.ts";
+import { ARCHIVE_VERSION, type StreamDescription } from "../../nats/snapshots.ts";
+import { isEncodedSnapshot } from "./snapshot-format.ts";
 
 const FORMAT = 1;
 const MANIFEST_FILE = "manifest.json";
@@ -47,6 +49,15 @@ export async function writeSnapshot(
 
 export async function* readSnapshot(folder: string, stream: string): AsyncIterable<Uint8Array> {
   yield* createReadStream(snapshotPath(folder, stream), { highWaterMark: READ_CHUNK_BYTES });
+}
+
+/** Why that version of nats-server cannot read the backup; undefined if it can. */
+export async function whyUnreadable(folder: string, manifest: Manifest, version: string): Promise<string | undefined> {
+  if (compareVersions(version, ARCHIVE_VERSION) >= 0) return undefined;
+  const reason = `this backup can be restored only to nats-server ${ARCHIVE_VERSION} or newer, not to ${version}`;
+  if (compareVersions(manifest.natsVersion, ARCHIVE_VERSION) >= 0) return reason;
+  for await (const start of readSnapshot(folder, manifest.stream)) return isEncodedSnapshot(start) ? reason : undefined;
+  return undefined;
 }
 
 export async function writeManifest(folder: string, manifest: Manifest): Promise<void> {

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fitToAccount, requiredSizeOf, type StreamLeadership } from "@amqp/broker/internal";
 import { BootError } from "../../boot-error.ts";
 import type { StreamConfig } from "../../nats/snapshots.ts";
-import { type ArchivedStream, type Manifest, readSnapshot } from "./archive.ts";
+import { type ArchivedStream, type Manifest, readSnapshot, whyUnreadable } from "./archive.ts";
 import { type Job, OWNER_BUCKET, OWNER_STREAM, POLL_INTERVAL_MS, tracked } from "./job.ts";
 
 /** Owns the streams until all are complete, so that gateways refuse them even if this process is killed. */
@@ -13,8 +13,10 @@ const STALL_TIMEOUT_MS = 120_000;
 /** A follower is reported as current until it has asked for the restored messages. This is its time to ask. */
 const CATCH_UP_START_MS = 3_000;
 
-/** @throws BootError if the account has a stream with a name or subject of the deployment */
+/** @throws BootError if the server is too old, or the account has a stream with a name or subject of the deployment */
 export async function checkTarget(job: Job, manifest: Manifest): Promise<void> {
+  const reason = await whyUnreadable(job.folder, manifest, job.api.server.version);
+  if (reason !== undefined) throw new BootError(reason, "upgrade the target; nothing was changed");
   const present = new Set<string>();
   let remedy = "restore into an empty NATS account or data folder";
   const own = await job.api.streamsOf(job);

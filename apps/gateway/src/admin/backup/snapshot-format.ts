@@ -6,6 +6,7 @@ import type { Consumer, StoredMessage } from "../../nats/snapshots.ts";
 
 const S2_START = Buffer.from("\xff\x06\x00\x00S2sTwO", "latin1");
 const S2_UNCOMPRESSED = 1;
+const CHUNK_HEAD_BYTES = 8;
 const MAX_CHUNK_BYTES = 1024 * 1024;
 const ARCHIVE_START = Buffer.from("NATSARC1");
 const EMPTY = Buffer.alloc(0);
@@ -68,6 +69,12 @@ export function* decodeEntries(entries: Buffer): Iterable<Entry> {
   }
 }
 
+/** Whether a snapshot that begins with these bytes was made by {@link encodeSnapshot}. */
+export function isEncodedSnapshot(start: Uint8Array): boolean {
+  const at = S2_START.length + CHUNK_HEAD_BYTES;
+  return ARCHIVE_START.equals(start.subarray(at, at + ARCHIVE_START.length));
+}
+
 /** `messages` yields encoded entries in the order of their sequences. */
 export async function* encodeSnapshot(
   state: SnapshotState,
@@ -100,7 +107,7 @@ function settledState({ delivered, ack_floor: floor, num_ack_pending: unacknowle
 function* toChunks(data: Buffer): Iterable<Uint8Array> {
   for (let at = 0; at < data.length; at += MAX_CHUNK_BYTES) {
     const chunk = data.subarray(at, at + MAX_CHUNK_BYTES);
-    const head = Buffer.alloc(8, S2_UNCOMPRESSED);
+    const head = Buffer.alloc(CHUNK_HEAD_BYTES, S2_UNCOMPRESSED);
     head.writeUIntLE(chunk.length + 4, 1, 3);
     head.writeUInt32LE(maskedChecksum(chunk), 4);
     yield head;

@@ -1,0 +1,61 @@
+// Commands act only on the broker of the folder that they name, change nothing after bad input, and leave the folder usable.
+import { execFileSync } from "node:child_process";
+import { cpSync, readdirSync } from "node:fs";
+import { join } from "node:path";
+import { beforeAll, expect, it } from "vitest";
+import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
+import { temporaryFolder } from "../../harness/owned.ts";
+import { channelOf, drain, login, publish } from "../../security/logins.ts";
+import { start } from "./run.ts";
+
+let gateway: BootedGateway;
+
+beforeAll(async () => {
+  gateway = await bootGateway({ args: ["--profile", "rabbitmq"] });
+});
+
+async function expectRefusal(args: string[], reason: string | RegExp, env = {}): Promise<void> {
+  const channel = await channelOf(await login(gateway.port, { user: "guest", password: "guest" }));
+  await channel.assertQueue("orders");
+  await publish(channel, "", "orders", "kept");
+  expect(await start(args, env).end).toMatchObject({ code: 1, err: expect.stringMatching(reason) });
+  expect(await drain(channel, "orders")).toEqual(["kept"]);
+}
+
+it("does not take the broker on the configured port for that of a mistyped folder", async () => {
+  const place = ["--data-dir", join(gateway.dataDir, "typo"), "--nats-port", new URL(gateway.natsUrl).port];
+  await expectRefusal(["queue", "purge", "orders", ...place], /no gateway .* runs on .*typo/);
+});
+
+it("does not trust the port in the files of a killed server, or of a copy", async () => {
+  const copy = temporaryFolder("copy");
+  for (const name of readdirSync(gateway.dataDir).filter((each) => /\.(ports|pid)$/.test(each)))
+    cpSync(join(gateway.dataDir, name), join(copy, name));
+  await expectRefusal(["queue", "delete", "orders", "--data-dir", copy], /no gateway .* runs on/);
+});
+
+it.for(["queue purge orders", "consume orders --count 1"])("%s refuses to choose between two brokers", (line) =>
+  expectRefusal([...line.split(" "), "--data-dir", "other"], "two brokers", { NATS_URL: gateway.natsUrl }),
+);
+
+it.for([
+  ["queue purge orders other", "too many arguments"],
+  ["queue move orders --to missing", "missing"],
+  ["queue move orders --exchange amq.direct --key nowhere", "not moved|no queue"],
+  ['policy set empty orders {"max-length":0} --priority high', "priority"],
+] as const)("%s changes nothing", ([line, reason]) =>
+  expectRefusal([...line.split(" "), "--data-dir", gateway.dataDir], new RegExp(reason)),
+);
+
+it.skipIf(process.getuid?.() !== 0)(
+  "a backup and a restore by root leave every file to the folder's owner",
+  async () => {
+    const [source, target] = [temporaryFolder("source"), temporaryFolder("target")];
+    const archive = join(temporaryFolder("backups"), "monday");
+    await (await bootGateway({ dataDir: source })).stop();
+    execFileSync("chown", ["-R", "4711:4711", source, target]);
+    expect((await start(["backup", archive, "--data-dir", source], process.env).end).code).toBe(0);
+    expect((await start(["restore", archive, "--data-dir", target], process.env).end).code).toBe(0);
+    expect(execFileSync("find", [source, target, "!", "-uid", "4711"], { encoding: "utf8" })).toBe("");
+  },
+);
