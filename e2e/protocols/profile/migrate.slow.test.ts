@@ -1,10 +1,11 @@
 // Moves from a real RabbitMQ while it is published to, and lets RabbitMQ shovel to the gateway and federate from it.
 // AMQP_MIGRATE_MESSAGES sets the size of the backlog.
+import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
 import { freePorts } from "../../harness/free-ports.ts";
 import { type Gateway, startGateway } from "../../harness/gateway.ts";
-import { startNats } from "../../harness/nats-server.ts";
+import { type NatsServer, startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { type Started, start } from "../../operations/cli/run.ts";
@@ -18,6 +19,11 @@ const QUEUES = Array.from({ length: 20 }, (_, n) => `orders.${n}`);
 const ALL = { configure: ".*", write: ".*", read: ".*" };
 const APP = { user: "app", password: "app-secret", vhost: "shop" };
 const GUEST = { user: "guest", password: "guest" };
+const PRINT_MEMORY =
+  "--import=data:text/javascript,process.on('exit',()=>console.error('maxRSS',process.resourceUsage().maxRSS))";
+const TOO_LARGE = 2 * 1024 * 1024;
+const numbers = (count: number) => Array.from({ length: count }, (_, n) => `${n}`);
+const quorum = (limit: number) => ({ "x-queue-type": "quorum", "x-delivery-limit": limit });
 
 describe.skipIf(missingRabbitMq() !== undefined)("a running RabbitMQ", () => {
   let rabbitUrl: string;
@@ -25,6 +31,7 @@ describe.skipIf(missingRabbitMq() !== undefined)("a running RabbitMQ", () => {
   let leader: Gateway;
   let other: BootedGateway;
   let http: Http;
+  let nats: NatsServer;
   const commands: Started[] = [];
 
   const tellRabbit = (method: string, path: string, body: object) =>
@@ -34,7 +41,8 @@ describe.skipIf(missingRabbitMq() !== undefined)("a running RabbitMQ", () => {
     const [managementPort] = await freePorts(1);
     rabbitUrl = await startRabbitMq(managementPort, ["rabbitmq_shovel", "rabbitmq_federation"]);
     rabbit = new Http(`http://127.0.0.1:${managementPort}`);
-    const env = { AMQP_PROFILE: "rabbitmq", AMQP_USER: "guest:guest", NATS_URL: (await startNats()).url };
+    nats = await startNats();
+    const env = { AMQP_PROFILE: "rabbitmq", AMQP_USER: "guest:guest", NATS_URL: nats.url };
     leader = await startGateway({ env });
     other = await bootGateway({ env, args: ["--management-port", "0"] });
     http = new Http(managementUrl(other));
@@ -76,7 +84,7 @@ describe.skipIf(missingRabbitMq() !== undefined)("a running RabbitMQ", () => {
   const onRabbit = async (as: typeof GUEST = APP) => await channelOf(await login(Number(new URL(rabbitUrl).port), as));
   const migrate = (...args: string[]): Started => {
     const url = rabbit.url.replace("//", "//guest:guest@");
-    const command = start(["migrate", url, ...args], { NATS_URL: other.natsUrl });
+    const command = start(["migrate", url, ...args], { NATS_URL: other.natsUrl, NODE_OPTIONS: PRINT_MEMORY });
     commands.push(command);
     return command;
   };
@@ -89,8 +97,25 @@ describe.skipIf(missingRabbitMq() !== undefined)("a running RabbitMQ", () => {
     expect(out).toMatch(/stays: queue own in vhost shop: an exclusive queue/);
     expect(out).toMatch(/stays: vhost closed: grant guest/);
     expect(out).toMatch(/changes: .*expiration starts again/);
+    expect(out).toMatch(/changes: queue orders.0 in vhost shop: its delivery limit is 20/);
+    expect(out).toMatch(/stays: a message above 10\d{5} bytes.*max_payload/);
+    expect(out).toMatch(/stays: replies and events .* together/);
+    expect(out).toMatch(/stays: user guest: .*its password may differ.*user delete/);
     expect(code).toBe(0);
     expect(await http.get("users")).toMatchObject([{ name: "guest" }]);
+    expect(await http.get("queues")).toEqual([]);
+  });
+
+  it("is left alone after a mistake in the options", async () => {
+    for (const [option, value, reason] of [
+      ["--amqp-url", other.url, /another broker answers|cannot connect/],
+      ["--vhost", "shpo", /no vhost shpo/],
+      ["--queues", "", /empty/],
+    ] as const)
+      expect(await migrate("--run", "--until-empty", option, value).end).toMatchObject({
+        code: 1,
+        err: expect.stringMatching(reason),
+      });
     expect(await http.get("queues")).toEqual([]);
   });
 
@@ -121,7 +146,8 @@ describe.skipIf(missingRabbitMq() !== undefined)("a running RabbitMQ", () => {
     await publishing;
     await publishRounds(1);
     await http.ask("PUT", "users/app", { password: APP.password, tags: "monitoring" });
-    expect((await migrate("--run", "--until-empty", "--force").end).code).toBe(0);
+    const { code, out } = await migrate("--run", "--until-empty", "--force").end;
+    expect(code, out).toBe(0);
     expect(await http.get("users/app")).toMatchObject({ tags: ["monitoring"] });
 
     const consumer = await channelOf(await login(other.port, APP));
@@ -144,6 +170,168 @@ describe.skipIf(missingRabbitMq() !== undefined)("a running RabbitMQ", () => {
       size: 200_000,
     });
     expect(await http.get("queues/shop/orders.1")).toMatchObject({ policy: "day" });
+  });
+
+  /** Numbers the messages in their ids. */
+  async function fill(queue: string, count: number, sizeOf = (_: number) => 10, args = {}) {
+    const channel = await onRabbit(GUEST);
+    await channel.assertQueue(queue, { arguments: args });
+    await channel.bindQueue(queue, "amq.direct", queue);
+    for (let n = 0; n < count; n++) {
+      channel.publish("amq.direct", queue, Buffer.alloc(sizeOf(n)), { messageId: `${n}` });
+      if (n % 100 === 0) await channel.waitForConfirms();
+    }
+    await channel.waitForConfirms();
+    return channel;
+  }
+
+  const untilEmpty = (queues: string) => migrate("--run", "--until-empty", "--queues", queues).end;
+  const depthOf = async (queue: string) => (await http.ask("GET", `queues/%2F/${queue}`)).body.messages ?? 0;
+
+  async function idsHere(queue: string): Promise<string[]> {
+    const channel = await channelOf(await login(other.port, GUEST));
+    const { messageCount } = await channel.checkQueue(queue);
+    const ids: string[] = [];
+    await channel.consume(queue, (message) => ids.push(message?.properties.messageId), { noAck: true });
+    await until(() => ids.length >= messageCount);
+    await channel.close();
+    return ids;
+  }
+
+  it("keeps every message under a delivery limit, however often a blocked migration is resumed", async () => {
+    const channel = await fill("limited.first", 60, (n) => (n === 0 ? TOO_LARGE : 10), quorum(1));
+    await fill("limited.later", 60, (n) => (n === 20 ? TOO_LARGE : 10), quorum(1));
+    await fill("limited.zero", 60, (n) => (n === 20 ? TOO_LARGE : 10), quorum(0));
+    for (let run = 0; run < 4; run++) {
+      const { code, out } = await untilEmpty("^limited");
+      expect(out).toMatch(/limited.later .*the message '20' cannot be moved: .*raise max_payload/);
+      expect(code).toBe(1);
+    }
+    for (const queue of ["limited.first", "limited.later", "limited.zero"]) {
+      const { content, properties } = await until(() => channel.get(queue, { noAck: true }));
+      expect(content.length).toBe(TOO_LARGE);
+      expect(await idsHere(queue)).toEqual(numbers(60).filter((id) => id !== properties.messageId));
+      expect(await channel.get(queue)).toBe(false);
+    }
+  });
+
+  it("keeps a message on its last delivery that a full queue here rejects, with its address", async () => {
+    await fill("narrow", 3, undefined, quorum(0));
+    const here = await channelOf(await login(other.port, GUEST));
+    await here.assertQueue("narrow", { maxLength: 2, overflow: "reject-publish" });
+    const run = () => migrate("--run", "--skip-definitions", "--queues", "^narrow");
+    const blocked = run();
+    await until(() => blocked.said().includes("length limit"));
+    blocked.kill("SIGINT");
+    await blocked.end;
+    expect(await idsHere("narrow")).toEqual(numbers(2));
+    const resumed = run();
+    expect(await until(() => here.get("narrow"))).toMatchObject({
+      fields: { exchange: "amq.direct" },
+      properties: { messageId: "2" },
+    });
+    resumed.kill("SIGINT");
+    await resumed.end;
+    await here.deleteQueue("narrow");
+  });
+
+  it("is moved exactly once while NATS stalls", async () => {
+    const queues = numbers(6).map((n) => `stalled.${n}`);
+    for (const queue of queues) await fill(queue, 2_000);
+    const moving = untilEmpty("^stalled");
+    await until(async () => (await depthOf("stalled.0")) > 1);
+    process.kill(nats.pid, "SIGSTOP");
+    await sleep(7_000);
+    process.kill(nats.pid, "SIGCONT");
+    expect(await moving).toMatchObject({ code: 0 });
+    for (const queue of queues) expect(await idsHere(queue)).toEqual(numbers(2_000));
+  });
+
+  it("is moved within 300 MiB when large messages follow small ones, and with large headers", async () => {
+    const queues = numbers(4).map((n) => `heavy.${n}`);
+    for (const queue of queues) await fill(queue, 400, (n) => (n < 5 ? 10 : 256 * 1024));
+    const channel = await fill("heavy.headers", 0);
+    const headers = { trace: "x".repeat(60_000) };
+    channel.sendToQueue("heavy.headers", Buffer.from("x"), { headers });
+    await channel.waitForConfirms();
+    const { code, err } = await untilEmpty("^heavy");
+    expect(Number(/maxRSS (\d+)/.exec(err)?.[1]) / 1024).toBeLessThan(300);
+    expect(code).toBe(0);
+    const here = await channelOf(await login(other.port, GUEST));
+    expect(await here.get("heavy.headers")).toMatchObject({ properties: { headers } });
+    for (const queue of queues) expect(await here.deleteQueue(queue)).toMatchObject({ messageCount: 400 });
+  });
+
+  it("is not called empty while a client holds messages, or a virtual host is closed", async () => {
+    const channel = await fill("held", 100);
+    for (let n = 0; n < 10; n++) await channel.get("held");
+    expect(await untilEmpty("^held")).toMatchObject({
+      code: 1,
+      out: expect.stringMatching(/held +90 +10 .*not acknowledged/),
+    });
+    await tellRabbit("PUT", "permissions/closed/app", ALL);
+    await publish(
+      await channelOf(await login(Number(new URL(rabbitUrl).port), { ...APP, vhost: "closed" })),
+      "",
+      "unread",
+      "x",
+    );
+    expect(await untilEmpty("^unread")).toMatchObject({
+      code: 1,
+      out: expect.stringMatching(/unread +0 +1 +grant guest/),
+    });
+  });
+
+  it("has an expiring queue declared again that vanished here during the wait", async () => {
+    const channel = await fill("expiring", 5, undefined, { "x-expires": 600_000 });
+    await channel.consume("expiring", () => undefined);
+    const command = migrate("--run", "--queues", "^expiring");
+    await until(() => command.said().includes("it has consumers"));
+    await http.ask("DELETE", "queues/%2F/expiring");
+    await channel.close();
+    await expect.poll(() => depthOf("expiring")).toBe(5);
+    command.kill("SIGINT");
+    await command.end;
+  });
+
+  it("does not bring its guest", async () => {
+    const { natsUrl, port, stop } = await bootGateway({
+      env: { AMQP_PROFILE: "rabbitmq", AMQP_USER: "admin:secret", NATS_URL: (await startNats()).url },
+    });
+    const args = ["migrate", rabbit.url.replace("//", "//guest:guest@"), "--run", "--until-empty", "--queues", "^$"];
+    expect((await start(args, { NATS_URL: natsUrl }).end).out).toMatch(/stays: user guest: .*loopback/);
+    await login(port, APP);
+    await expect(login(port, GUEST)).rejects.toThrow("403");
+    await stop();
+  });
+
+  const shovel = (queue: string, more = {}) =>
+    http.ask("PUT", `parameters/shovel/%2F/${queue}`, {
+      value: { "src-uri": rabbitUrl, "src-queue": queue, "dest-uri": "amqp://", "dest-queue": queue, ...more },
+    });
+
+  it("keeps every message under a delivery limit, however often a blocked shovel restarts", async () => {
+    const channel = await fill("pulled", 60, (n) => (n === 20 ? TOO_LARGE : 10), quorum(1));
+    for (let run = 0; run < 4; run++) {
+      await shovel("pulled");
+      await expect
+        .poll(() => http.get("shovels/vhost/%2F/pulled"))
+        .toMatchObject({ state: "blocked", reason: expect.stringContaining("max_payload") });
+      await http.ask("DELETE", "parameters/shovel/%2F/pulled");
+      await expect.poll(() => channel.checkQueue("pulled")).toMatchObject({ consumerCount: 0 });
+    }
+    expect(await idsHere("pulled")).toEqual(numbers(60).toSpliced(20, 1));
+    expect((await drain(channel, "pulled")).map(({ length }) => length)).toEqual([TOO_LARGE]);
+  });
+
+  it.for([
+    ["a-stream", { "x-queue-type": "stream" }, { "src-consumer-args": { "x-stream-offset": "first" } }],
+    ["a-single-consumer", { ...quorum(5), "x-single-active-consumer": true }, {}],
+  ] as const)("is shovelled from %s in order", async ([queue, args, more]) => {
+    await fill(queue, 300, undefined, args);
+    await shovel(queue, more);
+    await expect.poll(() => depthOf(queue)).toBeGreaterThanOrEqual(300);
+    expect(await idsHere(queue)).toEqual(numbers(300));
   });
 
   it("shovels to the gateway as an impersonator", async () => {

@@ -112,6 +112,7 @@ export {
   type RelayedMessage,
   type RelayReceiver,
 } from "./management/relay.ts";
+export { fromRequeuedCopy, toRequeuedCopy } from "./management/requeued-copy.ts";
 export type { MessageEdit } from "./message/edit.ts";
 export {
   type BrowsedMessage,

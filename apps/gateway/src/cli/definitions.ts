@@ -73,7 +73,7 @@ export async function importDefinitions(
 }
 
 /** Compares the definitions with the broker, and keeps its virtual hosts open while `use` runs. */
-export async function withPlan<T>(
+async function withPlan<T>(
   broker: RunningBroker,
   definitions: Definitions,
   limits: NamespaceLimits,
@@ -86,7 +86,7 @@ export async function withPlan<T>(
 }
 
 /** Runs the plan's `total` new steps. @throws BootError */
-export async function declare(plan: Plan, total: number): Promise<void> {
+async function declare(plan: Plan, total: number): Promise<void> {
   const refusals = await withProgress("importing", (told) => runImport(plan, (done) => told(`${done} of ${total}`)));
   if (refusals.length > 0) {
     const what = `the import stopped, for something changed meanwhile: ${refusals.join("; ")}`;

@@ -1,13 +1,16 @@
-/** `amqp-gateway migrate`: its options. `admin/migrate/` does the work, and is imported on demand. */
+/** `amqp-gateway migrate`: its options and output. `admin/migrate/` does the work, and is imported on demand. */
 import process from "node:process";
 import { type Command, InvalidArgumentError, Option } from "commander";
-import type { MigrateOptions } from "../admin/migrate/migrate.ts";
+import type { MigrateOptions, Report } from "../admin/migrate/migrate.ts";
 import { BootError } from "../boot-error.ts";
 import type { Machine } from "../config/folders.ts";
-import { print } from "./output.ts";
+import { clearProgress, escapeLine, print, printError, printJson, printTable, warn, withProgress } from "./output.ts";
 import { addPlace, readPlace, stoppable, visit } from "./visit.ts";
 
 const URL_VARIABLE = "MIGRATE_URL";
+const BAR_WIDTH = 24;
+/** An unanswered batch is repeated under its id for this long. JetStream remembers an id for two minutes. */
+const NATS_TIMEOUT_MS = 100_000;
 
 export function addMigrate(line: Command, machine: Machine, examples: (...lines: string[]) => string): void {
   const command = line
@@ -15,7 +18,7 @@ export function addMigrate(line: Command, machine: Machine, examples: (...lines:
     .description("report what of a running RabbitMQ would not work here; with --run, move its definitions and messages")
     .argument("[url]", `RabbitMQ's management URL with an administrator's login (${URL_VARIABLE})`)
     .option("--run", "import the definitions, and move messages until stopped")
-    .option("--until-empty", "stop when the queues are empty; exit code 1 if one could not be moved")
+    .option("--until-empty", "stop when the queues are empty; exit code 1 if a message is left")
     .option("--force", "also move queues that have consumers on RabbitMQ")
     .option(
       "--queues <pattern>",
@@ -37,32 +40,60 @@ export function addMigrate(line: Command, machine: Machine, examples: (...lines:
     const url = given ?? machine.env[URL_VARIABLE];
     if (!url)
       throw new BootError("missing required argument 'url'", `name RabbitMQ's management URL, or set ${URL_VARIABLE}`);
-    const { vhost, queues, ...flags } = command.opts<
-      Omit<MigrateOptions, "selects"> & { vhost: string; queues?: RegExp }
+    const { vhost, queues, json, ...flags } = command.opts<
+      Omit<MigrateOptions, "selects"> & { vhost: string; queues?: RegExp; json?: true }
     >();
     const isOneVhost = command.getOptionValueSource("vhost") === "cli";
     const options: MigrateOptions = {
       ...flags,
+      ...(isOneVhost && { vhost }),
       selects: (queue) => (!isOneVhost || queue.vhost === vhost) && queues?.test(queue.name) !== false,
     };
     const rabbit = new (await import("../admin/migrate/rabbitmq.ts")).RabbitMq(url);
-    const { prepare, follow } = await import("../admin/migrate/migrate.ts");
-    await visit(readPlace(command, machine), async (broker) => {
-      const { isRefused, mover } = await prepare(broker, rabbit, options);
-      if (isRefused)
-        throw new BootError(
-          "nothing was changed, because definitions are refused",
-          "change them on RabbitMQ, or import an edited file and pass --skip-definitions",
-        );
-      if (mover === undefined) return options.json ? undefined : print("nothing was changed; --run moves it");
+    const { Migration } = await import("../admin/migrate/migrate.ts");
+    await visit({ ...readPlace(command, machine), timeoutMs: NATS_TIMEOUT_MS }, async (broker) => {
+      const migration = new Migration(broker, rabbit, options, {
+        report: json ? printJson : printReport,
+        warn: (text) => warn(escapeLine(text)),
+      });
+      const mover = await withProgress("preparing", (tell) =>
+        migration.prepare((done, total) => tell(`${done} of ${total}`)),
+      );
+      if (mover === undefined) return json ? undefined : print("nothing was changed; --run moves it");
+      printError(
+        options.untilEmpty ? "moving messages" : "moving messages until Ctrl-C; run the same command to resume",
+      );
       await stoppable(async (signal) => {
-        if (!(await follow(broker, rabbit, mover, options, signal))) process.exitCode = 1;
+        const results = await withProgress("moving", (tell) =>
+          migration.follow(mover, signal, (moved, left) => tell(toBar(moved, left))),
+        );
+        printTable(
+          ["vhost", "queue", "moved", "left", "waits because"],
+          results.map(({ vhost, name, moved, left, reason = "" }) => [vhost, name, moved, left, reason]),
+        );
+        if (results.some(({ left, reason }) => left > 0 || reason !== undefined)) process.exitCode = 1;
       });
     });
   });
 }
 
+function printReport({ version, definitions, queues, messages, findings }: Report): void {
+  clearProgress();
+  for (const { kind, text } of findings) print(escapeLine(`${kind}: ${text}`), kind === "refused" ? "red" : undefined);
+  print(
+    `RabbitMQ ${version}: ${definitions} definitions to import, about ${messages} messages in ${queues} queues to move`,
+    "bold",
+  );
+}
+
+function toBar(moved: number, left: number): string {
+  const filled = left === 0 ? BAR_WIDTH : Math.floor((BAR_WIDTH * moved) / (moved + left));
+  return `[${"#".repeat(filled).padEnd(BAR_WIDTH, "-")}] ${moved} moved, ${left} left`;
+}
+
 function toPattern(text: string): RegExp {
+  // As from an unset variable. It would select every queue.
+  if (text === "") throw new InvalidArgumentError("the pattern is empty");
   try {
     return new RegExp(text);
   } catch {

@@ -67,6 +67,11 @@ export function printTable(heads: readonly string[], cells: readonly (readonly (
 const PROGRESS_DELAY_MS = 1_000;
 const PROGRESS_INTERVAL_MS = 200;
 
+/** Erases the line of {@link withProgress}, so that other output can take its place. */
+export function clearProgress(): void {
+  if (process.stderr.isTTY) process.stderr.write("\r\x1b[K");
+}
+
 /** Shows progress once `work` has taken a second, if standard error is a terminal. */
 export async function withProgress<T>(what: string, work: (told: (text: string) => void) => Promise<T>): Promise<T> {
   if (!process.stderr.isTTY) return await work(() => undefined);
@@ -85,6 +90,6 @@ export async function withProgress<T>(what: string, work: (told: (text: string) 
     });
   } finally {
     clearInterval(timer);
-    if (isShown) process.stderr.write("\r\x1b[K");
+    if (isShown) clearProgress();
   }
 }

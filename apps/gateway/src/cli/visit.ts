@@ -87,6 +87,8 @@ export interface Place {
   /** `AMQP_AUTH=users`: the first user can be created on external servers. */
   readonly hasUsers?: boolean;
   readonly logLevel: LogLevel;
+  /** For a command that outlasts an outage: how long NATS may take to answer, and the command to stop after a signal. */
+  readonly timeoutMs?: number;
   /** The audit log fields of a command that changes something. */
   readonly audit?: object | undefined;
 }
@@ -177,10 +179,10 @@ function syncOf({ dataDir, logLevel }: Place): ((stream: string) => Promise<void
 
 /** Opens the broker while `use` runs. @throws BootError */
 export async function visit<T>(place: Place, use: (broker: RunningBroker) => Promise<T>): Promise<T> {
-  const { nats, stream, bucket, logLevel } = place;
+  const { nats, stream, bucket, logLevel, timeoutMs = COMMAND_TIMEOUT_MS } = place;
   return await withNats(place, async ({ publishing, delivering }) => {
     const connect = (): Promise<NatsConnections> => connectNats(nats, createErrorLog(logLevel), COMMAND_TIMEOUT_MS);
-    const options = { stream, bucket, natsTimeout: COMMAND_TIMEOUT_MS, ...(nats.domain && { domain: nats.domain }) };
+    const options = { stream, bucket, natsTimeout: timeoutMs, ...(nats.domain && { domain: nats.domain }) };
     const isEmbedded = place.dataDir !== undefined;
     const hasUsers = isEmbedded ? publishing.info?.auth_required === true : place.hasUsers === true;
     const unlessUsers = !isEmbedded && place.accounts === undefined;
@@ -202,7 +204,7 @@ export async function visit<T>(place: Place, use: (broker: RunningBroker) => Pro
       log: createErrorLog(logLevel),
     }).catch(told);
     try {
-      return await untilInterrupted(use(broker));
+      return await untilInterrupted(use(broker), timeoutMs);
     } catch (error) {
       if (error instanceof Error && error.name === "NoLeader") {
         const remedy = "start a gateway: it makes the changes to exchanges, queues and bindings";
@@ -250,7 +252,7 @@ export async function stoppable(work: (signal: AbortSignal) => Promise<void>): P
   }
 }
 
-async function untilInterrupted<T>(work: Promise<T>): Promise<T> {
+async function untilInterrupted<T>(work: Promise<T>, stopTimeoutMs: number = COMMAND_TIMEOUT_MS): Promise<T> {
   // The work may fail later, when the broker is closed.
   work.catch(() => undefined);
   const { promise: interrupted, reject: fail } = Promise.withResolvers<never>();
@@ -258,8 +260,9 @@ async function untilInterrupted<T>(work: Promise<T>): Promise<T> {
     const error = new Interrupted(signal);
     if (stopping === undefined) fail(error);
     else {
+      // A second signal shortens the wait.
+      setTimeout(fail, stopping.signal.aborted ? COMMAND_TIMEOUT_MS : stopTimeoutMs, error).unref();
       stopping.abort(error);
-      setTimeout(fail, COMMAND_TIMEOUT_MS, error).unref();
     }
   };
   const unread = (error: Error): void => fail(outputFailure(error));

@@ -7,6 +7,7 @@ import {
   type Refusal,
   Relay,
   type RelayConsumeOptions,
+  type RelayedMessage,
   type RelayReceiver,
 } from "@amqp/broker/internal";
 
@@ -19,8 +20,41 @@ export interface Endpoint {
   consume(queue: string, options: RelayConsumeOptions, receiver: RelayReceiver): Promise<void>;
   /** Calls `stored` with the index of each message that is confirmed. Rejects unless all are. */
   store(messages: readonly OutgoingMessage[], stored: (index: number) => void): Promise<void>;
+  /** Whether it holds a message whose earlier deliveries have failed, so that a delivery limit may drop it when it returns. */
+  readonly isAtRisk?: boolean;
+  /** Takes no further message that could be at risk. Never rejects. */
+  stopTaking?(): Promise<void>;
+  /** Replaces that message by a copy at the end of its queue. */
+  requeueCopy?(): Promise<void>;
   /** Returns the unacknowledged messages to their queue. */
   close(): Promise<void>;
+}
+
+const MAX_BATCH_MESSAGES = 250;
+const MAX_BATCH_BYTES = 4 * 1024 * 1024;
+
+export function withRemedy({ message, cause }: Error): string {
+  const isTooLarge = isRefusal(cause) && cause.name === "message-too-large";
+  return isTooLarge ? `${message}: raise max_payload of NATS, or take the message out of its queue` : message;
+}
+
+export function sizeOf({ properties, body }: RelayedMessage): number {
+  return properties.length + body.length;
+}
+
+/** The first messages that one call of {@link Endpoint.store} should take. */
+export function takeBatch<T extends { readonly message: RelayedMessage }>(
+  held: Iterable<T>,
+  most: number = MAX_BATCH_MESSAGES,
+): readonly T[] {
+  const batch: T[] = [];
+  let bytes = 0;
+  for (const one of held) {
+    bytes += sizeOf(one.message);
+    if (batch.length >= Math.min(most, MAX_BATCH_MESSAGES) || (batch.length > 0 && bytes > MAX_BATCH_BYTES)) break;
+    batch.push(one);
+  }
+  return batch;
 }
 
 /** The endpoint closes `management`, and then calls `closed`. */

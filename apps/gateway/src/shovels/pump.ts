@@ -6,10 +6,8 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { OutgoingMessage, RelayedMessage, RelayReceiver } from "@amqp/broker/internal";
-import type { Endpoint } from "./endpoint.ts";
+import { type Endpoint, takeBatch, withRemedy } from "./endpoint.ts";
 
-const MAX_BATCH_MESSAGES = 250;
-const MAX_BATCH_BYTES = 4 * 1024 * 1024;
 const STORE_RETRY_DELAY_MS = 1_000;
 /** How long a stop waits for the confirms of the last batch. */
 const STOP_TIMEOUT_MS = 2_000;
@@ -33,6 +31,8 @@ export interface PumpEnds {
   openDestination(lost: (error: Error) => void, signal: AbortSignal): Promise<Endpoint>;
   prepareDestination(destination: Endpoint): Promise<unknown>;
   address(message: RelayedMessage): OutgoingMessage;
+  /** False if messages keep their exchange or routing key, which a copy in the source queue does not have. */
+  readonly mayRequeueCopy: boolean;
   /** 0: the first failure ends the pump. */
   readonly reconnectDelayMs: number;
   /** Called when the state or its reason changes. */
@@ -118,13 +118,30 @@ export class Pump {
       this.#total ??= total;
       this.#enter("running");
       while (this.#isWanted) {
-        if (failure !== undefined) throw failure;
+        // A consumer timeout ends every long hold. Taking the message again each time would use up its deliveries.
+        if (failure !== undefined && source.isAtRisk !== true) throw failure;
         if (held.size > 0 || this.#destination === undefined || this.#destinationFailure) await this.#forward(held);
         else await new Promise<void>((resolve) => (this.#wake = resolve));
       }
     } finally {
+      if (source !== undefined) await this.#protect(source, held);
       this.#held = new Set();
       await Promise.allSettled([source?.close(), this.#closeDestination()]);
+    }
+  }
+
+  /** Stores a message that has failed before, or replaces it by a copy: returning it once more could drop it. Never rejects. */
+  async #protect(source: Endpoint, held: Set<Held>): Promise<void> {
+    await source.stopTaking?.();
+    if (source.isAtRisk && this.#state.state !== "blocked" && this.#remaining > 0)
+      await this.#forward(held).catch(() => undefined);
+    if (!source.isAtRisk) return;
+    try {
+      if (!this.#ends.mayRequeueCopy) throw new Error("a copy would lose its exchange and routing key");
+      await source.requeueCopy?.();
+    } catch (error) {
+      const reason = `a message returns to the source, whose delivery limit can drop it: ${(error as Error).message}`;
+      this.#ends.changed({ ...this.status, reason });
     }
   }
 
@@ -133,7 +150,7 @@ export class Pump {
     try {
       if (this.#destinationFailure !== undefined) throw this.#destinationFailure;
       const destination = this.#destination ?? (await this.#openDestination());
-      const batch = takeBatch(held, Math.min(MAX_BATCH_MESSAGES, this.#remaining));
+      const batch = takeBatch(held, this.#remaining);
       const stored = (index: number): void => {
         const one = batch[index];
         if (one === undefined || !held.delete(one)) return;
@@ -180,20 +197,9 @@ export class Pump {
   }
 
   #enter(state: PumpStatus["state"], error?: unknown): void {
-    const reason = error instanceof Error ? error.message : undefined;
+    const reason = error instanceof Error ? withRemedy(error) : undefined;
     if (this.#stopping.signal.aborted || (state === this.#state.state && reason === this.#state.reason)) return;
     this.#state = { state, reason, since: Date.now() };
     this.#ends.changed(this.status);
   }
-}
-
-function takeBatch(held: ReadonlySet<Held>, most: number): readonly Held[] {
-  const batch: Held[] = [];
-  let bytes = 0;
-  for (const one of held) {
-    bytes += one.message.properties.length + one.message.body.length;
-    if (batch.length >= most || (batch.length > 0 && bytes > MAX_BATCH_BYTES)) break;
-    batch.push(one);
-  }
-  return batch;
 }

@@ -1,6 +1,6 @@
 /**
  * Passes the properties of messages through amqplib as bytes. Its own conversion rounds 64-bit integers, narrows the types of
- * numbers, damages strings that are not UTF-8 and drops `cluster-id`.
+ * numbers, damages strings that are not UTF-8 and drops `cluster-id`. It also pauses the reading, for which amqplib has no call.
  *
  * This uses members that amqplib does not document, so its version is pinned and the tests of shovels compare the bytes.
  */
@@ -16,7 +16,9 @@ interface Connection {
   /** The received bytes that are not parsed yet. */
   readonly rest: Buffer;
   readonly channels: readonly { readonly buffer: { write(frame: Buffer): void } }[];
+  readonly stream: { emit(event: "readable"): void };
   recvFrame(): Frame | false;
+  recvSinceLastCheck: boolean;
   sendMethod(channel: number, method: number, fields: object): void;
   sendContent(channel: number, body: Buffer): void;
 }
@@ -48,6 +50,26 @@ export function keepRawProperties(model: ChannelModel): void {
     if (frame && frame.size !== undefined && frame.fields !== undefined && !received.has(frame.fields))
       received.set(frame.fields, rest.subarray(PROPERTIES_OFFSET, PAYLOAD_OFFSET + rest.readUInt32BE(3)));
     return frame;
+  };
+}
+
+/** Returns a function that stops and resumes reading from the socket, so that TCP holds the broker back. */
+export function makePausable(model: ChannelModel): (isPaused: boolean) => void {
+  const connection = model.connection as unknown as Connection;
+  const receive = connection.recvFrame.bind(connection);
+  let wasPaused = false;
+  let hasReceived = true;
+  connection.recvFrame = () => !wasPaused && receive();
+  // The broker's heartbeats are not read either.
+  Object.defineProperty(connection, "recvSinceLastCheck", {
+    get: () => wasPaused || hasReceived,
+    set: (value: boolean) => {
+      hasReceived = value;
+    },
+  });
+  return (isPaused) => {
+    if (wasPaused && !isPaused) setImmediate(() => connection.stream.emit("readable"));
+    wasPaused = isPaused;
   };
 }
 

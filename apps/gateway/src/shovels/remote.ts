@@ -1,26 +1,53 @@
 /** Connections to other AMQP 0-9-1 brokers, by amqplib. It is imported on demand. */
 import { readFile } from "node:fs/promises";
-import type { JsonObject, OutgoingMessage, RelayConsumeOptions, RelayReceiver } from "@amqp/broker/internal";
-import amqplib, { type ChannelModel, type ConfirmChannel } from "amqplib";
-import type { Endpoint } from "./endpoint.ts";
-import { keepRawProperties, publishRaw, rawPropertiesOf } from "./raw-properties.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import {
+  type JsonObject,
+  type OutgoingMessage,
+  type RelayConsumeOptions,
+  type RelayedMessage,
+  type RelayReceiver,
+  toRequeuedCopy,
+} from "@amqp/broker/internal";
+import amqplib, { type ChannelModel, type ConfirmChannel, type Message } from "amqplib";
+import { type Endpoint, sizeOf } from "./endpoint.ts";
+import { keepRawProperties, makePausable, publishRaw, rawPropertiesOf } from "./raw-properties.ts";
 import { type AmqpUri, FILE_PARAMETERS } from "./uri.ts";
 
 const CONNECT_TIMEOUT_MS = 10_000;
 const CLOSE_TIMEOUT_MS = 2_000;
 const HEARTBEAT_S = 10;
 const NOT_FOUND = 404;
+const DELIVERY_TRANSIT_MS = 500;
+const COPY_TIMEOUT_MS = 5_000;
+/** A prefetch limits only the number of messages. Above this size of received messages, the connection is not read. */
+const MAX_BUFFERED_BYTES = 16 * 1024 * 1024;
+
+/** A message of another broker that is not acknowledged yet. */
+export interface RemoteDelivery {
+  readonly message: RelayedMessage;
+  readonly queue: string;
+  readonly tag: number;
+  readonly messageId: string | undefined;
+  /** How many earlier deliveries count towards a quorum queue's delivery limit. */
+  readonly failures: number;
+  /** A message that was copied from a stream has it too. */
+  readonly streamOffset: unknown;
+}
 
 export class RemoteConnection {
   /** Set when the connection has ended. */
   failure: Error | undefined;
   readonly #model: ChannelModel;
   readonly #socket: AbortController;
+  readonly #pause: (isPaused: boolean) => void;
+  #bufferedBytes = 0;
 
   private constructor(model: ChannelModel, socket: AbortController) {
     this.#model = model;
     this.#socket = socket;
     keepRawProperties(model);
+    this.#pause = makePausable(model);
     const ended = (error?: Error): void => {
       this.failure ??= error ?? new Error("the connection was closed");
     };
@@ -74,6 +101,23 @@ export class RemoteConnection {
     return this.#model.connection.serverProperties.cluster_name;
   }
 
+  /** Counts received bytes, and with a negative number those that are released. */
+  buffered(bytes: number): void {
+    this.#bufferedBytes += bytes;
+    this.#pause(this.#bufferedBytes > MAX_BUFFERED_BYTES);
+  }
+
+  /** Other types of queue refuse an offset. */
+  async isStream(queue: string): Promise<boolean> {
+    const channel = (await this.#model.createChannel()).on("error", () => undefined);
+    await channel.prefetch(1);
+    const consumer = await channel
+      .consume(queue, () => undefined, { arguments: { "x-stream-offset": "next" } })
+      .catch(() => undefined);
+    await closeInTime(channel);
+    return consumer !== undefined;
+  }
+
   /** Opens a channel. `lost` is called if it ends before it is closed. With `isSole`, closing it closes the connection. */
   async endpoint(lost: (error: Error) => void, isSole: boolean): Promise<RemoteEndpoint> {
     try {
@@ -109,7 +153,14 @@ export class RemoteEndpoint implements Endpoint {
   readonly #isSole: boolean;
   #failure: Error | undefined;
   #isOpen: boolean = true;
+  #isClosing: boolean = false;
+  /** The delivery that a shovel holds, if it has failed before. */
+  #atRisk: RemoteDelivery | undefined;
   #returned = 0;
+  readonly #buffered: Set<RemoteDelivery> = new Set();
+  /** The change from the first consumer to the one with the full prefetch. */
+  #widening: Promise<void> | undefined;
+  #cancelFirst: (() => Promise<unknown>) | undefined;
 
   constructor(connection: RemoteConnection, channel: ConfirmChannel, lost: (error: Error) => void, isSole: boolean) {
     this.#connection = connection;
@@ -123,6 +174,7 @@ export class RemoteEndpoint implements Endpoint {
       // The connection tells its reason after it has closed its channels.
       if (this.#isOpen) queueMicrotask(() => lost(this.#reason));
       this.#isOpen = false;
+      this.#releaseAll();
     });
   }
 
@@ -143,20 +195,102 @@ export class RemoteEndpoint implements Endpoint {
     return queue;
   }
 
+  /**
+   * Takes one message at a time until one that has never failed is stored. A message that blocks the shovel at every start
+   * therefore takes no others with it, each of which would lose one of its permitted deliveries.
+   */
   async consume(queue: string, options: RelayConsumeOptions, receiver: RelayReceiver): Promise<void> {
-    const channel = this.#channel;
-    await channel.prefetch(options.prefetch);
-    await channel.consume(
+    const { failed } = receiver;
+    const pass = (delivery: RemoteDelivery): void =>
+      receiver.deliver(delivery.message, () => this.acknowledge(delivery));
+    // The first consumer is at its limit meanwhile. It ends last, or an auto-delete queue would end with it.
+    const widen = async (args: JsonObject): Promise<void> => {
+      await this.subscribe(queue, { ...options, arguments: { ...options.arguments, ...args } }, pass, failed);
+      await (await first)();
+    };
+    let isStream: Promise<boolean> | undefined;
+    const receive = async (delivery: RemoteDelivery): Promise<void> => {
+      const { message, failures, streamOffset } = delivery;
+      this.release(delivery);
+      isStream ??= typeof streamOffset === "number" ? this.#connection.isStream(queue) : Promise.resolve(false);
+      if (await isStream) {
+        // A stream can exceed a prefetch, and its second consumer reads the same messages again.
+        this.#widening ??= widen({ "x-stream-offset": Number(streamOffset) }).catch(failed);
+        return await this.#widening.then(() => this.acknowledge(delivery));
+      }
+      if (failures > 0) this.#atRisk = delivery;
+      receiver.deliver(message, () => {
+        if (failures > 0 || options.prefetch === 1 || this.#widening !== undefined) this.acknowledge(delivery);
+        else
+          this.#widening = widen({})
+            .then(() => this.acknowledge(delivery))
+            .catch(failed);
+      });
+    };
+    const first = this.subscribe(
       queue,
-      (message) => {
-        if (message === null) return receiver.failed(new Error(`the queue '${queue}' was deleted`));
-        const { exchange, routingKey } = message.fields;
-        receiver.deliver({ exchange, routingKey, properties: rawPropertiesOf(message), body: message.content }, () => {
-          if (this.#isOpen) channel.ack(message);
-        });
-      },
-      { arguments: options.arguments },
+      { ...options, prefetch: 1 },
+      (each) => void receive(each).catch(failed),
+      failed,
     );
+    this.#cancelFirst = await first;
+  }
+
+  async stopTaking(): Promise<void> {
+    if (this.#cancelFirst === undefined || this.#widening !== undefined || !this.#isOpen) return;
+    // A quorum queue counts a delivery that crosses the cancel as failed.
+    if (this.#atRisk === undefined) await sleep(DELIVERY_TRANSIT_MS);
+    await closeInTime({ close: this.#cancelFirst });
+  }
+
+  /** Resolves to the function that cancels the consumer, whose deliveries stay unacknowledged. */
+  async subscribe(
+    queue: string,
+    options: RelayConsumeOptions,
+    deliver: (delivery: RemoteDelivery) => void,
+    failed: (error: Error) => void,
+  ): Promise<() => Promise<unknown>> {
+    const receive = (received: Message | null): void => {
+      if (received === null) failed(new Error(`the queue '${queue}' was deleted`));
+      if (received === null || this.#isClosing) return;
+      const delivery = toDelivery(queue, received);
+      this.#buffered.add(delivery);
+      this.#connection.buffered(sizeOf(delivery.message));
+      deliver(delivery);
+    };
+    await this.#channel.prefetch(options.prefetch);
+    const { consumerTag } = await this.#channel.consume(queue, receive, { arguments: options.arguments });
+    return () => this.#channel.cancel(consumerTag);
+  }
+
+  /** The delivery no longer counts towards the size at which the connection pauses. */
+  release(delivery: RemoteDelivery): void {
+    if (this.#buffered.delete(delivery)) this.#connection.buffered(-sizeOf(delivery.message));
+  }
+
+  acknowledge(delivery: RemoteDelivery, withEarlier: boolean = false): void {
+    this.release(delivery);
+    if (this.#atRisk === delivery) this.#atRisk = undefined;
+    if (this.#isOpen) this.#channel.ack({ fields: { deliveryTag: delivery.tag } } as Message, withEarlier);
+  }
+
+  get isAtRisk(): boolean {
+    return this.#atRisk !== undefined;
+  }
+
+  /** Replaces the message by a copy at the end of its queue, whose count of deliveries starts again. */
+  async requeueCopy(delivery: RemoteDelivery | undefined = this.#atRisk): Promise<void> {
+    if (delivery === undefined || !this.#isOpen) return;
+    const copy = async (): Promise<void> => {
+      // A refusal closes the channel, which must not be the one that holds the original.
+      const other = await this.#connection.endpoint(() => undefined, false);
+      const messages = [toRequeuedCopy(delivery.message, delivery.queue)];
+      await other.store(messages, () => this.acknowledge(delivery)).finally(() => other.close());
+    };
+    const late = sleep(COPY_TIMEOUT_MS, undefined, { ref: false }).then(() =>
+      Promise.reject(new Error("no answer in time")),
+    );
+    await Promise.race([copy(), late]);
   }
 
   async store(messages: readonly OutgoingMessage[], stored: (index: number) => void): Promise<void> {
@@ -173,6 +307,9 @@ export class RemoteEndpoint implements Endpoint {
   }
 
   async close(): Promise<void> {
+    this.#isClosing = true;
+    this.#releaseAll();
+    await closeInTime({ close: async () => await this.#widening });
     const wasOpen = this.#isOpen;
     this.#isOpen = false;
     // Closing the connection alone could overtake the channel's last acknowledgements.
@@ -180,13 +317,27 @@ export class RemoteEndpoint implements Endpoint {
     if (this.#isSole) await this.#connection.close();
   }
 
+  #releaseAll(): void {
+    for (const delivery of this.#buffered) this.release(delivery);
+  }
+
   get #reason(): Error {
     return this.#failure ?? this.#connection.failure ?? new Error("the channel was closed");
   }
 }
 
+function toDelivery(queue: string, received: Message): RemoteDelivery {
+  const { exchange, routingKey, deliveryTag: tag, redelivered } = received.fields;
+  const { messageId, headers = {} } = received.properties;
+  return {
+    ...{ queue, tag, messageId, streamOffset: headers["x-stream-offset"] },
+    message: { exchange, routingKey, properties: rawPropertiesOf(received), body: received.content },
+    failures: (redelivered && Number(headers["x-delivery-count"])) || 0,
+  };
+}
+
 /** Never rejects. amqplib's promise stays pending if the socket ends first. */
-function closeInTime(closable: { close(): Promise<void> }): Promise<void> {
+function closeInTime(closable: { close(): Promise<unknown> }): Promise<void> {
   return new Promise((resolve) => {
     const timer = setTimeout(resolve, CLOSE_TIMEOUT_MS);
     const closed = (): void => {

@@ -124,6 +124,8 @@ function endsOf({ vhost, name, value }: Parameter, options: ShovelsOptions): Pum
       }),
       body,
     }),
+    mayRequeueCopy:
+      destination.queue !== undefined || (destination.exchange !== undefined && destination.key !== undefined),
     reconnectDelayMs: shovel.reconnectDelayMs,
     changed: ({ state, reason }) =>
       options.log[reason === undefined ? "info" : "warn"]({ vhost, shovel: name, reason }, `a shovel is ${state}`),

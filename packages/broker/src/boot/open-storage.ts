@@ -74,7 +74,8 @@ export async function openStorage(
     unconfirmed,
     natsTimeout,
     visits,
-    allowsLargeProperties: options.profile === "rabbitmq",
+    // A visitor learns the profile later. Its virtual host applies that profile's limit to what it publishes.
+    allowsLargeProperties: options.profile === "rabbitmq" || visits === true,
     hasServiceBus: options.serviceBus !== undefined,
     groupCommit: options.groupCommit,
     syncStream: options.syncStream,

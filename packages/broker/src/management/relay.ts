@@ -63,7 +63,7 @@ const NOT_STORED: Readonly<Record<Exclude<CommitOutcome, "stored">, string>> = {
   "not-atomic": "a message goes to another stream",
 };
 
-/** Its methods reject with an error that names the cause. */
+/** Its methods reject with an error that names the cause. Its `cause` is the refusal, or the outcome of the commit. */
 export class Relay {
   readonly #virtualHost: VirtualHost;
   readonly #client: Client;
@@ -71,6 +71,16 @@ export class Relay {
   constructor(virtualHost: VirtualHost, client: Client) {
     this.#virtualHost = virtualHost;
     this.#client = client;
+  }
+
+  /** In bytes, with the properties. */
+  get maxMessageSize(): number {
+    return this.#virtualHost.maxMessageSize;
+  }
+
+  /** Restarts the idle time of a queue with `x-expires`. Resolves to whether the queue exists. */
+  async touch(queue: string): Promise<boolean> {
+    return !isRefusal(await this.#virtualHost.checkQueue(this.#client, queue));
   }
 
   /** Resolves to the function that cancels the consumer and requeues its unacknowledged messages. */
@@ -158,7 +168,7 @@ export class Relay {
       return;
     }
     if (messages.length === 1 || !["too-many", "rejected", "full"].includes(outcome))
-      throw new Error(NOT_STORED[outcome]);
+      throw new Error(NOT_STORED[outcome], { cause: outcome });
     // A part of the batch may fit.
     const half = messages.length >> 1;
     await this.#commit(messages.slice(0, half), stored);
@@ -208,6 +218,6 @@ export function changeProperties(encoded: Uint8Array, { set, hop, timestamp }: P
 }
 
 function granted<T>(answer: T | Refusal): T {
-  if (isRefusal(answer)) throw new Error(answer.text);
+  if (isRefusal(answer)) throw new Error(answer.text, { cause: answer });
   return answer;
 }

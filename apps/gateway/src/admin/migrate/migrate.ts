@@ -1,21 +1,32 @@
 /** Reports on a running RabbitMQ, imports its definitions, and follows its queues. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RunningBroker } from "@amqp/broker";
+import type { Management } from "@amqp/broker/internal";
 import { BootError } from "../../boot-error.ts";
-import { declare, withPlan } from "../../cli/definitions.ts";
-import { escapeLine, print, printError, printJson, printTable, warn, withProgress } from "../../cli/output.ts";
 import type { Definitions } from "../definitions/format.ts";
-import { type Plan, phasesOf } from "../definitions/import.ts";
-import { Mover, type QueueProgress } from "./mover.ts";
+import { type Plan, phasesOf, planImport, runImport } from "../definitions/import.ts";
+import { withVirtualHosts } from "../definitions/virtual-hosts.ts";
+import { Mover, relayOf } from "./mover.ts";
 import type { LiveQueue, RabbitMq } from "./rabbitmq.ts";
-import { type Finding, findingsIn, isRemoteShovel, labelOf, mayRead, whyItStays } from "./report.ts";
+import {
+  type Finding,
+  findingsIn,
+  findingsOfUsers,
+  isRemoteShovel,
+  LOCAL_USER,
+  labelOf,
+  mayRead,
+  rightsRemedy,
+  whyItStays,
+} from "./report.ts";
 
 const POLL_INTERVAL_MS = 500;
 const DISCOVERY_INTERVAL_MS = 10_000;
 /** With `untilEmpty`, the polls without progress after which the queues count as empty, and after which a failure is final. */
 const IDLE_POLLS = 2;
 const FAILED_POLLS = 60;
-const BAR_WIDTH = 24;
+/** RabbitMQ renews the totals of a quorum queue every five seconds. */
+const QUORUM_IDLE_POLLS = 12;
 
 export interface MigrateOptions {
   readonly run?: true;
@@ -24,148 +35,231 @@ export interface MigrateOptions {
   readonly skipDefinitions?: true;
   readonly shovels?: true;
   readonly amqpUrl?: string;
+  /** The only virtual host whose queues are selected. */
+  readonly vhost?: string;
   /** Selects the queues whose messages are moved. */
   readonly selects: (queue: LiveQueue) => boolean;
-  readonly json?: true;
 }
 
-/** Prints the report. With `run`, imports the definitions. Its mover has started. @throws BootError */
-export async function prepare(
-  broker: RunningBroker,
-  rabbit: RabbitMq,
-  options: MigrateOptions,
-): Promise<{ readonly isRefused: boolean; readonly mover: Mover | undefined }> {
-  const snapshot = await rabbit.snapshot();
-  const { overview } = snapshot;
-  const uri = options.run || options.amqpUrl !== undefined ? rabbit.amqpUri(overview, options.amqpUrl) : undefined;
-  const leftOut = options.shovels ? [] : snapshot.definitions.parameters.filter(isRemoteShovel);
-  const parameters = snapshot.definitions.parameters.filter((each) => !leftOut.includes(each));
-  const queues = snapshot.queues.filter(options.selects);
-  const reader = uri?.user ?? rabbit.user;
-  const movable = queues.filter(
-    (queue) => whyItStays(queue) === undefined && mayRead(snapshot.definitions, reader, queue.vhost),
-  );
-  // A resumed migration must not undo a change of a password or of rights.
-  const present = new Set((await broker.users?.list())?.map(({ name }) => name));
-  const kept = snapshot.definitions.users.filter(({ name }) => present.has(name)).map(({ name }) => name);
-  const imported = { ...withoutUsers(snapshot.definitions, present), parameters };
-  const isRefused = await withPlan(broker, imported, {}, async (plan) => {
-    const { problems, notes } = options.skipDefinitions ? { problems: [], notes: [] } : plan;
-    const findings: readonly Finding[] = [
-      ...problems.map((text) => ({ kind: "refused", text }) as const),
-      ...findingsIn({ ...snapshot, queues }, reader),
-      ...kept.map(
-        (name) => ({ kind: "stays", text: `user ${name}: it exists here, and keeps its password and rights` }) as const,
-      ),
-      ...leftOut.map(
-        (shovel) =>
-          ({
+export interface Report {
+  readonly version: string | undefined;
+  /** How many there are to import, and to move. */
+  readonly definitions: number;
+  readonly queues: number;
+  readonly messages: number;
+  readonly findings: readonly Finding[];
+}
+
+export interface QueueResult extends Pick<LiveQueue, "vhost" | "name"> {
+  readonly moved: number;
+  readonly left: number;
+  /** Why messages are left, or may be. */
+  readonly reason: string | undefined;
+}
+
+export interface MigrationListener {
+  /** Called before anything is changed. */
+  report(report: Report): void;
+  warn(text: string): void;
+}
+
+export class Migration {
+  readonly #broker: RunningBroker;
+  readonly #rabbit: RabbitMq;
+  readonly #options: MigrateOptions;
+  readonly #listener: MigrationListener;
+  /** The user that reads the queues over AMQP. */
+  #reader: string;
+  /** The virtual hosts in which that user has no rights. */
+  #closed: ReadonlySet<string> = new Set();
+
+  constructor(broker: RunningBroker, rabbit: RabbitMq, options: MigrateOptions, listener: MigrationListener) {
+    this.#broker = broker;
+    this.#rabbit = rabbit;
+    this.#options = options;
+    this.#listener = listener;
+    this.#reader = rabbit.user;
+  }
+
+  /** Reports. With `run`, imports the definitions, and resolves to a mover that has started. @throws BootError */
+  async prepare(importing: (done: number, total: number) => void): Promise<Mover | undefined> {
+    const [broker, options] = [this.#broker, this.#options];
+    const snapshot = await this.#rabbit.snapshot();
+    const { overview, definitions: all } = snapshot;
+    const version = overview.rabbitmq_version;
+    if (options.vhost !== undefined && !all.vhosts.some(({ name }) => name === options.vhost))
+      throw new BootError(`RabbitMQ has no vhost ${options.vhost}`, "check --vhost");
+    const uri =
+      options.run || options.amqpUrl !== undefined ? this.#rabbit.amqpUri(overview, options.amqpUrl) : undefined;
+    this.#reader = uri?.user ?? this.#reader;
+    const queues = snapshot.queues.filter(options.selects);
+    this.#closed = new Set(queues.map(({ vhost }) => vhost).filter((vhost) => !mayRead(all, this.#reader, vhost)));
+    const movable = queues.filter((queue) => whyItStays(queue) === undefined && !this.#closed.has(queue.vhost));
+    const mover =
+      uri &&
+      new Mover({
+        ...{ broker, uri, version, clusterName: overview.cluster_name, isForced: options.force === true },
+        declare: async (queue) => await this.#declare([queue], await this.#rabbit.definitions()),
+        waits: (queue, reason) => this.#listener.warn(`queue ${queue} waits: ${reason}`),
+      });
+    await mover?.verify(new Set(movable.map(({ vhost }) => vhost))).catch(({ message }: Error) => {
+      throw new BootError(message, "nothing was changed");
+    });
+    const leftOut = options.shovels ? [] : all.parameters.filter(isRemoteShovel);
+    const parameters = all.parameters.filter((each) => !leftOut.includes(each));
+    // A resumed migration must not undo a change of a password or of rights.
+    const present = await broker.users?.list();
+    const imported = {
+      ...withoutUsers(all, new Set([LOCAL_USER, ...(present ?? []).map(({ name }) => name)])),
+      parameters,
+    };
+    await withVirtualHosts(broker, async (manage) => {
+      const plan = options.skipDefinitions ? undefined : await planImport(imported, manage, true, broker.users, {});
+      const { problems = [], notes = [] } = plan ?? {};
+      const { maxMessageSize } = relayOf((await manage("/")) as Management);
+      const findings: readonly Finding[] = [
+        ...problems.map((text) => ({ kind: "refused", text }) as const),
+        ...findingsIn({ ...snapshot, queues }, this.#reader, maxMessageSize),
+        ...(present === undefined ? [] : findingsOfUsers(all, present)),
+        ...leftOut.map(
+          (shovel): Finding => ({
             kind: "stays",
             text: `shovel ${labelOf(shovel)}: it would run on both brokers; pass --shovels to import it`,
-          }) as const,
-      ),
-      ...notes.map((text) => ({ kind: "changes", text }) as const),
-    ];
-    const definitions = options.skipDefinitions ? 0 : countNew(plan);
-    const messages = movable.reduce((sum, queue) => sum + (queue.messages ?? 0), 0);
-    const version = overview.rabbitmq_version;
-    if (options.json) printJson({ version, definitions, queues: movable.length, messages, findings });
-    else {
-      for (const { kind, text } of findings)
-        print(escapeLine(`${kind}: ${text}`), kind === "refused" ? "red" : undefined);
-      print(
-        `RabbitMQ ${version}: ${definitions} definitions to import, about ${messages} messages in ${movable.length} queues to move`,
-        "bold",
-      );
-    }
-    if (options.run && problems.length === 0 && definitions > 0) await declare(plan, definitions);
-    return problems.length > 0;
-  });
-  if (!options.run || isRefused || uri === undefined) return { isRefused, mover: undefined };
-  const mover = new Mover({
-    broker,
-    uri,
-    clusterName: options.amqpUrl === undefined ? overview.cluster_name : undefined,
-    isForced: options.force === true,
-    changed: (queue, { reason }) => reason !== undefined && warn(escapeLine(`queue ${queue} waits: ${reason}`)),
-  });
-  await mover.follow(movable);
-  return { isRefused, mover };
-}
-
-/** Moves messages until `signal` is aborted, and prints what was moved. Resolves to whether no queue is waiting. */
-export async function follow(
-  broker: RunningBroker,
-  rabbit: RabbitMq,
-  mover: Mover,
-  options: MigrateOptions,
-  signal: AbortSignal,
-): Promise<boolean> {
-  printError(options.untilEmpty ? "moving messages" : "moving messages until Ctrl-C; run the same command to resume");
-  const ended = new AbortController();
-  const stopped = AbortSignal.any([signal, ended.signal]);
-  void discover(broker, rabbit, mover, options, stopped);
-  let last = mover.progress;
-  try {
-    await withProgress("moving", async (told) => {
-      for (let idle = 0; await paused(POLL_INTERVAL_MS, stopped); ) {
-        // A stop must not wait for a RabbitMQ that does not answer.
-        const isCounted = await Promise.race([
-          mover.poll().then(() => true),
-          paused(DISCOVERY_INTERVAL_MS, stopped).then(() => false),
-        ]);
-        const progress = mover.progress;
-        idle = isCounted && totalOf(progress, "forwarded") === totalOf(last, "forwarded") ? idle + 1 : 0;
-        last = progress;
-        told(toBar(totalOf(progress, "forwarded"), totalOf(progress, "left")));
-        const isSettled = progress.every(
-          ({ state, left, hasConsumers }) => hasConsumers || (state === "running" && left === 0),
+          }),
+        ),
+        ...notes.map((text) => ({ kind: "changes", text }) as const),
+      ];
+      const definitions = plan === undefined ? 0 : countNew(plan);
+      const messages = movable.reduce((sum, queue) => sum + (queue.messages ?? 0), 0);
+      this.#listener.report({ version, definitions, queues: movable.length, messages, findings });
+      if (problems.length > 0)
+        throw new BootError(
+          "nothing was changed, because definitions are refused",
+          "change them on RabbitMQ, or import an edited file and pass --skip-definitions",
         );
-        if (options.untilEmpty && idle >= (isSettled ? IDLE_POLLS : FAILED_POLLS)) return;
-      }
+      if (options.run && plan !== undefined) await run(plan, (done) => importing(done, definitions));
     });
-  } finally {
-    ended.abort();
-    await mover.close();
+    if (!options.run) return undefined;
+    mover?.follow(movable);
+    return mover;
   }
-  const before = new Map(last.map((queue) => [labelOf(queue), queue.left + queue.forwarded]));
-  const rows = mover.progress.map((queue) => {
-    const { vhost, name, forwarded, reason = "" } = queue;
-    return [vhost, name, forwarded, Math.max(0, (before.get(labelOf(queue)) ?? 0) - forwarded), reason];
-  });
-  printTable(["vhost", "queue", "moved", "left", "waits because"], rows);
-  return last.every(({ state }) => state === "running");
-}
 
-/** Follows the queues that are declared and deleted on RabbitMQ meanwhile. Never rejects. */
-async function discover(
-  broker: RunningBroker,
-  rabbit: RabbitMq,
-  mover: Mover,
-  options: MigrateOptions,
-  signal: AbortSignal,
-): Promise<void> {
-  let warned: string | undefined;
-  while (await paused(DISCOVERY_INTERVAL_MS, signal)) {
+  /** Moves messages until `signal` is aborted or, with `untilEmpty`, until no more can be moved. */
+  async follow(
+    mover: Mover,
+    signal: AbortSignal,
+    moving: (moved: number, left: number) => void,
+  ): Promise<readonly QueueResult[]> {
+    const ended = new AbortController();
+    void this.#discover(mover, AbortSignal.any([signal, ended.signal]));
+    let totals: readonly LiveQueue[] | undefined;
     try {
-      const queues = (await rabbit.queues()).filter(
-        (queue) => options.selects(queue) && whyItStays(queue) === undefined,
+      totals = await this.#untilEmpty(mover, signal, moving);
+    } finally {
+      ended.abort();
+      await mover.close();
+    }
+    const results = new Map<string, QueueResult>();
+    for (const { queue, moved, left = queue.messages ?? 0, reason, uncertain } of mover.queues) {
+      const { vhost, name } = queue;
+      results.set(labelOf(queue), { vhost, name, moved, left, reason });
+      if (uncertain > 0)
+        this.#listener.warn(
+          `queue ${labelOf(queue)}: up to ${uncertain} messages can arrive twice, because NATS or RabbitMQ did not answer`,
+        );
+    }
+    if (totals === undefined) return [...results.values()];
+    const existing = new Set(totals.map(labelOf));
+    for (const [label, result] of results)
+      if (!existing.has(label)) results.set(label, { ...result, left: 0, reason: undefined });
+    for (const queue of totals) {
+      const result = results.get(labelOf(queue));
+      if (queue.messages === 0) continue;
+      const { vhost, name, messages = 0 } = queue;
+      const reason = result?.reason ?? this.#whyLeft(queue, result !== undefined);
+      results.set(labelOf(queue), {
+        vhost,
+        name,
+        moved: result?.moved ?? 0,
+        left: Math.max(messages, result?.left ?? 0),
+        reason,
+      });
+    }
+    return [...results.values()];
+  }
+
+  /** Resolves to RabbitMQ's final counts, or to undefined if `signal` was aborted. AMQP does not count unacknowledged messages. */
+  async #untilEmpty(
+    mover: Mover,
+    signal: AbortSignal,
+    moving: (moved: number, left: number) => void,
+  ): Promise<readonly LiveQueue[] | undefined> {
+    for (let idle = 0, before = 0; await paused(POLL_INTERVAL_MS, signal); ) {
+      const active = mover.queues.filter(({ isStopped }) => !isStopped);
+      const moved = mover.queues.reduce((sum, each) => sum + each.moved, 0);
+      moving(
+        moved,
+        active.reduce((sum, { left = 0 }) => sum + left, 0),
       );
-      const unknown = queues.filter((queue) => !mover.has(queue));
-      const definitions = unknown.length === 0 ? undefined : await rabbit.definitions();
-      const added = unknown.filter(({ vhost }) => definitions && mayRead(definitions, mover.user, vhost));
-      if (definitions !== undefined && added.length > 0 && !options.skipDefinitions)
-        await withPlan(broker, onlyOf(added, definitions), {}, async (plan) => {
-          if (plan.problems.length > 0) throw new BootError(plan.problems.join("; "));
-          await declare(plan, countNew(plan));
-        });
-      if (!signal.aborted) await mover.follow(queues.filter((queue) => mover.has(queue) || added.includes(queue)));
-    } catch (error) {
-      const { message } = error as Error;
-      if (message !== warned && !signal.aborted) warn(escapeLine(`new queues are not followed: ${message}`));
-      warned = message;
+      idle = moved === before ? idle + 1 : 0;
+      before = moved;
+      const isSettled = active.every(
+        ({ left, reason, needsUser }) => needsUser || (left === 0 && reason === undefined),
+      );
+      const hasQuorum = active.some(({ queue, needsUser }) => queue.type === "quorum" && !needsUser);
+      const settledPolls = hasQuorum ? QUORUM_IDLE_POLLS : IDLE_POLLS;
+      if (!this.#options.untilEmpty || idle < (isSettled ? settledPolls : FAILED_POLLS)) continue;
+      const totals = (await this.#rabbit.totals()).filter(this.#options.selects);
+      const emptied = new Set(active.filter(({ needsUser }) => !needsUser).map(({ queue }) => labelOf(queue)));
+      const mayLag = totals.some(
+        (queue) => queue.type === "quorum" && queue.messages !== 0 && emptied.has(labelOf(queue)),
+      );
+      if (!mayLag || idle >= FAILED_POLLS) return totals;
+    }
+    return undefined;
+  }
+
+  #whyLeft(queue: LiveQueue, isFollowed: boolean): string {
+    const stays = whyItStays(queue);
+    if (stays !== undefined) return `${stays}; leave it out with --queues`;
+    if (this.#closed.has(queue.vhost) && !isFollowed) return rightsRemedy(this.#reader);
+    if (queue.messages === undefined) return "RabbitMQ does not report its messages: check that the queue is running";
+    return `${isFollowed ? "messages are new, or a client has not acknowledged them" : "it is new"}: run the command again`;
+  }
+
+  /** Follows the queues that are declared and deleted on RabbitMQ meanwhile. Never rejects. */
+  async #discover(mover: Mover, signal: AbortSignal): Promise<void> {
+    let warned: string | undefined;
+    while (await paused(DISCOVERY_INTERVAL_MS, signal)) {
+      try {
+        const queues = (await this.#rabbit.queues()).filter(
+          (queue) => this.#options.selects(queue) && whyItStays(queue) === undefined,
+        );
+        const unknown = queues.filter((queue) => !mover.has(queue));
+        const definitions = unknown.length === 0 ? undefined : await this.#rabbit.definitions();
+        const added = unknown.filter(({ vhost }) => definitions && mayRead(definitions, this.#reader, vhost));
+        if (definitions !== undefined && added.length > 0) await this.#declare(added, definitions);
+        if (!signal.aborted) mover.follow(queues.filter((queue) => mover.has(queue) || added.includes(queue)));
+      } catch (error) {
+        const { message } = error as Error;
+        if (message !== warned && !signal.aborted) this.#listener.warn(`new queues are not followed: ${message}`);
+        warned = message;
+      }
     }
   }
+
+  async #declare(queues: readonly LiveQueue[], all: Definitions): Promise<void> {
+    if (this.#options.skipDefinitions) return;
+    await withVirtualHosts(this.#broker, async (manage) =>
+      run(await planImport(onlyOf(queues, all), manage, true, this.#broker.users, {}), () => undefined),
+    );
+  }
+}
+
+/** @throws BootError */
+async function run(plan: Plan, progress: (done: number) => void): Promise<void> {
+  const refusals = plan.problems.length > 0 ? plan.problems : await runImport(plan, progress);
+  if (refusals.length > 0) throw new BootError(`the import stopped: ${refusals.join("; ")}`, "run the command again");
 }
 
 /** These queues with their bindings, and the exchanges of those. What was changed here since the import stays. */
@@ -197,15 +291,6 @@ function countNew(plan: Plan): number {
   return phasesOf(plan)
     .flat()
     .filter(({ state }) => state === "new").length;
-}
-
-function totalOf(progress: readonly QueueProgress[], count: "forwarded" | "left"): number {
-  return progress.reduce((sum, queue) => sum + queue[count], 0);
-}
-
-function toBar(moved: number, left: number): string {
-  const filled = left === 0 ? BAR_WIDTH : Math.floor((BAR_WIDTH * moved) / (moved + left));
-  return `[${"#".repeat(filled).padEnd(BAR_WIDTH, "-")}] ${moved} moved, ${left} left`;
 }
 
 /** Resolves to false if the signal has ended the pause. */

@@ -15,7 +15,7 @@ export interface LiveQueue {
   readonly arguments?: JsonObject;
   /** These come from statistics, which are a few seconds old, and absent where they are off. */
   readonly effective_policy_definition?: JsonObject;
-  readonly messages?: number;
+  readonly messages?: number | undefined;
   readonly consumers?: number;
 }
 
@@ -87,6 +87,21 @@ export class RabbitMq {
   /** @throws BootError */
   queues(): Promise<readonly LiveQueue[]> {
     return this.#get("queues?disable_stats=false&enable_queue_totals=true");
+  }
+
+  /**
+   * The queues with their ready and unacknowledged `messages`. Only the count of a quorum queue or a
+   * stream can be five seconds old. @throws BootError
+   */
+  async totals(): Promise<readonly LiveQueue[]> {
+    const queues = await this.#get<readonly LiveQueue[]>("queues?disable_stats=true&enable_queue_totals=true");
+    if (queues.every(({ messages }) => messages !== undefined)) return queues;
+    // Only the statistics count a stream.
+    const counts = new Map((await this.queues()).map(({ vhost, name, messages }) => [`${vhost}\0${name}`, messages]));
+    return queues.map((queue) => ({
+      ...queue,
+      messages: queue.messages ?? counts.get(`${queue.vhost}\0${queue.name}`),
+    }));
   }
 
   /**

@@ -1,4 +1,6 @@
 /** What would not work here, or cannot move as it is, by a snapshot of a running RabbitMQ. */
+import type { User } from "@amqp/broker";
+import { permissionIn } from "@amqp/broker/internal";
 import { parseShovel, urisOf } from "../../shovels/definition.ts";
 import { SHOVEL } from "../../shovels/store.ts";
 import type { Definitions, ParameterDefinition } from "../definitions/format.ts";
@@ -10,6 +12,9 @@ export interface Finding {
   readonly text: string;
 }
 
+/** RabbitMQ's default for `loopback_users`. Its API does not show that setting. */
+export const LOCAL_USER = "guest";
+
 /** Plugins whose function is here, or is not needed here. */
 const COVERED_PLUGINS =
   /^rabbitmq_(management(_agent)?|web_dispatch|prometheus|amqp1_0|shovel(_\w+)?|consistent_hash_exchange|delayed_message_exchange|peer_discovery_\w+)$/;
@@ -20,6 +25,8 @@ const PLUGIN_ADVICE: readonly (readonly [RegExp, string])[] = [
   [/stream/, "the stream protocol is not available: read stream queues over AMQP"],
   [/auth_backend/, "its logins are not available: use stored users, or AMQP_AUTH=jwt or nats"],
 ];
+/** Of quorum queues since RabbitMQ 4.0. */
+const DEFAULT_DELIVERY_LIMIT = 20;
 const MECHANISMS = ["PLAIN", "AMQPLAIN"];
 
 /** Why the queue's messages are not moved; undefined if they are. */
@@ -40,6 +47,23 @@ export function isRemoteShovel({ component, value }: ParameterDefinition): boole
   }
 }
 
+/** The lower of the queue's argument and its policy's value. A negative value, which turns a limit off, yields to the other. */
+export function settingOf(queue: LiveQueue, key: string): number | undefined {
+  const values = [queue.arguments?.[`x-${key}`], queue.effective_policy_definition?.[key]].filter(
+    (value) => typeof value === "number",
+  );
+  return values.length === 0 ? undefined : Math.min(...values.filter((value) => value >= 0));
+}
+
+/** How often a message may be returned to the queue before RabbitMQ drops it. */
+export function deliveryLimitOf(queue: LiveQueue, version: string | undefined): number {
+  if (queue.type !== "quorum") return Number.POSITIVE_INFINITY;
+  return (
+    settingOf(queue, "delivery-limit") ??
+    (version?.startsWith("3.") ? Number.POSITIVE_INFINITY : DEFAULT_DELIVERY_LIMIT)
+  );
+}
+
 export function labelOf({ vhost, name }: Pick<LiveQueue, "vhost" | "name">): string {
   return `${name} in vhost ${vhost}`;
 }
@@ -53,8 +77,9 @@ export function mayRead({ users, permissions }: Definitions, user: string | unde
 
 /** `user` reads the queues over AMQP. */
 export function findingsIn(
-  { definitions, queues, plugins, connections }: Snapshot,
+  { overview, definitions, queues, plugins, connections }: Snapshot,
   user: string | undefined,
+  maxMessageBytes: number,
 ): readonly Finding[] {
   const findings: Finding[] = [];
   const add = (kind: Finding["kind"], text: string): unknown => findings.push({ kind, text });
@@ -75,18 +100,64 @@ export function findingsIn(
     add("stays", `exchange ${labelOf(exchange)}: its delayed messages move only when they are due`);
   const movable = queues.filter((queue) => whyItStays(queue) === undefined);
   for (const vhost of new Set(movable.map((queue) => queue.vhost)))
-    if (!mayRead(definitions, user, vhost))
-      add("stays", `vhost ${vhost}: grant ${user} the right to read its queues on RabbitMQ`);
+    if (!mayRead(definitions, user, vhost)) add("stays", `vhost ${vhost}: ${rightsRemedy(user)}`);
   for (const queue of queues) {
     const name = `queue ${labelOf(queue)}`;
     const reason = whyItStays(queue);
-    const ttl = queue.arguments?.["x-message-ttl"] ?? queue.effective_policy_definition?.["message-ttl"];
+    const limit = deliveryLimitOf(queue, overview.rabbitmq_version);
     if (reason !== undefined) add("stays", `${name}: ${reason}`);
     else if (queue.consumers) add("stays", `${name}: ${consumersRemedy(queue.consumers)}`);
-    if (reason === undefined && ttl !== undefined) add("changes", `${name}: its messages' time to live starts again`);
+    if (reason !== undefined) continue;
+    if (Number.isFinite(limit))
+      add(
+        "changes",
+        `${name}: its delivery limit is ${limit}, so a message that cannot be moved is copied to the end of the queue before RabbitMQ would drop it; ${user} needs the right to write to amq.default`,
+      );
+    if (settingOf(queue, "expires") !== undefined)
+      add("changes", `${name}: it expires here with its messages unless a client uses it soon after the migration`);
+    if (settingOf(queue, "message-ttl") !== undefined)
+      add("changes", `${name}: its messages' time to live starts again`);
   }
   if (movable.length > 0) add("changes", "a message's own expiration starts again when it is moved");
+  if (movable.length > 0)
+    add(
+      "stays",
+      `a message above ${maxMessageBytes} bytes, which also stops its queue: raise max_payload of NATS if there are any`,
+    );
+  add(
+    "stays",
+    "replies and events for exclusive or auto-delete queues and for direct reply-to: switch RPC servers together with their callers, and such subscribers together with their publishers",
+  );
   return findings;
+}
+
+export function rightsRemedy(user: string | undefined): string {
+  return `grant ${user} the right to read its queues on RabbitMQ`;
+}
+
+/** `present` are the users of this broker, which a migration does not change. */
+export function findingsOfUsers({ users, permissions }: Definitions, present: readonly User[]): readonly Finding[] {
+  return users.flatMap(({ name, password_hash: hash }): Finding | readonly Finding[] => {
+    const stays = (text: string): Finding => ({ kind: "stays", text: `user ${name}: ${text}` });
+    const here = present.find((user) => user.name === name);
+    if (here === undefined)
+      return name === LOCAL_USER
+        ? stays(
+            "RabbitMQ admits it only on loopback by default, and this broker would from any address; if clients need it, add it with user set and user grant",
+          )
+        : [];
+    const closed = permissions.filter(({ user, vhost }) => user === name && permissionIn(here, vhost) === undefined);
+    const conflicts = [
+      ...(hash === here.passwordHash ? [] : ["its password may differ"]),
+      ...closed.map(({ vhost }) => `it has no rights in vhost ${vhost}`),
+    ];
+    const kept = "it exists here, and keeps its password and rights";
+    const remedy =
+      "to take RabbitMQ's user, remove this one from the gateways' settings and definitions, run user delete, and migrate again";
+    return stays(
+      conflicts.length === 0 ? kept : `${kept}, so its clients can be refused (${conflicts.join(", ")}); ${remedy}`,
+    );
+  });
 }
 
 export function consumersRemedy(consumers: number): string {
