@@ -54,16 +54,20 @@ const TABLES = {
   },
 
   settings: ({ settings }) =>
-    table(
-      ["variable", "flag", "default", "description"],
-      Object.values(settings).map(({ env, flag, value, fallback, about }) => [
-        `\`${env}\``,
-        `\`${cell(value === undefined ? flag : `${flag} ${value}`)}\``,
-        fallback === undefined || fallback === "" ? "" : `\`${fallback}\``,
-        cell(about),
-      ]),
-    ),
+    [...Map.groupBy(Object.values(settings), ({ group }) => group)]
+      .map(
+        ([group, rows]) =>
+          `### ${group} settings\n\n${table(["variable", "flag", "default", "description"], rows.map(toRow))}`,
+      )
+      .join("\n\n"),
 };
+
+function toRow({ env, flag, value, fallback, about, type }) {
+  const { minimum, maximum } = type?.schema ?? {};
+  const range = value !== "PORT" && maximum < Number.MAX_SAFE_INTEGER ? ` (${minimum} to ${maximum})` : "";
+  const form = cell(value === undefined ? flag : `${flag} ${value}`);
+  return [`\`${env}\``, `\`${form}\``, fallback ? `\`${fallback}\`` : "", cell(about) + range];
+}
 
 /**
  * A document as it should be: what stands between `<!-- name -->` and `<!-- /name -->` is replaced by the table of that name.

@@ -8,10 +8,10 @@ import { backUp } from "../admin/backup/backup.ts";
 import type { Job } from "../admin/backup/job.ts";
 import { checkTarget, restore } from "../admin/backup/restore.ts";
 import { BootError } from "../boot-error.ts";
-import { readStreamSize } from "../config/config.ts";
 import type { Machine } from "../config/folders.ts";
 import { gatherSettings } from "../config/gather.ts";
 import { addSettings, settingFlags } from "../config/options.ts";
+import { read } from "../config/values.ts";
 import { hasRunningGateway } from "../nats/embedded/claim.ts";
 import { flushTree } from "../nats/embedded/disk/flush.ts";
 import { returnToOwner } from "../nats/embedded/disk/ownership.ts";
@@ -40,7 +40,7 @@ export function addBackup(line: Command, machine: Machine, examples: (...lines: 
       ),
     )
     .action((folder: string, _, command: Command) => {
-      const { streamReplicas } = readStreamSize(gatherSettings(settingFlags(command), machine.env));
+      const streamReplicas = read(gatherSettings(settingFlags(command), machine.env), "streamReplicas");
       return runRestore(readDeployment(command, machine), folder, streamReplicas);
     });
 }

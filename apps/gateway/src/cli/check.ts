@@ -3,11 +3,12 @@
 import type { RunningBroker } from "@amqp/broker";
 import type { GatewayReport, Gathered as Told } from "@amqp/broker/internal";
 import { noteGateways, noteRisks } from "../admin/check.ts";
-import { readConfig, readStreamSize } from "../config/config.ts";
+import { readConfig } from "../config/config.ts";
 import type { Machine } from "../config/folders.ts";
 import type { Gathered } from "../config/gather.ts";
 import { hasServiceBus } from "../config/servicebus/service-bus-config.ts";
 import { readTenantStreamsConfig } from "../config/tenant-streams.ts";
+import { read } from "../config/values.ts";
 import { checkNats, type Finding, type Note } from "../nats/check.ts";
 import { checkLogins } from "../nats/nats.ts";
 import { printJson, render } from "./output.ts";
@@ -15,7 +16,7 @@ import { type Place, placesOf, visit, withNats } from "./visit.ts";
 
 /** Prints the findings, and resolves to whether a gateway could serve. */
 export async function check(place: Place, given: Gathered, machine: Machine, isJson: boolean): Promise<boolean> {
-  const { streamReplicas: replicas, streamMaxBytes: maxBytes } = readStreamSize(given);
+  const [replicas, maxBytes] = [read(given, "streamReplicas"), read(given, "streamMaxBytes")];
   const wanted = {
     replicas,
     maxBytes,

@@ -6,12 +6,12 @@ import completion from "@bomb.sh/tab/commander";
 import { Command, Option } from "commander";
 import { BootError } from "../boot-error.ts";
 import { readConfig } from "../config/config.ts";
+import { fileSchema } from "../config/file-schema.ts";
 import type { Machine } from "../config/folders.ts";
 import { gatherSettings } from "../config/gather.ts";
 import { readLimits } from "../config/limits.ts";
-import { acceptSettingsFirst, addSettings, settingFlags } from "../config/options.ts";
+import { acceptSettingsFirst, addAllSettings, addSettings, settingFlags } from "../config/options.ts";
 import { withRabbitMqSettings } from "../config/rabbitmq/rabbitmq.ts";
-import { SETTING_NAMES } from "../config/settings.ts";
 import { readTenantStreams } from "../config/tenant-streams.ts";
 import { readVersion } from "../version.ts";
 import { addBackup } from "./backup.ts";
@@ -23,7 +23,7 @@ import { addEntities } from "./entities.ts";
 import { addExploring } from "./explore.ts";
 import { consume, type PublishOptions, publish, publishLines, trace } from "./messages.ts";
 import { addMigrate } from "./migrate.ts";
-import { PROGRAM, print, warn } from "./output.ts";
+import { PROGRAM, print, printJson, warn } from "./output.ts";
 import { addPolicies } from "./policies.ts";
 import { serve } from "./serve.ts";
 import { writeEntities } from "./servicebus.ts";
@@ -84,17 +84,18 @@ function asTyped(text: string): string {
 }
 
 function addServe(line: Command): Command {
-  addSettings(line.command("config"), SETTING_NAMES)
+  addAllSettings(line.command("config").option("--schema", "print a JSON Schema of the file, for editors"))
     .description("check the settings, and print them with the origin of each")
     .addHelpText("after", examples("amqp-gateway config --config gateway.toml"))
     .action(async (_, command: Command) => {
+      if (command.opts().schema === true) return printJson(fileSchema());
       const gathered = gatherSettings(settingFlags(command), machine.env);
       const { warnings, tenantStreams } = readConfig(gathered, machine);
       if (tenantStreams !== undefined) await readTenantStreams(tenantStreams);
       for (const warning of warnings) warn(warning);
       process.stdout.write(showConfig(withRabbitMqSettings(gathered, machine.env).given));
     });
-  return addSettings(line.command("serve", { isDefault: true }), SETTING_NAMES)
+  return addAllSettings(line.command("serve", { isDefault: true }))
     .description("serve clients until stopped (the default command)")
     .action(async (_, command: Command) => {
       process.exit(await serve(readConfig(gatherSettings(settingFlags(command), machine.env), machine)));

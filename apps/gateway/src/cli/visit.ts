@@ -19,7 +19,7 @@ import type { Command } from "commander";
 import { BootError } from "../boot-error.ts";
 import { readAccounts } from "../config/auth/accounts.ts";
 import { readNats } from "../config/auth/auth-config.ts";
-import { type LogLevel, readLogLevel } from "../config/config.ts";
+import type { LogLevel } from "../config/config.ts";
 import type { Machine } from "../config/folders.ts";
 import { gatherSettings, unknownVariables } from "../config/gather.ts";
 import type { NamedFile } from "../config/named-file.ts";
@@ -27,7 +27,7 @@ import { type NatsConfig, readNatsConfig } from "../config/nats-config.ts";
 import { nearest } from "../config/nearest.ts";
 import { addSettings, settingFlags } from "../config/options.ts";
 import type { SettingName } from "../config/settings.ts";
-import { required, word } from "../config/values.ts";
+import { read } from "../config/values.ts";
 import { describeCommand, reporting } from "../nats/command-audit.ts";
 import { isServerOf } from "../nats/embedded/claim.ts";
 import { createStreamSync } from "../nats/embedded/disk/confirm-sync.ts";
@@ -101,9 +101,9 @@ export function readPlace(command: Command, machine: Machine): Place {
 function locate(command: Command, machine: Machine): Place {
   for (const warning of unknownVariables(machine.env)) warn(warning);
   const gathered = gatherSettings(settingFlags(command), machine.env);
-  const [stream, bucket] = [word(required(gathered, "stream")), word(required(gathered, "bucket"))];
+  const [stream, bucket] = [read(gathered, "stream"), read(gathered, "bucket")];
   // A gateway's start and stop messages would be noise in a command's output.
-  const logLevel = gathered.logLevel?.isDefault ? "warn" : readLogLevel(gathered);
+  const logLevel = gathered.logLevel?.isDefault ? "warn" : read(gathered, "logLevel");
   const nats = readNatsConfig(gathered, machine);
   if (nats.kind === "servers" && command.getOptionValueSource("dataDir") === "cli") {
     if (command.name() === "restore")

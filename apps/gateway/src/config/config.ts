@@ -7,7 +7,7 @@ import type { Keep, Limits, NameRule, Profile } from "@amqp/broker";
 import { type AuthConfig, readAuth } from "./auth/auth-config.ts";
 import type { BusConfig } from "./bus-config.ts";
 import type { Machine } from "./folders.ts";
-import { type Gathered, type Given, unknownVariables } from "./gather.ts";
+import { type Gathered, unknownVariables } from "./gather.ts";
 import { readLimits } from "./limits.ts";
 import {
   type OpsConfig,
@@ -26,13 +26,12 @@ import { withRabbitMqSettings } from "./rabbitmq/rabbitmq.ts";
 import { readIdentityFolder, withDevelopmentIdentity } from "./servicebus/development-identity.ts";
 import { withEmulatorSettings } from "./servicebus/emulator.ts";
 import { readServiceBusFiles, type ServiceBusConfig } from "./servicebus/service-bus-config.ts";
+import type { LOG_LEVELS } from "./settings.ts";
 import { EXTERNAL_SYNC_WARNING, readSync, type SyncMode } from "./sync.ts";
 import { readTenantStreamsConfig, type TenantStreamsConfig } from "./tenant-streams.ts";
 import { readTls, type TlsConfig } from "./tls-config.ts";
-import { amount, bad, bytes, integer, quoted, required, seconds, toggle, word } from "./values.ts";
+import { bad, read, required } from "./values.ts";
 
-/** The log levels, most severe first. */
-export const LOG_LEVELS = ["fatal", "error", "warn", "info", "debug", "trace", "silent"] as const;
 /** The least severe lines that are logged. */
 export type LogLevel = (typeof LOG_LEVELS)[number];
 
@@ -124,7 +123,7 @@ export function readConfig(gathered: Gathered, machine: Machine): Config {
   const nats = readNatsConfig(given, machine);
   const auth = readAuth(given);
   const { streamReplicas: replicas } = given;
-  const { streamReplicas, streamMaxBytes } = readStreamSize(given);
+  const streamReplicas = read(given, "streamReplicas");
   if (replicas && nats.kind === "embedded" && streamReplicas !== 1) {
     throw bad(replicas, "needs one NATS server for each replica", { instead: "set NATS_URL to a cluster, or keep 1" });
   }
@@ -133,7 +132,7 @@ export function readConfig(gathered: Gathered, machine: Machine): Config {
   const port = readPlainPort(given, tls);
   const management = readManagement(given, tls);
   const { host, warnings } = readHost(given, auth, port, management);
-  const sync = readSync(given.sync, nats.kind);
+  const sync = readSync(given, nats.kind);
   const syncWarnings = sync === "always" && nats.kind === "servers" ? [EXTERNAL_SYNC_WARNING] : [];
   return {
     host,
@@ -147,23 +146,23 @@ export function readConfig(gathered: Gathered, machine: Machine): Config {
     ...(given.auth?.text === "none" && given.auth.isDefault !== true && { ignoresStoredUsers: true }),
     serviceBus: readServiceBusFiles(given, auth.kind, readIdentityFolder(given, machine)),
     webSocket: readWebSocket(given),
-    stream: word(required(given, "stream")),
-    bucket: word(required(given, "bucket")),
+    stream: read(given, "stream"),
+    bucket: read(given, "bucket"),
     ...(given.definitions && { definitions: toFile(given.definitions) }),
-    ...readProfile(required(given, "profile"), required(given, "names")),
-    ...(toggle(required(given, "autoCreate")) && { autoCreate: true }),
+    ...readProfile(given),
+    ...(read(given, "autoCreate") && { autoCreate: true }),
     ...readProfileSettings(given),
-    product: word(required(given, "product")),
+    product: read(given, "product"),
     streamReplicas,
-    streamMaxBytes,
-    streamKeep: given.streamKeep && amount(given.streamKeep),
+    streamMaxBytes: read(given, "streamMaxBytes"),
+    streamKeep: read(given, "streamKeep"),
     ...(tenantStreams && { tenantStreams }),
     sync,
-    natsTimeout: seconds(required(given, "natsTimeout"), 1, 86_400) * 1000,
-    workers: integer(required(given, "workers"), 1, 64),
+    natsTimeout: read(given, "natsTimeout") * 1000,
+    workers: read(given, "workers"),
     limits: readLimits(given),
-    unconfirmed: bytes(required(given, "maxUnconfirmed"), 1, Number.MAX_SAFE_INTEGER),
-    logLevel: readLogLevel(given),
+    unconfirmed: read(given, "maxUnconfirmed"),
+    logLevel: read(given, "logLevel"),
     warnings: [
       ...unknownVariables(machine.env),
       ...rabbitMq.warnings,
@@ -174,33 +173,10 @@ export function readConfig(gathered: Gathered, machine: Machine): Config {
   };
 }
 
-/** @throws BadSetting */
-export function readStreamSize(given: Gathered): Pick<Config, "streamReplicas" | "streamMaxBytes"> {
-  const { streamReplicas: replicas, streamMaxBytes: maxBytes } = given;
-  return {
-    streamReplicas: replicas && integer(replicas, 1, 5),
-    streamMaxBytes: maxBytes && bytes(maxBytes, 1, Number.MAX_SAFE_INTEGER),
-  };
-}
-
-/** @throws BadSetting */
-export function readLogLevel(given: Gathered): LogLevel {
-  const level = required(given, "logLevel");
-  const known = LOG_LEVELS.find((name) => name === level.text);
-  if (known === undefined) throw bad(level, `cannot be ${quoted(level)}`, { instead: `use ${LOG_LEVELS.join(", ")}` });
-  return known;
-}
-
-function readProfile(profile: Given, names: Given): Pick<Config, "profile" | "names"> {
-  if (profile.text === "hip") return { names: readNames(names) };
-  if (profile.text !== "rabbitmq")
-    throw bad(profile, `cannot be ${quoted(profile)}`, { instead: "use hip or rabbitmq" });
-  if (readNames(names) === "strict" && names.isDefault !== true)
-    throw bad(names, "cannot be strict under the RabbitMQ profile", { instead: "unset it" });
-  return { profile: "rabbitmq", names: "escaped" };
-}
-
-function readNames(given: Given): NameRule {
-  if (given.text === "strict" || given.text === "escaped") return given.text;
-  throw bad(given, `cannot be ${quoted(given)}`, { instead: "use strict or escaped" });
+function readProfile(given: Gathered): Pick<Config, "profile" | "names"> {
+  const [profile, names] = [read(given, "profile"), read(given, "names")];
+  if (profile === "hip") return { names };
+  if (names === "strict" && given.names?.isDefault !== true)
+    throw bad(required(given, "names"), "cannot be strict under the RabbitMQ profile", { instead: "unset it" });
+  return { profile, names: "escaped" };
 }

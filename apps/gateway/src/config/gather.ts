@@ -142,7 +142,7 @@ function nearestKey(text: string, keys: Iterable<string>): string | undefined {
 }
 
 function suggest(alike: string | undefined): string {
-  return alike === undefined ? "amqp-gateway --help lists all" : `did you mean ${alike}?`;
+  return alike === undefined ? "amqp-gateway --help-all lists all" : `did you mean ${alike}?`;
 }
 
 function* flatten(table: object, prefix = ""): Generator<readonly [string, unknown]> {

@@ -4,9 +4,8 @@ import { userWarnings } from "./auth/users.ts";
 import type { Gathered, Given } from "./gather.ts";
 import type { ManagementConfig } from "./management.ts";
 import { hasServiceBus } from "./servicebus/service-bus-config.ts";
-import type { SettingName } from "./settings.ts";
 import type { TlsConfig } from "./tls-config.ts";
-import { bad, integer, isLoopback, list, quoted, required, toggle } from "./values.ts";
+import { bad, isLoopback, list, quoted, read, required } from "./values.ts";
 
 /** The listener of health checks and metrics. */
 export interface OpsConfig {
@@ -57,7 +56,7 @@ export function readHost(
 /** HIP Security: not exposed while nobody is authenticated; loopback is no exposure. @throws BadSetting */
 function exposed(given: Gathered, address: Given, auth: AuthConfig): readonly string[] {
   const host = address.text;
-  const isAllowed = toggle(required(given, "allowAnonymous"));
+  const isAllowed = read(given, "allowAnonymous");
   if (isLoopback(host) || auth.kind !== "none") return [];
   if (!isAllowed) {
     throw bad(address, `would serve ${host} to anybody, without authentication`, {
@@ -72,15 +71,13 @@ function exposed(given: Gathered, address: Given, auth: AuthConfig): readonly st
 
 /** The port without TLS; `none` where there is to be none. @throws BadSetting */
 export function readPlainPort(given: Gathered, tls: TlsConfig | undefined): number | undefined {
-  const name: SettingName = "port";
-  const port = required(given, name);
-  if (port.text === "none") {
+  const [port, number] = [required(given, "port"), read(given, "port")];
+  if (number === "none") {
     if (tls !== undefined) return undefined;
     throw bad(port, "is none and TLS is off, so no port would open", {
       instead: "set AMQP_TLS_CERT and AMQP_TLS_KEY",
     });
   }
-  const number = integer(port, 0, 65_535);
   if (tls !== undefined && number !== 0 && number === tls.port) {
     throw bad(port, "is also the TLS port", { instead: "set CLOUD_AMQP_PORT or AMQP_TLS_PORT to another" });
   }
@@ -101,16 +98,16 @@ export function readProxies({ trustedProxies: given }: Gathered): readonly strin
 const OPS_PORT = 15_692;
 
 /** @throws BadSetting */
-export function readOps({ opsPort: port, ...given }: Gathered): OpsConfig | undefined {
-  if (port?.text === "none") return undefined;
-  const host = required(given, "opsHost").text;
-  return { host, port: port === undefined ? OPS_PORT : integer(port, 0, 65_535), isNamed: port !== undefined };
+export function readOps(given: Gathered): OpsConfig | undefined {
+  const port = read(given, "opsPort");
+  if (port === "none") return undefined;
+  return { host: read(given, "opsHost"), port: port ?? OPS_PORT, isNamed: port !== undefined };
 }
 
 /** @throws BadSetting */
 export function readWebSocket(given: Gathered): WebSocketConfig | undefined {
   const { webSocketOrigins } = given;
-  const isOn = toggle(required(given, "webSocket")) || hasServiceBus(given);
+  const isOn = read(given, "webSocket") || hasServiceBus(given);
   if (webSocketOrigins === undefined) return isOn ? { origins: [] } : undefined;
   if (!isOn) throw bad(webSocketOrigins, "is for WebSockets, which are off", { instead: "set AMQP_WEBSOCKET=1 too" });
   const origins = list(webSocketOrigins);

@@ -3,7 +3,7 @@
 import type { Gathered } from "./gather.ts";
 import { toFile } from "./named-file.ts";
 import type { TlsConfig } from "./tls-config.ts";
-import { bad, integer, required, toggle } from "./values.ts";
+import { bad, read, required } from "./values.ts";
 
 /** The listener of the management API. */
 export interface ManagementConfig {
@@ -26,7 +26,8 @@ const HTTPS_PORT = 15_671;
 export function readManagement(given: Gathered, amqpTls: TlsConfig | undefined): ManagementConfig | undefined {
   const [host, plain] = [required(given, "managementHost"), required(given, "managementPort")];
   const tls = readHttps(given, amqpTls);
-  const port = plain.text === "none" ? tls?.port : integer(plain, 0, 65_535);
+  const number = read(given, "managementPort");
+  const port = number === "none" ? tls?.port : number;
   if (port === undefined) {
     const alone = host.isDefault ? given.managementUrl : host;
     if (!plain.isDefault || alone === undefined) return undefined;
@@ -37,7 +38,7 @@ export function readManagement(given: Gathered, amqpTls: TlsConfig | undefined):
   const isTlsOnly = plain.text === "none";
   if (!isTlsOnly && port !== 0 && port === tls?.port)
     throw bad(plain, "is also the port for HTTPS", { instead: "set it to none, or to another port" });
-  const isReadOnly = toggle(required(given, "managementReadOnly"));
+  const isReadOnly = read(given, "managementReadOnly");
   const url = readUrl(given);
   return {
     host: host.text,
@@ -52,14 +53,15 @@ export function readManagement(given: Gathered, amqpTls: TlsConfig | undefined):
 function readHttps(given: Gathered, amqpTls: TlsConfig | undefined): TlsConfig | undefined {
   const { managementTlsPort: port, managementTlsCert: cert, managementTlsKey: key, managementTlsCa: ca } = given;
   const source = port ?? cert ?? key ?? ca;
-  if (source === undefined || port?.text === "none") return undefined;
+  const number = read(given, "managementTlsPort") ?? HTTPS_PORT;
+  if (source === undefined || number === "none") return undefined;
   const files = cert && key ? { cert: toFile(cert), key: toFile(key) } : (cert ?? key) ? undefined : amqpTls;
   if (files === undefined)
     throw bad(cert ?? key ?? source, "is for HTTPS, which needs a certificate and its key", {
       instead: "set AMQP_MANAGEMENT_TLS_CERT and AMQP_MANAGEMENT_TLS_KEY",
     });
   return {
-    port: port === undefined ? HTTPS_PORT : integer(port, 0, 65_535),
+    port: number,
     cert: files.cert,
     key: files.key,
     ca: ca && toFile(ca),

@@ -3,7 +3,7 @@ import { resolve } from "node:path";
 import { dataFolder, type Machine } from "./folders.ts";
 import { BadSetting, type Gathered, type Given } from "./gather.ts";
 import { type NamedFile, toFile } from "./named-file.ts";
-import { bad, integer, required, toggle, word } from "./values.ts";
+import { bad, read } from "./values.ts";
 
 /** The gateway's NATS credentials. `seed` is a seed or the path of its file, and `from` names the setting. */
 export type Login =
@@ -47,7 +47,7 @@ export function readNatsConfig(given: Gathered, machine: Machine): NatsConfig {
       throw bad(alone, "is for a NATS server that runs elsewhere", { instead: "set NATS_URL too, or unset it" });
     }
     const dataDir = given.dataDir === undefined ? dataFolder(machine) : resolve(given.dataDir.text);
-    return { kind: "embedded", port: integer(required(given, "natsPort"), 0, 65_535), dataDir };
+    return { kind: "embedded", port: read(given, "natsPort"), dataDir };
   }
   const { servers, secure, logins } = readServers(given.natsUrl);
   const login = readLogin(given, logins);
@@ -56,7 +56,7 @@ export function readNatsConfig(given: Gathered, machine: Machine): NatsConfig {
     servers,
     tls: readNatsTls(given, secure),
     login,
-    domain: given.natsJsDomain && word(given.natsJsDomain),
+    domain: read(given, "natsJsDomain"),
   };
 }
 
@@ -110,7 +110,7 @@ function readLogin(given: Gathered, fromUrl: readonly Login[]): Login {
 /** @param secure an address says `tls://`. @throws BadSetting */
 function readNatsTls(given: Gathered, secure: boolean): NatsTls | undefined {
   const { natsCa: ca, natsCert: cert, natsKey: key } = given;
-  const first = given.natsTlsFirst !== undefined && toggle(given.natsTlsFirst);
+  const first = read(given, "natsTlsFirst") === true;
   const alone = cert === undefined ? key : key === undefined ? cert : undefined;
   if (alone !== undefined) {
     throw bad(alone, "is set without its counterpart", { instead: "set NATS_CERT and NATS_KEY, or neither" });

@@ -7,14 +7,28 @@ import { SETTING_NAMES, SETTINGS, type SettingName } from "./settings.ts";
 /** Adds an option for each of these settings. */
 export function addSettings(command: Command, names: readonly SettingName[]): Command {
   for (const name of names) {
-    const { flag, value, env, fallback, about, deprecated } = SETTINGS[name];
+    const { flag, value, env, fallback, about, deprecated, group } = SETTINGS[name];
     // A switch may be turned off: --allow-anonymous=0.
     const form = value === undefined ? `${flag} [1|0]` : `${flag} <${value}>`;
-    command.addOption(new Option(form, `${about} [${env}${fallback === undefined ? "" : `, default ${fallback}`}]`));
+    const help = `${about} [${env}${fallback === undefined ? "" : `, default ${fallback}`}]`;
+    command.addOption(new Option(form, help).helpGroup(`${group} settings:`));
     if (deprecated !== undefined)
       command.addOption(new Option(form.replace(flag, deprecated.flag), `deprecated: use ${flag}`).hideHelp());
   }
   return command;
+}
+
+/** Adds every setting. `--help` shows only the basic ones. */
+export function addAllSettings(command: Command): Command {
+  const isBasic = ({ long = "" }: Option): boolean =>
+    !SETTING_NAMES.some((name) => SETTINGS[name].flag === long && !SETTINGS[name].isBasic);
+  return addSettings(command, SETTING_NAMES)
+    .option("--help-all", "print every setting, in groups, and exit")
+    .on("option:help-all", () => command.configureHelp({}).help())
+    .configureHelp({
+      groupItems: (_, shown) =>
+        new Map([["Options:", shown.filter((item) => item instanceof Option && isBasic(item))]]),
+    });
 }
 
 /** Also accepts settings before a command: `amqp-gateway --config gateway.toml check`. A flag after the command wins. */

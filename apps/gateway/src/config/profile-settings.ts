@@ -1,18 +1,14 @@
 /** Reads the settings that only the RabbitMQ profile uses. */
 import type { Gathered } from "./gather.ts";
-import { bad, quoted, required } from "./values.ts";
-
-const QUEUE_TYPES = ["classic", "quorum", "stream"] as const;
+import { bad, read, required } from "./values.ts";
 
 /** @throws BadSetting */
 export function readProfileSettings(given: Gathered): {
-  readonly defaultQueueType?: (typeof QUEUE_TYPES)[number];
+  readonly defaultQueueType?: "classic" | "quorum" | "stream";
   readonly shovelHosts?: readonly string[];
 } {
   const { defaultQueueType: type } = given;
-  const defaultQueueType = QUEUE_TYPES.find((each) => each === type?.text);
-  if (type !== undefined && defaultQueueType === undefined)
-    throw bad(type, `cannot be ${quoted(type)}`, { instead: `use ${QUEUE_TYPES.join(", ")}` });
+  const defaultQueueType = read(given, "defaultQueueType");
   if (type !== undefined && !storesQueueType(given))
     throw bad(type, "needs AMQP_PROFILE=rabbitmq, and AMQP_AUTH=none or users", { instead: "unset it" });
   const hosts = required(given, "shovelHosts");

@@ -1,6 +1,6 @@
 /** The setting AMQP_SYNC. */
-import type { Given } from "./gather.ts";
-import { bad, quoted } from "./values.ts";
+import type { Gathered } from "./gather.ts";
+import { bad, read, required } from "./values.ts";
 
 /**
  * When the store is synced to disk. `confirm`: by the gateway, before it confirms a persistent message. `always`: by nats-server, at
@@ -14,13 +14,10 @@ export const EXTERNAL_SYNC_WARNING: string =
   "confirms survive a power cut only if each server has `jetstream { sync_interval: always }`";
 
 /** @throws BadSetting */
-export function readSync(given: Given | undefined, kind: "embedded" | "servers"): SyncMode {
-  if (given === undefined) return kind === "embedded" ? "confirm" : "interval";
-  if (given.text === "interval" || given.text === "always") return given.text;
-  if (given.text !== "confirm")
-    throw bad(given, `cannot be ${quoted(given)}`, { instead: "use confirm, always or interval" });
-  if (kind === "embedded") return given.text;
-  throw bad(given, "cannot be confirm with NATS_URL", {
+export function readSync(given: Gathered, kind: "embedded" | "servers"): SyncMode {
+  const mode = read(given, "sync") ?? (kind === "embedded" ? "confirm" : "interval");
+  if (mode !== "confirm" || kind === "embedded") return mode;
+  throw bad(required(given, "sync"), "cannot be confirm with NATS_URL", {
     instead: "use always, and set `jetstream { sync_interval: always }` on the server",
   });
 }

@@ -4,7 +4,8 @@ import type { JsonFile } from "@amqp/broker/internal";
 import { BootError } from "../boot-error.ts";
 import type { Gathered } from "./gather.ts";
 import { isObject, type NamedFile, readObject, toFile } from "./named-file.ts";
-import { bad, bytes, integer, required, toggle } from "./values.ts";
+import { bytes, integer } from "./setting-types.ts";
+import { bad, parseAs, required, toggle } from "./values.ts";
 
 /** New virtual hosts and namespaces get streams of their own. */
 export interface TenantStreamsConfig {
@@ -54,8 +55,8 @@ function toLimits(entry: Readonly<Record<string, unknown>>, locate: JsonFile["at
   const settings = Object.entries(entry).map(([key, value]) => {
     const given = { text: typeof value === "string" ? value : JSON.stringify(value), from: locate(entry, key) + key };
     try {
-      if (key === "maxBytes") return [key, bytes(given, 1, Number.MAX_SAFE_INTEGER)];
-      if (key === "replicas") return [key, integer(given, 1, 5)];
+      if (key === "maxBytes") return [key, parseAs(bytes(), given)];
+      if (key === "replicas") return [key, parseAs(integer(1, 5), given)];
     } catch (cause) {
       throw new BootError((cause as Error).message, undefined, { cause });
     }

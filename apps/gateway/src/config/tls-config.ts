@@ -3,7 +3,7 @@ import { join, resolve } from "node:path";
 import { dataFolder, type Machine } from "./folders.ts";
 import type { Gathered, Given } from "./gather.ts";
 import { type NamedFile, toFile } from "./named-file.ts";
-import { bad, integer, list, quoted, required } from "./values.ts";
+import { bad, list, quoted, read, required } from "./values.ts";
 
 /** A port with TLS. The files are PEM. */
 export interface TlsConfig {
@@ -36,10 +36,7 @@ export function readTls(given: Gathered, machine: Machine): TlsConfig | undefine
   const development = readDevelopmentTls(given, machine);
   const { tlsCert: cert = development?.given, tlsKey: key = development?.given, tlsCa: ca, tlsPort: port } = given;
   const verify = required(given, "tlsVerify");
-  if (verify.text !== "none" && verify.text !== "require") {
-    throw bad(verify, `cannot be ${quoted(verify)}`, { instead: "use none or require" });
-  }
-  const requires = verify.text === "require";
+  const requires = read(given, "tlsVerify") === "require";
   if (cert === undefined || key === undefined) {
     const alone = cert ?? key ?? ca ?? port ?? (requires ? verify : undefined);
     if (alone === undefined) return undefined;
@@ -54,7 +51,7 @@ export function readTls(given: Gathered, machine: Machine): TlsConfig | undefine
     throw bad(ca, "has no effect unless client certificates are required", { instead: "set AMQP_TLS_VERIFY=require" });
   }
   return {
-    port: port === undefined ? AMQPS_PORT : integer(port, 0, 65_535),
+    port: read(given, "tlsPort") ?? AMQPS_PORT,
     cert: toFile(cert),
     key: toFile(key),
     ca: ca && toFile(ca),

@@ -1,76 +1,30 @@
-import type { Keep } from "@amqp/broker";
+/** Reads the values of settings, and words their errors. */
+
 import { BadSetting, type Gathered, type Given } from "./gather.ts";
-import { SETTINGS, type SettingName } from "./settings.ts";
+import { type SettingType, SWITCH } from "./setting-types.ts";
+import { SETTINGS, type Setting, type SettingName } from "./settings.ts";
 
 /** The setting's value; empty where it has none. */
 export function required(given: Gathered, name: SettingName): Given {
   return given[name] ?? { text: "", from: SETTINGS[name].flag };
 }
 
-/** A whole number of that range. */
-export function integer(given: Given, least: number, most: number): number {
-  const value = /^\d{1,16}$/.test(given.text) ? Number(given.text) : Number.NaN;
-  if (value >= least && value <= most) return value;
-  const range = most === Number.MAX_SAFE_INTEGER ? `${least} or more` : `${least} to ${most}`;
-  throw bad(given, `cannot be ${quoted(given)}`, { instead: `use a whole number, ${range}` });
+type ValueOf<Name extends SettingName> = (typeof SETTINGS)[Name] extends Setting<infer T> ? T : never;
+
+/** The setting's value, by the type in its row. Undefined if it has none. @throws BadSetting */
+export function read<Name extends SettingName>(gathered: Gathered, name: Name): ValueOf<Name> {
+  const [given, { type }] = [gathered[name], SETTINGS[name]];
+  return (given && type ? parseAs<unknown>(type, given) : given?.text) as ValueOf<Name>;
 }
 
-type Units = ReadonlyMap<string, number>;
-
-const MILLISECONDS: Units = new Map(Object.entries({ ms: 1, s: 1e3, m: 6e4, min: 6e4, h: 36e5, d: 864e5 }));
-const BYTES: Units = new Map([
-  ...Object.entries({ b: 1, kb: 1e3, mb: 1e6, gb: 1e9, tb: 1e12 }),
-  ...Object.entries({ kib: 2 ** 10, mib: 2 ** 20, gib: 2 ** 30, tib: 2 ** 40 }),
-]);
-
-/** NaN unless the text is a number with one of the units. */
-function withUnit(text: string, units: Units): number {
-  const [, number, unit = ""] = /^(\d{1,16}(?:\.\d+)?) ?([a-z]+)$/i.exec(text) ?? [];
-  // 500M could be minutes or megabytes.
-  const factor = unit === "M" ? undefined : units.get(unit.toLowerCase());
-  return Math.round(Number(number) * (factor ?? Number.NaN));
+/** @throws BadSetting */
+export function parseAs<T>({ parse, expected }: SettingType<T>, given: Given): T {
+  const value = parse(given.text);
+  if (value === undefined) throw bad(given, `cannot be ${quoted(given)}`, { instead: `use ${expected}` });
+  return value;
 }
 
-/** A size in bytes; the unit is optional. */
-export function bytes(given: Given, least: number, most: number): number {
-  const value = /^\d+$/.test(given.text) ? Number(given.text) : withUnit(given.text, BYTES);
-  if (value >= least && value <= most) return value;
-  const range = most === Number.MAX_SAFE_INTEGER ? `${least} or more` : `${least} to ${most}`;
-  throw bad(given, `cannot be ${quoted(given)}`, {
-    instead: `use ${range} bytes, as a number or with a unit such as MB or MiB`,
-  });
-}
-
-/** A duration in whole seconds; the unit is optional. */
-export function seconds(given: Given, least: number, most: number): number {
-  const value = /^\d+$/.test(given.text) ? Number(given.text) : withUnit(given.text, MILLISECONDS) / 1000;
-  if (Number.isInteger(value) && value >= least && value <= most) return value;
-  throw bad(given, `cannot be ${quoted(given)}`, {
-    instead: `use ${least} to ${most} whole seconds, as a number or with s, m, h or d`,
-  });
-}
-
-/** A time or a size, with its unit. */
-export function amount(given: Given): Keep {
-  const [milliseconds, octets] = [withUnit(given.text, MILLISECONDS), withUnit(given.text, BYTES)];
-  if (milliseconds > 0) return { milliseconds };
-  if (octets > 0) return { octets };
-  const instead = "use a number with s, m, h or d, or with a unit such as MB or GiB";
-  throw bad(given, `cannot be ${quoted(given)}`, { instead });
-}
-
-/** A stream's, bucket's or domain's name: one word of a subject. */
-export function word(given: Given): string {
-  if (/^[A-Za-z0-9_-]{1,128}$/.test(given.text)) return given.text;
-  throw bad(given, `cannot be ${quoted(given)}`, { instead: "use 1 to 128 of A-Z, a-z, 0-9, _ and -" });
-}
-
-/** A switch: 1 or 0. */
-export function toggle(given: Given): boolean {
-  if (["1", "true"].includes(given.text)) return true;
-  if (["0", "false"].includes(given.text)) return false;
-  throw bad(given, `cannot be ${quoted(given)}`, { instead: "use 1 or 0" });
-}
+export const toggle = (given: Given): boolean => parseAs(SWITCH, given);
 
 /** The value, cut, as a message shows it. */
 export function quoted({ text }: Given): string {

@@ -4,7 +4,7 @@ import { type NamedFile, toFile } from "../named-file.ts";
 import { servesOnlyServiceBusRemotely } from "../servicebus/emulator.ts";
 import { hasServiceBus } from "../servicebus/service-bus-config.ts";
 import type { SettingName } from "../settings.ts";
-import { bad, list, needed, quoted } from "../values.ts";
+import { bad, list, needed, quoted, read } from "../values.ts";
 import { readTokens } from "./tokens.ts";
 import { readAuthMode, readUsers } from "./users.ts";
 
@@ -24,9 +24,9 @@ const NATS_LOGIN_SETTINGS = ["natsCreds", "natsUser", "natsPassword", "natsToken
 
 /** @throws BadSetting */
 export function readAuth(given: Gathered): AuthConfig {
-  const mode = readAuthMode(given);
+  const mode = read({ auth: readAuthMode(given) }, "auth");
   // These modes have the virtual hosts and Service Bus settings of `none`.
-  const family = mode.text === "users" || mode.text === "keys" ? "none" : mode.text;
+  const family = mode === "users" || mode === "keys" ? "none" : mode;
   for (const [name, kind] of AUTH_MODE_OF_SETTING) {
     const alone = given[name];
     const isForServiceBus = kind === "jwt" && family === "none" && hasServiceBus(given);
@@ -35,11 +35,9 @@ export function readAuth(given: Gathered): AuthConfig {
   }
   const hosts = given.vhosts && readVirtualHosts(given.vhosts, given.profile?.text === "rabbitmq");
   if (servesOnlyServiceBusRemotely(given)) return { ...hosts, kind: "none", isLocalOnly: true };
-  if (mode.text === "none" || mode.text === "keys") return { ...hosts, kind: mode.text };
-  if (mode.text === "users") return { ...hosts, kind: "users", users: readUsers(given) };
-  if (mode.text === "nats") return readNats(given);
-  if (mode.text !== "jwt")
-    throw bad(mode, `cannot be ${quoted(mode)}`, { instead: "use none, users, keys, jwt or nats" });
+  if (mode === "none" || mode === "keys") return { ...hosts, kind: mode };
+  if (mode === "users") return { ...hosts, kind: "users", users: readUsers(given) };
+  if (mode === "nats") return readNats(given);
   return { kind: "jwt", orgClaim: needed(given, "jwtOrgClaim").text, ...readTokens(given, "AMQP_AUTH=jwt") };
 }
 

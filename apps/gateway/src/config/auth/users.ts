@@ -3,7 +3,7 @@ import { InvalidUser, readUser, type User } from "@amqp/broker";
 import { checkEnforceable, type Enforcer, withPermission } from "@amqp/broker/internal";
 import { BadSetting, type Gathered, type Given } from "../gather.ts";
 import { isObject } from "../named-file.ts";
-import { bad, isLoopback, required, toggle } from "../values.ts";
+import { bad, isLoopback, read, required } from "../values.ts";
 
 const USER_KEYS = ["name", "password", "password_hash", "hashing_algorithm", "tags", "permissions"];
 const NO_RIGHTS = { configure: "", write: "", read: "" };
@@ -27,7 +27,7 @@ export function readAuthMode(given: Gathered): Given {
     throw bad(users, `cannot be used with AMQP_AUTH=${auth.text}`, { instead: "unset one of them" });
   if (auth.text === "users") return auth;
   if (users !== undefined) return { text: "users", from: users.from };
-  const needsLogins = !isLoopback(required(given, "host").text) && !toggle(required(given, "allowAnonymous"));
+  const needsLogins = !isLoopback(required(given, "host").text) && !read(given, "allowAnonymous");
   const hasKeys = given.serviceBusKeys !== undefined;
   if (auth.text !== "keys" && !(auth.text === "none" && needsLogins && hasKeys)) return auth;
   if (given.serviceBusKeys === undefined)

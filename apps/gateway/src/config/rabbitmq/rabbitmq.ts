@@ -6,8 +6,9 @@ import { delimiter } from "node:path";
 import type { Machine } from "../folders.ts";
 import type { Gathered, Given } from "../gather.ts";
 import { storesQueueType } from "../profile-settings.ts";
+import { integer } from "../setting-types.ts";
 import type { SettingName } from "../settings.ts";
-import { bad, integer } from "../values.ts";
+import { bad, parseAs } from "../values.ts";
 import { type Conf, readRabbitMqConf, readValue, take } from "./conf.ts";
 import { applyListeners } from "./listeners.ts";
 import { applyLogins } from "./logins.ts";
@@ -77,7 +78,7 @@ export function withRabbitMqSettings(own: Gathered, env: Machine["env"]): { give
 
 function toNumber(value: Given): number {
   const most = Number.MAX_SAFE_INTEGER;
-  return value.text === "infinity" ? most : integer(value, 0, most);
+  return value.text === "infinity" ? most : parseAs(integer(0, most), value);
 }
 
 function collect(env: Machine["env"], warnings: string[]): Conf {

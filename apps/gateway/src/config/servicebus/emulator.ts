@@ -2,7 +2,7 @@
 import { readAuthMode } from "../auth/users.ts";
 import type { Machine } from "../folders.ts";
 import type { Gathered, Given } from "../gather.ts";
-import { required, toggle } from "../values.ts";
+import { read, toggle } from "../values.ts";
 import { hasServiceBus } from "./service-bus-config.ts";
 
 const SHORT_LIVED = { DefaultMessageTimeToLive: "PT1H" } as const;
@@ -80,5 +80,5 @@ function applyMode(given: Gathered, mode: Given): void {
 
 /** For the result of {@link withEmulatorSettings}. @throws BadSetting */
 export function servesOnlyServiceBusRemotely(given: Gathered): boolean {
-  return given.serviceBusEmulator !== undefined && !toggle(required(given, "allowAnonymous"));
+  return given.serviceBusEmulator !== undefined && !read(given, "allowAnonymous");
 }

@@ -2,7 +2,7 @@ import type { AuthOptions, ServiceBusTokens } from "@amqp/broker";
 import { readTokens } from "../auth/tokens.ts";
 import type { Gathered, Given } from "../gather.ts";
 import { type NamedFile, toFile } from "../named-file.ts";
-import { bad, integer, list, quoted, required, toggle } from "../values.ts";
+import { bad, list, quoted, read, required, toggle } from "../values.ts";
 
 /** The Service Bus settings, and the files with its entities and keys. */
 export interface ServiceBusConfig {
@@ -78,18 +78,16 @@ export function readServiceBusFiles(
     ...(identityFolder !== undefined && { identityFolder }),
     ...(tier && { messageSize: STANDARD_TIER_MESSAGE_BYTES }),
     keysFile: keys && toFile(keys),
-    ...readEmulatorKey(required(given, "serviceBusEmulatorKey"), keys),
+    ...readEmulatorKey(given, keys),
     ...(exchanges && { exchanges: exchanges.text === "*" ? "*" : list(exchanges) }),
     tokens: hasTokens ? readTokens(given, "accepting tokens for Service Bus") : undefined,
-    adminPort: adminPort && (adminPort.text === "none" ? "none" : integer(adminPort, 0, 65_535)),
+    adminPort: read(given, "serviceBusAdminPort"),
   };
 }
 
-function readEmulatorKey(given: Given, keys: Given | undefined): Pick<ServiceBusConfig, "emulatorKey"> {
-  if (given.text === "local") return {};
-  if (given.text !== "remote" && given.text !== "always")
-    throw bad(given, `cannot be ${quoted(given)}`, { instead: "use local, remote or always" });
-  if (given.text === "always" && keys !== undefined)
+function readEmulatorKey(gathered: Gathered, keys: Given | undefined): Pick<ServiceBusConfig, "emulatorKey"> {
+  const [given, emulatorKey] = [required(gathered, "serviceBusEmulatorKey"), read(gathered, "serviceBusEmulatorKey")];
+  if (emulatorKey === "always" && keys !== undefined)
     throw bad(given, `cannot be always with ${keys.from}`, { instead: "unset it, and add the key to that file" });
-  return { emulatorKey: given.text };
+  return emulatorKey === "local" ? {} : { emulatorKey };
 }

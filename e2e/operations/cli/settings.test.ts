@@ -1,0 +1,38 @@
+// What the program prints from the table of settings: the help, and the schema of the configuration file.
+import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+import { SETTINGS } from "@amqp/gateway";
+import { Ajv } from "ajv";
+import { parse } from "smol-toml";
+import { expect, it } from "vitest";
+
+const inRepository = (path: string): string => fileURLToPath(new URL(`../../../${path}`, import.meta.url));
+const run = (...args: string[]): string =>
+  execFileSync(process.execPath, [inRepository("apps/gateway/bin/amqp-gateway.js"), ...args], { encoding: "utf8" });
+
+it("--help shows a dozen settings, and --help-all every one in its group", () => {
+  const shownIn = (help: string): unknown[] =>
+    Object.values(SETTINGS).filter(({ flag }) => help.includes(`\n  ${flag} `));
+  const [basic, all] = [run("--help"), run("--help-all")];
+  expect(shownIn(basic)).toHaveLength(12);
+  expect(basic).toContain("--help-all");
+  expect(shownIn(all)).toEqual(Object.values(SETTINGS));
+  expect(all).toContain("Limit settings:\n  --max-connections");
+});
+
+it("the schema accepts the defaults and the manual's file, and refuses mistakes", () => {
+  const fits = new Ajv({ allowUnionTypes: true }).compile(JSON.parse(run("config", "--schema")));
+  const [, manual = "missing"] =
+    /```toml\n(.*?)```/s.exec(readFileSync(inRepository("docs/operators/settings.md"), "utf8")) ?? [];
+  for (const file of [
+    run("config"),
+    manual,
+    "servicebus = true",
+    "[servicebus.admin]\nport = 1",
+    '[[users]]\nname = "a"',
+  ])
+    expect(fits(parse(file)), JSON.stringify(fits.errors)).toBe(true);
+  for (const file of ["prot = 1", "workers = 65", 'profile = "rabbit"', '[tls]\ncrt = "a"', "websocket = 2"])
+    expect(fits(parse(file)), file).toBe(false);
+});
