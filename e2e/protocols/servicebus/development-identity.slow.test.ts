@@ -40,6 +40,7 @@ it("administers, sends and receives", async () => {
     IDENTITY_ENDPOINT: `http://localhost:${gateway.port}/msi/token`,
     IDENTITY_HEADER: expect.stringMatching(/^[0-9a-f]{32}$/),
     NODE_EXTRA_CA_CERTS: join(gateway.dataDir, "tls", "ca.pem"),
+    SSL_CERT_FILE: join(gateway.dataDir, "tls", "ca.pem"),
   });
   expect(namespace).toBe(`localhost:${gateway.tlsPort}`);
   const options = { env, cwd: import.meta.dirname, timeout: PATIENCE };

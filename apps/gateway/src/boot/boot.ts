@@ -190,6 +190,7 @@ async function openWithOneLogin({ auth, nats, ...config }: ConfigOnNats, told: T
     publishing: own.publishing,
     delivering: own.delivering,
     messageSize,
+    tier: config.serviceBus.tier,
   };
   return () => openBroker({ ...options, serviceBus });
 }

@@ -21,10 +21,16 @@ export function announceIdentity(
   const address = host.includes(":") ? `[${host}]` : host;
   const origin = port === undefined ? `https://${address}:${tlsPort}` : `http://${address}:${port}`;
   const ca = tls?.development?.ca;
-  const variables = { ...identity.variables(origin), ...(ca !== undefined && { NODE_EXTRA_CA_CERTS: ca }) };
+  const variables = {
+    ...identity.variables(origin),
+    ...(ca !== undefined && { NODE_EXTRA_CA_CERTS: ca, SSL_CERT_FILE: ca }),
+  };
   const assignments = Object.entries(variables).map(
     ([name, value]) => `${name}=${/^[\w:/.-]+$/.test(value) ? value : JSON.stringify(value)}`,
   );
   const namespace = `${address}:${tlsPort}`;
-  log.info({ namespace }, `DefaultAzureCredential reaches the namespace ${namespace} with ${assignments.join(" ")}`);
+  log.info(
+    { namespace },
+    `DefaultAzureCredential reaches the namespace ${namespace} (in .NET sb://${namespace}) with ${assignments.join(" ")}`,
+  );
 }

@@ -355,7 +355,8 @@ export const SETTINGS = {
       env: "AMQP_SERVICEBUS_TIER",
       flag: "--servicebus-tier",
       value: "TIER",
-      about: "standard limits Service Bus messages and batches to 256 KiB, as Azure's Standard tier does",
+      about:
+        "standard applies the limits of Azure's Standard tier, such as 256 KiB for a message and 100 messages for a transaction",
     },
     serviceBusAdminPort: {
       env: "AMQP_SERVICEBUS_ADMIN_PORT",

@@ -61,6 +61,10 @@ export function withRabbitMqSettings(own: Gathered, env: Machine["env"]): { give
     conf.delete("definitions.import_backend");
   for (const [key, [name, convert]] of Object.entries(LIMITS)) {
     const value = take(conf, key);
+    if (value !== undefined && key === "max_message_size" && toNumber(value) > 2 ** 24)
+      warnings.push(
+        `${value.from} cannot raise the limit above max_payload of NATS, which is 16 MiB on the embedded server`,
+      );
     if (value !== undefined && given[name]?.isDefault) given[name] = { ...value, text: `${convert(toNumber(value))}` };
   }
   applyListeners(given, conf, warnings);

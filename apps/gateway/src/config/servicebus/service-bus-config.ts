@@ -14,6 +14,8 @@ export interface ServiceBusConfig {
   readonly identityFolder?: string;
   /** The message size limit of the chosen tier, in bytes. */
   readonly messageSize?: number;
+  /** The Azure tier whose other limits apply. */
+  readonly tier?: "standard";
   /** Undefined: the emulator's key, as far as `emulatorKey` allows. */
   readonly keysFile: NamedFile | undefined;
   /** Who may use the emulator's key. If absent, this machine while nobody has to log in. */
@@ -76,7 +78,7 @@ export function readServiceBusFiles(
     entitiesFile: entities && !isText ? toFile(entities) : undefined,
     ...(isText && { entitiesText: entities }),
     ...(identityFolder !== undefined && { identityFolder }),
-    ...(tier && { messageSize: STANDARD_TIER_MESSAGE_BYTES }),
+    ...(tier && { tier: "standard", messageSize: STANDARD_TIER_MESSAGE_BYTES }),
     keysFile: keys && toFile(keys),
     ...readEmulatorKey(given, keys),
     ...(exchanges && { exchanges: exchanges.text === "*" ? "*" : list(exchanges) }),
