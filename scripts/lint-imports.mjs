@@ -172,6 +172,27 @@ const broker = zone(
   zone("util", [forbid("util/ knows nothing of the broker but its logger.", "../**", "!../logger.ts")]),
 );
 
+/** From top to bottom. The folders of one layer do not import each other. */
+const GATEWAY_LAYERS = [
+  ["cli"],
+  ["boot"],
+  ["http"],
+  ["admin"],
+  ["shovels", "nats", "tls"],
+  ["telemetry"],
+  ["config", "input"],
+];
+
+const gatewayFolders = GATEWAY_LAYERS.flatMap((layer, depth) =>
+  layer.map((name) => {
+    const above = GATEWAY_LAYERS.slice(0, depth + 1)
+      .flat()
+      .filter((other) => other !== name);
+    const upwards = forbid(`${name}/ imports only the gateway's folders below it.`, folders(...above));
+    return name === "nats" ? { ...exempt(name, natsClient), rules: [upwards] } : zone(name, [upwards], ...natsAdapters);
+  }),
+);
+
 const repository = zone(
   "**",
   [deepImport],
@@ -193,7 +214,7 @@ const repository = zone(
   broker,
   exempt("apps/console/api.ts", deepImport),
   exempt("e2e/docs/readme/tables.test.ts", deepImport),
-  zone("apps/*/src", [natsClient, sockets], ...natsAdapters),
+  zone("apps/*/src", [natsClient, sockets], ...natsAdapters, ...gatewayFolders),
 );
 
 /** Inner zones come later, because Biome applies the last override that matches. */
