@@ -6,11 +6,12 @@ import { connect } from "amqplib";
 import { expect, test } from "vitest";
 import { failToStart, type Gateway, startGateway } from "../../harness/gateway.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
+import { Http, managementUrl } from "../management/http.ts";
 import { opsPort } from "./ops.ts";
 
 const docker = join(import.meta.dirname, "../../../deploy/docker");
 
-function start(env: Record<string, string>, conf = ""): Promise<Gateway> {
+function start(env: Record<string, string>, conf = "", dataDir = temporaryFolder("data")): Promise<Gateway> {
   const etc = temporaryFolder("etc-rabbitmq");
   mkdirSync(join(etc, "conf.d"));
   writeFileSync(join(etc, "conf.d/port.conf"), "management.tcp.port = 0\nmanagement.tcp.ip = 127.0.0.1");
@@ -19,6 +20,7 @@ function start(env: Record<string, string>, conf = ""): Promise<Gateway> {
     program: ["sh", join(docker, "entrypoint.sh"), "rabbitmq-server"],
     env: { AMQP_PROFILE: "rabbitmq", ETC_RABBITMQ: etc, ...env },
     args: ["--ops-port", "0"],
+    dataDir,
   });
 }
 
@@ -37,6 +39,26 @@ test("the default user and virtual host, the management port and the log line", 
   expect((await fetch(`http://127.0.0.1:${port}/api/queues/%2Fshop/orders`, { headers })).status).toBe(200);
   expect(gateway.lines.map(({ msg }) => msg).join()).toContain("Server startup complete;");
   await gateway.stop();
+});
+
+test("guest gives way to a default user, and does not return without the variables", async () => {
+  const first = await start({});
+  await first.stop();
+  for (const env of [{ RABBITMQ_DEFAULT_USER: "app", RABBITMQ_DEFAULT_PASS: "pw" }, {}]) {
+    const gateway = await start(env, "", first.dataDir);
+    expect(await new Http(managementUrl(gateway), "app:pw").get("users")).toMatchObject([{ name: "app" }]);
+    await gateway.stop();
+  }
+});
+
+test("another administrator deletes guest for good", async () => {
+  const first = await start({});
+  await new Http(managementUrl(first)).ask("PUT", "users/ada", { password: "pw", tags: "administrator" });
+  expect((await new Http(managementUrl(first), "ada:pw").ask("DELETE", "users/guest")).status).toBe(204);
+  await first.stop();
+  const second = await start({}, "", first.dataDir);
+  await expect(connect(second.url)).rejects.toThrow("403");
+  await second.stop();
 });
 
 test("load_definitions brings the topology and the only users", async () => {

@@ -77,6 +77,12 @@ function readLogins(given: Gathered, conf: Conf, remoteGuest: Given | undefined,
   if (name.includes(":")) throw bad(source, "contains a colon", { instead: "use another username" });
   if (password?.text.startsWith("encrypted:"))
     throw bad(password, "is encrypted, which is not supported", { instead: "write $(<FILE) to read it from a file" });
+  if (explicit === undefined) {
+    warnings.push(
+      "on data without users, the administrator guest is created with the default password: set RABBITMQ_DEFAULT_PASS",
+    );
+    return { user: { ...source, text: "guest:guest", isDefault: true } };
+  }
   if (secret === "guest")
     warnings.push(
       `the ${rights ? "user" : "administrator"} ${name} has the default password: set RABBITMQ_DEFAULT_PASS`,
