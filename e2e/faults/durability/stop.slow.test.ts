@@ -1,0 +1,23 @@
+// The stop of an embedded server with so many queues that it takes over 20 seconds, nearly all of them idle.
+import { afterAll, expect, it } from "vitest";
+import { startGateway } from "../../harness/gateway.ts";
+import { releaseAll } from "../../harness/owned.ts";
+import { channelOf, login } from "../../security/logins.ts";
+
+afterAll(releaseAll);
+
+it("waits for a server that writes the states of 2,000 queues", async () => {
+  const gateway = await startGateway();
+  const channel = await channelOf(await login(gateway.port, { user: "guest", password: "guest" }));
+  for (let n = 0; n < 2_000; n++) await channel.assertQueue(`queue-${n}`);
+  expect(await gateway.kill("SIGTERM")).toMatchObject({ code: 0 });
+  const log = gateway.lines.map(({ msg }) => msg);
+  expect(log.filter((text) => /Server Exiting|killing|went wrong/.test(text))).toEqual(["Server Exiting.."]);
+});
+
+it("kills a server that makes no progress, and says so", async () => {
+  const gateway = await startGateway();
+  process.kill(Number(gateway.lines.find(({ msg }) => msg.startsWith("embedded nats-server runs"))?.pid), "SIGSTOP");
+  await gateway.kill("SIGTERM");
+  expect(gateway.lines.map(({ msg }) => msg).join()).toContain("killing it");
+});
