@@ -6,7 +6,7 @@ import { channelOf, login } from "../../security/logins.ts";
 
 afterAll(releaseAll);
 
-it("waits for a server that writes the states of 2,000 queues", async () => {
+it("waits for a server that closes 2,000 queues", async () => {
   const gateway = await startGateway();
   const channel = await channelOf(await login(gateway.port, { user: "guest", password: "guest" }));
   for (let n = 0; n < 2_000; n++) await channel.assertQueue(`queue-${n}`);
@@ -15,7 +15,7 @@ it("waits for a server that writes the states of 2,000 queues", async () => {
   expect(log.filter((text) => /Server Exiting|killing|went wrong/.test(text))).toEqual(["Server Exiting.."]);
 });
 
-it("kills a server that makes no progress, and says so", async () => {
+it("kills a server that hangs, and says so", async () => {
   const gateway = await startGateway();
   process.kill(Number(gateway.lines.find(({ msg }) => msg.startsWith("embedded nats-server runs"))?.pid), "SIGSTOP");
   await gateway.kill("SIGTERM");

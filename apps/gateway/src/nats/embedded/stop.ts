@@ -1,36 +1,37 @@
-/** Stops a nats-server in order. It writes its consumers' states one after the other, each in about 10 ms, and only then its streams'. */
-import { statSync } from "node:fs";
+/**
+ * Stops a nats-server in order. It closes its consumers one after the other, and only then writes its streams' indexes. It shows no
+ * progress meanwhile, so the timeout grows with the number of consumers.
+ */
 import type { Logger } from "../../telemetry/log.ts";
 import { listConsumerFolders } from "./disk/layout.ts";
 
-const STALL_TIMEOUT_MS = 8_000;
+const BASE_TIMEOUT_MS = 8_000;
+/** nats-server sleeps about 10 ms for each consumer, and 100 ms at most. */
+const CONSUMER_TIMEOUT_MS = 100;
 
-/** Kills the server only if it makes no progress. Resolves after `ended`. */
+/** Resolves after `ended`. */
 export async function stopServer(
   signal: (name: NodeJS.Signals) => unknown,
   ended: Promise<unknown>,
   dataDir: string,
   log: Logger,
 ): Promise<void> {
-  let written = readProgress(dataDir);
   signal("SIGTERM");
-  const timer = setInterval(() => {
-    const before = written;
-    written = readProgress(dataDir);
-    if (written !== before) return log.info("the embedded nats-server is still writing the states of the queues");
-    log.warn(`the embedded nats-server has made no progress in stopping for ${STALL_TIMEOUT_MS} ms: killing it`);
-    signal("SIGKILL");
-  }, STALL_TIMEOUT_MS);
-  await ended.finally(() => clearInterval(timer));
+  let timer = setTimeout(() => {
+    const consumers = countConsumers(dataDir);
+    log.info({ consumers }, "waiting for the embedded nats-server to close its queues");
+    timer = setTimeout(() => {
+      log.warn({ consumers }, "the embedded nats-server did not stop in time: killing it");
+      signal("SIGKILL");
+    }, consumers * CONSUMER_TIMEOUT_MS);
+  }, BASE_TIMEOUT_MS);
+  await ended.finally(() => clearTimeout(timer));
 }
 
-/** Changes whenever a consumer's state is written. */
-function readProgress(dataDir: string): string {
+function countConsumers(dataDir: string): number {
   try {
-    return listConsumerFolders(dataDir)
-      .map((folder) => statSync(folder, { throwIfNoEntry: false })?.mtimeMs)
-      .join();
+    return listConsumerFolders(dataDir).length;
   } catch {
-    return "";
+    return 0;
   }
 }
