@@ -102,3 +102,17 @@ tests:
             exp_annotations:
               summary: a cannot sync its store to disk
               description: It refuses persistent messages.
+
+  - interval: 1m
+    input_series:
+      - { series: 'amqp_replicated_queues{instance="unlimited"}', values: "900x10" }
+      - { series: 'amqp_replicated_queues{instance="large"}', values: "900x10" }
+      - { series: 'amqp_replicated_queues_limit{instance="large"}', values: "4000x10" }
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: AmqpManyReplicatedQueues
+        exp_alerts:
+          - exp_labels: { instance: unlimited, severity: warning }
+            exp_annotations:
+              summary: "The cluster has 900 replicated queues"
+              description: "Delete some, or size the NATS servers for more and set AMQP_MAX_REPLICATED_QUEUES."

@@ -92,6 +92,15 @@ groups:
           summary: "JetStream takes {{ $value | humanizeDuration }} to store messages of {{ $labels.instance }}"
           description: "Publishers wait for their confirms as long."
 
+      - alert: AmqpManyReplicatedQueues
+        # Without a limit, 1,000 is what a small cluster carries.
+        expr: amqp_replicated_queues >= 0.8 * (amqp_replicated_queues_limit or amqp_replicated_queues * 0 + 1000)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The cluster has {{ $value }} replicated queues"
+          description: "Delete some, or size the NATS servers for more and set AMQP_MAX_REPLICATED_QUEUES."
+
       - alert: AmqpLoginsFail
         expr: rate(amqp_auth_attempts_failed_total[5m]) > 0.1
         for: 10m

@@ -32,7 +32,10 @@ const documented = read("../docs/operators/monitoring.md");
 describe("deploy/", () => {
   it("asks Prometheus for metrics that a gateway has", async () => {
     const env = { AMQP_SERVICEBUS_CONFIG: entityFile([{ Name: "orders" }]), AMQP_SERVICEBUS_ADMIN_PORT: "none" };
-    const gateway = await startGateway({ args: ["--ops-port", "0", "--stream-max-bytes", "100000000"], env });
+    const gateway = await startGateway({
+      args: ["--ops-port", "0", "--stream-max-bytes", "100000000", "--max-replicated-queues", "9"],
+      env,
+    });
     const connection = await connect(gateway.url);
     const channel = await connection.createConfirmChannel();
     channel.on("error", () => undefined);

@@ -92,9 +92,10 @@ it("has check name each risk of a careless setup, with its remedy", async () => 
   const open = check({ AMQP_ALLOW_ANONYMOUS: "1" });
   for (const risk of ["only copy: use three", "set max_file", "without authentication", "well-known key", "renew it"])
     expect(open).toMatch(new RegExp(`^warning .*${risk}`, "m"));
-  const synced = check({ AMQP_USER: "admin:change-me", AMQP_SYNC: "always" });
+  const synced = check({ AMQP_USER: "admin:change-me", AMQP_SYNC: "always", AMQP_PROFILE: "rabbitmq" });
   expect(synced).toMatch(/^warning .*without TLS.*set AMQP_TLS_CERT/m);
   expect(synced).not.toContain("only copy");
+  expect(synced).toMatch(/^warning +message size .*set max_payload/m);
 
   const exposed = { ...careless, AMQP_USER: "admin:change-me", AMQP_MANAGEMENT_PORT: "0" };
   const gateway = await startGateway({ env: exposed, args: ["--tls-port", "0"] });
@@ -102,6 +103,17 @@ it("has check name each risk of a careless setup, with its remedy", async () => 
   for (const risk of ["only copy: use three", "set max_file", "well-known key", "renew it"])
     expect(shown).toContainEqual(expect.objectContaining({ state: "warning", text: expect.stringContaining(risk) }));
   await gateway.stop();
+});
+
+it("takes a message of 16 MiB, and counts its replicated queues", async () => {
+  const channel = await channelOf(1, "app");
+  await channel.assertQueue("app.large");
+  channel.sendToQueue("app.large", Buffer.alloc(2 ** 24));
+  await channel.waitForConfirms();
+  expect((await until(() => channel.get("app.large", { noAck: true }))).content.length).toBe(2 ** 24);
+  expect(await metric('amqp_replicated_queues{vhost="/",stream="AMQP"}')).toBe(1);
+  expect(await metric('amqp_replicated_queues_limit{vhost="/",stream="AMQP"}')).toBe(1_000);
+  await channel.deleteQueue("app.large");
 });
 
 it("reports the account's limit as that of the streams, for the alert", async () => {

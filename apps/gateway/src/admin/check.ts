@@ -7,6 +7,9 @@ import { createErrorLog } from "../telemetry/log.ts";
 import { expiryWarning, readCertificate } from "../tls/certificate.ts";
 
 const CONNECT_TIMEOUT_MS = 5_000;
+/** deploy/prometheus/alerts.yml has the same two values. */
+const SMALL_CLUSTER_QUEUES = 1_000;
+const WARNING_RATIO = 0.8;
 
 type ListGateways = () => Promise<readonly GatewayReport[]>;
 
@@ -32,6 +35,14 @@ export function noteGateways(reports: readonly GatewayReport[], note: Note): voi
   const list = reports.map(({ host, pid, leads }) => `${host} (process ${pid}${leads ? ", leads" : ""})`);
   if (list.length === 0) note("warning", "gateways", "none runs");
   else note("ok", "gateways", `${list.length} ${list.length === 1 ? "runs" : "run"}: ${list.join(", ")}`);
+  const usage = (reports.find(({ leads }) => leads) ?? reports[0])?.replicatedQueues;
+  if (usage === undefined) return;
+  const { count, limit = SMALL_CLUSTER_QUEUES } = usage;
+  const text = `${count} of ${usage.limit ?? `about ${limit} that a small cluster carries`}`;
+  const remedy =
+    "delete some, or size the NATS servers for more and set AMQP_MAX_REPLICATED_QUEUES (docs/operators/cluster.md)";
+  if (count < WARNING_RATIO * limit) note("ok", "replicated queues", text);
+  else note("warning", "replicated queues", `${text}: ${remedy}`);
 }
 
 /** Concurrent calls share one run, since its probes of permissions and limits need connections of their own. */

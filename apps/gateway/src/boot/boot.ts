@@ -287,6 +287,7 @@ function brokerOptions(config: ConfigOnNats, log: Logger): Omit<BrokerOptions, "
     names,
     profile: config.profile,
     autoCreate: config.autoCreate,
+    maxReplicatedQueues: config.maxReplicatedQueues,
     natsTimeout,
     unconfirmed,
     storeDir: nats.storeDir,

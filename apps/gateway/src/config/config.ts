@@ -82,6 +82,8 @@ export interface Config {
   readonly streamMaxBytes: number | undefined;
   /** How much history the stream keeps after queues have consumed it; undefined: none. */
   readonly streamKeep: Keep | undefined;
+  /** Undefined: no limit. */
+  readonly maxReplicatedQueues?: number | undefined;
   /** Absent: new virtual hosts and Service Bus namespaces share the streams. */
   readonly tenantStreams?: TenantStreamsConfig | undefined;
   /** When the store is synced to disk. By default `confirm` on the embedded server, and `interval` otherwise. */
@@ -156,6 +158,7 @@ export function readConfig(gathered: Gathered, machine: Machine): Config {
     streamReplicas,
     streamMaxBytes: read(given, "streamMaxBytes"),
     streamKeep: read(given, "streamKeep"),
+    maxReplicatedQueues: read(given, "maxReplicatedQueues"),
     ...(tenantStreams && { tenantStreams }),
     sync,
     natsTimeout: read(given, "natsTimeout") * 1000,

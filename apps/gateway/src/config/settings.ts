@@ -637,6 +637,13 @@ export const SETTINGS = {
       type: COUNT,
       about: "bindings made by one connection",
     },
+    maxReplicatedQueues: {
+      env: "AMQP_MAX_REPLICATED_QUEUES",
+      flag: "--max-replicated-queues",
+      value: "COUNT",
+      type: COUNT,
+      about: "durable queues and Service Bus entities of all virtual hosts; default: no limit",
+    },
     maxNamespaceQueues: {
       env: "AMQP_MAX_NAMESPACE_QUEUES",
       flag: "--max-namespace-queues",

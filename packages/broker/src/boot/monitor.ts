@@ -6,6 +6,7 @@ import type { LocalVirtualHost } from "../core/host/local-virtual-host.ts";
 import { queueChurn } from "../core/monitoring/queue-churn.ts";
 import type { QueueReport } from "../core/monitoring/reports.ts";
 import { type StreamState, splitConsumerName } from "../core/ports/jetstream.ts";
+import type { ReplicatedQueues } from "../core/ports/replicated-queues.ts";
 import { LATENCY_BOUNDS, Latencies, type LatencyCounts } from "../nats/latency.ts";
 import type { StoredStream } from "../nats/stream/storage-report.ts";
 import type { ConnectionStatistics, ProtocolName } from "../server/connection-registry.ts";
@@ -54,6 +55,8 @@ export interface StreamStatus {
   readonly isLeader: boolean;
   /** On the leader: the consumer that needs the first message, as a rule a queue, so that the stream is not trimmed. */
   readonly heldBy: string | undefined;
+  /** On the shared stream: the durable queues and Service Bus entities of the deployment, if they are replicated or limited. */
+  readonly replicatedQueues?: { readonly count: number; readonly limit: number | undefined } | undefined;
 }
 
 /** The status of a virtual host that this gateway leads. Each virtual host has one leader. */
@@ -88,6 +91,8 @@ export class Monitored {
   readonly latencies: Latencies = new Latencies();
   /** Reads the deployment's streams, by the root virtual host of each NATS account. */
   readonly storage: Map<string, () => Promise<readonly StoredStream[]>> = new Map();
+  /** By the root virtual host of each NATS account. */
+  readonly replicatedQueues: Map<string, ReplicatedQueues> = new Map();
   readonly #virtualHosts: Set<Opened> = new Set<Opened>();
 
   /** Returns a function that removes the entry. */
@@ -156,7 +161,9 @@ export class Monitor {
     const streams = this.#monitored.streams.map(({ vhost, stream, isTenant, virtualHost }) =>
       readPart(isTenant, async () => {
         const state = await virtualHost.streamState();
-        return { vhost, stream, hasTopology: true, ...sizeOf(state), oldest: state.oldest, ...virtualHost.trimming };
+        const replicatedQueues = this.#monitored.replicatedQueues.get(vhost)?.usage;
+        const size = { ...sizeOf(state), oldest: state.oldest, replicatedQueues };
+        return { vhost, stream, hasTopology: true, ...size, ...virtualHost.trimming };
       }),
     );
     const entities = (this.#serviceBus?.streams ?? []).map((each) =>

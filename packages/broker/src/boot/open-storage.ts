@@ -5,6 +5,7 @@ import { ROOT } from "@amqp/translator";
 import type { NatsPair } from "../auth/nats.ts";
 import { JetStreamListeners } from "../core/host/health.ts";
 import { JetStreamUnavailable } from "../core/ports/jetstream.ts";
+import { ReplicatedQueues } from "../core/ports/replicated-queues.ts";
 import { type Namespace, rpcScope } from "../core/storage/namespace.ts";
 import { withSharedWatch } from "../core/storage/shared-watch.ts";
 import type { Log } from "../logger.ts";
@@ -101,14 +102,21 @@ export async function openStorage(
   const bucket = sync === undefined ? opened : withSyncedWrites(opened, sync);
   const rpc = (within: string = scope): NatsRpc => new NatsRpc(publishing, bucketName, within, delivering);
   const replies = (within: string = scope): NatsReplies => new NatsReplies(publishing, bucketName, within);
+  if (tenant === undefined && ((replicas ?? 1) > 1 || options.maxReplicatedQueues !== undefined))
+    monitored.replicatedQueues.set(vhost, new ReplicatedQueues(options.maxReplicatedQueues));
+  const replicatedQueues = monitored.replicatedQueues.get(tenant === undefined ? vhost : "/");
   const virtualHost = {
+    replicatedQueues,
     vhost,
     stream,
     monitored,
     root,
     jetstream,
     trim: visits === true ? undefined : { stream: jetstream, keep },
-    bucket: namespace === undefined ? withSharedWatch(bucket) : bucket.within(namespace.keyPrefix),
+    bucket:
+      namespace === undefined
+        ? withSharedWatch(replicatedQueues?.following(bucket) ?? bucket)
+        : bucket.within(namespace.keyPrefix),
     isTenant: tenant !== undefined,
     rpc: rpc(),
     replies: replies(),

@@ -10,6 +10,7 @@ import { Health } from "../core/host/health.ts";
 import type { LocalVirtualHost } from "../core/host/local-virtual-host.ts";
 import { isUnanswered, type JetStreamFailure } from "../core/ports/jetstream.ts";
 import { type Profile, SettingsMismatch } from "../core/ports/profile.ts";
+import type { ReplicatedQueues } from "../core/ports/replicated-queues.ts";
 import { toNamespace } from "../core/storage/namespace.ts";
 import { type Counters, toCounters, upgradeLimits, upgradeOptions } from "../deprecated.ts";
 import type { Log } from "../logger.ts";
@@ -102,7 +103,7 @@ export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
   const monitored = new Monitored();
   const storage = await openStorage(options, options, log, lose, { vhost: "/", monitored });
   const { virtualHost } = storage;
-  const { jetstream, listener, natsTimeout } = virtualHost;
+  const { jetstream, listener, natsTimeout, replicatedQueues } = virtualHost;
   const placing = retryUnanswered(() => Placement.open(virtualHost.bucket, options), natsTimeout, log);
   const placement = await closeOnFailure(withBootError(placing), jetstream);
   if (tokens === undefined) {
@@ -113,7 +114,12 @@ export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
     };
     const auth = authInForce(options, opened.virtualHost, lose);
     const serviceBus = await closeOnFailure(
-      openServiceBus({ ...options, auth }, opened.virtualHost, { placement, bucket: virtualHost.bucket }, lose),
+      openServiceBus(
+        { ...options, auth, replicatedQueues },
+        opened.virtualHost,
+        { placement, bucket: virtualHost.bucket },
+        lose,
+      ),
       { close },
     );
     const closeAll = async (): Promise<void> => {
@@ -216,7 +222,7 @@ function checkKeys({ kind }: AuthOptions, keys: readonly SharedAccessKey[] | und
 }
 
 async function openServiceBus(
-  options: OpenOptions,
+  options: OpenOptions & { readonly replicatedQueues: ReplicatedQueues | undefined },
   virtualHost: LocalVirtualHost,
   tenancy: Omit<NamespaceStreamsOptions, "connect">,
   rolledBack: (error: Error) => void,
@@ -245,6 +251,7 @@ async function openServiceBus(
     stream: serviceBusStream(stream),
     owner: { stream, bucket },
     maxBytes: options.maxBytes,
+    replicatedQueues: options.replicatedQueues,
     storeDir: options.storeDir,
     syncStream: options.syncStream,
     groupCommit,

@@ -62,6 +62,8 @@ export interface BrokerOptions {
   readonly afterRollback?: boolean;
   /** Observes every publish and delivery, for distributed tracing. */
   readonly tracer?: Tracer | undefined;
+  /** Refuses durable queues, and Service Bus queues and subscriptions, beyond this number in all virtual hosts. No limit by default. */
+  readonly maxReplicatedQueues?: number | undefined;
   readonly log: Log;
 }
 

@@ -25,7 +25,7 @@ import {
   readOptions,
   wholeProperties,
 } from "./entities/description.ts";
-import { DescriptionError } from "./entities/description-error.ts";
+import { DescriptionError, TooManyEntities } from "./entities/description-error.ts";
 import { checkForwarding } from "./entities/forwarding.ts";
 import type { EntityRecord } from "./entities/records.ts";
 import { checkRule, DEFAULT_RULE, type RuleDescription } from "./entities/rule.ts";
@@ -398,6 +398,7 @@ export class Administration implements ServiceBusAdministration {
     try {
       return await work();
     } catch (error) {
+      if (error instanceof TooManyEntities) throw new AdministrationError("quota-exceeded", error.message);
       if (error instanceof DescriptionError || error instanceof SelectorError) {
         throw new AdministrationError("invalid", error.message);
       }

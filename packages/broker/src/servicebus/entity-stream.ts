@@ -1,5 +1,6 @@
 // One stream with the entities stored in it: the shared stream, or that of a namespace with its own.
 
+import { BootError } from "../nats/api/api.ts";
 import { ALARM_AFTER_MS, type AlarmLabels, AlarmWatch } from "../util/alarms.ts";
 import { Stalls } from "../util/stalls.ts";
 import type { EntityKeys } from "./auth/entity-keys.ts";
@@ -8,6 +9,7 @@ import { pathFromToken, pathOf, TRANSFER_SUFFIX, tokenIn, tokenOf } from "./enti
 import { applyFile } from "./entities/apply-file.ts";
 import { countsIn, type EntityStatus } from "./entities/counts.ts";
 import { finishDeletion } from "./entities/deletion.ts";
+import { TooManyEntities } from "./entities/description-error.ts";
 import { Entities } from "./entities/entities.ts";
 import type { EntityFile } from "./entities/file.ts";
 import { IdleEntities } from "./entities/idle.ts";
@@ -51,14 +53,16 @@ export class EntityStream {
       return stream;
     } catch (error) {
       await stream.close();
-      throw error;
+      throw error instanceof TooManyEntities
+        ? new BootError(`the entity file cannot be applied: ${error.message}`)
+        : error;
     }
   }
 
   private constructor(options: EntityStreamOptions) {
     const { entityKeys, log } = options;
     const store = new Store(options);
-    const records = new EntityRecords(store);
+    const records = new EntityRecords(store, options.replicatedQueues);
     const entities = new Entities(records, { store, log });
     this.store = store;
     this.records = records;

@@ -259,6 +259,18 @@ function ofStreams(streams: readonly StreamStatus[], prefix: string): readonly M
       each((s) => s.maxOctets),
     ),
     many("gauge", `${prefix}_stream_oldest_message_timestamp_seconds`, "When the first message was stored", oldest),
+    many(
+      "gauge",
+      `${prefix}_replicated_queues`,
+      "Durable queues and Service Bus entities of all virtual hosts",
+      each((s) => s.replicatedQueues?.count),
+    ),
+    many(
+      "gauge",
+      `${prefix}_replicated_queues_limit`,
+      "AMQP_MAX_REPLICATED_QUEUES",
+      each((s) => s.replicatedQueues?.limit),
+    ),
     many("gauge", `${prefix}_stream_held_by`, "The consumer that needs the first message of the stream", holders),
   ].filter(({ values }) => values.length > 0);
 }

@@ -10,6 +10,7 @@ import type { RetriedTask } from "../../util/background.ts";
 import type { KeyedMutex } from "../../util/keyed-mutex.ts";
 import type { JetStream } from "../ports/jetstream.ts";
 import type { Profile } from "../ports/profile.ts";
+import type { ReplicatedQueues } from "../ports/replicated-queues.ts";
 import type { LocalQueues } from "../queue/local-queues.ts";
 import type { LeaderElection } from "../replicas/leader-election.ts";
 import type { Replicas } from "../replicas/replicas.ts";
@@ -25,6 +26,7 @@ export interface ReplicaContext {
   readonly streamQueues: StreamQueues;
   readonly dueMessages: DueMessages;
   readonly election: LeaderElection;
+  readonly replicatedQueues?: ReplicatedQueues | undefined;
   readonly log: Log;
   /** The same on every replica. */
   readonly names: NameRule;

@@ -18,6 +18,7 @@ import type { Tracer } from "../monitoring/tracer.ts";
 import { type JetStream, JetStreamUnavailable, type StorageWitness } from "../ports/jetstream.ts";
 import type { PropertyCodec } from "../ports/message.ts";
 import { findProfileRecord, HEADERS_EXCHANGES, type Profile, SettingsMismatch } from "../ports/profile.ts";
+import type { ReplicatedQueues } from "../ports/replicated-queues.ts";
 import { SYSTEM_CLOCK } from "../queue/clock.ts";
 import { LocalQueues } from "../queue/local-queues.ts";
 import { DeadLetters } from "../queue/owner/dead-letters.ts";
@@ -79,6 +80,7 @@ export interface ReplicaOptions {
   lost(error: Error): void;
   readonly codec: PropertyCodec;
   readonly tracer?: Tracer | undefined;
+  readonly replicatedQueues?: ReplicatedQueues | undefined;
 }
 
 /** The answer to a leader of a release without queue owners, beside which this replica reads no queue. */
@@ -260,6 +262,7 @@ export class Replica {
       topology,
       replicas,
       mutex: new KeyedMutex(),
+      replicatedQueues: options.replicatedQueues,
       localQueues,
       streamQueues: new StreamQueues(jetstream, topology, codec, log),
       dueMessages: new DueMessages({ jetstream, topology, routing: this.routing, election, codec, log, vhost }),

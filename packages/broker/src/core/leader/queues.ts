@@ -23,6 +23,7 @@ import {
   isUnanswered,
   NameClash,
 } from "../ports/jetstream.ts";
+import { isReplicated } from "../ports/replicated-queues.ts";
 import { shownName } from "../ports/shown-name.ts";
 import { checkQuorum, type QueueSpec } from "../ports/specs.ts";
 import { NotLeading } from "../replicas/leader-election.ts";
@@ -83,7 +84,13 @@ export class Queues {
         const { maxQueues = -1 } = topology.settings().metadata;
         if (maxQueues >= 0 && topology.size.queues + this.#creating >= maxQueues)
           return refuse("queue-limit", { queue: name, present: `${maxQueues}` });
-        return await this.#create(asker, spec);
+        const { replicatedQueues } = this.#context;
+        if (replicatedQueues === undefined || !isReplicated(spec)) return await this.#create(asker, spec);
+        return await replicatedQueues.admit(
+          1,
+          () => this.#create(asker, spec),
+          (text) => refuse("queue-nats-limit", { text }),
+        );
       }),
     );
   }

@@ -368,6 +368,7 @@ export class ReplicaInspector implements Inspector {
       startedAt: this.#startedAt,
       leads: this.#context.election.isLeader,
       streamHeldBy: this.streamHeldBy(),
+      replicatedQueues: this.#context.replicatedQueues?.usage,
       memory: process.memoryUsage.rss(),
       ...processResources(),
       isFull: this.#context.jetstream.isFull === true,

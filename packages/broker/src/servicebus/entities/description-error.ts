@@ -4,3 +4,6 @@
 export class DescriptionError extends Error {
   override readonly name: string = "DescriptionError";
 }
+
+/** A new entity would exceed the limit of replicated queues. */
+export class TooManyEntities extends DescriptionError {}

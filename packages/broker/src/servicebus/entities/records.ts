@@ -1,11 +1,14 @@
 // The records of all entities: one stream message each, written by both the entity file and administration. Every replica caches
 // all records and is notified of changes. A write succeeds only if the record is still the one that its writer read, so only one
 // of several concurrent writers wins.
+
+import type { ReplicatedQueues } from "../../core/ports/replicated-queues.ts";
 import { MAX_BATCH_MESSAGES, type NewMessage } from "../nats/batches.ts";
 import type { Store, StoredMessage } from "../nats/store.ts";
 import { pathFromToken, pathOf, splitSubscription, tokenIn, tokenOf } from "./addresses.ts";
 import type { AuthorizationRule } from "./authorization-rules.ts";
 import { type EntityDescription, type EntityKind, type Properties, readOptions } from "./description.ts";
+import { TooManyEntities } from "./description-error.ts";
 import type { Described } from "./forwarding.ts";
 import { compileRule, type RuleDescription } from "./rule.ts";
 
@@ -36,6 +39,7 @@ interface CachedRecord {
 
 export class EntityRecords implements Described {
   readonly #store: Store;
+  readonly #replicated: ReplicatedQueues | undefined;
   readonly #subject: string;
   readonly #byPath: Map<string, CachedRecord> = new Map<string, CachedRecord>();
   /** The paths of each topic's subscriptions. */
@@ -44,7 +48,8 @@ export class EntityRecords implements Described {
   /** Called with the path, in lower case, of each entity that was made, changed or deleted, here or elsewhere. */
   changed: (path: string) => void = () => undefined;
 
-  constructor(store: Store) {
+  constructor(store: Store, replicated?: ReplicatedQueues) {
+    this.#replicated = replicated;
     this.#store = store;
     this.#subject = `${store.root}.$entity`;
   }
@@ -127,7 +132,7 @@ export class EntityRecords implements Described {
     const path = pathOf(record.path);
     const kept = this.#byPath.get(path);
     if (kept?.record !== before) return false;
-    const sequence = await this.#store.append([toMessage(this.#subject, record, kept?.sequence ?? 0)]);
+    const sequence = await this.#append([record], [toMessage(this.#subject, record, kept?.sequence ?? 0)]);
     if (sequence === undefined) return false;
     this.#keep({ record, sequence });
     this.changed(path);
@@ -154,7 +159,7 @@ export class EntityRecords implements Described {
           kept !== undefined && kept.record === before[from + index] ? kept.sequence : 0,
         );
       });
-      const last = await this.#store.append(messages);
+      const last = await this.#append(some, messages);
       if (last === undefined) {
         for (const [index, record] of some.entries()) {
           if (!(await this.write(record, before[from + index]))) refused.push(record);
@@ -212,9 +217,20 @@ export class EntityRecords implements Described {
     }
   }
 
+  /** @throws TooManyEntities */
+  #append(records: readonly EntityRecord[], messages: NewMessage[]): Promise<number | undefined> {
+    const added = records.filter(({ kind, path }) => kind !== "topic" && !this.#byPath.has(pathOf(path))).length;
+    const append = (): Promise<number | undefined> => this.#store.append(messages);
+    const refuse = (limit: string): never => {
+      throw new TooManyEntities(`the limit ${limit} is reached: raise it, or delete some`);
+    };
+    return this.#replicated?.admit(added, append, refuse) ?? append();
+  }
+
   #keep(kept: CachedRecord): void {
     const path = pathOf(kept.record.path);
     this.#byPath.set(path, kept);
+    this.#replicated?.entityChanged(path, kept.record.kind !== "topic");
     this.#version++;
     const [topic] = splitSubscription(path) ?? [];
     if (topic === undefined) return;
@@ -223,6 +239,7 @@ export class EntityRecords implements Described {
   }
 
   #forget(path: string): void {
+    this.#replicated?.entityChanged(path, false);
     this.#byPath.delete(path);
     this.#version++;
     const [topic] = splitSubscription(path) ?? [];

@@ -4,6 +4,7 @@
 import type { Deployment, StreamSnapshot, StreamSpec } from "@amqp/topology";
 import type { NatsConnection } from "@nats-io/nats-core";
 import type { PublishOutcome, PublishSink, StreamState } from "../../core/ports/jetstream.ts";
+import type { ReplicatedQueues } from "../../core/ports/replicated-queues.ts";
 import type { Log } from "../../logger.ts";
 import { BootError, BootRequests, Code, hasCode, JetStreamError, Requests, toBootError } from "../../nats/api/api.ts";
 import { Elections } from "../../nats/api/cluster.ts";
@@ -41,6 +42,7 @@ export interface StoreOptions {
   readonly tenant?: { readonly root: string; readonly announcements: string; readonly tags: StreamSpec["tags"] };
   /** The stream is neither created nor changed. */
   readonly visits?: boolean | undefined;
+  readonly replicatedQueues?: ReplicatedQueues | undefined;
   /** Single messages share atomic batches too, and with them the server's disk syncs. */
   readonly groupCommit?: boolean | undefined;
   /** Sends, and the copies of moved messages, are answered after it. */
