@@ -56,7 +56,7 @@ it("what a link ends for is told to operators too", async () => {
   };
   const large = "a message of more than 8387482 octets";
   expect(await endOf(Buffer.alloc(9_000_000))).toMatchObject({ description: large });
-  expect(await endOf(Buffer.from("x"), Buffer.alloc(33))).toMatchObject({ condition: "amqp:invalid-field" });
+  expect(await endOf(Buffer.from("x"), Buffer.alloc(37))).toMatchObject({ condition: "amqp:invalid-field" });
   const expected = [
     { name: "link-error", text: expect.stringContaining("delivery-tag of up to 32 octets") },
     { name: "message-too-large", text: large },

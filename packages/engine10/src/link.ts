@@ -92,6 +92,7 @@ export abstract class LinkEndpoint implements LinkBase {
   #local: Side = "new";
   #remote: Side = "new";
   #owesDetach = false;
+  #isClosedByPeer = true;
 
   constructor(session: LinkSession, name: string, handle: number) {
     this.session = session;
@@ -118,7 +119,7 @@ export abstract class LinkEndpoint implements LinkBase {
     this.finish("host", error, true);
   }
 
-  detach(error?: ErrorInput, closed = true): void {
+  detach(error?: ErrorInput, closed: boolean = this.#isClosedByPeer): void {
     if (!this.#owesDetach) {
       this.finish("host", error, closed);
       return;
@@ -161,6 +162,7 @@ export abstract class LinkEndpoint implements LinkBase {
     else if (this.answersDetach && wasAttached) {
       this.session.writeDeferred();
       this.#owesDetach = true;
+      this.#isClosedByPeer = closed;
       this.lost("peer", error, closed, this.session.forget(this.#link));
     } else this.finish("peer", error, closed);
   }

@@ -60,6 +60,9 @@ class Incoming implements IncomingDelivery {
   }
 }
 
+/** The standard allows 32, but Microsoft's older Service Bus SDK for Java sends a UUID as text. */
+const MAX_RECEIVED_TAG_BYTES = 36;
+
 /** A delivery whose last transfer has not come. */
 interface Unfinished {
   readonly id: number;
@@ -122,7 +125,7 @@ export class ReceiverEndpoint extends LinkEndpoint implements Receiver {
   transferred(transfer: Transfer, payload: Uint8Array): IncomingDelivery | undefined {
     if (this.#unfinished !== undefined) return this.#continued(this.#unfinished, transfer, payload);
     const { deliveryId: id, deliveryTag: tag, more, aborted } = transfer;
-    if (id === undefined || tag === undefined || tag.length > DELIVERY_TAG_MAX) {
+    if (id === undefined || tag === undefined || tag.length > MAX_RECEIVED_TAG_BYTES) {
       const needs = `a delivery-id and a delivery-tag of up to ${DELIVERY_TAG_MAX} octets`;
       return this.#refused(ErrorCondition.INVALID_FIELD, `the first transfer of a delivery needs ${needs}`);
     }

@@ -190,6 +190,8 @@ export class SessionEndpoint implements LinkSession {
   finish(by: EndedBy, error: ErrorInput | undefined): void {
     if (this.#ended) return;
     if (by !== "peer") this.writeDeferred(); // after its end a peer takes nothing but ours
+    // A peer that writes detach and end together may wait for both answers.
+    for (const link of this.#links) if (by === "peer" && link?.owesDetach) link.detach();
     this.#outbox.farewell(this.channel, { type: "end", error: by === "peer" ? undefined : error });
     this.lost(by, error);
   }

@@ -66,7 +66,7 @@ const cases: readonly Case[] = [
   },
   {
     does: "sends a delivery-tag of 33 octets",
-    frames: [transfer({ deliveryTag: Buffer.alloc(33) })],
+    frames: [transfer({ deliveryTag: Buffer.alloc(37) })],
     ends: "detach",
     condition: "amqp:invalid-field",
   },
