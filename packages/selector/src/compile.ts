@@ -129,7 +129,7 @@ export function compileStatements(statements: readonly Statement[], dialect: Dia
 }
 
 /** "Property names are case-insensitive" (filter syntax): messages are asked for the application's in lower case. */
-function keyOf({ scope, name }: Property, dialect: Dialect): string {
+export function keyOf({ scope, name }: Property, dialect: Dialect): string {
   return scope === "sys" || dialect.systemProperties === undefined ? name : name.toLowerCase();
 }
 
@@ -147,7 +147,11 @@ function patternOf(
 }
 
 /** AND or OR over all items, up to the first that decides. */
-function decide<Item>(items: readonly Item[], decides: boolean, truth: (item: Item) => unknown): boolean | undefined {
+export function decide<Item>(
+  items: readonly Item[],
+  decides: boolean,
+  truth: (item: Item) => unknown,
+): boolean | undefined {
   let result: boolean | undefined = !decides;
   for (const item of items) {
     result = join(decides, result, truth(item));

@@ -27,6 +27,10 @@ export interface Dialect {
   readonly nullLiteral: boolean;
   /** IN and LIKE take literals only. */
   readonly literalOperands: boolean;
+  /** ESCAPE takes any string, and may end a pattern. */
+  readonly looseEscapes?: true;
+  /** Refused, as by Azure: a value as a condition, IS NULL after an expression, `.5`, `5.`, `sys.Subject` and an unused parameter. */
+  readonly isStrict?: boolean;
   /** Strings have an order; else they compare with = and <> only. */
   readonly orderedStrings: boolean;
   /** `+` joins strings. */
@@ -64,6 +68,9 @@ const READ_ONLY = [
   "LockedUntilUtc",
   "LockToken",
   "SequenceNumber",
+  "Size",
+  "State",
+  "ForcePersistence",
 ];
 
 const withoutSuffix = (literal: string): string => literal.replace(/[lfd]$/i, "");
@@ -133,6 +140,8 @@ export const SERVICE_BUS_ACTION: Dialect = {
   keywords: new Set(["SET", "REMOVE", "NULL", "TRUE", "FALSE"]),
   functions: new Set(["NEWID", "PROPERTY", "P"]),
 };
+
+export const RULE_FILTER: Dialect = { ...SERVICE_BUS_FILTER, looseEscapes: true };
 
 function systemProperties(): ReadonlyMap<string, SystemProperty> {
   const byName = new Map<string, SystemProperty>();

@@ -1,6 +1,6 @@
 /**
- * The only error that this package throws: the text is not a valid selector, filter or action of its dialect. Its message is
- * meant for the client that sent the text.
+ * The errors of this package: a text that is not valid in its dialect, and a rule that fails for a message. Their messages are
+ * meant for clients.
  */
 
 // How much of the client's text a message quotes.
@@ -22,6 +22,11 @@ export class SelectorError extends Error {
     this.expected = expected;
     this.remedy = remedy;
   }
+}
+
+/** A rule of Azure Service Bus has failed for a message: operands of the wrong types, a division by zero or an overflow. */
+export class EvaluationError extends Error {
+  override readonly name: string = "EvaluationError";
 }
 
 /** Truncates the text, and escapes characters that would break a log line or a UTF-8 encoder. */

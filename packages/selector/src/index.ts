@@ -3,12 +3,16 @@
  * message. Everything not listed here is internal.
  */
 import { type Change, compile, compileStatements, type Lookup } from "./compile.ts";
-import { AMQP_SQL, type Dialect, JMS, SERVICE_BUS_ACTION, SERVICE_BUS_FILTER } from "./dialects.ts";
+import { AMQP_SQL, type Dialect, JMS, RULE_FILTER, SERVICE_BUS_ACTION, SERVICE_BUS_FILTER } from "./dialects.ts";
+import type { Operand } from "./operands.ts";
 import { type Parameters, parseCondition, parseStatements } from "./parser.ts";
+import { type ActionResult, compileExpression, compileRuleStatements, type OperandLookup } from "./rules.ts";
 
 export type { Change, Lookup } from "./compile.ts";
-export { SelectorError } from "./error.ts";
+export { EvaluationError, SelectorError } from "./error.ts";
 export type { Scope } from "./expression.ts";
+export type { Operand, TypedOperand } from "./operands.ts";
+export type { ActionResult, OperandLookup } from "./rules.ts";
 
 /**
  * A message selector of JMS 2.0 and Jakarta Messaging 3 (section 3.8.1). The function tells whether a message is
@@ -33,7 +37,8 @@ export function compileSqlFilter(text: string): (field: (name: string) => unknow
 }
 
 /**
- * The SQL filter of an Azure Service Bus rule. The function tells whether a message matches. It asks for the
+ * The SQL filter of an Azure Service Bus rule, on untyped values and without errors; {@link compileRuleFilter} gives Azure's
+ * results. The function tells whether a message matches. It asks for the
  * application's properties in lower case, since their names are case-insensitive.
  *
  * @param parameters the values of names like `@least`, by these names
@@ -47,7 +52,8 @@ export function compileFilter(
 }
 
 /**
- * The SQL action of an Azure Service Bus rule. The function tells what the action changes, and changes nothing itself;
+ * The SQL action of an Azure Service Bus rule, on untyped values and without errors; {@link compileRuleAction} gives Azure's
+ * results. The function tells what the action changes, and changes nothing itself;
  * it asks for properties as a filter does.
  *
  * @param parameters the values of names like `@least`, by these names
@@ -59,6 +65,36 @@ export function compileAction(
 ): (property: Lookup) => Change[] {
   const statements = parseStatements(text, SERVICE_BUS_ACTION, byName(parameters));
   return compileStatements(statements, SERVICE_BUS_ACTION);
+}
+
+/** How the filter or action of a rule is compiled. */
+export interface RuleOptions {
+  /** The values of names like `@least`, by these names. */
+  readonly parameters?: Readonly<Record<string, Operand>>;
+  /** Also accepts the texts that Azure refuses and {@link compileFilter} or {@link compileAction} accepts. */
+  readonly isLenient?: boolean;
+}
+
+/**
+ * The SQL filter of an Azure Service Bus rule, with Azure's results. The function tells whether a message matches, and throws an
+ * {@link EvaluationError} where Azure dead-letters the message. It asks for application properties in lower case.
+ *
+ * @throws SelectorError if Azure refuses the text or its parameters
+ */
+export function compileRuleFilter(text: string, options: RuleOptions = {}): (property: OperandLookup) => boolean {
+  const dialect = { ...RULE_FILTER, isStrict: options.isLenient !== true };
+  const evaluate = compileExpression(parseCondition(text, dialect, byName(options.parameters ?? {})));
+  return (property) => evaluate(property) === true;
+}
+
+/**
+ * The SQL action of an Azure Service Bus rule, with Azure's results. The function returns the changes, and makes none itself.
+ *
+ * @throws SelectorError if Azure refuses the text or its parameters
+ */
+export function compileRuleAction(text: string, options: RuleOptions = {}): (property: OperandLookup) => ActionResult {
+  const dialect = { ...SERVICE_BUS_ACTION, isStrict: options.isLenient !== true };
+  return compileRuleStatements(parseStatements(text, dialect, byName(options.parameters ?? {})));
 }
 
 /** "A selector that evaluates to false or unknown does not match" (Jakarta 3.8.1.1). */

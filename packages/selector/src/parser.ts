@@ -64,6 +64,7 @@ class Parser {
     if (this.#token().kind !== "end") {
       throw this.#unexpected("AND, OR or the end", "join conditions with AND or OR, and put text in single quotes");
     }
+    this.#checkParameters();
     return this.#asCondition(condition, 0);
   }
 
@@ -79,7 +80,16 @@ class Parser {
       this.#accept(";");
       this.#accept(",");
     } while (this.#token().kind !== "end");
+    this.#checkParameters();
     return statements;
+  }
+
+  #checkParameters(): void {
+    if (this.#dialect.isStrict !== true) return;
+    const used = this.#tokens.flatMap((token) => (token.kind === "parameter" ? token.value.toLowerCase() : []));
+    const unused = [...this.#parameters.keys()].find((name) => !used.includes(name));
+    if (unused !== undefined)
+      throw new SelectorError(0, "only parameters that the expression uses", unused, "remove it");
   }
 
   // Logical operators in precedence order: NOT, AND, OR (Jakarta 3.8.1.1).
@@ -111,6 +121,8 @@ class Parser {
     const operator = this.#acceptOne(COMPARISONS);
     if (operator !== undefined) return { kind: "comparison", operator, left: operand, right: this.#sum() };
     if (this.#accept("IS")) {
+      if (this.#dialect.isStrict && operand.kind !== "property" && operand.kind !== "named")
+        throw this.#unexpected("a comparison", "IS NULL follows only a property", this.#next - 1);
       const negated = this.#accept("NOT");
       this.#expect("NULL", "only IS NULL and IS NOT NULL exist; compare other values with =");
       return negateIf(negated, { kind: "isNull", operand });
@@ -141,7 +153,11 @@ class Parser {
     const pattern = this.#operand();
     const escaping = this.#accept("ESCAPE") ? this.#operand() : undefined;
     const constant = pattern.kind === "literal" && (escaping === undefined || escaping.kind === "literal");
-    if (constant && toPattern(pattern.value, escaping && (escaping.value ?? null)) === undefined) {
+    if (
+      constant &&
+      toPattern(pattern.value, this.#dialect.looseEscapes ? undefined : escaping && (escaping.value ?? null)) ===
+        undefined
+    ) {
       const remedy = `put at most ${PATTERN_MAX} characters in single quotes; ESCAPE takes one character, which must not end the pattern`;
       throw this.#unexpected("a pattern", remedy, start);
     }
@@ -260,6 +276,8 @@ class Parser {
     }
     if (scope === "user") return { kind: "property", scope, name: member.value };
     const property = systemProperties.get(member.value.toLowerCase());
+    if (this.#dialect.isStrict && property !== undefined && property.name.toLowerCase() !== member.value.toLowerCase())
+      throw this.#unexpected("a system property", `write sys.${property.name}`, this.#next - 1);
     if (property !== undefined) return { kind: "property", scope, name: property.name };
     const known = [...new Set([...systemProperties.values()].map(({ name }) => name))].join(", ");
     throw this.#unexpected(
@@ -297,6 +315,8 @@ class Parser {
   }
 
   #number(value: bigint | number, token: Token): Expression {
+    if (this.#dialect.isStrict && /^\.|\.(?!\d)/.test(token.text))
+      throw new SelectorError(token.position, "a number", token.text, "write digits on both sides of the point");
     const fits = typeof value === "bigint" ? BigInt.asIntN(64, value) === value : Number.isFinite(value);
     if (fits) return { kind: "literal", value };
     const remedy = "write a larger one with an exponent, as in 1E20";
@@ -323,7 +343,8 @@ class Parser {
   #asCondition(expression: Expression, start: number): Expression {
     const { kind } = expression;
     const truth = kind !== "literal" || typeof expression.value === "boolean" || expression.value === undefined;
-    if (truth && kind !== "arithmetic" && kind !== "newid") return expression;
+    if (this.#dialect.isStrict ? !VALUES.has(kind) : truth && kind !== "arithmetic" && kind !== "newid")
+      return expression;
     throw this.#unexpected("a condition", "compare the value with another, as in weight > 2500", start);
   }
 

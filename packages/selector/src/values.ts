@@ -7,7 +7,7 @@ import type { ArithmeticOperator, ComparisonOperator } from "./expression.ts";
 
 type Ordered = bigint | number | string | boolean;
 
-const COMPARATORS: Readonly<Record<ComparisonOperator, (left: Ordered, right: Ordered) => boolean>> = {
+export const COMPARATORS: Readonly<Record<ComparisonOperator, (left: Ordered, right: Ordered) => boolean>> = {
   "=": (left, right) => left === right,
   "<>": (left, right) => left !== right,
   "<": (left, right) => left < right,
@@ -16,7 +16,7 @@ const COMPARATORS: Readonly<Record<ComparisonOperator, (left: Ordered, right: Or
   ">=": (left, right) => left >= right,
 };
 
-const APPROXIMATE: Readonly<Record<ArithmeticOperator, (left: number, right: number) => number>> = {
+export const APPROXIMATE: Readonly<Record<ArithmeticOperator, (left: number, right: number) => number>> = {
   "+": (left, right) => left + right,
   "-": (left, right) => left - right,
   "*": (left, right) => left * right,
@@ -24,7 +24,7 @@ const APPROXIMATE: Readonly<Record<ArithmeticOperator, (left: number, right: num
   "%": (left, right) => left % right,
 };
 
-const EXACT: Readonly<Record<ArithmeticOperator, (left: bigint, right: bigint) => bigint | undefined>> = {
+export const EXACT: Readonly<Record<ArithmeticOperator, (left: bigint, right: bigint) => bigint | undefined>> = {
   "+": (left, right) => left + right,
   "-": (left, right) => left - right,
   "*": (left, right) => left * right,
