@@ -101,6 +101,7 @@ describe("a message selector", () => {
   });
 
   it("sees every type", () => {
+    expect(selects("JMSCorrelationID = 'ID:AMQP_ULONG:5'")(ours)).toBe(true);
     expect(selects("price = 2.5 AND express AND JMSCorrelationID = 5 AND JMSTimestamp = 1000")(ours)).toBe(true);
   });
 

@@ -11,6 +11,7 @@ import {
   ErrorCondition,
   fields,
   Message,
+  type MessageId,
   textOf,
   typed,
   type Value,
@@ -146,11 +147,19 @@ export function toAccepts(
   client: string,
 ): ((published: Published) => boolean) | undefined {
   if (selector === undefined && !noLocal) return undefined;
-  const selects = compileSelector(selector ?? "");
+  const selects = toSelects(selector ?? "");
   return (published) => {
     const front = frontOf(published);
-    return !(noLocal && publisherOf(front) === client) && selects(propertiesOf(front));
+    return !(noLocal && publisherOf(front) === client) && selects(front);
   };
+}
+
+/** The predicate of a message selector. @throws SelectorError */
+export function toSelects(selector: string): (message: Message) => boolean {
+  const selects = compileSelector(selector);
+  // Clients other than JMS compare an id that is a number or a UUID by its plain value.
+  const fields = selector.includes("ID:AMQP_") ? { ...HEADER_FIELDS, ...JMS_IDS } : HEADER_FIELDS;
+  return (message) => selects(propertiesOf(message, fields));
 }
 
 /** The group-id of a message, which JMS calls JMSXGroupID. */
@@ -172,12 +181,12 @@ export function frontOf({ format, properties, body, exchange, routingKey }: Publ
 }
 
 /** The properties that a selector may name. */
-function propertiesOf(front: Message): (name: string) => unknown {
+function propertiesOf(front: Message, fields: typeof HEADER_FIELDS = HEADER_FIELDS): (name: string) => unknown {
   // Decoded once, and only for a selector that asks for them.
   let properties: ReadonlyMap<string | undefined, Value> | undefined;
   return (name) => {
     try {
-      const field = Object.hasOwn(HEADER_FIELDS, name) ? HEADER_FIELDS[name] : undefined;
+      const field = Object.hasOwn(fields, name) ? fields[name] : undefined;
       if (field !== undefined) return toOperand(field(front));
       properties ??= new Map((front.applicationProperties ?? []).map(([key, value]) => [textOf(key), value]));
       return toOperand(properties.get(name));
@@ -199,6 +208,18 @@ const HEADER_FIELDS: Readonly<Record<string, (message: Message) => Value | undef
   JMSXGroupSeq: ({ properties }) => properties?.groupSequence,
   JMSXUserID: ({ properties }) => properties?.userId && Buffer.from(properties.userId).toString("utf8"),
 };
+
+const JMS_IDS: typeof HEADER_FIELDS = {
+  JMSCorrelationID: ({ properties }) => toJmsId(properties?.correlationId),
+  JMSMessageID: ({ properties }) => toJmsId(properties?.messageId),
+};
+
+/** An id that is not a string, as the AMQP JMS Mapping writes it. */
+function toJmsId(id: MessageId | undefined): string | undefined {
+  if (typeof id !== "object") return id;
+  if (id instanceof Uint8Array) return `ID:AMQP_BINARY:${Buffer.from(id).toString("hex").toUpperCase()}`;
+  return `ID:AMQP_${id.type.toUpperCase()}:${id.value}`;
+}
 
 /** A value as selectors have it: see the README of `@amqp/selector`. */
 export function toOperand(value: Value | undefined): unknown {
