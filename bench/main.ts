@@ -25,6 +25,7 @@ import { OVERLOAD } from "./own/overload.ts";
 import { OWNER_ROWS } from "./own/owner.ts";
 import { RESTRICTED_USERS } from "./own/restricted-users.ts";
 import { SERVICE_BUS } from "./own/service-bus.ts";
+import { SERVICE_BUS_DUE } from "./own/service-bus-due.ts";
 import { SERVICE_BUS_LENGTHS } from "./own/service-bus-lengths.ts";
 import { syncRow } from "./own/sync.ts";
 import { TENANT_ROWS } from "./own/tenants.ts";
@@ -88,6 +89,7 @@ const OWN: readonly OwnRow[] = [
   DELETION,
   WORKERS_ROW,
   SERVICE_BUS,
+  SERVICE_BUS_DUE,
   ...SERVICE_BUS_LENGTHS,
   BOTH_PROTOCOLS,
   UNUSED_PROFILE,

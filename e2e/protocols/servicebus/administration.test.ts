@@ -123,8 +123,6 @@ describe("an entity", () => {
     expect(await create("none/Subscriptions/s", {}, "subscription")).toMatch(/^not-found/);
     expect(await failure(administration.delete("none"))).toMatch(/^not-found/);
     await administration.create("queue", "fixed", {});
-    await administration.create("queue", "circle", { ForwardTo: "sb://host:1/Fixed" });
-    expect(await failure(administration.update("fixed", { ForwardTo: "circle" }))).toContain("in a circle");
     expect(await failure(administration.update("fixed", { RequiresSession: "true" }))).toContain("cannot be changed");
     const bad = { name: "r", filter: "a ==", createdAt: 0 };
     await administration.create("topic", "ruled", {});

@@ -1,7 +1,14 @@
 // A gateway with Service Bus entities, and clients of Microsoft's SDK on it, for one test file.
-import { ServiceBusClient, type ServiceBusClientOptions, type ServiceBusRuleManager } from "@azure/service-bus";
+import {
+  ServiceBusClient,
+  type ServiceBusClientOptions,
+  type ServiceBusReceivedMessage,
+  type ServiceBusReceiver,
+  type ServiceBusRuleManager,
+} from "@azure/service-bus";
 import { type BootedGateway, type BootOptions, bootGateway } from "../../harness/booted.ts";
 import { afterTest } from "../../harness/owned.ts";
+import { PATIENCE } from "../../harness/patience.ts";
 import { entityFile, type QueueEntry } from "./entity-file.ts";
 
 export { connectionString, entityFile, putToken, type QueueEntry } from "./entity-file.ts";
@@ -33,4 +40,12 @@ export async function ruleNames(manager: ServiceBusRuleManager): Promise<string[
   const names: string[] = [];
   for await (const { name } of manager.listRules()) names.push(name);
   return names;
+}
+
+export async function receiveOne(
+  receiver: Pick<ServiceBusReceiver, "receiveMessages">,
+): Promise<ServiceBusReceivedMessage> {
+  const [message] = await receiver.receiveMessages(1, { maxWaitTimeInMs: PATIENCE });
+  if (message === undefined) throw new Error("no message has arrived");
+  return message;
 }

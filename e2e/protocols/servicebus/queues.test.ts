@@ -193,7 +193,7 @@ describe("a queue", () => {
       body: "x",
       deadLetterReason: "why",
       deadLetterErrorDescription: "because",
-      deadLetterSource: "dead",
+      deadLetterSource: undefined,
       applicationProperties: { tried: 3 },
     });
     await dead.completeMessage(message);

@@ -164,7 +164,7 @@ describe("a topic", () => {
     );
     const messages = await drain("managed", "one");
     expect(messages.map(({ body }) => body)).toEqual([1, 2]);
-    expect(messages[0]?.applicationProperties).toEqual({ kind: "a", seen: 1 });
+    expect(messages[0]?.applicationProperties).toEqual({ kind: "a", seen: 1, RuleName: "sql" });
   });
 
   it("has correlation filters with values of each type", async () => {
@@ -226,7 +226,7 @@ describe("an action that fails", () => {
   it("has its own subscription alone dead-letter the message, also one that was scheduled", async () => {
     await send("failing", failing);
     await client.createSender("failing").scheduleMessages(failing, new Date(Date.now() + 500));
-    const deadLetterErrorDescription = "The action of rule 'r' failed: -1 is not a valid uint.";
+    const deadLetterErrorDescription = "Invalid cast from 'int' to 'System.TimeSpan'. (rule 'r')";
     const letter = { body: "x", deadLetterReason: "RuleActionException", deadLetterErrorDescription };
     expect(await letters(2)).toMatchObject([letter, letter]);
     expect(await drain("failing", "all")).toHaveLength(2);
@@ -237,7 +237,7 @@ describe("an action that fails", () => {
     const body = Buffer.alloc(8 * 1024 * 1024 - 3_000);
     await send("failing", { body, applicationProperties: { text: "x".repeat(1_500) } });
     const [letter] = await letters(1);
-    expect(letter?.deadLetterErrorDescription).toMatch(/failed: \d+ bytes exceed the limit \(8388408 bytes\)/);
+    expect(letter?.deadLetterErrorDescription).toMatch(/\d+ bytes exceed the limit \(8388408 bytes\)/);
     expect(await drain("failing", "all")).toHaveLength(1);
   });
 });

@@ -121,6 +121,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     const isAnonymous =
       authenticator.acceptsAnonymous === true || (nodes !== undefined && authenticator.serviceBusHost !== undefined);
     this.#nodes = nodes?.open({
+      peer: () => this.#engine.peer,
       remote: transport.remote,
       isServiceBusOnly: () => this.#login.isServiceBusOnly,
       tokenRefused: () => services.tokenRefused?.(),

@@ -1,5 +1,7 @@
 // The port for nodes other than queues and exchanges (Service Bus entities), whose links share the same connections. These nodes
 // are offered each attach first. A link that they accept has its own handler as context, like any other.
+
+import type { Open } from "@amqp/codec10";
 import type { Receiver, Sender } from "@amqp/engine10";
 import type { LinkConnection } from "./link-connection.ts";
 
@@ -28,6 +30,8 @@ export interface NodeConnection
   > {
   /** The client's address. */
   readonly remote: string;
+  /** The client's `open`; undefined until it has arrived. */
+  peer(): Open | undefined;
   /** Whether the client may use no queue or exchange. */
   isServiceBusOnly(): boolean;
   tokenRefused(): void;

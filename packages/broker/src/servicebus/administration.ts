@@ -378,6 +378,14 @@ export class Administration implements ServiceBusAdministration {
   #checkLimits(record: EntityRecord): void {
     checkLimits(record);
     checkAuthorizationRules(record.kind, record.authorizationRules);
+    const { tier, maxMessageSize: tierSize } = this.#shared.store;
+    // Clients send back the size that they have read.
+    if (tier !== undefined && Number(record.properties.MaxMessageSizeInKilobytes) > toKilobytes(tierSize)) {
+      throw new AdministrationError(
+        "invalid",
+        "MaxMessageSizeInKilobytes can be raised only in Azure's Premium tier: omit it, or unset AMQP_SERVICEBUS_TIER",
+      );
+    }
     // Start-up code for the Premium tier sets its limit. Senders are told the limit of NATS if that is lower.
     const most = Math.max(PREMIUM_MESSAGE_KILOBYTES, toKilobytes(this.#shared.store.maxMessageSize));
     const { maxMessageSize } = readOptions(record);

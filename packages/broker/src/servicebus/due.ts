@@ -1,5 +1,6 @@
 // Forwards the messages that arrive for an entity which keeps none (a topic, or a forwarding queue): scheduled messages that are
-// due, and those that other NATS clients write there. One consumer serves all entities and replicas.
+// due, and those that other NATS clients write there. One consumer serves all entities and replicas. It is read ahead, and the
+// entities take turns, so that the backlog of one does not delay the others.
 
 import type { Pull, PulledMessage, PullSink } from "../core/ports/jetstream.ts";
 import type { Log } from "../logger.ts";
@@ -9,15 +10,26 @@ import type { Target } from "./entities/target.ts";
 import { readMessage, withId } from "./message.ts";
 import type { NewMessage } from "./nats/batches.ts";
 import type { Store } from "./nats/store.ts";
-import { type MessageRecord, Records } from "./queue/records.ts";
+import { Records } from "./queue/records.ts";
 
 const CONSUMER = "$due";
 const CONTESTED_TEXT = "another gateway has received the same message";
 /** How long a replica may take for a message before another replica receives it. */
 const ACK_WAIT_MS = 30_000;
-const MAX_PULL_MESSAGES = 50;
+const MAX_PULL_MESSAGES = 1_000;
+/** Waiting messages are kept without their bodies. */
+const MAX_WAITING_MESSAGES = 50_000;
+/** The messages of one turn share their round trips to NATS. */
+const TURN_MESSAGES = 100;
+const TURN_BYTES: number = 1024 * 1024;
 const REOPEN_DELAY_MS = 500;
 const REDELIVERY_BACKOFF: Backoff = { delayMs: 1_000, maxDelayMs: 600_000 };
+
+interface Waiting extends Pick<PulledMessage, "sequence" | "attempts" | "subject" | "ackSubject"> {
+  readonly bytes: number;
+  /** The server's restart count at the delivery. */
+  readonly restarts: number;
+}
 
 export class DueMessages implements PullSink {
   readonly #store: Store;
@@ -28,7 +40,12 @@ export class DueMessages implements PullSink {
   readonly #find: (subject: string) => Target | undefined;
   #pull: Pull | undefined;
   #isClosed: boolean = false;
-  #latest: Promise<void> = Promise.resolve();
+  /** By subject, in the order of their turns; then by sequence. */
+  readonly #waiting: Map<string, Map<number, Waiting>> = new Map();
+  #waitingCount = 0;
+  #requested = 0;
+  /** Undefined while no message waits. */
+  #sending: Promise<void> | undefined;
 
   constructor(store: Store, log: Log, find: (subject: string) => Target | undefined) {
     this.#store = store;
@@ -46,34 +63,34 @@ export class DueMessages implements PullSink {
     await this.#store.consumers.open(CONSUMER, `${this.#store.root}.*.m.due`, ACK_WAIT_MS);
     if (this.#isClosed) return;
     this.#pull = this.#store.consumers.pull(CONSUMER, this);
-    this.#pull.request(MAX_PULL_MESSAGES, true);
+    this.#requested = 0;
+    this.#refill();
   }
 
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#pull?.drain();
-    await this.#latest;
+    await this.#sending;
+    for (const lane of this.#waiting.values())
+      for (const { ackSubject } of lane.values()) this.#store.consumers.nak(ackSubject);
   }
 
   /** PullSink. */
-  message(message: PulledMessage): void {
-    const { restarts } = this.#store;
-    // One after the other, to keep their order.
-    this.#latest = this.#latest
-      // A server that was started again hands it out again.
-      .then(() => (restarts === this.#store.restarts ? this.#send(message) : undefined))
-      .catch((error: unknown) => {
-        this.#log.warn({ err: error, subject: message.subject }, "a message that is due is sent on later");
-        this.#status.failed(error);
-        this.#store.consumers.nak(message.ackSubject, backoffMs(REDELIVERY_BACKOFF, message.attempts));
-      })
-      .then(() => this.#pull?.request(1, true));
+  message({ sequence, attempts, subject, ackSubject, body }: PulledMessage): void {
+    const lane = this.#waiting.get(subject) ?? new Map<number, Waiting>();
+    if (!lane.has(sequence)) this.#waitingCount++;
+    lane.set(sequence, { sequence, attempts, subject, ackSubject, bytes: body.length, restarts: this.#store.restarts });
+    this.#waiting.set(subject, lane);
+    this.#requested = Math.max(0, this.#requested - 1);
+    this.#refill();
+    this.#sending ??= Promise.resolve().then(() => this.#sendAll());
   }
 
   /** PullSink. */
   ended(missing: number, why: string): void {
     const pull = this.#pull;
-    if (why !== "gone") pull?.request(missing, true);
+    this.#requested = Math.max(0, this.#requested - missing);
+    if (why !== "gone") this.#refill();
     else if (pull !== undefined) {
       this.#pull = undefined;
       void pull.drain().then(() => this.#reopen());
@@ -92,26 +109,79 @@ export class DueMessages implements PullSink {
     await untilDone(task, () => this.open());
   }
 
-  async #send({ sequence, attempts, subject, body }: PulledMessage): Promise<void> {
+  #refill(): void {
+    if (this.#isClosed || this.#requested > MAX_PULL_MESSAGES / 2 || this.#waitingCount >= MAX_WAITING_MESSAGES) return;
+    const count = MAX_PULL_MESSAGES - this.#requested;
+    this.#requested += count;
+    this.#pull?.request(count, true);
+  }
+
+  async #sendAll(): Promise<void> {
+    while (this.#waiting.size > 0 && !this.#isClosed) {
+      // A server that was started again hands the others out again.
+      const turn = this.#nextTurn().filter(({ restarts }) => restarts === this.#store.restarts);
+      const plans = await Promise.all(
+        turn.map((message) => this.#plan(message).catch((error: unknown) => this.#failed(message, error))),
+      );
+      const sending: Promise<void>[] = [];
+      for (const [index, message] of turn.entries()) {
+        const messages = plans[index];
+        if (messages === undefined) continue;
+        // Writes are stored in the order of the calls, so only a message that needs several batches is awaited.
+        sending.push(this.#send(message, messages).catch((error: unknown) => this.#failed(message, error)));
+        if (messages.length > this.#store.maxBatchMessages) await sending.at(-1);
+      }
+      await Promise.all(sending);
+      this.#refill();
+    }
+    this.#sending = undefined;
+  }
+
+  /** Takes an equal share of the first messages of each entity. */
+  #nextTurn(): readonly Waiting[] {
+    const turn: Waiting[] = [];
+    let bytes = 0;
+    // An entity that has more messages is appended again, so the loop returns to it.
+    for (const [subject, lane] of this.#waiting) {
+      const [message] = lane.values();
+      if (message === undefined || turn.length === TURN_MESSAGES || bytes >= TURN_BYTES) break;
+      turn.push(message);
+      bytes += message.bytes;
+      lane.delete(message.sequence);
+      this.#waiting.delete(subject);
+      if (lane.size > 0) this.#waiting.set(subject, lane);
+    }
+    this.#waitingCount -= turn.length;
+    return turn;
+  }
+
+  /** The copies and the record to store. Undefined if the entity is not in the file any more: the message then comes again. */
+  async #plan({ sequence, attempts, subject }: Waiting): Promise<readonly NewMessage[] | undefined> {
     const record = attempts > 1 ? await this.#records.read(sequence) : undefined;
     const target = this.#find(subject);
-    if (target === undefined) return; // its entity is not in the file any more: it comes again
-    const copies = record?.state === "moved" ? [] : target.copies(withId(readMessage(body)));
-    if (copies.length > 0) await this.#storeOnce(sequence, copies, record);
+    if (target === undefined) return undefined;
+    if (record?.state === "moved") return [];
+    // The intent fences the batch of a replica that received the message earlier: see records.ts.
+    const intent = await this.#records.writeIntent(sequence, 0, record, {});
+    if (intent === undefined) throw new Error(CONTESTED_TEXT);
+    const stored = await this.#store.getOrProveGone(sequence);
+    const copies = stored === undefined ? [] : target.copies(withId(readMessage(stored.payload)));
+    return copies.length === 0 ? [] : [...copies, this.#records.toMoved(sequence, intent)];
+  }
+
+  async #send({ sequence }: Waiting, messages: readonly NewMessage[]): Promise<void> {
+    // Nearly always one batch.
+    for (let from = 0, size = this.#store.maxBatchMessages; from < messages.length; from += size) {
+      if ((await this.#store.append(messages.slice(from, from + size))) === undefined) throw new Error(CONTESTED_TEXT);
+    }
     await this.#store.remove(sequence);
     await this.#records.remove(sequence);
     this.#status.succeeded();
   }
 
-  /** The intent fences the batch of a replica that received the message earlier: see records.ts. */
-  async #storeOnce(sequence: number, copies: readonly NewMessage[], record: MessageRecord | undefined): Promise<void> {
-    const intent = await this.#records.writeIntent(sequence, 0, record, {});
-    if (intent === undefined) throw new Error(CONTESTED_TEXT);
-    if ((await this.#store.getOrProveGone(sequence)) === undefined) return;
-    const all = [...copies, this.#records.toMoved(sequence, intent)];
-    // Nearly always one batch.
-    for (let from = 0, size = this.#store.maxBatchMessages; from < all.length; from += size) {
-      if ((await this.#store.append(all.slice(from, from + size))) === undefined) throw new Error(CONTESTED_TEXT);
-    }
+  #failed({ subject, ackSubject, attempts }: Waiting, error: unknown): undefined {
+    this.#log.warn({ err: error, subject }, "a message that is due is sent on later");
+    this.#status.failed(error);
+    this.#store.consumers.nak(ackSubject, backoffMs(REDELIVERY_BACKOFF, attempts));
   }
 }

@@ -16,9 +16,9 @@ import { IdleEntities } from "./entities/idle.ts";
 import { Namespaces } from "./entities/namespaces.ts";
 import { EntityRecords } from "./entities/records.ts";
 import { Expiry } from "./expiry.ts";
+import { settleHere } from "./lock-requests.ts";
 import { startMaintenance } from "./maintenance.ts";
 import { Store, type StoreOptions } from "./nats/store.ts";
-import { settleHere } from "./rest/messaging.ts";
 
 export interface EntityStreamOptions extends StoreOptions {
   /** Applied to the shared stream at the start, and copied into each new namespace. */

@@ -10,6 +10,7 @@ import {
   Message,
   type MessageInput,
   type MessagePart,
+  symbol,
   textOf,
   type Value,
   withSectionsInOrder,
@@ -22,6 +23,8 @@ export const BATCH_FORMAT = 0x80013700;
 /** The values that the service adds to a message on delivery. */
 export interface Facts extends DeliveryFacts {
   readonly deliveryCount: number;
+  /** The message is in a dead-letter queue. */
+  readonly isDeadLetter?: boolean;
   /** For clients that read it there. */
   readonly lockToken?: Uint8Array;
   /** The queue's own limit. */
@@ -103,11 +106,20 @@ export function isSessionId(id: string): boolean {
 
 /** Converts a client's message to its stored form. @throws CodecError */
 export function toStored(octets: Uint8Array): Message {
-  const message = readWhole(octets);
+  const message = withSymbolicFooter(readWhole(octets));
   const { groupId = "" } = message.properties ?? {};
   if (!isSessionId(groupId)) throw new CodecError("amqp:invalid-field", SESSION_ID_TOO_LONG);
   // A client may resend a received message with its annotations.
   return withId(wasScheduled(message) ? withState(message, MessageState.ACTIVE) : message);
+}
+
+/** The SDK for Java writes the keys of a footer as strings, and reads only symbols. */
+function withSymbolicFooter(message: Message): Message {
+  const { footer } = message;
+  if (footer?.some(([key]) => typeof key === "string") !== true) return message;
+  return withSections(message, {
+    footer: footer.map(([key, value]) => [typeof key === "string" ? symbol(key) : key, value]),
+  });
 }
 
 /** The message with a message-id, without which some clients cannot settle. */
@@ -172,7 +184,7 @@ export function toDelivered(message: Message, facts: Facts): readonly Uint8Array
       ttl: ttl === Number.POSITIVE_INFINITY ? undefined : Math.min(ttl, MAX_HEADER_TTL_MS),
       deliveryCount: facts.deliveryCount,
     },
-    messageAnnotations: annotate(message.messageAnnotations, facts),
+    messageAnnotations: annotate(withShownSource(message.messageAnnotations, facts), facts),
     deliveryAnnotations: annotateDelivery(message.deliveryAnnotations, facts.lockToken),
   });
   if (ttl === Number.POSITIVE_INFINITY) return pieces;
@@ -185,6 +197,14 @@ export function toDelivered(message: Message, facts: Facts): readonly Uint8Array
   };
   const properties = encodeSections({ properties: { ...message.properties, ...times } }).slice("properties");
   return [...pieces.slice(0, -1), properties, changed.slice("application-properties", "footer")];
+}
+
+/** Azure names the source of a dead letter only after it was forwarded, and in lower case. It is always stored, for operators. */
+function withShownSource(annotations: Entries | undefined, { isDeadLetter }: Facts): Entries | undefined {
+  return annotations?.flatMap(([name, value]): Entries => {
+    if (textOf(name) !== ANNOTATION.deadLetterSource) return [[name, value]];
+    return isDeadLetter === true ? [] : [[name, textOf(value)?.toLowerCase() ?? value]];
+  });
 }
 
 /** The dead letter of a message, with its reason, source entity and delivery count. */

@@ -1,10 +1,16 @@
 // Turns the messages that a client sends, over AMQP or HTTP, into the copies to store.
-import type { Message } from "@amqp/codec10";
+import { ErrorCondition, type Message, textOf } from "@amqp/codec10";
 import { copiesOf, type Target } from "./entities/target.ts";
+import { Topic } from "./entities/topic.ts";
+import type { Write } from "./links/transactions.ts";
 import { scheduledTime, toStored } from "./message.ts";
 import type { NewMessage } from "./nats/batches.ts";
 import { marksOf } from "./nats/marks.ts";
+import type { Store } from "./nats/store.ts";
 import { toScheduled } from "./queue/schedule.ts";
+
+/** Azure's quota for all properties of a message. */
+const MAX_TIER_PROPERTY_BYTES = 65_536;
 
 /** A client's message and its stored copies, one per destination queue. */
 export interface SentMessage {
@@ -18,6 +24,41 @@ export function toSent(target: Target, octets: Uint8Array, maxBatchMessages: num
   const at = scheduledTime(message);
   const isDue = at === undefined || at <= Date.now();
   return { message, copies: isDue ? copiesOf(target, message, maxBatchMessages) : toScheduled(target, message, at) };
+}
+
+/** A message of a transaction: the form in which due.ts would copy it, and its copies. */
+export function toWrite(target: Target, { message, copies }: SentMessage): Write {
+  const [first] = copies;
+  if (first?.subject.startsWith(target.scheduled) === true) return { ...first, copies };
+  const mark = target.duplicates?.idOf(message);
+  return { subject: target.due, payload: message.octets, ...(mark && { marks: [mark] }), copies };
+}
+
+/** The error for the first message that the entity, or the chosen tier of Azure, does not take. */
+export function refusalOf(
+  target: Target,
+  messages: readonly Pick<SentMessage, "message">[],
+  { tier }: Store,
+): { readonly condition: string; readonly description: string } | undefined {
+  for (const { message } of messages) {
+    const refused = target.refuses(message);
+    if (refused !== undefined) return { condition: ErrorCondition.NOT_ALLOWED, description: refused };
+    const description = tier && checkProperties(target, message);
+    // Azure reports an unsupported type with this condition too.
+    if (description !== undefined) return { condition: ErrorCondition.MESSAGE_SIZE_EXCEEDED, description };
+  }
+  return undefined;
+}
+
+function checkProperties(target: Target, message: Message): string | undefined {
+  const { length } = message.slice("header", "application-properties");
+  if (length > MAX_TIER_PROPERTY_BYTES)
+    return `the properties have ${length} bytes, and Azure allows ${MAX_TIER_PROPERTY_BYTES}: move data into the body`;
+  const binary =
+    target instanceof Topic
+      ? message.applicationProperties?.find(([, value]) => value instanceof Uint8Array)
+      : undefined;
+  return binary && `Azure's topics take no binary property: send '${textOf(binary[0])}' as a string`;
 }
 
 /** Splits the copies into atomic batches, keeping those of one message together. */

@@ -12,6 +12,7 @@
 //   operations/       the operations of $management
 //   explorer/         browsing and moving messages for operators
 //   rest/             sending and receiving for HTTP clients
+//   lock-requests.ts  a lock that another replica holds, or held
 //   sending.ts        from a client's messages to the copies to store
 //   queue/            a queue, subscription or dead-letter queue on this replica
 //     queue.ts          delivers messages under locks (held-message.ts, locks.ts)

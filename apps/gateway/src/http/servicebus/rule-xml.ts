@@ -62,7 +62,8 @@ function readFilter(element: Element): Pick<RuleDescription, "filter" | "filterP
 function readPairs(element: Element | undefined): Parameters | undefined {
   const pairs = childrenOf(element, PAIR).map((pair) => {
     const value = childOf(pair, "Value");
-    const [type, text] = [(value && typeOf(value)) ?? "string", textOf(value) ?? ""];
+    const isNull = value?.getAttributeNS("http://www.w3.org/2001/XMLSchema-instance", "nil") === "true";
+    const [type, text] = [isNull ? "null" : ((value && typeOf(value)) ?? "string"), textOf(value) ?? ""];
     return [textOf(childOf(pair, "Key")) ?? "", type === "string" ? text : { type, value: text }] as const;
   });
   return pairs.length === 0 ? undefined : Object.fromEntries(pairs);
@@ -119,6 +120,7 @@ function correlationNode(filter: CorrelationFilter): Node {
 function pairNodes(values: Parameters): readonly Node[] {
   return Object.entries(values).map(([key, value]) => {
     const [type, text] = typed(value);
+    if (type === "null") return node(PAIR, [node("Key", key), node("Value", "", { "i:nil": "true" })]);
     // JavaScript's client cuts off five characters, whatever the prefix is.
     const attributes = { "i:type": `d6p1:${type}`, "xmlns:d6p1": "http://www.w3.org/2001/XMLSchema" };
     return node(PAIR, [node("Key", key), node("Value", text, attributes)]);
@@ -128,7 +130,7 @@ function pairNodes(values: Parameters): readonly Node[] {
 const INT32_LIMIT = 2 ** 31;
 
 function typed(value: PropertyValue): readonly [type: string, text: string] {
-  if (typeof value === "object") return [value.type, value.value];
+  if (typeof value === "object") return [value.type === "char" ? "string" : value.type, value.value];
   if (typeof value !== "number") return [typeof value, String(value)];
   return [Number.isInteger(value) && Math.abs(value) < INT32_LIMIT ? "int" : "double", String(value)];
 }

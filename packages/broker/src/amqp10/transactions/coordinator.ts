@@ -18,6 +18,9 @@ const CAPABILITIES = [
 const IN_DOUBT_TEXT =
   "JetStream did not answer in time: the transaction may have been committed; look before you repeat it";
 
+/** The SDK for Java does not retry a condition that it does not know. */
+const IN_DOUBT_ERROR = errorOf("amqp-gateway:transaction-in-doubt", IN_DOUBT_TEXT);
+
 type Request =
   | { readonly type: "declare" }
   | { readonly type: "discharge"; readonly txnId: Uint8Array; readonly fail: boolean | undefined };
@@ -25,11 +28,15 @@ type Request =
 /** The owner of the transactions: a connection, or its Service Bus nodes. */
 export interface Transactor extends Pick<LinkConnection, "idle" | "finish" | "broke"> {
   readonly transactions: Pick<Transactions, "declare" | "discharge" | "abandon" | "fail">;
+  /** Whether the client keeps using a coordinator that was detached, as Microsoft's SDK for Java does. */
+  keepsCoordinator?(): boolean;
 }
 
 export class Coordinator implements IncomingLink {
   readonly #link: Receiver;
   readonly #connection: Transactor;
+  /** The latest transactions in doubt. A repeated discharge gets the same answer, since `unknown-id` would hide the doubt. */
+  #inDoubt: readonly Buffer[] = [];
 
   constructor(link: Receiver, connection: Transactor) {
     this.#link = link;
@@ -65,6 +72,10 @@ export class Coordinator implements IncomingLink {
 
   async #discharge(delivery: IncomingDelivery, txnId: Uint8Array, fail: boolean): Promise<void> {
     const { transactions } = this.#connection;
+    if (this.#inDoubt.some((id) => id.equals(txnId))) {
+      this.#reject(delivery, IN_DOUBT_ERROR);
+      return;
+    }
     if (this.#link.session.partialTransactions.some((id) => Buffer.compare(id, txnId) === 0)) {
       transactions.fail(txnId, "a message had not arrived completely at the discharge");
     }
@@ -73,9 +84,14 @@ export class Coordinator implements IncomingLink {
       await this.#connection.idle();
       const error = await transactions.discharge(txnId, fail);
       if (error === undefined) delivery.settle({ type: "accepted" });
-      // Neither outcome is known to be true. Ending the link without one leaves the client in doubt too.
-      else if (error === IN_DOUBT) this.#link.detach(errorOf(ErrorCondition.INTERNAL_ERROR, IN_DOUBT_TEXT));
-      else this.#reject(delivery, error);
+      else if (error !== IN_DOUBT) this.#reject(delivery, error);
+      else if (this.#connection.keepsCoordinator?.() === true) {
+        this.#inDoubt = [...this.#inDoubt.slice(-LINK_CREDIT), Buffer.from(txnId)];
+        this.#reject(delivery, IN_DOUBT_ERROR);
+      } else {
+        // Neither outcome is known to be true. Ending the link without one leaves the client in doubt too.
+        this.#link.detach(errorOf(ErrorCondition.INTERNAL_ERROR, IN_DOUBT_TEXT));
+      }
     } catch (thrown) {
       const refusal = this.#connection.broke(thrown);
       // JetStream has stored nothing. With any other condition, JMS clients report the transaction as in doubt.

@@ -115,6 +115,11 @@ export class Transactions<M = RoutedMessage, D extends Endable = Delivery> {
     return this.#open.get(keyOf(txnId))?.isUsed === true;
   }
 
+  /** The messages that an open transaction has so far. */
+  messagesOf(txnId: Uint8Array): readonly M[] {
+    return this.#open.get(keyOf(txnId))?.messages ?? [];
+  }
+
   /** Adds a message of `octets` bytes to its transaction. Returns an error if it was not added. */
   publish({ txnId }: TransactionalState, message: M, octets: number): ErrorInput | undefined {
     const transaction = this.#open.get(keyOf(txnId));

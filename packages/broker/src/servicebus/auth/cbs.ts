@@ -21,7 +21,7 @@ export function openCbs(authorizations: Authorizations, context: CbsContext): Re
     names: { status: "status-code", description: "status-description", condition: "error-condition" },
     answer: async (request) => {
       const answer = await putToken(request, authorizations, context);
-      if (answer.condition !== undefined) context.refused(answer.description);
+      if (answer.status === 401) context.refused(answer.description);
       return answer;
     },
   };

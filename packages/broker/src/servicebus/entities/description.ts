@@ -48,7 +48,7 @@ export interface QueueOptions extends EntityOptions {
   readonly maxDeliveryCount: number;
   /** Expired messages go to the dead-letter queue; otherwise they are dropped. */
   readonly deadLetterExpired: boolean;
-  /** Messages for which a rule's action fails go to the dead-letter queue; otherwise the subscription does not get them. */
+  /** Messages for which a rule fails go to the dead-letter queue; otherwise the subscription does not get them. */
   readonly deadLetterFailed: boolean;
   /** Messages are received by sessions. */
   readonly requiresSession: boolean;
@@ -67,8 +67,8 @@ const MAX_DUPLICATE_WINDOW_MS = 7 * 86_400_000;
 /** The longest name of a queue or topic in Azure. */
 const MAX_NAME_CHARS = 260;
 const MAX_SUBSCRIPTION_NAME_CHARS = 50;
-/** Letters, digits, `.`, `-`, `_` and `/`; the first and the last are letters or digits. */
-const NAME = /^[A-Za-z0-9](?:[A-Za-z0-9._/-]*[A-Za-z0-9])?$/;
+/** Letters, digits, `.`, `-`, `_` and `/`; the first is a letter or digit, and the last is neither `.` nor `/`. */
+const NAME = /^[A-Za-z0-9](?:[A-Za-z0-9._/-]*[A-Za-z0-9_-])?$/;
 const MAX_DELIVERY_COUNT = 2_147_483_647;
 const MAX_METADATA_CHARS = 1_024;
 
@@ -122,7 +122,8 @@ export function wholeProperties({ kind, properties }: Pick<EntityDescription, "k
 export function checkName(name: unknown): string {
   const isOne = typeof name === "string" && name.length <= MAX_NAME_CHARS && NAME.test(name);
   if (isOne && splitSubscription(name) === undefined) return name;
-  const form = "letters, digits, '.', '-', '_' and '/', with a letter or digit at both ends";
+  const form =
+    "letters, digits, '.', '-', '_' and '/', with a letter or digit at the start, and no '.' or '/' at the end";
   throw new DescriptionError(`${JSON.stringify(name)} is not a valid entity name: use up to ${MAX_NAME_CHARS} ${form}`);
 }
 

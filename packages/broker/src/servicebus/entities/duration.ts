@@ -13,13 +13,3 @@ export function parseDuration(text: string): number | undefined {
   const milliseconds = Math.round((((days * 24 + hours) * 60 + minutes) * 60 + seconds) * 1_000);
   return milliseconds >= MAX_TIME_SPAN_MS - 1_000 ? Number.POSITIVE_INFINITY : milliseconds;
 }
-
-const TIME_SPAN = /^(?:(\d{1,8})[.:])??([01]?\d|2[0-3]):([0-5]?\d)(?::([0-5]?\d(?:\.\d{1,7})?))?$/;
-
-/** Milliseconds of a .NET time span, `[days.]hours:minutes[:seconds]`; undefined where the text is none. */
-export function parseTimeSpan(text: string): number | undefined {
-  const match = TIME_SPAN.exec(text);
-  if (match === null) return undefined;
-  const [days, hours, minutes, seconds] = match.slice(1).map((part) => part ?? "0");
-  return parseDuration(`P${days}DT${hours}H${minutes}M${seconds}S`);
-}

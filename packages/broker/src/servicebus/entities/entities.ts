@@ -119,7 +119,8 @@ export class Entities {
   usedAt(path: string, now: number): number | undefined {
     const used = [path, ...(this.#subscriptions.get(path)?.keys() ?? [])].flatMap((each) => {
       const { links, queue } = this.#entities.get(each) ?? {};
-      if (queue?.takesForwarded() === true) links?.touch();
+      const forwardedAt = queue?.takeForwardedAt();
+      if (forwardedAt !== undefined) links?.touch(forwardedAt);
       return links?.usedAt(now) ?? [];
     });
     return used.length === 0 ? undefined : Math.max(...used);

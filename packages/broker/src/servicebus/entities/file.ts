@@ -13,7 +13,7 @@ import {
 } from "./description.ts";
 import { DescriptionError } from "./description-error.ts";
 import { checkForwarding, type Described } from "./forwarding.ts";
-import { type CorrelationFilter, checkRule, DEFAULT_RULE, type RuleDescription } from "./rule.ts";
+import { type CorrelationFilter, compileRule, DEFAULT_RULE, type RuleDescription } from "./rule.ts";
 
 /** What the file says: topics come before their subscriptions. */
 export interface EntityFile {
@@ -161,7 +161,8 @@ function toRule(value: unknown, subscription: string, source: Source): RuleDescr
   const action = Action === undefined ? undefined : expression(Action, `${place}: Action`, source);
   const rule = { name, filter, ...(action !== undefined && { action }), createdAt: Date.now() };
   try {
-    checkRule(rule);
+    // A rule that only Azure refuses must not prevent the start. Its subscription logs a warning.
+    compileRule(rule);
   } catch (error) {
     if (error instanceof SelectorError) throw new EntityFileError(`${place}: ${error.message}`);
     throw error;

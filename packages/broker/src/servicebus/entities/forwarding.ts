@@ -1,4 +1,4 @@
-// Checks that forwarded messages arrive somewhere: targets must exist and form no cycle.
+// Checks that forwarded messages arrive somewhere: targets must exist. A circle ends at the hop limit, as a dead letter.
 import { pathOf, splitSubscription, withoutNamespace } from "./addresses.ts";
 import { type EntityDescription, readOptions } from "./description.ts";
 import { DescriptionError } from "./description-error.ts";
@@ -9,7 +9,12 @@ export interface Described {
   subscriptions(topic: string): Iterable<EntityDescription>;
 }
 
-/** Targets exist, and no way leads back. @throws DescriptionError */
+/** Azure's limit. */
+export const MAX_FORWARD_HOPS = 4;
+/** All copies of a message are made at once, in memory, and circles through a topic multiply them with each hop. */
+const MAX_RETURNING_COPIES = 1_000;
+
+/** Targets exist, and circles do not multiply a message beyond the limit. @throws DescriptionError */
 export function checkForwarding(description: EntityDescription, entities: Described): void {
   const { path } = description;
   const { forwardTo, forwardDeadLettersTo } = readOptions(description);
@@ -20,22 +25,26 @@ export function checkForwarding(description: EntityDescription, entities: Descri
   }
   if (forwardTo === undefined) return;
   const start = pathOf(splitSubscription(path)?.[0] ?? path);
-  const passed = new Set<string>();
-  const follow = (name: string, way: readonly string[]): void => {
-    if (name === start) {
-      const circle = [start, ...way, start].map(withoutNamespace).join(", ");
-      throw new DescriptionError(`messages of ${withoutNamespace(path)} would be forwarded in a circle: ${circle}`);
+  let copies = new Map([[start, 1]]);
+  for (let hop = 0; hop < MAX_FORWARD_HOPS; hop++) {
+    const next = new Map<string, number>();
+    for (const [name, count] of copies) {
+      const targets = [...targetsOf(name, entities, pathOf(path)), ...(name === start ? [forwardTo] : [])];
+      for (const target of targets) next.set(target, (next.get(target) ?? 0) + count);
     }
-    if (passed.has(name)) return;
-    passed.add(name);
-    for (const next of targetsOf(name, entities)) follow(next, [...way, name]);
-  };
-  follow(forwardTo, []);
+    copies = next;
+    if ((copies.get(start) ?? 0) > MAX_RETURNING_COPIES)
+      throw new DescriptionError(
+        `${withoutNamespace(path)} would forward more than ${MAX_RETURNING_COPIES} copies of a message in a circle: choose another ForwardTo`,
+      );
+  }
 }
 
 /** The entities that an entity forwards to; for a topic, those that its subscriptions forward to. */
-function targetsOf(path: string, entities: Described): readonly string[] {
+function targetsOf(path: string, entities: Described, except: string): readonly string[] {
   const entity = entities.get(path);
   const sources = entity?.kind === "topic" ? [...entities.subscriptions(path)] : [entity];
-  return sources.flatMap((source) => (source === undefined ? [] : (readOptions(source).forwardTo ?? [])));
+  return sources.flatMap((source) =>
+    source === undefined || pathOf(source.path) === except ? [] : (readOptions(source).forwardTo ?? []),
+  );
 }

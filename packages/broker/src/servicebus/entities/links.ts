@@ -6,29 +6,30 @@ export class EntityLinks {
   readonly #links: Map<Link, Right> = new Map<Link, Right>();
   /** Detached links are pruned when the map reaches this size. */
   #limit = 16;
-  /** The entity was used since the last call of {@link usedAt}. */
-  #wasUsed: boolean = false;
+  /** The latest use since the last call of {@link usedAt}, by the monotonic clock. */
+  #touchedAt: number | undefined;
   #usedAt: number | undefined;
 
   /** @param right what its client does with the entity */
   add(link: Link, right: Right): void {
     this.#links.set(link, right);
-    this.#wasUsed = true;
+    this.touch();
     if (this.#links.size < this.#limit) return;
     this.#prune();
     this.#limit = Math.max(16, 2 * this.#links.size);
   }
 
-  /** The entity was used without a link: by forwarding, or over HTTP. */
-  touch(): void {
-    this.#wasUsed = true;
+  /** A link has ended, or the entity was used without one: by forwarding, or over HTTP. */
+  touch(at: number = performance.now()): void {
+    this.#touchedAt = Math.max(at, this.#touchedAt ?? 0);
   }
 
-  /** When the entity was last used, as precisely as this method is polled; undefined for never. */
+  /** When the entity was last used; undefined for never. An attached link counts as use. */
   usedAt(now: number): number | undefined {
     this.#prune();
-    if (this.#wasUsed || this.#links.size > 0) this.#usedAt = now;
-    this.#wasUsed = false;
+    if (this.#links.size > 0) this.#usedAt = now;
+    else if (this.#touchedAt !== undefined) this.#usedAt = now - Math.floor(performance.now() - this.#touchedAt);
+    this.#touchedAt = undefined;
     return this.#usedAt;
   }
 

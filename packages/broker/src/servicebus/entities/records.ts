@@ -1,9 +1,8 @@
 // The records of all entities: one stream message each, written by both the entity file and administration. Every replica caches
 // all records and is notified of changes. A write succeeds only if the record is still the one that its writer read, so only one
 // of several concurrent writers wins.
-
 import type { ReplicatedQueues } from "../../core/ports/replicated-queues.ts";
-import { MAX_BATCH_MESSAGES, type NewMessage } from "../nats/batches.ts";
+import { MAX_BATCH_MESSAGES, type NewMessage, replacing } from "../nats/batches.ts";
 import type { Store, StoredMessage } from "../nats/store.ts";
 import { pathFromToken, pathOf, splitSubscription, tokenIn, tokenOf } from "./addresses.ts";
 import type { AuthorizationRule } from "./authorization-rules.ts";
@@ -249,10 +248,9 @@ export class EntityRecords implements Described {
 
 /** @param last the sequence of the record that it replaces, 0 for none */
 function toMessage(prefix: string, record: EntityRecord, last: number): NewMessage {
-  const headers = { "Nats-Expected-Last-Subject-Sequence": String(last), ...(last > 0 && { "Nats-Rollup": "sub" }) };
   return {
     subject: `${prefix}.${tokenOf(pathOf(record.path))}`,
-    headers,
+    headers: replacing(last),
     payload: Buffer.from(JSON.stringify(record)),
   };
 }

@@ -1,11 +1,17 @@
 // A subscription as its topic has it: its rules say which messages it takes. It gets one copy for each rule that matches and has an
-// action, and one for all others together. An action that fails concerns its own copy alone, which is dead-lettered as in Azure.
+// action, and one for all others together. A rule that fails concerns its own copy alone, which is dead-lettered as in Azure.
 import type { Message } from "@amqp/codec10";
+import { withProperties } from "../message.ts";
 import { type NewMessage, TooLargeError } from "../nats/batches.ts";
 import type { Store } from "../nats/store.ts";
 import type { Queue } from "../queue/queue.ts";
-import { compileRule, type Rule, type RuleDescription } from "./rule.ts";
+import { azureRefusalOf, compileRule, type Rule, type RuleDescription } from "./rule.ts";
 import type { Target } from "./target.ts";
+
+export interface MatchedRule extends Rule {
+  /** Set if the filter has failed for the message. */
+  readonly filterError?: unknown;
+}
 
 export class Subscription {
   readonly #queue: Queue;
@@ -22,7 +28,16 @@ export class Subscription {
 
   /** @throws SelectorError */
   set rules(rules: readonly RuleDescription[]) {
+    const known = new Set(this.#rules.map(({ description }) => description.name));
     this.#rules = rules.map(compileRule);
+    for (const rule of rules) {
+      const reason = known.has(rule.name) ? undefined : azureRefusalOf(rule);
+      if (reason !== undefined)
+        this.#store.log.warn(
+          { entity: this.#queue.name, rule: rule.name, reason },
+          "a rule is applied that Azure would refuse: correct it",
+        );
+    }
   }
 
   get compiledRules(): readonly Rule[] {
@@ -30,23 +45,40 @@ export class Subscription {
   }
 
   /** The copies to store for a message that is sent to the topic, and matches these rules. */
-  copies(message: Message, matching: readonly Rule[], hops: number): readonly NewMessage[] {
+  copies(message: Message, matching: readonly MatchedRule[], hops: number): readonly NewMessage[] {
     const changed = matching.flatMap((rule) => this.#changed(message, rule, hops));
-    const isTakenAsItIs = matching.some(({ act }) => act === undefined);
+    const isTakenAsItIs = matching.some(({ act, filterError }) => act === undefined && filterError === undefined);
     return isTakenAsItIs ? [...this.#target.copies(message, hops), ...changed] : changed;
   }
 
-  #changed(message: Message, { act, description: { name } }: Rule, hops: number): readonly NewMessage[] {
+  #changed(message: Message, { act, filterError, description }: MatchedRule, hops: number): readonly NewMessage[] {
+    const failed = (letter: Message, reason: string, error: unknown): readonly NewMessage[] =>
+      this.#deadLetter(
+        letter,
+        reason,
+        `${error instanceof Error ? error.message : String(error)} (rule '${description.name}')`,
+        hops,
+      );
+    if (filterError !== undefined) return failed(message, "FilterException", filterError);
     if (act === undefined) return [];
     try {
-      const changed = act(message);
+      const { changed, error } = act(message);
       const { length } = changed.octets;
       if (length > this.#store.largest) throw new TooLargeError(length, this.#store.largest);
-      return this.#target.copies(changed, hops);
+      return error === undefined ? this.#target.copies(changed, hops) : failed(changed, "RuleActionException", error);
     } catch (error) {
-      if (!this.#queue.options.deadLetterFailed) return [];
-      const text = `The action of rule '${name}' failed: ${error instanceof Error ? error.message : String(error)}.`;
-      return this.#queue.forwarding.undeliverable(message, "RuleActionException", text, hops);
+      return failed(message, "RuleActionException", error);
     }
+  }
+
+  #deadLetter(message: Message, reason: string, text: string, hops: number): readonly NewMessage[] {
+    if (!this.#queue.options.deadLetterFailed) return [];
+    const letter = withProperties(message, [["DeadLetterSource", "FilteringEngine"]]);
+    return this.#queue.forwarding.undeliverable(
+      letter.octets.length > this.#store.largest ? message : letter,
+      reason,
+      text,
+      hops,
+    );
   }
 }

@@ -1,8 +1,10 @@
 // The subscriptions of a topic, and the search for the rules that a message matches. Correlation filters are looked up by their
 // values, so their number does not affect the cost of a message. SQL filters are evaluated one by one.
 import type { Message } from "@amqp/codec10";
-import { type Condition, propertiesOf, type Rule } from "./rule.ts";
-import type { Subscription } from "./subscription.ts";
+import type { Condition, Rule } from "./rule.ts";
+import { propertiesOf } from "./rule-properties.ts";
+import { comparableOf } from "./rule-values.ts";
+import type { MatchedRule, Subscription } from "./subscription.ts";
 
 interface Entry {
   readonly subscription: Subscription;
@@ -36,16 +38,18 @@ export class Subscriptions {
     this.#groups = undefined;
   }
 
-  /** The subscriptions that get a message, each with its matching rules. */
-  match(message: Message): ReadonlyMap<Subscription, readonly Rule[]> {
+  /** The subscriptions that get a message, each with its rules that match or fail. */
+  match(message: Message): ReadonlyMap<Subscription, readonly MatchedRule[]> {
     this.#groups ??= this.#index();
     const property = propertiesOf(message);
     const candidates = this.#groups.flatMap(
-      ({ properties, entries }) => entries.get(keyOf(properties.map(({ name, scope }) => property(name, scope)))) ?? [],
+      ({ properties, entries }) =>
+        entries.get(keyOf(properties.map(({ name, scope }) => comparableOf(property(name, scope))))) ?? [],
     );
-    const matching = new Map<Subscription, Rule[]>();
+    const matching = new Map<Subscription, MatchedRule[]>();
     for (const { subscription, rule } of candidates.sort((one, other) => one.position - other.position)) {
-      if (rule.matches(message)) matching.set(subscription, [...(matching.get(subscription) ?? []), rule]);
+      const matched = evaluate(rule, message);
+      if (matched !== undefined) matching.set(subscription, [...(matching.get(subscription) ?? []), matched]);
     }
     return matching;
   }
@@ -66,6 +70,14 @@ export class Subscriptions {
       }
     }
     return [...groups.values()];
+  }
+}
+
+function evaluate(rule: Rule, message: Message): MatchedRule | undefined {
+  try {
+    return rule.matches(message) ? rule : undefined;
+  } catch (filterError) {
+    return { ...rule, filterError };
   }
 }
 

@@ -7,11 +7,16 @@ import type { Commit } from "../../amqp10/transactions/transactions.ts";
 import { isUnanswered } from "../../core/ports/jetstream.ts";
 import type { Log } from "../../logger.ts";
 import { limitIn } from "../../nats-limits.ts";
+import { storedBytes } from "../nats/admission.ts";
+import { MAX_BATCH_MESSAGES, type NewMessage } from "../nats/batches.ts";
+import { marksOf } from "../nats/marks.ts";
 import { QuotaError } from "../nats/quota.ts";
 import type { Store } from "../nats/store.ts";
 import type { HeldMessage, Step } from "../queue/held-message.ts";
 import type { Write } from "./transactions.ts";
 
+/** NATS keeps a batch in memory. */
+const MAX_COPIED_BYTES: number = 32 * 1024 * 1024;
 const SESSION_ENDED = errorOf(ErrorCondition.TRANSACTION_ROLLBACK, "the session lock was lost before the commit");
 const NOT_SCHEDULED = errorOf(
   ErrorCondition.TRANSACTION_ROLLBACK,
@@ -22,6 +27,18 @@ const NOT_SCHEDULED = errorOf(
 function withoutOverwritten(writes: readonly Write[]): readonly Write[] {
   const last = new Map(writes.map((write) => [write.subject, write]));
   return writes.filter((write) => write.session === undefined || last.get(write.subject) === write);
+}
+
+/**
+ * The messages to store for these writes. If the copies for all subscriptions exceed `room`, each message of a topic is stored
+ * once, as due, and copied after the commit.
+ */
+function toMessages(writes: readonly Write[], room: number): readonly NewMessage[] {
+  const copies = writes.flatMap((write) => write.copies ?? write);
+  if (copies.length + marksOf(copies).length <= room && storedBytes(copies) <= MAX_COPIED_BYTES) return copies;
+  // All messages of such a topic take the same way, to keep their order.
+  const wide = new Set(writes.flatMap(({ subject, copies = [] }) => (copies.length > 1 ? subject : [])));
+  return writes.flatMap((write) => (wide.has(write.subject) ? write : (write.copies ?? write)));
 }
 
 /** Omits the messages that are already settled. Fails only after all writes have ended, so that a rollback sees their records. */
@@ -56,7 +73,12 @@ export function committer(store: Store, log: Log): Commit<Write, HeldMessage> {
     try {
       steps = await prepareAll(settlements);
       const isWhole = steps.length === suspended.length && suspended.every(({ run, queue }) => run === queue.run);
-      const all = [...messages, ...steps.flatMap(([, step]) => step.messages)];
+      const records = steps.flatMap(([, step]) => step.messages);
+      const all = [...toMessages(messages, store.maxBatchMessages - records.length), ...records];
+      if (all.length + marksOf(all).length > MAX_BATCH_MESSAGES) {
+        resumeLocks();
+        return "too-many";
+      }
       const before = Math.min(
         ...suspended.map((held) => held.queue.settlement.exclusiveUntil(held)),
         ...sessions.map(({ until }) => until),

@@ -1,16 +1,7 @@
 // Attaches one connection's links to Service Bus entities: resolves the address, checks the authorization and creates the
 // link's handler.
 
-import {
-  ErrorCondition,
-  fields,
-  lookup,
-  ReceiverSettleMode,
-  type Source,
-  TerminusExpiryPolicy,
-  textOf,
-  type Value,
-} from "@amqp/codec10";
+import { ErrorCondition, fields, lookup, ReceiverSettleMode, TerminusExpiryPolicy } from "@amqp/codec10";
 import { errorOf, type Receiver, type Sender } from "@amqp/engine10";
 import { toError } from "../../amqp10/errors.ts";
 import { hasSelector } from "../../amqp10/links/filters.ts";
@@ -27,10 +18,12 @@ import {
   parseAddress,
   pathOf,
   subscriptionPath,
+  topLevelOf,
   withoutNamespace,
 } from "../entities/addresses.ts";
 import { allows, DISABLED, disabled, type Entities, missing, type Node } from "../entities/entities.ts";
 import type { IdleEntities } from "../entities/idle.ts";
+import type { EntityLinks } from "../entities/links.ts";
 import type { EntityRecords } from "../entities/records.ts";
 import type { Target } from "../entities/target.ts";
 import type { TopicExchanges } from "../exchanges.ts";
@@ -42,6 +35,19 @@ import { committer } from "./commit.ts";
 import { Consumer } from "./consumer.ts";
 import { isBrowser, subscriptionNameOf } from "./jms.ts";
 import { openManagement } from "./management.ts";
+import {
+  checkProperties,
+  DESTINATION,
+  destinationOf,
+  isJavaSdk,
+  LOCKED_UNTIL,
+  SESSION_FILTER,
+  sessionFilter,
+  TIMEOUT,
+  timeoutOf,
+  toSessionFilter,
+  toTicks,
+} from "./properties.ts";
 import { Publisher } from "./publisher.ts";
 import { type Answer, AnswerLinks, RequestLink, type RequestNode } from "./requests.ts";
 import { type EntityTransactions, inEither } from "./transactions.ts";
@@ -85,6 +91,10 @@ export class ServiceBusConnection implements ConnectionNodes {
   readonly #enlisted: Set<Promise<void>> = new Set<Promise<void>>();
   /** Set once the client attaches to $cbs, or if its only login is a key. */
   #isServiceBusClient: boolean = false;
+  /** The client has attached to $cbs, as Microsoft's SDKs do. */
+  #usesTokens: boolean = false;
+  /** The AMQP sessions that have a coordinator, each with the queue or topic of its first link. */
+  readonly #transactional: WeakMap<object, { entity?: string }> = new WeakMap();
   /** The client has attached a link to a queue or exchange that is no entity. */
   #hasOtherLinks: boolean = false;
   /** Set if the client's password is a key. */
@@ -127,6 +137,7 @@ export class ServiceBusConnection implements ConnectionNodes {
     const { path, part } = parseAddress(terminus.address);
     if (path === CBS) {
       this.#isServiceBusClient = true;
+      this.#usesTokens = true;
       const { log } = this.#shared;
       const { remote: peer } = this.#connection;
       const cbs = openCbs(this.#authorizations, {
@@ -170,19 +181,41 @@ export class ServiceBusConnection implements ConnectionNodes {
   }
 
   #attachTo(link: Receiver | Sender, node: Node, path: string, part: Part): void {
+    const unsupported = checkProperties(link, node, path);
+    if (unsupported !== undefined) {
+      link.refuse(unsupported);
+      return;
+    }
     if (part === "management") {
-      const { store, records, log } = this.#shared;
-      const [authorizations, transactions, connection] = [this.#authorizations, this.#transactions, this.#connection];
-      this.#attachNode(
-        link,
-        openManagement({ path, node, store, records, authorizations, transactions, connection, log }),
-      );
-      node.links.add(link, "Manage");
+      this.#attachManagement(link, path);
       return;
     }
     const subscription = node.queue === undefined ? subscriptionNameOf(link) : undefined;
     if (subscription === undefined) this.#attachEntity(link, node, path);
     else this.#attachSubscription(link, pathOf(subscriptionPath(path, subscription)));
+  }
+
+  /** The requests of a send-via link are for its destination. */
+  #attachManagement(link: Receiver | Sender, via: string): void {
+    const path = destinationOf(link) ?? via;
+    const node = this.#find(path);
+    if (node === undefined) {
+      link.refuse(errorOf(ErrorCondition.NOT_FOUND, missing(path)));
+      return;
+    }
+    const { store, records, log } = this.#shared;
+    const [authorizations, transactions, connection] = [this.#authorizations, this.#transactions, this.#connection];
+    const management = openManagement({ path, node, store, records, authorizations, transactions, connection, log });
+    this.#attachNode(link, { ...management, path: `${via}/$management` });
+    node.links.add(link, "Manage");
+  }
+
+  /** With cross-entity transactions, Azure lets a client receive only from the entity that it used first. */
+  #spansEntities(link: Receiver | Sender, path: string): boolean {
+    const first = this.#transactional.get(link.session);
+    if (first === undefined || !this.#usesTokens || this.#shared.store.tier === undefined) return false;
+    first.entity ??= topLevelOf(path);
+    return !link.role && first.entity !== topLevelOf(path);
   }
 
   #attachSubscription(link: Receiver | Sender, path: string): void {
@@ -212,7 +245,9 @@ export class ServiceBusConnection implements ConnectionNodes {
   }
 
   #attachCoordinator(link: Receiver): boolean {
+    if (!this.#transactional.has(link.session)) this.#transactional.set(link.session, {});
     new Coordinator(link, {
+      keepsCoordinator: () => isJavaSdk(this.#connection.peer()),
       transactions: inEither(this.#transactions, this.#connection.transactions),
       // The connection's pending work includes waits for a free session, which must not delay a commit over entities.
       idle: () => Promise.all([...this.#enlisted, this.#hasOtherLinks && this.#connection.idle()]),
@@ -249,11 +284,12 @@ export class ServiceBusConnection implements ConnectionNodes {
     }
     this.#authorizations.guard(link, path, right);
     links.add(link, right);
-    if (link.role) {
-      const destination = isVia ? undefined : textOf(lookup(link.peer?.properties, DESTINATION));
-      if (destination !== undefined) this.#attachVia(link, parseAddress(destination).path);
+    if (this.#spansEntities(link, path)) refuse(link, SPANS_ENTITIES);
+    else if (link.role) {
+      const destination = isVia ? undefined : destinationOf(link);
+      if (destination !== undefined) this.#attachVia(link, destination);
       else if (target === undefined) refuse(link, `nobody can send to '${path}': send to its queue or topic`);
-      else this.#attachPublisher(link, target);
+      else this.#attachPublisher(link, target, links);
     } else if (queue === undefined) refuse(link, `'${path}' is a topic: receive from one of its subscriptions`);
     else if (queue.isForwarding) refuse(link, `'${path}' forwards its messages: receive them where they go`);
     else if (hasSelector(link.peer?.source?.filter))
@@ -262,11 +298,12 @@ export class ServiceBusConnection implements ConnectionNodes {
     else if (isBrowser(link)) refuse(link, `'${path}' cannot be browsed over a link: peek with a Service Bus SDK`);
     else {
       const filter = sessionFilter(link.peer?.source);
-      if (filter === undefined && sessions === undefined) this.#connection.finish(this.#attachConsumer(link, queue));
+      if (filter === undefined && sessions === undefined)
+        this.#connection.finish(this.#attachConsumer(link, queue, links));
       else if (filter === undefined) refuse(link, `${NEEDS_SESSION} '${path}' requires sessions: accept one`);
       else if (sessions === undefined) refuse(link, `'${path}' has no sessions: receive without one`);
       else if (!isSessionId(filter ?? "")) refuse(link, SESSION_ID_TOO_LONG);
-      else this.#connection.finish(this.#attachSession(link, sessions, filter));
+      else this.#connection.finish(this.#attachSession(link, sessions, filter, links));
     }
   }
 
@@ -280,11 +317,12 @@ export class ServiceBusConnection implements ConnectionNodes {
     else this.#attachEntity(link, node, path, true);
   }
 
-  #attachPublisher(link: Receiver, target: Target): void {
+  #attachPublisher(link: Receiver, target: Target, links: EntityLinks): void {
     const { store } = this.#shared;
     const destination = lookup(link.peer?.properties, DESTINATION);
     const publisher = new Publisher(link, target, store, this.#transactions, this.#connection);
     link.context = publisher;
+    publisher.onDetached = () => links.touch();
     // The Python client requests settle mode `second`, but then does not settle.
     link.accept({
       rcvSettleMode: ReceiverSettleMode.FIRST,
@@ -294,23 +332,23 @@ export class ServiceBusConnection implements ConnectionNodes {
     publisher.start();
   }
 
-  async #attachConsumer(link: Sender, queue: Queue): Promise<void> {
+  async #attachConsumer(link: Sender, queue: Queue, links: EntityLinks): Promise<void> {
     try {
       await queue.open();
     } catch (error) {
       link.refuse(toError(this.#connection.broke(error)));
       return;
     }
-    this.#startConsumer(link, queue, undefined);
+    this.#startConsumer(link, queue, undefined, links);
   }
 
   /** `wanted`: null for any session. */
-  async #attachSession(link: Sender, sessions: Sessions, wanted: string | null): Promise<void> {
+  async #attachSession(link: Sender, sessions: Sessions, wanted: string | null, links: EntityLinks): Promise<void> {
     try {
       const session = await (wanted === null
         ? sessions.acceptNext(timeoutOf(link), () => !link.detached, this.#connection)
         : sessions.accept(wanted, this.#connection));
-      if (session !== undefined) this.#startConsumer(link, session.queue, session);
+      if (session !== undefined) this.#startConsumer(link, session.queue, session, links);
       else if (wanted === null) link.refuse(errorOf(TIMEOUT, "no session has messages that is not locked"));
       else link.refuse(errorOf(CANNOT_BE_LOCKED, `another client has the session '${wanted}'`));
     } catch (error) {
@@ -318,59 +356,32 @@ export class ServiceBusConnection implements ConnectionNodes {
     }
   }
 
-  #startConsumer(link: Sender, queue: Queue, session: Session | undefined): void {
+  #startConsumer(link: Sender, queue: Queue, session: Session | undefined, links: EntityLinks): void {
     const consumer = new Consumer(link, queue, this.#transactions, this.#connection, session);
     link.context = consumer;
+    consumer.onDetached = () => links.touch();
     const { address } = link.peer?.source ?? {};
     const source = { address, expiryPolicy: TerminusExpiryPolicy.LINK_DETACH };
-    const size = { maxMessageSize: BigInt(this.#shared.store.maxMessageSize) };
-    if (session === undefined) link.accept({ source, ...size });
+    // No max-message-size: with its annotations, a delivery can exceed the limit for sends.
+    if (session === undefined) link.accept({ source });
     else {
       const filter = fields({ [SESSION_FILTER]: toSessionFilter(link.peer?.source, session.id) });
       const properties = fields({ [LOCKED_UNTIL]: toTicks(session.until) });
-      link.accept({ source: { ...source, filter }, properties, ...size });
+      link.accept({ source: { ...source, filter }, properties });
     }
     if (link.detached) consumer.detached({ by: "peer" });
     else consumer.credited();
   }
 }
 
-const DESTINATION = "com.microsoft:transfer-destination-address";
-const SESSION_FILTER = "com.microsoft:session-filter";
-const LOCKED_UNTIL = "com.microsoft:locked-until-utc";
-const TIMEOUT = "com.microsoft:timeout";
+const SPANS_ENTITIES =
+  "Local transactions cannot span multiple top-level entities such as queue or topic. Receive from the entity that this client used first.";
 const CANNOT_BE_LOCKED = "com.microsoft:session-cannot-be-locked";
 /** Azure's wording, which programs match. */
 const NEEDS_SESSION =
   "It is not possible for an entity that requires sessions to create a non-sessionful message receiver.";
 /** Azure's limit. */
 const TRANSACTION_TIMEOUT_MS = 120_000;
-const DEFAULT_ACCEPT_SESSION_TIMEOUT_MS = 60_000;
-
-/** The requested session id; null for any session, undefined without a session filter. */
-function sessionFilter(source: Source | undefined): string | null | undefined {
-  const value = lookup(source?.filter, SESSION_FILTER);
-  const plain = typeof value === "object" && value !== null && "type" in value ? value.value : value;
-  return plain === null ? null : textOf(plain as Value | undefined);
-}
-
-/** In the form of the request: Go's client decodes only a described value, the others only a plain string. */
-function toSessionFilter(source: Source | undefined, id: string): Value {
-  const requested = lookup(source?.filter, SESSION_FILTER);
-  const isDescribed = typeof requested === "object" && requested !== null && "descriptor" in requested;
-  return isDescribed ? { ...requested, value: id } : id;
-}
-
-function timeoutOf(link: Sender): number {
-  const timeout = lookup(link.peer?.properties, TIMEOUT);
-  const plain = typeof timeout === "object" && timeout !== null && "type" in timeout ? timeout.value : timeout;
-  return typeof plain === "number" || typeof plain === "bigint" ? Number(plain) : DEFAULT_ACCEPT_SESSION_TIMEOUT_MS;
-}
-
-/** A time as .NET counts it: in units of 100 ns since the year 1. */
-function toTicks(milliseconds: number): bigint {
-  return BigInt(Math.floor(milliseconds)) * 10_000n + 621_355_968_000_000_000n;
-}
 
 function refuse(link: Receiver | Sender, text: string): void {
   link.refuse(errorOf(ErrorCondition.NOT_ALLOWED, text));

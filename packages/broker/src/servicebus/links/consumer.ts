@@ -14,7 +14,7 @@ import {
 import { toError } from "../../amqp10/errors.ts";
 import type { OutgoingLink } from "../../amqp10/link-connection.ts";
 import type { NodeConnection } from "../../amqp10/nodes.ts";
-import type { TransactionalState } from "../../amqp10/transactions/transactions.ts";
+import { inTransaction, type TransactionalState } from "../../amqp10/transactions/transactions.ts";
 import type { PulledMessage, PullSink } from "../../core/ports/jetstream.ts";
 import { refuse } from "../../refusals.ts";
 import { atMost } from "../../util/at-most.ts";
@@ -48,6 +48,8 @@ const NO_DEAD_LETTERS = errorOf(
 export class Consumer implements OutgoingLink, PullSink {
   /** Counts the pulled messages. */
   progress = 0;
+  /** Called when the link has ended. */
+  onDetached: () => void = () => undefined;
   readonly #unwatch: () => void;
   readonly #link: Sender;
   readonly #queue: Queue;
@@ -173,6 +175,7 @@ export class Consumer implements OutgoingLink, PullSink {
     if (this.#isDetached) return;
     this.#isDetached = true;
     this.#unwatch();
+    this.onDetached();
     this.#releaseBuffered();
     this.#fetched?.(true);
     const ended = this.#end(by, hasDefaultOutcome(this.#link) ? unsettled : []);
@@ -201,8 +204,8 @@ export class Consumer implements OutgoingLink, PullSink {
       if (this.#isDetached || this.#isDraining || this.#isRecalling) return;
       const credit = Math.min(this.#link.credit, MAX_PULL_MESSAGES);
       // Buffered messages use up credit, but the earlier messages that they wait for must still be pulled.
-      const buffered = Math.max(0, this.#buffered.length - this.#returned.size);
-      const missing = credit - this.#requested - this.#deciding.size - buffered;
+      const wanted = Math.max(credit - this.#deciding.size - this.#buffered.length, this.#returned.size);
+      const missing = wanted - this.#requested;
       if (credit > 0 && missing > 0) this.#request(missing, true);
     });
   }
@@ -393,7 +396,14 @@ export class Consumer implements OutgoingLink, PullSink {
     const outcome = state.outcome ?? ACCEPTED;
     for (const delivery of deliveries) {
       const held = delivery.context as HeldMessage;
-      const onEnd = (end: StateInput): void => delivery.settle(answerTo(end as Outcome));
+      if (!this.#queue.settlement.isLocked(held)) {
+        this.#connection.failTransaction(state.txnId, LOCK_LOST_TEXT);
+        // Not as a transactional state, which the SDK for Java takes for a success whatever its outcome.
+        if (!settled) delivery.settle(LOST);
+        continue;
+      }
+      // That SDK takes a bare outcome for a refusal.
+      const onEnd = (end: StateInput): void => delivery.settle(inTransaction(state, answerTo(end as Outcome)));
       const error =
         this.#refuses(outcome) ?? this.#transactions.end(held, state, "complete", settled ? undefined : onEnd);
       if (error !== undefined) {

@@ -3,9 +3,12 @@ import { CodecError, ErrorCondition } from "@amqp/codec10";
 import type { NodeConnection } from "../../amqp10/nodes.ts";
 import type { Log } from "../../logger.ts";
 import type { Authorizations } from "../auth/authorizations.ts";
+import { inNamespace } from "../entities/addresses.ts";
 import { allows, DISABLED, disabled, type Node } from "../entities/entities.ts";
 import type { EntityRecords } from "../entities/records.ts";
 import { SubscriptionRules } from "../entities/subscription-rules.ts";
+import { findOrRelay, toAction } from "../lock-requests.ts";
+import type { LockRequest } from "../nats/announcements.ts";
 import { TooLargeError } from "../nats/batches.ts";
 import { QuotaError } from "../nats/quota.ts";
 import type { Store } from "../nats/store.ts";
@@ -17,8 +20,9 @@ import { peekMessage } from "../operations/peek.ts";
 import { addRule, enumerateRules, removeRule } from "../operations/rules.ts";
 import { cancelScheduledMessage, scheduleMessage } from "../operations/schedule.ts";
 import { getMessageSessions, getSessionState, renewSessionLock, setSessionState } from "../operations/sessions.ts";
+import type { HeldMessage } from "../queue/held-message.ts";
 import type { Answer, Request, RequestNode } from "./requests.ts";
-import type { EntityTransactions } from "./transactions.ts";
+import { type EntityTransactions, enlist } from "./transactions.ts";
 
 const OPERATIONS: Readonly<Record<string, Operation | undefined>> = {
   "com.microsoft:renew-lock": renewLock,
@@ -102,6 +106,16 @@ async function run({ operation: name, body, transaction }: Request, options: Man
   }
   const { target, subscription } = node;
   const held = node.sessions?.heldBy(connection) ?? [];
+  const find = (
+    token: Uint8Array,
+    action: Pick<LockRequest, "action" | "outcome">,
+  ): HeldMessage | Promise<HeldMessage | boolean> =>
+    held.map(({ queue }) => queue.find(token)).find((message) => message !== undefined) ??
+    findOrRelay(store, node, {
+      path: inNamespace(authorizations.namespace ?? "", path),
+      token: Buffer.from(token).toString("hex"),
+      ...action,
+    });
   const entity: Entity = {
     store,
     target,
@@ -110,22 +124,29 @@ async function run({ operation: name, body, transaction }: Request, options: Man
     enlist:
       transaction &&
       ((writes) => {
-        for (const write of writes) {
-          const error = transactions.publish(transaction, write, write.payload.length);
-          if (error !== undefined) throw new BadArgument(error.description ?? error.condition);
-        }
+        const error = enlist(transactions, transaction, writes, store);
+        if (error !== undefined) throw new BadArgument(error.description ?? error.condition);
       }),
     rules: subscription === undefined ? undefined : new SubscriptionRules(records, subscription),
-    session: (id) => entity.sessions.heldBy(connection).find((session) => session.id === id),
+    session: (id) =>
+      entity.sessions.heldBy(connection).find((session) => session.id.toLowerCase() === id.toLowerCase()),
     receivedFrom: (id) => {
       if (id !== undefined) return entity.session(id)?.queue;
       if (node.sessions !== undefined) throw new BadArgument(`'${path}' requires sessions: accept one`);
       return entity.queue;
     },
     holderOf: ({ subject }) =>
-      node.sessions === undefined ? node.queue : held.find(({ queue }) => queue.active === subject)?.queue,
-    find: (token) => [node, ...held].map(({ queue }) => queue?.find(token)).find((message) => message !== undefined),
-    settle: async (held, outcome) => {
+      node.sessions === undefined ? node.queue : held.find(({ queue }) => queue.subjects.includes(subject))?.queue,
+    renew: async (token) => {
+      const until = Date.now() + entity.queue.options.lockDuration;
+      const held = await find(token, { action: "renew" });
+      if (typeof held === "boolean") return held ? until : undefined;
+      return await held.queue.settlement.renew(held);
+    },
+    settle: async (token, outcome) => {
+      // A commit needs its locks on this replica.
+      const held = await find(token, transaction === undefined ? toAction(outcome) : { action: "hand-over" });
+      if (typeof held === "boolean") return held;
       if (transaction === undefined) return await held.queue.settlement.settle(held, outcome);
       const error = transactions.end(held, { ...transaction, outcome }, "complete", () => undefined);
       if (error !== undefined) throw new BadArgument(error.description ?? error.condition);

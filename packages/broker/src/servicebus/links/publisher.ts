@@ -1,7 +1,7 @@
 // A link on which a client sends single, batched or scheduled messages to a queue or topic. A delivery is settled, and its
 // credit replaced, only when JetStream has stored all of its messages.
 import { CodecError, ErrorCondition } from "@amqp/codec10";
-import { errorOf, type IncomingDelivery, type Receiver } from "@amqp/engine10";
+import { errorOf, type IncomingDelivery, type Receiver, type StateInput } from "@amqp/engine10";
 import type { IncomingLink } from "../../amqp10/link-connection.ts";
 import { ACCEPTED, Confirms, type NotStored, RELEASED } from "../../amqp10/links/confirms.ts";
 import type { NodeConnection } from "../../amqp10/nodes.ts";
@@ -9,11 +9,10 @@ import type { TransactionalState } from "../../amqp10/transactions/transactions.
 import { refuse } from "../../refusals.ts";
 import type { Target } from "../entities/target.ts";
 import { messagesOf } from "../message.ts";
-import type { NewMessage } from "../nats/batches.ts";
 import { QuotaError } from "../nats/quota.ts";
 import type { Store } from "../nats/store.ts";
-import { type SentMessage, toBatches, toSent } from "../sending.ts";
-import type { EntityTransactions } from "./transactions.ts";
+import { refusalOf, type SentMessage, toBatches, toSent, toWrite } from "../sending.ts";
+import { type EntityTransactions, enlist } from "./transactions.ts";
 
 const NOT_STORED: NotStored = {
   full: errorOf(
@@ -24,7 +23,23 @@ const NOT_STORED: NotStored = {
   refused: errorOf(ErrorCondition.INTERNAL_ERROR, "JetStream refused the message; the gateway's log says why"),
 };
 
+/** All of Microsoft's SDKs retry this condition. */
+const UNCONFIRMED = errorOf(
+  "com.microsoft:timeout",
+  "JetStream did not confirm the message, which may be stored: send it again",
+);
+
+/** Never answers `released`, on which the SDK for .NET throws a NullReferenceException and that for Java gives up. */
+class EntityConfirms extends Confirms {
+  override settle(delivery: IncomingDelivery, state: StateInput): void {
+    if (state === RELEASED) this.reject(delivery, UNCONFIRMED);
+    else super.settle(delivery, state);
+  }
+}
+
 export class Publisher implements IncomingLink {
+  /** Called when the link has ended. */
+  onDetached: () => void = () => undefined;
   readonly #confirms: Confirms;
   readonly #target: Target;
   readonly #store: Store;
@@ -40,7 +55,7 @@ export class Publisher implements IncomingLink {
     transactions: EntityTransactions,
     connection: NodeConnection,
   ) {
-    this.#confirms = new Confirms(link, NOT_STORED, connection);
+    this.#confirms = new EntityConfirms(link, NOT_STORED, connection);
     this.#transactions = transactions;
     this.#target = target;
     this.#store = store;
@@ -69,9 +84,9 @@ export class Publisher implements IncomingLink {
       this.#confirms.reject(delivery, errorOf(error.condition, `the message is malformed: ${error.message}`));
       return;
     }
-    const refused = messages.map(({ message }) => this.#target.refuses(message)).find((text) => text !== undefined);
+    const refused = refusalOf(this.#target, messages, this.#store);
     if (refused !== undefined) {
-      this.#confirms.reject(delivery, errorOf(ErrorCondition.NOT_ALLOWED, refused));
+      this.#confirms.reject(delivery, refused);
       return;
     }
     const copies = messages.flatMap((sent) => sent.copies);
@@ -87,7 +102,7 @@ export class Publisher implements IncomingLink {
     } else if (large !== undefined) {
       this.#rejectLarge(delivery, large.message.octets.length, maxBytes);
     } else if (delivery.state?.type === "transactional-state") {
-      this.#publishInTransaction(delivery, delivery.state, copies);
+      this.#publishInTransaction(delivery, delivery.state, messages);
     } else if (first === undefined) {
       this.#confirms.settle(delivery, ACCEPTED); // no subscription matches
     } else if (
@@ -109,6 +124,7 @@ export class Publisher implements IncomingLink {
   /** Messages already received are still stored. */
   detached(): void {
     this.#confirms.forget();
+    this.onDetached();
   }
 
   /** Uses Azure's wording. The link stays attached, because Microsoft's clients wait for the outcome even after a detach. */
@@ -119,14 +135,11 @@ export class Publisher implements IncomingLink {
     this.#confirms.reject(delivery, errorOf(ErrorCondition.MESSAGE_SIZE_EXCEEDED, text));
   }
 
-  #publishInTransaction(delivery: IncomingDelivery, state: TransactionalState, copies: readonly NewMessage[]): void {
-    for (const copy of copies) {
-      const error = this.#transactions.publish(state, copy, copy.payload.length);
-      if (error === undefined) continue;
-      this.#confirms.reject(delivery, error);
-      return;
-    }
-    this.#confirms.settle(delivery, ACCEPTED);
+  #publishInTransaction(delivery: IncomingDelivery, state: TransactionalState, messages: readonly SentMessage[]): void {
+    const writes = messages.map((sent) => toWrite(this.#target, sent));
+    const error = enlist(this.#transactions, state, writes, this.#store);
+    if (error === undefined) this.#confirms.settle(delivery, ACCEPTED);
+    else this.#confirms.reject(delivery, error);
   }
 
   async #confirmWhenStored(delivery: IncomingDelivery, storing: Promise<unknown>): Promise<void> {
@@ -141,7 +154,7 @@ export class Publisher implements IncomingLink {
       }
       // The result of the write is unknown, so the client must resend.
       this.#connection.broke(error);
-      this.#confirms.settle(delivery, RELEASED);
+      this.#confirms.reject(delivery, UNCONFIRMED);
     } finally {
       this.#pendingBatches--;
     }

@@ -1,8 +1,12 @@
 // A connection's transactions over entities. The .NET and Java clients declare a transaction before they attach $cbs, when they look
 // like any AMQP 1.0 client. So a transaction is declared both for entities and for queues and exchanges, and its work decides.
+
+import { ErrorCondition } from "@amqp/codec10";
+import { type ErrorInput, errorOf } from "@amqp/engine10";
 import type { Transactor } from "../../amqp10/transactions/coordinator.ts";
-import type { Transactions } from "../../amqp10/transactions/transactions.ts";
+import type { TransactionalState, Transactions } from "../../amqp10/transactions/transactions.ts";
 import type { NewMessage } from "../nats/batches.ts";
+import type { Store } from "../nats/store.ts";
 import type { HeldMessage } from "../queue/held-message.ts";
 import type { Session } from "../queue/sessions.ts";
 
@@ -10,11 +14,35 @@ import type { Session } from "../queue/sessions.ts";
 export interface Write extends NewMessage {
   /** Set for a session's state: the client must still hold the session at the commit. */
   readonly session?: Session;
+  /** Set for a client's message. These are stored in its place, unless the commit leaves the copying to due.ts. */
+  readonly copies?: readonly NewMessage[];
 }
 
 export type EntityTransactions = Transactions<Write, HeldMessage>;
 
+/** Azure's quota. */
+const MAX_TIER_MESSAGES = 100;
+const TOO_MANY = errorOf(
+  ErrorCondition.RESOURCE_LIMIT_EXCEEDED,
+  `Cannot send more than ${MAX_TIER_MESSAGES} messages in a single transaction.`,
+);
 const TWO_STREAMS = "a transaction cannot cover both Service Bus entities and other queues or exchanges";
+
+/** Adds writes to a transaction. Returns the error if one of them is refused. */
+export function enlist(
+  transactions: EntityTransactions,
+  state: TransactionalState,
+  writes: readonly Write[],
+  { tier }: Store,
+): ErrorInput | undefined {
+  for (const write of writes) {
+    const error = transactions.publish(state, write, write.payload.length);
+    if (error !== undefined) return error;
+  }
+  if (tier === undefined) return undefined;
+  const sent = transactions.messagesOf(state.txnId).filter(({ copies }) => copies !== undefined);
+  return sent.length > MAX_TIER_MESSAGES ? TOO_MANY : undefined;
+}
 
 export function inEither(entities: EntityTransactions, queues: Transactions): Transactor["transactions"] {
   return {

@@ -12,7 +12,10 @@ export type LockAction = "complete" | "unlock" | "renew";
 /** A request for the replica that holds a lock. */
 export interface LockRequest {
   readonly path: string;
-  readonly action: LockAction;
+  /** `settle` applies `outcome`. `hand-over` leaves the lock to the asking replica. */
+  readonly action: LockAction | "settle" | "hand-over";
+  /** An AMQP outcome in base64. */
+  readonly outcome?: string;
   readonly token: string;
 }
 
@@ -42,6 +45,8 @@ interface Announcement {
   readonly says: "here" | "gone" | "changed" | "idle" | "lock" | "holders";
   readonly holders?: HoldersQuery;
   readonly lock?: LockRequest;
+  /** In place of `lock` for the actions that earlier releases would take for `unlock`. */
+  readonly extendedLock?: LockRequest;
   readonly path?: string;
 }
 
@@ -127,7 +132,8 @@ export class Announcements {
   /** Whether another replica held the lock and carried out the request; undefined if that is unknown. */
   async relay(lock: LockRequest): Promise<boolean | undefined> {
     const answers: Answer[] = [];
-    const all = await this.#ask({ from: this.#id, says: "lock", lock }, answers);
+    const request = lock.action === "settle" || lock.action === "hand-over" ? { extendedLock: lock } : { lock };
+    const all = await this.#ask({ from: this.#id, says: "lock", ...request }, answers);
     if (answers.some(({ settled }) => settled === true)) return true;
     return all === undefined || all.some(({ settled }) => settled === "failed") ? undefined : false;
   }
@@ -163,7 +169,7 @@ export class Announcements {
   }
 
   async #heard(message: Msg): Promise<void> {
-    const { from, says, path, lock, holders } = parse<Announcement>(message);
+    const { from, says, path, extendedLock, lock = extendedLock, holders } = parse<Announcement>(message);
     if (from === this.#id) return;
     if (says === "gone") {
       this.#others.delete(from);

@@ -34,6 +34,14 @@ export function ttlHeader(milliseconds: number): string {
   return `${Math.max(1, Math.ceil(milliseconds / 1_000))}s`;
 }
 
+/**
+ * The headers of a message that replaces the one at `last` on its subject, or is the first there if `last` is 0. A subject never
+ * keeps two versions, because a purge of several messages makes NATS recount every consumer of the stream.
+ */
+export function replacing(last: number): Readonly<Record<string, string>> {
+  return { "Nats-Expected-Last-Subject-Sequence": String(last), ...(last > 0 && { "Nats-Rollup": "sub" }) };
+}
+
 /** When messages may be stored. */
 export interface Terms {
   /** They wait until NATS is there. */

@@ -124,13 +124,19 @@ export class EntityConsumers {
   }
 
   /** Creates or updates a consumer. The server deletes it after `idleMs` without use; 0 means never. */
-  async open(token: string, filter: string, ackWaitMs: number, idleMs = 0): Promise<ConsumerInfo> {
+  async open(
+    token: string,
+    subjects: string | readonly string[],
+    ackWaitMs: number,
+    idleMs = 0,
+  ): Promise<ConsumerInfo> {
     const name = consumerName(token);
     const { stream } = this.#options;
+    const [filter = "", ...others] = [subjects].flat();
     const config = {
       name,
       durable_name: name,
-      filter_subject: filter,
+      ...(others.length === 0 ? { filter_subject: filter } : { filter_subjects: subjects }),
       ack_policy: "explicit",
       ack_wait: ackWaitMs * 1_000_000,
       deliver_policy: "all",
@@ -191,7 +197,7 @@ export class EntityConsumers {
    * filter once its leader has the marker, or at `deadline` (milliseconds since the epoch). The server deletes it after one
    * ack wait without use.
    */
-  async openCurrent(token: string, filter: string, ackWaitMs: number, deadline: number): Promise<void> {
+  async openCurrent(token: string, subjects: readonly string[], ackWaitMs: number, deadline: number): Promise<void> {
     const name = consumerName(token);
     if (this.#connection.isClustered) {
       const marker = `${this.#store.root}.$marker.${name}`;
@@ -205,7 +211,7 @@ export class EntityConsumers {
         found = (await this.#info(name)).num_pending;
       }
     }
-    await this.open(name, filter, ackWaitMs, ackWaitMs);
+    await this.open(name, subjects, ackWaitMs, ackWaitMs);
   }
 
   /** See `Receiver.findReady`. Messages that were delivered before return by themselves, at the end of their ack wait. */
@@ -215,6 +221,16 @@ export class EntityConsumers {
     const next =
       pending === 0 ? undefined : await this.#store.get({ seq: delivered.stream_seq + 1, next_by_subj: filter });
     return next && delivered.consumer_seq;
+  }
+
+  /** The number of the stream's consumers. Rejects soon if NATS is silent. */
+  async count(): Promise<number> {
+    const { state } = await this.#requests.read<{ state: { consumer_count: number } }>(
+      `STREAM.INFO.${this.#options.stream}`,
+      undefined,
+      REQUEST_TIMEOUT_MS,
+    );
+    return state.consumer_count;
   }
 
   /** The sequence up to which the consumer considers every message settled. */

@@ -12,7 +12,10 @@ export function toMark(subject: string, expiry: number): NewMessage {
 
 /** Attaches a mark to the messages, so that none is stored if the mark exists. */
 export function marked(messages: readonly NewMessage[], mark: NewMessage | undefined): readonly NewMessage[] {
-  return mark === undefined ? messages : messages.map((each) => ({ ...each, marks: [mark, ...(each.marks ?? [])] }));
+  if (mark === undefined) return messages;
+  // A message that is forwarded in a circle passes an entity twice, and a batch takes one mark for each subject.
+  const isOther = ({ subject }: NewMessage): boolean => subject !== mark.subject;
+  return messages.map((each) => ({ ...each, marks: [mark, ...(each.marks ?? []).filter(isOther)] }));
 }
 
 /** All marks of some messages, each once. */

@@ -4,7 +4,7 @@ import { MessageState } from "../annotations.ts";
 import type { Answer } from "../links/requests.ts";
 import { readMessage, toDelivered } from "../message.ts";
 import { HeldMessage } from "../queue/held-message.ts";
-import { uuidOf } from "../queue/locks.ts";
+import { newToken, uuidOf } from "../queue/locks.ts";
 import { type Entity, notFound, OK, type Operation } from "./operation.ts";
 import { LOST } from "./sessions.ts";
 
@@ -61,7 +61,8 @@ async function receive({ queue, store, holderOf }: Entity, sequence: number): Pr
   );
   const isDeferred = (await queue.records.read(sequence))?.state === "deferred";
   const since = performance.now();
-  if (!isDeferred || !(await queue.leases.take(sequence))) return missing;
+  const lockToken = newToken(sequence, 0);
+  if (!isDeferred || !(await queue.leases.take(sequence, lockToken))) return missing;
   // The previous holder may have settled the message before its lease ended.
   const record = await queue.records.readAndFence(sequence);
   const stored = record?.state === "deferred" ? await store.get({ seq: sequence }) : undefined;
@@ -72,7 +73,11 @@ async function receive({ queue, store, holderOf }: Entity, sequence: number): Pr
   }
   const message = readMessage(stored.payload);
   const deliveryCount = queue.deliveriesOf(message, record);
-  const held = new HeldMessage(holder, sequence, deliveryCount, undefined, since);
+  const held = new HeldMessage(holder, sequence, deliveryCount, undefined, since, lockToken);
+  if (queue.deadLetters !== undefined && Date.now() >= queue.expiryOf(message, stored.time)) {
+    await holder.settlement.expire(held, record);
+    return missing;
+  }
   holder.hold(held, since);
   const token = uuidOf(held.token);
   const octets = toDelivered(message, {
@@ -80,6 +85,7 @@ async function receive({ queue, store, holderOf }: Entity, sequence: number): Pr
     time: stored.time,
     deliveryCount,
     state: MessageState.DEFERRED,
+    isDeadLetter: queue.deadLetters === undefined,
     lockedUntil: held.until,
     lockToken: held.token,
     timeToLive: queue.options.timeToLive,

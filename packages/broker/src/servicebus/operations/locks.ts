@@ -15,8 +15,7 @@ export const renewLock: Operation = {
   async run(body, entity) {
     const expirations: bigint[] = [];
     for (const token of body.tokens("lock-tokens")) {
-      const held = entity.find(token);
-      const until = held === undefined ? undefined : await held.queue.settlement.renew(held);
+      const until = await entity.renew(token);
       if (until === undefined) return LOST;
       expirations.push(BigInt(until));
     }
@@ -32,8 +31,7 @@ export const updateDisposition: Operation = {
       throw new BadArgument("a dead-letter queue has none of its own");
     }
     for (const token of body.tokens("lock-tokens")) {
-      const held = entity.find(token);
-      if (held === undefined || !(await entity.settle(held, outcome))) return LOST;
+      if (!(await entity.settle(token, outcome))) return LOST;
     }
     return OK;
   },

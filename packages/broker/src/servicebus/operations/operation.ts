@@ -8,7 +8,6 @@ import type { Target } from "../entities/target.ts";
 import type { Answer } from "../links/requests.ts";
 import type { Write } from "../links/transactions.ts";
 import type { Store, StoredMessage } from "../nats/store.ts";
-import type { HeldMessage } from "../queue/held-message.ts";
 import type { Queue } from "../queue/queue.ts";
 import type { Session, Sessions } from "../queue/sessions.ts";
 
@@ -39,10 +38,10 @@ export interface Entity {
    * hold that session.
    */
   readonly holderOf: (message: StoredMessage) => Queue | undefined;
-  /** The message that a client holds by this token. */
-  find(token: Uint8Array): HeldMessage | undefined;
+  /** Resolves to the new expiry of a message's lock; undefined if the lock was lost. */
+  renew(token: Uint8Array): Promise<number | undefined>;
   /** Applies a client's outcome, or adds it to the request's transaction. False if the lock was lost. */
-  settle(held: HeldMessage, outcome: Outcome): Promise<boolean>;
+  settle(token: Uint8Array, outcome: Outcome): Promise<boolean>;
 }
 
 export interface Operation {

@@ -21,14 +21,15 @@ export const peekMessage: Operation = {
     const count = Math.min(body.number("message-count", 1), MAX_PEEK_MESSAGES);
     const session = body.text("session-id");
     if (!isSessionId(session ?? "")) throw new BadArgument(SESSION_ID_TOO_LONG);
-    const filter =
-      session === undefined ? (queue?.all ?? `${target?.scheduled}.*`) : entity.sessions.subjectOf(session);
+    const filters =
+      session === undefined ? [queue?.all ?? `${target?.scheduled}.*`] : entity.sessions.subjectsOf(session);
     const omitsBody = body.flag("omit-message-body");
     const messages: Value[] = [];
     let octets = 0;
     // A whole page may consist of messages that were moved: an empty answer would hide those behind it.
     while (messages.length === 0) {
-      const found = await store.browse(filter, from, count);
+      let found: readonly StoredMessage[] = [];
+      for (const filter of filters) if (found.length === 0) found = await store.browse(filter, from, count);
       if (found.length === 0) return { status: 204, description: "there are no messages from that sequence number on" };
       const recorded = await queue?.records.listAmong(found.map(({ sequence }) => sequence));
       for (const stored of found) {
@@ -62,6 +63,13 @@ async function show(
       : MessageState.ACTIVE;
   const message = readMessage(payload);
   const deliveryCount = queue?.deliveriesOf(message, record) ?? 0;
-  const facts = { sequence, time, deliveryCount, state, timeToLive };
+  const facts = {
+    sequence,
+    time,
+    deliveryCount,
+    state,
+    timeToLive,
+    isDeadLetter: queue !== undefined && queue.deadLetters === undefined,
+  };
   return Buffer.concat(toDelivered(message, { ...facts, changed: record?.changed }));
 }

@@ -114,6 +114,7 @@ function toProperty(value: Value): PropertyValue {
 /** Converts a rule's stored value for a listing. */
 function toListed(value: PropertyValue): Value {
   if (typeof value !== "object") return value;
+  if (value.type === "char") return typed("char", value.value.charCodeAt(0));
   return value.type === "duration" ? value.value : toValue(toComparable(value));
 }
 

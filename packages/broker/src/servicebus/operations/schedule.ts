@@ -4,6 +4,7 @@ import type { Answer } from "../links/requests.ts";
 import { scheduledTime, toStored } from "../message.ts";
 import type { StoredMessage } from "../nats/store.ts";
 import { findScheduled, reserveSequence, toCancellation, toScheduled } from "../queue/schedule.ts";
+import { refusalOf, toWrite } from "../sending.ts";
 import { BadArgument, notFound, OK, type Operation } from "./operation.ts";
 
 export const scheduleMessage: Operation = {
@@ -23,17 +24,17 @@ export const scheduleMessage: Operation = {
       const description = `a message of ${large.message.octets.length} bytes exceeds the limit (${most} bytes)`;
       return { status: 400, description, condition: ErrorCondition.MESSAGE_SIZE_EXCEEDED };
     }
-    const refused = messages.map(({ message }) => target.refuses(message)).find((text) => text !== undefined);
-    if (refused !== undefined) return { status: 400, description: refused, condition: ErrorCondition.NOT_ALLOWED };
+    const refused = refusalOf(target, messages, store);
+    if (refused !== undefined) return { status: 400, ...refused };
     const sequences: number[] = [];
     try {
       for (const { message, at } of messages) {
         if (enlist === undefined) {
           // A duplicate has no number: nothing is scheduled, and nothing can be cancelled.
-          sequences.push((await store.append(toScheduled(target, message, at), { isSend: true })) ?? 0);
+          sequences.push((await store.append(toScheduled(target, message, at), { mayWait: true, isSend: true })) ?? 0);
         } else {
           const sequence = await reserveSequence(store);
-          enlist(toScheduled(target, message, at, sequence));
+          enlist([toWrite(target, { message, copies: toScheduled(target, message, at, sequence) })]);
           sequences.push(sequence);
         }
       }

@@ -22,8 +22,8 @@ export const setSessionState: Operation = {
     const session = heldSession(body, entity);
     if (session === undefined) return LOST;
     const state = body.has("session-state") ? body.binary("session-state") : new Uint8Array(0);
-    if (entity.enlist === undefined) await entity.sessions.setState(session.id, state);
-    else entity.enlist([{ ...entity.sessions.toState(session.id, state), session }]);
+    if (entity.enlist === undefined) await entity.sessions.setState(session.stateId, state);
+    else entity.enlist([{ ...entity.sessions.toState(session.stateId, state), session }]);
     return OK;
   },
 };
@@ -33,7 +33,7 @@ export const getSessionState: Operation = {
   async run(body, entity) {
     const session = heldSession(body, entity);
     if (session === undefined) return LOST;
-    return { ...OK, body: [["session-state", (await entity.sessions.state(session.id)) ?? null]] };
+    return { ...OK, body: [["session-state", (await entity.sessions.state(session.stateId)) ?? null]] };
   },
 };
 
@@ -45,11 +45,13 @@ export const getMessageSessions: Operation = {
     const ids = await sessions.list(after >= ALL_SESSIONS_TIME_MS ? undefined : after);
     const page = ids.slice(skip, skip + body.number("top", 0));
     if (page.length === 0) return { status: 204, description: "there are no more sessions" };
+    const spelled: string[] = [];
+    for (const id of page) spelled.push(await sessions.spell(id));
     return {
       ...OK,
       body: [
         ["skip", skip + page.length],
-        ["sessions-ids", arrayOf("string", page)],
+        ["sessions-ids", arrayOf("string", spelled)],
       ],
     };
   },

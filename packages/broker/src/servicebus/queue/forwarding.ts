@@ -3,6 +3,7 @@
 import { fields, type Message } from "@amqp/codec10";
 import { TRANSFER_SUFFIX } from "../entities/addresses.ts";
 import type { QueueOptions } from "../entities/description.ts";
+import { MAX_FORWARD_HOPS } from "../entities/forwarding.ts";
 import type { Target } from "../entities/target.ts";
 import { readMessage, toDeadLetter } from "../message.ts";
 import { type NewMessage, ttlHeader } from "../nats/batches.ts";
@@ -11,9 +12,6 @@ import type { Records } from "./records.ts";
 
 /** The record of a republished message must outlive another replica's attempt to republish the same message. */
 const MOVED_RECORD_TTL_MS = 3_600_000;
-
-/** Azure's limit. */
-const MAX_FORWARD_HOPS = 4;
 
 /** The members of `Queue` that forwarding uses. */
 interface ForwardingQueue extends Target {

@@ -18,6 +18,7 @@ export interface Settler {
   release(held: HeldMessage): boolean;
   settle(held: HeldMessage, outcome: Outcome): Promise<boolean>;
   abandon(held: HeldMessage): void;
+  handOver(held: HeldMessage): boolean;
   renew(held: HeldMessage): Promise<number | undefined>;
   exclusiveUntil(held: HeldMessage): number;
   suspend(held: HeldMessage): boolean;
@@ -40,7 +41,7 @@ export class HeldMessage implements Lock {
   readonly deliveryCount: number;
   /** Undefined for a deferred message, which the JetStream consumer no longer tracks. */
   ackSubject: string | undefined;
-  readonly token: Buffer = newToken();
+  readonly token: Buffer;
   /** The queue's `run` at delivery. The lock is void once the two differ. */
   readonly run: number;
   until: number;
@@ -52,7 +53,9 @@ export class HeldMessage implements Lock {
     deliveryCount: number,
     ackSubject: string | undefined,
     since: number,
+    token: Buffer = newToken(sequence, 0),
   ) {
+    this.token = token;
     this.queue = queue;
     this.sequence = sequence;
     this.deliveryCount = deliveryCount;

@@ -2,7 +2,8 @@
 // lost.
 // The token is the delivery-tag. It allows settling the message over any link, so it must be unguessable. Clients that
 // follow .NET's GUID layout reorder its first eight bytes in requests, so those are random but symmetric under that
-// reordering. Two more bytes are random, and the last six are a counter.
+// reordering. Two bytes identify the state of the message, and the last six are its sequence, so that another
+// replica can adopt the lock.
 import { randomFillSync } from "node:crypto";
 
 export interface Lock {
@@ -19,18 +20,19 @@ interface Entry<Held> {
 }
 
 const TOKEN_BYTES = 16;
-const COUNTER_OFFSET = 10;
+const STAMP_OFFSET = 8;
+const STAMP_MODULUS = 65_536;
+const SEQUENCE_OFFSET = 10;
 /** Pairs of token position and random byte. Reversing the GUID fields of 4, 2 and 2 bytes leaves the token unchanged. */
-const RANDOM_BYTE_LAYOUT = [0, 1, 1, 0, 2, 2, 3, 3, 4, 5].map((from, at) => [at, from] as const);
-const RANDOM_BYTES = 6;
+const RANDOM_BYTE_LAYOUT = [0, 1, 1, 0, 2, 2, 3, 3].map((from, at) => [at, from] as const);
+const RANDOM_BYTES = 4;
 
 /** A pool of random bytes for many tokens. */
 const random: Buffer = Buffer.alloc(1_000 * RANDOM_BYTES);
 let used = random.length;
-let latest = 0;
 
-/** Creates a token that is unique across replicas. */
-export function newToken(): Buffer {
+/** @param stamp changes when a delivery of the message has failed */
+export function newToken(sequence: number, stamp: number): Buffer {
   if (used === random.length) {
     randomFillSync(random);
     used = 0;
@@ -38,7 +40,8 @@ export function newToken(): Buffer {
   const token = Buffer.allocUnsafe(TOKEN_BYTES);
   for (const [at, from] of RANDOM_BYTE_LAYOUT) token[at] = random[used + from] ?? 0;
   used += RANDOM_BYTES;
-  token.writeUIntBE(++latest, COUNTER_OFFSET, TOKEN_BYTES - COUNTER_OFFSET);
+  token.writeUInt16BE(stamp % STAMP_MODULUS, STAMP_OFFSET);
+  token.writeUIntBE(sequence, SEQUENCE_OFFSET, TOKEN_BYTES - SEQUENCE_OFFSET);
   return token;
 }
 
@@ -46,9 +49,13 @@ export function uuidOf(token: Buffer): string {
   return token.toString("hex").replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
 }
 
-function numberOf(token: Uint8Array): number {
+export function hasStamp(token: Buffer, stamp: number): boolean {
+  return token.length === TOKEN_BYTES && token.readUInt16BE(STAMP_OFFSET) === stamp % STAMP_MODULUS;
+}
+
+export function sequenceOf(token: Uint8Array): number {
   let number = 0;
-  for (let at = COUNTER_OFFSET; at < TOKEN_BYTES; at++) number = number * 256 + (token[at] ?? 0);
+  for (let at = SEQUENCE_OFFSET; at < TOKEN_BYTES; at++) number = number * 256 + (token[at] ?? 0);
   return number;
 }
 
@@ -88,7 +95,7 @@ export class Locks<Held extends { readonly token: Uint8Array }> {
   }
 
   find(token: Uint8Array): Held | undefined {
-    const entry = token.length === TOKEN_BYTES ? this.#entries.get(numberOf(token)) : undefined;
+    const entry = token.length === TOKEN_BYTES ? this.#entries.get(sequenceOf(token)) : undefined;
     if (entry === undefined || entry.deadline <= performance.now()) return undefined;
     return Buffer.compare(token, entry.held.token) === 0 ? entry.held : undefined;
   }
@@ -102,9 +109,9 @@ export class Locks<Held extends { readonly token: Uint8Array }> {
 
   /** Removes a lock; false if it has already ended. */
   take(held: Held): boolean {
-    const number = numberOf(held.token);
+    const number = sequenceOf(held.token);
     const entry = this.#entries.get(number);
-    if (entry === undefined || entry.deadline <= performance.now()) return false;
+    if (entry?.held !== held || entry.deadline <= performance.now()) return false;
     this.#entries.delete(number);
     return true;
   }
@@ -121,7 +128,9 @@ export class Locks<Held extends { readonly token: Uint8Array }> {
 
   #put(held: Held, since: number): void {
     const deadline = since + this.#durationMs;
-    this.#entries.set(numberOf(held.token), { held, deadline });
+    // An expired lock on the same message would keep its place in the order.
+    this.#entries.delete(sequenceOf(held.token));
+    this.#entries.set(sequenceOf(held.token), { held, deadline });
     if (deadline < this.#nextDeadline) this.#wakeAt(deadline);
   }
 

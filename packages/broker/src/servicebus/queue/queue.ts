@@ -4,6 +4,7 @@
 import type { Message } from "@amqp/codec10";
 import type { PulledMessage, PullSink } from "../../core/ports/jetstream.ts";
 import type { Log } from "../../logger.ts";
+import { KeyedMutex } from "../../util/keyed-mutex.ts";
 import type { Receiver } from "../../util/stalls.ts";
 import { MessageState } from "../annotations.ts";
 import type { QueueOptions } from "../entities/description.ts";
@@ -16,7 +17,7 @@ import { Duplicates } from "./duplicates.ts";
 import { Forwarding } from "./forwarding.ts";
 import { HeldMessage, type Taken } from "./held-message.ts";
 import { Leases } from "./leases.ts";
-import { Locks } from "./locks.ts";
+import { hasStamp, Locks, newToken, sequenceOf } from "./locks.ts";
 import { requeueLostDeliveries } from "./lost-deliveries.ts";
 import { QueuePull } from "./queue-pull.ts";
 import { type MessageRecord, Records } from "./records.ts";
@@ -48,7 +49,8 @@ export interface QueueSettings {
 /** A session of a queue is a queue of its own, with a consumer that lives as long as a client holds the session. */
 export interface SessionPart {
   readonly queue: Queue;
-  readonly subject: string;
+  /** See `Sessions.subjectsOf`. */
+  readonly subjects: readonly string[];
   readonly consumer: string;
 }
 
@@ -71,6 +73,8 @@ export class Queue implements Target {
   readonly duplicates: Duplicates | undefined;
   /** The subject of receivable messages. Each session has its own. */
   readonly active: string;
+  /** The subjects that the consumer delivers, of which {@link active} is the last. */
+  readonly subjects: readonly string[];
   /** For a session: the end of its lock, in milliseconds since the epoch. */
   lockedUntil: number = Number.POSITIVE_INFINITY;
   readonly #consumer: string;
@@ -82,9 +86,10 @@ export class Queue implements Target {
   readonly #holders: Map<number, HeldMessage> = new Map<number, HeldMessage>();
   /** The latest delivery of each message whose checks are in progress. */
   readonly #checking: Map<number, PulledMessage> = new Map<number, PulledMessage>();
+  readonly #adoptions: KeyedMutex = new KeyedMutex();
   #unregister: (() => void) | undefined;
   #opening: Promise<void> | undefined;
-  #tookForwarded: boolean = false;
+  #forwardedAt: number | undefined;
 
   /** @param token the queue's name in subjects and consumer names */
   constructor(
@@ -100,9 +105,10 @@ export class Queue implements Target {
     this.settings = settings;
     this.deadLetters = deadLetters;
     this.subject = `${store.root}.${token}`;
-    this.active = session?.subject ?? `${this.subject}.m.active`;
+    this.active = session?.subjects.at(-1) ?? `${this.subject}.m.active`;
+    this.subjects = session?.subjects ?? [this.active];
     this.#consumer = session?.consumer ?? token;
-    this.#removals = new Removals(store, this.active);
+    this.#removals = new Removals(store, this.active, this.subjects.length === 1);
     this.isSession = session !== undefined;
     this.#store = store;
     this.#context = context;
@@ -131,11 +137,11 @@ export class Queue implements Target {
     return this.forwarding.target !== undefined;
   }
 
-  /** Whether messages were forwarded to this queue since the last call. */
-  takesForwarded(): boolean {
-    const took = this.#tookForwarded;
-    this.#tookForwarded = false;
-    return took;
+  /** When a message was last forwarded to this queue, by the monotonic clock; undefined if none was since the last call. */
+  takeForwardedAt(): number | undefined {
+    const at = this.#forwardedAt;
+    this.#forwardedAt = undefined;
+    return at;
   }
 
   /** Applies new options, also to held messages. Existing locks keep the expiry that their clients were given. */
@@ -172,7 +178,7 @@ export class Queue implements Target {
   copies(message: Message, hops = 0): readonly NewMessage[] {
     const copies = this.forwarding.route(message, hops);
     if (hops === 0) return copies;
-    this.#tookForwarded = true;
+    this.#forwardedAt = performance.now();
     return marked(copies, this.duplicates?.idOf(message));
   }
 
@@ -217,7 +223,7 @@ export class Queue implements Target {
 
   /** A short session does not pay for the records of all others. */
   async #learnRecords(): Promise<void> {
-    if (this.isSession && this.records.areMany) {
+    if (this.isSession && this.records.areMany && this.subjects.length === 1) {
       const messages = await this.#store.browse(this.active, 1, SHORT_SESSION_MESSAGES);
       const last = messages.at(-1)?.sequence ?? 0;
       if ((await this.#store.get({ seq: last + 1, next_by_subj: this.active })) === undefined) {
@@ -244,7 +250,7 @@ export class Queue implements Target {
   async #openConsumer(): Promise<void> {
     if (this.isSession) {
       // Messages completed by the session's earlier holders must not be redelivered.
-      await this.#store.consumers.openCurrent(this.#consumer, this.active, SESSION_ACK_WAIT_MS, this.lockedUntil);
+      await this.#store.consumers.openCurrent(this.#consumer, this.subjects, SESSION_ACK_WAIT_MS, this.lockedUntil);
       return;
     }
     const { options, longestLock } = this.settings;
@@ -300,10 +306,11 @@ export class Queue implements Target {
    * to their sequences. A session has one receiver, so a delivered message that is not held here was lost.
    */
   async recall(): Promise<readonly number[]> {
-    return await this.#store.consumers.recall(this.#consumer, this.active, async (sequence) => {
-      if (this.#holders.has(sequence)) return false;
-      return (await this.records.readIfKnown(sequence))?.state !== "deferred";
-    });
+    const isLost = async (sequence: number): Promise<boolean> =>
+      !this.#holders.has(sequence) && (await this.records.readIfKnown(sequence))?.state !== "deferred";
+    const lost: (readonly number[])[] = [];
+    for (const subject of this.subjects) lost.push(await this.#store.consumers.recall(this.#consumer, subject, isLost));
+    return lost.flat();
   }
 
   /** Requeues all held messages: their clients are disconnected, and no other replica knows the locks. */
@@ -387,7 +394,14 @@ export class Queue implements Target {
     const message = readMessage(pulled.body);
     const deliveryCount = this.deliveriesOf(message, record);
     const isExpired = Date.now() >= this.expiryOf(message, time);
-    const held = new HeldMessage(this, sequence, deliveryCount, ackSubject, since);
+    const held = new HeldMessage(
+      this,
+      sequence,
+      deliveryCount,
+      ackSubject,
+      since,
+      newToken(sequence, stampOf(time, record)),
+    );
     this.#holders.set(sequence, held);
     if (this.deadLetters !== undefined && (isExpired || deliveryCount >= maxDeliveryCount)) {
       // A message is over the delivery limit here only if MaxDeliveryCount was lowered.
@@ -406,6 +420,7 @@ export class Queue implements Target {
       lockedUntil: held.until,
       lockToken: held.token,
       state,
+      isDeadLetter: this.deadLetters === undefined,
       timeToLive: longest,
       changed: record?.changed,
     });
@@ -439,6 +454,59 @@ export class Queue implements Target {
     return this.#locks.find(token);
   }
 
+  /**
+   * Continues a lock whose replica has ended or handed it over, for another lock duration. Undefined if the message was settled or
+   * abandoned since, or another client holds it.
+   */
+  adopt(token: Buffer): Promise<HeldMessage | undefined> {
+    return this.#adoptions.run(`${sequenceOf(token)}`, async () => this.find(token) ?? (await this.#adopt(token)));
+  }
+
+  async #adopt(token: Buffer): Promise<HeldMessage | undefined> {
+    const sequence = sequenceOf(token);
+    const stored = sequence === 0 ? undefined : await this.#store.get({ seq: sequence });
+    if (stored?.subject !== this.active) return undefined;
+    const record = await this.records.read(sequence);
+    const isDeferred = record?.state === "deferred";
+    if (record?.state === "moved" || !hasStamp(token, isDeferred ? 0 : stampOf(stored.time, record))) return undefined;
+    const since = performance.now();
+    const held = new HeldMessage(
+      this,
+      sequence,
+      this.deliveriesOf(readMessage(stored.payload), record),
+      undefined,
+      since,
+      token,
+    );
+    let isAdopted = false;
+    try {
+      isAdopted =
+        (await (isDeferred ? this.leases.adopt(sequence, token) : this.#claim(held))) &&
+        // Another holder may have settled the message since the first reads.
+        (await this.records.read(sequence))?.version === record?.version &&
+        (await this.#store.get({ seq: sequence })) !== undefined &&
+        held.run === this.run;
+    } finally {
+      if (isAdopted) this.#locks.add(held, since);
+      else if (this.#holders.get(sequence) === held) this.#holders.delete(sequence);
+    }
+    return isAdopted ? held : undefined;
+  }
+
+  /** Registers as the holder of a pending delivery before it asks the other replicas, so that at most one of them succeeds. */
+  async #claim(held: HeldMessage): Promise<boolean> {
+    const { consumers, holders } = this.#store;
+    const { sequence } = held;
+    await this.open();
+    const { first, last, ackSubjectOf } = await consumers.pendingRange(this.#consumer);
+    if (sequence < first || sequence > last || this.#holds(sequence, 0)) return false;
+    held.ackSubject = ackSubjectOf(sequence);
+    this.#holders.set(sequence, held);
+    return (
+      (await holders.heldByOthers(this.subject, [sequence]))?.size === 0 && (await consumers.renew(held.ackSubject))
+    );
+  }
+
   /** Locks a deferred message; `since` is the time of the lease request. */
   hold(held: HeldMessage, since: number): void {
     this.#locks.add(held, since);
@@ -455,4 +523,9 @@ export class Queue implements Target {
       this.#context.log.warn({ err: error, entity: this.name }, "a message is handed out again"),
     );
   }
+}
+
+/** Identifies a message and the version of its record, for a lock token. */
+function stampOf(time: number, record: MessageRecord | undefined): number {
+  return time + (record?.version ?? 0);
 }

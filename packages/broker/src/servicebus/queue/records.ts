@@ -7,7 +7,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { decodeValue, type Entries, encodeValue, typed } from "@amqp/codec10";
 import { isUnanswered } from "../../core/ports/jetstream.ts";
-import type { NewMessage, Terms } from "../nats/batches.ts";
+import { type NewMessage, replacing, type Terms } from "../nats/batches.ts";
 import type { Store } from "../nats/store.ts";
 
 export interface MessageRecord {
@@ -135,7 +135,7 @@ export class Records {
   ): NewMessage {
     this.#known.add(sequence);
     const payload = encodeValue([STATES.indexOf(state), typed("map", changed), deliveries, isIntent]);
-    const headers = { "Nats-Expected-Last-Subject-Sequence": String(before?.version ?? 0) };
+    const headers = replacing(before?.version ?? 0);
     return { subject: `${this.#subject}.${sequence}`, headers, payload };
   }
 

@@ -21,6 +21,10 @@ interface Removal {
 
 /** For fewer messages, single deletions are cheaper. */
 const MIN_PURGE_MESSAGES = 4;
+/** A purge makes NATS recount every consumer of the stream, each at the cost of up to a block read, so it must save that much. */
+const PURGE_MESSAGES_PER_CONSUMER = 16;
+/** The queue's own consumer, and that of due messages. */
+const OWN_CONSUMERS = 2;
 /** The minimum interval between two reads of the queue's first sequence. */
 const HEAD_CHECK_INTERVAL_MS = 1_000;
 /** A NAK that a purge delays for longer is dropped, because another client may hold the message by then. */
@@ -31,6 +35,8 @@ const MAX_RUN_MESSAGES = 10_000;
 export class Removals {
   readonly #store: Store;
   readonly #subject: string;
+  readonly #mayPurge: boolean;
+  #minPurgeMessages: number = MIN_PURGE_MESSAGES;
   #waiting: Removal[] = [];
   #isRemoving: boolean = false;
   /** The run: the sequences of consecutive first deliveries, and whether each message is already deleted. */
@@ -49,8 +55,9 @@ export class Removals {
   /** The server's restart count at the last delivery. After a crash the consumer may skip messages. */
   #restarts = 0;
 
-  /** @param subject must match exactly the messages that the queue's consumer delivers */
-  constructor(store: Store, subject: string) {
+  /** @param mayPurge whether `subject` matches exactly the messages that the queue's consumer delivers */
+  constructor(store: Store, subject: string, mayPurge: boolean = true) {
+    this.#mayPurge = mayPurge;
     this.#store = store;
     this.#subject = subject;
   }
@@ -111,7 +118,7 @@ export class Removals {
 
   async #removeAll(): Promise<void> {
     while (this.#waiting.length > 0) {
-      if (this.#waiting.length >= MIN_PURGE_MESSAGES && !this.#isRunAtHead) await this.#checkHead();
+      if (this.#waiting.length >= MIN_PURGE_MESSAGES && this.#mayPurge) await this.#checkHead();
       const waiting = this.#waiting.filter((removal) => this.#isTimely(removal));
       this.#waiting = [];
       const last = this.#purgeable(waiting);
@@ -140,14 +147,17 @@ export class Removals {
       if (wanted.has(sequence)) [last, count] = [sequence, count + 1];
       else if (!isGone) break;
     }
-    return count < MIN_PURGE_MESSAGES ? 0 : last;
+    return count < this.#minPurgeMessages ? 0 : last;
   }
 
-  /** Checks whether the queue's first stored message is in the run. If the read fails, messages are deleted singly. */
+  /** Checks what a purge costs, and whether the queue's first stored message is in the run. If a read fails, messages are deleted singly. */
   async #checkHead(): Promise<void> {
     const run = this.#run;
     if (performance.now() - this.#headCheckedAt < HEAD_CHECK_INTERVAL_MS || !this.#store.isAlone) return;
     this.#headCheckedAt = performance.now();
+    const consumers = await this.#store.consumers.count().catch(() => Number.POSITIVE_INFINITY);
+    this.#minPurgeMessages = Math.max(MIN_PURGE_MESSAGES, (consumers - OWN_CONSUMERS) * PURGE_MESSAGES_PER_CONSUMER);
+    if (this.#isRunAtHead) return;
     const first = await this.#store.first(this.#subject).catch(() => undefined);
     // A stream leader that knows no message of the run may be missing other messages too.
     if (run !== this.#run || first === undefined || !run.has(first)) return;

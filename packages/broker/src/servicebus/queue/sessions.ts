@@ -1,11 +1,14 @@
 // The sessions of one queue: messages with the same session id, which one client at a time receives in order. Accepting a
 // session takes a lease and creates a consumer for that session's messages. The consumer and the message locks end with the
 // lease. A client that asks for any session waits until one has messages and no holder.
+//
+// Session ids are case-insensitive, and subjects have them in lower case. Earlier releases kept the capitals, so a session also
+// includes the messages and the state that are stored under the spelling by which it is accepted.
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Message } from "@amqp/codec10";
 import type { Target } from "../entities/target.ts";
-import { isSessionId, SESSION_ID_TOO_LONG } from "../message.ts";
+import { isSessionId, readMessage, SESSION_ID_TOO_LONG } from "../message.ts";
 import type { NewMessage } from "../nats/batches.ts";
 import type { StoredMessage } from "../nats/browse.ts";
 import { marked } from "../nats/marks.ts";
@@ -77,7 +80,7 @@ export class Sessions implements Target {
     if (isForwarding) return copies;
     const session = message.properties?.groupId;
     if (session !== undefined && isSessionId(session))
-      return [{ subject: this.subjectOf(session), payload: message.octets }];
+      return [{ subject: this.#subjectOf(session.toLowerCase()), payload: message.octets }];
     // The message comes from a topic or was forwarded, so there is no sender to refuse.
     const [reason, description] =
       session === undefined
@@ -93,7 +96,20 @@ export class Sessions implements Target {
 
   // --- receiving ---
 
-  subjectOf(id: string): string {
+  /** The subjects on which a session may have messages, the older one first. */
+  subjectsOf(id: string): readonly string[] {
+    return [...new Set([id, id.toLowerCase()])].map((each) => this.#subjectOf(each));
+  }
+
+  /** A listed id as the sender of the session's latest message has spelled it. */
+  async spell(id: string): Promise<string> {
+    if (id === id.toUpperCase()) return id;
+    const stored = await this.#context.store.get({ last_by_subj: this.#subjectOf(id) });
+    const sent = stored && readMessage(stored.payload).properties?.groupId;
+    return sent?.toLowerCase() === id ? sent : id;
+  }
+
+  #subjectOf(id: string): string {
     return `${this.#queue.subject}.m.session.${tokenOf(id)}`;
   }
 
@@ -109,23 +125,29 @@ export class Sessions implements Target {
 
   /** Undefined if another client holds the session. */
   async accept(id: string, holder: object): Promise<Session | undefined> {
-    const token = tokenOf(id);
+    const lower = id.toLowerCase();
+    const token = tokenOf(lower);
     // A client that has just closed the session may accept it again immediately.
     await this.#held.get(token)?.ending;
+    const exists = async (subject: string): Promise<boolean> =>
+      id !== lower && (await this.#context.store.get({ last_by_subj: subject })) !== undefined;
+    const [hasOlderMessages, hasOlderState] = await Promise.all([this.#subjectOf(id), this.#stateOf(id)].map(exists));
+    // A gateway of an earlier release takes the lease of the spelling.
+    const tokens = hasOlderMessages || hasOlderState ? [token, tokenOf(id)] : [token];
     const until = Date.now() + this.#queue.options.lockDuration;
-    if (this.#held.has(token) || !(await this.#leases.take(token))) return undefined;
+    if (this.#held.has(token) || !(await this.#takeAll(tokens))) return undefined;
     const consumer = `${this.#token}$s${randomBytes(9).toString("hex")}`;
     const { name, settings, deadLetters } = this.#queue;
-    const part = { queue: this.#queue, subject: this.subjectOf(id), consumer };
+    const part = { queue: this.#queue, subjects: this.subjectsOf(hasOlderMessages ? id : lower), consumer };
     const queue = new Queue(name, this.#token, settings, deadLetters, this.#context, part);
-    const session = new Session(id, queue, holder, until, {
-      renew: () => this.#leases.renew(token),
+    const session = new Session(id, hasOlderState ? id : lower, queue, holder, until, {
+      renew: async () => (await Promise.all(tokens.map((each) => this.#leases.renew(each)))).every(Boolean),
       end: async (isCounted) => {
         try {
           await queue.end(isCounted);
-          await this.#leases.end(token);
+          await Promise.all(tokens.map((each) => this.#leases.end(each)));
           // Spares the next client the check of a session that is empty now. After a failure it stays a candidate.
-          this.#free.check(part.subject).catch(() => undefined);
+          this.#free.check(queue.active).catch(() => undefined);
         } finally {
           this.#held.delete(token);
         }
@@ -145,13 +167,22 @@ export class Sessions implements Target {
     }
   }
 
+  async #takeAll([token, ...others]: readonly string[]): Promise<boolean> {
+    if (token === undefined) return true;
+    if (!(await this.#leases.take(token))) return false;
+    if (await this.#takeAll(others)) return true;
+    await this.#leases.end(token);
+    return false;
+  }
+
   /** Accepts any session with messages; undefined on timeout, or once `isWanted` returns false. */
   async acceptNext(timeoutMs: number, isWanted: () => boolean, holder: object): Promise<Session | undefined> {
     const end = performance.now() + timeoutMs;
     const isWaiting = (): boolean => isWanted() && performance.now() < end;
     while (isWanted()) {
       const subject = await this.#free.next(isWaiting);
-      const session = subject !== undefined && isWanted() ? await this.accept(idOf(subject), holder) : undefined;
+      const session =
+        subject !== undefined && isWanted() ? await this.accept(await this.spell(idOf(subject)), holder) : undefined;
       if (session !== undefined && isWanted()) return session;
       await session?.end();
       if (performance.now() >= end) return undefined;
@@ -223,7 +254,7 @@ export class Sessions implements Target {
     ]);
     return [...new Set([messages, leases, states].flatMap(idsOf))].map((id) => ({
       id,
-      messages: messages.get(this.subjectOf(id)) ?? 0,
+      messages: messages.get(this.#subjectOf(id)) ?? 0,
       isLocked: leases.has(`${this.#queue.subject}.s.${tokenOf(id)}`),
       hasState: states.has(this.#stateOf(id)),
     }));
@@ -246,6 +277,8 @@ interface SessionOwner extends Pick<QueueContext, "log"> {
 /** A session that a client holds. */
 export class Session {
   readonly id: string;
+  /** The spelling of the id under which its state is stored. */
+  readonly stateId: string;
   readonly queue: Queue;
   /** The client's connection. */
   readonly holder: object;
@@ -255,8 +288,9 @@ export class Session {
   #timer: NodeJS.Timeout;
   #ending: Promise<void> | undefined;
 
-  constructor(id: string, queue: Queue, holder: object, until: number, owner: SessionOwner) {
+  constructor(id: string, stateId: string, queue: Queue, holder: object, until: number, owner: SessionOwner) {
     this.id = id;
+    this.stateId = stateId;
     this.queue = queue;
     this.holder = holder;
     this.queue.lockedUntil = until;

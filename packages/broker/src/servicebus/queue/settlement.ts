@@ -79,6 +79,17 @@ export class Settlement implements Settler {
     return this.suspend(held) ? this.#applyOutcome(held, outcome) : Promise.resolve(false);
   }
 
+  /** Forgets a lock that another replica is about to adopt; false if it was lost. */
+  handOver(held: HeldMessage): boolean {
+    if (!this.#locks.take(held)) return false;
+    this.#holders.delete(held.sequence);
+    return true;
+  }
+
+  isLocked(held: HeldMessage): boolean {
+    return this.#locks.find(held.token) === held;
+  }
+
   /** Abandons a message in the background. */
   abandon(held: HeldMessage): void {
     if (this.#locks.take(held)) this.#queue.runInBackground(this.fail(held));
@@ -182,7 +193,7 @@ export class Settlement implements Settler {
   async renew(held: HeldMessage): Promise<number | undefined> {
     const since = performance.now();
     const until = Date.now() + this.#queue.options.lockDuration;
-    if (this.#locks.find(held.token) !== held) return undefined;
+    if (!this.isLocked(held)) return undefined;
     const { ackSubject, sequence } = held;
     const renewed = await (ackSubject === undefined
       ? this.#queue.leases.renew(sequence)

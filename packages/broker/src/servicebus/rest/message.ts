@@ -1,5 +1,6 @@
 // Converts between AMQP messages and those of Azure's REST interface.
 import { encodeMessage, fields, lookup, type Message, textOf, typed, type Value } from "@amqp/codec10";
+import { toOperand } from "../entities/rule-operands.ts";
 import { comparableOf, toValue } from "../entities/rule-values.ts";
 import { MAX_EXPIRY_MS, MAX_HEADER_TTL_MS, PARTITION_KEY, timeToLive } from "../message.ts";
 import { RestError } from "./errors.ts";
@@ -114,7 +115,7 @@ function bodyOf(message: Message): Uint8Array {
 
 /** Undefined for a type that REST lacks. */
 function toRestValue(value: Value | undefined): RestValue | undefined {
-  const plain = value === undefined ? undefined : comparableOf(value);
+  const plain = value === undefined ? undefined : comparableOf(toOperand(value));
   return typeof plain !== "object" || plain instanceof Date ? (plain as RestValue | undefined) : undefined;
 }
 

@@ -1,18 +1,19 @@
 // Azure's REST messaging on one entity, without its HTTP. A lock lives on the replica that delivered the message, and the client's
 // next request may reach another replica, which then relays it.
 import { CodecError, Message } from "@amqp/codec10";
+import { isUnanswered } from "../../core/ports/jetstream.ts";
 import { Fetch } from "../../core/storage/fetch.ts";
 import { withoutNamespace } from "../entities/addresses.ts";
 import { allows, disabled, type Entities, missing, type Node } from "../entities/entities.ts";
 import { LOCK_LOST_TEXT } from "../links/consumer.ts";
-import type { LockAction, LockRequest } from "../nats/announcements.ts";
+import { applyTo, findOrRelay } from "../lock-requests.ts";
+import type { LockAction } from "../nats/announcements.ts";
 import { TooLargeError } from "../nats/batches.ts";
 import { QuotaError } from "../nats/quota.ts";
 import type { Store } from "../nats/store.ts";
 import type { Taken } from "../queue/held-message.ts";
 import type { Queue } from "../queue/queue.ts";
-import { FAILED } from "../queue/settlement.ts";
-import { toBatches, toSent } from "../sending.ts";
+import { refusalOf, toBatches, toSent } from "../sending.ts";
 import { RestError } from "./errors.ts";
 import { fromRest, type RestMessage, toRest } from "./message.ts";
 
@@ -52,8 +53,8 @@ export class Messaging implements RestMessaging {
       );
       const size = sent.reduce((sum, { message }) => sum + message.octets.length, 0);
       if (size > target.maxMessageSize) throw new TooLargeError(size, target.maxMessageSize);
-      const refused = sent.map(({ message }) => target.refuses(message)).find((text) => text !== undefined);
-      if (refused !== undefined) throw new RestError(400, refused);
+      const refused = refusalOf(target, sent, this.#store);
+      if (refused !== undefined) throw new RestError(400, refused.description);
       const batches = toBatches(sent, this.#store.maxBatchMessages).filter((batch) => batch.length > 0);
       await Promise.all(batches.map((batch) => this.#store.append(batch, { mayWait: true, isSend: true })));
     } catch (error) {
@@ -78,10 +79,14 @@ export class Messaging implements RestMessaging {
   }
 
   async settle(action: LockAction, token: string): Promise<void> {
-    await this.#find(undefined);
+    const node = await this.#find(undefined);
     const request = { path: this.#path, action, token };
-    const isDone = (await settleHere(this.#entities, request)) || (await this.#store.relay(request));
-    if (isDone === undefined) throw new RestError(503, "The gateway that may hold the lock did not answer: try again.");
+    const found = await findOrRelay(this.#store, node, request).catch((error: unknown) => {
+      throw isUnanswered(error)
+        ? new RestError(503, "The gateway that may hold the lock did not answer: try again.")
+        : error;
+    });
+    const isDone = typeof found === "boolean" ? found : await applyTo(found, request);
     if (!isDone) throw new RestError(404, LOCK_LOST_TEXT);
   }
 
@@ -103,15 +108,6 @@ export class Messaging implements RestMessaging {
     node.links.touch();
     return node;
   }
-}
-
-/** False if this replica does not hold the lock. */
-export async function settleHere(entities: Entities, { path, action, token }: LockRequest): Promise<boolean> {
-  const held = entities.find(path)?.queue?.find(Buffer.from(token.replaceAll("-", ""), "hex"));
-  if (held === undefined) return false;
-  const { settlement } = held.queue;
-  if (action === "renew") return (await settlement.renew(held)) !== undefined;
-  return await (action === "complete" ? settlement.complete(held) : settlement.settle(held, FAILED));
 }
 
 /** One pull. Undefined if it has to be repeated, as after a message that has expired. */

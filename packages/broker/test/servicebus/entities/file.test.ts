@@ -90,10 +90,6 @@ describe("the file of entities", () => {
     ],
     [fileOf({ Name: "q", Properties: { Status: "Off" } }), "Status is Active, Disabled, SendDisabled, ReceiveDisabled"],
     [fileOf({ Name: "q", Properties: { ForwardTo: "r" } }), "q forwards to r, which is not a queue or topic"],
-    [
-      fileOf({ Name: "q", Properties: { ForwardTo: "r" } }, { Name: "r", Properties: { ForwardTo: "Q" } }),
-      "messages of q would be forwarded in a circle: q, r, q",
-    ],
     [fileOf({ Name: "/q" }), "is not a valid entity name"],
     [fileOf({ Name: "q" }, { Name: "Q" }), "two entities have the name Q"],
   ])("%s is refused: %s", (text, why) => {

@@ -1,4 +1,15 @@
-import { type Described, encodeMessage, fields, Message, type MessageInput, symbol, typed } from "@amqp/codec10";
+import {
+  type Described,
+  encodeMessage,
+  fields,
+  Message,
+  type MessageInput,
+  symbol,
+  typed,
+  type Value,
+} from "@amqp/codec10";
+import { EvaluationError } from "@amqp/selector";
+import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { DescriptionError } from "../../../src/servicebus/entities/description-error.ts";
 import { type CorrelationFilter, checkRule, compileRule } from "../../../src/servicebus/entities/rule.ts";
@@ -16,6 +27,10 @@ const MESSAGE: Omit<MessageInput, "body"> = {
     ["paid", true],
   ],
 };
+
+const ID = "0a1b2c3d-0000-4000-8000-00000000000f";
+/** 19.5 */
+const PRICE = typed("decimal128", Buffer.from("303e00000000000000000000000000c3", "hex"));
 
 /** As .NET's client sends its own types. */
 function netType(name: string, ticks: bigint): Described {
@@ -67,8 +82,8 @@ describe("a filter", () => {
     });
     for (const filter of [
       "sys.EnqueuedTimeUtc < sys.ExpiresAtUtc AND sys.ExpiresAtUtc < sys.ScheduledEnqueueTimeUtc",
-      "sys.TimeToLive = 60000 AND sys.DeliveryCount = 0 AND sys.DeadLetterSource = 'q'",
-      "sys.ViaPartitionKey IS NULL AND sys.SequenceNumber IS NULL",
+      "sys.TimeToLive LIKE '00:01:00' AND sys.DeliveryCount = 1 AND sys.DeadLetterSource = 'q'",
+      "sys.ViaPartitionKey IS NULL AND sys.SequenceNumber > 0",
     ]) {
       expect(compile(filter).matches(scheduled), filter).toBe(true);
     }
@@ -96,6 +111,69 @@ describe("a filter", () => {
     expect(matches("took < @hour OR at < @year")).toBe(false);
   });
 
+  const typedMessage = message({
+    applicationProperties: [
+      ["price", PRICE],
+      ["small", typed("decimal32", Buffer.from("b20000c3", "hex"))],
+      ["id", typed("uuid", ID)],
+      ["count", 12],
+      ["digits", "12"],
+      ["urgent", true],
+      ["city", "Oslo"],
+      ["lines", "a\nb"],
+      ["none", null],
+      ["huge", typed("ulong", 1n)],
+      ["whole", typed("double", 2)],
+      ["letter", typed("char", 120)],
+    ],
+  });
+
+  it.each([
+    "price > 10 AND price * 2 = 39 AND price LIKE '19.5' AND small = -price",
+    "sys.To <> 'x' AND sys.To NOT LIKE 'x%' AND sys.Label = NULL AND EXISTS(sys.To)",
+    "none NOT IN ('x') AND city NOT IN ('x', NULL) AND NOT none > 1",
+    `id = '${ID.toUpperCase()}'`,
+    "count LIKE '1%' AND urgent LIKE 'True'",
+    "sys.Size > 0 AND sys.SequenceNumber = sys.EnqueuedSequenceNumber",
+    "lines NOT LIKE '%' AND lines LIKE '_\n%' AND city LIKE 'Oslo#' ESCAPE '#+'",
+    "count = 12 OR city > 1",
+    "absent > 'a' OR whole / 0 > count",
+  ])("%s matches, as in Azure", (filter) => expect(compile(filter).matches(typedMessage)).toBe(true));
+
+  it.each([
+    "digits = 12",
+    "urgent = 1",
+    "count / 0 = 1",
+    "city > 'A'",
+    "price > 1.5",
+    "huge = 1",
+    "letter = 'x'",
+    "id = 'x'",
+    "count * 9223372036854775807 > 0",
+    "city IN (1, 'Oslo')",
+  ])("%s fails, as in Azure", (filter) => {
+    const rule = compile(filter);
+    expect(() => rule.matches(typedMessage)).toThrow(EvaluationError);
+  });
+
+  it.each(["sys.Subject IS NULL", "urgent", "TRUE", "absent + 1 IS NULL", "count > .5"])(
+    "%s is refused, but works if it is stored",
+    (filter) => {
+      expect(() => checkRule({ name: "r", filter, createdAt: 0 })).toThrow("expected");
+      expect(compile(filter).matches(typedMessage)).toBe(true);
+    },
+  );
+
+  it.each<[string, Value]>([
+    ["whole", typed("double", 2)],
+    ["none", null],
+    ["letter", typed("char", 120)],
+    ["price", PRICE],
+  ])("of equal parts takes the property %s from a rule manager", (name, value) => {
+    const properties = JSON.parse(JSON.stringify({ [name]: toPropertyValue(value) }));
+    expect([typedMessage, message()].map(compile({ properties }).matches)).toEqual([true, false]);
+  });
+
   it("that is no SQL is refused when it is compiled", () => {
     expect(() => compile("amount ==")).toThrow("expected");
   });
@@ -105,22 +183,31 @@ describe("an action", () => {
   function act(action: string, input?: Omit<MessageInput, "body">): Message {
     const rule = compile("1=1", action);
     if (rule.act === undefined) throw new Error("it has no action");
-    return rule.act(message(input));
+    const { changed, error } = rule.act(message(input));
+    if (error !== undefined) throw error;
+    return changed;
   }
 
   it("sets, adds and removes the application's properties, in whichever case", () => {
     const { applicationProperties, data } = act("SET amount = amount + 1; SET added = 'x'; REMOVE REGION");
-    expect(applicationProperties?.map(([name]) => name)).toEqual(["big", "ratio", "paid", "amount", "added"]);
-    expect(new Map(applicationProperties).get("amount")).toBe(6n);
+    expect(applicationProperties?.map(([name]) => name)).toEqual([
+      "big",
+      "ratio",
+      "paid",
+      "RuleName",
+      "Amount",
+      "added",
+    ]);
+    expect(new Map(applicationProperties).get("Amount")).toBe(6);
     expect(data).toEqual(Buffer.from("body"));
   });
 
   it("sets the broker's properties", () => {
     const { properties, header } = act(
-      "SET sys.Label = 'changed'; SET sys.ReplyTo = 'r'; REMOVE sys.To; SET sys.TimeToLive = 5",
+      "SET sys.Label = 'changed'; SET sys.ReplyTo = 'r'; SET sys.To = 'other'; SET sys.TimeToLive = '0:0:5'",
     );
-    expect(properties).toMatchObject({ subject: "changed", replyTo: "r", messageId: "m", to: undefined });
-    expect(header).toMatchObject({ ttl: 5 });
+    expect(properties).toMatchObject({ subject: "changed", replyTo: "r", messageId: "m", to: "t" });
+    expect(header).toMatchObject({ ttl: 5_000 });
   });
 
   it.each([
@@ -136,21 +223,53 @@ describe("an action", () => {
       expect(timeToLive(act(`SET sys.TimeToLive = ${value}`, input))).toBe(milliseconds);
   });
 
-  it.each(["'soon'", "'0:61:0'", "TRUE", "1.5"])("is refused with the time to live %s", (value) => {
-    const rule = { name: "r", filter: "1=1", action: `SET sys.TimeToLive = ${value}`, createdAt: 0 };
-    expect(() => checkRule(rule)).toThrow("write a time span");
+  it.each([
+    ["SET sys.TimeToLive = region", "write a time span"],
+    ["SET sys.TimeToLive = '0:61:0'", "write a time span"],
+    ["SET sys.TimeToLive = 5", "Invalid cast"],
+    ["REMOVE sys.To", "cannot be removed"],
+    ["SET amount = region", "not in a correct format"],
+    ["SET amount = big", "too large"],
+    ["SET other = amount % 0", "divide by zero"],
+  ])("%s fails", (action, text) => expect(() => act(action)).toThrow(text));
+
+  it.each<[string, Value, Value]>([
+    ["2.5", 0, 2],
+    ["3.5", 0, 4],
+    ["' 12 '", typed("ubyte", 0), typed("ubyte", 12)],
+    ["7", typed("float", 0), typed("float", 7)],
+    ["x + TRUE", "is ", "is True"],
+    ["'FALSE'", true, false],
+    ["x * 2", PRICE, typed("decimal128", Buffer.from("30400000000000000000000000000027", "hex"))],
+    [`'{${ID.toUpperCase()}}'`, typed("uuid", ID.replace("a", "b")), typed("uuid", ID)],
+    ["x + x", netType("timespan", 7n), netType("timespan", 14n)],
+    ["'1970-01-02 00:00'", typed("timestamp", 0n), typed("timestamp", 86_400_000n)],
+    ["absent", 1, null],
+  ])("SET x = %s keeps the type, and so does a copy", (value, before, after) => {
+    const { applicationProperties } = act(`SET x = ${value}; SET y = x`, { applicationProperties: [["X", before]] });
+    expect(applicationProperties).toEqual([
+      ["RuleName", "r"],
+      ["X", after],
+      ["y", after],
+    ]);
   });
 
-  it("fails for a property that cannot be converted", () => {
-    expect(() => act("SET sys.TimeToLive = region")).toThrow('sys.TimeToLive cannot be "eu"');
-    const input = { applicationProperties: [["blob", Buffer.from("b")]] } as const;
-    expect(() => act("SET sys.Label = blob", input)).toThrow("sys.Label takes a text");
-  });
-
-  it("removes the broker's properties that are not in the section of properties", () => {
-    const input = { ...MESSAGE, header: { ttl: 5 } };
-    const { header, messageAnnotations } = act("REMOVE sys.TimeToLive; REMOVE sys.PartitionKey", input);
-    expect([header?.ttl, messageAnnotations ?? []]).toEqual([undefined, []]);
+  it("converts between integers, decimals and strings without loss", () => {
+    fc.assert(
+      fc.property(fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n), (number) => {
+        const { applicationProperties } = act("SET d = n; SET d = d / 8", {
+          applicationProperties: [
+            ["n", number],
+            ["d", PRICE],
+            ["s", ""],
+            ["m", 0n],
+          ],
+        });
+        expect(new Map(act("SET s = d * 8; SET m = s", { applicationProperties }).applicationProperties).get("m")).toBe(
+          number,
+        );
+      }),
+    );
   });
 
   it("copies what it cannot compute with", () => {

@@ -25,7 +25,7 @@ it("finds the rules that evaluating each would find, in their order", () => {
     maxKeys: 2,
   });
   const filter = fc.oneof(
-    fc.constantFrom("1=1", "x = 1"),
+    fc.constantFrom("1=1", "x LIKE '1'"),
     fc.record({ label: labels, properties: wanted }, { requiredKeys: [] }),
   );
   const value = fc.constantFrom<Value>(

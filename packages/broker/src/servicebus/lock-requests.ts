@@ -1,0 +1,63 @@
+// Uses a message lock by its token, on any replica. The replica that holds the lock carries out the request. If none holds it,
+// because that replica has ended, the asking one adopts the lock.
+import { decodeValue, encodeValue, type Outcome, toComposite, toDescribed } from "@amqp/codec10";
+import { JetStreamError } from "../nats/api/api.ts";
+import type { Entities, Node } from "./entities/entities.ts";
+import type { LockRequest } from "./nats/announcements.ts";
+import type { Store } from "./nats/store.ts";
+import type { HeldMessage } from "./queue/held-message.ts";
+import { FAILED } from "./queue/settlement.ts";
+
+export function toAction(outcome: Outcome): Pick<LockRequest, "action" | "outcome"> {
+  if (outcome.type === "accepted") return { action: "complete" };
+  return { action: "settle", outcome: Buffer.from(encodeValue(toDescribed(outcome))).toString("base64") };
+}
+
+/**
+ * Resolves to the lock if this replica has it now, to true if another replica has carried out the request, and to false if the lock
+ * was lost. @throws JetStreamError if that is unknown
+ */
+export async function findOrRelay(
+  store: Store,
+  { queue, sessions }: Node,
+  request: LockRequest,
+): Promise<HeldMessage | boolean> {
+  // The locks of a session end with its link.
+  if (queue === undefined || sessions !== undefined) return false;
+  const held = queue.find(tokenOf(request));
+  if (held !== undefined) return held;
+  const isDone = await store.relay(request);
+  if (isDone === true && request.action !== "hand-over") return true;
+  const adopted = await queue.adopt(tokenOf(request));
+  if (adopted !== undefined || isDone !== undefined) return adopted ?? false;
+  throw new JetStreamError("the gateway that may hold the lock did not answer", { code: 0, timeout: true });
+}
+
+/** Answers another replica; false if this one does not hold the lock. */
+export async function settleHere(entities: Entities, request: LockRequest): Promise<boolean> {
+  const held = entities.find(request.path)?.queue?.find(tokenOf(request));
+  return held !== undefined && (await applyTo(held, request));
+}
+
+/** False if the lock was lost. */
+export async function applyTo(held: HeldMessage, { action, outcome = "" }: LockRequest): Promise<boolean> {
+  const { settlement } = held.queue;
+  switch (action) {
+    case "renew":
+      return (await settlement.renew(held)) !== undefined;
+    case "complete":
+      return await settlement.complete(held);
+    case "unlock":
+      return await settlement.settle(held, FAILED);
+    case "settle":
+      return await settlement.settle(held, toComposite(decodeValue(Buffer.from(outcome, "base64"))) as Outcome);
+    case "hand-over":
+      return settlement.handOver(held);
+    default:
+      return false;
+  }
+}
+
+function tokenOf({ token }: LockRequest): Buffer {
+  return Buffer.from(token.replaceAll("-", ""), "hex");
+}
