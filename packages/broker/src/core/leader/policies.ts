@@ -9,16 +9,21 @@ import { type ExchangeRecord, type Queue, type QueueRecord, SETTINGS_KEY } from 
 import { toName } from "@amqp/translator";
 import { type Refusal, refuse } from "../../refusals.ts";
 import { atMost } from "../../util/at-most.ts";
+import { forEachConcurrently } from "../../util/concurrently.ts";
 import { exchangeLock, queueLock, type ReplicaContext, retryConflicts } from "../host/context.ts";
 import { applyChange, checkSettingsChange, type SettingsChange } from "../policies/changes.ts";
 import { declaredPolicy, dropHeadLimit, effectiveOfExchange, effectiveOfQueue } from "../policies/effective.ts";
-import { compilePattern, firstMatch, PatternTooSlow } from "../policies/patterns.ts";
+import { compilePattern, firstMatch, PatternTooSlow, runInTime } from "../policies/patterns.ts";
 import { levelPolicy } from "../policies/priorities.ts";
 import { namesLevel } from "../ports/jetstream.ts";
 import { provisionStream } from "./stream-queues.ts";
 
 /** Records that are updated at once. */
 const BATCH_SIZE = 64;
+/** Names that are matched under one time limit. */
+const MATCH_BATCH_SIZE = 500;
+
+type Write = () => Promise<unknown>;
 
 /** An owner that is regaining its lease waits for the queue's mutex, so the mutex's holder cannot wait long for the owner. */
 const OWNER_TIMEOUT_MS = 5_000;
@@ -50,23 +55,14 @@ export class Policies {
 
   async applyToAll(): Promise<void> {
     const { topology } = this.#context;
-    const updates = [
-      () => this.#applyToPredeclared(),
-      ...[...topology.queues()].map(
-        ({ name }) =>
-          () =>
-            this.applyToQueue(name),
-      ),
-      ...[...topology.exchanges()].map(
-        ({ name }) =>
-          () =>
-            this.applyToExchange(name),
-      ),
-    ];
-    while (updates.length > 0) {
-      await Promise.all(updates.splice(0, BATCH_SIZE).map((update) => update()));
-      await nextTurn();
-    }
+    await this.#applyToPredeclared();
+    const queues = await select(
+      [...topology.queues()],
+      ({ name, type }) => type === "stream" || this.#planQueue(name) !== undefined,
+    );
+    await forEachConcurrently(queues, BATCH_SIZE, ({ name }) => this.applyToQueue(name));
+    const exchanges = await select([...topology.exchanges()], ({ name }) => this.#planExchange(name) !== undefined);
+    await forEachConcurrently(exchanges, BATCH_SIZE, ({ name }) => this.applyToExchange(name));
   }
 
   async applyToQueue(name: string): Promise<void> {
@@ -84,30 +80,34 @@ export class Policies {
   }
 
   #applyToRecord(name: string): Promise<void> {
+    return this.#update(queueLock(name), () => this.#planQueue(name));
+  }
+
+  #planQueue(name: string): Write | undefined {
     const { topology } = this.#context;
-    return this.#update(queueLock(name), () => {
-      const queue = topology.queue(name);
-      if (queue?.state !== "ready") return undefined;
-      const { policy, applied } = this.#effective(queue);
-      if (isDeepStrictEqual([policy, applied], [queue.policy, queue.applied])) return undefined;
-      const write = (): Promise<unknown> => topology.updateQueue(queue, { policy, applied } as Partial<QueueRecord>);
-      // Messages over the former limit must not come back under a higher one.
-      return dropHeadLimit(queue.policy) === undefined
-        ? write
-        : () => atMost(OWNER_TIMEOUT_MS, this.#context.localQueues.of(queue).prepare()).then(write);
-    });
+    const queue = topology.queue(name);
+    if (queue?.state !== "ready") return undefined;
+    const { policy, applied } = this.#effective(queue);
+    if (isDeepStrictEqual([policy, applied], [queue.policy, queue.applied])) return undefined;
+    const write = (): Promise<unknown> => topology.updateQueue(queue, { policy, applied } as Partial<QueueRecord>);
+    // Messages over the former limit must not come back under a higher one.
+    return dropHeadLimit(queue.policy) === undefined
+      ? write
+      : () => atMost(OWNER_TIMEOUT_MS, this.#context.localQueues.of(queue).prepare()).then(write);
   }
 
   applyToExchange(name: string): Promise<void> {
+    return this.#update(exchangeLock(name), () => this.#planExchange(name));
+  }
+
+  #planExchange(name: string): Write | undefined {
     const { topology } = this.#context;
-    return this.#update(exchangeLock(name), () => {
-      const exchange = topology.exchange(name);
-      // A predeclared exchange has no record.
-      if (exchange?.state !== "ready" || exchange.revision === 0) return undefined;
-      const { alternate, applied } = effectiveOfExchange(exchange, topology.settings());
-      if (isDeepStrictEqual([alternate, applied], [exchange.alternate, exchange.applied])) return undefined;
-      return () => topology.updateExchange(exchange, { alternate, applied } as Partial<ExchangeRecord>);
-    });
+    const exchange = topology.exchange(name);
+    // A predeclared exchange has no record.
+    if (exchange?.state !== "ready" || exchange.revision === 0) return undefined;
+    const { alternate, applied } = effectiveOfExchange(exchange, topology.settings());
+    if (isDeepStrictEqual([alternate, applied], [exchange.alternate, exchange.applied])) return undefined;
+    return () => topology.updateExchange(exchange, { alternate, applied } as Partial<ExchangeRecord>);
   }
 
   #applyToPredeclared(): Promise<void> {
@@ -131,7 +131,7 @@ export class Policies {
   }
 
   /** `plan` returns the write that is due, if any. A field that the write sets to undefined is removed from the record. */
-  async #update(lock: string, plan: () => (() => Promise<unknown>) | undefined): Promise<void> {
+  async #update(lock: string, plan: () => Write | undefined): Promise<void> {
     const { topology, mutex, replicas, log } = this.#context;
     try {
       if (plan() === undefined) return;
@@ -149,9 +149,12 @@ export class Policies {
     const { topology } = this.#context;
     const pattern = "put" in change ? compilePattern(change.put.pattern) : undefined;
     if (pattern === undefined) return undefined;
+    const records = [...topology.queues(), ...topology.exchanges()];
+    const names = records.flatMap(({ name }) => (namesLevel(name) ? [] : [toName(name)]));
+    const isSlow = (name: string): boolean => runInTime(() => pattern.test(name)) === undefined;
     try {
-      for (const { name } of [...topology.queues(), ...topology.exchanges()]) {
-        if (!namesLevel(name)) firstMatch([pattern], toName(name));
+      for (const name of await select(names, isSlow)) {
+        firstMatch([pattern], name);
         await nextTurn();
       }
       return undefined;
@@ -160,4 +163,15 @@ export class Policies {
       return refuse("invalid-setting", { text: error.message });
     }
   }
+}
+
+/** The items that pass a test with users' patterns, and all of each batch that took too long. */
+async function select<T>(items: readonly T[], test: (item: T) => boolean): Promise<readonly T[]> {
+  const selected: T[] = [];
+  for (let start = 0; start < items.length; start += MATCH_BATCH_SIZE) {
+    const batch = items.slice(start, start + MATCH_BATCH_SIZE);
+    selected.push(...(runInTime(() => batch.filter(test)) ?? batch));
+    await nextTurn();
+  }
+  return selected;
 }

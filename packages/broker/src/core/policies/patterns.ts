@@ -3,12 +3,12 @@ import process from "node:process";
 import { type Context, createContext, Script } from "node:vm";
 
 const MATCH_TIMEOUT_MS = 100;
-const FIRST_MATCH: Script = new Script("patterns.findIndex((pattern) => pattern.test(name))");
-const ALL_MATCHES: Script = new Script("names.filter(RegExp.prototype.test, pattern)");
+const RUN_TASK: Script = new Script("task()");
 /** PCRE syntax that JavaScript would silently read as plain characters. */
 const PCRE_ONLY = /(?<!\\)(?:\\\\)*\\[AZzQEGKRhHpP]|\[\[:\w+:\]/;
 
 let context: Context | undefined;
+let isTimed = false;
 
 /** Undefined if the pattern is invalid or not supported. */
 export function compilePattern(pattern: string): RegExp | undefined {
@@ -26,30 +26,35 @@ export class PatternTooSlow extends Error {}
 /** The index of the first pattern that matches, or -1. @throws PatternTooSlow */
 export function firstMatch(patterns: readonly RegExp[], name: string): number {
   if (patterns.length === 0) return -1;
-  const index = runInTime<number>(FIRST_MATCH, { patterns, name });
+  const index = runInTime(() => patterns.findIndex((pattern) => pattern.test(name)));
   if (index === undefined) throw new PatternTooSlow(`a policy pattern takes too long to match '${name}'; simplify it`);
   return index;
 }
 
 /** The names that the pattern matches; undefined if that takes too long. */
 export function allMatches(pattern: RegExp, names: readonly string[]): readonly string[] | undefined {
-  try {
-    return runInTime(ALL_MATCHES, { pattern, names });
-  } finally {
-    // The context would keep a long list alive.
-    delete context?.names;
-  }
+  return runInTime(() => names.filter((name) => pattern.test(name)));
 }
 
-function runInTime<T>(script: Script, variables: object): T | undefined {
-  context = Object.assign(context ?? createContext({}), variables);
+/**
+ * Runs a task without side effects, and returns undefined if it takes too long. Each time limit starts a thread, so the matches
+ * within the task share its limit.
+ */
+export function runInTime<T>(task: () => T): T | undefined {
+  if (isTimed) return task();
+  context ??= createContext({});
   const before = process.cpuUsage();
   // The timeout is in wall-clock time, which also passes while this process gets no CPU.
   while (process.cpuUsage(before).user < MATCH_TIMEOUT_MS * 1_000) {
     try {
-      return script.runInContext(context, { timeout: MATCH_TIMEOUT_MS }) as T;
+      isTimed = true;
+      context.task = task;
+      return RUN_TASK.runInContext(context, { timeout: MATCH_TIMEOUT_MS }) as T;
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== "ERR_SCRIPT_EXECUTION_TIMEOUT") throw error;
+    } finally {
+      isTimed = false;
+      context.task = undefined;
     }
   }
   return undefined;
