@@ -27,6 +27,8 @@ export interface ClusterServer {
   clients(): Promise<readonly string[]>;
   /** The name of the server that hands out changes of streams and consumers. */
   metaLeader(): Promise<string | undefined>;
+  /** Whether all its streams and consumers are current. */
+  isHealthy(): Promise<boolean>;
   /** What its own copy of a stream has, whoever leads. */
   copy(stream: string): Promise<Copy>;
   /** SIGKILL by default; resolves when it is dead. */
@@ -173,6 +175,11 @@ export class NatsCluster {
     return performance.now() - began;
   }
 
+  /** What an operator waits for before the next server stops. */
+  async healthy(): Promise<void> {
+    for (const server of this.servers) await this.until(`${server.name} is healthy`, () => server.isHealthy());
+  }
+
   /** One request to JetStream's API; undefined where nobody answers within half a second. */
   async ask<T>(verb: string, body = ""): Promise<T | undefined> {
     try {
@@ -250,6 +257,8 @@ server_tags: [${name}]
 host: 127.0.0.1
 port: ${ports.client}
 http: 127.0.0.1:${ports.monitor}
+lame_duck_grace_period: 2s
+lame_duck_duration: 30s
 jetstream {
   store_dir: ${JSON.stringify(this.storeDir)}
   ${options.jetstream ?? ""}
@@ -297,6 +306,11 @@ ${options.conf ?? ""}
   async metaLeader(): Promise<string | undefined> {
     const answer = (await (await fetch(`${this.#monitor}/jsz`)).json()) as { meta_cluster?: { leader?: string } };
     return answer.meta_cluster?.leader;
+  }
+
+  async isHealthy(): Promise<boolean> {
+    const { status } = (await (await fetch(`${this.#monitor}/healthz`)).json()) as { status: string };
+    return status === "ok";
   }
 
   async copy(stream: string): Promise<Copy> {

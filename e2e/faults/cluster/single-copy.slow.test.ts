@@ -1,10 +1,9 @@
-// Queues that AMQP lets end with their node, on three real nats-servers: one server alone keeps each. When it dies their
-// consumers are cancelled, their owners find them gone and make them anew; durable queues, and those of the other servers,
-// stay. As RabbitMQ's classic queues do, but that here no client connection ends with the server.
-import amqplib, { type Channel, type ChannelModel } from "amqplib";
+// Transient queues on three real nats-servers: one server keeps each consumer in memory, and another takes over when it dies.
+import amqplib, { type ChannelModel, type ConfirmChannel } from "amqplib";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { type Gateway, startGateway } from "../../harness/gateway.ts";
 import { releaseAll } from "../../harness/owned.ts";
+import { PATIENCE } from "../../harness/patience.ts";
 import { type ClusterServer, NatsCluster } from "./servers.ts";
 
 const STREAM = "AMQP";
@@ -21,12 +20,12 @@ const KINDS = {
   shared: { durable: true, autoDelete: true },
 } as const;
 type Kind = keyof typeof KINDS;
-const ENDING: ReadonlySet<Kind> = new Set<Kind>(["exclusive", "transient", "reply"]);
+const TRANSIENT: ReadonlySet<Kind> = new Set<Kind>(["exclusive", "transient", "reply"]);
 
 let cluster: NatsCluster;
 let gateway: Gateway;
 let connection: ChannelModel;
-let channel: Channel;
+let channel: ConfirmChannel;
 const cancelled: Set<string> = new Set();
 const delivered: Map<string, string[]> = new Map();
 
@@ -34,7 +33,7 @@ beforeAll(async () => {
   cluster = await NatsCluster.start();
   gateway = await startGateway({ env: { NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3" } });
   connection = await amqplib.connect(gateway.url);
-  channel = await connection.createChannel();
+  channel = await connection.createConfirmChannel();
   await channel.assertExchange(EXCHANGE, "topic");
 }, 60_000);
 afterAll(async () => {
@@ -58,24 +57,6 @@ async function make(name: string, kind: Kind): Promise<void> {
   });
 }
 
-/** Whether a client that may use the queue finds it. */
-async function exists(name: string): Promise<boolean> {
-  const look = await connection.createChannel();
-  const refused = new Promise<boolean>((resolve) => {
-    look.on("error", (error: Error & { code?: number }) => {
-      expect(error.code).toBe(404);
-      resolve(false);
-    });
-  });
-  const found = look.checkQueue(name).then(
-    () => true,
-    () => refused,
-  );
-  const isThere = await found;
-  if (isThere) await look.close();
-  return isThere;
-}
-
 async function keeper(name: string): Promise<string | undefined> {
   return (await cluster.consumer(STREAM, name)).leader;
 }
@@ -88,14 +69,14 @@ async function makeAll(round: string): Promise<Map<string, { kind: Kind; server:
       const name = `${round}${kind}-${at}`;
       await make(name, kind);
       const { leader, replicas } = await cluster.consumer(STREAM, name);
-      expect(replicas, name).toBe(ENDING.has(kind) ? 1 : 3);
+      expect(replicas, name).toBe(TRANSIENT.has(kind) ? 1 : 3);
       all.set(name, { kind, server: leader });
     }
   }
   return all;
 }
 
-/** One that leads neither the stream nor the bucket: what is measured is the end of queues, not an election. */
+/** One that leads neither the stream nor the bucket: what is measured is the loss of consumers, not an election. */
 async function bystander(): Promise<ClusterServer> {
   const leaders = [(await cluster.stream(STREAM)).leader, (await cluster.stream(BUCKET)).leader];
   const found = cluster.servers.find(({ name }) => !leaders.includes(name));
@@ -103,44 +84,55 @@ async function bystander(): Promise<ClusterServer> {
   return found;
 }
 
-async function expectEnded(all: Awaited<ReturnType<typeof makeAll>>, dead: string): Promise<void> {
-  const ended = [...all].filter(([, { kind, server }]) => ENDING.has(kind) && server === dead).map(([name]) => name);
-  const consumed = ended.filter((name) => Number(name.split("-")[1]) % 2 === 1);
-  expect(consumed.length).toBeGreaterThan(0);
-  await cluster.until("their consumers are cancelled", async () => consumed.every((name) => cancelled.has(name)));
-  for (const [name] of all) expect(await exists(name), `${name} is there`).toBe(!ended.includes(name));
-  expect([...cancelled].sort()).toEqual(consumed.sort());
-  // Anew, on a server that lives, and in use.
-  for (const name of ended) {
-    const kind = all.get(name)?.kind ?? "exclusive";
-    await make(name, kind);
-    channel.publish(EXCHANGE, name, Buffer.from("anew"));
+it.for(["stays away", "is back at once"])(
+  "keep their messages, bindings and consumers if their server %s",
+  async (fate) => {
+    const all = await makeAll(fate.replaceAll(" ", ""));
+    const names = [...all.keys()];
+    const unread = names.filter((name) => Number(name.split("-")[1]) % 2 === 0);
+    const publish = async (text: string) => {
+      for (const name of names) channel.publish(EXCHANGE, name, Buffer.from(text));
+      await channel.waitForConfirms();
+    };
+    const get = async (name: string) => {
+      const message = await channel.get(name, { noAck: true });
+      return message?.content.toString();
+    };
+    await publish("settled");
+    await publish("before");
+    for (const name of unread) expect(await get(name)).toBe("settled");
+    const victim = await bystander();
+    expect([...all.values()].some(({ kind, server }) => TRANSIENT.has(kind) && server === victim.name)).toBe(true);
+    await victim.kill();
+    if (fate === "is back at once") await victim.start();
+    await publish("after");
+
+    for (const name of names)
+      if (unread.includes(name))
+        expect([await get(name), await get(name), await get(name)], name).toEqual(["before", "after", false]);
+      else await expect.poll(() => delivered.get(name), { message: name }).toEqual(["settled", "before", "after"]);
+    expect([...cancelled]).toEqual([]);
+    if (!victim.running) await victim.start();
+    await cluster.whole([STREAM, BUCKET]);
+  },
+);
+
+it("leave no consumer behind that NATS creates late, however long the leader has led", async () => {
+  await make("late-0", "exclusive");
+  const { config } = (await cluster.ask<{ config: object }>(`CONSUMER.INFO.${STREAM}.late-0`)) ?? {};
+  const exists = async () =>
+    (await cluster.ask<{ consumers: string[] }>(`CONSUMER.NAMES.${STREAM}`))?.consumers.includes("late-0");
+  await channel.deleteQueue("late-0");
+  for (let round = 0; round < 2; round++) {
+    await expect.poll(exists).toBe(false);
+    await cluster.connection.request(
+      `$JS.API.CONSUMER.CREATE.${STREAM}.late-0`,
+      JSON.stringify({ stream_name: STREAM, config }),
+      { timeout: PATIENCE },
+    );
   }
-  await cluster.until("they are in use again", async () =>
-    consumed.every((name) => delivered.get(name)?.at(-1) === "anew"),
-  );
-}
-
-it("end with the server that keeps them, and are made anew", async () => {
-  const all = await makeAll("a");
-  const victim = await bystander();
-  await victim.kill();
-  await expectEnded(all, victim.name);
-  for (const [name] of all) expect(await keeper(name)).not.toBe(victim.name);
-  await victim.start();
-  await cluster.whole([STREAM, BUCKET]);
-}, 120_000);
-
-it("end also where the server is back at once, and would hand out an empty queue", async () => {
-  cancelled.clear();
-  const all = await makeAll("b");
-  for (const [name] of all) channel.sendToQueue(name, Buffer.from("before"));
-  const victim = await bystander();
-  await victim.kill();
-  await victim.start();
-  await expectEnded(all, victim.name);
-  await cluster.whole([STREAM, BUCKET]);
-}, 120_000);
+  await expect.poll(exists).toBe(false);
+});
 
 it("are declared while JetStream would still give them to a server that was killed", async () => {
   const victim = await bystander();

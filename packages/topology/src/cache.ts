@@ -14,6 +14,7 @@ import {
   FLEET_KEY,
   isWord,
   type ParsedKey,
+  PURGE_KEY,
   parseKey,
   SETTINGS_KEY,
   TENANT_STREAM_KEY,
@@ -83,6 +84,8 @@ export class TopologyCache {
   /** {@link Topology.lastChange}. */
   lastChange: Entry | undefined;
   hasOwnStream: boolean = false;
+  /** {@link Topology.purge}. */
+  purge: RawRecord | undefined;
   /** {@link Topology.tenantLeases}. */
   readonly tenantLeases: Map<string, ReplicaRecord> = new Map();
   /** {@link Topology.users}. */
@@ -264,6 +267,7 @@ export class TopologyCache {
     if (key !== undefined && tenant !== undefined) this.#applyToTenant(tenant, { ...entry, key });
     if (entry.key === TENANT_STREAM_KEY)
       this.hasOwnStream = entry.value !== undefined && decodeRecord(entry.value)?.stream !== undefined;
+    if (entry.key === PURGE_KEY) this.purge = entry.value && decodeRecord(entry.value);
     if (TENANT_LEASE_KEY.test(entry.key)) this.#setTenantLease(entry);
     const parsed = parseKey(entry.key);
     if (parsed === undefined && entry.key !== SETTINGS_KEY && !isRoutedKey(entry.key)) return;

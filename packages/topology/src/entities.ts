@@ -105,12 +105,17 @@ export interface QueueRecord {
   readonly from: number;
   /** Messages up to this sequence may have been delivered before JetStream lost its counts, and are flagged as redelivered. */
   readonly suspect?: number;
-  /** The latest purge that moved `from`, which then limits all bindings too. `at` is in milliseconds since the epoch. */
-  readonly purged?: { readonly at: number; readonly messages: number };
-  /**
-   * The only server that keeps its consumer, in memory: the queue ends with that run. Absent: all of the stream's servers keep
-   * it.
-   */
+  /** The latest purge that skipped messages. `from` then limits all bindings too. */
+  readonly purged?: {
+    /** In milliseconds since the epoch. */
+    readonly at: number;
+    readonly messages: number;
+    /** The purged sequences above messages that clients held: each above the first number, up to the second. */
+    readonly gaps?: readonly (readonly [above: number, until: number])[];
+  };
+  /** The consumer is about to get more messages, unless the revision in its metadata is above this one. */
+  readonly extendedAt?: number;
+  /** On a cluster, the only server that keeps its consumer, in memory. The consumer is rebuilt when that run ends. */
   readonly server?: ServerRun;
   /** @deprecated Written by releases without queue owners, and ignored. */
   readonly active?: string;
@@ -192,6 +197,8 @@ export interface Handover {
   readonly queueId: number;
   /** For each priority level: the consumer sequence at which the owner stopped, and the highest sequence that a client has seen. */
   readonly levels: readonly (readonly [name: string, stoppedAt: number, seenUpTo: number])[];
+  /** Of a transient queue, whose consumer NATS may lose: all messages up to `upTo` are settled, except for these. */
+  readonly checkpoint?: { readonly upTo: number; readonly sequences: readonly number[] };
   /** The messages that have failed, or whose properties (in base64) were amended. */
   readonly marks: readonly (readonly [
     sequence: number,

@@ -33,7 +33,15 @@ export type {
   Stored,
   UnseenMessages,
 } from "./entities.ts";
-export { hasClosing, hasOpen, isClosing, living, openInterval } from "./intervals.ts";
+export {
+  hasClosing,
+  hasOpen,
+  isClosing,
+  living,
+  MAX_FILTERED_BINDINGS,
+  openInterval,
+  withoutPurged,
+} from "./intervals.ts";
 export {
   type BindingPlace,
   bindingKey,
@@ -41,6 +49,7 @@ export {
   FLEET_KEY,
   LEADER_KEY,
   type ParsedKey,
+  PURGE_KEY,
   parseKey,
   queueKey,
   replicaKey,

@@ -29,6 +29,29 @@ interface Known {
 /** How many subjects a queue caches before the cache is cleared, so that keys that never repeat use bounded memory. */
 const MAX_CACHED_SUBJECTS = 1024;
 
+/**
+ * A queue with more bindings gets whole exchanges, and its owner discards the other messages. JetStream compares each filter of a
+ * consumer with every other, so an update takes 70 ms with 1,000 filters, and seconds with 5,000.
+ */
+export const MAX_FILTERED_BINDINGS = 1_000;
+
+/** The parts of these spans of sequences that the queue's purges have left. */
+export function withoutPurged<T extends { readonly from: number; readonly until?: number | undefined }>(
+  spans: T[],
+  { from: start, purged }: Pick<Queue, "from" | "purged">,
+): T[] {
+  if (purged === undefined) return spans;
+  let left = spans;
+  for (const [above, end] of [[0, start] as const, ...(purged.gaps ?? [])]) {
+    left = left.flatMap((span) => {
+      const { from, until = Number.POSITIVE_INFINITY } = span;
+      const before = from < above ? [{ ...span, until: Math.min(until, above) }] : [];
+      return until > end ? [...before, { ...span, from: Math.max(from, end) }] : before;
+    });
+  }
+  return left;
+}
+
 /** The filters of one interval; none where its key has no translation (the broker refused such a binding). */
 export function filtersOf(binding: Binding, interval: Interval, root: string): readonly string[] {
   const filters = toFilters(interval.kind, toName(binding.exchange), binding.key, root);
@@ -44,6 +67,8 @@ export class Intervals {
   /** Every interval of the current queue, under its filters. */
   #index = new FilterIndex<Indexed>();
   readonly #indexed = new Map<string, readonly (readonly [filter: string, span: Indexed])[]>();
+  /** Exchange → the keys of its bindings in `#indexed`. */
+  readonly #byExchange = new Map<string, Set<string>>();
   readonly #cache = new Map<string, Known>();
   #queue: Queue | undefined;
   #filters: string[] | undefined;
@@ -68,10 +93,11 @@ export class Intervals {
   setQueue(queue: Queue | undefined): void {
     const before = this.#queue;
     this.#queue = queue;
-    if (before?.from !== queue?.from) this.#cache.clear();
+    if (before?.from !== queue?.from || before?.purged !== queue?.purged) this.#cache.clear();
     if (before?.id === queue?.id) return;
     this.#index = new FilterIndex<Indexed>();
     this.#indexed.clear();
+    this.#byExchange.clear();
     this.#forget();
     for (const [key, binding] of this.#bindings) this.#compile(key, binding);
   }
@@ -80,6 +106,9 @@ export class Intervals {
   setBinding(key: string, binding: Binding | undefined): void {
     for (const [filter, span] of this.#indexed.get(key) ?? []) this.#index.remove(filter, span);
     this.#indexed.delete(key);
+    const { exchange = "" } = this.#bindings.get(key) ?? {};
+    const keys = this.#byExchange.get(exchange);
+    if (keys?.delete(key) === true && keys.size === 0) this.#byExchange.delete(exchange);
     this.#list = undefined;
     this.#forget();
     if (binding === undefined) {
@@ -114,7 +143,14 @@ export class Intervals {
 
   *#all(): Iterable<string> {
     yield this.#implicit;
-    for (const pairs of this.#indexed.values()) for (const [filter] of pairs) yield filter;
+    let excess = this.#indexed.size - MAX_FILTERED_BINDINGS;
+    const largestFirst = [...this.#byExchange].sort(([a, ofA], [b, ofB]) => ofB.size - ofA.size || (a < b ? -1 : 1));
+    for (const [exchange, keys] of largestFirst) {
+      const whole = excess > 0 && keys.size > 2 ? toFilters("fanout", toName(exchange), "", this.#root) : undefined;
+      excess -= keys.size;
+      if (whole !== undefined && !isFault(whole)) yield* whole;
+      else for (const key of keys) for (const [filter] of this.#indexed.get(key) ?? []) yield filter;
+    }
   }
 
   #compile(key: string, binding: Binding): void {
@@ -129,7 +165,9 @@ export class Intervals {
         pairs.push([filter, span]);
       }
     }
-    if (pairs.length > 0) this.#indexed.set(key, pairs);
+    if (pairs.length === 0) return;
+    this.#indexed.set(key, pairs);
+    this.#byExchange.set(binding.exchange, (this.#byExchange.get(binding.exchange) ?? new Set<string>()).add(key));
   }
 
   #forget(): void {
@@ -147,7 +185,7 @@ export class Intervals {
       found.add({ from: this.#queue.from, until: Number.POSITIVE_INFINITY, closing: false });
     }
     const start = this.#queue?.purged === undefined ? 0 : this.#queue.from;
-    const spans = merged([...found].map(({ from, until }) => ({ from: Math.max(from, start), until })));
+    const spans = merged(withoutPurged([...found], this.#queue ?? { from: 0 }));
     const known: Known = { spans, undecidedAbove: Math.max(undecidedAbove, start) };
     this.#cache.set(subject, known);
     return known;

@@ -15,6 +15,8 @@ export interface LeaseOptions {
   readonly ttl?: number;
   /** While writes to the bucket are slow, the time to live grows up to this many milliseconds. By default it is fixed. */
   readonly maxTtl?: number;
+  /** The time to live that the present load needs, in milliseconds. It applies between `ttl` and `maxTtl`. */
+  neededTtl?(): number;
   /** The lease lapses as soon as this is found to be false. Such a lease may have a longer time to live. */
   requires?(): boolean;
   /** Called once, when the lease is lost (not when it is released). Another process may hold the key from now on. */
@@ -24,6 +26,7 @@ export interface LeaseOptions {
 const DEFAULT_TTL_MS = 3_000;
 const MIN_TTL_MS = 1_000;
 const MAX_TTL_MS = 5_000;
+const RETRY_DELAY_MS = 50;
 
 /** The part of the time to live that is not relied upon: clocks drift, and an allowed write takes a moment to leave. */
 const SAFETY_MARGIN_RATIO = 0.1;
@@ -39,8 +42,8 @@ function slowestWrite(bucket: Bucket): number {
   return duration / 2 ** ((performance.now() - at) / SLOW_WRITE_HALF_LIFE_MS);
 }
 
-function currentTtl(bucket: Bucket, { ttl = DEFAULT_TTL_MS, maxTtl = ttl }: LeaseOptions): number {
-  return Math.max(ttl, Math.min(maxTtl, slowestWrite(bucket) * WRITES_PER_TTL));
+function currentTtl(bucket: Bucket, { ttl = DEFAULT_TTL_MS, maxTtl = ttl, neededTtl }: LeaseOptions): number {
+  return Math.max(ttl, Math.min(maxTtl, Math.max(neededTtl?.() ?? 0, slowestWrite(bucket) * WRITES_PER_TTL)));
 }
 
 /** One held key. */
@@ -112,8 +115,8 @@ export class Lease {
     if (ours !== undefined) await this.#bucket.remove(this.#key, ours);
   }
 
-  #wait(): void {
-    const milliseconds = (this.#options.ttl ?? DEFAULT_TTL_MS) / 3;
+  #wait(milliseconds: number = (this.#options.ttl ?? DEFAULT_TTL_MS) / 3): void {
+    clearTimeout(this.#timer);
     const left = Math.max(0, this.#deadline - performance.now());
     this.#timer = setTimeout(() => this.#wake(), Math.min(milliseconds, left));
     this.#timer.unref();
@@ -146,6 +149,7 @@ export class Lease {
       }
     } catch {
       // The outcome is unknown, and the next refresh finds it out. The deadline stays.
+      if (this.#state === "held") this.#wait(RETRY_DELAY_MS);
     }
   }
 

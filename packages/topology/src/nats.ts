@@ -43,6 +43,8 @@ export interface BucketOptions {
 }
 
 const DEFAULT_TIMEOUT_MS = 2_000;
+/** A long lease has to outlast writes that are slower than the usual timeout. */
+const MAX_REFRESH_TIMEOUT_MS = 5_000;
 
 /** How many deleted keys are remembered, so that writing them again takes one request instead of three. */
 const MAX_REMEMBERED_DELETIONS = 1_000;
@@ -162,7 +164,7 @@ class KvBucket implements Bucket {
   refresh(key: string, value: Uint8Array, revision: number, ttl: number): Promise<Written> {
     // The server counts whole seconds and cuts the rest off: 1500ms expires after one (measured on 2.15.1).
     const fields = { "Nats-TTL": `${Math.ceil(ttl / 1_000)}s` };
-    return this.#put(key, value, revision, fields, { timeout: Math.min(this.#options.timeout, ttl / 3) });
+    return this.#put(key, value, revision, fields, { timeout: Math.min(MAX_REFRESH_TIMEOUT_MS, ttl / 4) });
   }
 
   async sweep(minAgeMs: number): Promise<void> {

@@ -73,7 +73,8 @@ export function toQueue(raw: RawRecord): QueueRecord | undefined {
   const rest = {
     ...common,
     ...suspect,
-    ...(isObject(raw.purged) ? { purged: { at: Number(raw.purged.at), messages: Number(raw.purged.messages) } } : {}),
+    ...toPurged(raw.purged),
+    ...(typeof raw.extendedAt === "number" ? { extendedAt: raw.extendedAt } : {}),
     ...server,
     ...policy,
     ...active,
@@ -139,6 +140,13 @@ function toApplied<T>(raw: unknown, read: (declared: unknown) => T): { readonly 
   if (!isObject(raw) || !isObject(raw.definition)) return {};
   const declared = raw.declared === undefined ? {} : { declared: read(raw.declared) };
   return { applied: { ...raw, definition: raw.definition, ...declared } };
+}
+
+function toPurged(value: unknown): Pick<QueueRecord, "purged"> {
+  if (!isObject(value)) return {};
+  const isGap = (gap: unknown): boolean => Array.isArray(gap) && gap.length === 2 && gap.every(Number.isSafeInteger);
+  const gaps = Array.isArray(value.gaps) ? { gaps: value.gaps.filter(isGap) } : {};
+  return { purged: { at: Number(value.at), messages: Number(value.messages), ...gaps } };
 }
 
 function toLevel(value: unknown): Pick<QueueRecord, "level"> {

@@ -205,6 +205,11 @@ export class Topology {
     return this.#cache.leader();
   }
 
+  /** The value of the lease {@link PURGE_KEY}, while it is held. */
+  purge(): ReplicaRecord["value"] | undefined {
+    return this.#cache.purge;
+  }
+
   /** The policies and metadata of the virtual host. */
   settings(): Settings {
     return this.#cache.settings();

@@ -172,7 +172,7 @@ describe("Mirror", () => {
     const mirror = new TopologyCache("amqp");
     feed(mirror, 10_000);
     const filters = mirror.filters("q");
-    expect(filters).toHaveLength(20_001);
+    expect(filters).toEqual(["amqp._.q", "amqp.x", "amqp.x.>"]);
     expect(antichain(filters)).toEqual(filters);
     expect(mirror.bindingsOf("q")).toHaveLength(10_000);
     expect(mirror.routes("x", "k9999.a", "amqp.x.k9999.a")).toBe(true);

@@ -109,9 +109,10 @@ export class Tenants {
     const { log } = tenancy;
     const own = await retryUnanswered(() => placement.of(tenancy), natsTimeout, log);
     const leases = this.#leases.within(namespace.keyPrefix);
+    const purgeFence = this.#options.root.purgeFence.within(namespace.consumerPrefix);
     const { virtualHost, storage, close } =
       own === undefined
-        ? { ...(await openVirtualHost({ ...inNamespace(shared, namespace), leases })), storage: undefined }
+        ? { ...(await openVirtualHost({ ...inNamespace(shared, namespace), leases, purgeFence })), storage: undefined }
         : await this.#openOwn(withOwnStream(namespace), own);
     log.info({}, "virtual host opened");
     return {

@@ -170,6 +170,7 @@ export class NatsJetStream implements JetStream, TrimmedStream {
   #trimCalls: TrimCalls | undefined;
   #bucketGuard: StreamGuard | undefined;
   #isReplicated: boolean = false;
+  #isStandalone: boolean = false;
   #isMissing: boolean = false;
 
   /** Use {@link openJetStream}: the constructor does not check the server. */
@@ -279,6 +280,7 @@ export class NatsJetStream implements JetStream, TrimmedStream {
         ? await provisionDeployment(this.#bootRequests, deployment, log)
         : { messages: await provisionTenantStream(this.#bootRequests, messageSpec(deployment), visits, log) };
     this.#isReplicated = (messages.config.num_replicas ?? 1) > 1;
+    this.#isStandalone = (messages as { cluster?: { name?: string } }).cluster?.name === undefined;
     const guarding = { connection: this.#connections.api.client, requests: this.#requests, visits, log };
     this.#stream.enforce(messageSpec(deployment), messages);
     this.#bucketGuard = topology && new StreamGuard(topologySpec(deployment), topology, guarding);
@@ -457,7 +459,8 @@ export class NatsJetStream implements JetStream, TrimmedStream {
   }
 
   async createConsumer(spec: ConsumerSpec, leaseCheck?: LeaseCheck): Promise<CreatedConsumer> {
-    const isSingleCopy = this.#isReplicated && spec.isSingleCopy === true;
+    // Nothing watches the server of an unreplicated stream on a cluster, which would create a consumer in memory again by itself.
+    const isSingleCopy = spec.isSingleCopy === true && (this.#isReplicated || this.#isStandalone);
     const create = (): Promise<CreatedConsumer> => this.#consumers.create({ ...spec, isSingleCopy }, leaseCheck);
     // The consumer of an existing queue is rebuilt even if an earlier version allowed it a clashing name.
     return await (spec.deliversAll === true ? create() : withOwnFolder({ ...this.#options, name: spec.queue }, create));
@@ -467,12 +470,12 @@ export class NatsJetStream implements JetStream, TrimmedStream {
     return await this.#consumers.update(spec, leaseCheck);
   }
 
-  async resetConsumer(queue: string, above: number, leaseCheck?: LeaseCheck): Promise<void> {
-    await this.#consumers.reset(queue, above, leaseCheck);
+  async isUnserved(queue: string): Promise<boolean> {
+    return await this.#acks.isUnserved(queue);
   }
 
-  async deleteConsumer(queue: string, leaseCheck?: LeaseCheck): Promise<boolean> {
-    const wasThere = await this.#consumers.delete(queue, leaseCheck);
+  async deleteConsumer(queue: string, leaseCheck?: LeaseCheck, isOffline?: boolean): Promise<boolean> {
+    const wasThere = await this.#consumers.delete(queue, leaseCheck, isOffline);
     this.#pulls.forget(queue);
     return wasThere;
   }

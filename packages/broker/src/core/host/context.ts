@@ -14,6 +14,7 @@ import type { ReplicatedQueues } from "../ports/replicated-queues.ts";
 import type { LocalQueues } from "../queue/local-queues.ts";
 import type { LeaderElection } from "../replicas/leader-election.ts";
 import type { Replicas } from "../replicas/replicas.ts";
+import type { PurgeFence } from "../retention/purge-fence.ts";
 import type { DueMessages } from "../streams/due.ts";
 import type { StreamQueues } from "../streams/stream-queues.ts";
 
@@ -27,6 +28,7 @@ export interface ReplicaContext {
   readonly dueMessages: DueMessages;
   readonly election: LeaderElection;
   readonly replicatedQueues?: ReplicatedQueues | undefined;
+  readonly purgeFence: PurgeFence;
   readonly log: Log;
   /** The same on every replica. */
   readonly names: NameRule;

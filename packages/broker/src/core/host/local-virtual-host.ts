@@ -200,6 +200,11 @@ export class LocalVirtualHost implements VirtualHost {
     return this.#replica.tenantLeases;
   }
 
+  /** For the virtual hosts on this one's stream. */
+  get purgeFence(): Replica["context"]["purgeFence"] {
+    return this.#replica.context.purgeFence;
+  }
+
   /** See {@link Topology.users}. */
   get users(): Topology["users"] {
     return this.#replica.context.topology.users;

@@ -117,9 +117,15 @@ export class ReplicaPeers implements Peers {
     if (!visits || replicas.serving.length > 0) await this.#options.leader().call("repair", { queue });
   }
 
-  async skip(queue: string, upTo: number): Promise<number> {
-    if (this.#options.topology.leader() === undefined) return 0;
-    return await this.#options.leader().call("skip", { queue, upTo, at: Date.now() });
+  async redeliver(queue: string, attempt: number): Promise<boolean> {
+    const { replicas, visits } = this.#options;
+    if (!replicas.areCurrent || (visits && replicas.serving.length === 0)) return false;
+    return await this.#options.leader().call("redeliver", { queue, attempt }, () => this.holdsLease);
+  }
+
+  async skip(queue: string, above: number, upTo: number): Promise<number> {
+    if (this.#options.topology.leader() === undefined || !this.#options.replicas.areCurrent) return 0;
+    return await this.#options.leader().call("skip", { queue, replica: this.self, above, upTo, at: Date.now() });
   }
 
   readonly #leaseCheck = (): void => {

@@ -19,9 +19,11 @@ import { type JetStream, JetStreamUnavailable, type StorageWitness } from "../po
 import type { PropertyCodec } from "../ports/message.ts";
 import { findProfileRecord, HEADERS_EXCHANGES, type Profile, SettingsMismatch } from "../ports/profile.ts";
 import type { ReplicatedQueues } from "../ports/replicated-queues.ts";
+import { isTransient } from "../ports/specs.ts";
 import { SYSTEM_CLOCK } from "../queue/clock.ts";
 import { LocalQueues } from "../queue/local-queues.ts";
 import { DeadLetters } from "../queue/owner/dead-letters.ts";
+import { RecoveryBudget } from "../queue/recovery-budget.ts";
 import { Claims } from "../replicas/claims.ts";
 import { LeaderClient } from "../replicas/leader-client.ts";
 import { LeaderElection } from "../replicas/leader-election.ts";
@@ -38,6 +40,7 @@ import {
 import { Replicas } from "../replicas/replicas.ts";
 import { type ReplicaRpc, UNKNOWN_QUESTION } from "../replicas/rpc.ts";
 import { TenantLeases } from "../replicas/tenant-leases.ts";
+import { PurgeFence } from "../retention/purge-fence.ts";
 import type { TrimOptions } from "../retention/trim.ts";
 import { Routing, type RoutingOptions } from "../routing/routing.ts";
 import { startSweeps } from "../storage/bucket-sweeps.ts";
@@ -62,6 +65,8 @@ export interface ReplicaOptions {
   readonly bucket: Bucket;
   /** Set for a virtual host on the shared stream: see {@link Replica.tenantLeases}. */
   readonly leases?: Leases | undefined;
+  /** Set likewise: the fence of the virtual host that compacts the stream. */
+  readonly purgeFence?: PurgeFence | undefined;
   readonly rpc: ReplicaRpc;
   /**
    * This replica is a visitor: it belongs to a short-lived program and has no clients. It never leads, and works without
@@ -82,6 +87,8 @@ export interface ReplicaOptions {
   readonly tracer?: Tracer | undefined;
   readonly replicatedQueues?: ReplicatedQueues | undefined;
 }
+
+const RECOVERIES: RecoveryBudget = new RecoveryBudget(SYSTEM_CLOCK);
 
 /** The answer to a leader of a release without queue owners, beside which this replica reads no queue. */
 const NOTHING_HELD = { consumers: 0, held: [], written: 0, isCurrent: true };
@@ -107,6 +114,14 @@ function namesOf(topology: Topology): NameRule {
 function profileOf(topology: Topology): Profile {
   const isRunning = [...topology.replicas().values()].some((replica) => namesOfLease(replica) === PROFILE_NAMES);
   return isRunning || findProfileRecord(topology) !== undefined ? "rabbitmq" : "hip";
+}
+
+/** How many queues of all virtual hosts have a consumer on every server of their stream. */
+function durableQueues(topology: Topology): number {
+  let count = 0;
+  for (const namespace of [topology, ...topology.tenants().values()])
+    for (const queue of namespace.queues()) if (!isTransient(queue)) count++;
+  return count;
 }
 
 export class Replica {
@@ -147,7 +162,7 @@ export class Replica {
 
   /** Opens the topology, takes the lease, and reconciles if this replica leads. Resolves when clients can be served. */
   static async open(options: ReplicaOptions): Promise<Replica> {
-    const { jetstream, bucket, health, log, visits = false, leases = renewedLeases(bucket) } = options;
+    const { jetstream, bucket, health, log, visits = false } = options;
     let replica: Replica | undefined;
     const topology = await Topology.open(bucket, {
       root: options.root,
@@ -165,6 +180,7 @@ export class Replica {
     if (options.trim !== undefined) options.witness?.follow(topology);
     const profile = options.profile ?? (visits ? profileOf(topology) : "hip");
     const names = profile === "rabbitmq" ? "escaped" : (options.names ?? (visits ? namesOf(topology) : "strict"));
+    const { leases = renewedLeases(bucket, () => (jetstream.isClustered ? durableQueues(topology) : 0)) } = options;
     const lease = new ReplicaLease(leases, topology, profile === "rabbitmq" ? PROFILE_NAMES : names, log, visits);
     try {
       const starting = !visits && (await lease.others()).length === 0;
@@ -249,7 +265,7 @@ export class Replica {
       flaggedUpTo: async () => (topology.fleet().clean ? 0 : await jetstream.lastSequence()),
     });
     const queueContext = { jetstream, topology, peers, log, codec, tracer: options.tracer, deadLetters, profile };
-    const localQueues: LocalQueues = new LocalQueues({ ...queueContext, clock: SYSTEM_CLOCK });
+    const localQueues: LocalQueues = new LocalQueues({ ...queueContext, clock: SYSTEM_CLOCK, recoveries: RECOVERIES });
     // A visitor leads only if it has a change to make and no gateway could make it.
     const mayLead = (): boolean =>
       replicas.older.length === 0 &&
@@ -266,6 +282,7 @@ export class Replica {
       localQueues,
       streamQueues: new StreamQueues(jetstream, topology, codec, log),
       dueMessages: new DueMessages({ jetstream, topology, routing: this.routing, election, codec, log, vhost }),
+      purgeFence: options.purgeFence ?? new PurgeFence(bucket, topology),
       election,
       log,
       names,
@@ -290,9 +307,10 @@ export class Replica {
     const isAbandoned = (): boolean => options.witness?.isRolledBack === true;
     this.leaderClient = new LeaderClient(topology, election, replicas, rpc, this.leader.operations, isAbandoned);
     topology.listen({
-      queueChanged: (name, queue) => {
+      queueChanged: (name, queue, before) => {
         options.witness?.sawSequence(queue?.from ?? 0);
         localQueues.queueChanged(name, queue);
+        if (before?.server !== undefined && before.server.id !== queue?.server?.id) localQueues.consumerChanged(name);
         this.context.streamQueues.queueChanged(name, queue);
         for (const routing of this.#routings) routing.queueChanged(name, queue);
         this.leader.queueChanged(name, queue);
@@ -320,6 +338,7 @@ export class Replica {
     health.attach({
       disconnected: () => localQueues.connectionChanged(),
       reconnected: (restarted) => {
+        if (this.context.jetstream.isClustered) replicas.announceReconnect();
         if (restarted) replicas.jetstreamRestarted();
         localQueues.connectionChanged(restarted);
         if (restarted) this.leader.jetstreamRestarted();
@@ -511,6 +530,10 @@ export class Replica {
         return this.context.localQueues.report();
       case "summon":
         return this.context.localQueues.summoned(queue);
+      case "reconnected":
+        return ++this.context.replicas.reconnects;
+      case "position":
+        return this.context.localQueues.find(queue)?.position() ?? null;
       case "claiming":
         return this.context.localQueues.find(queue)?.claim.isClaiming === true;
       case "consumers":

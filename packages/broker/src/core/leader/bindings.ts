@@ -14,18 +14,19 @@
  *
  * JetStream takes longer to update a consumer the more filters it has: 60 to 70 ms with a thousand. During a burst of binds on
  * such a queue, its consumer briefly gets all messages of the exchange, and `cleanup.ts` then restores its own filters.
+ * Above `MAX_FILTERED_BINDINGS` it stays widened.
  */
 
 import type { Binding, Exchange, Interval, Queue } from "@amqp/topology";
-import { hasClosing, hasOpen, living, openInterval } from "@amqp/topology";
-import { antichain, checkBindingKey, type ExchangeKind, isFault, isSubset, toFilters, toName } from "@amqp/translator";
+import { hasClosing, hasOpen, living, MAX_FILTERED_BINDINGS, openInterval } from "@amqp/topology";
+import { antichain, checkBindingKey, type ExchangeKind, isFault, toFilters, toName } from "@amqp/translator";
 import { isRefusal, type Refusal, refuse, refuseFault } from "../../refusals.ts";
 import { isForeign, queueLock, type ReplicaContext, readyQueue, retryConflicts, usableQueue } from "../host/context.ts";
-import { isTimeout, type JetStream } from "../ports/jetstream.ts";
+import { JetStreamUnavailable } from "../ports/jetstream.ts";
 import { type ExchangeBindingSpec, toRoutedPlace } from "../ports/specs.ts";
 import type { BindingSpec } from "../ports/virtual-host.ts";
-import type { LeaderElection } from "../replicas/leader-election.ts";
 import { bindingError } from "../routing/matchers.ts";
+import { type ConsumerFilters, MAX_FILTERS_IN_BURST, WIDENED_DURATION_MS } from "./consumer-filters.ts";
 import { addRouted, removeRouted } from "./routed-bindings.ts";
 
 /** A binding that passed the checks and waits for its queue's mutex. */
@@ -68,11 +69,6 @@ export function planBinding(
   const text = bindingError(kind, binding);
   return text === undefined ? (checkKeyLength(binding.key) ?? []) : refuse("invalid-binding", { text });
 }
-
-/** Above this many filters, a consumer is widened to the whole exchange during a burst of binds. */
-const MAX_FILTERS_IN_BURST = 100;
-/** How long a consumer stays widened. */
-const WIDENED_DURATION_MS = 2_000;
 
 /** The cleanup that follows changes of a queue. */
 export interface QueueCleanup {
@@ -188,36 +184,31 @@ export class Bindings {
     }
     if (fresh.size > 0) {
       // First the filters, then the sequence: the consumer cannot pass any message above it.
-      if (!(await this.#widenOrRestore(queue, [...fresh.values()])))
-        return binds.map(() => refuse("no-queue", { queue: name }));
+      await this.#widenOrRestore(queue, [...fresh.values()]);
       const from = await jetstream.lastSequence();
       await Promise.all([...fresh.values()].map((bind) => this.#write(queue, bind, from)));
     }
     return Promise.all(binds.map((bind) => this.#closeIfExchangeDeleted(queue, bind)));
   };
 
-  /**
-   * As {@link #widen}, but recreates a missing consumer first. False if the consumer was a single copy: such a queue ends with
-   * its server.
-   */
-  async #widenOrRestore(queue: Queue, binds: readonly Bind[]): Promise<boolean> {
-    if (await this.#widen(queue, binds)) return true;
-    if (queue.server !== undefined) return false;
+  async #widenOrRestore(queue: Queue, binds: readonly Bind[]): Promise<void> {
+    if (await this.#widen(queue, binds)) return;
     await this.#restorer.restoreConsumer(queue);
-    return await this.#widen(queue, binds);
+    if (!(await this.#widen(queue, binds))) throw new JetStreamUnavailable("the queue's consumer is missing");
   }
 
   /** Extends the consumer's filters to cover these bindings; false if the consumer is gone. */
   async #widen(queue: Queue, binds: readonly Bind[]): Promise<boolean> {
     const { topology } = this.#context;
     const added = binds.flatMap(({ filters }) => filters);
+    const isBurst = this.#filters.bound(queue);
     if (this.#filters.cover(queue, added)) return true;
     const own = antichain([...topology.filters(queue.name), ...added]);
-    if (own.length <= MAX_FILTERS_IN_BURST || !this.#filters.haveJustChanged(queue))
-      return await this.#filters.write(queue, own, topology.revision);
+    if (own.length <= MAX_FILTERS_IN_BURST || (!isBurst && own.length <= MAX_FILTERED_BINDINGS))
+      return await this.#filters.write(queue, own);
     this.#cleanup.scheduleLater(queue.name, WIDENED_DURATION_MS);
     const all = binds.flatMap(({ exchange }) => allOf(exchange, topology.root));
-    return await this.#filters.write(queue, antichain([...own, ...all]), topology.revision);
+    return await this.#filters.write(queue, antichain([...own, ...all]));
   }
 
   async #write(queue: Queue, bind: Bind, from: number): Promise<void> {
@@ -300,7 +291,10 @@ export class Bindings {
     try {
       await this.#closer.close(queue, bindings, meant);
     } finally {
-      this.#cleanup.schedule(queue.name);
+      // A cleanup visits every binding of the queue, so with many of them, one follows several unbinds.
+      const isLarge = this.#context.topology.bindingsOf(queue.name).length > MAX_FILTERS_IN_BURST;
+      if (isLarge) this.#cleanup.scheduleLater(queue.name, WIDENED_DURATION_MS);
+      else this.#cleanup.schedule(queue.name);
     }
   }
 }
@@ -361,97 +355,4 @@ export class IntervalCloser {
   #present({ queue, exchange, key, arguments: args }: BindingSpec): Binding | undefined {
     return this.#context.topology.binding(queue, exchange, key, args);
   }
-}
-
-/** The filters that a consumer has. */
-interface Written {
-  readonly queueId: number;
-  readonly filters: readonly string[];
-  readonly signature: string;
-  readonly at: number;
-}
-
-export class ConsumerFilters {
-  readonly #jetstream: JetStream;
-  readonly #election: LeaderElection;
-  readonly #written: Map<string, Written> = new Map<string, Written>();
-  #hold: { readonly queues: ReadonlySet<string>; readonly until: Promise<unknown> } | undefined;
-
-  constructor(jetstream: JetStream, election: LeaderElection) {
-    this.#jetstream = jetstream;
-    this.#election = election;
-  }
-
-  /** The filters that a consumer has, read when this replica became the leader. */
-  note(queue: string, queueId: number, filters: readonly string[]): void {
-    this.#written.set(queue, { queueId, filters, signature: toSignature(queueId, filters), at: performance.now() });
-  }
-
-  forget(queue: string): void {
-    this.#written.delete(queue);
-  }
-
-  /** Whether the consumer is known to have exactly these filters. */
-  match(queue: Queue, filters: readonly string[]): boolean {
-    return this.#written.get(queue.name)?.signature === toSignature(queue.id, filters);
-  }
-
-  /** Whether the consumer's filters are known to cover these filters. */
-  cover(queue: Queue, filters: readonly string[]): boolean {
-    const written = this.#written.get(queue.name);
-    if (written?.queueId !== queue.id) return false;
-    return filters.every((filter) => written.filters.some((present) => isSubset(filter, present)));
-  }
-
-  /** Whether the queue's filters were changed within the last second. */
-  haveJustChanged({ name }: Queue): boolean {
-    return performance.now() - (this.#written.get(name)?.at ?? Number.NEGATIVE_INFINITY) < RECENT_CHANGE_MS;
-  }
-
-  /** Postpones changes to these queues' filters until the purge has ended. The trim makes one purge at a time. */
-  holdDuring(queues: ReadonlySet<string>, purge: Promise<unknown>): void {
-    this.#hold = { queues, until: Promise.allSettled([purge]) };
-  }
-
-  /** Another replica may have led meanwhile, so the consumers' filters are unknown. */
-  forgetAll(): void {
-    this.#written.clear();
-  }
-
-  /**
-   * Sets the consumer's filters to exactly these (an antichain). `false`: there is no such consumer (any more).
-   * Messages that no filter matches are lost to the queue: the caller has checked that none is needed.
-   */
-  async write(queue: Queue, filters: readonly string[], revision: number): Promise<boolean> {
-    const wanted = toSignature(queue.id, filters);
-    if (this.#written.get(queue.name)?.signature === wanted) return true;
-    this.#written.delete(queue.name);
-    if (this.#hold?.queues.has(queue.name)) await this.#hold.until;
-    const { leaseCheck } = this.#election;
-    const isSingleCopy = queue.server !== undefined;
-    const update = (): Promise<boolean> =>
-      this.#jetstream.updateConsumer(
-        { queue: queue.name, filters, revision, queueId: queue.id, isSingleCopy },
-        leaseCheck,
-      );
-    let updated: boolean;
-    try {
-      updated = await update();
-    } catch (error) {
-      if (!isTimeout(error)) throw error;
-      // No answer: the outcome is unknown, so read before going on.
-      const state = await this.#jetstream.consumerState(queue.name, isSingleCopy);
-      if (state === undefined) return false;
-      updated = toSignature(state.queueId, state.filters) === wanted || (await update());
-    }
-    if (updated) this.note(queue.name, queue.id, filters);
-    return updated;
-  }
-}
-
-/** How long a change to a consumer's filters counts as recent. */
-const RECENT_CHANGE_MS = 1_000;
-
-function toSignature(queueId: number, filters: readonly string[]): string {
-  return `${queueId} ${[...filters].sort().join(" ")}`;
 }

@@ -5,15 +5,15 @@
  * A filter is removed only when every message of its closed interval is acknowledged.
  */
 import { type Binding, type Interval, living, type Queue } from "@amqp/topology";
-import { isFault, toFilters, toName } from "@amqp/translator";
+import { isFault, isWord, toFilters, toName } from "@amqp/translator";
 import { TaskStatus, untilDone } from "../../util/background.ts";
 import { leaderTask, queueLock, type ReplicaContext, retryConflicts } from "../host/context.ts";
 import { type ConsumerState, ELECTION_TIMEOUT_MS } from "../ports/jetstream.ts";
 import { shownName } from "../ports/shown-name.ts";
-import { ownConsumers } from "../storage/namespace.ts";
 import { anyAbove } from "../storage/stream-search.ts";
-import type { ConsumerFilters, IntervalCloser } from "./bindings.ts";
-import type { QueueLifecycle } from "./queues.ts";
+import type { IntervalCloser } from "./bindings.ts";
+import { type ConsumerFilters, MAX_FILTERS_IN_BURST } from "./consumer-filters.ts";
+import type { QueueLifecycle } from "./queue-lifecycle.ts";
 import { deleteOrphanStreams } from "./stream-queues.ts";
 
 /** The first and the longest delay before a queue is checked again. */
@@ -28,6 +28,8 @@ export class Cleanup {
   /** Called for an exchange that lost a binding here. */
   readonly #unbound: (exchange: string) => void;
   readonly #timers: Map<string, NodeJS.Timeout> = new Map<string, NodeJS.Timeout>();
+  /** The consumers without a queue that are not to be deleted. */
+  readonly #kept: Set<string> = new Set();
   #search: NodeJS.Timeout | undefined;
   #closed = false;
 
@@ -58,23 +60,29 @@ export class Cleanup {
   }
 
   /**
-   * Schedules a search for consumers without a queue. An earlier leader's request may be executed after this leader has
-   * reconciled: NATS servers without a leader keep requests for as long as an election takes.
+   * Searches for consumers without a queue, on a cluster again and again. NATS servers without a leader execute requests late, and deny that a
+   * consumer exists, so neither a deletion nor one search is final.
    */
-  searchOrphansLater(): void {
+  searchOrphansLater(isRepeat: boolean = false): void {
     clearTimeout(this.#search);
     const task = leaderTask(this.#context, "orphans", "looking for consumers without a queue failed");
-    this.#search = setTimeout(
-      () => void untilDone({ ...task, delayMs: ELECTION_TIMEOUT_MS }, () => this.#searchOrphans()),
-      ELECTION_TIMEOUT_MS,
-    ).unref();
+    const search = async (): Promise<void> => {
+      await untilDone({ ...task, delayMs: ELECTION_TIMEOUT_MS }, () => this.#searchOrphans(isRepeat));
+      const isLatest = this.#search === timer && !this.#closed && this.#context.election.mayWrite;
+      if (isLatest && this.#context.jetstream.isClustered) this.searchOrphansLater(true);
+    };
+    const timer = setTimeout(() => void search(), ELECTION_TIMEOUT_MS).unref();
+    this.#search = timer;
   }
 
-  async #searchOrphans(): Promise<void> {
-    for (const { queue } of await ownConsumers(this.#context.jetstream)) {
-      if (this.#context.topology.queue(queue) === undefined) this.scheduleLater(queue);
-    }
-    if (this.#context.profile === "rabbitmq") await deleteOrphanStreams(this.#context);
+  async #searchOrphans(isRepeat: boolean): Promise<void> {
+    const { jetstream, topology } = this.#context;
+    const names = new Set(
+      (await jetstream.consumerNames()).filter((name) => isWord("queue", name) && topology.queue(name) === undefined),
+    );
+    for (const name of this.#kept) if (!names.delete(name)) this.#kept.delete(name);
+    for (const name of names) this.scheduleLater(name);
+    if (!isRepeat && this.#context.profile === "rabbitmq") await deleteOrphanStreams(this.#context);
   }
 
   close(): void {
@@ -131,17 +139,22 @@ export class Cleanup {
   }
 
   /**
-   * Deletes the consumer of an interrupted deletion or declaration. A consumer with messages is deleted only if the bucket
+   * Deletes the consumer of an interrupted deletion or declaration. A durable queue's consumer with messages is deleted only if the bucket
    * proves that its queue was deleted: the record may have been lost instead.
    */
   async #deleteOrphan(name: string): Promise<void> {
     const { jetstream, topology, election, log } = this.#context;
     const state = await jetstream.consumerState(name);
-    // A NATS client's consumer is listed among the queues while it has no leader.
-    if (state === undefined || state.queueId === 0) return;
-    const hasMessages = state.ackPending > 0 || (await anyAbove(jetstream, state.filters, state.delivered, undefined));
-    if (!hasMessages || (await topology.wasDeleted(name))) await jetstream.deleteConsumer(name, election.leaseCheck);
-    else
+    if (state === undefined) return;
+    const isNative = state.queueId === 0;
+    const isEmpty = async (): Promise<boolean> =>
+      state.ackPending === 0 && !(await anyAbove(jetstream, state.filters, state.delivered, undefined));
+    if (!isNative && (state.isSingleCopy === true || (await isEmpty()) || (await topology.wasDeleted(name)))) {
+      await jetstream.deleteConsumer(name, election.leaseCheck);
+      return;
+    }
+    this.#kept.add(name);
+    if (!isNative)
       log.warn(
         { queue: shownName(name), messages: state.pending + state.ackPending },
         "a consumer has messages but its queue has no record; they are kept until the bucket is restored, or the consumer is deleted or replaced by declaring the queue",
@@ -176,7 +189,10 @@ export class Cleanup {
           : topology.writeBinding({ queue: queue.name, exchange, key, arguments: args }, kept, binding);
       });
     }
-    await this.#filters.write(queue, topology.filters(queue.name), topology.revision);
+    const filters = topology.filters(queue.name);
+    // The next bind would widen the consumer again.
+    if (filters.length > MAX_FILTERS_IN_BURST && this.#filters.isInBurst(queue)) return false;
+    await this.#filters.write(queue, filters);
     return !left;
   }
 

@@ -1,26 +1,32 @@
 import type { Queue } from "@amqp/topology";
 import { isRefusal } from "../../refusals.ts";
+import { atMost } from "../../util/at-most.ts";
 import { untilDone } from "../../util/background.ts";
-import { leaderTask, type ReplicaContext, readyQueue } from "../host/context.ts";
-import { type Held, JetStreamUnavailable, NameClash, splitConsumerName } from "../ports/jetstream.ts";
+import { leaderTask, queueLock, type ReplicaContext, readyQueue } from "../host/context.ts";
+import { type Held, isRejection, JetStreamUnavailable, NameClash, splitConsumerName } from "../ports/jetstream.ts";
 import { DELAYED_KIND } from "../ports/profile.ts";
 import { shownName } from "../ports/shown-name.ts";
 import { NotLeading } from "../replicas/leader-election.ts";
 import type { Grant, LeaderOperations, Ownership } from "../replicas/rpc.ts";
 import { Trim, type TrimOptions } from "../retention/trim.ts";
-import { Bindings, ConsumerFilters, IntervalCloser } from "./bindings.ts";
+import { Bindings, IntervalCloser } from "./bindings.ts";
 import { Cleanup } from "./cleanup.ts";
+import { ConsumerFilters } from "./consumer-filters.ts";
 import { DeadReplicas } from "./dead-replicas.ts";
 import { Exchanges } from "./exchanges.ts";
 import { Expiry } from "./expiry.ts";
 import { OwnerRegistry } from "./owners.ts";
 import { Policies } from "./policies.ts";
-import { QueueLifecycle, Queues } from "./queues.ts";
+import { QueueLifecycle } from "./queue-lifecycle.ts";
+import { Queues } from "./queues.ts";
 import { reconcile } from "./reconcile.ts";
 import { Repair } from "./repair.ts";
 import { SingleCopyQueues } from "./single-copy.ts";
 import { BacklogSkip } from "./skip.ts";
 import { SubscriptionRegistry } from "./subscriptions.ts";
+
+/** The holder of a queue's mutex may be waiting for the takeover that asks for a redelivery. */
+const MAX_REDELIVERY_WAIT_MS = 1_000;
 
 export class Leader {
   readonly exchanges: Exchanges;
@@ -47,15 +53,15 @@ export class Leader {
     this.#flaggedUpTo = flaggedUpTo;
     this.#owners = new OwnerRegistry((id) => context.replicas.presentId(id) === id);
     this.#subscriptions = new SubscriptionRegistry((id) => context.replicas.presentId(id));
-    this.#filters = new ConsumerFilters(context.jetstream, context.election);
-    this.#singleCopies = new SingleCopyQueues(context, (queue) => this.#queues.remove(queue));
+    this.#filters = new ConsumerFilters(context);
+    this.#singleCopies = new SingleCopyQueues(context, (queue) => this.#lifecycle.restoreConsumer(queue));
     this.#lifecycle = new QueueLifecycle(context, this.#filters, this.#singleCopies);
     this.#closer = new IntervalCloser(context);
     this.#cleanup = new Cleanup(context, this.#filters, this.#lifecycle, this.#closer, (exchange) =>
       this.exchanges.bindingsRemovedInBackground(exchange),
     );
     const bindings = new Bindings(context, this.#filters, this.#closer, this.#cleanup, this.#lifecycle);
-    this.#repair = new Repair(context, this.#filters, this.#lifecycle, (queue) => this.#queues.remove(queue));
+    this.#repair = new Repair(context, this.#filters, this.#lifecycle);
     this.exchanges = new Exchanges(context, bindings);
     this.#queues = new Queues(context, this.#lifecycle, this.exchanges, this.#subscriptions, this.#cleanup);
     this.#deadReplicas = new DeadReplicas(context, this.#queues);
@@ -67,11 +73,15 @@ export class Leader {
       this.exchanges,
       this.#queues,
       bindings,
-      { own: (question) => this.#own(question), handOver: (question) => this.#handOver(question) },
+      {
+        own: (question) => this.#own(question),
+        handOver: (question) => this.#handOver(question),
+        redeliver: (question) => this.#redeliver(question),
+      },
       this.#expiry,
       this.#repair,
       this.#policies,
-      new BacklogSkip(context, this.#lifecycle),
+      new BacklogSkip(context, this.#filters, (queue) => this.#ownerOf(queue)),
     );
   }
 
@@ -88,7 +98,6 @@ export class Leader {
       subscriptions: this.#subscriptions,
       owners: this.#owners,
     };
-    this.#lifecycle.former.forgetAll();
     await this.#context.replicas.untilReturned();
     await reconcile(parts, starting);
     this.#cleanup.searchOrphansLater();
@@ -182,6 +191,33 @@ export class Leader {
     return { replica: owner, flaggedUpTo };
   }
 
+  /** The replica that owns a queue or a priority level. */
+  #ownerOf(record: Queue): string | undefined {
+    const { topology, replicas } = this.#context;
+    const { name, id, exclusive } = topology.queue(record.level?.queue ?? record.name) ?? record;
+    return exclusive === null ? this.#owners.ownerOf(name, id) : replicas.presentId(exclusive.replica);
+  }
+
+  async #redeliver({ queue: name, attempt }: Parameters<LeaderOperations["redeliver"]>[0]): Promise<boolean> {
+    const { mutex, topology } = this.#context;
+    let turn: "waiting" | "taken" | "given up" = "waiting";
+    const redelivering = mutex.run(queueLock(name), async () => {
+      const queue = topology.queue(name);
+      if (turn === "given up" || queue?.state !== "ready") return false;
+      turn = "taken";
+      return await this.#filters.redeliver(queue, attempt).catch((error: unknown) => {
+        this.#cleanup.schedule(name);
+        // Naks still work where NATS refuses an update, as on a full disk.
+        if (isRejection(error)) return false;
+        throw error;
+      });
+    });
+    await atMost(MAX_REDELIVERY_WAIT_MS, redelivering);
+    if (turn !== "waiting") return await redelivering;
+    turn = "given up";
+    return false;
+  }
+
   async #handOver({ replica, claim, to }: Parameters<LeaderOperations["handOver"]>[0]): Promise<undefined> {
     this.#owners.handOver(replica, claim, to);
   }
@@ -193,7 +229,7 @@ function toOperations(
   exchanges: Exchanges,
   queues: Queues,
   bindings: Bindings,
-  ownership: Pick<LeaderOperations, "own" | "handOver">,
+  ownership: Pick<LeaderOperations, "own" | "handOver" | "redeliver">,
   expiry: Expiry,
   repair: Repair,
   policies: Policies,

@@ -2,39 +2,28 @@
  * Declaring and deleting queues, and who may consume from them.
  *
  * Equivalence (406), exclusive owners (405, before 406), if-unused and if-empty, auto-delete with the last consumer of all
- * replicas. `QueueLifecycle` creates and deletes the queue's JetStream consumer and its records; each of its steps may be
- * repeated after a crash.
+ * replicas.
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Binding, Owner, Queue, QueueRecord, Topology } from "@amqp/topology";
-import { checkName, implicitFilter, isWord, toName } from "@amqp/translator";
+import type { Owner, Queue } from "@amqp/topology";
+import { checkName, isWord } from "@amqp/translator";
 import { isRefusal, type Refusal, refuse, refuseFault } from "../../refusals.ts";
 import { isForeign, queueLock, type ReplicaContext, readyQueue, retryConflicts, usableQueue } from "../host/context.ts";
 import { queueChurn } from "../monitoring/queue-churn.ts";
-import { effectiveOfQueue } from "../policies/effective.ts";
 import { levelName, levelPolicy } from "../policies/priorities.ts";
 import { firstDifference } from "../ports/difference.ts";
-import {
-  type ConsumerSpec,
-  type CreatedConsumer,
-  ELECTION_TIMEOUT_MS,
-  isRejection,
-  isUnanswered,
-  NameClash,
-} from "../ports/jetstream.ts";
+import { ELECTION_TIMEOUT_MS, isRejection, NameClash } from "../ports/jetstream.ts";
 import { isReplicated } from "../ports/replicated-queues.ts";
 import { shownName } from "../ports/shown-name.ts";
 import { checkQuorum, type QueueSpec } from "../ports/specs.ts";
 import { NotLeading } from "../replicas/leader-election.ts";
 import type { Done, Subscribed } from "../replicas/rpc.ts";
 import { ConsumerMissing } from "../storage/consumer-state.ts";
-import type { ConsumerFilters, QueueCleanup } from "./bindings.ts";
+import type { QueueCleanup } from "./bindings.ts";
 import type { Exchanges } from "./exchanges.ts";
-import { FormerQueues } from "./former-queues.ts";
-import { autoDeleteSources, removeRouted } from "./routed-bindings.ts";
-import { endsWithServer, type SingleCopyQueues } from "./single-copy.ts";
-import { createStream } from "./stream-queues.ts";
+import { autoDeleteExchanges, flagRedelivered, type QueueLifecycle } from "./queue-lifecycle.ts";
+import { autoDeleteSources } from "./routed-bindings.ts";
 import type { SubscriptionRegistry } from "./subscriptions.ts";
 
 const DEPOSED_LEADER_POLL_MS = 500;
@@ -339,7 +328,6 @@ export class Queues {
     });
     if (removed === undefined) return undefined;
     queueChurn.deleted++;
-    this.#lifecycle.former.deleted(queue.name);
     this.#subscriptions.removeQueue(queue.name);
     // Only its owner's clients could use an exclusive queue. Others that publish to it may learn of its end a moment later.
     const isPrivate = removed.exclusive !== null && removed.state === "ready";
@@ -389,15 +377,6 @@ export class Queues {
   }
 }
 
-/** The caller holds the queue's mutex. */
-async function flagRedelivered(context: ReplicaContext, name: string, upTo: number): Promise<void> {
-  await retryConflicts(context, async () => {
-    const queue = context.topology.queue(name);
-    if (queue?.state !== "ready" || (queue.suspect ?? 0) >= upTo) return undefined;
-    return context.topology.updateQueue(queue, { suspect: upTo });
-  });
-}
-
 /** In RabbitMQ's order: exclusive owner, then durable, auto_delete, arguments. */
 function difference(asker: Owner, spec: QueueSpec, present: Queue): Refusal | undefined {
   const queue = present.name;
@@ -411,205 +390,4 @@ function difference(asker: Owner, spec: QueueSpec, present: Queue): Refusal | un
     ["arguments", spec.arguments, present.arguments],
   ]);
   return different && refuse("inequivalent-queue", { queue, ...different });
-}
-
-/** The auto-delete exchanges of these bindings; not one that was declared again since, which may not have been bound yet. */
-function autoDeleteExchanges(topology: Topology, bindings: readonly Binding[]): string[] {
-  const names = new Set<string>();
-  for (const { exchange: name, intervals } of bindings) {
-    const exchange = topology.exchange(name);
-    if (exchange?.autoDelete === true && intervals.some(({ exchangeId }) => exchangeId === exchange.id))
-      names.add(name);
-  }
-  return [...names];
-}
-
-/** Attempts to create the consumer of a new queue; the last one creates it replicated. */
-const MAX_CREATE_ATTEMPTS = 4;
-
-/** The fields that distinguish a queue from others of the same name. */
-type QueueLife = Pick<Queue, "name" | "id" | "revision">;
-
-let latestId = 0;
-
-/** The time in microseconds, which exceeds the ids of all earlier queues, including ids that were record revisions. */
-function newQueueId(): number {
-  latestId = Math.max(latestId + 1, Date.now() * 1_000);
-  return latestId;
-}
-
-export class QueueLifecycle {
-  readonly #context: ReplicaContext;
-  readonly #filters: ConsumerFilters;
-  readonly #singleCopies: SingleCopyQueues;
-  readonly former: FormerQueues;
-
-  constructor(context: ReplicaContext, filters: ConsumerFilters, singleCopies: SingleCopyQueues) {
-    this.#context = context;
-    this.#filters = filters;
-    this.#singleCopies = singleCopies;
-    this.former = new FormerQueues(context.jetstream);
-  }
-
-  /**
-   * Creates the consumer first and then the record, since a client that sees the queue may publish to it. If the leader dies in
-   * between, the next one finds a consumer without a record. The other replicas are not awaited: they sync before they report a
-   * queue as missing. "conflict": another writer created the queue first.
-   */
-  async make(
-    name: string,
-    spec: QueueSpec,
-    exclusive: Owner | null,
-    level?: Queue["level"],
-  ): Promise<Queue | "conflict" | Refusal> {
-    const { topology, election } = this.#context;
-    const record: QueueRecord = {
-      state: "ready",
-      durable: spec.durable,
-      autoDelete: spec.autoDelete,
-      exclusive,
-      type: spec.type,
-      arguments: spec.arguments,
-      ...(spec.policy === undefined ? {} : { policy: spec.policy }),
-      ...(level === undefined ? {} : { level }),
-      from: 0,
-      consumed: false,
-    };
-    election.requireLease();
-    const id = newQueueId();
-    if (spec.type === "stream") {
-      // With the retention of its policies from the start: NATS reserves `max_bytes`, and may lack room for the argument's.
-      const effective = { ...record, ...effectiveOfQueue({ name, ...record }, topology.settings()) };
-      await createStream(this.#context, { name, id, ...effective });
-      election.requireLease();
-      return await topology.createQueue(name, effective, id);
-    }
-    const placed = await this.#place({ name, id, revision: topology.revision }, record);
-    if (isRefusal(placed)) return placed;
-    election.requireLease();
-    const made = await topology.createQueue(name, { ...record, ...placed }, id);
-    const queue = topology.queue(name);
-    if (made !== "conflict" || queue?.id === id) return queue ?? made;
-    // An earlier leader's write arrived late: the consumer must belong to that queue.
-    if (queue?.state === "ready" && queue.type !== "stream") await this.replaceConsumer(queue);
-    return made;
-  }
-
-  /**
-   * Creates the consumer of a new queue, with one copy or replicated. Resolves to the server of a single copy, and to the
-   * stream's last sequence at its creation: the consumer cannot have passed anything above it.
-   */
-  async #place(queue: QueueLife, record: QueueRecord): Promise<Pick<QueueRecord, "from" | "server"> | Refusal> {
-    const { jetstream, election } = this.#context;
-    const created = await this.#createFirst(queue, record);
-    if (isRefusal(created)) return created;
-    const { server: name, from = await jetstream.lastSequence() } = created;
-    if (name === undefined) return { from };
-    const server = await this.#singleCopies.run(name);
-    if (server !== undefined) return { from: Math.max(from, await this.former.end(queue.name)), server };
-    // The end of that server would not be noticed: use a replicated consumer.
-    await jetstream.deleteConsumer(queue.name, election.leaseCheck);
-    return await this.#place(queue, record);
-  }
-
-  /**
-   * After a failure, the existing consumer of that name is deleted: it is an earlier queue's, or a single copy that JetStream
-   * placed on a server that had just been killed. Three kinds are kept: a replicated consumer whose servers have yet to elect a
-   * leader, that of a queue which an earlier leader has just created, and a NATS client's.
-   */
-  async #createFirst(queue: QueueLife, record: QueueRecord): Promise<CreatedConsumer | Refusal> {
-    const { jetstream, election, topology } = this.#context;
-    const filters = [implicitFilter(toName(queue.name), topology.root)];
-    for (let tries = 1; ; tries++) {
-      const isSingleCopy = tries < MAX_CREATE_ATTEMPTS && this.#singleCopies.takes(record);
-      try {
-        return await this.#create(queue, { filters, isSingleCopy });
-      } catch (error) {
-        if (tries === MAX_CREATE_ATTEMPTS) throw error;
-        // Creating the same consumer again does not change it; another one might need an election too.
-        if (!isSingleCopy && isUnanswered(error)) continue;
-        await topology.sync();
-        // An earlier leader has just created that queue.
-        if (topology.queue(queue.name) !== undefined) throw error;
-        const present = await jetstream.consumerState(queue.name, true).catch(async (silence: unknown) => {
-          // A single copy on a dead server never answers. Unless this name may have had one, it could be a NATS client's consumer.
-          if (!endsWithServer(record) && !(await topology.wasDeleted(queue.name))) throw silence;
-          return undefined;
-        });
-        if (present?.queueId === 0) return refuse("native-consumer", { queue: queue.name });
-        await jetstream.deleteConsumer(queue.name, election.leaseCheck);
-      }
-    }
-  }
-
-  async #create(
-    queue: QueueLife,
-    options: Pick<ConsumerSpec, "filters" | "isSingleCopy" | "deliversAll">,
-  ): Promise<CreatedConsumer> {
-    const { jetstream, election } = this.#context;
-    const spec = { ...options, queue: queue.name, revision: queue.revision, queueId: queue.id };
-    const made = await jetstream.createConsumer(spec, election.leaseCheck);
-    this.#filters.note(queue.name, queue.id, spec.filters);
-    return made;
-  }
-
-  /**
-   * Rebuilds a queue's consumer from its bindings. Only the old consumer knew which messages were acknowledged, so all that are
-   * still stored are delivered, flagged as redelivered. The caller holds the queue's mutex.
-   */
-  async restoreConsumer(queue: Queue, damage: string = "was missing"): Promise<void> {
-    const { jetstream, log } = this.#context;
-    await flagRedelivered(this.#context, queue.name, await jetstream.lastSequence());
-    await this.replaceConsumer(queue);
-    log.error(
-      { queue: shownName(queue) },
-      `a queue's consumer ${damage} and was rebuilt; acknowledged messages may be delivered again`,
-    );
-  }
-
-  /** The new consumer starts at the beginning of the stream. */
-  async replaceConsumer(queue: Queue): Promise<void> {
-    const { jetstream, election, topology } = this.#context;
-    await jetstream.deleteConsumer(queue.name, election.leaseCheck);
-    await this.#create(queue, { filters: topology.filters(queue.name), deliversAll: true });
-  }
-
-  #deleteLevel(name: string): Promise<unknown> {
-    const { topology, mutex } = this.#context;
-    return mutex.run(queueLock(name), () =>
-      retryConflicts(this.#context, async () => {
-        const level = topology.queue(name);
-        const marked = level?.state === "ready" ? await topology.updateQueue(level, { state: "deleting" }) : level;
-        return typeof marked === "object" ? await this.finishDeletion(marked) : marked;
-      }),
-    );
-  }
-
-  /** From `deleting` (or `making`, after a crash) to deleted; resolves to the auto-delete exchanges it was bound to. */
-  async finishDeletion(queue: Queue): Promise<readonly string[]> {
-    const { topology, replicas, jetstream, election } = this.#context;
-    await Promise.all(topology.levelsOf(queue).map(({ name }) => this.#deleteLevel(name)));
-    if (queue.type === "stream") await jetstream.sideStreams.delete(topology.root, queue.id, election.leaseCheck);
-    else await jetstream.deleteConsumer(queue.name, election.leaseCheck);
-    this.#filters.forget(queue.name);
-    const bindings = topology.bindingsOf(queue.name);
-    // As for most exclusive queues: the record is gone already, and every replica knows.
-    if (bindings.length === 0 && topology.queue(queue.name) === undefined) return [];
-    const exchanges = autoDeleteExchanges(topology, bindings);
-    exchanges.push(...(await removeRouted(this.#context, topology.routed.to("queue", queue.name))));
-    await Promise.all(
-      bindings.map((binding) =>
-        retryConflicts(this.#context, async () => {
-          const present = topology.binding(queue.name, binding.exchange, binding.key, binding.arguments);
-          return present === undefined ? "removed" : topology.removeBinding(present);
-        }),
-      ),
-    );
-    await retryConflicts(this.#context, async () => {
-      const present = topology.queue(queue.name);
-      return present?.id === queue.id ? topology.removeQueue(present) : "removed";
-    });
-    await replicas.barrier(topology.revision);
-    return exchanges;
-  }
 }

@@ -14,11 +14,12 @@ import { type ConsumerState, isUnanswered } from "../ports/jetstream.ts";
 import { shownName } from "../ports/shown-name.ts";
 import type { QueueUses } from "../replicas/rpc.ts";
 import { ownConsumers } from "../storage/namespace.ts";
-import type { ConsumerFilters, IntervalCloser } from "./bindings.ts";
+import type { IntervalCloser } from "./bindings.ts";
 import type { Cleanup } from "./cleanup.ts";
+import type { ConsumerFilters } from "./consumer-filters.ts";
 import type { Exchanges } from "./exchanges.ts";
 import type { OwnerRegistry } from "./owners.ts";
-import type { QueueLifecycle } from "./queues.ts";
+import type { QueueLifecycle } from "./queue-lifecycle.ts";
 import type { Repair } from "./repair.ts";
 import { removeRouted } from "./routed-bindings.ts";
 import type { SubscriptionRegistry } from "./subscriptions.ts";
@@ -78,7 +79,7 @@ export async function reconcile(parts: ReconcileParts, starting: boolean): Promi
 /**
  * Retries a queue whose consumer has no leader, or could not be repaired, while the other queues proceed. Its mutex is held
  * until then, so that nothing changes the queue first. The exception is a single copy whose server may be gone, because
- * deleting that queue needs the mutex.
+ * rebuilding it needs the mutex.
  */
 async function reconcileLater(parts: ReconcileParts, queue: Queue, starting: boolean): Promise<void> {
   const { context } = parts;
@@ -131,7 +132,7 @@ async function reconcileQueue(
     queue.level !== undefined &&
     topology.queue(queue.level.queue)?.id !== queue.level.queueId &&
     (isLost || state.pending + state.ackPending === 0);
-  const ends = ownerGone || isStray || (starting && !queue.durable) || (isLost && queue.server !== undefined);
+  const ends = ownerGone || isStray || (starting && !queue.durable);
   if (queue.state !== "ready" || ends) {
     for (const exchange of await finish(parts, queue)) unbound.add(exchange);
     return;

@@ -6,44 +6,46 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Interval, Queue } from "@amqp/topology";
-import { isSubset } from "@amqp/translator";
+import { forEachConcurrently } from "../../util/concurrently.ts";
 import { queueLock, type ReplicaContext, retryConflicts } from "../host/context.ts";
 import { type ConsumerState, STALE_LEADER_MS } from "../ports/jetstream.ts";
 import { ownConsumers } from "../storage/namespace.ts";
-import { anyWithin, highestSequence, intervalsOf, segmentsAbove } from "../storage/stream-search.ts";
-import type { ConsumerFilters, ConsumerRestorer } from "./bindings.ts";
+import {
+  anyAbove,
+  type FilterInterval,
+  highestSequence,
+  holdsAny,
+  intervalsOf,
+  uncovered,
+} from "../storage/stream-search.ts";
+import type { ConsumerRestorer } from "./bindings.ts";
+import type { ConsumerFilters } from "./consumer-filters.ts";
 
 /** A cached stream state of this age is enough to rule damage out, because sequences only grow while the stream is open. */
 const STATE_MAX_AGE_MS = 1_000;
+const REPAIR_CONCURRENCY = 16;
+const LOST_FILTER = "had lost a filter";
 const POLL_INTERVAL_MS = 100;
 
 export class Repair {
   readonly #context: ReplicaContext;
   readonly #filters: ConsumerFilters;
   readonly #restorer: ConsumerRestorer;
-  readonly #remove: (queue: Queue) => Promise<void>;
   /** The stream's end when a rollback was last confirmed, so that thousands of queues do not each wait for that. */
   #confirmedEnd: number | undefined;
 
-  /** @param remove deletes a queue whose only copy is gone */
-  constructor(
-    context: ReplicaContext,
-    filters: ConsumerFilters,
-    restorer: ConsumerRestorer,
-    remove: (queue: Queue) => Promise<void>,
-  ) {
+  constructor(context: ReplicaContext, filters: ConsumerFilters, restorer: ConsumerRestorer) {
     this.#context = context;
     this.#filters = filters;
     this.#restorer = restorer;
-    this.#remove = remove;
   }
 
   /** Moves every sequence in the records back to the stream's end. Runs before a replica accepts publishes. */
   async records(): Promise<void> {
     const { topology, jetstream, mutex, log } = this.#context;
-    const queues = [...topology.queues()].map(({ name, from, suspect = 0 }) => {
+    const queues = [...topology.queues()].map(({ name, from, suspect = 0, purged }) => {
       const intervals = topology.bindingsOf(name).flatMap((binding) => binding.intervals);
-      return { name, highest: Math.max(from, suspect, highestSequence(intervals)) };
+      return { name, highest: Math.max(from, suspect, ...(purged?.gaps ?? []).flat(), highestSequence(intervals)) };
     });
     const highest = queues.reduce((max, queue) => Math.max(max, queue.highest), 0);
     if (!(await this.#isBeyondEnd(highest))) return;
@@ -60,63 +62,71 @@ export class Repair {
   async consumers(): Promise<void> {
     const { jetstream, topology } = this.#context;
     const states = new Map((await ownConsumers(jetstream)).map((state) => [state.queue, state]));
-    for (const queue of [...topology.queues()]) {
+    await forEachConcurrently(topology.queues(), REPAIR_CONCURRENCY, async (queue) => {
       const state = states.get(queue.name);
       if (queue.state === "ready" && state?.isLeaderless !== true) await this.consumer(queue, state);
-    }
+    });
   }
 
   /** Repairs the queue's consumer if needed. `listed` is its state, read without the queue's mutex. */
   async consumer(queue: Queue, listed: ConsumerState | undefined): Promise<void> {
     const { topology, jetstream, mutex } = this.#context;
     if (queue.type === "stream") return;
-    if (listed !== undefined && this.#hasFilters(queue, listed) && (await this.#damageOf(queue, listed)) === undefined)
-      return;
-    const isGone = await mutex.run(queueLock(queue.name), async () => {
+    const isConfigured =
+      listed !== undefined && listed.ackWaitMs === undefined && this.#lacking(queue, listed).length === 0;
+    if (isConfigured && (await this.#damageOf(queue, listed)) === undefined) return;
+    await mutex.run(queueLock(queue.name), async () => {
       const present = topology.queue(queue.name);
-      if (present?.state !== "ready" || present.id !== queue.id) return false;
-      const state = await jetstream.consumerState(queue.name, present.server !== undefined);
-      return !(await this.consumerLocked(present, state));
+      if (present?.state !== "ready" || present.id !== queue.id) return;
+      await this.consumerLocked(present, await jetstream.consumerState(queue.name, present.server !== undefined));
     });
-    if (isGone) await this.#remove(queue);
   }
 
-  /**
-   * Gives the queue a sound consumer with the filters of its records. The caller holds the queue's mutex. Resolves to false if the
-   * consumer was a single copy and is gone: such a queue ends with its server.
-   */
-  async consumerLocked(queue: Queue, state: ConsumerState | undefined): Promise<boolean> {
-    const { topology } = this.#context;
-    const damage = state === undefined ? "was missing" : await this.#damageOf(queue, state);
-    if (state !== undefined && damage === undefined) {
-      this.#filters.note(queue.name, queue.id, state.filters);
-      await this.#filters.write(queue, topology.filters(queue.name), topology.revision);
-    } else if (queue.server !== undefined) return false;
-    else if (state?.queueId === 0)
+  /** Gives the queue a sound consumer with the filters of its records. The caller holds the queue's mutex. */
+  async consumerLocked(queue: Queue, state: ConsumerState | undefined): Promise<void> {
+    if (state?.queueId === 0)
       throw new Error(`a NATS application's consumer has the name of the queue ${queue.name}: delete that consumer`);
-    else await this.#restorer.restoreConsumer(queue, damage);
-    return true;
+    const damage =
+      state === undefined
+        ? "was missing"
+        : ((await this.#damageOf(queue, state)) ?? (await this.#correctFilters(queue, state)));
+    if (damage !== undefined) await this.#restorer.restoreConsumer(queue, damage);
+  }
+
+  /** Resolves to the damage if the consumer may have passed messages on a filter that it lacked. */
+  async #correctFilters(queue: Queue, state: ConsumerState): Promise<string | undefined> {
+    const { topology, jetstream } = this.#context;
+    const lacking = this.#lacking(queue, state);
+    const mayHaveSkipped = async (): Promise<boolean> => {
+      for (const { filters, from, until } of lacking) if (await anyAbove(jetstream, filters, from, until)) return true;
+      return false;
+    };
+    // The trim keeps such messages only while the filter is lacking, and more may be passed until the update.
+    if (await mayHaveSkipped()) return LOST_FILTER;
+    this.#filters.note(queue.name, state);
+    await this.#filters.write(queue, topology.filters(queue.name));
+    return (await mayHaveSkipped()) ? LOST_FILTER : undefined;
   }
 
   /** Describes why the consumer would skip messages of its queue; undefined if it is sound. */
-  async #damageOf(queue: Queue, { queueId, delivered, deliveredSequence }: ConsumerState): Promise<string | undefined> {
-    const { jetstream, topology } = this.#context;
+  async #damageOf(queue: Queue, state: ConsumerState): Promise<string | undefined> {
+    const { jetstream, replicas } = this.#context;
+    const { queueId, delivered, deliveredSequence, startsAbove } = state;
     if (queueId !== queue.id) return "belonged to an earlier queue";
-    // A single copy has no files.
-    if (queue.server !== undefined) return undefined;
+    // Earlier releases gave a single copy no start sequence.
+    if (queue.server !== undefined)
+      return startsAbove === undefined && replicas.areCurrent ? "had no start" : undefined;
     const { firstSequence, lastSequence } = await jetstream.streamState(STATE_MAX_AGE_MS);
     if (delivered > lastSequence && (await this.#isBeyondEnd(delivered))) return "was ahead of the stream";
     // Without its state file a consumer starts at the stream's end and reports no deliveries.
-    if (deliveredSequence > 0 || delivered <= queue.from || delivered < firstSequence) return undefined;
-    const segments = segmentsAbove(0, intervalsOf(topology, queue));
-    return (await anyWithin(jetstream, segments, delivered)) ? "had lost its position" : undefined;
+    if (deliveredSequence > 0 || startsAbove !== undefined || delivered <= queue.from || delivered < firstSequence)
+      return undefined;
+    return (await holdsAny(this.#context, queue, 0, delivered)) ? "had lost its position" : undefined;
   }
 
-  /** An older configuration file lacks the filters of later bindings. */
-  #hasFilters(queue: Queue, { filters }: ConsumerState): boolean {
-    const present = new Set(filters);
-    const isCovered = (wanted: string): boolean => present.has(wanted) || filters.some((own) => isSubset(wanted, own));
-    return this.#context.topology.filters(queue.name).every(isCovered);
+  /** An older configuration file lacks the filters of later bindings, and so does a late update by a former leader. */
+  #lacking(queue: Queue, { filters }: ConsumerState): readonly FilterInterval[] {
+    return uncovered(intervalsOf(this.#context.topology, queue), filters);
   }
 
   async #isBeyondEnd(sequence: number): Promise<boolean> {
@@ -137,7 +147,12 @@ export class Repair {
     const end = await jetstream.lastSequence();
     await retryConflicts(this.#context, async () => {
       const queue = topology.queue(name);
-      return queue && topology.updateQueue(queue, { from: Math.min(queue.from, end), suspect: end });
+      if (queue === undefined) return undefined;
+      const gaps = queue.purged?.gaps
+        ?.filter(([above]) => above < end)
+        .map(([above, until]) => [above, Math.min(until, end)] as const);
+      const purged = queue.purged && gaps && { purged: { ...queue.purged, gaps } };
+      return topology.updateQueue(queue, { from: Math.min(queue.from, end), suspect: end, ...purged });
     });
     const rewinds = topology.bindingsOf(name).map(({ exchange, key, arguments: args }) =>
       retryConflicts(this.#context, async () => {

@@ -1,43 +1,51 @@
 /**
- * Queues whose consumer is kept by one NATS server only, in memory: those that AMQP lets end with their node.
+ * Watches the servers that keep the consumers of transient queues.
  *
- * A replicated consumer is a Raft group: on three servers it takes tens of milliseconds to create, and CPU for as long as it
- * exists. So transient and exclusive queues have one copy, and are deleted when its server stops. `Servers` judges that from
- * the servers' answers.
+ * A replicated consumer is a Raft group: on three servers it takes tens of milliseconds to create, and CPU for as long as it exists.
+ * So a transient queue's consumer has one copy, in memory, and is rebuilt elsewhere when its server stops. JetStream does not report
+ * that. A server has stopped if NATS finds nobody who serves its consumers, or if `Servers` says so.
  */
 import type { Queue, QueueRecord, ServerRun } from "@amqp/topology";
-import type { ReplicaContext } from "../host/context.ts";
+import { TaskStatus } from "../../util/background.ts";
+import { forEachConcurrently } from "../../util/concurrently.ts";
+import { leaderTask, queueLock, type ReplicaContext } from "../host/context.ts";
+import { isTransient } from "../ports/specs.ts";
 
 /** The interval between two pings of the servers. */
 const PING_INTERVAL_MS = 1_000;
+/** A server in lame duck mode still answers pings, so one consumer of each server is probed. Its queues pause for about this long. */
+const PROBE_INTERVAL_MS = 200;
+const REBUILD_CONCURRENCY = 64;
 /** How long new queues are replicated after a server did not answer. */
 const SINGLE_COPY_COOLDOWN_MS = 600_000;
 
-/** As in RabbitMQ: a classic queue that is not durable, and an exclusive one, end with their node. */
-export function endsWithServer({ durable, exclusive }: QueueRecord): boolean {
-  return !durable || exclusive !== null;
-}
-
 export class SingleCopyQueues {
   readonly #context: ReplicaContext;
-  readonly #remove: (queue: Queue) => Promise<void>;
+  readonly #rebuild: (queue: Queue) => Promise<void>;
   readonly #servers: Servers;
+  readonly #status: TaskStatus;
   readonly #timer: NodeJS.Timeout;
-  /** The ids of queues that are being deleted. */
-  readonly #ending: Set<number> = new Set<number>();
+  #probes: NodeJS.Timeout | undefined;
+  /** The ids of the server runs whose consumers are being rebuilt. */
+  readonly #leaving: Set<string> = new Set();
   #unanswered: number = Number.NEGATIVE_INFINITY;
 
-  /** `remove` deletes a queue. */
-  constructor(context: ReplicaContext, remove: (queue: Queue) => Promise<void>) {
+  /** `rebuild` replaces a queue's consumer, and is called under the queue's mutex. */
+  constructor(context: ReplicaContext, rebuild: (queue: Queue) => Promise<void>) {
     this.#context = context;
-    this.#remove = remove;
+    this.#rebuild = rebuild;
+    this.#status = new TaskStatus(leaderTask(context, "repair", "rebuilding the consumer of a transient queue failed"));
     this.#servers = new Servers((heard) => context.jetstream.askServers(heard));
     this.#timer = setInterval(() => this.#checkServers(), PING_INTERVAL_MS).unref();
   }
 
-  /** Whether a new queue has a single copy. */
+  /** Whether a new consumer of that queue has a single copy. A leader of an earlier release would delete the queue with it. */
   takes(record: QueueRecord): boolean {
-    return endsWithServer(record) && performance.now() - this.#unanswered > SINGLE_COPY_COOLDOWN_MS;
+    return (
+      isTransient(record) &&
+      this.#context.replicas.areCurrent &&
+      performance.now() - this.#unanswered > SINGLE_COPY_COOLDOWN_MS
+    );
   }
 
   /**
@@ -57,36 +65,58 @@ export class SingleCopyQueues {
 
   close(): void {
     clearInterval(this.#timer);
+    clearInterval(this.#probes);
   }
 
   #checkServers(): void {
-    const { election, topology, log } = this.#context;
+    const { election, topology, jetstream } = this.#context;
+    clearInterval(this.#probes);
     // Also while reconciling, so that it is known afterwards which servers do not answer.
     if (!election.mayWrite) return;
-    const queues = [...topology.queues()].filter(({ server, state }) => server !== undefined && state === "ready");
-    if (queues.length === 0) return;
+    const samples = new Map<string, { readonly name: string; readonly server: ServerRun }>();
+    for (const { name, server, state } of topology.queues())
+      if (server !== undefined && state === "ready" && !samples.has(server.id))
+        samples.set(server.id, { name, server });
+    if (samples.size === 0) return;
     // First, since this drops the replies from before a pause.
     this.#servers.ask();
     if (!election.isLeader) return;
-    const ended = queues.filter(({ id, server }) => !this.#ending.has(id) && server && this.#servers.hasEnded(server));
-    if (ended.length === 0) return;
-    const servers = [...new Set(ended.map(({ server }) => server?.name))];
-    log.warn(
-      { servers, queues: ended.length },
-      "a NATS server is gone, and with it the queues of which it had the only copy",
-    );
-    for (const queue of ended) void this.#end(queue);
+    const probe = (): void => {
+      for (const { name, server } of samples.values()) {
+        const isKept = (): boolean =>
+          topology.queue(name)?.state === "ready" && topology.queue(name)?.server?.id === server.id;
+        void jetstream
+          .isUnserved(name)
+          .then((isUnserved) => (isUnserved && isKept() ? this.#leave(server) : undefined));
+      }
+    };
+    for (const { server } of samples.values()) if (this.#servers.hasEnded(server)) void this.#leave(server);
+    probe();
+    this.#probes = setInterval(probe, PROBE_INTERVAL_MS).unref();
   }
 
-  async #end(queue: Queue): Promise<void> {
-    this.#ending.add(queue.id);
-    try {
-      await this.#remove(queue);
-    } catch {
-      // It was logged; the next check finds it again.
-    } finally {
-      this.#ending.delete(queue.id);
-    }
+  async #leave(server: ServerRun): Promise<void> {
+    const { topology, jetstream, mutex, election, log } = this.#context;
+    if (this.#leaving.has(server.id)) return;
+    this.#leaving.add(server.id);
+    const isThere = (queue: Queue | undefined): queue is Queue =>
+      queue?.state === "ready" && queue.server?.id === server.id;
+    let rebuilt = 0;
+    const rebuild = async (name: string): Promise<void> => {
+      const queue = topology.queue(name);
+      if (!isThere(queue) || !election.isLeader) return;
+      if (!this.#servers.hasEnded(server) && !(await jetstream.isUnserved(name))) return;
+      await this.#rebuild(queue);
+      rebuilt++;
+      this.#status.succeeded();
+    };
+    // The next check finds a queue again that has failed.
+    await forEachConcurrently([...topology.queues()].filter(isThere), REBUILD_CONCURRENCY, ({ name }) =>
+      mutex.run(queueLock(name), () => rebuild(name)).catch((error: unknown) => this.#status.failed(error)),
+    );
+    this.#leaving.delete(server.id);
+    if (rebuilt > 0)
+      log.info({ server: server.name, queues: rebuilt }, "rebuilt the consumers that a NATS server had in memory");
   }
 }
 
@@ -99,7 +129,7 @@ const MAX_PING_GAP_MS = 2_500;
 /** The wait for the reply of a server that has just created a consumer. */
 const REPLY_TIMEOUT_MS = 1_000;
 /**
- * A reply younger than this is still valid. If the server was restarted since, a queue that it creates counts as ended, which
+ * A reply younger than this is still valid. If the server was restarted since, a consumer that it creates is rebuilt, which
  * does no harm.
  */
 const REPLY_MAX_AGE_MS = 1_500;

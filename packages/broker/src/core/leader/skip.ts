@@ -1,73 +1,117 @@
 /**
- * Purges a long queue by moving its start, without fetching its messages.
+ * Purges a long queue without fetching its messages, also while clients hold some.
  *
- * The write of the queue's record is the purge. Replacing the consumer only spares it the messages that the queue's owner would
- * discard. The new consumer starts at the beginning of the stream and is then reset, so no failure makes it miss a later message.
- * It knows no deliveries, so the queue's owner asks for this while it pauses and has no unsettled message.
+ * The write of the queue's record is the purge: it names the purged sequences, and an owner would discard those messages. To spare
+ * it that work, the consumer is parked on a filter without messages. One pull then moves it to the stream's end, and it keeps its
+ * unacknowledged messages. So messages that are published meanwhile are purged too.
+ *
+ * The queue's owner pauses for this, and no takeover accepts a parked consumer. If the leader dies, the next one repairs it.
  */
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Queue } from "@amqp/topology";
-import { queueLock, type ReplicaContext } from "../host/context.ts";
+import { queueLock, type ReplicaContext, retryConflicts } from "../host/context.ts";
 import { type ConsumerState, isRejection } from "../ports/jetstream.ts";
-import { shownName } from "../ports/shown-name.ts";
 import type { LeaderOperations } from "../replicas/rpc.ts";
+import { parkedFilter } from "../storage/consumer-state.ts";
 import { countByConsumers } from "../storage/stream-count.ts";
-import { intervalsOf, segmentsAbove } from "../storage/stream-search.ts";
-import type { QueueLifecycle } from "./queues.ts";
+import { countByScan, intervalsOf, isWidened, segmentsAbove } from "../storage/stream-search.ts";
+import type { ConsumerFilters } from "./consumer-filters.ts";
 
 type Request = Parameters<LeaderOperations["skip"]>[0];
 
 /** Below the time after which the owner gives its call up, and delivers again. */
 const MAX_PAUSE_MS = 5_000;
+/** How long the pull waits after its last message. JetStream gives no sign that it has searched to the end. */
+const PULL_QUIET_MS = 50;
 
 export class BacklogSkip {
   readonly #context: ReplicaContext;
-  readonly #lifecycle: QueueLifecycle;
+  readonly #filters: ConsumerFilters;
+  readonly #ownerOf: (queue: Queue) => string | undefined;
 
-  constructor(context: ReplicaContext, lifecycle: QueueLifecycle) {
+  constructor(context: ReplicaContext, filters: ConsumerFilters, ownerOf: (queue: Queue) => string | undefined) {
     this.#context = context;
-    this.#lifecycle = lifecycle;
+    this.#filters = filters;
+    this.#ownerOf = ownerOf;
   }
 
   async skip(request: Request): Promise<number> {
-    const { topology, jetstream, mutex } = this.#context;
+    const { topology, jetstream, mutex, replicas } = this.#context;
     const deadline = performance.now() + MAX_PAUSE_MS;
     await topology.sync();
     return await mutex.run(queueLock(request.queue), async () => {
       const queue = topology.queue(request.queue);
-      if (queue?.state !== "ready") return 0;
-      if (queue.from >= request.upTo) return queue.purged?.at === request.at ? queue.purged.messages : 0;
+      if (queue?.state !== "ready" || !replicas.areCurrent) return 0;
+      if (queue.purged?.at === request.at) return queue.purged.messages;
       const state = await jetstream.consumerState(queue.name);
-      if (state === undefined || state.ackPending > 0 || state.delivered >= request.upTo) return 0;
-      const messages = await this.#count(queue, state, request.upTo).catch((error: unknown) => {
+      if (state === undefined || state.delivered < request.above || state.delivered >= request.upTo) return 0;
+      const messages = await this.#count(queue, state, state.delivered, request.upTo).catch((error: unknown) => {
         // There is no spare consumer to count with.
         if (isRejection(error)) return 0;
         throw error;
       });
-      return messages > 0 && performance.now() < deadline ? await this.#moveStart(queue, request, messages) : 0;
+      const isPaused = performance.now() < deadline && this.#ownerOf(queue) === request.replica;
+      return messages > 0 && isPaused ? await this.#moveToEnd(queue, state, request, messages) : 0;
     });
   }
 
   /** Too high by the messages that are published between its two counts. */
-  async #count(queue: Queue, { filters, delivered }: ConsumerState, upTo: number): Promise<number> {
+  async #count(queue: Queue, { filters }: ConsumerState, start: number, end: number): Promise<number> {
     const { jetstream, topology } = this.#context;
+    if (isWidened(topology, queue)) return await countByScan(this.#context, queue, start, end);
     const above = (sequence: number): Promise<number> =>
       countByConsumers(jetstream, filters, segmentsAbove(sequence, intervalsOf(topology, queue)));
-    const later = await above(upTo);
-    return (await above(delivered)) - later;
+    const later = await above(end);
+    return (await above(start)) - later;
   }
 
-  async #moveStart(queue: Queue, { upTo, at }: Request, messages: number): Promise<number> {
-    const { topology, jetstream, election, replicas, log } = this.#context;
-    const moved = await topology.updateQueue(queue, { from: upTo, purged: { at, messages } });
-    if (moved === "conflict") return 0;
+  async #moveToEnd(queue: Queue, state: ConsumerState, { upTo, at }: Request, counted: number): Promise<number> {
+    const { topology, jetstream, replicas } = this.#context;
+    let [end, messages] = [upTo, counted];
+    const recordUpToEnd = async (): Promise<void> => {
+      const last = await jetstream.lastSequence();
+      if (last > end) messages += await this.#count(queue, state, end, last);
+      end = Math.max(end, last);
+      await retryConflicts(this.#context, async () => {
+        const present = topology.queue(queue.name);
+        return present && topology.updateQueue(present, purgedUpTo(present, state, end, { at, messages }));
+      });
+    };
+    if (!(await this.#filters.write(queue, [parkedFilter(topology.root)]))) return 0;
+    await this.#pullToEnd(state);
+    await recordUpToEnd();
+    await this.#filters.write(queue, topology.filters(queue.name));
+    // The pull of a former owner may have moved the consumer until now.
+    await recordUpToEnd();
     await replicas.barrier(topology.revision);
-    try {
-      await this.#lifecycle.replaceConsumer(moved);
-      await jetstream.resetConsumer?.(queue.name, upTo, election.leaseCheck);
-    } catch (error) {
-      // The owner has a missing consumer rebuilt.
-      log.warn({ queue: shownName(queue), err: error }, "the consumer of a purged queue could not be replaced");
-    }
     return messages;
   }
+
+  /** JetStream first sends the messages that were requeued. The owner has those, and its takeover follows. */
+  async #pullToEnd({ queue, ackPending }: ConsumerState): Promise<void> {
+    const { jetstream } = this.#context;
+    let arrivals = 0;
+    const pull = jetstream.openPull(queue, { message: () => arrivals++, ended: () => undefined });
+    try {
+      pull.request(ackPending + 1, true);
+      for (let before = -1; before < arrivals; await sleep(PULL_QUIET_MS)) {
+        before = arrivals;
+        await jetstream.consumerState(queue);
+      }
+    } finally {
+      await pull.drain();
+    }
+  }
+}
+
+/** The queue's record without the messages that its consumer has not delivered, up to `end`. */
+export function purgedUpTo(
+  { from, purged }: Pick<Queue, "from" | "purged">,
+  { ackPending, ackFloor, delivered }: Pick<ConsumerState, "ackPending" | "ackFloor" | "delivered">,
+  end: number,
+  purge: { readonly at: number; readonly messages: number },
+): Pick<Queue, "from" | "purged"> {
+  if (ackPending === 0) return { from: end, purged: purge };
+  const earlier = (purged?.gaps ?? []).filter(([above, until]) => until > ackFloor && above < delivered);
+  return { from: Math.max(from, ackFloor), purged: { ...purge, gaps: [...earlier, [delivered, end]] } };
 }

@@ -19,7 +19,7 @@ import type { BindingSpec } from "../ports/virtual-host.ts";
 import type { Routing } from "../routing/routing.ts";
 import { readConsumerState } from "../storage/consumer-state.ts";
 import { ownConsumers } from "../storage/namespace.ts";
-import { intervalsOf, segmentsAbove } from "../storage/stream-search.ts";
+import { intervalsOf, isWidened, segmentsAbove } from "../storage/stream-search.ts";
 import type { Clients } from "./clients.ts";
 import type {
   ChannelReport,
@@ -454,6 +454,7 @@ export class ReplicaInspector implements Inspector {
   async #oldestIn(queue: Queue, state: ConsumerState | undefined): Promise<number | undefined> {
     if (state === undefined || (state.pending === 0 && state.ackPending === 0)) return undefined;
     const { topology, jetstream } = this.#context;
+    if (isWidened(topology, queue)) return undefined;
     const start = state.ackPending === 0 ? state.delivered : state.ackFloor;
     let searches = 0;
     for (const { above, until = Number.POSITIVE_INFINITY, filters } of segmentsAbove(

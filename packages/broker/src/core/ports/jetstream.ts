@@ -9,7 +9,7 @@ import type { MessageContent, MessageFormat, Properties } from "./message.ts";
 
 /**
  * The outcome of a publish. `stored`: PubAck received. `full`: the stream has reached its size limit. `denied`: the
- * login may not publish there. `refused`: any other refusal. `unknown`: the connection was lost before an answer.
+ * login may not publish there. `refused`: any other refusal. `unknown`: there was no answer, and it may be stored.
  * `rejected`: a queue is at its length limit; other queues got the message.
  */
 export type PublishOutcome = "stored" | "full" | "denied" | "refused" | "unknown" | "rejected";
@@ -111,10 +111,14 @@ export interface ConsumerSpec {
   readonly revision: number;
   /** The revision at which the queue's record was created: it tells a queue from an earlier one of the same name. */
   readonly queueId: number;
-  /** Kept by one server only, in memory, on a cluster. */
-  readonly isSingleCopy?: boolean;
+  /** Kept by one server only, in memory. */
+  readonly isSingleCopy?: boolean | undefined;
   /** Starts at the first stored message instead of the stream's end: the consumer replaces a damaged one. */
-  readonly deliversAll?: boolean;
+  readonly deliversAll?: boolean | undefined;
+  /** Starts above this sequence instead of the stream's end, also when a returning server creates the consumer again. */
+  readonly startsAbove?: number | undefined;
+  /** Instead of the five minutes of HIP §2. */
+  readonly ackWaitMs?: number | undefined;
 }
 
 /** The actual state of a queue's consumer. */
@@ -140,15 +144,17 @@ export interface ConsumerState extends ConsumerSpec {
 
 /** The placement and start of a consumer that was just created. */
 export interface CreatedConsumer {
-  /** The server that keeps it, if it is a single copy. */
+  /** It is no single copy where the stream allows none. */
+  readonly made: ConsumerSpec;
+  /** The server of a cluster that keeps a single copy. */
   readonly server?: string | undefined;
-  /** The stream's last sequence at that time, as the server of a single copy has it; absent if the consumer is replicated. */
+  /** The stream's last sequence at that time; absent on a cluster. */
   readonly from?: number | undefined;
 }
 
 /** Receives changes of JetStream's state. */
 export interface JetStreamListener {
-  /** The connection was lost: publishes in flight are answered `unknown`, pulls end as `lost`. */
+  /** The connection was lost: publishes are held, and pulls end as `lost`. */
   disconnected(): void;
   /** Connected again. `restarted`: a server was restarted and lost volatile state: naks, and the latest acks. */
   reconnected(restarted: boolean): void;
@@ -314,10 +320,12 @@ export interface QueueConsumers {
   updateConsumer(spec: ConsumerSpec, leaseCheck?: LeaseCheck): Promise<boolean>;
   /** Whether `max_subscriptions` of NATS leaves room to read another queue. */
   mayOpenPull?(): Promise<boolean>;
-  /** Makes a consumer with `deliversAll` forget its deliveries, and continue above that sequence. */
-  resetConsumer?(queue: string, above: number, leaseCheck?: LeaseCheck): Promise<void>;
+  /** Whether NATS reports that no server serves that consumer. It cannot while a client subscribes to all subjects. */
+  isUnserved(queue: string): Promise<boolean>;
+  /** The names of all consumers, which costs a fraction of their states. Some may be no queues. */
+  consumerNames(): Promise<readonly string[]>;
   /** `false` if there was none. */
-  deleteConsumer(queue: string, leaseCheck?: LeaseCheck): Promise<boolean>;
+  deleteConsumer(queue: string, leaseCheck?: LeaseCheck, isOffline?: boolean): Promise<boolean>;
   /** `isSingleCopy`: it is not waited for as long as for an election, since its only server may be gone. */
   consumerState(queue: string, isSingleCopy?: boolean): Promise<ConsumerState | undefined>;
   /** The consumers of all queues, known by their metadata; not those of native readers. */
@@ -344,6 +352,8 @@ export interface StreamReader {
    * The sequence of the first message above `above` on this filter, as the stream's leader has it now; undefined: none.
    */
   nextAbove(filter: string, above: number): Promise<number | undefined>;
+  /** Up to `count` messages above `above` that match one of the filters (an antichain), ascending. Its server may lag. */
+  list(filters: readonly string[], above: number, count: number): Promise<readonly StoredMessage[]>;
   /** The subjects of the stream's messages that match the filter. */
   subjectsOn(filter: string): Promise<readonly string[]>;
 }
@@ -455,7 +465,7 @@ export interface StoredMessage {
 }
 
 /** The trim's view of the stream: it includes all consumers, not only the queues of one virtual host. */
-export interface TrimmedStream extends Pick<StreamReader, "isClustered" | "streamState" | "nextAbove"> {
+export interface TrimmedStream extends Pick<StreamReader, "isClustered" | "streamState" | "nextAbove" | "list"> {
   /** Every durable consumer of the stream, native readers' included; `isLeaderless` if it does not answer. */
   allConsumers(): Promise<readonly ConsumerState[]>;
   /** The names of all consumers, which costs a fraction of {@link allConsumers}; some may not be durable. */
@@ -468,8 +478,6 @@ export interface TrimmedStream extends Pick<StreamReader, "isClustered" | "strea
   trim(sequence: number, leaseCheck: LeaseCheck): Promise<void>;
   /** Removes the messages that match the filter below that sequence; resolves to their number. */
   purge(filter: string, below: number, leaseCheck: LeaseCheck): Promise<number>;
-  /** Up to `count` messages above `above` that match one of the filters (an antichain), ascending. */
-  list(filters: readonly string[], above: number, count: number): Promise<readonly StoredMessage[]>;
   /** Removes single messages, which costs as much as an ack for each. Consumers forget nothing by it. */
   remove(sequences: readonly number[], leaseCheck: LeaseCheck): Promise<void>;
   /** When that message was published, milliseconds since the epoch; undefined if it was removed. */

@@ -1,5 +1,5 @@
 /** Exchanges, queues and bindings as clients declare them, with the names that clients use. */
-import type { QueuePolicy, RoutedPlace } from "@amqp/topology";
+import type { QueuePolicy, QueueRecord, RoutedPlace } from "@amqp/topology";
 import { type Refusal, refuse } from "../../refusals.ts";
 
 /** An exchange as a client declares it. */
@@ -57,4 +57,9 @@ export function checkQuorum({ name, type, durable, exclusive, autoDelete }: Queu
   if (type === "classic") return undefined;
   const unfit = !durable ? "non-durable" : exclusive ? "exclusive-owner" : autoDelete ? "auto-delete" : undefined;
   return unfit === undefined ? undefined : refuse("quorum-property", { queue: name, argument: unfit });
+}
+
+/** Whether the queue ends with its connection or with the broker, so that its consumer needs no files and no replicas. */
+export function isTransient({ durable, exclusive }: Pick<QueueRecord, "durable" | "exclusive">): boolean {
+  return !durable || exclusive !== null;
 }

@@ -80,6 +80,8 @@ export interface JoinEvent {
   readonly settled: readonly SettleEvent[];
   /** By level: the highest sequence that a client received. */
   readonly highest: readonly (readonly [level: string, sequence: number])[];
+  /** If the gateway has owned this transient queue: see `RecentAcks.checkpoint`. */
+  readonly checkpoint?: Held | undefined;
 }
 
 /** A ready message that the owner has in memory: whether a client has seen it, and its amended properties in base64. */

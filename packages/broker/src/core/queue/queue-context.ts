@@ -8,12 +8,15 @@ import type { Profile } from "../ports/profile.ts";
 import type { Grant, Ownership } from "../replicas/rpc.ts";
 import type { Clock } from "./clock.ts";
 import type { DeadLetters } from "./owner/dead-letters.ts";
+import type { RecoveryBudget } from "./recovery-budget.ts";
 
 export interface QueueContext {
   readonly jetstream: JetStream;
   readonly topology: Topology;
   readonly peers: Peers;
   readonly clock: Clock;
+  /** Shared by all virtual hosts of the gateway. */
+  readonly recoveries: RecoveryBudget;
   readonly log: Log;
   readonly codec: PropertyCodec;
   readonly tracer?: Tracer | undefined;
@@ -54,6 +57,8 @@ export interface Peers {
   bequeath(handovers: readonly Handover[]): Promise<void>;
   /** Has the leader rebuild the consumer if it is damaged. */
   repair(queue: string): Promise<void>;
+  /** See `LeaderOperations.redeliver`. False if no leader has done it. */
+  redeliver(queue: string, attempt: number): Promise<boolean>;
   /** See `LeaderOperations.skip`. */
-  skip(queue: string, upTo: number): Promise<number>;
+  skip(queue: string, above: number, upTo: number): Promise<number>;
 }

@@ -13,6 +13,7 @@ import { type LeaderOperations, NoSuchReplica, RemoteError, type ReplicaRpc, Rpc
 /** The longest wait for one answer of a live leader. */
 const CALL_TIMEOUT_MS = 10_000;
 const POLL_INTERVAL_MS = 50;
+const MAX_SEARCH_MS = 500;
 
 /** There is no leader in time, or JetStream does not answer it. Replicas of other versions know it by its `name`. */
 class NoLeader extends Error implements JetStreamFailure {
@@ -49,6 +50,7 @@ export class LeaderClient {
   readonly #rpc: ReplicaRpc;
   readonly #operations: LeaderOperations;
   readonly #isAbandoned: () => boolean;
+  #search: Promise<void> | undefined;
 
   /** @param isAbandoned true once no leader will answer this replica again */
   constructor(
@@ -91,8 +93,23 @@ export class LeaderClient {
       // failed.
       if (answered === "deposed") end = Math.min(Date.now() + ELECTION_TIMEOUT_MS, last);
       if (Date.now() > end || !mayWait()) throw new NoLeader(this.#noLeaderReason());
+      this.#search ??= this.#findLeader().finally(() => {
+        this.#search = undefined;
+      });
+      await this.#search;
+    }
+  }
+
+  /** Resolves when a leader answers, or after a while. All waiting calls share one search, since there may be one for each queue. */
+  async #findLeader(): Promise<void> {
+    for (const end = performance.now() + MAX_SEARCH_MS; performance.now() < end && !this.#isAbandoned(); ) {
       await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
       await this.#election.campaign();
+      const leader = this.#topology.leader();
+      if (this.#election.isLeader) return;
+      if (leader === undefined || leader === this.#replicas.self) continue;
+      // Leaders of every version answer this, and no queue has an empty name.
+      if ((await this.#replicas.ask(leader, "lead.used", { queue: "" }, MAX_SEARCH_MS)) !== undefined) return;
     }
   }
 
@@ -113,11 +130,13 @@ export class LeaderClient {
   }
 
   /** A leader that was stopped or cut off never answers: wait only as long as it holds its lease. */
-  async #whileLeading<T>(leader: string, answer: Promise<T>): Promise<T | "deposed"> {
+  async #whileLeading<T>(leader: string, answer: Promise<T>): Promise<T | "deposed" | "nobody"> {
+    const { reconnects } = this.#replicas;
     let timer: NodeJS.Timeout | undefined;
-    const deposed = new Promise<"deposed">((resolve) => {
+    const deposed = new Promise<"deposed" | "nobody">((resolve) => {
       timer = setInterval(() => {
         if (this.#topology.leader() !== leader || this.#isAbandoned()) resolve("deposed");
+        else if (reconnects !== this.#replicas.reconnects) resolve("nobody");
       }, POLL_INTERVAL_MS);
     });
     try {

@@ -31,8 +31,13 @@ export const STREAM_FORMAT = 2;
 /** The `names` of a lease under the RabbitMQ profile. Versions without profiles compare this field, and so refuse to join. */
 export const PROFILE_NAMES = "escaped (AMQP_PROFILE=rabbitmq)";
 export type LeaseNames = NameRule | typeof PROFILE_NAMES;
-/** The version of `queue/protocol.ts`, written into each lease, so that a later one can tell what its peers speak. */
-const QUEUE_PROTOCOL = 1;
+/**
+ * The version of the queues' protocol, written into each lease, so that a later one can tell what its peers speak. Version 2 adds
+ * rebuilt consumers in memory, redelivery by the leader, and purges above held messages.
+ */
+export const QUEUE_PROTOCOL = 2;
+/** Each replicated queue is a Raft group. A burst to 1,000 of them delays a write to the bucket by over 3 s on two cores. */
+const LEASE_PER_REPLICATED_QUEUE_MS = 8;
 /** Appended to the `names` of a lease. Releases without queue owners compare that field, and so refuse to join. */
 const WITH_OWNERS = " (a later release)";
 /** How many former ids a lease names. */
@@ -80,10 +85,11 @@ export interface Leases {
 }
 
 /** Leases that are renewed one by one. */
-export function renewedLeases(bucket: Bucket): Leases {
+export function renewedLeases(bucket: Bucket, replicatedQueues: () => number = () => 0): Leases {
+  const neededTtl = (): number => replicatedQueues() * LEASE_PER_REPLICATED_QUEUE_MS;
   return {
     take: (key, value, lapsed) =>
-      Lease.take(bucket, key, value, { ttl: LEASE_TTL_MS, maxTtl: MAX_LEASE_TTL_MS, lapsed }),
+      Lease.take(bucket, key, value, { ttl: LEASE_TTL_MS, maxTtl: MAX_LEASE_TTL_MS, neededTtl, lapsed }),
     renewalOf: ({ revision }) => revision,
   };
 }

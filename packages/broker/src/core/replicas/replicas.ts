@@ -5,7 +5,7 @@ import type { Owner, Topology } from "@amqp/topology";
 import type { Log } from "../../logger.ts";
 import { atMostUntil } from "../../util/at-most.ts";
 import { shownName } from "../ports/shown-name.ts";
-import { isVisitor } from "./replica-lease.ts";
+import { isVisitor, QUEUE_PROTOCOL } from "./replica-lease.ts";
 import { NoSuchReplica, RemoteError, type ReplicaRpc, RpcTimeout, UNKNOWN_QUESTION } from "./rpc.ts";
 
 /** The timeout of the first attempt to reach a replica. */
@@ -31,6 +31,8 @@ function isUnknownQuestion(error: unknown): boolean {
 }
 
 export class Replicas {
+  /** Rises when any replica has moved to another NATS server, which may have lost calls and answers. */
+  reconnects: number = 0;
   readonly #topology: Topology;
   readonly #rpc: ReplicaRpc;
   readonly #self: () => string;
@@ -77,6 +79,11 @@ export class Replicas {
     return this.others.filter((id) => replicas.get(id)?.value.queues === undefined);
   }
 
+  /** Whether all replicas speak this version of the queues' protocol. */
+  get areCurrent(): boolean {
+    return [...this.#topology.replicas().values()].every(({ value }) => Number(value.queues) >= QUEUE_PROTOCOL);
+  }
+
   get lastExpiry(): number {
     return this.#lastExpiry;
   }
@@ -101,6 +108,11 @@ export class Replicas {
       this.#ended.delete(other);
       this.#visitors.delete(other);
     }
+  }
+
+  announceReconnect(): void {
+    this.reconnects++;
+    void this.callAll("reconnected", {}, COUNT_TIMEOUT_MS).catch(() => undefined);
   }
 
   /** JetStream was restarted and lost its latest delivery counts. */

@@ -115,8 +115,19 @@ export interface LeaderOperations {
   openDelays(question: null): Promise<Done>;
   /** The replica's last subscription to that queue was cancelled. */
   consumed(question: { readonly replica: string; readonly queue: string; readonly queueId: number }): Promise<Done>;
-  /** For an owner without unsettled messages: skips those up to that sequence, if it can; resolves to their number. `at` identifies a repeated call. */
-  skip(question: { readonly queue: string; readonly upTo: number; readonly at: number }): Promise<number>;
+  /** For a paused owner: skips the messages that it has not pulled, if it can; resolves to their number. */
+  skip(question: {
+    readonly queue: string;
+    /** The owner, and its position. */
+    readonly replica: string;
+    readonly above: number;
+    /** The stream's end at the start of the purge. */
+    readonly upTo: number;
+    /** Identifies a repeated call. */
+    readonly at: number;
+  }): Promise<number>;
+  /** Has JetStream requeue all unacknowledged messages of a queue. A later `attempt` gives it more time. False: the queue is locked. */
+  redeliver(question: { readonly queue: string; readonly attempt: number }): Promise<boolean>;
   /** The replica gets the queue if it has no owner. */
   own(question: { readonly replica: string; readonly claim: Ownership }): Promise<Grant>;
   handOver(question: { readonly replica: string; readonly claim: Ownership; readonly to: string }): Promise<Done>;
@@ -130,6 +141,15 @@ export interface Ownership {
   readonly queueId: number;
   /** Rises with each claim of that replica. */
   readonly ticket: number;
+}
+
+/** A replica's answer to the question `position`. */
+export interface QueuePosition {
+  readonly queueId: number;
+  /** Every message of the queue up to this sequence is settled. */
+  readonly settledUpTo: number;
+  /** From the queue's owner: no client receives a message above this sequence before the consumer is rebuilt. */
+  readonly seenUpTo?: number | undefined;
 }
 
 export interface Grant {

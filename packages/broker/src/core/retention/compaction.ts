@@ -6,11 +6,18 @@
  * docs/contributors/design-notes.md.
  */
 import { forEachConcurrently } from "../../util/concurrently.ts";
+import { retry } from "../../util/retry.ts";
 import type { ReplicaContext } from "../host/context.ts";
-import type { ConsumerState, StreamState, TrimmedStream } from "../ports/jetstream.ts";
+import {
+  type ConsumerState,
+  ELECTION_TIMEOUT_MS,
+  isUnanswered,
+  type StreamState,
+  type TrimmedStream,
+} from "../ports/jetstream.ts";
 import { consumerFields } from "../ports/shown-name.ts";
 import { recordFilter, recordsLike } from "../storage/transaction.ts";
-import type { ConsumerFilters } from "./consumer-states.ts";
+import { isCheaperSingly } from "./purges.ts";
 import { type FirstWanted, type Removable, removable, settledTo, type WantedInterval } from "./removable.ts";
 import type { ScatteredMessages } from "./scattered.ts";
 import type { RetentionView } from "./view.ts";
@@ -54,7 +61,6 @@ export class Compaction {
   readonly #context: ReplicaContext;
   readonly #stream: TrimmedStream;
   readonly #scattered: ScatteredMessages;
-  readonly #filters: ConsumerFilters;
   /** The stream after the last compaction, with the last sequence that was read before it. */
   #afterLastRun: StreamState | undefined;
   /** How long the last compaction took, milliseconds; an upper estimate before the first one. */
@@ -67,11 +73,10 @@ export class Compaction {
   /** The queue that was logged last, and how many messages it kept. */
   #lastWarning: { readonly queue: string; readonly messages: number } | undefined;
 
-  constructor(context: ReplicaContext, stream: TrimmedStream, scattered: ScatteredMessages, filters: ConsumerFilters) {
+  constructor(context: ReplicaContext, stream: TrimmedStream, scattered: ScatteredMessages) {
     this.#context = context;
     this.#stream = stream;
     this.#scattered = scattered;
-    this.#filters = filters;
   }
 
   /** Whether a compaction may be worthwhile. */
@@ -157,8 +162,8 @@ export class Compaction {
   }
 
   /**
-   * `removed` receives the number of messages that each purge removed, if any. False if a queue with a backlog at the head was bound
-   * meanwhile: its consumer may now deliver messages that the plan removes (see `outsideOf`).
+   * `removed` receives the number of messages that each purge removed, if any. False if the messages have to be deleted
+   * singly: that is cheaper, or a queue at the head is being bound and may deliver some of them (see `outsideOf`).
    */
   async #purge(
     plan: readonly Removable[],
@@ -175,16 +180,30 @@ export class Compaction {
     const atHead = view.consumers.filter(
       ({ ackFloor, pending, ackPending }) => ackFloor < head && pending + ackPending > 0,
     );
-    const queues = new Set(atHead.map(({ queue }) => queue));
-    for (const { filter, below } of worth) {
-      if (atHead.some((state) => view.mayHaveNewFilter(state, this.#filters))) return false;
-      const purge = view.purge(filter, below);
-      this.#filters.holdDuring(queues, purge);
-      const messages = await purge;
-      if (messages > 0) removed.set(filter, messages);
-      purged.set(filter, below);
-    }
-    return true;
+    const mayBeExtended = (): boolean => atHead.some((state) => view.mayBeExtended(state));
+    if (worth.length === 0) return true;
+    if (
+      mayBeExtended() ||
+      isCheaperSingly(view.consumers, worth.reduce((sum, { messages }) => sum + messages, 0) / worth.length)
+    )
+      return false;
+    const { purgeFence, election } = this.#context;
+    const fenced = atHead.map(({ queue }) => queue);
+    return await purgeFence.around(fenced, async (isHeld) => {
+      for (const { filter, below } of worth) {
+        if (mayBeExtended() || !isHeld()) return false;
+        // Once a repeat is answered, the unanswered purge has nothing left to remove, however late it arrives.
+        const shouldRetry = (error: unknown): boolean => isUnanswered(error) && isHeld() && election.mayWrite;
+        const messages = await retry(() => view.purge(filter, below), {
+          delayMs: 0,
+          timeoutMs: ELECTION_TIMEOUT_MS,
+          shouldRetry,
+        });
+        if (messages > 0) removed.set(filter, messages);
+        purged.set(filter, below);
+      }
+      return true;
+    });
   }
 
   /** Whether many messages are left that nobody may need: on many subjects, or behind one that must not be purged. */

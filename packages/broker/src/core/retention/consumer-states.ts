@@ -24,8 +24,8 @@ const READ_CONCURRENCY = 16;
 export interface ConsumerFilters {
   /** Whether the queue's consumer is known to have exactly these filters. */
   match(queue: Queue, filters: readonly string[]): boolean;
-  /** Postpones changes to these queues' filters until the purge has ended. */
-  holdDuring(queues: ReadonlySet<string>, purge: Promise<unknown>): void;
+  /** Whether takeovers are waiting for requeued messages, which a purge would take from them. */
+  readonly isRedelivering: boolean;
 }
 
 export class ConsumerStates {

@@ -5,7 +5,7 @@
  * all the messages that it removes. A purge with a filter spares the consumers whose filters it does not meet, but reads the
  * messages to find those that match.
  */
-import type { StreamState } from "../ports/jetstream.ts";
+import type { ConsumerState, StreamState } from "../ports/jetstream.ts";
 import { byNextWord, type FilterOnPath, groupBy } from "./removable.ts";
 
 /** Server time that a purge takes for each consumer whose filters it overlaps (docs/operators/performance.md). */
@@ -14,6 +14,18 @@ export const CONSUMER_COST_US = 150;
 const FILTERED_PURGE_COST_US = 200;
 const MESSAGE_COST_US = 0.4;
 const BYTE_COST_US = 0.0006;
+
+/** After any purge, each consumer with a backlog counts it again, while the stream is locked. A single deletion causes no count. */
+const RECOUNT_COST_US = 1_500;
+const DELETION_COST_US = 40;
+/** With fewer backlogs, the pause is too short to matter. */
+const MIN_RECOUNTED_CONSUMERS = 100;
+
+/** Whether deleting so many messages one by one costs the server less than one purge. */
+export function isCheaperSingly(consumers: readonly Pick<ConsumerState, "pending">[], messages: number): boolean {
+  const recounted = consumers.filter(({ pending }) => pending > 0).length;
+  return recounted >= MIN_RECOUNTED_CONSUMERS && messages * DELETION_COST_US < recounted * RECOUNT_COST_US;
+}
 
 /** The filter of a purge of everything. */
 export const EVERYTHING = ">";

@@ -6,7 +6,7 @@
  */
 import type { Queue } from "@amqp/topology";
 import type { ConsumerState } from "../ports/jetstream.ts";
-import { intervalsOf, type QueueBindings } from "../storage/stream-search.ts";
+import { intervalsOf, type QueueBindings, uncovered } from "../storage/stream-search.ts";
 
 /** Messages that match the filter above `above`, up to `until` (absent: without end). */
 export interface WantedInterval {
@@ -27,8 +27,10 @@ export function wantedBy(state: ConsumerState, topology: QueueBindings, queue: Q
   const filters = state.filters.length === 0 ? [">"] : state.filters;
   if (queue === undefined) return filters.map((filter) => ({ filter, above: start, until: undefined }));
   const wanted: WantedInterval[] = [];
-  for (const { filters: own, from, until } of intervalsOf(topology, queue)) {
-    const above = Math.max(start, from);
+  const intervals = intervalsOf(topology, queue);
+  const unsettled = intervals.map((interval) => ({ ...interval, from: Math.max(start, interval.from) }));
+  // The consumer's position says nothing about a filter that it lacks, as after a late update by a former leader.
+  for (const { filters: own, from: above, until } of [...unsettled, ...uncovered(intervals, filters)]) {
     if (until === undefined || until > above) for (const filter of own) wanted.push({ filter, above, until });
   }
   const recorded = new Set(topology.filters(queue.name));

@@ -12,7 +12,7 @@ import type { ConsumerState, StreamState, TrimmedStream } from "../ports/jetstre
 import { STREAM_FORMAT } from "../replicas/replica-lease.ts";
 import { Compaction, type Floor, type WantedBy } from "./compaction.ts";
 import { type ConsumerFilters, ConsumerStates } from "./consumer-states.ts";
-import { CONSUMER_COST_US, cheapestPurges, EVERYTHING, readingCost } from "./purges.ts";
+import { CONSUMER_COST_US, cheapestPurges, EVERYTHING, isCheaperSingly, readingCost } from "./purges.ts";
 import { settledTo } from "./removable.ts";
 import { ScatteredMessages } from "./scattered.ts";
 import { SettledMessages } from "./settled.ts";
@@ -43,6 +43,7 @@ export class Trim {
   readonly #context: ReplicaContext;
   readonly #stream: TrimmedStream;
   readonly #consumers: ConsumerStates;
+  readonly #filters: ConsumerFilters;
   readonly #pace: TrimPace = new TrimPace();
   readonly #compaction: Compaction;
   readonly #settled: SettledMessages;
@@ -66,9 +67,10 @@ export class Trim {
     this.#status = new TaskStatus({ name: "trim", failure, log: context.log });
     this.#kept = keep && new KeptHistory(keep);
     this.#stream = stream;
+    this.#filters = filters;
     this.#consumers = new ConsumerStates(context, stream, filters);
     this.#scattered = new ScatteredMessages(context, stream);
-    this.#compaction = new Compaction(context, stream, this.#scattered, filters);
+    this.#compaction = new Compaction(context, stream, this.#scattered);
     this.#settled = new SettledMessages(context, stream);
     this.#schedule(CHECK_INTERVAL_MS);
   }
@@ -134,6 +136,7 @@ export class Trim {
     if (limit < stream.firstSequence) return this.#pace.isQuiet;
     // A deposed leader would report that no consumer needs the latest messages.
     if (stream.mayHaveDeposedLeader === true) return false;
+    if (this.#filters.isRedelivering && !this.#pace.isFull) return false;
     if (!(isHeld || isScanning || this.#pace.mayRead(began)) || this.#hasOlderReplicas()) return false;
     let view: RetentionView;
     let floor: Floor;
@@ -189,6 +192,7 @@ export class Trim {
     return (
       state !== undefined &&
       settledTo(state) === settledTo(holder) &&
+      state.revision === holder.revision &&
       state.filters.length === holder.filters.length &&
       state.filters.every((filter) => holder.filters.includes(filter))
     );
@@ -207,7 +211,7 @@ export class Trim {
       );
     this.#missing = `${missing}`;
     // The leader of each virtual host rebuilds them.
-    this.#stream.announceMissing(missing);
+    this.#stream.announceMissing([...missing, ...view.lackingFilters]);
     return view;
   }
 
@@ -248,19 +252,23 @@ export class Trim {
   }
 
   async #trim(sequence: number, view: RetentionView): Promise<void> {
-    const filters = await this.#purges(sequence, view);
+    const { firstSequence } = view.stream;
+    const length = sequence - firstSequence + 1;
+    const filters = isCheaperSingly(view.consumers, length) ? undefined : await this.#purges(sequence, view);
     const began = performance.now();
     let stall: number | undefined;
     try {
-      stall = filters.includes(EVERYTHING)
-        ? await this.#purgeAll(sequence, view)
-        : await this.#purge(filters, sequence, view);
+      if (filters === undefined) {
+        await view.remove(Array.from({ length }, (_, index) => firstSequence + index));
+        stall = 0;
+      } else if (filters.includes(EVERYTHING)) stall = await this.#purgeAll(sequence, view);
+      else stall = await this.#purge(filters, sequence, view);
     } finally {
       // A purge that timed out may still have run.
       this.#pace.wasTrimmed(performance.now(), stall ?? performance.now() - began);
     }
     const milliseconds = Math.round(performance.now() - began);
-    this.#context.log.debug({ upTo: sequence, purges: filters.length, milliseconds }, "trimmed the stream");
+    this.#context.log.debug({ upTo: sequence, purges: filters?.length ?? 0, milliseconds }, "trimmed the stream");
   }
 
   /** The filters of the purges that remove the head. The stream's subjects are read after its end. */

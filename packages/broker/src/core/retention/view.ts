@@ -7,8 +7,8 @@
 import type { Queue, Topology } from "@amqp/topology";
 import type { ReplicaContext } from "../host/context.ts";
 import { type ConsumerState, type StreamState, splitConsumerName, type TrimmedStream } from "../ports/jetstream.ts";
-import type { QueueBindings } from "../storage/stream-search.ts";
-import type { ConsumerFilters, ConsumerStates } from "./consumer-states.ts";
+import { intervalsOf, type QueueBindings, uncovered } from "../storage/stream-search.ts";
+import type { ConsumerStates } from "./consumer-states.ts";
 import { outsideOf, type WantedInterval, wantedBy } from "./removable.ts";
 
 /** Nothing may be deleted now. The message names the reason. */
@@ -93,18 +93,28 @@ export class RetentionView {
     const recorded = findQueue(topology, state.queue, state.queueId);
     if (recorded === undefined) return wantedBy(state, topology, undefined);
     // A consumer that has delivered nothing has settled nothing, wherever it stands: it may have lost its state file.
-    const position = state.deliveredSequence === 0 ? { ...state, ...AT_START } : state;
+    const position =
+      state.deliveredSequence === 0 && state.startsAbove === undefined ? { ...state, ...AT_START } : state;
     const wanted = wantedBy(position, recorded.namespace, recorded.queue);
     return [...wanted, ...outsideOf(position, wanted, recorded.queue)];
   }
 
-  /** Whether the consumer may have gained a filter since it was read. A tenant has its own leader, so only its records tell. */
-  mayHaveNewFilter(state: ConsumerState, written: ConsumerFilters): boolean {
-    const { topology } = this.#context;
-    const recorded = findQueue(topology, state.queue, state.queueId);
+  /** The consumers that lack a filter of their queue's bindings, and so may have skipped messages. */
+  get lackingFilters(): readonly string[] {
+    const lacks = ({ queue, queueId, filters }: ConsumerState): boolean => {
+      const recorded = findQueue(this.#context.topology, queue, queueId);
+      return recorded !== undefined && uncovered(intervalsOf(recorded.namespace, recorded.queue), filters).length > 0;
+    };
+    return this.consumers.filter(lacks).map(({ queue }) => queue);
+  }
+
+  /** Whether the consumer may have gained a filter since it was read, or is about to. See `purge-fence.ts`. */
+  mayBeExtended(state: ConsumerState): boolean {
+    const recorded = findQueue(this.#context.topology, state.queue, state.queueId);
     if (recorded === undefined) return false;
     const { queue, namespace } = recorded;
-    if (namespace === topology) return !written.match(queue, state.filters);
+    if (queue.extendedAt !== undefined) return queue.extendedAt >= state.revision;
+    // A leader of an earlier release writes only the binding.
     const read = new Set(state.filters);
     return !namespace.filters(queue.name).every((filter) => read.has(filter));
   }

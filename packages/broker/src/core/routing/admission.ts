@@ -5,7 +5,7 @@
  */
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import type { Queue } from "@amqp/topology";
-import type { Wait } from "./backlog.ts";
+import type { Wait } from "./waiting-publishes.ts";
 
 export interface Load {
   readonly messages: number;

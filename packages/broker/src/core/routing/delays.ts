@@ -1,8 +1,8 @@
 /** Stores delayed messages, after the leader has created their stream and begun to watch it. */
 import type { Log } from "../../logger.ts";
 import type { DelayStream, PublishSink } from "../ports/jetstream.ts";
-import type { Wait } from "./backlog.ts";
 import { type Delayed, encodeDelayed, LATEST_DUE_AT } from "./delayed.ts";
+import type { Wait } from "./waiting-publishes.ts";
 
 /** How long delayed messages are refused after their stream could not be created. */
 const RETRY_DELAY_MS = 2_000;

@@ -4,7 +4,7 @@ import type { Log } from "../../logger.ts";
 import { levelName, maxPriority, ownPriority } from "../policies/priorities.ts";
 import { shownName } from "../ports/shown-name.ts";
 import type { LeaderOperations } from "../replicas/rpc.ts";
-import type { Wait } from "./backlog.ts";
+import type { Wait } from "./waiting-publishes.ts";
 
 /** How long messages keep the default priority after NATS refused a level's consumer. */
 const RETRY_DELAY_MS = 10_000;

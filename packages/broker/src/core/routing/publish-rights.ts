@@ -1,6 +1,6 @@
 /** NATS checks only the subjects on which a message is stored. This checks the others, such as the exchange of a copied message. */
 import type { Permissions } from "../ports/jetstream.ts";
-import type { Wait } from "./backlog.ts";
+import type { Wait } from "./waiting-publishes.ts";
 
 /** How long an answer is used after a change of the permissions. */
 const MAX_AGE_MS = 2_000;

@@ -27,14 +27,14 @@ import type { Route, RoutedMessage } from "../ports/virtual-host.ts";
 import type { LeaderOperations } from "../replicas/rpc.ts";
 import type { CommitOutcome } from "../storage/transaction.ts";
 import { Admission, type AdmissionSource, type Load, rejectsPublishes } from "./admission.ts";
-import { Backlog, type Wait } from "./backlog.ts";
 import type { Delayed, DelayedAddress } from "./delayed.ts";
 import { Delays } from "./delays.ts";
 import { ExchangeGraph, type Reach, type Routes } from "./graph.ts";
-import { InFlight } from "./in-flight.ts";
 import { Levels } from "./levels.ts";
 import { PublishRights } from "./publish-rights.ts";
+import { RoutedCopies } from "./routed-copies.ts";
 import { SideTargets, type StreamTarget } from "./side-targets.ts";
+import { type Wait, WaitingPublishes } from "./waiting-publishes.ts";
 
 interface Message extends MessageContent {
   /** The message was dead-lettered from a queue. */
@@ -104,12 +104,12 @@ export class Routing {
   readonly #topology: Topology;
   readonly #jetstream: JetStream;
   readonly #graph: ExchangeGraph;
-  readonly #backlog: Backlog;
+  readonly #backlog: WaitingPublishes;
   readonly #sides: SideTargets;
   readonly #delays: Delays;
   readonly #rights: PublishRights | undefined;
   readonly #status: TaskStatus;
-  readonly #inFlight: InFlight;
+  readonly #inFlight: RoutedCopies;
   /** Of the queues that reject publishes at a limit. */
   readonly #admissions: Map<string, Admission>;
   /** Numbers the messages in the order of their arrival. */
@@ -122,14 +122,14 @@ export class Routing {
   constructor(options: RoutingOptions, shared?: Routing) {
     this.#options = options;
     this.#isLogin = shared !== undefined;
-    this.#inFlight = shared === undefined ? new InFlight() : shared.#inFlight;
+    this.#inFlight = shared === undefined ? new RoutedCopies() : shared.#inFlight;
     this.#admissions = shared === undefined ? new Map() : shared.#admissions;
     this.#arrivals = shared === undefined ? { count: 0 } : shared.#arrivals;
     this.levels = new Levels(options.topology, options.declareLevel, options.log);
     this.#topology = options.topology;
     this.#jetstream = options.jetstream;
     this.#graph = new ExchangeGraph(options.topology, options.codec);
-    this.#backlog = new Backlog(options.writable);
+    this.#backlog = new WaitingPublishes(options.writable);
     this.#sides = new SideTargets(options.topology, options.jetstream, options.writable);
     const delayStream = () => options.jetstream.sideStreams.ofDelays(options.topology.root);
     this.#delays = new Delays(delayStream, options.openDelays, options.log);

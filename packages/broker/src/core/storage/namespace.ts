@@ -21,6 +21,7 @@ import type {
   Routed,
   Settlement,
   SideStreams,
+  StoredMessage,
   StreamCursor,
   StreamState,
   WholeMessage,
@@ -177,12 +178,23 @@ export class NamespacedJetStream implements JetStream {
     return (await this.#jetstream.mayOpenPull?.()) ?? true;
   }
 
-  async resetConsumer(queue: string, above: number, leaseCheck?: LeaseCheck): Promise<void> {
-    await this.#jetstream.resetConsumer?.(this.#prefix + queue, above, leaseCheck);
+  isUnserved(queue: string): Promise<boolean> {
+    return this.#jetstream.isUnserved(this.#prefix + queue);
   }
 
-  deleteConsumer(queue: string, leaseCheck?: LeaseCheck): Promise<boolean> {
-    return this.#jetstream.deleteConsumer(this.#prefix + queue, leaseCheck);
+  async consumerNames(): Promise<readonly string[]> {
+    const prefix = this.#prefix;
+    return (await this.#jetstream.consumerNames()).flatMap((name) =>
+      name.startsWith(prefix) ? name.slice(prefix.length) : [],
+    );
+  }
+
+  list(filters: readonly string[], above: number, count: number): Promise<readonly StoredMessage[]> {
+    return this.#jetstream.list(filters, above, count);
+  }
+
+  deleteConsumer(queue: string, leaseCheck?: LeaseCheck, isOffline?: boolean): Promise<boolean> {
+    return this.#jetstream.deleteConsumer(this.#prefix + queue, leaseCheck, isOffline);
   }
 
   async consumerState(queue: string, isSingleCopy?: boolean): Promise<ConsumerState | undefined> {

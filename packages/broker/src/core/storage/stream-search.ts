@@ -5,9 +5,10 @@
  * A consumer's numbers, and a fetch that finds nothing, may be a little behind a PubAck (measured on a busy machine: 1 in 30
  * states, 1 in 300 fetches): get, purge and count check them here.
  */
-import type { Interval, Queue, Topology } from "@amqp/topology";
-import { antichain, implicitFilter, isFault, toFilters, toName } from "@amqp/translator";
-import type { StreamReader } from "../ports/jetstream.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import { type Interval, MAX_FILTERED_BINDINGS, type Queue, type Topology, withoutPurged } from "@amqp/topology";
+import { antichain, implicitFilter, isFault, isSubset, toFilters, toName } from "@amqp/translator";
+import { ELECTION_TIMEOUT_MS, JetStreamUnavailable, type StreamReader } from "../ports/jetstream.ts";
 
 /** The part of the topology that knows a queue's bindings. */
 export type QueueBindings = Pick<Topology, "root" | "bindingsOf" | "filters">;
@@ -32,17 +33,74 @@ export function intervalsOf(topology: QueueBindings, queue: Queue): FilterInterv
   const intervals: FilterInterval[] = [
     { filters: [implicitFilter(toName(queue.name), topology.root)], from: queue.from },
   ];
-  const start = queue.purged === undefined ? 0 : queue.from;
   for (const { exchange, key, intervals: own } of topology.bindingsOf(queue.name)) {
     for (const { kind, from, until, closing, queueId } of own) {
       if (queueId !== queue.id) continue;
       const filters = toFilters(kind, toName(exchange), key, topology.root);
       // Undecided messages are counted as ready.
-      if (!isFault(filters))
-        intervals.push({ filters, from: Math.max(from, start), until: closing === true ? undefined : until });
+      if (!isFault(filters)) intervals.push({ filters, from, until: closing === true ? undefined : until });
     }
   }
-  return intervals;
+  return withoutPurged(intervals, queue);
+}
+
+/** The intervals of the queue that its consumer would skip with these filters, each reduced to the filters that it lacks. */
+export function uncovered(intervals: readonly FilterInterval[], filters: readonly string[]): FilterInterval[] {
+  const present = new Set(filters);
+  const isLacking = (wanted: string): boolean => !present.has(wanted) && !filters.some((own) => isSubset(wanted, own));
+  return intervals
+    .filter((each) => each.filters.some(isLacking))
+    .map((each) => ({ ...each, filters: each.filters.filter(isLacking) }));
+}
+
+/** Whether the queue has so many bindings that its consumer gets whole exchanges, and no search can follow each binding. */
+export function isWidened(topology: QueueBindings, { name }: Queue): boolean {
+  return topology.bindingsOf(name).length > MAX_FILTERED_BINDINGS;
+}
+
+interface Searched {
+  readonly jetstream: StreamReader;
+  readonly topology: Topology;
+}
+
+/** Whether the queue has a message above `above`, up to `end`. */
+export async function holdsAny(searched: Searched, queue: Queue, above: number, end: number): Promise<boolean> {
+  const { jetstream, topology } = searched;
+  if (isWidened(topology, queue)) return (await countByScan(searched, queue, above, end, 1)) > 0;
+  return await anyWithin(jetstream, segmentsAbove(above, intervalsOf(topology, queue)), end);
+}
+
+const SCAN_BATCH_MESSAGES = 2_000;
+const SCAN_RETRY_DELAY_MS = 20;
+
+/** Counts the messages of a widened queue by listing those on its consumer's filters. Stops once it has found `enough`. */
+export async function countByScan(
+  { jetstream, topology }: Searched,
+  queue: Queue,
+  start: number,
+  end: number,
+  enough: number = Number.POSITIVE_INFINITY,
+): Promise<number> {
+  const { name } = queue;
+  const filters = topology.filters(name);
+  let [found, waitedMs] = [0, 0];
+  for (let { from: above, until } of withoutPurged([{ from: start, until: end }], queue)) {
+    while (found < enough && (await anyWithin(jetstream, [{ above, until, filters }], until))) {
+      const listed = await jetstream.list(filters, above, SCAN_BATCH_MESSAGES);
+      for (const { subject, sequence } of listed)
+        if (
+          sequence <= until &&
+          (topology.holds(name, subject, sequence) || topology.isUndecided(name, subject, sequence))
+        )
+          found++;
+      above = listed.at(-1)?.sequence ?? above;
+      if (listed.length > 0) continue;
+      // The server that lists is behind the stream's leader.
+      waitedMs += await sleep(SCAN_RETRY_DELAY_MS, SCAN_RETRY_DELAY_MS);
+      if (waitedMs > ELECTION_TIMEOUT_MS) throw new JetStreamUnavailable("JetStream does not list a queue's messages");
+    }
+  }
+  return found;
 }
 
 /** The highest stream sequence that these intervals name. */
@@ -123,4 +181,11 @@ export async function countWithin(
   for (let at = 0; at < filters.length && found.size < limit; at += SEARCH_CONCURRENCY)
     await Promise.all(filters.slice(at, at + SEARCH_CONCURRENCY).map(follow));
   return Math.min(found.size, limit);
+}
+
+/** Whether two lists have the same filters, in any order. */
+export function isSame(a: readonly string[], b: readonly string[]): boolean {
+  if (a.length !== b.length) return false;
+  const those = new Set(b);
+  return a.every((filter) => those.has(filter));
 }

@@ -66,7 +66,7 @@ export class Connections {
   readonly #apiClient: NatsConnection | undefined;
   readonly #leaveWatch: () => void;
   #isUp: boolean = true;
-  #serverRuns: string;
+  #restarts = 0;
 
   constructor(
     { publishing, delivering, api }: NatsConnections,
@@ -80,7 +80,6 @@ export class Connections {
     this.publishing = this.#open(publishing, "publishing", log);
     this.delivering = this.#open(delivering, "delivering", log);
     this.api = api === undefined ? this.delivering : this.#open(api, "api", log);
-    this.#serverRuns = this.#identity();
     this.#leaveWatch = PeerWatch.join(api ?? publishing, [this.publishing, this.delivering]);
   }
 
@@ -121,14 +120,13 @@ export class Connections {
   #restored(): void {
     if (this.#isUp || ![this.publishing, this.delivering, this.api].every(({ isUp }) => isUp)) return;
     this.#isUp = true;
-    const before = this.#serverRuns;
-    this.#serverRuns = this.#identity();
-    this.#listener.reconnected(this.#serverRuns !== before);
+    const before = this.#restarts;
+    this.#restarts = this.#countRestarts();
+    this.#listener.reconnected(this.#restarts !== before);
   }
 
-  /** A server has a new id after each start. */
-  #identity(): string {
-    return `${this.publishing.serverId}/${this.delivering.serverId}`;
+  #countRestarts(): number {
+    return this.publishing.restarts + this.delivering.restarts;
   }
 }
 
@@ -148,6 +146,8 @@ const MAX_SILENT_PINGS = 2;
 const FAILOVER_MAX_MS = 2_000;
 
 export class Connection {
+  /** How often it has found another run of a server, other than by leaving one in lame duck mode. */
+  restarts: number = 0;
   readonly client: NatsConnection;
   /** The same connection, for publishes and deliveries. */
   readonly wire: Wire;
@@ -163,6 +163,7 @@ export class Connection {
   readonly #log: Log;
   #isConnected: boolean = true;
   #closing: boolean = false;
+  #isLeaving: boolean = false;
   #disconnects = 0;
   #disconnectedAt = 0;
   #serverId: string;
@@ -243,6 +244,7 @@ export class Connection {
   /** The server has stopped its JetStream, but still forwards messages. The flush lets the latest acknowledgements through. */
   async #leaveLameDuck(): Promise<void> {
     const disconnects = this.#disconnects;
+    this.#isLeaving = true;
     this.wire.flush();
     await this.client.flush().catch(() => undefined);
     if (disconnects === this.#disconnects) this.leaveServer("is in lame duck mode");
@@ -289,6 +291,9 @@ export class Connection {
     this.#isConnected = true;
     const info = this.client.info;
     if (info !== undefined) {
+      const wasPlanned = this.#isLeaving && performance.now() - this.#disconnectedAt < FAILOVER_MAX_MS;
+      if (info.server_id !== this.#serverId && !wasPlanned) this.restarts++;
+      this.#isLeaving = false;
       this.#serverId = info.server_id;
       this.#maxPayload = info.max_payload;
     }

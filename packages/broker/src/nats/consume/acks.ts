@@ -4,6 +4,7 @@
 import type { Settlement } from "../../core/ports/jetstream.ts";
 import { atMost } from "../../util/at-most.ts";
 import { JetStreamError, type Requests } from "../api/api.ts";
+import { isNoResponders } from "../client-errors.ts";
 import type { Connection } from "../connection/connection.ts";
 import { toAckSubject } from "./message.ts";
 
@@ -97,6 +98,14 @@ export class Acks {
       if (await probe(ATTEMPT_MS)) break;
     }
     return isFirstAnswered;
+  }
+
+  async isUnserved(queue: string): Promise<boolean> {
+    const connection = this.#connection;
+    if (!connection.isUp) return false;
+    return await connection
+      .request(probeSubject(this.#stream, queue), IN_PROGRESS, { timeout: ATTEMPT_MS })
+      .then(() => false, isNoResponders);
   }
 
   up(): void {

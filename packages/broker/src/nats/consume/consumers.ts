@@ -29,6 +29,7 @@ const COMMIT_LAG_MS = 20;
 const READ_CONCURRENCY = 512;
 /** How long the answer to a deletion is waited for before it is repeated. */
 const FIRST_DELETE_TIMEOUT_MS = 500;
+const OFFLINE_DELETE_TIMEOUT_MS = 150;
 /** How long the creation of a single copy may take: on a live server it takes milliseconds. */
 const SINGLE_COPY_TIMEOUT_MS = 1_000;
 /** Enough to outlast an election. The last attempt has the full timeout. */
@@ -44,6 +45,10 @@ interface ConsumerInfo extends StreamLeadership {
   readonly delivered: { readonly stream_seq: number; readonly consumer_seq: number };
   readonly config: {
     readonly durable_name?: string;
+    readonly ack_wait?: number;
+    readonly deliver_policy?: string;
+    readonly opt_start_seq?: number;
+    readonly mem_storage?: boolean;
     readonly filter_subject?: string;
     readonly filter_subjects?: readonly string[];
     readonly metadata?: Readonly<Record<string, string>>;
@@ -98,7 +103,8 @@ export class Consumers {
 
   async create(spec: ConsumerSpec, leaseCheck?: LeaseCheck): Promise<CreatedConsumer> {
     const request = { stream_name: this.#stream, config: toConfig(spec), action: "create" };
-    const timeout = spec.isSingleCopy === true ? SINGLE_COPY_TIMEOUT_MS : undefined;
+    const isPlaced = spec.isSingleCopy === true && this.#isClustered();
+    const timeout = isPlaced ? SINGLE_COPY_TIMEOUT_MS : undefined;
     const info = await createOverLeftovers(this.#requests, {
       stream: this.#stream,
       name: spec.queue,
@@ -107,12 +113,14 @@ export class Consumers {
         (spec.deliversAll === true && delivered.consumer_seq > 0) || (await this.#isBeyondEnd(delivered.stream_seq)),
       leaseCheck,
     });
-    if (spec.isSingleCopy === true) return { server: info.cluster?.leader, from: info.delivered.stream_seq };
-    if (!this.#isClustered()) return info.delivered.consumer_seq > 0 ? {} : { from: info.delivered.stream_seq };
+    const made = toState(info);
+    if (isPlaced) return { made, server: info.cluster?.leader };
+    if (!this.#isClustered()) return made.deliveredSequence > 0 ? { made } : { made, from: made.delivered };
     await untilCreated(this.#requests, this.#stream, spec.queue, info);
-    return {};
+    return { made };
   }
 
+  /** The spec has to repeat the consumer's start and storage, which cannot change. */
   async update(spec: ConsumerSpec, leaseCheck?: LeaseCheck): Promise<boolean> {
     // Create-or-update would bring a deleted queue back.
     const request = { stream_name: this.#stream, config: toConfig(spec), action: "update" };
@@ -121,20 +129,14 @@ export class Consumers {
       return true;
     } catch (error) {
       if (hasCode(error, Code.consumerDoesNotExist, Code.consumerNotFound)) return false;
-      // An update must repeat the consumer's deliver policy, and a rebuilt consumer has another one.
-      if (spec.deliversAll !== true && error instanceof JetStreamError && error.message.includes("deliver policy"))
-        return await this.update({ ...spec, deliversAll: true }, leaseCheck);
       throw error;
     }
   }
 
-  async reset(queue: string, above: number, leaseCheck?: LeaseCheck): Promise<void> {
-    await this.#requests.write(this.#verb("RESET", queue), { seq: above + 1 }, leaseCheck);
-  }
-
-  async delete(queue: string, leaseCheck?: LeaseCheck): Promise<boolean> {
+  async delete(queue: string, leaseCheck?: LeaseCheck, isOffline: boolean = false): Promise<boolean> {
+    const firstTimeoutMs = isOffline ? OFFLINE_DELETE_TIMEOUT_MS : FIRST_DELETE_TIMEOUT_MS;
     try {
-      await this.#requests.write(this.#verb("DELETE", queue), undefined, leaseCheck, FIRST_DELETE_TIMEOUT_MS);
+      await this.#requests.write(this.#verb("DELETE", queue), undefined, leaseCheck, firstTimeoutMs);
       return true;
     } catch (error) {
       if (hasCode(error, Code.consumerNotFound)) return false;
@@ -150,7 +152,7 @@ export class Consumers {
   }
 
   async state(queue: string, isSingleCopy: boolean = false): Promise<ConsumerState | undefined> {
-    const timeoutMs = isSingleCopy ? LEADERLESS_TIMEOUT_MS : undefined;
+    const timeoutMs = isSingleCopy && this.#isClustered() ? LEADERLESS_TIMEOUT_MS : undefined;
     try {
       return toState(await this.#requests.read<ConsumerInfo>(this.#verb("INFO", queue), undefined, timeoutMs));
     } catch (error) {
@@ -312,8 +314,9 @@ function toConfig(spec: ConsumerSpec): object {
     name: spec.queue,
     durable_name: spec.queue,
     ack_policy: "explicit",
-    ack_wait: ACK_WAIT_NS,
+    ack_wait: spec.ackWaitMs === undefined ? ACK_WAIT_NS : spec.ackWaitMs * 1_000_000,
     deliver_policy: spec.deliversAll === true ? "all" : "new",
+    ...(spec.startsAbove !== undefined && { deliver_policy: "by_start_sequence", opt_start_seq: spec.startsAbove + 1 }),
     replay_policy: "instant",
     max_ack_pending: -1,
     max_deliver: -1,
@@ -332,6 +335,10 @@ function toState(info: ConsumerInfo): ConsumerState {
     filters: config.filter_subjects ?? (config.filter_subject === undefined ? [] : [config.filter_subject]),
     revision: Number(config.metadata?.[REVISION_KEY] ?? 0),
     queueId: Number(config.metadata?.[QUEUE_ID_KEY] ?? 0),
+    ...(config.mem_storage === true && { isSingleCopy: true }),
+    ...(config.deliver_policy === "all" && { deliversAll: true }),
+    ...(config.opt_start_seq !== undefined && { startsAbove: config.opt_start_seq - 1 }),
+    ...(config.ack_wait !== undefined && config.ack_wait !== ACK_WAIT_NS && { ackWaitMs: config.ack_wait / 1_000_000 }),
     isReplicated: (info.cluster?.replicas?.length ?? 0) > 0,
     pending: info.num_pending,
     ackPending,

@@ -32,7 +32,10 @@ export interface RequestOwner {
   ended(ask: PullRequest, end: RequestEnd): void;
 }
 
-const EXPIRY_SLACK_MS = 2_000;
+/** How late a request may end before it counts as lost. That starts a takeover, so a gateway with many queues waits longer. */
+const MIN_LATENESS_MS = 2_000;
+const MAX_LATENESS_MS = 10_000;
+const LATENESS_PER_PULL_MS = 10;
 
 export class PullRequest {
   readonly #context: PullContext;
@@ -84,9 +87,11 @@ export class PullRequest {
     this.#holds = true;
     this.large = large;
     this.wait = wait;
-    const { expiresMs: expires = this.#context.expires, bytes: maxBytes = octets } = this.#owner.limits;
+    const { expiresMs: expires = Math.max(this.#context.expires, maxExpiry ?? 0), bytes: maxBytes = octets } =
+      this.#owner.limits;
     const now = performance.now();
-    this.#deadline = now + expires + EXPIRY_SLACK_MS;
+    const latenessMs = Math.min(this.#context.budget.pulls * LATENESS_PER_PULL_MS, MAX_LATENESS_MS);
+    this.#deadline = now + expires + Math.max(MIN_LATENESS_MS, latenessMs);
     const isWaiting = wait && !large;
     this.#began = isWaiting ? 0 : now;
     this.expiry = isWaiting ? Math.min(expires, maxExpiry ?? expires) : 0;

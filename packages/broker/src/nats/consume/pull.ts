@@ -141,6 +141,9 @@ export class Pulls {
 /** A lost or failed request is reported after a pause, so that it is not repeated in a tight loop. */
 const LOST_DELAY_MS = 250;
 const QUIET_MS = 25;
+/** A replicated consumer logs the start and the end of each request. So with many queues, the idle ones renew theirs less often. */
+const DORMANT_PER_PULL_MS = 20;
+const MAX_DORMANT_MS = 30_000;
 /** The expiry of a brief pull's requests while messages are likely: at its start, and for `BUSY_MS` after each message. */
 const BRIEF_MS = 50;
 const BUSY_MS = 250;
@@ -164,6 +167,8 @@ export class NatsPull implements Pull, RequestOwner, BudgetWaiter {
   #awaitingLarge: boolean = false;
   /** Nothing has arrived lately: an even share is enough. */
   #idle: boolean = true;
+  /** The latest request expired without a message. */
+  #isDormant: boolean = false;
   /** The next message needs the reserve. */
   #needLargest: boolean = false;
   readonly #sizes: MessageSizes;
@@ -244,6 +249,7 @@ export class NatsPull implements Pull, RequestOwner, BudgetWaiter {
 
   arrived(message: PulledMessage, octets: number): void {
     this.#idle = false;
+    this.#isDormant = false;
     this.#lastActivity = performance.now();
     this.#busyUntil = this.#lastActivity + BUSY_MS;
     this.#sizes.saw(octets);
@@ -286,6 +292,7 @@ export class NatsPull implements Pull, RequestOwner, BudgetWaiter {
         break;
       default:
         if (request.came === 0) this.#idle = true;
+        this.#isDormant = request.came === 0 && request.wait && !this.#isBrief;
         this.#sink.ended(missing, end === "busy" ? "expired" : end);
     }
     this.#pump();
@@ -337,7 +344,12 @@ export class NatsPull implements Pull, RequestOwner, BudgetWaiter {
     }
     const wait = this.#wantNow === 0;
     const isQuiet = this.#isBrief && wait && this.#idle && performance.now() > this.#busyUntil;
-    const count = Math.min(wait ? this.#want : this.#wantNow, isQuiet ? 1 : this.#sizes.fitting(octets));
+    const dormantMs = wait ? this.#dormantExpiry() : undefined;
+    // A long request outlives the lease of a frozen gateway, and may then take one message only.
+    const count = Math.min(
+      wait ? this.#want : this.#wantNow,
+      isQuiet || dormantMs !== undefined ? 1 : this.#sizes.fitting(octets),
+    );
     if (count === 0 || !this.#due()) return false;
     if (wait) this.#want -= count;
     else this.#wantNow -= count;
@@ -348,9 +360,17 @@ export class NatsPull implements Pull, RequestOwner, BudgetWaiter {
       wait,
       octets,
       false,
-      this.#isBrief && !isQuiet ? BRIEF_MS : undefined,
+      this.#isBrief && !isQuiet ? BRIEF_MS : dormantMs,
     );
     return true;
+  }
+
+  /** Random, so that queues which became idle together do not renew their requests together. */
+  #dormantExpiry(): number | undefined {
+    if (!this.#isDormant) return undefined;
+    const { budget, expires } = this.#context;
+    const expiry = Math.round((Math.min(budget.pulls * DORMANT_PER_PULL_MS, MAX_DORMANT_MS) * (1 + Math.random())) / 2);
+    return expiry > expires ? expiry : undefined;
   }
 
   #grantedLargest(octets: number): boolean {

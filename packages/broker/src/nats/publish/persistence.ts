@@ -67,7 +67,7 @@ export function withSyncedWrites(bucket: Bucket, sync: () => Promise<void>): Buc
   const synced = async (key: string, value: Uint8Array | undefined, write: Promise<Written>): Promise<Written> => {
     const written = await write;
     const [kind = "", queue = ""] = key.split(".");
-    if (written === "conflict" || kind === "r" || kind === "leader") return written;
+    if (written === "conflict" || ["r", "leader", "purge"].includes(kind)) return written;
     if (kind === "q" && value !== undefined) {
       const { durable, exclusive } = JSON.parse(Buffer.from(value).toString()) as Record<string, unknown>;
       if (durable === false || exclusive) transientQueues.add(queue);

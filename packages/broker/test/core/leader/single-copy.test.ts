@@ -1,5 +1,5 @@
 /**
- * Queues that end with a server of the bus: whose, how it is noticed, and what their clients are told. One real server plays
+ * Queues whose consumer is in the memory of one NATS server. One real server plays
  * one of several here; e2e/faults/cluster kills real ones.
  */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
@@ -32,7 +32,7 @@ function several(bus: JetStream): JetStream {
           const made = await target.createConsumer(spec, ...more);
           if (spec.isSingleCopy !== true) return made;
           single.push(spec.queue);
-          return { server: "n1" };
+          return { ...made, server: "n1" };
         };
       return typeof member === "function" ? member.bind(target) : member;
     },
@@ -60,7 +60,7 @@ describe("of several servers", () => {
     expect(single).toEqual(["exclusive", "transient", "reply"]);
   });
 
-  test("where it starts anew, its queues are gone, their consumers are cancelled, and they can be declared again", async () => {
+  test("after its restart, its consumers are rebuilt and their subscribers stay", async () => {
     await open("A");
     const session = rig.broker.openClient();
     for (const [name, durable] of [
@@ -70,14 +70,10 @@ describe("of several servers", () => {
       await rig.broker.declareQueue(session, queueSpec(name, { durable }));
     const takers = [await Taker.on(rig.broker, session, "short"), await Taker.on(rig.broker, session, "long")];
     run = "B";
-    await eventually(expect, async () => takers.map(({ cancels }) => cancels), [1, 0]);
-    expect(await rig.broker.checkQueue(session, "short")).toMatchObject({ code: 404 });
-    expect(await rig.broker.checkQueue(session, "long")).toMatchObject({ name: "long" });
-    expect(await rig.broker.declareQueue(session, queueSpec("short", { durable: false }))).toMatchObject({
-      messages: 0,
-    });
-    await publish(rig.broker, "", "short", "anew");
-    expect(await rig.broker.checkQueue(session, "short")).toMatchObject({ messages: 1 });
+    await eventually(expect, async () => single, ["short", "short"]);
+    for (const name of ["short", "long"]) await publish(rig.broker, "", name, "after");
+    await eventually(expect, async () => takers.map(({ deliveries }) => deliveries.length), [1, 1]);
+    expect(takers.map(({ cancels }) => cancels)).toEqual([0, 0]);
   });
 
   test("all keep every queue where one does not say that it runs", async () => {

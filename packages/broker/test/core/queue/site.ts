@@ -14,6 +14,7 @@ import type { SubscribeOptions, Subscriber } from "../../../src/core/ports/virtu
 import { SYSTEM_CLOCK } from "../../../src/core/queue/clock.ts";
 import { LocalQueues } from "../../../src/core/queue/local-queues.ts";
 import type { Peers } from "../../../src/core/queue/queue-context.ts";
+import { RecoveryBudget } from "../../../src/core/queue/recovery-budget.ts";
 import { type NatsJetStream, openJetStream } from "../../../src/nats/jetstream.ts";
 import { silentCodec } from "../codec.ts";
 
@@ -229,6 +230,7 @@ export class Cursor {
         while ((await site.topology.writeFleet({ handovers })) === "conflict");
       },
       repair: async () => undefined,
+      redeliver: async () => false,
       skip: async () => 0,
     };
     // In these tests a message's properties are its lifetime in eight digits, or two octets of zero.
@@ -239,6 +241,7 @@ export class Cursor {
       topology: site.topology,
       peers,
       clock: { ...SYSTEM_CLOCK, now: () => site.stoppedAt ?? Date.now() },
+      recoveries: new RecoveryBudget(SYSTEM_CLOCK),
       log: QUIET,
       codec: { ...silentCodec, expirationOf },
       deadLetters: { send: async () => true },

@@ -9,6 +9,7 @@ import type { ConsumerActivity } from "../../monitoring/reports.ts";
 import { dropHeadLimit } from "../../policies/effective.ts";
 import type { Held } from "../../ports/jetstream.ts";
 import type { Browser, SubscribeOptions, Subscriber } from "../../ports/virtual-host.ts";
+import type { QueuePosition } from "../../replicas/rpc.ts";
 import { Claim, type ClaimContext } from "../claim.ts";
 import { within } from "../clock.ts";
 import type { DeliverEvent, JoinEvent, Size } from "../protocol.ts";
@@ -45,6 +46,7 @@ export class LocalQueue implements OwnerListener {
   readonly deliveries: Deliveries;
   readonly receiver: Receiver;
   readonly #context: ClaimContext;
+  readonly #acks: RecentAcks;
   readonly #subscriptions: Map<number, LocalSubscription> = new Map();
   /** The subscriptions whose credit may have changed. */
   readonly #changed: Set<LocalSubscription> = new Set();
@@ -56,6 +58,7 @@ export class LocalQueue implements OwnerListener {
   constructor(context: ClaimContext, queue: Queue) {
     const acks = new RecentAcks();
     this.record = queue;
+    this.#acks = acks;
     this.#context = context;
     this.claim = new Claim(context, queue, acks, () => this.owner.claimChanged());
     this.owner = new OwnerClient(context, queue, this.claim, this);
@@ -170,6 +173,12 @@ export class LocalQueue implements OwnerListener {
     });
   }
 
+  /** What this replica knows for the rebuilding of a transient queue's consumer. */
+  position(): QueuePosition {
+    const seenUpTo = this.claim.owner?.checkpoint();
+    return { queueId: this.record.id, settledUpTo: this.#acks.settledUpTo, seenUpTo };
+  }
+
   held(level: string): Promise<Held> {
     return this.owner.request("held", { level });
   }
@@ -246,7 +255,14 @@ export class LocalQueue implements OwnerListener {
       this.#changed.add(subscription);
       return { ...subscription.spec, wasActive: subscription.isActive };
     });
-    return { type: "join", origin: this.#context.peers.origin, consumers, ...this.deliveries.unacked.report() };
+    const { checkpoint } = this.#acks;
+    return {
+      type: "join",
+      origin: this.#context.peers.origin,
+      consumers,
+      checkpoint,
+      ...this.deliveries.unacked.report(),
+    };
   }
 
   left(): void {

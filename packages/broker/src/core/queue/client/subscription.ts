@@ -2,7 +2,7 @@
 import type { Credit, CreditWaiter } from "../../ports/credit.ts";
 import type { SubscribeOptions, Subscriber } from "../../ports/virtual-host.ts";
 import type { ConsumerSpec, CreditEvent } from "../protocol.ts";
-import { MAX_CREDIT } from "../state/queue-state.ts";
+import { MAX_CREDIT } from "../state/pull-policy.ts";
 
 export class LocalSubscription implements CreditWaiter {
   readonly spec: ConsumerSpec;

@@ -3,7 +3,8 @@ import { TaskStatus } from "../../../util/background.ts";
 import { JetStreamUnavailable } from "../../ports/jetstream.ts";
 import { shownName } from "../../ports/shown-name.ts";
 import { bytesOf, type DeliverEvent, type OwnerEvent } from "../protocol.ts";
-import { Gateway } from "../state/entities.ts";
+import { Gateway as JoinedGateway } from "../state/entities.ts";
+import type { Gateway } from "../state/view.ts";
 import type { OwnerParts } from "./parts.ts";
 
 /** Bytes of deliveries that may be on their way to another process. NATS disconnects a client that falls too far behind. */
@@ -91,10 +92,10 @@ export class Gateways {
   /** The session replaces any earlier one of that origin. */
   join(session: Session, origin: string): Gateway {
     const gateway =
-      [...this.sessions.keys()].find((each) => each.origin === origin) ?? new Gateway(origin, session.isRemote);
+      [...this.sessions.keys()].find((each) => each.origin === origin) ?? new JoinedGateway(origin, session.isRemote);
     const before = this.sessions.get(gateway);
     if (before !== undefined) before.isOpen = false;
-    gateway.isCongested = false;
+    gateway.congestionChanged(false);
     session.gateway = gateway;
     this.sessions.set(gateway, session);
     this.#reported.add(session.replica);

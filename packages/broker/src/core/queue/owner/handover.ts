@@ -7,19 +7,22 @@
 import type { Handover } from "@amqp/topology";
 import type { ConsumerState } from "../../ports/jetstream.ts";
 import { toBase64 } from "../protocol.ts";
-import type { Level } from "../state/entities.ts";
-import type { Mark, QueueState } from "../state/queue-state.ts";
+import type { Mark } from "../state/queue-state.ts";
+import type { Level, StateView } from "../state/view.ts";
 
 /** `stoppedAt`: the consumer sequence of each level; `isExact`: JetStream has processed all acknowledgements. */
 export function toHandover(
   { name: queue, id: queueId }: { readonly name: string; readonly id: number },
-  state: QueueState,
+  state: StateView,
   stoppedAt: ReadonlyMap<Level, number | undefined>,
   isExact: boolean,
 ): Handover {
   const marks = new Map<number, Mark>(state.levels.every(({ isSynced }) => isSynced) ? [] : state.marks);
   const seenUpTo = new Map(
-    state.levels.map((level) => [level, Math.max(level.flaggedUpTo, isExact ? 0 : level.highestDelivered)]),
+    state.levels.map((level) => [
+      level,
+      Math.max(level.flaggedUpTo, isExact && !level.isTransient ? 0 : level.highestDelivered),
+    ]),
   );
   for (const { level, sequence, time, failures, properties, isSeen, isReady } of state.ledger.entries.values()) {
     if (isSeen || !isReady) seenUpTo.set(level, Math.max(seenUpTo.get(level) ?? 0, sequence));
@@ -35,9 +38,9 @@ export function toHandover(
 /** Sets the level's flags from the consumer's state, as a new owner finds it. */
 export function inherit(level: Level, state: ConsumerState, handovers: readonly Handover[]): void {
   const own = handovers.flatMap(({ levels }) => levels.filter(([name]) => name === level.name));
-  level.knowsCounts = own.some(([, stoppedAt]) => stoppedAt === state.deliveredSequence);
-  const unknownUpTo = level.knowsCounts || state.deliveredSequence === 0 ? 0 : state.delivered;
-  // A stream that has lost its end uses those sequences again.
-  const seenUpTo = own.map(([, , sequence]) => Math.min(sequence, state.delivered));
-  level.flaggedUpTo = Math.max(level.flaggedUpTo, unknownUpTo, ...seenUpTo);
+  const knowsCounts = own.some(([, stoppedAt]) => stoppedAt === state.deliveredSequence);
+  const unknownUpTo = knowsCounts || state.deliveredSequence === 0 ? 0 : state.delivered;
+  // A stream that has lost its end uses those sequences again. A rebuilt consumer is merely behind.
+  const seenUpTo = own.map(([, , sequence]) => (level.isTransient ? sequence : Math.min(sequence, state.delivered)));
+  level.inherited(knowsCounts, Math.max(unknownUpTo, ...seenUpTo));
 }

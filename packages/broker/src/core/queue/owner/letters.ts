@@ -6,7 +6,7 @@ import type { DeathReason } from "../../ports/message.ts";
 import { shownName } from "../../ports/shown-name.ts";
 import { within } from "../clock.ts";
 import type { Message } from "../protocol.ts";
-import type { Entry } from "../state/entities.ts";
+import type { Entry } from "../state/view.ts";
 import type { QueueParts } from "./reader.ts";
 
 const RETRY_DELAY_MS = 1_000;
@@ -58,7 +58,7 @@ export class Letters {
       const dying = { ...address, properties, format, body, isDeadLetter: routed?.isDeadLetter === true };
       if (!(await deadLetters.send(entry.level.name, policy, dying, reason, isHeld, parked))) return;
     }
-    if (isHeld()) state.ledger.remove(entry, "term");
+    if (isHeld()) state.deadLettered(entry);
     // The next owner hears of it from this gateway.
     else acks.add(entry.sequence, 0);
     this.#parts.changed();

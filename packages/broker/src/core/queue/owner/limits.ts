@@ -7,10 +7,10 @@ import { ELECTION_TIMEOUT_MS, JetStreamUnavailable } from "../../ports/jetstream
 import { isWithin } from "../../routing/admission.ts";
 import { pause } from "../clock.ts";
 import { type Size, UNLIMITED } from "../protocol.ts";
-import type { Gateway } from "../state/entities.ts";
+import type { Gateway } from "../state/view.ts";
+import { BacklogReader } from "./backlog-reader.ts";
 import type { QueueParts, Reader } from "./reader.ts";
 import { type Reads, StreamEnd } from "./reads.ts";
-import { Tail } from "./tail.ts";
 
 /** Within this much of a limit, sizes are exact: the stream is read, and one gateway at a time publishes. */
 const MARGIN: Size = { messages: 1_000, bytes: 1024 * 1024 };
@@ -27,7 +27,7 @@ interface Reservation {
 export class Limits {
   readonly #parts: QueueParts;
   readonly #reads: Reads;
-  readonly #tails: Map<Reader, Tail> = new Map();
+  readonly #tails: Map<Reader, BacklogReader> = new Map();
   readonly #reservations: Map<Gateway, Reservation> = new Map();
   #reserving: Promise<unknown> = Promise.resolve();
   #isChecking: boolean = false;
@@ -155,9 +155,9 @@ export class Limits {
     return (await Promise.all(counts)).reduce((sum, each) => sum + each, MARGIN.messages) > limit.messages;
   }
 
-  #allTails(): Tail[] {
+  #allTails(): BacklogReader[] {
     return this.#parts.readers().map((reader) => {
-      const tail = this.#tails.get(reader) ?? new Tail(this.#parts, reader);
+      const tail = this.#tails.get(reader) ?? new BacklogReader(this.#parts, reader);
       this.#tails.set(reader, tail);
       return tail;
     });

@@ -2,9 +2,9 @@
  * Which messages of the stream are in a level. Its consumer's filters may be wider than its bindings for a while, and the consumer
  * may lag behind a PubAck, so the bindings and the stream decide.
  */
-import { anyWithin, intervalsOf, segmentsAbove } from "../../storage/stream-search.ts";
+import { holdsAny } from "../../storage/stream-search.ts";
 import type { Message } from "../protocol.ts";
-import type { Entry, Level } from "../state/entities.ts";
+import type { Entry, Level } from "../state/view.ts";
 import type { OwnerParts } from "./parts.ts";
 
 /** How long the end of a closing binding is awaited before the topology is read again. */
@@ -47,7 +47,7 @@ export class Membership {
   async hasAbove(above: number, end: number): Promise<boolean> {
     const { jetstream, topology } = this.#parts;
     const queue = topology.queue(this.#level.name);
-    return queue !== undefined && (await anyWithin(jetstream, segmentsAbove(above, intervalsOf(topology, queue)), end));
+    return queue !== undefined && (await holdsAny({ jetstream, topology }, queue, above, end));
   }
 
   /** As {@link hasAbove}, above the level's position. */

@@ -2,7 +2,7 @@
 import { JetStreamUnavailable } from "../../ports/jetstream.ts";
 import { shownName } from "../../ports/shown-name.ts";
 import { type OwnerOperations, type ReadyReport, toBase64 } from "../protocol.ts";
-import type { Entry, Gateway } from "../state/entities.ts";
+import type { Entry, Gateway } from "../state/view.ts";
 import type { Session } from "./gateways.ts";
 import type { Letters } from "./letters.ts";
 import type { Limits } from "./limits.ts";
@@ -11,11 +11,8 @@ import { type Reads, StreamEnd } from "./reads.ts";
 
 /** A dead letter that cannot be stored must not block the queue's readers. */
 const DEAD_LETTER_WAIT_MS = 1_000;
-/** Fewer messages are pulled faster than a cluster replaces a consumer. */
+/** Fewer messages are pulled faster than the leader moves a consumer. */
 const SKIP_MIN_MESSAGES = 10_000;
-/** Workers get about a quarter of the time that pulling would take to acknowledge what they hold. */
-const ACK_WAIT_PER_MESSAGE_MS = 0.002;
-const MAX_ACK_WAIT_MS = 2_000;
 
 export interface OperationParts extends QueueParts {
   readonly reads: Reads;
@@ -106,7 +103,7 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
       // All other messages are about to be deleted, so JetStream has to agree on the number of these.
       reader.resync();
       await parts.serving();
-      if (!level.isSynced || reader.undeliverable > 0)
+      if (!level.isSynced || level.undeliverable > 0)
         throw new JetStreamUnavailable(`the unacknowledged messages of the queue ${shownName(name)} are not known`);
       return { upTo: level.position, sequences: state.ledger.entriesOf(level).map(({ sequence }) => sequence) };
     },
@@ -126,26 +123,19 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
 
 /** Has the leader purge a long backlog without pulling it. Resolves to the number of skipped messages. */
 async function skipBacklog(parts: OperationParts, reader: Reader, upTo: number): Promise<number> {
-  const { jetstream, topology, state, peers, conditions } = parts;
+  const { jetstream, state, peers } = parts;
   const { level } = reader;
-  const queue = topology.queue(level.name);
-  // A single copy is tied to its server.
-  if (queue === undefined || queue.server !== undefined || upTo - level.position < SKIP_MIN_MESSAGES) return 0;
+  if (upTo - level.position < SKIP_MIN_MESSAGES) return 0;
   const [consumer, stream] = await Promise.all([jetstream.consumerState(level.name), jetstream.streamState()]);
   const { pending = 0 } = consumer ?? {};
-  // Servers that purge exactly can also reset a consumer.
+  // The skip is tested only with servers that also purge exactly.
   if (!stream.canPurge || pending < SKIP_MIN_MESSAGES) return 0;
   return await parts.whilePaused(async () => {
     await reader.endPull();
-    // The new consumer knows no deliveries, so there must be none.
-    const isEmpty = (): boolean => {
-      state.purgeArrived(level, upTo, parts.clock.now());
-      return state.ledger.entriesOf(level).length === 0;
-    };
+    state.purgeArrived(level, upTo, parts.clock.now());
     try {
-      if (!(await conditions.until(isEmpty, Math.min(pending * ACK_WAIT_PER_MESSAGE_MS, MAX_ACK_WAIT_MS)))) return 0;
       await jetstream.settled(level.name);
-      return await peers.skip(level.name, upTo);
+      return await peers.skip(level.name, level.position, upTo);
     } finally {
       reader.resync();
     }

@@ -10,15 +10,16 @@ import { ownPriority } from "../../policies/priorities.ts";
 import { ELECTION_TIMEOUT_MS, JetStreamUnavailable } from "../../ports/jetstream.ts";
 import { ownLifetime } from "../../ports/message.ts";
 import { shownName } from "../../ports/shown-name.ts";
+import { isTransient } from "../../ports/specs.ts";
 import type { Published } from "../../ports/virtual-host.ts";
 import { ConsumerMissing } from "../../storage/consumer-state.ts";
 import { Conditions, within } from "../clock.ts";
 import type { GatewayEvent, JoinEvent, Message, OwnerOperations } from "../protocol.ts";
 import type { QueueContext } from "../queue-context.ts";
-import type { Consumer, Entry, Gateway, Level } from "../state/entities.ts";
 import type { SharedCache } from "../state/ledger.ts";
 import { type Effects, type Inspection, QueueState } from "../state/queue-state.ts";
 import type { RecentAcks } from "../state/recent-acks.ts";
+import type { Consumer, Entry, Gateway, Level, StateView } from "../state/view.ts";
 import { Gateways, type Session } from "./gateways.ts";
 import { inherit, toHandover } from "./handover.ts";
 import { Letters } from "./letters.ts";
@@ -48,7 +49,7 @@ export interface Inheritance {
 }
 
 export class Owner {
-  readonly state: QueueState;
+  readonly state: StateView;
   readonly #queue: Queue;
   readonly #inheritance: Inheritance;
   readonly #parts: OperationParts;
@@ -71,9 +72,12 @@ export class Owner {
       isRanked: profile === "rabbitmq" && queue.type === "quorum",
     };
     this.state = new QueueState(rules, inheritance.acks, toInspection(context), this.#effects());
-    this.state.ledger.share(PROCESS_CACHE);
-    for (const mark of inheritance.handovers.flatMap(({ marks }) => marks).sort((a, b) => a[2] - b[2]))
-      this.state.marks.set(mark[0], mark);
+    for (const { checkpoint } of inheritance.handovers)
+      if (checkpoint !== undefined) inheritance.acks.reach(checkpoint);
+    this.state.began(
+      inheritance.handovers.flatMap(({ marks }) => marks),
+      PROCESS_CACHE,
+    );
     const parts: QueueParts = {
       ...context,
       state: this.state,
@@ -104,12 +108,17 @@ export class Owner {
     return consuming.find(([, { isOpen }]) => isOpen)?.[1].replica;
   }
 
+  /** Whether it has read what the previous owner left, and so knows which messages clients may have received. */
+  get #hasInherited(): boolean {
+    return this.#ordered.some(({ hasInherited }) => hasInherited);
+  }
+
   /** The record of the queue, or of one of its priority levels. */
   recordChanged(record: Queue): void {
     if (record.state !== "ready") return;
-    if (record.level === undefined) this.state.policy = record.policy;
+    if (record.level === undefined) this.state.policyChanged(record.policy);
     const level = this.state.levels.find(({ name }) => name === record.name) ?? this.#addLevel(record);
-    level.flaggedUpTo = Math.max(level.flaggedUpTo, record.suspect ?? 0);
+    level.flagUpTo(record.suspect ?? 0);
     if (record.purged !== undefined) this.bindingChanged(record.name);
     this.#changed();
   }
@@ -174,27 +183,39 @@ export class Owner {
     };
     await within(clock, STOP_TIMEOUT_MS * 2, Promise.all(this.#ordered.map(finish)));
     this.#step();
+    this.checkpoint();
     this.#end();
-    if (!this.#ordered.some(({ hasInherited }) => hasInherited)) return undefined;
+    if (!this.#hasInherited) return undefined;
     const isExact = stoppedAt.size === this.#ordered.length;
     const handover = toHandover(this.#queue, this.state, stoppedAt, isExact);
     // A level without unsettled messages has nothing to hand over.
     const unsettled = [...cutOff, ...[...this.state.ledger.entries.values()].map(({ level }) => level)];
     const names = new Set(unsettled.map(({ name }) => name));
-    return { ...handover, levels: handover.levels.filter(([name]) => !isExact || names.has(name)) };
+    const checkpoint = this.#queue.exclusive === null ? this.#parts.acks.checkpoint : undefined;
+    const levels = handover.levels.filter(([name]) => !isExact || names.has(name) || checkpoint !== undefined);
+    return { ...handover, levels, ...(checkpoint && { checkpoint }) };
+  }
+
+  /** Of a transient queue: remembers the settled messages, and returns the highest sequence that a client can have seen, if known. */
+  checkpoint(): number | undefined {
+    const reader = this.#ordered.find(({ level }) => level.isTransient);
+    if (reader?.deliverySequence === undefined) return undefined;
+    const { level } = reader;
+    this.state.checkpoint(level);
+    return Math.max(level.position, level.highestDelivered, level.flaggedUpTo);
   }
 
   /** The lease has lapsed, or the queue was deleted. */
   abort(): Handover | undefined {
     this.#end();
-    if (!this.#ordered.some(({ hasInherited }) => hasInherited)) return undefined;
+    if (!this.#hasInherited) return undefined;
     const stoppedAt = new Map(this.#ordered.map(({ level, deliverySequence }) => [level, deliverySequence]));
     return toHandover(this.#queue, this.state, stoppedAt, false);
   }
 
   #end(): void {
     this.#hasEnded = true;
-    this.state.ledger.share({ bytes: 0 });
+    this.state.ended();
     this.#expiry?.cancel();
     this.#parts.limits.stop();
     for (const session of this.#gateways.sessions.values()) session.isOpen = false;
@@ -204,11 +225,12 @@ export class Owner {
 
   #addLevel(record: Queue): Level {
     const { flaggedUpTo, handovers, mayBeDamaged } = this.#inheritance;
-    const level = this.state.addLevel(record.name, ownPriority(record));
-    level.flaggedUpTo = flaggedUpTo;
+    const level = this.state.addLevel(record.name, ownPriority(record), isTransient(record));
+    level.flagUpTo(flaggedUpTo);
     const reader = new Reader(this.#parts, level, {
       // After a restart JetStream may have forgotten deliveries, and makes them again without a requeue.
-      census: (isRequeueing) => this.#gateways.census(isRequeueing || mayBeDamaged || flaggedUpTo > 0),
+      census: (isRequeueing) =>
+        this.#gateways.census(isRequeueing || mayBeDamaged || flaggedUpTo > 0 || level.isTransient),
       inherit: (own, state) => inherit(own, state, handovers),
     });
     this.#readers.set(level, reader);
@@ -253,7 +275,7 @@ export class Owner {
         break;
       case "received":
         session.received(event.bytes);
-        gateway.isCongested = session.isCongested;
+        gateway.congestionChanged(session.isCongested);
         break;
       case "request":
         this.#answer(session, toOperations(this.#parts, session, gateway), event);
@@ -299,7 +321,7 @@ export class Owner {
           group: entry.group ?? undefined,
           message: entry.properties === undefined ? message : { ...message, properties: entry.properties },
         });
-        if (session.isRemote) gateway.isCongested = session.isCongested;
+        if (session.isRemote) gateway.congestionChanged(session.isCongested);
         return isTaken;
       },
     };

@@ -1,11 +1,11 @@
 /** What the parts of an owner share. */
 import type { Conditions } from "../clock.ts";
 import type { QueueContext } from "../queue-context.ts";
-import type { QueueState } from "../state/queue-state.ts";
 import type { RecentAcks } from "../state/recent-acks.ts";
+import type { StateView } from "../state/view.ts";
 
 export interface OwnerParts extends QueueContext {
-  readonly state: QueueState;
+  readonly state: StateView;
   readonly acks: RecentAcks;
   /** Checked after each step of the state. */
   readonly conditions: Conditions;

@@ -9,7 +9,16 @@ import { isClosing, type Queue, type Topology } from "@amqp/topology";
 import { isDisjoint } from "@amqp/translator";
 import { type ConsumerState, isRejection, type JetStream, type PulledMessage } from "../../ports/jetstream.ts";
 import { countByConsumers } from "../../storage/stream-count.ts";
-import { anyAbove, countWithin, intervalsOf, type Segment, segmentsAbove } from "../../storage/stream-search.ts";
+import {
+  anyAbove,
+  countByScan,
+  countWithin,
+  intervalsOf,
+  isSame,
+  isWidened,
+  type Segment,
+  segmentsAbove,
+} from "../../storage/stream-search.ts";
 
 /** Below these limits, finding the messages one by one is cheaper than a temporary consumer. */
 const SEARCH_MAX_MESSAGES = 5;
@@ -86,25 +95,28 @@ export class PendingCount {
     const quick = streamEnd === undefined;
     const own = { messages: state.pending, above: state.delivered };
     if (quick && state.pending === 0) return own;
-    this.isPlain = isPlain(this.#segments(queue, state.delivered), state.filters);
+    const isScanned = isWidened(this.#topology, queue);
+    this.isPlain = !isScanned && isPlain(this.#segments(queue, state.delivered), state.filters);
     if (quick && this.isPlain) return own;
     const end = streamEnd ?? (await this.#jetstream.lastSequence());
     const tally = this.#tallyAt(state);
     const { messages: known, delivered: above, end: start } = tally;
     // The consumer cannot be behind if it has counted every sequence since the tally.
     if (this.isPlain && known > 0 && above === state.delivered && state.pending === known + end - start) return own;
-    const segments = this.#segments(queue, start);
+    const segments = isScanned ? [] : this.#segments(queue, start);
     const isFew =
       (known > 0 || state.pending < SEARCH_MAX_MESSAGES) &&
       state.filters.length <= SEARCH_MAX_FILTERS &&
       end - start <= SEARCH_MAX_SEQUENCES;
-    const isSearched = isFew || end <= start;
+    const isSearched = (isFew && !isScanned) || end <= start;
     let added = isSearched ? await countWithin(this.#jetstream, segments, end, SEARCH_MAX_MESSAGES) : 0;
     let isExact = true;
     if (!isSearched || added >= SEARCH_MAX_MESSAGES) {
       const estimate = quick ? this.#estimate(state) : undefined;
       if (estimate !== undefined) return { ...own, messages: estimate };
-      ({ added, isExact } = await this.#countMany(segments, state.filters, end, state.pending - known));
+      if (isScanned)
+        added = await countByScan({ jetstream: this.#jetstream, topology: this.#topology }, queue, start, end);
+      else ({ added, isExact } = await this.#countMany(segments, state.filters, end, state.pending - known));
     }
     // A concurrent count may have extended the tally.
     if (isExact && tally.end === start && end > start) {
@@ -174,10 +186,4 @@ export class PendingCount {
 /** Whether the consumer's filters are exactly the bindings' and do not overlap, so that its own number is right. */
 function isPlain([first, ...others]: readonly Segment[], filters: readonly string[]): boolean {
   return first !== undefined && others.length === 0 && isSame(first.filters, filters) && isDisjoint(filters);
-}
-
-function isSame(a: readonly string[], b: readonly string[]): boolean {
-  if (a.length !== b.length) return false;
-  const those = new Set(b);
-  return a.every((filter) => those.has(filter));
 }

@@ -13,7 +13,7 @@ import {
 import { shownName } from "../../ports/shown-name.ts";
 import { ConsumerMissing } from "../../storage/consumer-state.ts";
 import { pause } from "../clock.ts";
-import type { Entry, Level } from "../state/entities.ts";
+import type { Entry, Level } from "../state/view.ts";
 import { Membership } from "./membership.ts";
 import type { OwnerParts } from "./parts.ts";
 import { PendingCount } from "./pending-count.ts";
@@ -49,8 +49,6 @@ export class Reader {
   /** Rises with each reason for a takeover. */
   faults: number = 0;
   arrivals: number = 0;
-  /** See `Takeover.undeliverable`. */
-  undeliverable: number = 0;
   /** It has read the state that the previous owner left. */
   hasInherited: boolean = false;
   /** When `Level.pending` was announced, by the monotonic clock. */
@@ -65,6 +63,7 @@ export class Reader {
   #isSyncing: boolean = false;
   #needsRepair: boolean = false;
   #isLoading: boolean = false;
+  #isAuditDue: boolean = false;
   #quietTicks = 0;
   /** The settlements that were sent, and up to which of them JetStream has processed them. */
   #sent = 0;
@@ -82,7 +81,7 @@ export class Reader {
 
   /** `mayBeDamaged`: a NATS server has restarted, so the leader checks the consumer before it delivers. */
   resync(mayBeDamaged: boolean = false): void {
-    this.level.isSynced = false;
+    this.#parts.state.takeoverNeeded(this.level);
     this.faults++;
     this.#needsRepair ||= mayBeDamaged;
     if (!this.#isSyncing) void this.#sync();
@@ -93,9 +92,8 @@ export class Reader {
     const { state, jetstream } = this.#parts;
     const { level } = this;
     if (level.ready.length > 0 && !this.#isLoading) this.#load();
-    const count = state.demand(level, this.#outstanding, now);
+    const count = state.startPull(level, this.#outstanding, now);
     if (count === 0) return;
-    level.dropped = 0;
     this.#outstanding += count;
     if (this.#pull === undefined) {
       const pull: Pull = jetstream.openPull(level.name, {
@@ -122,7 +120,7 @@ export class Reader {
 
   /** The stream also reports a read error as a missing message. A takeover brings the message again if it exists. */
   unreadable(entry: Entry): void {
-    this.#parts.state.ledger.forget(entry);
+    this.#parts.state.unreadable(entry);
     this.resync();
   }
 
@@ -164,13 +162,20 @@ export class Reader {
       this.settled().then(() => jetstream.consumerState(level.name));
     const { ackPending = 0 } = (await this.confirm(read).catch(() => undefined)) ?? {};
     if (ackPending === 0 || sent !== this.#sent) return;
-    if (ackPending > state.ledger.entriesOf(level).length + this.undeliverable) this.resync();
+    if (ackPending > state.ledger.entriesOf(level).length + level.undeliverable) this.resync();
   }
 
   tick(): void {
     // After a lease that seemed lapsed and was not.
     if (!this.level.isSynced && !this.#isSyncing) void this.#sync();
-    if (this.#pull !== undefined && this.#quietTicks++ % AUDIT_INTERVAL_TICKS === FIRST_AUDIT_TICKS) void this.audit();
+    if (this.#pull === undefined) return;
+    if (this.#quietTicks++ % AUDIT_INTERVAL_TICKS === FIRST_AUDIT_TICKS && !this.#isAuditDue) {
+      this.#isAuditDue = true;
+      void this.#parts.recoveries.runWhenIdle(async () => {
+        this.#isAuditDue = false;
+        if (this.#parts.isActive()) await this.audit();
+      });
+    }
     // An unused pull holds subscriptions and a share of the pull budget.
     if (this.#quietTicks > FIRST_AUDIT_TICKS + 1 && this.#outstanding === 0) void this.endPull();
   }
@@ -195,12 +200,9 @@ export class Reader {
     this.pendingCount.arrived(message);
     this.#arrived(message);
     // Parsing the count takes time. For a single level it matters only near the end of a request.
-    if (this.#outstanding < COUNTED_MESSAGES || this.#parts.state.levels.length > 1) {
-      level.pending = message.pending ?? 0;
-      this.pendingAt = this.#parts.clock.elapsed();
-    } else level.pending = 0;
-    // Without an open request, new messages would go unnoticed.
-    level.hasMore = level.pending > 0 || this.#outstanding === 0;
+    const isCounted = this.#outstanding < COUNTED_MESSAGES || this.#parts.state.levels.length > 1;
+    if (isCounted) this.pendingAt = this.#parts.clock.elapsed();
+    level.announced(isCounted ? (message.pending ?? 0) : 0, this.#outstanding > 0);
   }
 
   #arrived(message: PulledMessage): void {
@@ -221,9 +223,8 @@ export class Reader {
     const load = async (entry: Entry): Promise<void> => {
       const message = await jetstream.readMessage(entry.sequence);
       if (!state.ledger.has(entry) || !entry.isReady) return;
-      if (message !== undefined) return state.ledger.cache(entry, message, true);
-      state.ledger.withdraw(entry);
-      this.unreadable(entry);
+      if (message === undefined) this.unreadable(entry);
+      else state.loaded(entry, message);
     };
     void Promise.all(entries.map(load))
       .catch(() => pause(clock, RETRY_DELAY_MS))
@@ -241,9 +242,13 @@ export class Reader {
     await this.endPull();
     // A reconnect calls `resync` again.
     while (!level.isSynced && this.#parts.isActive()) {
-      const { faults } = this;
+      let { faults } = this;
       try {
-        await this.#takeOver(faults);
+        await this.#parts.recoveries.run(() => {
+          // One takeover covers all reasons that arose while it waited.
+          ({ faults } = this);
+          return this.#takeOver(faults);
+        });
         this.#status.succeeded();
       } catch (error) {
         if (faults !== this.faults || !this.#parts.isActive()) continue;
@@ -265,6 +270,7 @@ export class Reader {
       if (faults !== this.faults || !this.#parts.isActive())
         throw new JetStreamUnavailable("a takeover was interrupted");
     };
+    check();
     if (this.#needsRepair) await this.#parts.peers.repair(level.name);
     check();
     this.#needsRepair = false;
@@ -282,22 +288,17 @@ export class Reader {
     });
     const state = await takeover.run();
     check();
-    this.undeliverable = takeover.undeliverable;
-    if (this.undeliverable > 0)
+    if (state.undeliverable > 0)
       this.#parts.log.warn(
-        { queue: shownName(level.name), messages: this.undeliverable },
+        { queue: shownName(level.name), messages: state.undeliverable },
         "JetStream counts unacknowledged messages that it does not deliver; the queue continues without them",
       );
     this.pendingCount.forget();
     this.membership.forget();
     this.deliverySequence = state.deliveredSequence;
     this.#proved = this.#sent;
+    this.#parts.state.takeoverCompleted(level, state);
     this.#sent += level.deferred.length;
     sendDeferred(this.#parts, level);
-    level.position = state.delivered;
-    level.backlog.removeUpTo(state.delivered);
-    level.pending = state.pending;
-    level.hasMore = true;
-    level.isSynced = true;
   }
 }

@@ -8,8 +8,8 @@ import { ownLifetime } from "../../ports/message.ts";
 import { shownName } from "../../ports/shown-name.ts";
 import { ConsumerLag } from "../../storage/consumer-lag.ts";
 import { readConsumerState } from "../../storage/consumer-state.ts";
-import type { Consumer, Entry, Gateway } from "../state/entities.ts";
-import { MAX_CREDIT } from "../state/queue-state.ts";
+import { MAX_CREDIT } from "../state/pull-policy.ts";
+import type { Consumer, Entry, Gateway } from "../state/view.ts";
 import type { QueueParts, Reader } from "./reader.ts";
 
 /** How long a message that JetStream has announced is awaited before the stream is searched. */
@@ -70,7 +70,7 @@ export class Reads {
   async reach(reader: Reader, end: StreamEnd, count: number, isEnough: () => boolean): Promise<boolean> {
     const { conditions, clock } = this.#parts;
     const { level } = reader;
-    level.asked += count;
+    level.ask(count);
     try {
       for (let pauseMs = ARRIVAL_MS, since = clock.elapsed(); ; ) {
         await this.#parts.serving();
@@ -93,7 +93,7 @@ export class Reads {
         else await reader.audit();
       }
     } finally {
-      level.asked -= count;
+      level.ask(-count);
     }
   }
 
@@ -153,7 +153,7 @@ export class Reads {
     const owedUpTo = state.delivered + state.consumers.turns.wanted(MAX_CREDIT);
     let [taken, reserved] = [0, 0];
     const reserve = (messages: number): void => {
-      level.reserved += messages - reserved;
+      level.reserve(messages - reserved);
       reserved = messages;
       this.#parts.changed();
     };
@@ -186,8 +186,7 @@ export class Reads {
     // A request that stays open behind the head shows that nothing follows it, so lower levels need not wait.
     const count = skipped + Math.min(2, this.#parts.state.levels.length);
     if ((await this.reach(reader, end, count, hasHead)) || arrivals !== reader.arrivals) return;
-    level.hasMore = false;
-    level.pending = 0;
+    level.announced(0, true);
   }
 
   async #untilUnblocked(entry: Entry): Promise<void> {

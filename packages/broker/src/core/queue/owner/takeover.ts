@@ -1,35 +1,20 @@
-/**
- * The only recovery: brings a level's entries in line with its JetStream consumer. It runs for a new owner, after a reconnect or an
- * election, and after a gap in the consumer sequence.
- *
- * JetStream tells how many messages are unacknowledged, but not which. So the owner naks the range in which they lie and pulls, until
- * it has as many entries. A purge of the stream or a pull of the previous owner may take the naks away; then the count differs, and
- * the round is repeated. That is safe because nobody else delivers from this consumer.
- */
-import { antichain } from "@amqp/translator";
 import { type ConsumerState, JetStreamUnavailable, type PulledMessage } from "../../ports/jetstream.ts";
 import { shownName } from "../../ports/shown-name.ts";
 import { ConsumerMissing, readConsumerState } from "../../storage/consumer-state.ts";
 import { Fetch } from "../../storage/fetch.ts";
-import { anyAbove, intervalsOf } from "../../storage/stream-search.ts";
+import { anyAbove } from "../../storage/stream-search.ts";
 import { readCommitted } from "../../storage/transaction.ts";
 import { pause } from "../clock.ts";
-import type { Entry, Level } from "../state/entities.ts";
+import type { Recovered } from "../state/queue-state.ts";
+import { NO_PROGRESS, nextStep, type Observed, type Step } from "../state/takeover-steps.ts";
+import type { Entry, Level } from "../state/view.ts";
 import type { OwnerParts } from "./parts.ts";
-import { recoveryRanges } from "./recovery-ranges.ts";
 
 const FETCH_MESSAGES = 1_000;
 /** Naks after which JetStream's answer is awaited. */
 const NAK_BATCH = 5_000;
 /** A rebuilt consumer delivers the whole history again, which must not be read into memory. */
 const MAX_FORGOTTEN_ENTRIES = 10_000;
-const MAX_ROUNDS = 12;
-/** After so many rounds without a missing message, JetStream counts messages that it cannot deliver, as after damage to its files. */
-const MAX_EMPTY_ROUNDS = 8;
-/** These of the empty rounds nak the whole span: no search finds a message that was deleted, and only its nak clears it. */
-const WHOLE_SPAN_ROUNDS: readonly number[] = [1, 4];
-const ROUND_PAUSE_MS = 10;
-const SLOW_SEARCH_MS = 1_000;
 
 export interface TakeoverSteps {
   /** Throws if the takeover has to begin again. */
@@ -42,8 +27,6 @@ export interface TakeoverSteps {
 }
 
 export class Takeover {
-  /** How many messages JetStream counts as unacknowledged, and did not deliver. */
-  undeliverable: number = 0;
   readonly #parts: OwnerParts;
   readonly #level: Level;
   readonly #steps: TakeoverSteps;
@@ -59,52 +42,43 @@ export class Takeover {
   }
 
   /** Resolves to the state at which every unacknowledged message has an entry. */
-  async run(): Promise<ConsumerState> {
+  async run(): Promise<ConsumerState & Recovered> {
     const { clock, state: queue } = this.#parts;
     const maxEntries = queue.ledger.entries.size + MAX_FORGOTTEN_ENTRIES;
     let state = await this.#readState();
     this.#steps.began(state);
-    let [isVerified, hasProgressed] = [false, true];
-    let [failures, emptyRounds, fewest] = [0, 0, Number.POSITIVE_INFINITY];
-    while (failures < MAX_ROUNDS) {
+    for (let before = NO_PROGRESS; ; state = await this.#readState()) {
       if (state.ackPending > 0) state = await this.#acknowledgeAgain(state);
-      const isBehind = queue.ledger.entries.size < maxEntries && (await this.#hasForgotten(state));
-      const missing = state.ackPending - this.#known(state).size;
-      if (!isBehind && missing < fewest) [fewest, emptyRounds, hasProgressed] = [missing, 0, true];
-      const isComplete = !isBehind && missing <= 0;
-      if (emptyRounds >= MAX_EMPTY_ROUNDS || (isComplete && (isVerified || !this.#isDoubtful(state, missing)))) {
-        this.undeliverable = Math.max(0, missing);
-        await this.#removeSettled();
-        return state;
-      }
-      if (!hasProgressed && !isComplete && ++failures > 1) await pause(clock, ROUND_PAUSE_MS * failures ** 2);
-      const before = state;
+      const observed = await this.#observe(state, maxEntries);
+      const { step, progress } = nextStep(before, observed);
+      before = progress;
+      if (step.kind === "done")
+        return { ...state, undeliverable: Math.max(0, observed.missing), committed: await this.#readCommitted() };
+      if (!("pauseMs" in step))
+        throw new JetStreamUnavailable(`JetStream does not deliver the unacknowledged messages of ${this.#level.name}`);
+      if (step.pauseMs > 0) await pause(clock, step.pauseMs);
       this.#expectedSequence = state.deliveredSequence;
-      if (isBehind) await this.#fetch(this.#highest - state.delivered, Number.POSITIVE_INFINITY);
-      else
-        await this.#recover(
-          state,
-          isComplete ? state.ackPending : missing,
-          !isComplete && WHOLE_SPAN_ROUNDS.includes(emptyRounds),
-        );
-      isVerified ||= isComplete;
-      state = await this.#readState();
-      hasProgressed = isBehind && state.delivered > before.delivered;
-      // A round says nothing if the pull of a previous owner took a message.
-      emptyRounds = !isBehind && state.deliveredSequence === this.#expectedSequence ? emptyRounds + 1 : 0;
+      if (step.kind === "catch-up") await this.#fetch(this.#highest - state.delivered, Number.POSITIVE_INFINITY);
+      else await this.#requeue(state, step, progress.emptyRounds);
     }
-    throw new JetStreamUnavailable(`JetStream does not deliver the unacknowledged messages of ${this.#level.name}`);
   }
 
   get #highest(): number {
-    return Math.max(this.#level.position, this.#level.highestDelivered);
+    const { position, highestDelivered, isTransient } = this.#level;
+    return Math.max(position, highestDelivered, isTransient ? (this.#parts.acks.checkpoint?.upTo ?? 0) : 0);
   }
 
-  /** A late acknowledgement of the previous owner lowers JetStream's count, and can so hide a message that has not arrived. */
-  #isDoubtful({ ackPending, ackFloor, delivered }: ConsumerState, missing: number): boolean {
+  async #observe(state: ConsumerState, maxEntries: number): Promise<Observed> {
+    const { ledger } = this.#parts.state;
     const isAbsent = ({ ackSubject, sequence }: Entry): boolean =>
-      ackSubject === undefined && sequence > ackFloor && sequence <= delivered;
-    return ackPending > 0 && (missing < 0 || this.#parts.state.ledger.entriesOf(this.#level).some(isAbsent));
+      ackSubject === undefined && sequence > state.ackFloor && sequence <= state.delivered;
+    return {
+      ...state,
+      isBehind: ledger.entries.size < maxEntries && (await this.#hasForgotten(state)),
+      missing: state.ackPending - this.#known(state).size,
+      hasAbsent: ledger.entriesOf(this.#level).some(isAbsent),
+      wasUndisturbed: state.deliveredSequence === this.#expectedSequence,
+    };
   }
 
   async #readState(): Promise<ConsumerState> {
@@ -149,33 +123,33 @@ export class Takeover {
     return known;
   }
 
-  async #recover(state: ConsumerState, missing: number, isWhole: boolean): Promise<void> {
-    const { jetstream, topology, clock } = this.#parts;
-    const { name } = this.#level;
-    const slowAt = clock.elapsed() + SLOW_SEARCH_MS;
-    const queue = topology.queue(name);
-    const bound = queue === undefined ? [] : intervalsOf(topology, queue).flatMap(({ filters }) => filters);
-    const ranges = isWhole
-      ? [{ above: state.ackFloor, until: state.delivered }]
-      : await recoveryRanges(jetstream, state, antichain([...state.filters, ...bound]), () => clock.elapsed() > slowAt);
+  async #requeue(state: ConsumerState, { by, count }: Step & { kind: "requeue" }, attempt: number): Promise<void> {
     await this.#steps.mayRequeue();
+    this.#steps.check();
     const known = this.#known(state);
-    let sent = 0;
-    for (const { above, until } of ranges) {
-      for (let sequence = above + 1; sequence <= until; sequence++) {
-        this.#steps.check();
-        if (known.has(sequence)) continue;
-        // JetStream ignores a consumer sequence up to its ack floor, which a purge can raise to the latest delivery.
-        jetstream.nakOrphan(name, sequence, state.deliveredSequence + 1);
-        if (++sent % NAK_BATCH === 0) await jetstream.settled(name);
-      }
+    const hasExpired = by === "expiry" && (await this.#parts.peers.redeliver(this.#level.name, attempt));
+    if (!hasExpired) await this.#nakSpan(state, known);
+    // An expiry brings the known messages again, too.
+    for (let left = count, copies = hasExpired ? state.ackPending - count : 0; left > 0; ) {
+      const messages = await this.#fetch(left + Math.max(0, copies), state.delivered);
+      if (messages === undefined) return;
+      const found = messages.filter(({ sequence }) => !known.has(sequence)).length;
+      left -= found;
+      copies -= messages.length - found;
+    }
+  }
+
+  async #nakSpan({ ackFloor, delivered, deliveredSequence }: ConsumerState, known: ReadonlySet<number>): Promise<void> {
+    const { jetstream } = this.#parts;
+    const { name } = this.#level;
+    for (let sequence = ackFloor + 1, sent = 0; sequence <= delivered; sequence++) {
+      this.#steps.check();
+      if (known.has(sequence)) continue;
+      // JetStream ignores a consumer sequence up to its ack floor, which a purge can raise to the latest delivery.
+      jetstream.nakOrphan(name, sequence, deliveredSequence + 1);
+      if (++sent % NAK_BATCH === 0) await jetstream.settled(name);
     }
     await jetstream.settled(name);
-    for (let left = missing; left > 0; ) {
-      const messages = await this.#fetch(left, state.delivered);
-      if (messages === undefined) return;
-      left -= messages.filter(({ sequence }) => !known.has(sequence)).length;
-    }
   }
 
   /** Undefined if JetStream has no more messages up to that sequence. */
@@ -193,24 +167,15 @@ export class Takeover {
     return reason === undefined && messages.every(({ sequence }) => sequence <= upTo) ? messages : undefined;
   }
 
-  /** Reported messages that JetStream did not deliver were settled before, and so were those that a transaction has recorded. */
-  async #removeSettled(): Promise<void> {
-    const { jetstream, topology, state } = this.#parts;
-    const level = this.#level;
-    const committed = level.ready.length === 0 ? undefined : await readCommitted(jetstream, topology.root, level.name);
-    this.#steps.check();
-    for (const entry of state.ledger.entriesOf(level)) {
-      const isCommitted = entry.isReady && committed?.has(entry.sequence) === true;
-      if (entry.ackSubject !== undefined && !isCommitted) continue;
-      state.ledger.withdraw(entry);
-      if (isCommitted || entry.death !== undefined) state.ledger.remove(entry, "ack");
-      else state.ledger.forget(entry);
-    }
+  async #readCommitted(): Promise<Recovered["committed"]> {
+    const { jetstream, topology } = this.#parts;
+    const { ready, name } = this.#level;
+    return ready.length === 0 ? undefined : await readCommitted(jetstream, topology.root, name);
   }
 }
 
 export function sendDeferred({ jetstream }: OwnerParts, level: Level): void {
-  for (const { entry, how } of level.deferred.splice(0))
+  for (const { entry, how } of level.takeDeferred())
     if (entry.ackSubject === undefined) jetstream.ackOrphan(level.name, entry.sequence, 1);
     else jetstream.settle(entry.ackSubject, how);
 }

@@ -58,10 +58,14 @@ export class Entry {
 export class Level {
   readonly name: string;
   readonly priority: number;
+  /** NATS may keep its consumer in memory only. */
+  readonly isTransient: boolean;
   readonly ready: ReadyList<Entry> = new ReadyList();
   readonly backlog: Backlog = new Backlog();
   /** Every unsettled message up to {@link position} has an entry. Nothing is delivered or acknowledged otherwise. */
   isSynced: boolean = false;
+  /** How many messages JetStream counted as unacknowledged, and did not deliver to the latest takeover. */
+  undeliverable: number = 0;
   /** Settled while it was not synced. */
   deferred: { readonly entry: Entry; readonly how: "ack" | "term" }[] = [];
   /** The highest sequence that JetStream has delivered. */
@@ -86,9 +90,42 @@ export class Level {
   /** Removed without a delivery since the last pull. More are likely to follow. */
   dropped: number = 0;
 
-  constructor(name: string, priority: number) {
+  constructor(name: string, priority: number, isTransient: boolean) {
+    this.isTransient = isTransient;
     this.name = name;
     this.priority = priority;
+  }
+
+  /** Clients may have received the messages up to that sequence under an earlier owner. */
+  flagUpTo(sequence: number): void {
+    this.flaggedUpTo = Math.max(this.flaggedUpTo, sequence);
+  }
+
+  inherited(knowsCounts: boolean, seenUpTo: number): void {
+    this.knowsCounts = knowsCounts;
+    this.flagUpTo(seenUpTo);
+  }
+
+  /** JetStream has told how many messages follow the position. Unless a pull `isWatching`, new ones would go unnoticed. */
+  announced(pending: number, isWatching: boolean): void {
+    this.pending = pending;
+    this.hasMore = pending > 0 || !isWatching;
+  }
+
+  /** An operation needs so many ready messages; a negative count when it ends. */
+  ask(count: number): void {
+    this.asked += count;
+  }
+
+  /** A get or a drain keeps so many messages from the consumers; a negative count when it ends. */
+  reserve(count: number): void {
+    this.reserved += count;
+  }
+
+  takeDeferred(): Level["deferred"] {
+    const { deferred } = this;
+    this.deferred = [];
+    return deferred;
   }
 }
 
@@ -105,6 +142,10 @@ export class Gateway {
   constructor(origin: string, isRemote: boolean) {
     this.origin = origin;
     this.isRemote = isRemote;
+  }
+
+  congestionChanged(isCongested: boolean): void {
+    this.isCongested = isCongested;
   }
 }
 

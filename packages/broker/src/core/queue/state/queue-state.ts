@@ -1,38 +1,27 @@
 /**
  * A queue as its owner has it: a state machine without I/O, promises, timers or a clock.
  *
- * Events come from JetStream (`arrived`), from the gateways (`sessions.ts`) and from operations (`take`, `purge`). After each batch
- * of them, `advance` expires, delivers and enforces the length limit, and `demand` tells how many messages to pull. The results
+ * Events come from JetStream (`arrived`), from the gateways (`gateway-events.ts`) and from operations (`take`, `purge`). After each batch
+ * of them, `advance` expires, delivers and enforces the length limit, and `startPull` tells how many messages to pull. The results
  * are calls of {@link Effects}.
  */
 import type { Handover, QueuePolicy } from "@amqp/topology";
 import { dropHeadLimit, needsWatching } from "../../policies/effective.ts";
-import type { PulledMessage } from "../../ports/jetstream.ts";
+import type { ConsumerState, PulledMessage } from "../../ports/jetstream.ts";
 import type { DeathReason } from "../../ports/message.ts";
 import { type CreditEvent, fromBase64, type Message, type Size } from "../protocol.ts";
 import { type ConsumerRules, Consumers } from "./consumers.ts";
 import { type Consumer, Entry, type Gateway, Level } from "./entities.ts";
-import { Ledger, type StorageEffects } from "./ledger.ts";
+import { GatewayEvents } from "./gateway-events.ts";
+import { Ledger, type SharedCache, type StorageEffects } from "./ledger.ts";
+import { LOOK_AHEAD, PullPolicy } from "./pull-policy.ts";
 import type { RecentAcks } from "./recent-acks.ts";
-import { Sessions } from "./sessions.ts";
 
-/** The most messages that are requested for the consumers at once. */
-export const MAX_CREDIT = 2_000;
-/** How far selectors and groups look past messages that no consumer takes, in each priority level. */
-export const LOOK_AHEAD: Size = { messages: 1_000, bytes: 16 * 1024 * 1024 };
 /** Under a `drop-head` limit up to one of these sizes, the whole queue is kept in memory. */
 const SMALL_LIMIT: Size = { messages: 1_000, bytes: 1024 * 1024 };
 const MAX_SMALL_QUEUE_MESSAGES = 10_000;
-/** Requested at once of messages that are going to be removed. */
-const REMOVAL_BATCH = 500;
 /** Dead letters that may wait to be stored before the queue delivers no more. */
 const MAX_DYING = 1_000;
-
-/** Reading ahead begins after so many small deliveries in quick succession, from a backlog of small messages. */
-const READ_AHEAD = { streak: 32, smallMessages: 4, intervalMs: 10, bodyBytes: 32 * 1024, batch: 32, refillAt: 16 };
-
-/** While many deliveries go to another gateway, its credit takes a round trip. A pull for each would add a second one. */
-const REMOTE_READ_AHEAD = { bodyBytes: 4 * 1024, batch: 300, refillAt: 100 };
 
 export interface Effects extends StorageEffects {
   /** `request`: the id of a `take`, or 0. False if the consumer has no credit after all. */
@@ -50,14 +39,20 @@ export interface Inspection {
 /** What the previous owner knew of a message. The time tells it from a later one with the same sequence. */
 export type Mark = Handover["marks"][number];
 
+/** The result of a takeover. */
+export interface Recovered extends Pick<ConsumerState, "delivered" | "pending"> {
+  readonly undeliverable: number;
+  readonly committed: ReadonlySet<number> | undefined;
+}
+
 export class QueueState {
   policy: QueuePolicy | undefined;
   /** The highest priority first. */
   levels: readonly Level[] = [];
   readonly consumers: Consumers;
   readonly ledger: Ledger;
-  readonly sessions: Sessions;
-  readonly marks: Map<number, Mark> = new Map();
+  readonly sessions: GatewayEvents;
+  readonly #marks: Map<number, Mark> = new Map();
   delivered: number = 0;
   /** The level whose next message the lower ones wait for, although it may have none. */
   awaited: Level | undefined;
@@ -67,11 +62,8 @@ export class QueueState {
   /** Since when a consumer has had credit without a break, in milliseconds since the epoch. */
   #creditSince: number = Number.POSITIVE_INFINITY;
   /** Consumers have credit, and take none of the ready messages. */
-  #isSearching: boolean = false;
-  #streak = 0;
-  #deliveredAt = 0;
-  #forwardedAt = 0;
-  #lastBodyBytes = 0;
+  isSearching: boolean = false;
+  readonly #pulls: PullPolicy = new PullPolicy(this);
 
   constructor(rules: ConsumerRules, acks: RecentAcks, inspection: Inspection, effects: Effects) {
     this.#acks = acks;
@@ -79,7 +71,7 @@ export class QueueState {
     this.#inspection = inspection;
     this.consumers = new Consumers(rules, (consumer, isActive) => effects.activated(consumer, isActive));
     this.ledger = new Ledger(this.consumers, acks, effects);
-    this.sessions = new Sessions({
+    this.sessions = new GatewayEvents({
       ledger: this.ledger,
       consumers: this.consumers,
       acks,
@@ -90,15 +82,91 @@ export class QueueState {
     });
   }
 
-  addLevel(name: string, priority: number): Level {
-    const level = new Level(name, priority);
+  /** The marks of earlier owners whose messages have not arrived yet. */
+  get marks(): ReadonlyMap<number, Mark> {
+    return this.#marks;
+  }
+
+  /** An owner begins. Its cached messages count in `cache` until it has {@link ended}. */
+  began(marks: readonly Mark[], cache: SharedCache): void {
+    this.ledger.share(cache);
+    for (const mark of marks.toSorted((a, b) => a[2] - b[2])) this.#marks.set(mark[0], mark);
+  }
+
+  ended(): void {
+    for (const level of this.levels) this.checkpoint(level);
+    this.ledger.share({ bytes: 0 });
+  }
+
+  policyChanged(policy: QueuePolicy | undefined): void {
+    this.policy = policy;
+  }
+
+  /** Remembers which messages of a level are settled, if NATS may lose its consumer and the entries are complete now. */
+  checkpoint(level: Level): void {
+    if (!level.isTransient || !level.isSynced || level.undeliverable > 0) return;
+    const sequences = this.ledger.entriesOf(level).map(({ sequence }) => sequence);
+    this.#acks.reach({ upTo: level.position, sequences });
+  }
+
+  /** JetStream may have delivered a message that did not arrive, or may have lost acknowledgements. */
+  takeoverNeeded(level: Level): void {
+    this.checkpoint(level);
+    level.isSynced = false;
+  }
+
+  /**
+   * Every unacknowledged message has an entry now, except for so many `undeliverable` ones. Reported messages that JetStream did not
+   * deliver were settled before, and so were those that a transaction has `committed`.
+   */
+  takeoverCompleted(level: Level, { delivered, pending, undeliverable, committed }: Recovered): void {
+    const { ledger } = this;
+    for (const entry of ledger.entriesOf(level)) {
+      const isCommitted = entry.isReady && committed?.has(entry.sequence) === true;
+      if (entry.ackSubject !== undefined && !isCommitted) continue;
+      ledger.withdraw(entry);
+      if (isCommitted || entry.death !== undefined) ledger.remove(entry, "ack");
+      else ledger.forget(entry);
+    }
+    level.position = delivered;
+    level.undeliverable = undeliverable;
+    // From now on, only this owner raises the counts of JetStream.
+    level.knowsCounts = true;
+    level.backlog.removeUpTo(delivered);
+    level.announced(pending, false);
+    level.isSynced = true;
+  }
+
+  /** The message of a ready entry was read from the stream again. */
+  loaded(entry: Entry, message: Message): void {
+    this.ledger.cache(entry, message, true);
+  }
+
+  /** The stream did not return the message of a ready or dying entry. The next takeover brings it again if it exists. */
+  unreadable(entry: Entry): void {
+    this.takeoverNeeded(entry.level);
+    this.ledger.withdraw(entry);
+    this.ledger.forget(entry);
+  }
+
+  deadLettered(entry: Entry): void {
+    this.ledger.remove(entry, "term");
+  }
+
+  /** A cursor has found a message above the level's position, which counts towards the length limit. */
+  foundInBacklog(level: Level, sequence: number, bodyBytes: number): void {
+    level.backlog.add(sequence, bodyBytes);
+  }
+
+  addLevel(name: string, priority: number, isTransient: boolean): Level {
+    const level = new Level(name, priority, isTransient);
     this.levels = [...this.levels, level].sort((a, b) => b.priority - a.priority);
     return level;
   }
 
   /** Whether a consumer would take the next message. */
   get hasCredit(): boolean {
-    return !this.#isSearching && this.consumers.turns.wanted(1) > 0;
+    return !this.isSearching && this.consumers.turns.wanted(1) > 0;
   }
 
   get isCongested(): boolean {
@@ -150,7 +218,10 @@ export class QueueState {
     const entry = known ?? new Entry(level, sequence);
     const isFirst = entry.ackSubject === undefined;
     entry.ackSubject = message.ackSubject;
-    if (known === undefined && this.#acks.has(sequence)) {
+    // Only a rebuilt consumer makes a first delivery below the checkpoint.
+    const isReplayed = level.isTransient && message.attempts === 1 && this.#acks.isBehindCheckpoint(sequence);
+    if (known === undefined && (isReplayed || this.#acks.has(sequence))) {
+      if (isReplayed) this.#acks.add(sequence, this.ledger.entries.size);
       this.#effects.settle(entry, "ack");
       return undefined;
     }
@@ -160,7 +231,7 @@ export class QueueState {
     entry.time = message.time;
     entry.lifetimeMs = this.#inspection.lifetimeOf(message);
     entry.bodyBytes = message.body.length;
-    this.#lastBodyBytes = entry.bodyBytes;
+    this.#pulls.arrived(entry.bodyBytes);
     this.#recall(entry, message, known !== undefined);
     if (known === undefined) {
       entry.isUndecided = !isInside;
@@ -198,25 +269,25 @@ export class QueueState {
   /** A purged message whose binding is being undone does not wait for that: it was counted as ready. */
   purgeUndecided(now: number): void {
     for (const entry of this.ledger.entries.values()) if (entry.fate === "purged") entry.isUndecided = false;
-    for (const level of this.levels) this.#at(level, 0, now);
+    for (const level of this.levels) this.#dropDeadHead(level, now);
   }
 
   purgeArrived(level: Level, upTo: number, now: number): void {
     for (let index = level.ready.countUpTo(upTo); index > 0; index--)
       (level.ready.at(index - 1) as Entry).fate = "purged";
-    this.#at(level, 0, now);
+    this.#dropDeadHead(level, now);
   }
 
   /** To be called only while all levels are synced. */
   advance(now: number): void {
     this.consumers.elect();
     const before = this.delivered;
-    this.#isSearching = false;
+    this.isSearching = false;
     this.awaited = undefined;
     for (const level of this.levels) if (!this.#dispatch(level, now)) break;
-    this.#pace(this.delivered - before, now);
+    this.#pulls.stepped(this.delivered - before, now);
     if (this.consumers.turns.wanted(1) === 0) this.#creditSince = Number.POSITIVE_INFINITY;
-    for (const level of this.levels) this.#at(level, 0, now);
+    for (const level of this.levels) this.#dropDeadHead(level, now);
     const limit = this.policy === undefined ? undefined : dropHeadLimit(this.policy);
     if (limit !== undefined && !this.hasCredit) this.#trim(limit, now);
   }
@@ -232,8 +303,8 @@ export class QueueState {
     { count, request, now }: { readonly count: number; readonly request: number; readonly now: number },
   ): { readonly taken: number; readonly blocker: Entry | undefined; readonly isSpent: boolean } {
     let [taken, index, bytes] = [0, 0, 0];
-    let entry = this.#at(level, 0, now);
-    for (; taken < count && entry?.isDeliverable === true; entry = this.#at(level, index, now)) {
+    let entry = this.#dropDeadAndPeek(level, 0, now);
+    for (; taken < count && entry?.isDeliverable === true; entry = this.#dropDeadAndPeek(level, index, now)) {
       if (!isWithinReach(index, bytes)) break;
       if (consumer === undefined || this.consumers.accepts(consumer, this.#withGroup(entry))) {
         this.#deliver(entry, index, gateway, consumer, request);
@@ -243,22 +314,16 @@ export class QueueState {
         bytes += entry.bodyBytes;
       }
     }
-    this.#pace(taken, now);
+    this.#pulls.stepped(taken, now);
     const isSpent = !isWithinReach(index, bytes);
     return { taken, blocker: !isSpent && entry?.isDeliverable === false ? entry : undefined, isSpent };
   }
 
-  /** How many messages the level should have ready or requested. `outstanding`: requested and not arrived. */
-  demand(level: Level, outstanding: number, now: number): number {
-    const { ready } = level;
-    // JetStream delivers the requeued messages first, and with them the bodies that were not kept.
-    const supply = ready.at(0)?.message === undefined ? 0 : ready.length;
-    const doomed = Math.max(level.purgeUpTo, this.isCongested ? 0 : level.overflowUpTo) > level.position;
-    let wanted = Math.max(level.asked, doomed ? supply + REMOVAL_BATCH : 0);
-    if (!this.isCongested) wanted = Math.max(wanted, this.#wanted(level, supply, outstanding, now));
-    if (wanted > supply) wanted += Math.min(level.dropped * 2, REMOVAL_BATCH);
-    const missing = Math.min(wanted - supply, MAX_CREDIT) - outstanding;
-    return missing > 0 && missing >= outstanding ? missing : 0;
+  /** How many more messages the owner pulls now. `outstanding`: requested and not arrived. */
+  startPull(level: Level, outstanding: number, now: number): number {
+    const count = this.#pulls.demand(level, outstanding, now);
+    if (count > 0) level.dropped = 0;
+    return count;
   }
 
   /** The first ready entries that lack their messages. */
@@ -274,34 +339,12 @@ export class QueueState {
     return found;
   }
 
-  #wanted(level: Level, supply: number, outstanding: number, now: number): number {
-    const { levels } = this;
-    let credit = this.consumers.turns.wanted(MAX_CREDIT);
-    if (levels.length > 1) {
-      // Higher levels get the credit first. An open request tells of each new message in a level that seems empty.
-      for (const higher of levels.slice(0, levels.indexOf(level))) credit -= higher.ready.length + higher.pending;
-      if (credit < 0 || (!level.hasMore && level !== levels.at(-1))) credit = 0;
-      if (this.consumers.size > 0) credit = Math.max(credit, 2);
-    }
-    if (this.#isSearching && level.ready.bytes < LOOK_AHEAD.bytes)
-      credit = Math.max(credit, Math.min(LOOK_AHEAD.messages, supply * 2));
-    const { streak, intervalMs, bodyBytes, batch, refillAt } = READ_AHEAD;
-    const isFast = this.#streak >= streak && now - this.#deliveredAt < intervalMs;
-    if (isFast && level.pending >= batch && this.#lastBodyBytes <= bodyBytes && supply + outstanding <= refillAt)
-      credit += batch + refillAt;
-    const isForwarding = this.#forwardedAt > now - intervalMs && this.#lastBodyBytes <= REMOTE_READ_AHEAD.bodyBytes;
-    if (isForwarding && supply + outstanding <= REMOTE_READ_AHEAD.refillAt) credit += REMOTE_READ_AHEAD.batch;
-    if (this.policy === undefined || !this.isWatched) return credit;
-    const holdsAll = dropHeadLimit(this.policy) !== undefined && !this.needsBacklog;
-    return Math.max(credit, holdsAll ? supply + REMOVAL_BATCH : 1);
-  }
-
   /** False if the lower levels have to wait. */
   #dispatch(level: Level, now: number): boolean {
     const { consumers } = this;
     const isSelective = consumers.areSelective;
     for (let index = 0, bytes = 0; isWithinReach(index, bytes); ) {
-      const entry = this.#at(level, index, now);
+      const entry = this.#dropDeadAndPeek(level, index, now);
       if (entry === undefined && level.hasMore && level !== this.levels[this.levels.length - 1]) this.awaited = level;
       if (entry === undefined) return !level.hasMore;
       if (!entry.isDeliverable || this.isCongested || level.ready.length <= level.reserved) return false;
@@ -311,11 +354,11 @@ export class QueueState {
       if (consumer !== undefined) {
         if (!this.#deliver(entry, index, consumer.gateway, consumer, 0)) consumer.refused();
         else consumer.sentOne(entry);
-        if (consumer.inFlight.length > READ_AHEAD.batch) this.#forwardedAt = now;
+        this.#pulls.sentTo(consumer, now);
         continue;
       }
       if (!isSelective || consumers.turns.wanted(1) === 0) return false;
-      this.#isSearching = true;
+      this.isSearching = true;
       index++;
       bytes += entry.bodyBytes;
     }
@@ -332,8 +375,12 @@ export class QueueState {
     return true;
   }
 
+  #dropDeadHead(level: Level, now: number): void {
+    this.#dropDeadAndPeek(level, 0, now);
+  }
+
   /** The ready entry at that index, after those there that have expired, overflowed or were purged are removed. */
-  #at(level: Level, index: number, now: number): Entry | undefined {
+  #dropDeadAndPeek(level: Level, index: number, now: number): Entry | undefined {
     for (;;) {
       const entry = level.ready.at(index);
       if (entry === undefined || entry.isUndecided || entry.ackSubject === undefined) return entry;
@@ -388,8 +435,8 @@ export class QueueState {
     const isFlagged = sequence <= level.flaggedUpTo || sequence <= level.highestDelivered;
     if (!isFlagged && routed?.failures === undefined) return;
     entry.isSeen = true;
-    const [, markedTime, marked = 0, properties] = this.marks.get(sequence) ?? [];
-    this.marks.delete(sequence);
+    const [, markedTime, marked = 0, properties] = this.#marks.get(sequence) ?? [];
+    this.#marks.delete(sequence);
     if (markedTime === time && entry.properties === undefined) this.ledger.amend(entry, fromBase64(properties));
     // A count of unknown origin must not bring a message closer to its delivery limit.
     const isKnown = wasReported || level.knowsCounts || this.policy?.deliveryLimit !== undefined;
@@ -401,13 +448,6 @@ export class QueueState {
     if (entry.group === undefined && this.consumers.usesGroups)
       entry.group = this.#inspection.groupOf(entry.message as Message) ?? null;
     return entry;
-  }
-
-  #pace(delivered: number, now: number): void {
-    if (delivered === 0) return;
-    const isQuick = delivered <= READ_AHEAD.smallMessages && now - this.#deliveredAt < READ_AHEAD.intervalMs;
-    this.#streak = isQuick ? this.#streak + 1 : 0;
-    this.#deliveredAt = now;
   }
 }
 

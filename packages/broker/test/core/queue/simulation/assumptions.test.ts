@@ -1,4 +1,5 @@
 // The model of JetStream and a real nats-server get the same random steps, and must give the same answers.
+import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it } from "vitest";
 import { randomOf } from "../../../../../../e2e/random/torture/random.ts";
 import type { ConsumerState, PulledMessage } from "../../../../src/core/ports/jetstream.ts";
@@ -9,7 +10,7 @@ import { ModelConsumer, ModelStream } from "./jetstream.ts";
 
 const stage = setStage("model");
 
-it.for([1, 2, 3])("pulls, acks, naks and purges agree with nats-server: seed %i", async (seed) => {
+it.for([1, 2, 3])("pulls, acks, naks, expiries and purges agree with nats-server: seed %i", async (seed) => {
   const { site, name, subject } = stage;
   const random = randomOf(seed, "model");
   const stream = new ModelStream(new VirtualTime());
@@ -35,6 +36,13 @@ it.for([1, 2, 3])("pulls, acks, naks and purges agree with nats-server: seed %i"
   const other = await site.connect();
   for (let step = 0, purged = base - 99; step < 100; step++) {
     const action = random.pick(["publish", "publish", "pull", "pull", "ack", "nak", "nak", "nak", "purge"]);
+    if (step % 25 === 24) {
+      const spec = (await site.bus.consumerState(name)) as ConsumerState;
+      await site.bus.updateConsumer({ ...spec, ackWaitMs: 100 }, () => undefined);
+      await sleep(400);
+      await site.bus.updateConsumer(spec, () => undefined);
+      model.expire();
+    }
     // Also messages that are settled, or not delivered yet.
     const sequence = random.integer(1, stream.messages.length + 1);
     if (action === "publish") {

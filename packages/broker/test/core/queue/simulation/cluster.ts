@@ -5,6 +5,7 @@ import { OwnerRegistry } from "../../../../src/core/leader/owners.ts";
 import type { JetStream, Pull, PullSink } from "../../../../src/core/ports/jetstream.ts";
 import { LocalQueues } from "../../../../src/core/queue/local-queues.ts";
 import type { Peers } from "../../../../src/core/queue/queue-context.ts";
+import { RecoveryBudget } from "../../../../src/core/queue/recovery-budget.ts";
 import { silentCodec } from "../../codec.ts";
 import { Pipe, VirtualTime } from "./clock.ts";
 import { ModelConsumer, ModelStream } from "./jetstream.ts";
@@ -34,6 +35,8 @@ export class Cluster {
   /** Until then, acknowledgements are dropped. */
   leaderlessUntil = 0;
   flaggedUpTo = 0;
+  /** A consumer was rebuilt while no owner knew its deliveries. */
+  hasLostDeliveries = false;
   lastId = 0;
   #wasKilled = false;
 
@@ -85,6 +88,31 @@ export class Cluster {
     });
   }
 
+  /** As the leader restores the lost consumer of a transient queue. */
+  restoreConsumer(): void {
+    const [record] = this.records;
+    if (this.stream.consumers.has(record.name)) return;
+    const positions = this.gateways.flatMap(
+      ({ isServing, queues }) => (isServing && queues.find(record.name)?.position()) || [],
+    );
+    const seenUpTo = Math.min(this.stream.messages.length, ...positions.flatMap((position) => position.seenUpTo ?? []));
+    Object.assign(record, { suspect: Math.max(record.suspect ?? 0, seenUpTo) });
+    this.hasLostDeliveries ||= positions.every((position) => position.seenUpTo === undefined);
+    for (const gateway of this.gateways)
+      gateway.run(() => gateway.queues.find(record.name)?.claim.owner?.recordChanged(record));
+    const consumer = new ModelConsumer(this.stream, record.name, subjectOf(record));
+    consumer.position.delivered = Math.max(0, ...positions.map(({ settledUpTo }) => settledUpTo));
+    this.stream.consumers.set(record.name, consumer);
+    for (const gateway of this.gateways) gateway.hear(() => gateway.queues.consumerChanged(record.name));
+  }
+
+  /** The server of a consumer in memory stops. */
+  loseConsumer(): void {
+    if (this.records[0].durable) return;
+    this.stream.consumers.delete(this.records[0].name);
+    this.time.after(this.random.pick([1, 20, 300]), () => this.restoreConsumer());
+  }
+
   /** The leader has everything flagged when it finds a replica and the server lost together. */
   replicaLost(): void {
     if (this.#wasKilled) this.flaggedUpTo = this.stream.messages.length;
@@ -94,6 +122,7 @@ export class Cluster {
     this.#wasKilled = true;
     if (this.gateways.some((gateway) => !gateway.isServing)) this.replicaLost();
     this.stream.interrupt(true);
+    this.loseConsumer();
     for (const gateway of this.gateways) gateway.disconnect(true);
   }
 }
@@ -141,6 +170,7 @@ export class Gateway {
       topology: this.#topology(),
       peers: this.#peers(),
       clock,
+      recoveries: new RecoveryBudget(clock),
       log: { debug() {}, info() {}, warn() {}, error: failed },
       codec: { ...silentCodec, expirationOf: () => undefined },
       deadLetters,
@@ -243,9 +273,9 @@ export class Gateway {
     this.#up.send(() => connection === this.#connection && task());
   }
 
-  #openPull(consumer: ModelConsumer, sink: PullSink): Pull {
+  #openPull(name: string, sink: PullSink): Pull {
     const { random, time } = this.cluster;
-    const requests = new Set<{ left: number; withdraw?: () => void }>();
+    const requests = new Set<{ left: number; withdraw?: (() => void) | undefined }>();
     const lose = () => {
       const missing = [...requests].reduce((sum, { left }) => sum + left, 0);
       requests.clear();
@@ -254,7 +284,7 @@ export class Gateway {
     this.#pulls.add(lose);
     return {
       request: (count, wait) => {
-        const request: { left: number; withdraw?: () => void } = { left: count };
+        const request: { left: number; withdraw?: (() => void) | undefined } = { left: count };
         const connection = this.#connection;
         const hear = (task: () => void) =>
           this.hear(() => requests.has(request) && connection === this.#connection && task());
@@ -278,7 +308,7 @@ export class Gateway {
               answered(missing);
               sink.ended(missing, why);
             });
-          request.withdraw = consumer.request({ left: count, send, ended }, wait);
+          request.withdraw = this.cluster.stream.consumers.get(name)?.request({ left: count, send, ended }, wait);
         });
       },
       drain: async () => {
@@ -292,16 +322,16 @@ export class Gateway {
   #jetstream(): JetStream {
     const { cluster } = this;
     const { stream, time } = cluster;
-    const consumer = (name: string) => stream.consumers.get(name) as ModelConsumer;
+    const consumer = (name: string) => stream.consumers.get(name);
     const settle = (name: string, sequence: number, how: string) =>
-      this.#tell(() => time.now >= cluster.leaderlessUntil && consumer(name).settle(sequence, how));
+      this.#tell(() => time.now >= cluster.leaderlessUntil && consumer(name)?.settle(sequence, how));
     const isConnected = () => this.#isConnected;
     const partial: Partial<JetStream> = {
       get isConnected() {
         return isConnected();
       },
       isClustered: false,
-      openPull: (name, sink) => this.#openPull(consumer(name), sink),
+      openPull: (name, sink) => this.#openPull(name, sink),
       forgetQueue: () => undefined,
       settle: (subject, how) => settle(subject.split(" ")[0] ?? "", Number(subject.split(" ")[1]), how),
       ackOrphan: (name, sequence) => settle(name, sequence, "ack"),
@@ -311,7 +341,7 @@ export class Gateway {
         if (!isPrompt) await this.#call(() => time.sleep(60));
         return isPrompt;
       },
-      consumerState: (name) => this.#call(() => consumer(name).state),
+      consumerState: (name) => this.#call(() => consumer(name)?.state),
       lastSequence: () => this.#call(() => stream.messages.length),
       nextAbove: (filter, above) => this.#call(() => stream.above(filter, above)[0]?.sequence),
       messageAbove: (filter, above) => this.#call(() => stream.above(filter, above)[0]),
@@ -393,7 +423,8 @@ export class Gateway {
         this.#call(() => {
           if (handovers.length > 0) cluster.handovers = JSON.parse(JSON.stringify(handovers));
         }),
-      repair: () => this.#call(() => undefined),
+      repair: () => this.#call(() => cluster.restoreConsumer()),
+      redeliver: (queue) => lead(() => cluster.stream.consumers.get(queue)?.expire()).then(() => true),
       skip: async () => 0,
     };
   }

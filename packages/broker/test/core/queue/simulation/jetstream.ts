@@ -71,6 +71,13 @@ export class ModelConsumer {
     this.serve();
   }
 
+  /** The ack wait has passed for every pending message. */
+  expire(): void {
+    const due = [...this.position.pending.keys()].filter((sequence) => !this.redeliveries.includes(sequence));
+    this.redeliveries.push(...due.sort((a, b) => a - b));
+    this.serve();
+  }
+
   /** Requeued messages come first, and the requests take turns. */
   serve(): void {
     const { position } = this;
@@ -111,6 +118,12 @@ export class ModelStream {
     const sequence = this.messages.push({ ...content, sequence: this.messages.length + 1, time: this.time.epoch });
     for (const consumer of this.consumers.values()) consumer.serve();
     return sequence;
+  }
+
+  /** Messages of other queues. */
+  pad(count: number): void {
+    const foreign = { subject: "amqp._.other" } as PulledMessage;
+    this.messages.push(...Array.from({ length: count }, () => foreign));
   }
 
   /** Every purge makes the consumers forget their naks. */

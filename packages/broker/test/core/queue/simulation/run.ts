@@ -54,8 +54,15 @@ class Run {
     const random = randomOf(seed, "queue");
     this.#kind = random.pick(Object.keys(POLICIES));
     this.#isGentle = random.chance(0.4);
-    const base = { state: "ready", type: "classic", exclusive: null, from: 0, policy: POLICIES[this.#kind] };
-    const queue = { ...base, name: "q", id: 1 } as Queue;
+    const base = {
+      state: "ready",
+      type: "classic",
+      durable: true,
+      exclusive: null,
+      from: 0,
+      policy: POLICIES[this.#kind],
+    };
+    const queue = { ...base, name: "q", id: 1, durable: random.chance(0.6) } as Queue;
     const levels = (this.#kind === "priorities" ? [1, 2] : []).map(
       (priority) =>
         ({ ...base, name: `p${priority}`, id: 1 + priority, level: { queue: "q", queueId: 1, priority } }) as Queue,
@@ -134,7 +141,7 @@ class Run {
   #fault(gateway: Gateway): void {
     const { cluster } = this;
     const { random } = cluster;
-    const gentle = ["lose frames", "lose deliveries", "purge", "new leader", "stop", "start", "pause"];
+    const gentle = ["lose frames", "lose deliveries", "purge", "new leader", "stop", "start", "pause", "lose consumer"];
     const hard = ["crash", "freeze", "kill server", "election", "disconnect"];
     const fault = random.pick(this.#isGentle ? gentle : [...gentle, ...hard, ...hard]);
     this.#note(`${fault} ${gateway.self}`);
@@ -149,6 +156,7 @@ class Run {
       });
       this.#disturbedUntil = cluster.time.now + 6_000;
     } else if (fault === "purge") cluster.stream.purge();
+    else if (fault === "lose consumer") cluster.loseConsumer();
     else if (fault === "new leader") cluster.changeLeader();
     else if (fault === "start") this.#start();
     else if (fault === "stop") this.#stop(gateway);
@@ -182,6 +190,7 @@ class Run {
       this.#note(`stored ${sequence}`);
     };
     if (this.#kind !== "reject-publish") {
+      if (random.chance(0.05)) stream.pad(400);
       store();
       return;
     }
@@ -242,7 +251,8 @@ class Run {
     const how = receiver === gateway ? "get" : "deliver";
     this.#note(`${how} ${sequence} of ${queue} ${gateway.self} ${redelivered} ${deliveryCount}`);
     const seen = this.cluster.handovers.flatMap(({ levels }) => levels.map(([, , seenUpTo]) => seenUpTo));
-    this.laws.handedOverUpTo = Math.max(this.laws.handedOverUpTo, ...seen);
+    this.laws.handedOverUpTo = Math.max(this.laws.handedOverUpTo, ...seen, this.cluster.records[0].suspect ?? 0);
+    this.laws.hasLostMemory ||= this.cluster.hasLostDeliveries;
     // An owner waits only two seconds for a takeover before it hands the queue over.
     this.laws.hasLostMemory ||=
       this.#disturbedUntil > 0 && this.cluster.handovers.some(({ levels }) => levels.some(([, at]) => at < 0));

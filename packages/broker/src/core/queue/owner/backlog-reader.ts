@@ -10,7 +10,7 @@ const BATCH_MESSAGES = 500;
 const IDLE_TICKS = 3;
 const SEARCH_INTERVAL_MS = 100;
 
-export class Tail {
+export class BacklogReader {
   readonly #parts: OwnerParts;
   readonly #reader: Reader;
   #readTo = 0;
@@ -95,6 +95,7 @@ export class Tail {
   #add(message: PulledMessage): void {
     if (message.sequence <= this.#position) return;
     this.#readTo = message.sequence;
-    if (this.#reader.membership.holds(message)) this.#reader.level.backlog.add(message.sequence, message.body.length);
+    if (this.#reader.membership.holds(message))
+      this.#parts.state.foundInBacklog(this.#reader.level, message.sequence, message.body.length);
   }
 }

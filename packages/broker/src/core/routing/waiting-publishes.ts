@@ -20,7 +20,7 @@ export interface Waiting {
   fail(error: unknown): void;
 }
 
-export class Backlog {
+export class WaitingPublishes {
   readonly #lines: Map<unknown, Waiting[]> = new Map();
   readonly #writable: () => void;
   #bytes = 0;

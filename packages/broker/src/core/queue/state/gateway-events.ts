@@ -13,7 +13,7 @@ import { Consumer, Entry, type Gateway, type Level } from "./entities.ts";
 import type { Ledger, StorageEffects } from "./ledger.ts";
 import type { RecentAcks } from "./recent-acks.ts";
 
-export interface SessionParts {
+export interface GatewayEventParts {
   readonly ledger: Ledger;
   readonly consumers: Consumers;
   readonly acks: RecentAcks;
@@ -23,18 +23,19 @@ export interface SessionParts {
   compile(selector: string): (entry: Entry) => boolean;
 }
 
-export class Sessions {
-  readonly #parts: SessionParts;
+export class GatewayEvents {
+  readonly #parts: GatewayEventParts;
 
-  constructor(parts: SessionParts) {
+  constructor(parts: GatewayEventParts) {
     this.#parts = parts;
   }
 
   /** The gateway's report replaces what was known of it. */
-  join(gateway: Gateway, { consumers, held, acknowledged, settled, highest }: JoinEvent): void {
+  join(gateway: Gateway, { consumers, held, acknowledged, settled, highest, checkpoint }: JoinEvent): void {
     const { ledger, acks } = this.#parts;
     for (const consumer of [...gateway.consumers.values()]) this.#parts.consumers.remove(consumer);
     for (const spec of consumers) this.subscribe(gateway, spec);
+    if (checkpoint !== undefined) acks.reach(checkpoint);
     const seenUpTo = new Map(highest);
     for (const [name, sequence] of highest) {
       const level = this.#parts.level(name);

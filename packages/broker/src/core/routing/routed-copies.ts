@@ -1,13 +1,13 @@
 /** Tracks routed messages until JetStream has answered all their copies. */
 import type { PublishOutcome, PublishSink } from "../ports/jetstream.ts";
 
-/** The messages that were routed between two calls of {@link InFlight.flushed}. */
+/** The messages that were routed between two calls of {@link RoutedCopies.flushed}. */
 interface Generation {
   unanswered: number;
   drained: (() => void) | undefined;
 }
 
-export class InFlight {
+export class RoutedCopies {
   #current: Generation = { unanswered: 0, drained: undefined };
   #earlier: Promise<void> = Promise.resolve();
 

@@ -1,0 +1,46 @@
+// Each of three NATS servers stops in turn, under clients of two gateways.
+import { afterAll, expect, it, onTestFinished } from "vitest";
+import { startGateway } from "../../harness/gateway.ts";
+import { releaseAll } from "../../harness/owned.ts";
+import { until } from "../../harness/patience.ts";
+import { entityFile } from "../../protocols/servicebus/entity-file.ts";
+import { NatsCluster } from "./servers.ts";
+import { ENTITY, SteadyClients } from "./steady-clients.ts";
+
+afterAll(releaseAll);
+
+it.for([
+  ["lame duck mode", "SIGUSR2"],
+  ["a crash", "SIGKILL"],
+] as const)("clients do not notice %s", async ([, signal]) => {
+  const cluster = await NatsCluster.start();
+  const env = {
+    NATS_URL: cluster.urls,
+    AMQP_STREAM_REPLICAS: "3",
+    AMQP_PROFILE: "rabbitmq",
+    AMQP_SERVICEBUS_CONFIG: entityFile([{ Name: ENTITY }]),
+  };
+  const gateways = [await startGateway({ env }), await startGateway({ env })] as const;
+  const clients = new SteadyClients();
+  onTestFinished(async () => {
+    await clients.close();
+    for (const gateway of gateways) await gateway.stop();
+    await cluster.stop();
+  });
+  await clients.start(...gateways);
+
+  for (const server of cluster.servers) {
+    await cluster.healthy();
+    await until(clients.mark());
+    await server.kill(signal);
+    await until(clients.mark());
+    await server.start();
+  }
+  await cluster.healthy();
+  await clients.stopPublishing();
+  await until(clients.mark());
+
+  expect(clients.errors).toEqual([]);
+  for (const [queue, { source, received }] of clients.flows)
+    expect(received, queue).toEqual(Array.from({ length: source.sent }, (_, index) => index));
+});

@@ -1,0 +1,17 @@
+/** The state as code outside this folder sees it. Fields are read-only there, so every transition is a method in this folder. */
+import type * as entities from "./entities.ts";
+import type { Ledger } from "./ledger.ts";
+import type { QueueState } from "./queue-state.ts";
+
+export type Level = Readonly<entities.Level>;
+export type Entry = Readonly<Omit<entities.Entry, "level"> & { level: Level }>;
+export type Gateway = Readonly<entities.Gateway>;
+export type Consumer = Readonly<entities.Consumer>;
+
+export interface StateView extends Readonly<Omit<QueueState, "levels" | "ledger">> {
+  readonly levels: readonly Level[];
+  readonly ledger: Readonly<Pick<Ledger, "has" | "dying" | "removed" | "hasEvicted">> & {
+    readonly entries: ReadonlyMap<number, Entry>;
+    entriesOf(level: Level): Entry[];
+  };
+}

@@ -1,0 +1,74 @@
+import fc from "fast-check";
+import { expect, it } from "vitest";
+import { SYSTEM_CLOCK } from "../../../src/core/queue/clock.ts";
+import { RecoveryBudget } from "../../../src/core/queue/recovery-budget.ts";
+import { NO_PROGRESS, nextStep } from "../../../src/core/queue/state/takeover-steps.ts";
+
+const SETTLED = {
+  delivered: 100,
+  ackPending: 0,
+  ackFloor: 0,
+  isBehind: false,
+  missing: 0,
+  hasAbsent: false,
+  wasUndisturbed: true,
+};
+
+it.for([
+  [{}, { kind: "done" }],
+  [{ isBehind: true }, { kind: "catch-up" }],
+  [
+    { ackPending: 3, missing: 2 },
+    { kind: "requeue", by: "nak", count: 2 },
+  ],
+  [
+    { ackPending: 1, missing: 1, delivered: 1_000_000 },
+    { kind: "requeue", by: "expiry", count: 1 },
+  ],
+  [
+    { ackPending: 3, missing: -1 },
+    { kind: "requeue", count: 3 },
+  ],
+] as const)("a takeover that observes %o begins with %o", ([observed, step]) => {
+  expect(nextStep(NO_PROGRESS, { ...SETTLED, ...observed }).step).toMatchObject(step);
+});
+
+it("a takeover ends, and accepts a missing message only after eight undisturbed rounds", () => {
+  const round = fc.record({
+    missing: fc.integer({ min: 1, max: 3 }),
+    wasUndisturbed: fc.nat(9).map((draw) => draw > 0),
+  });
+  const property = fc.property(fc.array(round, { minLength: 20, maxLength: 20 }), (rounds) => {
+    let next = nextStep(NO_PROGRESS, { ...SETTLED, ackPending: 3, missing: 3 });
+    const last = rounds.findIndex((observed) => {
+      next = nextStep(next.progress, { ...SETTLED, ackPending: 3, ...observed });
+      return next.step.kind !== "requeue";
+    });
+    expect(last).toBeGreaterThanOrEqual(7);
+    if (next.step.kind === "done")
+      expect(rounds.slice(last - 7, last + 1).every(({ wasUndisturbed }) => wasUndisturbed)).toBe(true);
+  });
+  fc.assert(property, { seed: 60 });
+});
+
+it("the budget runs 64 takeovers at once, goes on after failures, and starts audits last", async () => {
+  const budget = new RecoveryBudget(SYSTEM_CLOCK);
+  const started: string[] = [];
+  let [running, most] = [0, 0];
+  const task = (kind: string) => async () => {
+    started.push(kind);
+    most = Math.max(most, ++running);
+    await new Promise(setImmediate);
+    running--;
+    if (kind === "failing") throw new Error(kind);
+  };
+  const kinds = (...names: string[]) => names.flatMap((name) => Array<string>(100).fill(name));
+  const results = await Promise.allSettled(
+    kinds("failing", "audit", "takeover").map((kind) =>
+      kind === "audit" ? budget.runWhenIdle(task(kind)) : budget.run(task(kind)),
+    ),
+  );
+  expect(results.map(({ status }) => status)).toEqual(kinds("rejected", "fulfilled", "fulfilled"));
+  expect(started).toEqual(kinds("failing", "takeover", "audit"));
+  expect(most).toBe(64);
+});
