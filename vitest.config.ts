@@ -39,11 +39,10 @@ const LAST = [
 const UNDER_LOAD = [
   "bench/{guard,scaling/work}",
   "e2e/faults/cluster/{accounts,boot,changes}",
-  "e2e/faults/durability/{compaction,leftovers,restart}",
+  "e2e/faults/durability/leftovers",
   "e2e/faults/environments/{overload,stalls}",
-  "e2e/faults/replicas/{dead-letters,outage}",
-  "e2e/operations/management/move-kill",
-  "e2e/protocols/amqp10/{crash,large-transactions,transactions}",
+  "e2e/faults/replicas/outage",
+  "e2e/protocols/amqp10/large-transactions",
   "e2e/random/{model/bindings,soak/soak}",
   "e2e/security/{attack-flood,hostile/stalled}",
 ].map((name) => `${name}.slow.test.ts`);

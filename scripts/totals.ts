@@ -1,17 +1,26 @@
 /**
  * A vitest reporter that closes the run with one plain line, `N passed, N failed, N skipped`, for CI's log and for who
- * greps it; before it stand the slowest files, and a line for each test that failed or passed only when it was run again. A run that found no test, or a
- * file that could not even be loaded, counts as failed.
+ * greps it. Before it stand the most expensive files, and a line for each test that failed or passed only when it was
+ * run again. A run that found no test, or a file that could not be loaded, counts as failed.
  */
 import type { Reporter, TestCase, TestModule } from "vitest/node";
 
-/** So many of the slowest files are named, where a run has more. */
-const SLOWEST = 10;
+/** So many of the most expensive files are named, where a run has more. AMQP_TEST_COSTS=1 names all. */
+const LISTED_FILES = 10;
 
 export default class Totals implements Reporter {
+  /** Vitest shows the errors only at the end of a run. */
+  onTestCaseResult(test: TestCase): void {
+    if (test.result().state === "failed") printErrors(nameOf(test), test.result().errors ?? []);
+  }
+
+  onTestModuleEnd(module: TestModule): void {
+    for (const suite of [module, ...module.children.allSuites()]) printErrors(module.relativeModuleId, suite.errors());
+  }
+
   onTestRunEnd(modules: readonly TestModule[], unhandled: readonly unknown[]): void {
     const count = { passed: 0, failed: unhandled.length, skipped: 0, pending: 0 };
-    const lines = slowest(modules);
+    const lines = costs(modules);
     for (const { message } of unhandled as readonly Partial<Error>[])
       lines.push(`failed: outside any test: ${message}`);
     for (const module of modules) {
@@ -33,11 +42,23 @@ export default class Totals implements Reporter {
   }
 }
 
-function slowest(modules: readonly TestModule[]): string[] {
-  if (modules.length <= SLOWEST) return [];
-  const seconds = modules.map((module) => [module.diagnostic().duration / 1000, module.relativeModuleId] as const);
-  const longest = seconds.toSorted(([one], [other]) => other - one).slice(0, SLOWEST);
-  return ["slowest files:", ...longest.map(([time, name]) => `${time.toFixed(0).padStart(5)} s ${name}`)];
+function printErrors(name: string, errors: readonly Partial<Error>[]): void {
+  for (const { stack, message } of errors) console.log(`FAILURE in ${name}\n${stack ?? message}`);
+}
+
+function costs(modules: readonly TestModule[]): string[] {
+  const listsAll = process.env.AMQP_TEST_COSTS === "1";
+  if (!listsAll && modules.length <= LISTED_FILES) return [];
+  const files = modules.map((module) => ({
+    name: module.relativeModuleId,
+    cpu: (module.meta() as { readonly cpuSeconds?: number }).cpuSeconds ?? 0,
+    wall: module.diagnostic().duration / 1000,
+  }));
+  const show = (seconds: number): string => `${seconds.toFixed(0).padStart(5)} s`;
+  const lines = files
+    .sort((one, other) => other.cpu - one.cpu || other.wall - one.wall)
+    .map(({ name, cpu, wall }) => `${show(cpu)} ${show(wall)} ${name}`);
+  return ["CPU time and duration of the most expensive files:", ...lines.slice(0, listsAll ? undefined : LISTED_FILES)];
 }
 
 function nameOf(test: TestCase): string {

@@ -15,11 +15,12 @@ jobs:
       fail-fast: false
       matrix:
         node: ["20", "22.15.0", "26"]
+        shard: [1, 2, 3]
     runs-on: ubuntu-latest
     container: node:${{ matrix.node }}-bookworm
     timeout-minutes: 120
     env:
-      # Each night, also the tests that do not fit into 40 minutes.
+      # Each night, also the tests under sustained load, and every variant.
       AMQP_FULL: ${{ github.event_name == 'schedule' && '1' || '0' }}
     steps:
       - uses: actions/checkout@v4
@@ -29,7 +30,7 @@ jobs:
           init-shell: none
       # The checkout belongs to another user than the container's, and the installation tests clone it.
       - run: git config --global --add safe.directory '*'
-      - run: .ci/run
+      - run: .ci/run --shard=${{ matrix.shard }}/3
   # The rest of the suite needs Linux.
   install:
     strategy:

@@ -2,16 +2,20 @@
 // (`setupFiles`). Helpers say with `afterTest` what they close; what the harness has started ends with the file.
 import fc from "fast-check";
 import { afterAll, afterEach } from "vitest";
+import { cpuSeconds } from "./cpu-time.ts";
 import { stopOwnTime } from "./own-time.ts";
 import { endTest, releaseAll } from "./owned.ts";
 
 const environment = { ...process.env };
+const cpuAtStart = cpuSeconds();
 
 fc.configureGlobal({ seed: Number(process.env.AMQP_PROPERTY_SEED ?? 1326) });
 
 afterEach(endTest);
-afterAll(async () => {
+// biome-ignore lint/correctness/noEmptyPattern: vitest requires a pattern for the fixtures
+afterAll(async ({}, file) => {
   await releaseAll();
+  Object.assign(file.meta, { cpuSeconds: cpuSeconds() - cpuAtStart });
   stopOwnTime();
   for (const name of Object.keys(process.env)) if (!(name in environment)) delete process.env[name];
   Object.assign(process.env, environment);

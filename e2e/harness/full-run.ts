@@ -1,4 +1,4 @@
-// `.ci/run` has 40 minutes on two cores, so it runs a sample of the most expensive tests. AMQP_FULL=1 runs all of them, as
+// `.ci/run` aims at 25 minutes on two cores, so it runs a sample of the most expensive tests. AMQP_FULL=1 runs all of them, as
 // `npm run test:all` and the nightly job do.
 
 export const isFullRun: boolean = process.env.AMQP_FULL === "1";

@@ -74,11 +74,16 @@ it("names what passed only when it was run again", () => {
   });
 });
 
-it("names the ten slowest files of many, the slowest first", () => {
-  const quick = "test('a', () => {});";
-  const slow = "test('a', () => new Promise((resolve) => setTimeout(resolve, 1_500)));";
-  const files = Array.from({ length: 12 }, (_, file) => [`${file}.test.js`, file === 7 ? slow : quick]);
+it("names the ten files of many that took most CPU time, with their child processes", () => {
+  const setup = fileURLToPath(new URL("../../e2e/harness/each-file.ts", import.meta.url));
+  const burn = "while (process.cpuUsage().user < 1e6) for (let i = 0; i < 1e6; i++);";
+  const costly = `import { spawnSync } from 'node:child_process'; test('a', () => { spawnSync(process.execPath, ['-e', '${burn}']) }, 0);`;
+  const files = Array.from({ length: 12 }, (_, file) => [
+    `${file}.test.js`,
+    file === 7 ? costly : "test('a', () => {});",
+  ]);
+  files.push(["vitest.config.mjs", `export default { test: { setupFiles: ${JSON.stringify(setup)} } };`]);
   const { slowest } = run(Object.fromEntries(files), "--no-isolate");
   expect(slowest).toHaveLength(10);
-  expect(slowest[0]).toMatch(/^ +[1-9]\d* s 7\.test\.js$/);
+  expect(slowest[0]).toMatch(/^ +[1-9]\d* s +\d+ s 7\.test\.js$/);
 });
