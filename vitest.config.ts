@@ -41,7 +41,6 @@ const UNDER_LOAD = [
   "e2e/faults/cluster/{accounts,boot,changes}",
   "e2e/faults/durability/leftovers",
   "e2e/faults/environments/{overload,stalls}",
-  "e2e/faults/replicas/outage",
   "e2e/protocols/amqp10/large-transactions",
   "e2e/random/{model/bindings,soak/soak}",
   "e2e/security/{attack-flood,hostile/stalled}",

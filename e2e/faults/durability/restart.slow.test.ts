@@ -1,6 +1,8 @@
 // Stopped in order: SIGTERM closes every connection with a reason and hands back what it held, and the next boot sees
 // all of it at once, unflagged where no client ever saw it. HIP §5.
+
 import { afterAll, describe, expect, it } from "vitest";
+import { isFullRun } from "../../harness/full-run.ts";
 import { startGateway } from "../../harness/gateway.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { AmqpSocket } from "../../harness/socket.ts";
@@ -90,10 +92,12 @@ describe("SIGTERM", () => {
   });
 });
 
-describe("ten restarts in a row", () => {
+describe("restarts in a row", () => {
+  const ROUNDS = isFullRun ? 10 : 4;
+
   it("add nothing and lose nothing", async () => {
     const dataDir = temporaryFolder("amqp-restart");
-    for (let round = 0; round < 10; round++) {
+    for (let round = 0; round < ROUNDS; round++) {
       const gateway = await startGateway({ dataDir });
       const socket = await openPublisher(gateway);
       await declare(socket, "q");
@@ -104,8 +108,8 @@ describe("ten restarts in a row", () => {
       await gateway.kill(round % 2 === 0 ? "SIGTERM" : "SIGKILL");
     }
     const gateway = await startGateway({ dataDir });
-    expect((await consumeAll(gateway, "q", 10)).map(({ text }) => text)).toEqual(
-      Array.from({ length: 10 }, (_, n) => `${n}`),
+    expect((await consumeAll(gateway, "q", ROUNDS)).map(({ text }) => text)).toEqual(
+      Array.from({ length: ROUNDS }, (_, n) => `${n}`),
     );
     await gateway.stop();
   });

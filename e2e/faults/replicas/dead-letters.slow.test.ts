@@ -3,7 +3,7 @@ import type { ConfirmChannel } from "amqplib";
 import { afterAll, afterEach, beforeEach, expect, it } from "vitest";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
-import { drain, Fleet, quiet, Taker } from "./fleet.ts";
+import { Fleet, quiet, Taker } from "./fleet.ts";
 
 let fleet: Fleet;
 beforeEach(async () => {
@@ -30,10 +30,8 @@ it("every expired message arrives, though the gateway that expires them is kille
   await until(async () => (await channel.checkQueue("due")).messageCount > 1_000);
   await fleet.replica(0).crash();
   const seen = new Set<string>();
-  await until(async () => {
-    for (const text of await drain(channel, "due")) seen.add(text);
-    return seen.size === count;
-  });
+  await channel.consume("due", (message) => message && seen.add(message.content.toString()), { noAck: true });
+  await until(() => seen.size === count);
   expect(await channel.checkQueue("waiting")).toMatchObject({ messageCount: 0 });
 });
 

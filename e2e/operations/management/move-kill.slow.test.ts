@@ -48,13 +48,13 @@ it.each([
 
   const args = ["queue", "move", "bulk", "--to", "parked", ...flags];
   const interrupted = start(args, env);
-  await expect.poll(() => count("parked"), { interval: 5 }).toBeGreaterThan(afterGateway + 300);
+  await expect.poll(() => count("parked"), { interval: 25 }).toBeGreaterThan(afterGateway + 300);
   interrupted.kill("SIGINT");
   expect(await interrupted.end).toMatchObject({ code: 130, out: expect.stringMatching(/^moved [1-9]\d* of \d+/) });
   const afterInterrupt = await count("parked");
 
   const command = start(args, env);
-  await expect.poll(() => count("parked"), { interval: 5 }).toBeGreaterThan(afterInterrupt + 300);
+  await expect.poll(() => count("parked"), { interval: 25 }).toBeGreaterThan(afterInterrupt + 300);
   command.kill("SIGKILL");
   await command.end;
   expect(await count("parked")).toBeLessThan(TOTAL);

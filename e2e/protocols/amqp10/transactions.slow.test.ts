@@ -1,8 +1,10 @@
 // Messages are moved from one queue to another in transactions, while gateways and the NATS server are killed: at the end each
 // is there once, and none is left behind.
+
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, expect, it } from "vitest";
 import { NatsCluster } from "../../faults/cluster/servers.ts";
+import { isFullRun } from "../../harness/full-run.ts";
 import { type Gateway, startGateway } from "../../harness/gateway.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
@@ -12,10 +14,11 @@ import { Transactor } from "./transactor.ts";
 
 afterAll(releaseAll);
 
-const MESSAGES = 3_000;
+const KILLS = isFullRun ? 8 : 3;
+const MESSAGES = isFullRun ? 3_000 : 800;
 const AT_ONCE = 5;
 /** Messages that may be moved for each kill, so that some are left for the last one on any machine. */
-const PER_KILL = 300;
+const PER_KILL = isFullRun ? 300 : 200;
 
 interface Progress {
   /** Without the commits whose answer was lost. */
@@ -62,7 +65,7 @@ async function killGateways(): Promise<Fault> {
   const env = { NATS_URL: (await startNats()).url };
   return {
     env,
-    kills: 8,
+    kills: KILLS,
     kill: async (gateways, round) => {
       const victim = round % gateways.length;
       await gateways[victim]?.kill("SIGKILL");
@@ -75,7 +78,7 @@ async function killNats(): Promise<Fault> {
   const nats = await startNats();
   return {
     env: { NATS_URL: nats.url },
-    kills: 8,
+    kills: KILLS,
     kill: async () => {
       await nats.kill("SIGKILL");
       await nats.restart();
@@ -87,7 +90,7 @@ async function killOneOfThree(): Promise<Fault> {
   const cluster = await NatsCluster.start();
   return {
     env: { NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3" },
-    kills: 3,
+    kills: isFullRun ? 3 : 1,
     kill: async () => {
       const { leader = "" } = await cluster.stream("AMQP");
       await cluster.server(leader).kill();

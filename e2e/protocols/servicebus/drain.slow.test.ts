@@ -1,16 +1,18 @@
 // A receive that times out drains its link. That, or closing the link, ends a pull that NATS may be answering at that moment.
+
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import rhea, { type Connection, type Delivery } from "rhea";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { NatsCluster } from "../../faults/cluster/servers.ts";
+import { isFullRun } from "../../harness/full-run.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { tokenFor } from "./entity-file.ts";
 import { connect, connectionString, type QueueEntry, startNamespace } from "./namespace.ts";
 
 const [LOCKED, DELETING] = [0, 1] as const;
-const DRAINS = 150;
-const CLOSES = 40;
+const DRAINS = isFullRun ? 150 : 56;
+const CLOSES = isFullRun ? 40 : 21;
 const BURST = 60;
 const PAUSE_MS = 5;
 /** More than a burst, and less. */
