@@ -91,9 +91,10 @@ describe("a session", () => {
       .sendMessages(Array.from({ length: 10 }, (_, body) => ({ sessionId: "batch", body })));
     await session.abandonMessage(await receiveOne(session));
     for (let body = 0; body < 10; body++) {
-      const message = await receiveOne(session);
-      expect(message.body).toBe(body);
-      await session.completeMessage(message);
+      // Without a drain, which would bring the message too.
+      const messages = await session.receiveMessages(1, { maxWaitTimeInMs: 3_600_000 });
+      expect(messages).toMatchObject([{ body }]);
+      for (const message of messages) await session.completeMessage(message);
     }
   });
 

@@ -3,8 +3,10 @@ import { connect } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
 import { NatsCluster } from "../../../../e2e/faults/cluster/servers.ts";
 import { until } from "../../../../e2e/harness/patience.ts";
+import { startProxy } from "../../../../e2e/harness/proxy.ts";
 import { isUnanswered } from "../../src/core/ports/jetstream.ts";
 import { SERVICE_BUS_ROOT as ROOT } from "../../src/nats/provision/specs.ts";
+import { replacing } from "../../src/servicebus/nats/batches.ts";
 import { Store } from "../../src/servicebus/nats/store.ts";
 import { bytes, Lines } from "../nats/harness.ts";
 
@@ -80,4 +82,29 @@ it.for([
     [],
   );
   expect(missed).toEqual([]);
+});
+
+it("a batch whose answer is lost is stored once, and reports its sequence", async () => {
+  const cluster = await NatsCluster.start();
+  const { url, port } = cluster.server("n1");
+  const proxy = await startProxy("127.0.0.1", port);
+  const publishing = await connect({ port: proxy.port, ignoreClusterUpdates: true, reconnectTimeWait: 100 });
+  const delivering = await connect({ servers: url });
+  const store = new Store({ publishing, delivering, stream: "SB", replicas: 3, natsTimeout: 60_000, log: new Lines() });
+  onTestFinished(async () => {
+    await store.close();
+    await Promise.all([publishing.close(), delivering.close(), proxy.close()]);
+    await cluster.stop();
+  });
+  await store.open();
+  for (const count of [1, 3]) {
+    const message = { subject: `${ROOT}.${count}`, payload: bytes("") };
+    proxy.stall(["to-client"]);
+    const storing = store.append([{ ...message, headers: replacing(0) }, ...Array(count - 1).fill(message)]);
+    await until(async () => (await store.subjects(message.subject)).size > 0);
+    proxy.cut();
+    proxy.stall([]);
+    expect(await storing).toBe((await store.get({ last_by_subj: message.subject }))?.sequence);
+    expect([...(await store.subjects(message.subject)).values()]).toEqual([count]);
+  }
 });

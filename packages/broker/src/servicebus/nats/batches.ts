@@ -1,8 +1,9 @@
 // Stores messages in JetStream's atomic batches. The server creates and deletes a folder for every batch, which takes as long as
 // storing a hundred messages. So one batch is in flight at a time, and all writes that arrive meanwhile share the next.
 //
-// Every caller is answered, at once if the connection is lost; a batch in flight then may or may not be stored. Only clients'
-// sends wait for a reconnect. Every other write was decided under a lock, which another client may hold by then.
+// On a replicated stream, a batch is repeated under one message id until it is answered, as long as the locks that it relies on last.
+// Otherwise every caller is answered at once if the connection is lost; a batch in flight then may or may not be stored. Only
+// clients' sends wait for the reconnect, since a restarted server has forgotten the locks under which other writes were decided.
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { DEPOSED_LEADER_MS } from "@amqp/topology";
@@ -16,6 +17,7 @@ import {
 } from "../../nats/api/api.ts";
 import type { Connection } from "../../nats/connection/connection.ts";
 import { encodeHeaders, type RequestOptions } from "../../nats/connection/reply-inbox.ts";
+import { BATCH_HEADER_BYTES } from "../../nats/publish/batch.ts";
 import { LAST_ANSWER_MS } from "../../nats/publish/sender.ts";
 import { atMost } from "../../util/at-most.ts";
 import { type Barrier, type Conflict, confirmRefusal, readPubAck } from "./refusals.ts";
@@ -67,6 +69,8 @@ export interface BatchesOptions {
   /** False while the server may have been started again, so that others may have what is locked here. */
   knowsLocks(): boolean;
   isClustered(): boolean;
+  /** For how many milliseconds a batch may be repeated; 0 unless the stream is replicated. */
+  repeatMs(): number;
   /** A subject of the stream that nothing reads: see refusals.ts. */
   readonly barrierSubject: string;
   readonly limits: Limits;
@@ -94,6 +98,9 @@ export class TooLargeError extends JetStreamError {
   }
 }
 
+/** A repeat would be confirmed as a duplicate, although the store is being replaced. */
+class LostDataError extends JetStreamError {}
+
 /** Messages of one caller that an atomic batch takes: nats-server's default limit. */
 export const MAX_BATCH_MESSAGES = 1_000;
 /** Messages of several callers, where the server allows it. More would delay deliveries by as much as it saves. */
@@ -107,7 +114,18 @@ const TARGET_BATCH_BYTES = 4_194_304;
 const BATCH_STALL_TIMEOUT_MS = 2_500;
 /** Milliseconds between two attempts. */
 const RETRY_DELAY_MS = 100;
+/** A leader that steps down drops writes silently. Doubles with each attempt that is not answered. */
+const FIRST_SILENCE_MS = 400;
+const SILENCE_PER_BYTE_MS = 0.001;
 const NO_HEADERS: Readonly<Record<string, string>> = {};
+
+/** One sending of a batch. */
+interface Attempt {
+  readonly choose: RequestOptions["choose"];
+  readonly timeout: number;
+  /** Set if the batch may be repeated. */
+  readonly messageId?: string;
+}
 
 export class Batches {
   #maxSharedMessages: number = MAX_BATCH_MESSAGES;
@@ -115,6 +133,7 @@ export class Batches {
   readonly #timeout: number;
   readonly #knowsLocks: () => boolean;
   readonly #isClustered: () => boolean;
+  readonly #repeatMs: () => number;
   readonly #barrierMessage: NewMessage;
   readonly #limits: Limits;
   #waiting: Unit[] = [];
@@ -125,7 +144,8 @@ export class Batches {
   /** Each function aborts the wait for one PubAck. */
   readonly #unanswered: Set<() => void> = new Set<() => void>();
 
-  constructor({ connection, timeout, knowsLocks, isClustered, barrierSubject, limits }: BatchesOptions) {
+  constructor({ connection, timeout, knowsLocks, isClustered, repeatMs, barrierSubject, limits }: BatchesOptions) {
+    this.#repeatMs = repeatMs;
     this.#isClustered = isClustered;
     this.#barrierMessage = { subject: barrierSubject, headers: { "Nats-TTL": "1s" }, payload: new Uint8Array(0) };
     this.#limits = limits;
@@ -163,7 +183,7 @@ export class Batches {
     if (messages.length > MAX_BATCH_MESSAGES) throw new RangeError(`a batch of ${messages.length} messages`);
     if (messages.length === 0) throw new RangeError("a batch of no messages");
     return new Promise((resolve, reject) => {
-      const deadline = mayWait ? performance.now() + this.#timeout : 0;
+      const deadline = mayWait || this.#repeatMs() > 0 ? performance.now() + this.#timeout : 0;
       const unit = { messages, deadline, before, isSend, resolve, reject };
       if (messages.length === 1 && !mayWait && !this.#limits.mayDrop()) {
         void this.#store([unit]);
@@ -196,8 +216,8 @@ export class Batches {
   async #storeAll(): Promise<void> {
     while (this.#waiting.length > 0) {
       const storing = this.#store(this.#next());
-      // A batch that is still being admitted would be overtaken.
-      await (this.#limits.mayDrop() ? storing : atMost(BATCH_STALL_TIMEOUT_MS, storing));
+      // A batch that is still being admitted or repeated would be overtaken.
+      await (this.#limits.mayDrop() || this.#repeatMs() > 0 ? storing : atMost(BATCH_STALL_TIMEOUT_MS, storing));
     }
     this.#isStoring = false;
   }
@@ -240,7 +260,7 @@ export class Batches {
       this.#maxUnits = units.length >> 1;
     } catch (error) {
       const { code, timeout } = error as JetStreamError;
-      if (!timeout && isTransient(code)) {
+      if (!timeout && this.#isTransient(code)) {
         again = this.#rejectOverdue(units, error);
         await sleep(RETRY_DELAY_MS, undefined, { ref: false });
       } else if (timeout || units.length === 1) {
@@ -250,6 +270,11 @@ export class Batches {
     }
     this.#waiting.unshift(...again);
     this.#start();
+  }
+
+  /** A batch is incomplete if its leader has changed in the middle of it. */
+  #isTransient(code: number): boolean {
+    return isTransient(code) || (code === Code.batchIncomplete && this.#repeatMs() > 0);
   }
 
   /** Rejects the units that may not wait for NATS any longer, and returns the others. */
@@ -262,7 +287,7 @@ export class Batches {
   #write(units: readonly Write[], barrier: Barrier | undefined): Promise<number | Conflict> {
     if (this.#limits.mayDrop()) return this.#commitAdmitted(units, barrier);
     const messages = units.flatMap((unit) => unit.messages);
-    return this.#commit(messages, barrier && confirmRefusal(barrier));
+    return this.#commit(units, messages, barrier && confirmRefusal(barrier));
   }
 
   readonly #barrier: Barrier = async () => {
@@ -285,6 +310,7 @@ export class Batches {
       const trustedAbove = performance.now() > this.#oneLeaderFrom ? sequence : undefined;
       const headers = { ...first.headers, "Nats-Expected-Last-Sequence": String(sequence) };
       const answer = await this.#commit(
+        units,
         [{ ...first, headers }, ...others],
         barrier && confirmRefusal(barrier, trustedAbove),
       );
@@ -294,14 +320,45 @@ export class Batches {
     throw new JetStreamError("other gateways kept writing to the limited stream", { code: 0, timeout: false });
   }
 
+  /** A barrier, which has no `choose`, must directly follow its batch and is not repeated. @throws JetStreamError */
+  async #commit(
+    units: readonly Write[],
+    messages: readonly NewMessage[],
+    choose: RequestOptions["choose"],
+  ): Promise<number | Conflict> {
+    if (choose === undefined || this.#repeatMs() === 0)
+      return await this.#attempt(messages, { choose, timeout: this.#timeout });
+    const end = Math.min(Date.now() + this.#repeatMs(), ...units.map(({ before }) => before));
+    const messageId = randomBytes(12).toString("base64url");
+    const bytes = messages.reduce((sum, { payload }) => sum + payload.length + BATCH_HEADER_BYTES, 0);
+    /** Set once an attempt may have stored the batch. From then on, only a success is a certain outcome. */
+    let doubt: unknown;
+    for (let timeout = FIRST_SILENCE_MS + bytes * SILENCE_PER_BYTE_MS; ; ) {
+      let answer: number | Conflict | undefined;
+      try {
+        answer = await this.#attempt(messages, { choose, timeout, messageId });
+      } catch (error) {
+        if (error instanceof LostDataError) throw error;
+        const { code, timeout: isUnanswered } = error as JetStreamError;
+        if (isUnanswered) [doubt, timeout] = [error, Math.min(2 * timeout, this.#timeout)];
+        else if (doubt === undefined || !(this.#isTransient(code) || code === Code.duplicateInProcess))
+          throw doubt ?? error;
+        await sleep(RETRY_DELAY_MS);
+      }
+      if (typeof answer === "number" || (answer !== undefined && doubt === undefined)) return answer;
+      if (answer !== undefined || Date.now() >= end || this.#connection.client.isClosed()) throw doubt;
+    }
+  }
+
   /** @throws JetStreamError */
-  async #commit(messages: readonly NewMessage[], choose: RequestOptions["choose"]): Promise<number | Conflict> {
+  async #attempt(messages: readonly NewMessage[], attempt: Attempt): Promise<number | Conflict> {
+    const idLine = attempt.messageId === undefined ? "" : `Nats-Msg-Id: ${attempt.messageId}\r\n`;
     const { wire, isUp, maxPayload, guard } = this.#connection;
     if (!isUp) throw disconnected();
     const id = randomBytes(12).toString("hex");
     const encoded = messages.map(({ subject, payload, headers }, index) => {
       const batch = messages.length > 1 ? batchLines(id, index + 1, messages.length) : "";
-      return { subject, payload, head: encodeHeaders(headers ?? NO_HEADERS, batch) };
+      return { subject, payload, head: encodeHeaders(headers ?? NO_HEADERS, index === 0 ? idLine + batch : batch) };
     });
     const largest = Math.max(...encoded.map(({ head, payload }) => head.length + payload.length));
     // Checked before any message is sent: the server would wait for the rest of the batch.
@@ -309,38 +366,43 @@ export class Batches {
     const last = encoded.pop() as (typeof encoded)[number];
     for (const { subject, payload, head } of encoded) wire.publish(subject, "", payload, head);
     const known = guard?.highest ?? 0;
-    const stored = await this.#request(last.subject, last.payload, last.head, choose);
-    if (typeof stored === "number" && guard?.mayConfirm(stored, messages.length, known) === false)
-      throw new JetStreamError("NATS has lost data; send again", { code: 0, timeout: true });
-    return stored;
+    let ack = await this.#request(last.subject, last.payload, last.head, attempt);
+    if (ack.refusal?.code === Code.batchDuplicate) {
+      // That refusal has no sequence, but the answer to a single message with the same id has. It can never be stored.
+      const head = encodeHeaders({ "Nats-Expected-Last-Subject-Sequence": `${Number.MAX_SAFE_INTEGER}` }, idLine);
+      ack = await this.#request(this.#barrierMessage.subject, this.#barrierMessage.payload, head, attempt);
+    }
+    if (ack.refusal !== undefined) {
+      const { code, description, conflict } = ack.refusal;
+      this.#maxSharedMessages = Math.min(this.#maxSharedMessages, batchLimitOf(description));
+      if (conflict !== undefined) return conflict;
+      throw new JetStreamError(`${last.subject}: ${description}`, { code, timeout: wasInterrupted(code, description) });
+    }
+    if (ack.isDuplicate) return ack.seq + messages.length - 1;
+    if (guard?.mayConfirm(ack.seq, messages.length, known) === false)
+      throw new LostDataError("NATS has lost data; send again", { code: 0, timeout: true });
+    return ack.seq;
   }
 
   async #request(
     subject: string,
     payload: Uint8Array,
     headers: Uint8Array,
-    choose: RequestOptions["choose"],
-  ): Promise<number | Conflict> {
+    { choose, timeout }: Attempt,
+  ): Promise<ReturnType<typeof readPubAck>> {
     let end = (): void => undefined;
     const lost = new Promise<never>((_, reject) => {
       end = (): void => reject(new Error("the connection to NATS was lost"));
     });
     this.#unanswered.add(end);
-    let answer: string;
     try {
-      const options = { headers, timeout: this.#timeout, atOnce: true, choose };
-      answer = await Promise.race([lost, this.#connection.request(subject, payload, options)]);
+      const options = { headers, timeout, atOnce: true, choose };
+      return readPubAck(await Promise.race([lost, this.#connection.request(subject, payload, options)]));
     } catch (error) {
       throw toJetStreamError(subject, error);
     } finally {
       this.#unanswered.delete(end);
     }
-    const { seq, refusal } = readPubAck(answer);
-    if (refusal === undefined) return seq;
-    this.#maxSharedMessages = Math.min(this.#maxSharedMessages, batchLimitOf(answer));
-    const { code, description, conflict } = refusal;
-    if (conflict !== undefined) return conflict;
-    throw new JetStreamError(`${subject}: ${description}`, { code, timeout: wasInterrupted(code, description) });
   }
 }
 

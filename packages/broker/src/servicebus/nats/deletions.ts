@@ -70,7 +70,7 @@ export class Deletions {
     });
   }
 
-  /** Resends all requests after a reconnect, since they may have been lost. */
+  /** Resends all requests after a reconnect or an election, since they may have been lost. */
   up(): void {
     for (const [number, deletion] of this.#waiting) this.#send(number, deletion);
   }

@@ -21,9 +21,13 @@ interface Refusal {
 /** Writes a barrier on the batch's connection; true if it was stored. */
 export type Barrier = () => Promise<boolean>;
 
-export function readPubAck(answer: string): { readonly seq: number; readonly refusal?: Refusal } {
-  const { seq, error } = parsePubAck(answer) ?? { seq: 0, error: NO_PUB_ACK };
-  if (error === undefined) return { seq };
+export function readPubAck(answer: string): {
+  readonly seq: number;
+  readonly isDuplicate?: boolean;
+  readonly refusal?: Refusal;
+} {
+  const { seq, isDuplicate = false, error } = parsePubAck(answer) ?? { seq: 0, error: NO_PUB_ACK };
+  if (error === undefined) return { seq, isDuplicate };
   const { code, description } = error;
   const isConflict = code === Code.wrongSequence || code === Code.wrongSequenceNow;
   const conflict = isConflict ? { found: Number(/\d+$/.exec(description)?.[0] ?? 0) } : undefined;
@@ -41,14 +45,19 @@ export function confirmRefusal(
 ): RequestOptions["choose"] {
   return (first, later) => {
     const { code, conflict } = readPubAck(first).refusal ?? {};
-    const isDoubtful = conflict === undefined ? code === Code.batchIncomplete : conflict.found <= trustedAbove;
+    const isDoubtful =
+      conflict === undefined
+        ? code === Code.batchIncomplete || code === Code.duplicateInProcess
+        : conflict.found <= trustedAbove;
     return isDoubtful ? chooseAfter(barrier, first, later) : undefined;
   };
 }
 
 async function chooseAfter(barrier: Barrier, first: string, later: readonly string[]): Promise<string> {
   const isPassed = await barrier().catch(() => false);
-  const stored = later.find((answer) => readPubAck(answer).refusal === undefined);
+  const stored = later.find((answer) =>
+    [undefined, Code.batchDuplicate].some((code) => code === readPubAck(answer).refusal?.code),
+  );
   if (stored !== undefined || isPassed) return stored ?? first;
   throw new JetStreamError("no leader confirmed the refusal of a batch", { code: 0, timeout: true });
 }

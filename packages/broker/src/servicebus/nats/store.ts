@@ -12,6 +12,7 @@ import { Connections, type ConnectionUse, unguarded } from "../../nats/connectio
 import { Consumers } from "../../nats/consume/consumers.ts";
 import { provisionStream, provisionTenantStream } from "../../nats/provision/deployment.ts";
 import { SERVICE_BUS_ROOT, serviceBusSpec } from "../../nats/provision/specs.ts";
+import { isReplicated } from "../../nats/publish/batch.ts";
 import { type SyncStream, syncOf } from "../../nats/publish/persistence.ts";
 import { isFull } from "../../nats/publish/pub-ack.ts";
 import { Publisher } from "../../nats/publish/publisher.ts";
@@ -184,6 +185,7 @@ export class Store {
       timeout: natsTimeout,
       knowsLocks: () => this.#connections.isUp,
       isClustered: () => this.isClustered,
+      repeatMs: () => this.#repeatMs,
       barrierSubject: `${this.root}.$barrier`,
       limits: {
         mayDrop: () => this.#guarded.mayDrop,
@@ -194,6 +196,7 @@ export class Store {
     const logElected = (): void => {
       this.#publisher.elected();
       this.#batches.elected();
+      this.#deletions.up();
     };
     this.#elections = new Elections({ connection: publishing, stream, logElected });
     this.#pings = new Pings(connection.client);
@@ -303,6 +306,12 @@ export class Store {
     return (this.#options.replicas ?? 1) > 1 || this.#connections.delivering.isClustered;
   }
 
+  /** See `BatchesOptions.repeatMs`. A repeat has to arrive within the duplicate window. */
+  get #repeatMs(): number {
+    const { settings } = this.#guarded.space;
+    return isReplicated(settings) ? Math.min(this.timeout, Number(settings.duplicate_window ?? 0) / 1_000_000 / 2) : 0;
+  }
+
   // --- writing ---
 
   /** Stores messages in call order and reports each outcome to the sink. */
@@ -315,7 +324,9 @@ export class Store {
   }
 
   #publish(subject: string, payload: Uint8Array, sink: PublishSink, tag: number): void {
-    if (this.#options.groupCommit !== true && !this.#guarded.mayDrop && this.#batchedPublishes === 0) {
+    // A batch would overtake a message that the publisher has to repeat.
+    const isBatched = this.#options.groupCommit === true || this.#guarded.mayDrop || this.#repeatMs > 0;
+    if (!isBatched && this.#batchedPublishes === 0) {
       this.#publisher.publishBlock(subject, EMPTY_HEADER_BLOCK, [payload], sink, tag);
       return;
     }

@@ -197,10 +197,11 @@ export class Sessions implements Target {
     return (await this.#readState(id))?.payload;
   }
 
-  async setState(id: string, state: Uint8Array): Promise<void> {
+  /** @param before the end of the session lock */
+  async setState(id: string, state: Uint8Array, before: number = Number.POSITIVE_INFINITY): Promise<void> {
     const { store } = this.#context;
     if (state.length === 0) await store.purge(this.#stateOf(id));
-    else await store.append([this.toState(id, state)]);
+    else await store.append([this.toState(id, state)], { before });
   }
 
   /** The message that replaces a session's state. As in Azure, an empty state is the same as none. */

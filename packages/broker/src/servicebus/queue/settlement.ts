@@ -1,6 +1,8 @@
 // Settles the locked messages of one queue: complete, abandon, defer, dead-letter, and the renewal and expiry of locks.
 // A message leaves its queue by deletion from the stream. Any copy is stored first, atomically with a record of the move, so a
 // replica that is killed in between neither loses nor duplicates the message.
+
+import { setTimeout as sleep } from "node:timers/promises";
 import { type Entries, fields, type Outcome } from "@amqp/codec10";
 import type { PulledMessage } from "../../core/ports/jetstream.ts";
 import type { QueueOptions } from "../entities/description.ts";
@@ -17,6 +19,7 @@ import type { Removals } from "./removals.ts";
 
 /** JetStream's ack wait exceeds the lock duration by this margin, so that the lock expires in the gateway first. */
 export const ACK_WAIT_MARGIN_MS = 5_000;
+const RENEW_RETRY_DELAY_MS = 100;
 
 /** The outcome assumed when a lock expires or a client gives up a message without settling it. */
 export const FAILED: Outcome = {
@@ -197,10 +200,20 @@ export class Settlement implements Settler {
     const { ackSubject, sequence } = held;
     const renewed = await (ackSubject === undefined
       ? this.#queue.leases.renew(sequence)
-      : this.#store.consumers.renew(ackSubject));
+      : this.#restartAckWait(held, ackSubject));
     if (!renewed || !this.#locks.renew(held, since)) return undefined;
     held.until = until;
     return until;
+  }
+
+  /** A consumer without a leader does not answer, which does not end the lock. */
+  async #restartAckWait(held: HeldMessage, ackSubject: string): Promise<boolean> {
+    const deadline = performance.now() + this.#store.timeout;
+    while (!(await this.#store.consumers.renew(ackSubject))) {
+      await sleep(RENEW_RETRY_DELAY_MS);
+      if (!this.#store.isClustered || !this.isLocked(held) || performance.now() > deadline) return false;
+    }
+    return true;
   }
 
   lockExpired(held: HeldMessage, lateMs: number): void {
