@@ -8,7 +8,7 @@ import { freePorts } from "../../harness/free-ports.ts";
 import { type Gateway, startGateway } from "../../harness/gateway.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
-import { until } from "../../harness/patience.ts";
+import { PATIENCE, until } from "../../harness/patience.ts";
 import { connect, connectionString, entityFile } from "../../protocols/servicebus/namespace.ts";
 import { channelOf, login } from "../logins.ts";
 
@@ -78,7 +78,9 @@ it("no message on a gateway's NATS subscriptions stops it", async () => {
   const genuine: Msg[] = [];
   const recording = sender.subscribe(">", { callback: (_, message) => void genuine.push(message) });
   const entities = entityFile([{ Name: "before" }, { Name: "after" }]);
-  const env = { NATS_URL: nats.url, AMQP_PROFILE: "rabbitmq", AMQP_SERVICEBUS_CONFIG: entities };
+  // A gateway without logins stops on purpose when a user is stored.
+  const logins = { AMQP_USER: "guest:guest", AMQP_SERVICEBUS_EMULATOR_KEY: "always" };
+  const env = { ...logins, NATS_URL: nats.url, AMQP_PROFILE: "rabbitmq", AMQP_SERVICEBUS_CONFIG: entities };
   const gateways = [await startGateway({ env }), await startGateway({ env })] as const;
   await work(...gateways, "before");
   await recording.drain();
@@ -107,13 +109,17 @@ it("no message on a gateway's NATS subscriptions stops it", async () => {
     }
     await sender.flush();
   }
+  // These reach the gateways through the watch of the bucket.
+  const keys = fc.tuple(fc.constantFrom("", "o.x."), fc.constantFrom(..."qxberuc"), fc.constantFrom(".x", ".x.y.z"));
+  for (const [key, payload] of fc.sample(fc.tuple(keys, garbage), MESSAGES_PER_SUBSCRIPTION))
+    await sender.request(`$KV.amqp.${key.join("")}`, payload, { timeout: PATIENCE });
   await sender.close();
 
   try {
     await Promise.race([work(...gateways, "after"), ...gateways.map(({ exited }) => exited)]);
   } finally {
     const lines = gateways.flatMap((gateway) => gateway.lines);
-    expect(lines.filter(({ msg }) => /a bug|reader closed/.test(msg)).slice(0, 2)).toEqual([]);
+    expect(lines.filter(({ msg }) => /a bug|cannot serve|reader closed/.test(msg)).slice(0, 2)).toEqual([]);
   }
   expect(gateways[0].lines.some(({ msg }) => msg.includes("could not be handled"))).toBe(true);
   for (const gateway of gateways) expect(await gateway.kill("SIGTERM")).toMatchObject({ code: 0 });
