@@ -1,5 +1,7 @@
 // Moves from a real RabbitMQ while it is published to, and lets RabbitMQ shovel to the gateway and federate from it.
 // AMQP_MIGRATE_MESSAGES sets the size of the backlog.
+import { once } from "node:events";
+import { type AddressInfo, connect, createServer } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
@@ -237,14 +239,27 @@ describe.skipIf(missingRabbitMq() !== undefined)("a running RabbitMQ", () => {
 
   it("is moved exactly once while NATS stalls", async () => {
     const queues = numbers(6).map((n) => `stalled.${n}`);
-    for (const queue of queues) await fill(queue, 2_000);
-    const moving = untilEmpty("^stalled");
-    await until(async () => (await depthOf("stalled.0")) > 1);
-    process.kill(nats.pid, "SIGSTOP");
-    await sleep(7_000);
-    process.kill(nats.pid, "SIGCONT");
-    expect(await moving).toMatchObject({ code: 0 });
-    for (const queue of queues) expect(await idsHere(queue)).toEqual(numbers(2_000));
+    for (const queue of queues) await fill(queue, 600);
+    let stall: Promise<unknown> | undefined;
+    // NATS stands still just before it gets the end of the first batch.
+    const proxy = createServer((client) => {
+      const server = connect(nats.port, "127.0.0.1").on("error", () => client.destroy());
+      client
+        .on("error", () => server.destroy())
+        .on("data", (chunk) => {
+          if (stall !== undefined || !chunk.includes("Nats-Batch-Commit")) return;
+          process.kill(nats.pid, "SIGSTOP");
+          stall = sleep(7_000).then(() => process.kill(nats.pid, "SIGCONT"));
+        });
+      client.pipe(server).pipe(client);
+    });
+    await once(proxy.listen(0, "127.0.0.1"), "listening");
+    const url = `nats://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+    const ended = await migrate("--run", "--until-empty", "--queues", "^stalled", "--nats-url", url).end;
+    proxy.close();
+    expect(await stall).toBe(true);
+    expect(ended).toMatchObject({ code: 0 });
+    for (const queue of queues) expect(await idsHere(queue)).toEqual(numbers(600));
   });
 
   it("is moved within 300 MiB when large messages follow small ones, and with large headers", async () => {
