@@ -96,6 +96,8 @@ it.each<[string, object]>([
   [HTTPS, { management: { isTlsOnly: true, tls: { port: 15671, cert: { path: "/m.pem" } } } }],
   [`${HTTPS}management.tcp.port = 15672`, { management: { port: 15672, tls: { port: 15671 } } }],
   ["prometheus.tcp.ip = 127.0.0.1", { ops: { host: "127.0.0.1" } }],
+  ["anonymous_login_user = none", { refusesAnonymousGuest: true }],
+  ["auth_mechanisms.1 = PLAIN", { refusesAnonymousGuest: true }],
   ["auth_backends.1 = internal\nauth_mechanisms.1 = PLAIN\nproxy_protocol = false", { auth: { kind: "users" } }],
   ["default_user = app\nloopback_users.guest = true", { auth: { users: [{ name: "app" }] } }],
   [

@@ -113,7 +113,7 @@ describe.each(Object.entries(MODES))("auth mode %s", (_, start) => {
 
   it("direct replies come from both protocols", async () => {
     const requester = await connect(a);
-    expect(requester.properties?.version).toBe("4.2.0");
+    expect(requester.properties?.version).toBe("4.3.0");
     const source = { dynamic: true, expiry_policy: "link-detach", capabilities: ["rabbitmq:volatile-queue"] };
     const { receiver, texts } = await openReceiver(requester, { source, snd_settle_mode: 1 });
     const { address } = receiver.source;

@@ -141,6 +141,7 @@ export { WINDOW_OCTETS as UNCONFIRMED_OCTETS } from "./nats/publish/in-flight.ts
 export { deploymentStreams, listDeploymentStreams } from "./nats/stream/deployment-streams.ts";
 export { limitIn } from "./nats-limits.ts";
 export { isRefusal, type Refusal, textIn } from "./refusals.ts";
+export { RABBITMQ_VERSION } from "./server/identity.ts";
 export type { Protocol, ProtocolConnection, Services, SharedProtocol } from "./server/protocol.ts";
 export { type Network, parseNetwork } from "./server/proxy-protocol.ts";
 export { findFreePort } from "./server/server.ts";

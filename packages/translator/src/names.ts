@@ -77,7 +77,7 @@ const NO_SUBJECT = "does not route on a name, so that it has no NATS subject";
 const UNTRANSLATABLE: ReadonlyMap<string, string> = new Map([
   ["headers", `${NO_SUBJECT}; use topic, with the values as words of the key`],
   ["x-jms-headers", `${NO_SUBJECT}; use topic, with the values as words of the key`],
-  ["x-jms-topic", `${NO_SUBJECT}; use topic, with the selected values as words of the key`],
+  ["x-jms-topic", `${NO_SUBJECT}; use topic, or for JMS selectors use Qpid JMS over AMQP 1.0`],
   ["x-consistent-hash", `${NO_SUBJECT}; use direct, and put the shard into the key when publishing`],
   ["x-modulus-hash", `${NO_SUBJECT}; use direct, and put the shard into the key when publishing`],
   ["x-random", `${NO_SUBJECT}; let several consumers share one queue`],

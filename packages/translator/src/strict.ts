@@ -13,7 +13,7 @@ export type NameRule = "strict" | "escaped";
 
 const NAME = /^[A-Za-z0-9_-]{1,128}$/;
 const FOREIGN = /[^A-Za-z0-9_-]/u;
-const OR_ESCAPE = ", or set AMQP_NAMES=escaped";
+const OR_ESCAPE = ", or set AMQP_PROFILE=rabbitmq or AMQP_NAMES=escaped";
 
 /** 406 for a name other than `[A-Za-z0-9_-]`, 1 to 128 characters, and for an exchange `_`. HIP §2. */
 export function checkName(what: Named, name: string): Fault | undefined {

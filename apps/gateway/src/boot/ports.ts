@@ -106,10 +106,19 @@ export async function openPorts(config: Config, broker: RunningBroker, log: Logg
           await openIdentity(config),
         );
   const certificate = tls && (await steps.take(() => readCertificate(tls)));
+  const anonymousAsGuest = config.profile === "rabbitmq" && broker.users !== undefined && !config.refusesAnonymousGuest;
   const shown: Listening[] = [];
   const listen = async (port: number, setting: string, secured: ListenOptions["tls"]): Promise<number> => {
     const tlsOptional = setting !== TLS_PORT_SETTING;
-    const options = { limits, product, trustedProxies, version: readVersion(), protocols, tlsOptional };
+    const options = {
+      limits,
+      product,
+      trustedProxies,
+      version: readVersion(),
+      protocols,
+      tlsOptional,
+      anonymousAsGuest,
+    };
     const open = (address: string, wanted: number) =>
       broker.listen({ ...options, host: address, port: wanted, ...(secured && { tls: secured }) });
     const opened = await steps.take(() => onEach(host, port, setting, open));

@@ -56,6 +56,8 @@ export interface Config {
   readonly auth: AuthConfig;
   /** The operator has asked for the mode `none`. Otherwise stored users keep logins on. */
   readonly ignoresStoredUsers?: boolean;
+  /** Under the RabbitMQ profile, SASL ANONYMOUS is not checked as `guest:guest`, but refused. */
+  readonly refusesAnonymousGuest?: boolean;
   /** Undefined: no clients of Azure Service Bus are served. */
   readonly serviceBus: ServiceBusConfig | undefined;
   /** Undefined: not served. */
@@ -146,6 +148,7 @@ export function readConfig(gathered: Gathered, machine: Machine): Config {
     nats,
     auth,
     ...(given.auth?.text === "none" && given.auth.isDefault !== true && { ignoresStoredUsers: true }),
+    ...(!read(given, "anonymousAsGuest") && { refusesAnonymousGuest: true }),
     serviceBus: readServiceBusFiles(given, auth.kind, readIdentityFolder(given, machine)),
     webSocket: readWebSocket(given),
     stream: read(given, "stream"),

@@ -256,6 +256,13 @@ export const SETTINGS = {
       type: SWITCH,
       about: "1 allows listening beyond loopback without authentication",
     },
+    anonymousAsGuest: {
+      env: "AMQP_ANONYMOUS_AS_GUEST",
+      flag: "--anonymous-as-guest",
+      fallback: "1",
+      type: SWITCH,
+      about: "with users under the RabbitMQ profile, SASL ANONYMOUS is checked as guest:guest; 0 refuses it",
+    },
     vhosts: {
       env: "AMQP_VHOSTS",
       flag: "--vhosts",

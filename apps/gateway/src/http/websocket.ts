@@ -97,11 +97,11 @@ class WebSocketTransport implements Transport {
     this.#socket.resume();
   }
 
-  end(): void {
+  end(afterPeer: boolean = false): void {
     const socket = this.#socket;
     socket.resume(); // so that the peer's end is seen
-    socket.close();
-    const timer = setTimeout(() => socket.terminate(), CLOSE_LINGER_MS);
+    if (!afterPeer) socket.close();
+    const timer = setTimeout(() => (afterPeer ? this.end() : socket.terminate()), CLOSE_LINGER_MS);
     timer.unref();
     socket.once("close", () => clearTimeout(timer));
   }

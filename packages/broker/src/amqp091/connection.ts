@@ -344,7 +344,7 @@ export class Connection
 
   channelRefused({ number }: Channel, refusal: Refusal): void {
     const { name, code, text } = refusal;
-    this.services.refused(name);
+    this.services.refused(name, text);
     this.client.refused(refusal);
     this.info({ channel: number, refusal: name, code }, `channel closed: ${text}`);
   }
@@ -493,7 +493,7 @@ export class Connection
     if (this.outbox.isHolding) await atMostUntil(this.limits.closing, () => !this.outbox.isHolding);
     await atMost(this.limits.closing, this.#end(true));
     this.outbox.method(0, "connection.close-ok", {});
-    this.#closeTransport("end");
+    this.#closeTransport("end", true);
   }
 
   /**
@@ -535,7 +535,7 @@ export class Connection
     this.login.leave();
   }
 
-  #closeTransport(how: "end" | "destroy"): void {
+  #closeTransport(how: "end" | "destroy", afterPeer: boolean = false): void {
     if (this.#state === "closed") return;
     // A port probe, which sends nothing, is logged only at debug level. RabbitMQ does not log it either.
     const level = this.#state === "handshake" && !this.#began ? "debug" : "info";
@@ -546,7 +546,7 @@ export class Connection
     this.#heartbeat.stop();
     void this.#end();
     this.outbox.close();
-    this.#transport[how]();
+    this.#transport[how](afterPeer);
     const seconds = Math.round((performance.now() - this.#acceptedAt) / 1000);
     this.services.log[level]({ ...this.#fields(), reason: this.#reason, seconds }, "connection closed");
   }

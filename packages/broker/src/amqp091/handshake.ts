@@ -9,6 +9,7 @@
 import { decodeTable, type FieldsOf, type FieldTable, type FieldValue, FRAME_MIN_SIZE, getField } from "@amqp/codec";
 import type { LoginRefused } from "../auth/authenticator.ts";
 import { type Refusal, refuse } from "../refusals.ts";
+import { ANONYMOUS_LOGIN, RABBITMQ_VERSION } from "../server/identity.ts";
 import type { Login } from "../server/login.ts";
 import type { Services } from "../server/protocol.ts";
 import { Deadline } from "../util/deadline.ts";
@@ -49,7 +50,7 @@ export interface Tuning {
 
 export type HandshakeState = "header" | "starting" | "authenticating" | "tuning" | "opening" | "entering" | "over";
 
-/** Advertised only where honoured (HIP §4.1; issue, Handshake). */
+/** Advertised only where honoured (HIP §4.1). */
 const CAPABILITIES = [
   "publisher_confirms",
   "basic.nack",
@@ -67,7 +68,6 @@ const PROFILE_CAPABILITIES = [...CAPABILITIES, "exchange_exchange_bindings", "co
  * `global` only on RabbitMQ 3.3 or later, whose meaning of that flag this server shares.
  */
 const RABBITMQ = "RabbitMQ";
-const RABBITMQ_VERSION = "4.0.0";
 
 export class Handshake {
   readonly #connection: HandshakeConnection;
@@ -177,8 +177,8 @@ export class Handshake {
   }
 
   get #offersAnonymous(): boolean {
-    const { profile, authenticator } = this.#connection.services;
-    return profile === "rabbitmq" && authenticator.acceptsAnonymous === true;
+    const { profile, authenticator, anonymousAsGuest } = this.#connection.services;
+    return anonymousAsGuest === true || (profile === "rabbitmq" && authenticator.acceptsAnonymous === true);
   }
 
   #entered(virtualHost: string, isThere: boolean): Refusal | undefined {
@@ -269,9 +269,6 @@ interface UserAndPassword {
   readonly user: string;
   readonly password: string;
 }
-
-/** RabbitMQ's default `anonymous_login_user`. */
-const ANONYMOUS_LOGIN: UserAndPassword = { user: "guest", password: "" };
 
 /** The login that a response carries; `undefined` for a mechanism that is not offered. */
 function readCredentials(

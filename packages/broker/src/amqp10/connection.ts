@@ -14,6 +14,7 @@ import { toRefusal } from "../nats-limits.ts";
 import { type Refusal, refuse } from "../refusals.ts";
 import { deletionOf } from "../server/audit.ts";
 import { ReadPauses } from "../server/flow-control.ts";
+import { ANONYMOUS_LOGIN, NODE_NAME, RABBITMQ_VERSION } from "../server/identity.ts";
 import { certificateUser, Login, type LoginOwner } from "../server/login.ts";
 import type { Protocol, ProtocolConnection, Services } from "../server/protocol.ts";
 import { Quota } from "../server/quota.ts";
@@ -44,13 +45,7 @@ const LOGIN_UNAVAILABLE = "the credentials cannot be checked now";
 const NO_BYTES = new Uint8Array(0);
 /** How long a stopping gateway waits for JetStream to store a client's messages. */
 const SHUTDOWN_STORE_TIMEOUT_MS = 2_000;
-/** The login of a client that sends no credentials, as in RabbitMQ. */
-const ANONYMOUS = { mechanism: "ANONYMOUS", user: "guest", password: "" } as const;
-/**
- * The RabbitMQ version whose addresses and management node are served. RabbitMQ's AMQP 1.0 clients refuse a broker below 4.0, and
- * use direct reply-to from 4.2. This software's own version is reported as `product-version`.
- */
-const RABBITMQ_VERSION = "4.2.0";
+const ANONYMOUS = { mechanism: "ANONYMOUS", ...ANONYMOUS_LOGIN } as const;
 const LOGIN_REQUIRED: ErrorInput = {
   condition: "amqp:unauthorized-access",
   description: "queues and exchanges need a username and password; without them only Service Bus entities are served",
@@ -136,6 +131,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
       failTransaction: (txnId, reason) => this.failTransaction(txnId, reason),
     });
     const mechanisms = ["PLAIN", ...(isAnonymous ? ["ANONYMOUS", ...(nodes?.mechanisms ?? [])] : [])];
+    if (!isAnonymous && services.anonymousAsGuest === true) mechanisms.push("ANONYMOUS");
     if (certificateUser(services, transport) !== undefined) mechanisms.unshift("EXTERNAL");
     this.#engine = new Engine({
       containerId: clusterName,
@@ -334,7 +330,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
   refused(refusal: Refusal): void {
     const { name, text } = refusal;
     this.#opened?.client.refused(refusal);
-    this.#services.refused(name);
+    this.#services.refused(name, text);
     this.#services.log.info({ ...this.#fields(), refusal: name }, `refused: ${text}`);
   }
 
@@ -477,7 +473,10 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     const platform = `Node.js ${process.versions.node}`;
     const properties = { product: "amqp", version: RABBITMQ_VERSION, "product-version": version, platform };
     this.#engine.open({
-      properties: [...fields({ ...properties, cluster_name: clusterName }), ...(isSole ? DETECTION_POLICY : [])],
+      properties: [
+        ...fields({ ...properties, cluster_name: clusterName, node: NODE_NAME }),
+        ...(isSole ? DETECTION_POLICY : []),
+      ],
       // Service Bus entities have their own annotation: beside them, only the links to queues and exchanges offer a delay.
       offeredCapabilities:
         virtualHost.profile === "rabbitmq" && this.#nodes === undefined
@@ -516,7 +515,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     this.keptSubscriptions.ended();
     // A client that closed is answered once everything is released. A refused client is told now, because a stopping gateway ends
     // the socket as soon as the release is done.
-    const end = (): void => this.#closeTransport("end");
+    const end = (): void => this.#closeTransport("end", by === "peer");
     if (by === "host" || by === "engine") this.finish(nextTurn().then(end));
     const released = this.#release();
     this.#services.ending(released);
@@ -542,14 +541,14 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     this.#login.leave();
   }
 
-  #closeTransport(how: "end" | "destroy"): void {
+  #closeTransport(how: "end" | "destroy", afterPeer: boolean = false): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#output.dropHeld();
     if (how === "end") this.#output.flush();
     this.#output.close();
     this.#services.closed();
-    this.#transport[how]();
+    this.#transport[how](afterPeer);
     const seconds = Math.round((performance.now() - this.#began) / 1000);
     this.#services.log.info({ ...this.#fields(), reason: this.#reason, seconds }, "connection closed");
   }

@@ -37,6 +37,8 @@ export interface ConnectionStatistics {
 }
 
 export class ConnectionRegistry {
+  /** The log has warned that a client needs the RabbitMQ profile. */
+  hasAdvisedProfile: boolean = false;
   readonly #sockets: Set<RegisteredConnection> = new Set<RegisteredConnection>();
   /** The oldest first. */
   readonly #handshakes: Set<RegisteredConnection> = new Set<RegisteredConnection>();

@@ -32,6 +32,7 @@ export interface ConnectionsOptions {
   readonly product: string;
   readonly clusterName: string;
   readonly profile?: Profile | undefined;
+  readonly anonymousAsGuest?: boolean | undefined;
 }
 
 export class Connections {
@@ -94,6 +95,7 @@ class AcceptedConnection implements Services, RegisteredConnection {
   readonly product: string;
   readonly clusterName: string;
   readonly profile?: Profile | undefined;
+  readonly anonymousAsGuest?: boolean | undefined;
   connection: ProtocolConnection | undefined;
   readonly #registry: ConnectionRegistry;
   readonly #rateLimiter: LoginRateLimiter;
@@ -110,6 +112,7 @@ class AcceptedConnection implements Services, RegisteredConnection {
     this.version = options.version;
     this.product = options.product;
     this.profile = options.profile;
+    this.anonymousAsGuest = options.anonymousAsGuest;
     this.clusterName = options.clusterName;
     this.#registry = options.registry;
     this.#rateLimiter = options.rateLimiter;
@@ -153,8 +156,12 @@ class AcceptedConnection implements Services, RegisteredConnection {
     this.#rateLimiter.failed(this.origin, performance.now(), credentials);
   }
 
-  refused(name: RefusalName): void {
+  refused(name: RefusalName, text: string = ""): void {
     this.#registry.refused(name);
+    if (this.profile === "rabbitmq" || this.#registry.hasAdvisedProfile || !text.includes("AMQP_PROFILE=")) return;
+    // Frameworks retry such a refusal for ever, and log it quietly.
+    this.#registry.hasAdvisedProfile = true;
+    this.log.warn({ refusal: name }, `a client needs the RabbitMQ profile; this is logged once: ${text}`);
   }
 
   /** RegisteredConnection. */

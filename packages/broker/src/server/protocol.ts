@@ -63,6 +63,8 @@ export interface Services {
   readonly product: string;
   readonly clusterName: string;
   readonly profile?: Profile | undefined;
+  /** Offers SASL ANONYMOUS, and checks it as the login `guest:guest`. */
+  readonly anonymousAsGuest?: boolean | undefined;
   /** Where the connection counts what it carries, until it is {@link closed}. Called once. */
   countTraffic(protocol: ProtocolName): Traffic;
   /**
@@ -81,5 +83,5 @@ export interface Services {
   /** The connection has ended its socket: it no longer counts. */
   closed(): void;
   /** For the statistics: a refusal closed a channel or a connection. */
-  refused(name: RefusalName): void;
+  refused(name: RefusalName, text?: string): void;
 }

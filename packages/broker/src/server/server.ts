@@ -44,6 +44,8 @@ export interface ListenOptions {
   readonly version?: string;
   /** See `Services.product`; `RabbitMQ` by default. */
   readonly product?: string;
+  /** Offers SASL ANONYMOUS, and checks it as the login `guest:guest`. */
+  readonly anonymousAsGuest?: boolean | undefined;
   readonly clusterName?: string;
   /** Changes to the limits of connections; milliseconds, octets, counts, as {@link Limits} says. */
   readonly limits?: Partial<Limits>;
@@ -108,6 +110,7 @@ export class Server {
       rateLimiter: this.#rateLimiter,
       limits,
       version: options.version ?? "0.0.0",
+      anonymousAsGuest: options.anonymousAsGuest,
       product: options.product ?? "RabbitMQ",
       clusterName: options.clusterName ?? "amqp",
     });

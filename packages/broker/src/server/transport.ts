@@ -21,8 +21,12 @@ export interface Transport extends ByteSink {
   /** Stops reading: nothing is received until {@link resume}, but for what was under way. */
   pause(): void;
   resume(): void;
-  /** Ends after what was written has gone out; the peer gets a moment to read it, then the transport is destroyed. */
-  end(): void;
+  /**
+   * Ends after what was written has gone out; the peer gets a moment to read it, then the transport is destroyed.
+   * @param afterPeer the peer asked for the close, and first gets a moment to end the transport itself. Some clients,
+   * amqp091-go for example, report an end that arrives together with the answer as a failure.
+   */
+  end(afterPeer?: boolean): void;
   /** Drops it at once. */
   destroy(): void;
 }
@@ -103,12 +107,12 @@ export class SocketTransport implements Transport {
     this.#socket.resume();
   }
 
-  end(): void {
+  end(afterPeer: boolean = false): void {
     const socket = this.#socket;
     this.#writeWaiting(Number.POSITIVE_INFINITY);
     socket.resume(); // so that the peer's end is seen
-    socket.end();
-    const timer = setTimeout(() => socket.destroy(), CLOSE_LINGER_MS);
+    if (!afterPeer) socket.end();
+    const timer = setTimeout(() => (afterPeer ? this.end() : socket.destroy()), CLOSE_LINGER_MS);
     timer.unref();
     socket.once("close", () => clearTimeout(timer));
   }

@@ -12,7 +12,7 @@ import { bad, parseAs } from "../values.ts";
 import { type Conf, readRabbitMqConf, readValue, take } from "./conf.ts";
 import { applyListeners } from "./listeners.ts";
 import { applyLogins } from "./logins.ts";
-import { checkRestrictions, unenforced } from "./restrictions.ts";
+import { checkRestrictions, restrictAnonymous, unenforced } from "./restrictions.ts";
 
 /** Variables, and the keys of rabbitmq.conf that they override. */
 const VARIABLES: Readonly<Record<string, string>> = {
@@ -76,6 +76,7 @@ export function withRabbitMqSettings(own: Gathered, env: Machine["env"]): { give
   const queueType = storesQueueType(given) ? take(conf, "default_queue_type") : undefined;
   if (queueType !== undefined) given.defaultQueueType ??= queueType;
   checkRestrictions(given, conf);
+  restrictAnonymous(given, conf);
   for (const { from } of conf.values()) warnings.push(`${from} is not supported and has no effect`);
   return { given, warnings };
 }

@@ -98,6 +98,18 @@ export function checkRestrictions(given: Gathered, conf: Conf): void {
   }
 }
 
+/** Turns SASL ANONYMOUS off where RabbitMQ would not offer it, or would check it as another login than guest:guest. */
+export function restrictAnonymous(given: Gathered, conf: Conf): void {
+  const valuesOf = (prefix: string): Given[] =>
+    [...conf].flatMap(([key, value]) => (key.startsWith(prefix) ? value : []));
+  const mechanisms = valuesOf("auth_mechanisms.");
+  const cause =
+    valuesOf("anonymous_login_").find(({ text }) => text !== "guest") ??
+    (mechanisms.some(({ text }) => text === "ANONYMOUS") ? undefined : mechanisms[0]);
+  if (cause !== undefined && given.anonymousAsGuest?.isDefault) given.anonymousAsGuest = { ...cause, text: "0" };
+  if (conf.get("anonymous_login_user")?.text === "none") conf.delete("anonymous_login_user");
+}
+
 export function unenforced(key: Given, instead: string): Error {
   return bad(key, "restricts access, and cannot be enforced", { instead });
 }

@@ -2,10 +2,11 @@
 // describes the actual terminus and lists only the filters that apply. A missing or forbidden node is refused by an attach
 // without a terminus, then a detach with the error.
 
-import { ErrorCondition, type FieldsOf, type Source, StdDistMode, TerminusExpiryPolicy } from "@amqp/codec10";
+import { ErrorCondition, type FieldsOf, type Source, StdDistMode, TerminusExpiryPolicy, textOf } from "@amqp/codec10";
 import { type ErrorInput, errorOf, type Receiver, type Sender } from "@amqp/engine10";
 import { REPLY_TO, type SubscribeOptions } from "../../core/ports/virtual-host.ts";
 import { type Address, isAddress, parseAddress, queueNamed } from "../../message/addresses.ts";
+import { toField } from "../../message/convert.ts";
 import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
 import { toError } from "../errors.ts";
 import type { LinkConnection } from "../link-connection.ts";
@@ -148,6 +149,7 @@ async function attachConsumer(link: Sender, connection: LinkConnection): Promise
     exclusive: false,
     credits,
     check: sameType(node.queue, false),
+    priority: priorityOf(link),
     selector: filters.selector,
     keepsGroups: source.capabilities?.some((each) => JMS_QUEUES.includes(each)),
   };
@@ -158,6 +160,13 @@ async function attachConsumer(link: Sender, connection: LinkConnection): Promise
   link.accept({ source: { ...answerOf(source, made), ...filter, ...(made !== undefined && DYNAMIC) } });
   consumer.start(subscription);
   return undefined;
+}
+
+/** RabbitMQ's consumer priority, which is an integer among the link's properties. */
+function priorityOf({ peer }: Sender): number {
+  const [, given] = peer?.properties?.find(([key]) => textOf(key) === "rabbitmq:priority") ?? [];
+  const { value } = toField(given ?? null);
+  return typeof value === "bigint" || Number.isInteger(value) ? Number(value) : 0;
 }
 
 /** The stream queue that a source names, if it does. */

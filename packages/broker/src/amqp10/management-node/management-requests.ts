@@ -16,6 +16,7 @@ import {
 import { queueNamed } from "../../message/addresses.ts";
 import { toField } from "../../message/convert.ts";
 import { isRefusal, type Refusal, refuse, textIn } from "../../refusals.ts";
+import { NODE_NAME } from "../../server/identity.ts";
 import type { LinkConnection } from "../link-connection.ts";
 
 /** A response: the text of an error, a value, or nothing. */
@@ -132,7 +133,10 @@ async function putQueue(connection: LinkConnection, { names: [name = ""], body }
   quota.declared(name);
   const description = virtualHost.describeQueue(name);
   if (description === undefined) return refuse("no-queue", { queue: name }); // deleted again meanwhile
-  return { status: isNew ? 201 : 200, body: toMap(connection.vhost, declared, description) };
+  return {
+    status: isNew ? 201 : 200,
+    body: toMap(connection.vhost, declared, description, entriesOf(fields.get("arguments"))),
+  };
 }
 
 async function deleteQueue(connection: LinkConnection, { names: [name = ""] }: Request): Promise<Answer | Refusal> {
@@ -155,7 +159,12 @@ function messageCount(messages: number): Value {
   return typed("map", [["message_count", typed("ulong", BigInt(messages))]]);
 }
 
-function toMap(vhost: string, { name, messages, consumers }: QueueCounts, { spec }: QueueDescription): Value {
+function toMap(
+  vhost: string,
+  { name, messages, consumers }: QueueCounts,
+  { spec }: QueueDescription,
+  sent: Entries = [],
+): Value {
   return typed("map", [
     ["message_count", typed("ulong", BigInt(messages))],
     ["consumer_count", typed("uint", consumers)],
@@ -165,8 +174,10 @@ function toMap(vhost: string, { name, messages, consumers }: QueueCounts, { spec
     ["auto_delete", spec.autoDelete],
     ["exclusive", spec.exclusive],
     ["type", spec.type],
-    ["arguments", argumentsOf(spec.arguments, [["x-queue-type", spec.type]])],
-    ["replicas", arrayOf("string", [])],
+    ["arguments", argumentsOf(spec.arguments, [["x-queue-type", spec.type]], sent)],
+    // Every gateway serves every queue. Clients with queue affinity reconnect until their own node is the leader.
+    ["leader", NODE_NAME],
+    ["replicas", arrayOf("string", [NODE_NAME])],
   ]);
 }
 
@@ -346,10 +357,14 @@ function tableOf(value: Value | undefined): FieldTable {
   return field.type === "table" ? field.value : [];
 }
 
-/** Canonical arguments as a map. */
-function argumentsOf(args: string, more: Entries): Value {
+/** Canonical arguments as a map. They have lost the width of their numbers, so those that were `sent` take their place. */
+function argumentsOf(args: string, more: Entries, sent: Entries = []): Value {
+  const declared = new Map(sent.map(([name, value]) => [textOf(name), value]));
   const compared = args === "" ? [] : (JSON.parse(args) as readonly [string, readonly [string, unknown]][]);
-  return typed("map", [...more, ...compared.map(([name, [type, value]]) => [name, toArgument(type, value)] as const)]);
+  return typed("map", [
+    ...more,
+    ...compared.map(([name, [type, value]]) => [name, declared.get(name) ?? toArgument(type, value)] as const),
+  ]);
 }
 
 function toArgument(type: string, value: unknown): Value {

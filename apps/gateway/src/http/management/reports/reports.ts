@@ -11,6 +11,7 @@ import {
   type GatewayReport,
   type Management,
   queuePolicy,
+  RABBITMQ_VERSION,
 } from "@amqp/broker/internal";
 import { listedBindings } from "../../../admin/definitions/bindings.ts";
 import { fromMetadata } from "../../../admin/definitions/settings.ts";
@@ -474,7 +475,7 @@ export async function overview(
   return {
     management_version: version,
     // Tools compare this with the RabbitMQ versions that they know.
-    rabbitmq_version: "4.0.0",
+    rabbitmq_version: RABBITMQ_VERSION,
     product_name: "amqp",
     product_version: version,
     cluster_name: clusterName,

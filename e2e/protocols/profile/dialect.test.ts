@@ -1,0 +1,101 @@
+// Details of RabbitMQ on which its own clients and their frameworks depend.
+import { once } from "node:events";
+import { PROTOCOL_HEADER } from "@amqp/codec";
+import { types } from "rhea";
+import { beforeAll, expect, it } from "vitest";
+import { WebSocket } from "ws";
+import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
+import { AmqpSocket, methodOf } from "../../harness/socket.ts";
+import { Http, managementUrl } from "../../operations/management/http.ts";
+import { channelOf, login } from "../../security/logins.ts";
+import { openManagement } from "../amqp10/management-links.ts";
+import { connectTo, openReceiver, openSender, send } from "../amqp10/rhea.ts";
+
+const ADMIN = { user: "admin", username: "admin", password: "secret-1" };
+const ARGS = ["--profile", "rabbitmq", "--websocket", "--login-delay", "0", "--management-port", "0"];
+let gateway: BootedGateway;
+let http: Http;
+beforeAll(async () => {
+  gateway = await bootGateway({ args: ARGS, env: { AMQP_USER: "admin:secret-1" } });
+  http = new Http(managementUrl(gateway), "admin:secret-1");
+});
+const open = async () => await channelOf(await login(gateway.port, ADMIN));
+const open10 = () => connectTo(gateway.port, ADMIN);
+
+it("lets a client that has closed end its socket first, but does not wait for ever", async () => {
+  const tcp = await AmqpSocket.open({ host: "127.0.0.1", port: gateway.port }, { response: "\0admin\0secret-1" });
+  const web = new WebSocket(`ws://127.0.0.1:${gateway.port}`);
+  await once(web, "open");
+  const amqp10 = await open10();
+  // rhea would end its socket at the answer.
+  amqp10.socket.removeAllListeners("data");
+  const start = performance.now();
+  tcp.send(0, "connection.close", { replyCode: 200 });
+  web.send(Buffer.concat([Buffer.from(PROTOCOL_HEADER), methodOf(0, "connection.close", { replyCode: 200 })]));
+  amqp10.close();
+  const ends = [tcp.expectClosed(), once(web, "close"), once(amqp10.socket, "end")];
+  for (const waited of await Promise.all(ends.map((end) => end.then(() => performance.now() - start))))
+    expect(waited).toBeGreaterThan(1_000);
+});
+
+it("announces one version, and a listed node that leads each queue", async () => {
+  const connection = await open10();
+  const { node, version } = connection.properties ?? {};
+  expect(await http.get("nodes")).toMatchObject([{ name: node }]);
+  expect((await http.get("overview")).rabbitmq_version).toBe(version);
+  expect((await login(gateway.port, ADMIN)).connection.serverProperties.version).toBe(version);
+  const request = await openManagement(connection);
+  const received: Buffer[] = [];
+  connection.socket.prependListener("data", (chunk: Buffer) => received.push(chunk));
+  const declared = { arguments: { "x-queue-type": "quorum", "x-delivery-limit": types.wrap_int(12) } };
+  expect((await request("PUT", "/queues/led", declared)).body).toMatchObject({ leader: node, replicas: [node] });
+  // rhea hides the type of a number: 0x54 is an int.
+  expect(Buffer.concat(received).includes("x-delivery-limit\x54\x0c")).toBe(true);
+});
+
+it("prefers the receiver with the higher rabbitmq:priority", async () => {
+  const [channel, connection] = [await open(), await open10()];
+  await channel.assertQueue("ranked");
+  const receive = (priority: number) =>
+    openReceiver(connection, {
+      source: "/queues/ranked",
+      properties: { "rabbitmq:priority": types.wrap_int(priority) },
+    });
+  const [low, high] = [await receive(2), await receive(9)];
+  const sender = await openSender(connection, "/queues/ranked");
+  for (let sent = 0; sent < 20; sent++) await send(sender, { body: "a" });
+  await expect.poll(() => low.texts.length + high.texts.length).toBe(20);
+  expect(low.texts).toEqual([]);
+});
+
+it("checks ANONYMOUS as guest:guest, with that user's rights, unless it is turned off", async () => {
+  const anonymous10 = (port: number) => connectTo(port, { username: "anonymous", password: undefined });
+  const admits = async ({ port } = gateway): Promise<readonly boolean[]> => {
+    const old = AmqpSocket.open({ host: "127.0.0.1", port }, { mechanism: "ANONYMOUS", response: "" });
+    const results = await Promise.allSettled([old.then((socket) => socket.destroy()), anonymous10(port)]);
+    return results.map(({ status }) => status === "fulfilled");
+  };
+  expect(await admits()).toEqual([false, false]);
+  await http.ask("PUT", "users/guest", { password: "another" });
+  await http.ask("PUT", "permissions/%2F/guest", { configure: "^$", write: "^$", read: "^$" });
+  expect(await admits()).toEqual([false, false]);
+  await http.ask("PUT", "users/guest", { password: "guest" });
+  expect(await admits()).toEqual([true, true]);
+  await expect(openReceiver(await anonymous10(gateway.port), "/queues/any")).rejects.toMatchObject({
+    condition: "amqp:unauthorized-access",
+  });
+  for (const args of [[...ARGS, "--anonymous-as-guest=0"], []])
+    expect(await admits(await bootGateway({ args, env: { AMQP_USER: "guest:guest" } }))).toEqual([false, false]);
+});
+
+it("names the profile in the first refusal, and once in the log", async () => {
+  const { port, lines } = await bootGateway();
+  const connection = await login(port, ADMIN);
+  for (const name of ["Shop.Contracts:Paid", "Shop.Contracts:Sent"])
+    await expect((await channelOf(connection)).assertExchange(name, "fanout")).rejects.toThrow("AMQP_PROFILE=rabbitmq");
+  expect(lines.filter(({ level, msg }) => level === "warn" && msg.includes("AMQP_PROFILE"))).toHaveLength(1);
+});
+
+it("points JMS selectors to Qpid JMS", async () => {
+  await expect((await open()).assertExchange("selectors", "x-jms-topic")).rejects.toThrow(/540.*Qpid JMS/);
+});
