@@ -118,10 +118,9 @@ export function listTopicPermissions(
 
 export async function exportUsers(store: Users | undefined, vhosts: readonly string[]): Promise<object> {
   const users = (await store?.list()) ?? [];
-  const topics = listTopicPermissions(users, vhosts);
   return {
     users: users.map(describeUser),
     permissions: listPermissions(users, vhosts),
-    ...(topics.length > 0 && { topic_permissions: topics }),
+    topic_permissions: listTopicPermissions(users, vhosts),
   };
 }

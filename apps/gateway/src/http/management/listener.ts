@@ -91,9 +91,9 @@ export class ManagementListener {
   ): Promise<ManagementListener> {
     const auth = broker.users ? "users" : gateway.auth.kind;
     const listeners: Listener[] = [];
-    if (ports.port !== undefined) listeners.push({ protocol: "amqp", port: ports.port });
+    if (ports.port !== undefined) listeners.push({ protocol: "amqp", host: gateway.host, port: ports.port });
     if (ports.tlsPort !== undefined)
-      listeners.push({ protocol: "amqp/ssl", port: ports.tlsPort, certificate: gateway.tls?.cert });
+      listeners.push({ protocol: "amqp/ssl", host: gateway.host, port: ports.tlsPort, certificate: gateway.tls?.cert });
     const listener = new ManagementListener(config, auth, broker, log, listeners, gateway.limits, createCheck(gateway));
     const { tls } = config;
     try {
@@ -134,7 +134,7 @@ export class ManagementListener {
       refuseListen(error, { host, port, hostSetting: "AMQP_MANAGEMENT_HOST", another });
     });
     this.#ports.push(opened);
-    listeners.push({ protocol, port: opened.number, certificate: files?.cert });
+    listeners.push({ protocol, host, port: opened.number, certificate: files?.cert });
     const shown = host.includes(":") ? `[${host}]` : host;
     this.#log.info({ [field]: opened.number }, `serving the management API on ${protocol}://${shown}:${opened.number}`);
     return opened;

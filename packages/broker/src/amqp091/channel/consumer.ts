@@ -34,7 +34,7 @@ export interface ConsumerChannel {
   cancelled(consumer: Consumer): void;
 }
 
-export interface ConsumerOptions {
+export interface ConsumerOptions extends Pick<ConsumerReport, "arguments"> {
   readonly tag: string;
   readonly queue: string;
   readonly acknowledge: boolean;

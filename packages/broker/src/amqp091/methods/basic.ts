@@ -5,6 +5,7 @@ import { toWord } from "@amqp/translator";
 import { checkConsumerArguments, consumerArguments } from "../../arguments/arguments.ts";
 import type { Outcome as SettleOutcome } from "../../core/ports/message.ts";
 import { REPLY_TO, type SubscribeOptions } from "../../core/ports/virtual-host.ts";
+import { tableToJson } from "../../message/json.ts";
 import { byFilterValue } from "../../message/stream-filter.ts";
 import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
 import type { Channel } from "../channel/channel.ts";
@@ -41,7 +42,15 @@ export const BASIC: Handlers<"basic"> = {
     const { exclusive } = fields;
     const { prefetchCount } = channel;
     const { priority, offset, filterValues, matchesUnfiltered = false, timeoutMs } = args;
-    const consumer = new Consumer(channel, { tag, queue, acknowledge, exclusive, prefetchCount, timeoutMs });
+    const consumer = new Consumer(channel, {
+      tag,
+      queue,
+      acknowledge,
+      exclusive,
+      prefetchCount,
+      timeoutMs,
+      arguments: tableToJson(fields.arguments),
+    });
     if (acknowledge) channel.connection.expectAcks();
     const options: SubscribeOptions = {
       acknowledge,

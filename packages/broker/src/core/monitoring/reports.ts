@@ -24,6 +24,8 @@ export interface ConsumerReport {
   readonly prefetch: number;
   /** Absent from a gateway of an earlier version. */
   readonly unacked?: number | undefined;
+  /** Those of `basic.consume`, as JSON. */
+  readonly arguments?: Readonly<Record<string, unknown>> | undefined;
   /** `up` if absent. */
   readonly activity?: ConsumerActivity | undefined;
 }

@@ -85,13 +85,18 @@ export class QueueHistory {
   depth(name: string, query?: URLSearchParams): Readonly<Record<string, unknown>> {
     const samples = this.#series.get(name)?.samples ?? [];
     const [before, last] = [samples.at(-2), samples.at(-1)];
-    const total = ({ ready, unacked }: Sample): number => ready + unacked;
-    const rate =
-      before && last && Math.round(((total(last) - total(before)) * 100_000) / (last.time - before.time)) / 100;
     const ageMs = Number(query?.get("lengths_age")) * 1000;
     const recent = ageMs > 0 ? samples.filter(({ time }) => time >= Date.now() - ageMs) : undefined;
-    const listed = recent?.map((sample) => ({ sample: total(sample), timestamp: sample.time })).reverse();
-    return { messages_details: { rate, samples: listed } };
+    const details = (total: (sample: Sample) => number): object => {
+      const rate =
+        before && last && Math.round(((total(last) - total(before)) * 100_000) / (last.time - before.time)) / 100;
+      return { rate, samples: recent?.map((sample) => ({ sample: total(sample), timestamp: sample.time })).reverse() };
+    };
+    return {
+      messages_details: details(({ ready, unacked }) => ready + unacked),
+      messages_ready_details: details(({ ready }) => ready),
+      messages_unacknowledged_details: details(({ unacked }) => unacked),
+    };
   }
 
   /** RabbitMQ's `message_stats`; undefined until there are two samples. */

@@ -1,8 +1,9 @@
 /**
- * The reports of the management API, with RabbitMQ's field names, omitting fields that do not apply to this broker. Without a
+ * The reports of the management API, with RabbitMQ's field names. Without a
  * named virtual host, a report covers all that the user may use.
  */
 
+import { unescape as unescapeQuery } from "node:querystring";
 import type { QueueReport, TrafficCounts } from "@amqp/broker";
 import {
   type ChannelReport,
@@ -15,12 +16,14 @@ import {
 } from "@amqp/broker/internal";
 import { listedBindings } from "../../../admin/definitions/bindings.ts";
 import { fromMetadata } from "../../../admin/definitions/settings.ts";
+import { isProtected } from "../../../admin/protection.ts";
 import type { NamedFile } from "../../../config/named-file.ts";
 import { notFound } from "../answer.ts";
 import type { Costly } from "../lists.ts";
 import type * as shown from "../responses.ts";
 import type { Session } from "../sessions.ts";
 import type { QueueHistory } from "./history.ts";
+import { ERLANG_NODE, ERLANG_OVERVIEW, ERLANG_PROCESS, ERLANG_QUEUE } from "./neutral.ts";
 import { nodeNamesOf, nodesOf, ownNode, resourcesOf, type VhostNodes } from "./nodes.ts";
 import type { Rates } from "./rates.ts";
 import type { Sampler } from "./sampler.ts";
@@ -90,6 +93,10 @@ export async function showQueue(
     // Seconds, as RabbitMQ has it.
     head_message_timestamp: oldest === undefined ? null : Math.floor(oldest / 1000),
     consumer_details: consumers,
+    exclusive_consumer_tag: consumers.find(({ exclusive }) => exclusive)?.consumer_tag ?? null,
+    single_active_consumer_tag:
+      consumers.find((each) => each.activity_status === "single_active")?.consumer_tag ?? null,
+    ...ERLANG_PROCESS,
   };
 }
 
@@ -100,6 +107,7 @@ function missing({ settings }: Management, kind: string, name: string, vhost: st
 
 function toQueue(queue: QueueItem, vhost: string, history: QueueHistory, nodes: VhostNodes): Item & shown.Queue {
   const { name, durable, exclusive, autoDelete, type, ready, unacked, consumers, owner } = queue;
+  const members = [...new Set(nodes.byId.values())];
   return {
     name,
     vhost,
@@ -109,6 +117,7 @@ function toQueue(queue: QueueItem, vhost: string, history: QueueHistory, nodes: 
     exclusive,
     arguments: { "x-queue-type": type, ...queue.arguments },
     state: "running",
+    ...ERLANG_QUEUE,
     node: nodes.leader,
     owner_gateway: nodes.byId.get(queue.gateway) ?? null,
     messages: ready + unacked,
@@ -119,7 +128,12 @@ function toQueue(queue: QueueItem, vhost: string, history: QueueHistory, nodes: 
     policy: queue.applied?.policy ?? null,
     operator_policy: queue.applied?.operatorPolicy ?? null,
     effective_policy_definition: queue.applied?.definition ?? queuePolicy(queue),
-    ...(type === "quorum" && { delivery_limit: queue.policy?.deliveryLimit ?? "unlimited" }),
+    ...(type === "quorum" && {
+      delivery_limit: queue.policy?.deliveryLimit ?? "unlimited",
+      leader: nodes.leader,
+      members,
+      online: members,
+    }),
     ...(owner === undefined ? {} : { owner_pid_details: { name: owner } }),
   };
 }
@@ -227,9 +241,17 @@ async function queueNames(management: Management): Promise<readonly string[]> {
 /** Identifies a binding between an exchange and a queue: its key, and its arguments if it has any. */
 export function propertiesKey(key: string, args: object): string {
   const isPlain = Object.keys(args).length === 0;
-  const escaped = encodeURIComponent(key).replaceAll("~", "%7E");
+  const escaped = encodeURIComponent(key)
+    .replace(/[~*!'()]/g, (mark) => `%${mark.charCodeAt(0).toString(16).toUpperCase()}`)
+    .replaceAll("%20", "+");
   if (isPlain) return escaped === "" ? "~" : escaped;
   return `${escaped}~${Buffer.from(JSON.stringify(args, sortKeys)).toString("base64url")}`;
+}
+
+/** A key of a request as {@link propertiesKey} spells it. Tools send the routing key itself, or escape it otherwise. */
+export function toListedKey(given: string): string {
+  const [key = "", ...digest] = given.split("~");
+  return [key && propertiesKey(unescapeQuery(key.replaceAll("+", " ")), {}), ...digest].join("~");
 }
 
 /** Stored arguments are sorted, so the key must not depend on the order in a request. */
@@ -291,6 +313,8 @@ export function listConnections(session: Session, vhost?: string): Listed<shown.
         protocol,
         state: "running",
         type: "network",
+        user_who_performed_action: user,
+        ...ERLANG_PROCESS,
         channels,
         messages_unacknowledged: unacked,
         container_id: connection.containerId,
@@ -339,6 +363,8 @@ function toChannel(channel: ChannelReport, connection: ConnectionReport, connect
     node: connected.nodes.get(connection.gateway),
     connection_details: { name, ...peerOf(connection) },
     state: "running",
+    user_who_performed_action: connection.user,
+    ...{ ...ERLANG_PROCESS, cached_segments: 0, pending_raft_commands: 0 },
     confirm: channel.confirms,
     transactional: channel.transactional === true,
     consumer_count: channel.consumers,
@@ -374,6 +400,7 @@ function toConsumer(
     queue: { name: consumer.queue, vhost: connected.vhost },
     active: consumer.activity !== "waiting",
     activity_status: consumer.activity ?? "up",
+    arguments: consumer.arguments ?? {},
     ack_required: consumer.acknowledge,
     exclusive: consumer.exclusive,
     prefetch_count: consumer.prefetch,
@@ -382,6 +409,7 @@ function toConsumer(
       name: `${name} (${consumer.channel})`,
       number: consumer.channel,
       connection_name: name,
+      node: connected.nodes.get(connection.gateway),
       user: connection.user,
       ...peerOf(connection),
     },
@@ -412,6 +440,10 @@ export async function listNodes(session: Session, diskFree: number | undefined):
       mem_used: gateway.memory,
       ...resourcesOf(gateway, diskFree),
       ...(nodes.get(name)?.disk_free_alarm === true && { disk_free_alarm: true }),
+      ...ERLANG_NODE,
+      ...{ rabbitmq_version: RABBITMQ_VERSION, rates_mode: "basic", mem_calculation_strategy: "rss" },
+      disk_free_limit: 0,
+      being_drained: false,
       partitions: [],
       leads: isLeader,
     });
@@ -428,6 +460,7 @@ export async function listVhosts(session: Session): Promise<readonly Item[]> {
     const state = {
       cluster_state: Object.fromEntries(serving.map((gateway) => [nodeName(gateway), "running"])),
       message_stats: sumStats(serving),
+      protected_from_deletion: isProtected(await session.root(), name),
     };
     return [{ name, tracing: false, ...fromMetadata(management.settings?.metadata), ...totalsOf(items), ...state }];
   });
@@ -451,6 +484,7 @@ export interface About {
 export interface Listener {
   /** As RabbitMQ calls it. */
   readonly protocol: "amqp" | "amqp/ssl" | "http" | "https";
+  readonly host: string;
   readonly port: number;
   readonly certificate?: NamedFile | undefined;
 }
@@ -480,14 +514,32 @@ export async function overview(
     product_version: version,
     cluster_name: clusterName,
     node,
-    listeners: listeners.map(({ protocol, port }) => ({ node, protocol, port })),
+    listeners: listeners.map(({ protocol, host, port }) => ({
+      ...{ node, protocol, ip_address: host === "localhost" ? "127.0.0.1" : host, port },
+      tls: protocol === "https" || protocol === "amqp/ssl",
+      socket_opts: {},
+    })),
     contexts: listeners
       .filter(({ protocol }) => protocol.startsWith("http"))
-      .map(({ port }) => ({ node, description: "RabbitMQ Management", path: "/", port: `${port}` })),
+      .map(({ host, port }) => ({
+        node,
+        description: "RabbitMQ Management",
+        path: "/",
+        ip: host,
+        ssl_opts: [],
+        cowboy_opts: "[]",
+        port: `${port}`,
+      })),
     exchange_types: [...EXCHANGE_TYPES, ...(hasProfile ? PROFILE_EXCHANGE_TYPES : [])].map((name) => ({
       name,
+      description: `${name} exchange`,
       enabled: true,
     })),
+    ...ERLANG_OVERVIEW,
+    default_queue_type: (await session.root()).settings?.metadata.initialQueueType ?? "classic",
+    is_op_policy_updating_enabled: hasProfile,
+    enable_queue_totals: false,
+    sample_retention_policies: { global: [600], basic: [600], detailed: [600] },
     disable_stats: false,
     rates_mode: "basic",
     message_stats: withRates(counts, rising),

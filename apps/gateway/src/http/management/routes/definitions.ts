@@ -1,6 +1,6 @@
 /** `definitions` of the management API: RabbitMQ's definitions file, written and read as `amqp-gateway definitions` does. */
 
-import type { Management } from "@amqp/broker/internal";
+import { type Management, RABBITMQ_VERSION } from "@amqp/broker/internal";
 import { exportDefinitions } from "../../../admin/definitions/export.ts";
 import { BadDefinitions, type Definitions, parseDefinitions } from "../../../admin/definitions/format.ts";
 import { planImport, runImport, vhostsIn } from "../../../admin/definitions/import.ts";
@@ -32,6 +32,9 @@ async function writeDefinitions({ session, vhostName: vhost }: Request, { about,
   const items = <T extends { readonly vhost: string }>(lists: readonly (readonly T[])[]): readonly object[] =>
     lists.flat().map(({ vhost: own, ...item }) => (vhost === undefined ? { vhost: own, ...item } : item));
   return ok({
+    rabbit_version: RABBITMQ_VERSION,
+    rabbitmq_version: RABBITMQ_VERSION,
+    rabbitmq_definition_format: vhost === undefined ? "cluster" : "single_virtual_host",
     product_name: "amqp-gateway",
     product_version: about.version,
     ...(vhost === undefined

@@ -10,9 +10,11 @@ import {
 import * as v from "valibot";
 import { toMetadata, withInitialQueueType } from "../../../admin/definitions/settings.ts";
 import { NO_VHOST_LIMITS } from "../../../admin/limits.ts";
+import { isProtected, protection } from "../../../admin/protection.ts";
+import { flag } from "../../../input/fields.ts";
 import { Policy } from "../../../input/objects.ts";
 import { type Access, ADMIN, MEMBER, OBSERVER, POLICYMAKER } from "../access.ts";
-import { type Answer, badRequest, done, found, NO_CONTENT, ok, stored, unlessRefused } from "../answer.ts";
+import { type Answer, badRequest, done, Failure, found, NO_CONTENT, ok, stored, unlessRefused } from "../answer.ts";
 import { named } from "../lists.ts";
 import * as reports from "../reports/reports.ts";
 import { list, type RequestTo, type Route, route } from "../route.ts";
@@ -22,6 +24,10 @@ const FIXED_VHOSTS =
   "virtual hosts are named by AMQP_VHOSTS, the token issuer or NATS: change them there. With AMQP_PROFILE=rabbitmq and AMQP_AUTH=none or users they can be created";
 /** NServiceBus requires `stream_queue` as a proof of RabbitMQ 3.10's quorum queues, and declares no stream. */
 const FEATURE_FLAGS = ["quorum_queue", "stream_queue", "implicit_default_bindings", "virtual_host_metadata"];
+const FLAG_FIELDS = {
+  ...{ state: "enabled", stability: "required", provided_by: "rabbit", require_level: "hard" },
+  ...{ desc: "", doc_url: "", experiment_level: "supported", callbacks: [] },
+};
 
 /** A policymaker sets the policies of its own virtual hosts, whatever its permissions there. */
 const POLICY_AUTHOR: Access = {
@@ -63,7 +69,7 @@ export const SETTINGS_ROUTES: readonly Route[] = [
 
   route("GET feature-flags", MEMBER, async ({ session }) => {
     const names = (await session.root()).settings === undefined ? [] : FEATURE_FLAGS;
-    return ok(names.map((name) => ({ name, state: "enabled", stability: "required", provided_by: "rabbit" })));
+    return ok(names.map((name) => ({ name, ...FLAG_FIELDS })));
   }),
   route("PUT feature-flags/:name/enable", ADMIN, async ({ session, name }) => {
     if ((await session.manage("/")).settings === undefined || !FEATURE_FLAGS.includes(name))
@@ -74,15 +80,17 @@ export const SETTINGS_ROUTES: readonly Route[] = [
   list("GET vhosts", OBSERVER, ({ session }) => reports.listVhosts(session)),
   route("GET vhosts/:name", ADMIN, async (request) => named(await reports.listVhosts(request.session), request)),
   route("PUT vhosts/:name", ADMIN, {
-    body: v.object(
-      v.entriesFromList(["description", "tags", "default_queue_type", "metadata"], v.optional(v.unknown())),
-    ),
+    body: v.object({
+      ...v.entriesFromList(["description", "tags", "default_queue_type", "metadata"], v.optional(v.unknown())),
+      tracing: v.nullish(flag),
+    }),
     audit: ["tags"],
     run: async ({ session, name, body }, api) => {
       const root = await session.manage("/");
       const isNew = !["/", ...(await session.virtualHosts())].includes(name);
       if (root.settings === undefined || (isNew && api.auth !== "none" && api.auth !== "users"))
         throw badRequest(FIXED_VHOSTS);
+      if (body.tracing) throw badRequest("tracing is not available: use amqp-gateway trace, or OpenTelemetry");
       const merge = toMetadata(body);
       if (typeof merge === "string") throw badRequest(merge);
       unlessRefused(checkSettingsChange({ part: "metadata", merge }));
@@ -97,6 +105,11 @@ export const SETTINGS_ROUTES: readonly Route[] = [
       return stored(isNew);
     },
   }),
+  ...(["POST", "DELETE"] as const).map((method) =>
+    route(`${method} vhosts/:vhost/deletion/protection`, ADMIN, async ({ session, vhost }) =>
+      change(await session.root(), protection(vhost, method === "POST")),
+    ),
+  ),
   route("DELETE vhosts/:name", ADMIN, async ({ session, name }, api) => {
     const root = await session.manage("/");
     if (root.settings === undefined) throw badRequest(FIXED_VHOSTS);
@@ -105,6 +118,13 @@ export const SETTINGS_ROUTES: readonly Route[] = [
       if (limitIn(String(error)) === undefined) throw error;
     });
     if (!root.settings.vhosts.includes(name)) throw badRequest(FIXED_VHOSTS);
+    await root.sync();
+    if (isProtected(root, name))
+      throw new Failure(
+        412,
+        "precondition_failed",
+        "the virtual host is protected: first delete its deletion/protection",
+      );
     await revokeAll(api, name);
     api.sampler.forget(name);
     // While it is listed, an interrupted deletion can be repeated. The second pass removes what reconnecting clients declared.

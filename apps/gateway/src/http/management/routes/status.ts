@@ -31,7 +31,9 @@ export const STATUS_ROUTES: readonly Route[] = [
     const clusterName = await clusterNameOf(session, about.clusterName);
     return ok(toItem(await reports.overview(session, rates, { ...about, clusterName }), query));
   }),
-  route("GET whoami", OBSERVER, ({ session }) => ok({ name: session.user, tags: tagsOf(session) })),
+  route("GET whoami", OBSERVER, ({ session }) =>
+    ok({ name: session.user, tags: tagsOf(session), is_internal_user: !!session.record }),
+  ),
   list("GET nodes", MONITOR, listNodes),
   route("GET nodes/:name", MONITOR, async (request, api) => named(await listNodes(request, api), request)),
   route("GET storage", STORAGE, {

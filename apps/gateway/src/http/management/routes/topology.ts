@@ -11,7 +11,7 @@ import * as reports from "../reports/reports.ts";
 import type { Api } from "../request.ts";
 import { ListOptions, list, type RequestTo, type Route, route } from "../route.ts";
 
-const { exchangeNamed, listBindings, propertiesKey } = reports;
+const { exchangeNamed, listBindings, propertiesKey, toListedKey } = reports;
 
 /** A condition that is not understood must not turn into an unconditional deletion. */
 const condition = v.pipe(
@@ -23,8 +23,16 @@ const condition = v.pipe(
 export const TOPOLOGY_ROUTES: readonly Route[] = [
   route("GET queues/:vhost?", MEMBER, {
     options: ListOptions,
-    run: async ({ session, vhost, query }, { sampler }) =>
-      ok(await toList(await reports.listQueues(session, sampler, vhost, query), query, reports.agesOf(session))),
+    run: async ({ session, vhost, query }, { sampler }) => {
+      const queues = await reports.listQueues(session, sampler, vhost, query);
+      return ok(
+        await toList(
+          queues.map((queue) => withAskedStats(queue, query)),
+          query,
+          reports.agesOf(session),
+        ),
+      );
+    },
   }),
   route("GET queues/:vhost/:queue", MEMBER, async ({ session, vhost, queue, query }, { sampler }) =>
     ok(toItem(await reports.showQueue(session, sampler, vhost, queue, query), query)),
@@ -92,13 +100,20 @@ export const TOPOLOGY_ROUTES: readonly Route[] = [
   ...bindingRoutes("bindings/:vhost/e/:exchange/e/:destination", userWith({ destination: "write", exchange: "read" })),
 ];
 
+/** `disable_stats` leaves out the figures, and `enable_queue_totals` brings back the three counts of messages. */
+function withAskedStats(queue: reports.Item, query: URLSearchParams): reports.Item {
+  if (query.get("disable_stats") !== "true") return queue;
+  const figures = query.get("enable_queue_totals") === "true" ? /^message(_stats|s.*_details)$/ : /^message/;
+  return Object.fromEntries(Object.entries(queue).filter(([field]) => !figures.test(field)));
+}
+
 type BindingPath = `bindings/:vhost/e/:exchange/${"q/:queue" | "e/:destination"}`;
 
 function bindingRoutes(path: BindingPath, toBind: Access): readonly Route[] {
   return [
     list(`GET ${path}`, MEMBER, listBindings),
     route(`GET ${path}/:key`, MEMBER, async (request) =>
-      ok(found((await listBindings(request)).find((each) => each.properties_key === request.key))),
+      ok(found((await listBindings(request)).find((each) => each.properties_key === toListedKey(request.key)))),
     ),
     route(`POST ${path}`, toBind, {
       body: Binding,
@@ -113,7 +128,7 @@ function bindingRoutes(path: BindingPath, toBind: Access): readonly Route[] {
       },
     }),
     route(`DELETE ${path}/:key`, USER, (request) =>
-      changeBinding("unbind", request, found(findBinding(request, request.key))),
+      changeBinding("unbind", request, found(findBinding(request, toListedKey(request.key)))),
     ),
   ];
 }

@@ -13,7 +13,7 @@ import * as v from "valibot";
 import { listPermissions, listTopicPermissions } from "../../../admin/users/definitions.ts";
 import { text } from "../../../input/fields.ts";
 import { ADMIN } from "../access.ts";
-import { badRequest, found, NO_CONTENT, ok, stored } from "../answer.ts";
+import { badRequest, Failure, found, NO_CONTENT, ok, stored } from "../answer.ts";
 import type { Api } from "../request.ts";
 import { list, type RequestTo, type Route, route } from "../route.ts";
 import type { Session } from "../sessions.ts";
@@ -43,7 +43,10 @@ export const USER_ROUTES: readonly Route[] = [
       tags: v.nullish(v.union([text, names], "a list of strings")),
     }),
     audit: ["tags"],
-    run: async ({ user, body }, api) => stored(!(await storeOf(api).change(user, (old) => readUser(user, body, old)))),
+    run: async ({ user, body }, api) =>
+      stored(
+        !(await storeOf(api).change(user, (old) => readUser(user, old ? body : { password_hash: "", ...body }, old))),
+      ),
   }),
   route("DELETE users/:user", ADMIN, async ({ user }, api) => {
     found(await storeOf(api).change(user, () => undefined));
@@ -57,9 +60,11 @@ export const USER_ROUTES: readonly Route[] = [
     ok(listPermissions([await existing(api, user)], await vhostsOf(session, api))),
   ),
   route("GET vhosts/:vhost/permissions", ADMIN, async ({ vhost }, api) => ok(listPermissions(await all(api), [vhost]))),
-  route("GET permissions/:vhostName/:user", ADMIN, async ({ vhostName, user }, api) =>
-    ok({ user, ...found(permissionIn(await existing(api, user), vhostName)) }),
-  ),
+  route("GET permissions/:vhostName/:user", ADMIN, async ({ session, vhostName, user }, api) => {
+    const record = await existing(api, user);
+    if (record.permissions === "all") await session.manage(vhostName);
+    return ok({ user, ...found(permissionIn(record, vhostName)) });
+  }),
   route("PUT permissions/:vhostName/:user", ADMIN, {
     body: v.object({ configure: text, write: text, read: text }),
     audit: ["configure", "write", "read"],
@@ -101,7 +106,9 @@ type Grant = RequestTo<":vhostName/:user"> & { readonly body: Record<string, str
 /** Resolves to the user as it was before. */
 async function grant(request: Grant, api: Api, add: typeof withTopicPermission): Promise<User> {
   const store = storeOf(api);
-  await request.session.manage(request.vhostName);
+  await request.session.manage(request.vhostName).catch((error: unknown) => {
+    throw error instanceof Failure ? badRequest(error.message) : error;
+  });
   const before = await store.change(request.user, (user) => {
     if (user === undefined) throw badRequest(`there is no user ${request.user}`);
     return add(user, request.vhostName, request.body);

@@ -1,0 +1,63 @@
+// Requests of Terraform, Ansible, Hop and EasyNetQ, with RabbitMQ's answers.
+import { beforeAll, expect, it } from "vitest";
+import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
+import { channelOf, login } from "../../security/logins.ts";
+import { Http, managementUrl } from "./http.ts";
+
+const GUEST = { user: "guest", password: "guest" };
+const ALL = { configure: ".*", write: ".*", read: ".*" };
+let gateway: BootedGateway;
+let http: Http;
+beforeAll(async () => {
+  gateway = await bootGateway({ args: ["--profile", "rabbitmq", "--management-port", "0", "--user", "guest:guest"] });
+  http = new Http(managementUrl(gateway));
+  await http.ask("PUT", "queues/%2F/q", {});
+});
+const status = async (...request: Parameters<Http["ask"]>): Promise<number> => (await http.ask(...request)).status;
+
+it.each(["q/q", "e/amq.fanout"])("deletes a binding to %s by its plain, listed and formerly listed key", async (to) => {
+  const path = `bindings/%2F/e/amq.topic/${to}`;
+  for (const [key, args] of [
+    ["a b.*.#"],
+    ["a+b.%2A.%23"],
+    ["a%20b.*.%23"],
+    ["a%20b.*.%23~eyJrIjoxfQ", { k: 1 }],
+  ] as const) {
+    await http.ask("POST", path, { routing_key: "a b.*.#", arguments: args });
+    expect(await status("DELETE", `${path}/${encodeURIComponent(key)}`), key).toBe(204);
+    expect(await http.get(path)).toEqual([]);
+  }
+});
+
+it("reports a queue's exclusive consumer, its arguments, and the figures that are asked for", async () => {
+  const channel = await channelOf(await login(gateway.port, GUEST));
+  await channel.consume("q", () => undefined, { exclusive: true, consumerTag: "only", priority: 3 });
+  expect(await http.get("queues/%2F/q?lengths_age=600&lengths_incr=5")).toMatchObject({
+    exclusive_consumer_tag: "only",
+    consumer_details: [{ arguments: { "x-priority": 3 } }],
+    messages_ready_details: { samples: expect.arrayContaining([{ sample: 0, timestamp: expect.any(Number) }]) },
+  });
+  expect((await http.get("queues?disable_stats=true"))[0]).not.toHaveProperty("messages");
+  expect(await http.get("queues?disable_stats=true&enable_queue_totals=true")).toMatchObject([{ messages: 0 }]);
+});
+
+it("creates a user without a password, who cannot log in", async () => {
+  expect(await status("PUT", "users/bare", { tags: "administrator" })).toBe(201);
+  expect((await new Http(http.url, "bare:").ask("GET", "whoami")).status).toBe(401);
+});
+
+it("has no permissions in a missing virtual host, and creates none with tracing", async () => {
+  expect(await status("PUT", "vhosts/missing", { tracing: true })).toBe(400);
+  expect(await status("GET", "permissions/missing/guest")).toBe(404);
+  for (const kind of ["permissions", "topic-permissions"])
+    expect(await status("PUT", `${kind}/missing/guest`, { ...ALL, exchange: "x" })).toBe(400);
+});
+
+it("protects a virtual host from deletion", async () => {
+  await http.ask("PUT", "vhosts/kept", { tracing: false });
+  expect(await status("POST", "vhosts/kept/deletion/protection")).toBe(204);
+  expect(await status("DELETE", "vhosts/kept")).toBe(412);
+  expect(await http.get("vhosts/kept")).toMatchObject({ protected_from_deletion: true });
+  expect(await status("DELETE", "vhosts/kept/deletion/protection")).toBe(204);
+  expect(await status("DELETE", "vhosts/kept")).toBe(204);
+});
