@@ -7,7 +7,7 @@ import { temporaryFolder } from "../../harness/owned.ts";
 import { missing } from "../clients/script.ts";
 
 const PACKAGES: string = fileURLToPath(new URL(".packages", import.meta.url));
-const GO: string = join(PACKAGES, "toolchain/bin/go");
+export const GO: string = join(PACKAGES, "toolchain/bin/go");
 
 /** The first build also compiles Go's standard library. */
 export const GO_BUILD_TIMEOUT_MS = 600_000;
