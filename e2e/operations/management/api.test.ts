@@ -148,7 +148,7 @@ describe("exchanges and bindings", () => {
     expect(await http.ask("PUT", "exchanges/%2F/orders", { type: "topic" })).toMatchObject({ status: 201 });
     const between = "bindings/%2F/e/orders/q/paid";
     const made = await http.ask("POST", between, { routing_key: "*.paid", arguments: {} });
-    expect([made.status, made.headers.get("location")]).toEqual([201, "paid/*.paid"]);
+    expect([made.status, made.headers.get("location")]).toEqual([201, "paid/%252A.paid"]);
     expect(await http.get(between)).toEqual([
       {
         source: "orders",
@@ -157,7 +157,7 @@ describe("exchanges and bindings", () => {
         destination_type: "queue",
         routing_key: "*.paid",
         arguments: {},
-        properties_key: "*.paid",
+        properties_key: "%2A.paid",
       },
     ]);
     expect(await http.get("queues/%2F/paid/bindings")).toHaveLength(2);

@@ -89,7 +89,7 @@ export const DIFFERENCES = {
   },
   "content-too-large": {
     rabbitmq: "406 on the channel after the whole body was received",
-    here: "311 on the channel then",
+    here: "311 on the channel then; 406 under the profile",
     clause: "HIP Security Considerations",
   },
   "large-properties": {

@@ -21,7 +21,11 @@ it.skipIf(missingSpring !== undefined).each([
   const [classes, options] = [temporaryFolder("amqp-spring"), { cwd: join(SPRING, folder), timeout: 2 * PATIENCE }];
   const path = ["-cp", `.packages/*${delimiter}${classes}`];
   await run("javac", ["-J-XX:TieredStopAtLevel=1", ...path, "-d", classes, "src/main/java/example/Shop.java"], options);
-  const { stdout } = await run("java", ["-XX:TieredStopAtLevel=1", ...path, "example.Shop", `--${property}=${port}`], options);
+  const { stdout } = await run(
+    "java",
+    ["-XX:TieredStopAtLevel=1", ...path, "example.Shop", `--${property}=${port}`],
+    options,
+  );
   expect(stdout).toContain("invoiced order 1");
   const opened = lines.filter(({ msg }) => msg === "connection opened");
   expect(new Set(opened.map((line) => line.protocol))).toEqual(new Set([protocol]));
@@ -29,6 +33,9 @@ it.skipIf(missingSpring !== undefined).each([
 
 it.skipIf(missingGo() !== undefined)("amqp091-go closes cleanly", { timeout: GO_BUILD_TIMEOUT_MS }, async () => {
   const env = { ...process.env, GOTOOLCHAIN: "local", CGO_ENABLED: "0", GOMAXPROCS: "4" };
-  const { stdout } = await run(GO, ["run", ".", (await bootGateway()).url], { cwd: join(import.meta.dirname, "go"), env });
+  const { stdout } = await run(GO, ["run", ".", (await bootGateway()).url], {
+    cwd: join(import.meta.dirname, "go"),
+    env,
+  });
   expect(stdout).toBe("true hello\n0 failures\n");
 });

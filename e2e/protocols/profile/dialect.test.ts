@@ -1,13 +1,15 @@
 // Details of RabbitMQ on which its own clients and their frameworks depend.
 import { once } from "node:events";
 import { PROTOCOL_HEADER } from "@amqp/codec";
+import type { ConsumeMessage } from "amqplib";
 import { types } from "rhea";
 import { beforeAll, expect, it } from "vitest";
 import { WebSocket } from "ws";
 import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
+import { until } from "../../harness/patience.ts";
 import { AmqpSocket, methodOf } from "../../harness/socket.ts";
 import { Http, managementUrl } from "../../operations/management/http.ts";
-import { channelOf, login } from "../../security/logins.ts";
+import { channelOf, login, publish } from "../../security/logins.ts";
 import { openManagement } from "../amqp10/management-links.ts";
 import { connectTo, openReceiver, openSender, send } from "../amqp10/rhea.ts";
 
@@ -16,7 +18,7 @@ const ARGS = ["--profile", "rabbitmq", "--websocket", "--login-delay", "0", "--m
 let gateway: BootedGateway;
 let http: Http;
 beforeAll(async () => {
-  gateway = await bootGateway({ args: ARGS, env: { AMQP_USER: "admin:secret-1" } });
+  gateway = await bootGateway({ args: ARGS, env: { AMQP_USER: "admin:secret-1", AMQP_MAX_MESSAGE_SIZE: "9000" } });
   http = new Http(managementUrl(gateway), "admin:secret-1");
 });
 const open = async () => await channelOf(await login(gateway.port, ADMIN));
@@ -98,4 +100,71 @@ it("names the profile in the first refusal, and once in the log", async () => {
 
 it("points JMS selectors to Qpid JMS", async () => {
   await expect((await open()).assertExchange("selectors", "x-jms-topic")).rejects.toThrow(/540.*Qpid JMS/);
+});
+
+it.each([1, 10])("shares a channel's prefetch of %i among its queues", async (prefetch) => {
+  const channel = await open();
+  const queues = ["a", "b", "c"].map((name) => `shared-${prefetch}-${name}`);
+  const held: ConsumeMessage[] = [];
+  await channel.prefetch(prefetch, true);
+  for (const queue of queues) {
+    await channel.assertQueue(queue);
+    for (let sent = 0; sent < 200; sent++) channel.sendToQueue(queue, Buffer.from(queue));
+    await channel.waitForConfirms();
+    await channel.consume(queue, (message) => message && held.push(message));
+  }
+  for (let acked = 0; acked < 150; acked++) {
+    await until(() => held.length === acked + prefetch);
+    channel.ack(held[acked] as ConsumeMessage);
+  }
+  const shares = queues.map((queue) => held.filter(({ content }) => `${content}` === queue).length);
+  expect(Math.min(...shares), `${shares}`).toBeGreaterThan(15);
+});
+
+it("counts every return to a quorum queue, and keeps a dead letter's failure", async () => {
+  const [channel, connection] = [await open(), await open10()];
+  const quorum = { arguments: { "x-queue-type": "quorum" } };
+  await channel.assertQueue("dead", quorum);
+  await channel.assertQueue("counted", { ...quorum, deadLetterExchange: "", deadLetterRoutingKey: "dead" });
+  await publish(channel, "", "counted", "a");
+  for (const count of [undefined, 1, 2]) {
+    const { properties } = await until(() => channel.get("counted", { noAck: count === 2 }));
+    expect(properties.headers).toEqual({ "x-acquired-count": count });
+    await channel.recover();
+  }
+  await send(await openSender(connection, "/queues/counted"), { body: "b" });
+  const { messages, deliveries } = await openReceiver(connection, { source: "/queues/counted", autoaccept: false });
+  (await until(() => deliveries[0] ?? false)).release();
+  (await until(() => deliveries[1] ?? false)).reject();
+  expect(messages[1]?.message_annotations).toMatchObject({ "x-acquired-count": 1 });
+  expect(messages[1]?.delivery_count ?? 0).toBe(0);
+  const dead = await openReceiver(connection, "/queues/dead");
+  await expect.poll(() => dead.messages).toMatchObject([{ body: "b", delivery_count: 1 }]);
+});
+
+it("routes through exchanges and keys of 255 bytes in any script", async () => {
+  const vhost = "v".repeat(63);
+  await http.ask("PUT", `vhosts/${vhost}`, {});
+  const channel = await channelOf(await login(gateway.port, { ...ADMIN, vhost }));
+  const [outer, inner, key] = ["語".repeat(85), `${"λ".repeat(127)}:`, " ".repeat(255)];
+  await channel.assertExchange(outer, "x-delayed-message", { arguments: { "x-delayed-type": "direct" } });
+  await channel.assertExchange(inner, "topic");
+  await channel.assertQueue("long");
+  await channel.bindExchange(inner, outer, key);
+  await channel.bindQueue("long", inner, key);
+  for (const exchange of [inner, outer]) {
+    channel.publish(exchange, key, Buffer.from("a"), { headers: { "x-delay": 1 } });
+    expect((await until(() => channel.get("long", { noAck: true }))).fields).toMatchObject({
+      exchange,
+      routingKey: key,
+    });
+  }
+  for (const exchange of [inner, outer]) await channel.deleteExchange(exchange);
+  expect((await http.ask("PUT", `exchanges/${vhost}/${"a".repeat(256)}`, {})).status).toBe(400);
+});
+
+it("refuses a message above the size limit with 406", async () => {
+  const channel = await open();
+  channel.sendToQueue("any", Buffer.alloc(9_001));
+  await expect.poll(() => channel.codes).toEqual([406]);
 });

@@ -218,7 +218,7 @@ it("imports what RabbitMQ imports, and refuses federation that is in use", async
   expect(refused.body.reason).toContain("federation-upstream up in vhost /: federation is not available");
 });
 
-it("loads a folder of definitions with the default queue type of rabbitmq.conf, and offers ANONYMOUS without logins", async () => {
+it("loads a folder of definitions with the default queue type of rabbitmq.conf, and offers ANONYMOUS", async () => {
   const folder = temporaryFolder("definitions");
   writeFileSync(join(folder, "1.json"), JSON.stringify({ queues: [{ vhost: "new", name: "loaded" }] }));
   writeFileSync(
@@ -230,7 +230,7 @@ it("loads a folder of definitions with the default queue type of rabbitmq.conf, 
     env: { AMQP_PROFILE: "rabbitmq", RABBITMQ_CONFIG_FILE: join(folder, "rabbitmq.conf") },
   });
   const credentials = { mechanism: "ANONYMOUS", response: () => Buffer.alloc(0) };
-  await expect(connect(first.url, { credentials })).rejects.toThrow("is not provided");
+  await (await connect(first.url, { credentials })).close();
   for (const [vhost, queue] of [
     ["%2F", "declared"],
     ["new", "loaded"],

@@ -13,23 +13,24 @@ import { openStored } from "./stored-message.ts";
 
 type Stored = Pick<Delivery, "properties" | "format" | "body">;
 
-/** Undefined if another NATS client wrote malformed properties. */
-export function annotate(message: Stored, annotations: Entries): Properties | undefined {
+/** Undefined if another NATS client wrote malformed properties. `deliveryCount` goes into an AMQP 1.0 header. */
+export function annotate(message: Stored, annotations: Entries, deliveryCount = 0): Properties | undefined {
   try {
-    return (message.format === "amqp-1.0" ? withAnnotations : withHeaders)(message, annotations);
+    return (message.format === "amqp-1.0" ? withAnnotations : withHeaders)(message, annotations, deliveryCount);
   } catch {
     return undefined;
   }
 }
 
-function withAnnotations({ properties, body }: Stored, added: Entries): Properties | undefined {
+function withAnnotations({ properties, body }: Stored, added: Entries, deliveryCount: number): Properties | undefined {
   const opened = openStored({ head: properties, payload: body });
   if (opened === undefined) return undefined;
   const names = new Set(added.map(([key]) => textOf(key)));
   const kept = (opened.front.messageAnnotations ?? []).filter(([key]) => !names.has(textOf(key)));
+  const header = deliveryCount > 0 ? { ...opened.front.header, deliveryCount } : undefined;
   // The last piece is the payload, which is not part of the head.
   return Buffer.concat([
-    ...opened.front.patched({ messageAnnotations: [...kept, ...added] }),
+    ...opened.front.patched({ header, messageAnnotations: [...kept, ...added] }),
     ...opened.rest.slice(0, -1),
   ]);
 }

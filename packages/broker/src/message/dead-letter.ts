@@ -10,11 +10,14 @@ import {
   type FieldValue,
   getField,
 } from "@amqp/codec";
+import { fields } from "@amqp/codec10";
 import type { DeadLetter, Death, MessageFormat, PastDeath, Properties, PropertyCodec } from "../core/ports/message.ts";
+import { annotate } from "./annotate.ts";
 import { type Annotated, toAnnotated } from "./convert.ts";
 
 const DEATHS_HEADER = "x-death";
 const DELIVERY_COUNT_HEADER = "x-delivery-count";
+const ACQUIRED_COUNT_HEADER = "x-acquired-count";
 /** How many of the first `x-death` entries are newer than an operator's last move. Only those can form a cycle. */
 const SINCE_MOVE_HEADER = "x-deaths-since-move";
 /** The exchange, queue and reason of the first death and the latest one. */
@@ -36,6 +39,7 @@ export const toDeadLetter: PropertyCodec["toDeadLetter"] = (message, death, isRe
   const isKept = (name: string): boolean =>
     name !== DEATHS_HEADER &&
     name !== DELIVERY_COUNT_HEADER &&
+    name !== ACQUIRED_COUNT_HEADER &&
     name !== SINCE_MOVE_HEADER &&
     !DEATH_SUMMARY_HEADER.test(name) &&
     !(isRerouted && name === "CC");
@@ -76,17 +80,14 @@ function countSinceMove(headers: FieldTable, earlier: readonly FieldTable[], dea
   return 1 + recent.filter(({ queue, reason }) => queue !== death.queue || reason !== death.reason).length;
 }
 
-/** Only quorum queues report the delivery count, and only on redelivery. */
-export function withDeliveryCount(properties: Properties, format: MessageFormat, count: number): Properties {
-  // An AMQP 1.0 client is told by its own header, and one of 0-9-1 gets no such header from a message of 1.0.
-  if (format === "amqp-1.0") return properties;
-  const { headers = [], ...others } = decoded(properties);
-  const kept = headers.filter(([name]) => name !== DELIVERY_COUNT_HEADER);
-  return encodeProperties({
-    ...others,
-    headers: [...kept, [DELIVERY_COUNT_HEADER, { type: "int64", value: BigInt(count) }]],
+/** A quorum queue reports how often a message has returned, and how many of those returns were failures. */
+export const withDeliveryCount: PropertyCodec["withDeliveryCount"] = (message, failures, returns) => {
+  const counts = fields({
+    [ACQUIRED_COUNT_HEADER]: BigInt(returns),
+    ...(failures > 0 && message.format !== "amqp-1.0" && { [DELIVERY_COUNT_HEADER]: BigInt(failures) }),
   });
-}
+  return annotate(message, counts, failures) ?? message.properties;
+};
 
 /** A message whose headers are to be changed: annotations, where it is one of AMQP 1.0. */
 interface Open extends Pick<Annotated, "headers" | "withHeaders"> {

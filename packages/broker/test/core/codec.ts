@@ -4,5 +4,5 @@ import type { PropertyCodec } from "../../src/core/ports/message.ts";
 export const silentCodec: PropertyCodec = {
   expirationOf: () => undefined,
   toDeadLetter: ({ properties, format, body }, death) => ({ properties, format, body, copies: [], deaths: [death] }),
-  withDeliveryCount: (properties) => properties,
+  withDeliveryCount: ({ properties }) => properties,
 };

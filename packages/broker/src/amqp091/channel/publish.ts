@@ -107,8 +107,12 @@ export class ChannelPublisher {
   /** On the content header, before any body is kept (HIP, Security Considerations). */
   checkSize(propertiesLength: number, bodySize: number): Refusal | undefined {
     const own = this.#connection.limits.messageSize;
-    if (bodySize > own) return refuse("message-too-large", { wanted: `${bodySize}`, present: `${own}` });
-    return checkSize(this.#virtualHost, propertiesLength, bodySize);
+    const refusal =
+      bodySize > own
+        ? refuse("message-too-large", { wanted: `${bodySize}`, present: `${own}` })
+        : checkSize(this.#virtualHost, propertiesLength, bodySize);
+    const isAsRabbitMq = refusal?.name === "message-too-large" && this.#virtualHost.profile === "rabbitmq";
+    return isAsRabbitMq ? { ...refusal, code: 406 } : refusal;
   }
 
   /** Why {@link publish} would refuse the message, by the cached topology. */

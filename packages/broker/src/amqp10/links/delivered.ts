@@ -21,7 +21,7 @@ export class DeliveryEncoder {
   encode(delivery: Delivery): readonly Uint8Array[] {
     if (this.#latest !== undefined && isAlike(delivery, this.#latest)) return [this.#latest.head, delivery.body];
     const { front, rest } = open(delivery);
-    const { durable = false, priority = DEFAULT_PRIORITY, ttl } = headerOf(front) ?? {};
+    const { durable = false, priority = DEFAULT_PRIORITY, ttl, deliveryCount: carried = 0 } = headerOf(front) ?? {};
     const { properties, format, exchange, routingKey, deliveryCount, redelivered, time, body } = delivery;
     const header = {
       durable: durable || undefined,
@@ -29,10 +29,11 @@ export class DeliveryEncoder {
       // The time that it has waited here is taken off.
       ttl: ttl === undefined ? undefined : Math.max(0, ttl - Math.max(0, Date.now() - time)),
       firstAcquirer: !redelivered,
-      deliveryCount,
+      // A dead letter shows the failures in its former queue until it fails in this one.
+      deliveryCount: deliveryCount || (delivery.isDeadLetter === true ? carried : 0),
     };
     const pieces = [...front.patched({ header, deliveryAnnotations: null }), ...rest];
-    if (ttl === undefined && pieces.at(-1) === body) {
+    if (ttl === undefined && carried === 0 && pieces.at(-1) === body) {
       const head = Buffer.concat(pieces.slice(0, -1));
       const { length } = body;
       this.#latest = { properties, format, exchange, routingKey, deliveryCount, redelivered, length, head };

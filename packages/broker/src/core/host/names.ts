@@ -62,7 +62,9 @@ export class Names {
   #check(what: Named, name: string): Fault | undefined {
     const isExempt = name.startsWith(RESERVED_PREFIX) || (what === "queue" && CLIENT_GENERATED.test(name));
     if (this.#rule === "strict" && !isExempt) return checkName(what, name);
-    return checkWord(what, name, this.#octets);
+    // An exchange has no consumer, so any short string fits, even if each of its bytes is escaped.
+    const isShortExchange = what === "exchange" && Buffer.byteLength(name) <= WORD_OCTETS;
+    return checkWord(what, name, isShortExchange ? 3 * WORD_OCTETS : this.#octets);
   }
 
   /** The prefix of server-named queues. */

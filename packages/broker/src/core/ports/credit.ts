@@ -57,9 +57,10 @@ export class Credit {
     this.#left -= UNREACHABLE_CREDIT;
   }
 
-  /** One delivery is sent. The caller has checked `left > 0` in this tick. */
-  take(): void {
+  /** One delivery is sent. The caller has checked `left > 0` in this tick. Its `waiter` is woken last next time. */
+  take(waiter?: CreditWaiter): void {
     this.#left--;
+    if (waiter !== undefined && this.#waiters.size > 1 && this.#waiters.delete(waiter)) this.#waiters.add(waiter);
   }
 
   /** Allows `count` more deliveries, or fewer if negative. Wakes the subscriptions that it limits. */

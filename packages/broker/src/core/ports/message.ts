@@ -93,8 +93,12 @@ export interface PropertyCodec {
     isRerouted: boolean,
     fits: (properties: number, body: number) => boolean,
   ): DeadLetter;
-  /** Writes into a message how many deliveries before this one have failed. */
-  withDeliveryCount(properties: Properties, format: MessageFormat, count: number): Properties;
+  /** Writes into a message how many deliveries before this one have failed, and how many have returned at all. */
+  withDeliveryCount(
+    message: Pick<Delivery, "properties" | "format" | "body">,
+    failures: number,
+    returns: number,
+  ): Properties;
 }
 
 /** A message's own time to live in milliseconds. A dead letter still carries its absolute expiry time, which no longer applies. */

@@ -45,7 +45,7 @@ type Packed = readonly [
   bodyBytes: number,
   flags: number,
   failures: number,
-  rare?: { readonly group: string | undefined; readonly routed: Message["routed"] },
+  rare?: Pick<DeliverEvent, "group" | "releases"> & Pick<Message, "routed">,
 ];
 const REDELIVERED = 1;
 const RETURNED = 2;
@@ -121,7 +121,7 @@ function encodeBatch(events: readonly Event[]): Uint8Array[] {
   let last: DeliverEvent | undefined;
   const items = events.map((event): Event | Packed => {
     if (event.type !== "deliver") return event;
-    const { consumer, generation, level, isRedelivered, isReturned, failures, group, message } = event;
+    const { consumer, generation, level, isRedelivered, isReturned, failures, releases, group, message } = event;
     const { subject, sequence, time, properties, body, format, routed } = message;
     contents.push(properties, body);
     const packed = [
@@ -137,7 +137,7 @@ function encodeBatch(events: readonly Event[]): Uint8Array[] {
       failures,
     ] as const;
     last = event;
-    return (group ?? routed) === undefined ? packed : [...packed, { group, routed }];
+    return (group ?? routed ?? releases) === undefined ? packed : [...packed, { group, routed, releases }];
   });
   return [withLength(items), ...contents];
 }
@@ -168,6 +168,7 @@ function decodeBatch(batch: Buffer): Event[] {
       isRedelivered,
       isReturned,
       failures,
+      releases: rare?.releases,
       group: rare?.group,
       message,
     };

@@ -142,6 +142,8 @@ export interface DeliverEvent {
   /** It came back unseen. Only redelivered messages may be out of order, so a gateway that has delivered a later one flags it. */
   readonly isReturned: boolean;
   readonly failures: number;
+  /** Returns that were no failure; absent if there were none. */
+  readonly releases?: number | undefined;
   readonly group: string | undefined;
   readonly message: Message;
 }

@@ -248,7 +248,7 @@ class StreamConsumer implements CreditWaiter, Receiver {
       this.progress++;
       const delivery = this.#toDelivery(message, this.#settled);
       if (this.#options.accepts?.(delivery) === false) continue;
-      for (const credit of credits) credit.take();
+      for (const credit of credits) credit.take(this);
       if (delivery.isPending) this.unacked++;
       this.#traffic.delivered++;
       this.subscriber.deliver(delivery);

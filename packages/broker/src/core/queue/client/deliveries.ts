@@ -71,7 +71,7 @@ export class Deliveries implements Settler {
     staysPending: boolean,
     accepts?: LocalSubscription["options"]["accepts"],
   ): UnackedDelivery | undefined {
-    const { message, failures } = event;
+    const { message, failures, releases = 0 } = event;
     const address = this.#addressOf(message);
     const { properties, format, body } = message;
     if (address === undefined || accepts?.({ ...address, properties, format, body }) === false) {
@@ -82,8 +82,8 @@ export class Deliveries implements Settler {
     const isRedelivered =
       event.isRedelivered || (event.isReturned && this.unacked.isLate(event.level, message.sequence));
     const delivery = new UnackedDelivery(event, isRedelivered, address, staysPending ? this : undefined);
-    if (this.#isQuorum && failures > 0)
-      delivery.properties = this.#context.codec.withDeliveryCount(properties, format, failures);
+    if (this.#isQuorum && failures + releases > 0)
+      delivery.properties = this.#context.codec.withDeliveryCount(message, failures, failures + releases);
     this.unacked.add(delivery);
     this.traffic.countDelivery(delivery.redelivered);
     this.#context.tracer?.delivered(this.visibleName, delivery);

@@ -44,7 +44,7 @@ export class LocalSubscription implements CreditWaiter {
   }
 
   take(): void {
-    for (const credit of this.#credits) credit.take();
+    for (const credit of this.#credits) credit.take(this);
   }
 
   credited(): void {

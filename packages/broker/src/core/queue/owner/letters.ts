@@ -53,8 +53,12 @@ export class Letters {
     if (address !== undefined && policy !== undefined) {
       const { format, body, routed } = message;
       const own = entry.properties ?? message.properties;
-      const isCounted = this.#type === "quorum" && entry.failures > 0;
-      const properties = isCounted ? codec.withDeliveryCount(own, format, entry.failures) : own;
+      const failures = entry.failures + (reason === "rejected" || reason === "delivery_limit" ? 1 : 0);
+      // Only the header of AMQP 1.0 takes the count to the next queue.
+      const isCounted = this.#type === "quorum" && format === "amqp-1.0" && failures > 0;
+      const properties = isCounted
+        ? codec.withDeliveryCount({ properties: own, format, body }, failures, failures)
+        : own;
       const dying = { ...address, properties, format, body, isDeadLetter: routed?.isDeadLetter === true };
       if (!(await deadLetters.send(entry.level.name, policy, dying, reason, isHeld, parked))) return;
     }

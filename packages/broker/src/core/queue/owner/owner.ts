@@ -318,6 +318,7 @@ export class Owner {
           isRedelivered: entry.isSeen,
           isReturned: entry.isReturned,
           failures: entry.failures,
+          releases: entry.releases || undefined,
           group: entry.group ?? undefined,
           message: entry.properties === undefined ? message : { ...message, properties: entry.properties },
         });

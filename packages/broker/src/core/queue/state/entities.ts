@@ -25,6 +25,8 @@ export class Entry {
   /** It was on its way to a gateway, and came back. */
   isReturned: boolean = false;
   failures: number = 0;
+  /** Returns that were no failure. The next owner does not learn of them. */
+  releases: number = 0;
   /** Replace the stored ones, after a consumer has amended them. */
   properties: Properties | undefined;
   /** Null if it has none; undefined if that has not been looked up. */

@@ -102,6 +102,7 @@ export class GatewayEvents {
       return;
     }
     if (outcome === "requeue") entry.failures = Math.max(entry.failures, failures + 1);
+    if (outcome === "release") entry.releases++;
     ledger.restore(entry);
     if (outcome === "unseen") return;
     entry.isSeen = true;
