@@ -202,6 +202,20 @@ describe("the budget", () => {
     expect(granted).toBe(10_000);
   });
 
+  it.for([
+    { busy: 1_000, least: 3_000 },
+    { busy: 0, least: 1_024 },
+  ])("starves no pull of $busy busy ones, or of a growing number", ({ busy, least }) => {
+    const budget = new PullBudget(9_000_000);
+    const shares: number[] = [];
+    for (let count = 1; count <= (busy || 10_000); count++) {
+      budget.pulls = busy || count;
+      budget.take({ wanted: busy && MAX_SHARE_BYTES, granted: (octets) => shares.push(octets) > 0 });
+    }
+    expect(shares).toHaveLength(budget.pulls);
+    expect(Math.min(...shares)).toBeGreaterThanOrEqual(least);
+  });
+
   it("gives the reserve to one after the other, in order, and always to one", () => {
     const budget = new PullBudget(64 * 1024 * 1024);
     const order: number[] = [];

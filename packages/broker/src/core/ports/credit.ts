@@ -6,7 +6,7 @@
  */
 /** Told when a credit that was used up is granted again. */
 export interface CreditWaiter {
-  credited(): void;
+  credited(credit: Credit): void;
 }
 
 /** More than is ever granted. */
@@ -66,7 +66,7 @@ export class Credit {
   /** Allows `count` more deliveries, or fewer if negative. Wakes the subscriptions that it limits. */
   grant(count: number): void {
     this.#left += count;
-    if (count >= 0 && this.wanted > 0) for (const waiter of this.#waiters) waiter.credited();
+    if (count >= 0 && this.wanted > 0) for (const waiter of this.#waiters) waiter.credited(this);
   }
 
   join(waiter: CreditWaiter): void {

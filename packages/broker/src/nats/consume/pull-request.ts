@@ -3,8 +3,8 @@
  *
  * Deliveries do not say which request they answer, so only an inbox with one request can be counted exactly. `PullBudget`
  * keeps all requests of a connection below 40 MiB, with 16 MiB for messages larger than any share: at 64 MiB the server
- * closes a connection as too slow. Half of it is shared evenly, so that thousands of idle queues each have a
- * share; the rest goes to queues that receive messages.
+ * closes a connection as too slow. Busy queues can take half of it, another quarter is shared evenly, and the last quarter
+ * keeps a minimal share for each of thousands of queues.
  */
 
 import { Buffer } from "node:buffer";
@@ -287,8 +287,8 @@ export class PullBudget {
   #share(appetite: number): number {
     const total = PULL_OCTETS * this.scale;
     const free = this.#free - (PULL_OCTETS - total);
-    const even = Math.min(MAX_EVEN_SHARE_BYTES, Math.floor(total / 2 / Math.max(1, this.pulls)));
-    const wanted = appetite > even ? Math.min(appetite, MAX_SHARE_BYTES, Math.max(even, free >> 2)) : even;
+    const even = Math.min(MAX_EVEN_SHARE_BYTES, Math.floor((free - total / 4) / Math.max(1, this.pulls)));
+    const wanted = Math.max(even, Math.min(appetite, MAX_SHARE_BYTES, (free - total / 2) >> 2));
     return Math.min(this.#free, Math.max(MIN_SHARE_BYTES, wanted));
   }
 

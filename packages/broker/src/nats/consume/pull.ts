@@ -53,6 +53,7 @@ export class Pulls {
   #disconnectedAt: number = Number.NEGATIVE_INFINITY;
   readonly #context: PullContext;
   readonly #pulls: Set<NatsPull> = new Set();
+  readonly #byQueue: Map<string, Set<NatsPull>> = new Map();
   /** Kept between a queue's pulls, until {@link forget}. */
   readonly #sizes: Map<string, MessageSizes> = new Map();
   readonly #tick: NodeJS.Timeout;
@@ -84,12 +85,16 @@ export class Pulls {
 
   /** `isBrief`: for a pull that may end at any moment, see {@link NatsPull.expire}. */
   open(queue: string, sink: PullSink, isBrief = false): NatsPull {
+    const siblings = this.#byQueue.get(queue) ?? new Set();
     const closed = (ended: NatsPull): void => {
       this.#pulls.delete(ended);
+      siblings.delete(ended);
+      if (siblings.size === 0) this.#byQueue.delete(queue);
       this.#context.budget.pulls = this.#pulls.size;
     };
     const pull = new NatsPull(this.#context, queue, sink, closed, isBrief);
     this.#pulls.add(pull);
+    this.#byQueue.set(queue, siblings.add(pull));
     this.#context.budget.pulls = this.#pulls.size;
     return pull;
   }
@@ -97,7 +102,7 @@ export class Pulls {
   /** The consumer was deleted, or is not used here any more: ends its pulls, and forgets its message sizes. */
   forget(queue: string): void {
     this.#sizes.delete(queue);
-    for (const pull of [...this.#pulls]) if (pull.queue === queue) pull.deleted();
+    for (const pull of [...(this.#byQueue.get(queue) ?? [])]) pull.deleted();
   }
 
   down(): void {
@@ -173,6 +178,8 @@ export class NatsPull implements Pull, RequestOwner, BudgetWaiter {
   #needLargest: boolean = false;
   readonly #sizes: MessageSizes;
   #lastActivity = 0;
+  /** How many messages a request is likely to get. A quiet queue with much credit must not hold the bytes of the others. */
+  #expected = 0;
   readonly #isBrief: boolean;
   #busyUntil: number = performance.now() + BRIEF_MS;
   /** Whether the consumer is deleted, while that is being asked. */
@@ -196,7 +203,7 @@ export class NatsPull implements Pull, RequestOwner, BudgetWaiter {
   get wanted(): number {
     if (this.#sizes.above > 0) return Math.ceil(this.#sizes.octets);
     // Whole octets: JetStream takes no fraction.
-    return this.#idle ? 0 : Math.ceil((this.#want + this.#wantNow) * this.#sizes.octets);
+    return this.#idle ? 0 : Math.ceil((Math.min(this.#want, this.#expected) + this.#wantNow) * this.#sizes.octets);
   }
 
   request(count: number, wait: boolean): void {
@@ -253,6 +260,7 @@ export class NatsPull implements Pull, RequestOwner, BudgetWaiter {
     this.#lastActivity = performance.now();
     this.#busyUntil = this.#lastActivity + BUSY_MS;
     this.#sizes.saw(octets);
+    this.#expected++;
     this.#context.guard?.sawMessage(message);
     this.#sink.message(message);
     if (this.#want > 0) this.#pump();
@@ -292,6 +300,7 @@ export class NatsPull implements Pull, RequestOwner, BudgetWaiter {
         break;
       default:
         if (request.came === 0) this.#idle = true;
+        this.#expected = request.came;
         this.#isDormant = request.came === 0 && request.wait && !this.#isBrief;
         this.#sink.ended(missing, end === "busy" ? "expired" : end);
     }

@@ -47,7 +47,9 @@ export class LocalSubscription implements CreditWaiter {
     for (const credit of this.#credits) credit.take(this);
   }
 
-  credited(): void {
+  credited({ isWindow }: Credit): void {
+    // Thousands of subscriptions may share a socket's window. One that has credit left reports more after its next delivery.
+    if (isWindow && this.#reported.allowed > this.received) return;
     this.#woken(this);
   }
 
