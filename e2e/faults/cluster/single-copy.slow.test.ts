@@ -96,7 +96,7 @@ it.for(["stays away", "is back at once"])(
     };
     const get = async (name: string) => {
       const message = await channel.get(name, { noAck: true });
-      return message?.content.toString();
+      return message === false ? false : `${message.content}`;
     };
     await publish("settled");
     await publish("before");

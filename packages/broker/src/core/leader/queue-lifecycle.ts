@@ -35,6 +35,8 @@ export function autoDeleteExchanges(topology: Topology, bindings: readonly Bindi
 /** Attempts to create the consumer of a new queue; the last one creates it replicated. */
 const MAX_CREATE_ATTEMPTS = 4;
 const POSITION_TIMEOUT_MS = 300;
+/** The damage after which an owner's position is wrong too, since it has passed messages that it never saw. */
+export const LOST_FILTER = "had lost a filter";
 
 /** The fields that distinguish a queue from others of the same name. */
 type QueueLife = Pick<Queue, "name" | "id">;
@@ -172,9 +174,10 @@ export class QueueLifecycle {
    */
   async restoreConsumer(queue: Queue, damage: string = "was missing"): Promise<void> {
     const { jetstream, log } = this.#context;
-    if (isTransient(queue)) return await this.#restoreTransient(queue);
+    if (isTransient(queue) && damage !== LOST_FILTER) return await this.#restoreTransient(queue);
     await flagRedelivered(this.#context, queue.name, await jetstream.lastSequence());
     await this.replaceConsumer(queue);
+    await this.#recordServer(queue, undefined);
     log.error(
       { queue: shownName(queue) },
       `a queue's consumer ${damage} and was rebuilt; acknowledged messages may be delivered again`,
@@ -183,20 +186,24 @@ export class QueueLifecycle {
 
   /** The loss of a consumer in memory is routine. The new one starts at the first message that the queue's owner has not settled. */
   async #restoreTransient(queue: Queue): Promise<void> {
-    const { jetstream, topology, log } = this.#context;
+    const { jetstream, log } = this.#context;
     const positions = await this.#askPositions(queue);
     const end = await jetstream.lastSequence();
     const startsAbove = Math.min(end, Math.max(queue.from, ...positions.map(({ settledUpTo }) => settledUpTo)));
     // Only its connection's gateway has ever delivered from an exclusive queue.
     const seenUpTo = Math.min(end, ...positions.flatMap((position) => position.seenUpTo ?? []));
     if (queue.exclusive === null) await flagRedelivered(this.#context, queue.name, seenUpTo);
-    const server = await this.#placeAgain(queue, startsAbove);
+    await this.#recordServer(queue, await this.#placeAgain(queue, startsAbove));
+    log.debug({ queue: shownName(queue), startsAbove }, "rebuilt the consumer of a transient queue");
+  }
+
+  async #recordServer(queue: Queue, server: ServerRun | undefined): Promise<void> {
+    const { topology } = this.#context;
     await retryConflicts(this.#context, async () => {
       const present = topology.queue(queue.name);
       if (present?.id !== queue.id || present.server?.id === server?.id) return undefined;
       return topology.updateQueue(present, { server } as Partial<QueueRecord>);
     });
-    log.debug({ queue: shownName(queue), startsAbove }, "rebuilt the consumer of a transient queue");
   }
 
   /** A replica that does not answer costs only time: its owner discards the messages that it has settled. */

@@ -9,6 +9,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Owner, Queue } from "@amqp/topology";
 import { checkName, isWord } from "@amqp/translator";
 import { isRefusal, type Refusal, refuse, refuseFault } from "../../refusals.ts";
+import { forEachConcurrently } from "../../util/concurrently.ts";
 import { isForeign, queueLock, type ReplicaContext, readyQueue, retryConflicts, usableQueue } from "../host/context.ts";
 import { queueChurn } from "../monitoring/queue-churn.ts";
 import { levelName, levelPolicy } from "../policies/priorities.ts";
@@ -27,6 +28,7 @@ import { autoDeleteSources } from "./routed-bindings.ts";
 import type { SubscriptionRegistry } from "./subscriptions.ts";
 
 const DEPOSED_LEADER_POLL_MS = 500;
+const REMOVAL_CONCURRENCY = 64;
 
 /** The leader cannot decide yet. Callers of every version repeat a call that ends with the name of this error. */
 class AskAgain extends NotLeading {}
@@ -188,7 +190,7 @@ export class Queues {
 
   /** Deletes those of these queues that are exclusive to that connection. */
   async deleteOwned(connection: string, names: readonly string[]): Promise<void> {
-    await Promise.all(names.map((name) => this.#removeIf(name, (queue) => queue.exclusive?.connection === connection)));
+    await this.#removeAll(names, (queue) => queue.exclusive?.connection === connection);
   }
 
   /** A replica is gone: deletes its exclusive queues, and auto-delete queues of which it had the last consumer. */
@@ -199,8 +201,11 @@ export class Queues {
     const isOrphan = ({ exclusive }: Queue): boolean => exclusive !== null && !replicas.isAlive(exclusive);
     const owned = [...topology.queues()].filter(isOrphan);
     await Promise.all([
-      ...owned.map(({ name }) => this.#removeIf(name, isOrphan)),
-      ...orphaned.map((name) => this.#removeIf(name, (queue) => queue.autoDelete && !this.#subscriptions.has(name))),
+      this.#removeAll(
+        owned.map(({ name }) => name),
+        isOrphan,
+      ),
+      this.#removeAll(orphaned, ({ name, autoDelete }) => autoDelete && !this.#subscriptions.has(name)),
     ]);
   }
 
@@ -268,7 +273,10 @@ export class Queues {
   /** Deletes auto-delete queues whose last consumer was cancelled while there was no leader. */
   async deleteUnsubscribed(): Promise<void> {
     const left = [...this.#context.topology.queues()].filter(({ consumed }) => consumed);
-    await Promise.all(left.map(({ name }) => this.#removeIf(name, () => !this.#subscriptions.has(name))));
+    await this.#removeAll(
+      left.map(({ name }) => name),
+      ({ name }) => !this.#subscriptions.has(name),
+    );
   }
 
   /** Stored in the record, since the next leader must know it too. */
@@ -295,6 +303,15 @@ export class Queues {
       return isLast ? await this.#remove(queue) : undefined;
     });
     await this.#finishRemoved(removed);
+  }
+
+  /** Thousands of deletions at once would cost the leader its lease. */
+  async #removeAll(names: readonly string[], meant: (queue: Queue) => boolean): Promise<void> {
+    await forEachConcurrently(names, REMOVAL_CONCURRENCY, async (name) => {
+      await this.#removeIf(name, meant);
+      // The consumer is deleted in the background, under the queue's mutex.
+      if (names.length > REMOVAL_CONCURRENCY) await this.#locked(name, async () => undefined);
+    });
   }
 
   async #removeIf(name: string, meant: (queue: Queue) => boolean): Promise<void> {

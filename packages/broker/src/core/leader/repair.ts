@@ -20,11 +20,11 @@ import {
 } from "../storage/stream-search.ts";
 import type { ConsumerRestorer } from "./bindings.ts";
 import type { ConsumerFilters } from "./consumer-filters.ts";
+import { LOST_FILTER } from "./queue-lifecycle.ts";
 
 /** A cached stream state of this age is enough to rule damage out, because sequences only grow while the stream is open. */
 const STATE_MAX_AGE_MS = 1_000;
 const REPAIR_CONCURRENCY = 16;
-const LOST_FILTER = "had lost a filter";
 const POLL_INTERVAL_MS = 100;
 
 export class Repair {

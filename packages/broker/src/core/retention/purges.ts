@@ -6,7 +6,7 @@
  * messages to find those that match.
  */
 import type { ConsumerState, StreamState } from "../ports/jetstream.ts";
-import { byNextWord, type FilterOnPath, groupBy } from "./removable.ts";
+import { byNextWord, type FilterOnPath } from "./removable.ts";
 
 /** Server time that a purge takes for each consumer whose filters it overlaps (docs/operators/performance.md). */
 export const CONSUMER_COST_US = 150;
@@ -66,7 +66,7 @@ export function cheapestPurges(
       const here = met.filter(({ words, isRest }) => isRest || words.length === depth);
       plans.push({ filters: [path.join(".")], cost: least + CONSUMER_COST_US * here.length });
     }
-    const branches = groupBy(within.filter(isLonger), (words) => words[depth] ?? "");
+    const branches = Map.groupBy(within.filter(isLonger), (words) => words[depth] ?? "");
     if (branches.size === 0) return sum(plans);
     const beyond = met.filter(({ words, isRest }) => isRest || isLonger(words));
     const whole = {

@@ -127,7 +127,7 @@ export function removable(
     add([...path, ">"], whole, wantedBeyond);
     if (whole.length > 0) return;
     const matching = byNextWord(wantedBeyond, depth);
-    for (const [word, some] of groupBy(beyond, ({ words }) => words[depth] ?? ""))
+    for (const [word, some] of Map.groupBy(beyond, ({ words }) => words[depth] ?? ""))
       visit([...path, word], some, matching(word));
   }
 
@@ -149,17 +149,7 @@ export interface FilterOnPath {
 
 /** Of filters that go beyond that depth, those that match the next word too. */
 export function byNextWord<T extends FilterOnPath>(filters: readonly T[], depth: number): (word: string) => T[] {
-  const byWord = groupBy(filters, ({ words, isRest }) => (isRest ? ">" : (words[depth] ?? "")));
+  const byWord = Map.groupBy(filters, ({ words, isRest }) => (isRest ? ">" : (words[depth] ?? "")));
   const anyWord = [...(byWord.get("*") ?? []), ...(byWord.get(">") ?? []).map((each) => ({ ...each, isRest: true }))];
   return (word) => [...anyWord, ...(byWord.get(word) ?? [])];
-}
-
-export function groupBy<T>(all: readonly T[], key: (one: T) => string): Map<string, T[]> {
-  const groups = new Map<string, T[]>();
-  for (const one of all) {
-    const group = groups.get(key(one));
-    if (group === undefined) groups.set(key(one), [one]);
-    else group.push(one);
-  }
-  return groups;
 }

@@ -178,9 +178,30 @@ export async function countWithin(
       }
     }
   };
-  for (let at = 0; at < filters.length && found.size < limit; at += SEARCH_CONCURRENCY)
-    await Promise.all(filters.slice(at, at + SEARCH_CONCURRENCY).map(follow));
+  const searched =
+    filters.length > SEARCH_CONCURRENCY ? await withoutQuietExchanges(stream, filters, start, end) : filters;
+  for (let at = 0; at < searched.length && found.size < limit; at += SEARCH_CONCURRENCY)
+    await Promise.all(searched.slice(at, at + SEARCH_CONCURRENCY).map(follow));
   return Math.min(found.size, limit);
+}
+
+/** One request rules out all filters on an exchange that has no message in the range. */
+async function withoutQuietExchanges(
+  stream: StreamReader,
+  filters: readonly string[],
+  above: number,
+  end: number,
+): Promise<readonly string[]> {
+  const split = filters.map((filter) => filter.split("."));
+  const shared = split[0]?.findIndex((word, index) => split.some((words) => words[index] !== word)) ?? 0;
+  const widened = (words: readonly string[]): string =>
+    (words.length > shared + 1 ? [...words.slice(0, shared + 1), ">"] : words).join(".");
+  const kept: string[] = [];
+  for (const [wide, group] of Map.groupBy(split, widened)) {
+    const next = group.length > SEARCH_CONCURRENCY ? await stream.nextAbove(wide, above) : above;
+    if (next !== undefined && next <= end) kept.push(...group.map((words) => words.join(".")));
+  }
+  return kept;
 }
 
 /** Whether two lists have the same filters, in any order. */

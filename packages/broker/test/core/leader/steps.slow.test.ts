@@ -69,7 +69,7 @@ const CHANGES: Readonly<Record<string, Change>> = {
       await publish(broker, "x", "n", "old n");
     },
     change: (broker, session) => broker.bind(session, [binding("m"), binding("*"), binding("n.#")]),
-    writes: ["updateConsumer", "create", "create", "create"],
+    writes: ["update", "updateConsumer", "create", "create", "create"],
     again: { done: 3, refusal: undefined },
     after: async (broker, session, expect) => {
       for (const key of ["k", "m", "n", "n.o", "p.q"]) await publish(broker, "x", key, `new ${key}`);

@@ -47,6 +47,8 @@ export class Takeover {
     const maxEntries = queue.ledger.entries.size + MAX_FORGOTTEN_ENTRIES;
     let state = await this.#readState();
     this.#steps.began(state);
+    // Such a consumer replaces one that may have skipped messages.
+    if (state.deliversAll === true) this.#parts.acks.forgetCheckpoint();
     for (let before = NO_PROGRESS; ; state = await this.#readState()) {
       if (state.ackPending > 0) state = await this.#acknowledgeAgain(state);
       const observed = await this.#observe(state, maxEntries);

@@ -38,6 +38,10 @@ export class RecentAcks {
     this.#unsettled = undefined;
   }
 
+  forgetCheckpoint(): void {
+    this.#checkpoint = undefined;
+  }
+
   isBehindCheckpoint(sequence: number): boolean {
     if (this.#checkpoint === undefined || sequence > this.#checkpoint.upTo) return false;
     this.#unsettled ??= new Set(this.#checkpoint.sequences);
