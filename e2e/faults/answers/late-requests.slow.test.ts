@@ -1,0 +1,81 @@
+// A request to JetStream arrives late, after a client has changed what the request relied on.
+import { setTimeout as sleep } from "node:timers/promises";
+import type { ConfirmChannel } from "amqplib";
+import { afterEach, expect, it } from "vitest";
+import { openBus } from "../../crosswire/bus.ts";
+import { startGateway } from "../../harness/gateway.ts";
+import { startNats } from "../../harness/nats-server.ts";
+import { releaseAll } from "../../harness/owned.ts";
+import { until } from "../../harness/patience.ts";
+import { NatsTap } from "./nats-tap.ts";
+import { openChannel } from "./stage.ts";
+
+afterEach(releaseAll);
+
+const start = (url: string) => startGateway({ env: { NATS_URL: url }, args: ["--vhosts", "*"] });
+
+async function publish(channel: ConfirmChannel, exchange: string, key: string, texts: readonly string[]) {
+  for (const text of texts) channel.publish(exchange, key, Buffer.from(text));
+  await channel.waitForConfirms();
+}
+
+it.for(["shop", "%2F"])("a bind in %s during a compaction's purge keeps the held message", async (vhost) => {
+  const nats = await startNats();
+  const tap = await NatsTap.start(nats.port);
+  const compacting = await start(tap.url);
+  const serving = await start(nats.url);
+  const open = () => openChannel(`${serving.url}/${vhost}`);
+  const [channel, holder] = [await open(), await open()];
+  for (const queue of ["work", "other"]) await channel.assertQueue(queue);
+  await channel.bindQueue("other", "amq.fanout", "");
+  await publish(channel, "", "work", ["held"]);
+  await holder.prefetch(1);
+  await new Promise((resolve) => holder.consume("work", resolve));
+  await publish(channel, "amq.fanout", "", Array(12_000).fill("unwanted"));
+  await publish(channel, "", "work", Array(5).fill("later"));
+  tap.hold(/STREAM\.PURGE/, "fanout");
+  await channel.deleteQueue("other");
+  await until(() => tap.heldCount > 0);
+
+  const consuming = channel.bindQueue("work", "amq.fanout", "").then(() => channel.consume("work", () => undefined));
+  await Promise.race([consuming.then(() => sleep(30)), sleep(1_000)]);
+  tap.release();
+  await consuming;
+  // The trim removes a message that the consumer has lost.
+  await sleep(6_000);
+  await serving.stop();
+
+  const reader = await openChannel(`${compacting.url}/${vhost}`);
+  const texts: string[] = [];
+  for (let message = await reader.get("work"); message; message = await reader.get("work"))
+    texts.push(`${message.content}`);
+  expect(texts).toEqual(["held", ...Array(5).fill("later")]);
+  await compacting.stop();
+});
+
+it.for([{ durable: true }, { durable: false }])(
+  "a former leader's update of the filters loses no message: %o",
+  async (options) => {
+    const nats = await startNats();
+    const gateway = await start(nats.url);
+    const bus = await openBus(nats.url);
+    const channel = await openChannel(gateway.url);
+    await channel.assertQueue("work", options);
+    const config = await bus.consumer("work");
+    await channel.bindQueue("work", "amq.direct", "new");
+    const received = new Set<string>();
+    await channel.consume("work", (message) => received.add(`${message?.content}`), { noAck: true });
+
+    await bus.nats.request(
+      "$JS.API.CONSUMER.CREATE.AMQP.work",
+      JSON.stringify({ stream_name: "AMQP", config, action: "update" }),
+      { timeout: 10_000 },
+    );
+    await publish(channel, "amq.direct", "new", ["bound"]);
+    await publish(channel, "", "work", ["direct"]);
+
+    await expect.poll(() => [...received].sort(), { timeout: 45_000 }).toEqual(["bound", "direct"]);
+    await bus.close();
+    await gateway.stop();
+  },
+);
