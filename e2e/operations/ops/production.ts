@@ -1,14 +1,15 @@
 // The reference deployment, started from the files in deploy/production without a container engine. Only addresses and the
 // store's folder differ, and each process sees only the secrets that compose.yaml gives it.
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
-import { cpSync, mkdirSync, readFileSync } from "node:fs";
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { jetstreamManager } from "@nats-io/jetstream";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { parse } from "yaml";
 import { freePorts } from "../../harness/free-ports.ts";
 import { BIN, type Gateway, startGateway } from "../../harness/gateway.ts";
-import { own, temporaryFolder } from "../../harness/owned.ts";
+import { endProcess, own, temporaryFolder } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 
 const SOURCE = fileURLToPath(new URL("../../../deploy/production", import.meta.url));
@@ -56,6 +57,14 @@ export class Production {
     return users.find(({ name }: { name: string }) => name === user).password;
   }
 
+  /** Adds a Service Bus key that can only send and receive, and returns all keys. */
+  addKey(name: string): Record<string, { key: string }> {
+    const keys = JSON.parse(this.read("secrets/servicebus-keys.json"));
+    keys[name] = { key: crypto.randomUUID(), rights: ["Listen", "Send"] };
+    writeFileSync(join(this.folder, "secrets/servicebus-keys.json"), JSON.stringify(keys));
+    return keys;
+  }
+
   /** Fills the working directory of a service with its files, where the container has them. Returns the directory. */
   mount(service: string): string {
     const { configs, secrets, working_dir: inside } = services[service];
@@ -88,6 +97,26 @@ export class Production {
     });
     own(server);
     this.servers[index] = server;
+  }
+
+  /** As `docker compose restart`. Resolves when no stream has a replica that is behind. */
+  async restartServer(index: number): Promise<void> {
+    const server = this.servers[index];
+    if (server !== undefined) await endProcess(server, services[`nats-${index + 1}`].stop_signal);
+    this.startServer(index);
+    await until(() => this.#areStreamsWhole(index).catch(() => false));
+  }
+
+  /** Asks that server, so it must be up too. */
+  async #areStreamsWhole(index: number): Promise<boolean> {
+    const connection = await this.connectNats(LOGIN_FILES, index);
+    try {
+      const { streams } = await jetstreamManager(connection);
+      const infos = await Promise.all((await streams.names().next()).map((name) => streams.info(name)));
+      return infos.every(({ cluster }) => cluster?.leader && cluster.replicas?.every(({ current }) => current));
+    } finally {
+      await connection.close();
+    }
   }
 
   async startGateway(index: number, env: Readonly<Record<string, string>> = {}, args: string[] = []): Promise<Gateway> {

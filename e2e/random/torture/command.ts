@@ -1,7 +1,7 @@
 // The command line of the Service Bus and profile tortures:
 //   node e2e/random/torture/servicebus/main.ts --seed 1 --seconds 600 --faults gateway,bus [--servers 1|3] [--runs 1]
 //     [--set NAME=VALUE,...] [--program FILE] [--out FOLDER]
-// Needs the product built and NATS_SERVER_BIN, as main.ts does. Exit code 1 where a law was broken.
+// Needs the product built. Exit code 1 where a law was broken.
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
@@ -15,6 +15,14 @@ export interface Verdict {
   readonly summary: string;
   /** The gateways' logs. */
   readonly log: string;
+}
+
+/** What a torture needs outside the test runner. */
+export async function prepareCommand(): Promise<void> {
+  // An exit takes the processes away, a signal alone would not.
+  for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => process.exit(1));
+  const { natsServer } = await import(new URL("../../../scripts/nats-server.mjs", import.meta.url).href);
+  Object.assign(process.env, await natsServer(process.env));
 }
 
 export async function runCommand(name: string, torture: (options: RunOptions) => Promise<Verdict>): Promise<void> {
@@ -31,8 +39,7 @@ export async function runCommand(name: string, torture: (options: RunOptions) =>
     },
   });
 
-  // An exit takes the processes away, a signal alone would not.
-  for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => process.exit(1));
+  await prepareCommand();
 
   for (let run = 0; run < Number(values.runs); run++) {
     const seed = Number(values.seed) + run;

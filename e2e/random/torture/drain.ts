@@ -2,11 +2,14 @@
 // bus still keeps.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { openBucket } from "@amqp/topology";
 import type { Bus } from "../../crosswire/bus.ts";
 import { until } from "../../harness/patience.ts";
 import { idOf } from "./actors/publisher.ts";
 import { insistent } from "./actors/reader.ts";
 import { deleteExchange, deleteQueue } from "./actors/topologist.ts";
+import { UNCONFIRMED_QUEUE } from "./actors/unconfirmed.ts";
+import { DELETED, UNBOUND } from "./deletions.ts";
 import type { Processes } from "./faults/processes.ts";
 import { type Leftovers, now } from "./history.ts";
 import type { Random } from "./random.ts";
@@ -110,8 +113,9 @@ export async function deleteAll(world: World, random: Random, bus: Bus, processe
   const peer = await world.connect(random, {});
   if (peer === undefined) return;
   await peer.ask(1, "channel.open", {});
-  for (const queue of [...QUEUES, ...world.parked, ...world.late]) await deleteQueue(world, peer, queue);
-  for (const exchange of [...Object.keys(EXCHANGES), ...RELAYED_QUEUES.map(relayOf)])
+  for (const queue of [...QUEUES, ...world.parked, ...world.late, UNCONFIRMED_QUEUE, UNBOUND, DELETED])
+    await deleteQueue(world, peer, queue);
+  for (const exchange of [...Object.keys(EXCHANGES), ...RELAYED_QUEUES.map(relayOf), DELETED])
     await deleteExchange(world, peer, exchange);
   peer.destroy();
   for (let looks = 0; looks < 60; looks++) {
@@ -137,7 +141,10 @@ function consumerOf({ namespace: { tenant, ownStream } }: World, queue: string):
 
 async function look(bus: Bus, live: number, tenant: string | undefined): Promise<Leftovers> {
   const keys: string[] = [];
-  for (const key of await bus.keys("")) if (await isThere(bus, key)) keys.push(key);
+  // The client also lists markers, and values that the manifest hides.
+  const bucket = await openBucket(bus.nats, { provision: false });
+  for (const key of await bus.keys(""))
+    if ((await insistent(() => bucket.read(key))).value !== undefined) keys.push(key);
   return {
     messages: await bus.messages(),
     consumers: await bus.consumers(),
@@ -146,18 +153,13 @@ async function look(bus: Bus, live: number, tenant: string | undefined): Promise
       .filter(
         (key) =>
           !key.startsWith("r.") &&
-          !["fleet", "leader", "manifest", "stream", "streams"].includes(key) &&
+          !key.startsWith("u.") &&
+          !["filler", "fleet", "leader", "manifest", "stream", "streams"].includes(key) &&
           !isPredeclared(key),
       ),
     leases: keys.filter((key) => key.startsWith("r.")).length,
     live,
   };
-}
-
-/** The client lists keys that have expired as well: what stands there is the bus's marker. */
-async function isThere(bus: Bus, key: string): Promise<boolean> {
-  const found = await bus.manager.streams.getMessage("KV_amqp", { last_by_subj: `$KV.amqp.${key}` });
-  return found !== null && !found.header.has("Nats-Marker-Reason") && !found.header.has("KV-Operation");
 }
 
 /** amq.direct and the like are there from the start. */

@@ -1,12 +1,13 @@
 // The torture by hand, as long as one likes:
 //   node e2e/random/torture/main.ts --seed 1 --seconds 600 --faults gateway,bus [--gateways 3] [--servers 1|3]
 //     [--rate 200] [--runs 1] [--out FOLDER] [--set NAME=VALUE,...] [--program FILE]
-// Each further run takes the next seed. Needs the product built (it is run as `npm start` runs it) and NATS_SERVER_BIN.
+// Each further run takes the next seed. Needs the product built (it is run as `npm start` runs it).
 // Exit code 1 where a law was broken. `--out` keeps the history and the gateways' logs of each run.
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { releaseAll } from "../../harness/owned.ts";
+import { prepareCommand } from "./command.ts";
 import { parseFaults } from "./faults/faults.ts";
 import { report, type TortureOptions, type TortureResult, torture } from "./run.ts";
 
@@ -25,8 +26,7 @@ const { values } = parseArgs({
   },
 });
 
-// An exit takes the processes away, a signal alone would not.
-for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => process.exit(1));
+await prepareCommand();
 
 for (let run = 0; run < Number(values.runs); run++) {
   const options: TortureOptions = {

@@ -14,7 +14,9 @@ import { purger } from "./actors/purger.ts";
 import { Reader } from "./actors/reader.ts";
 import { replyClient } from "./actors/reply-client.ts";
 import { topologist } from "./actors/topologist.ts";
+import { UnconfirmedPublisher } from "./actors/unconfirmed.ts";
 import { missingWork } from "./coverage.ts";
+import { deleteAndAge, nothingDeletedReturns } from "./deletions.ts";
 import { deleteAll, drain } from "./drain.ts";
 import { startBus } from "./faults/bus.ts";
 import { Processes } from "./faults/processes.ts";
@@ -67,15 +69,22 @@ export async function torture(options: TortureOptions): Promise<TortureResult> {
   const world: World = new World(setup, namespace, gateways, patience, (gateway) => processes.portOf(gateway));
   const { history } = world;
   const bus = await startBus(servers, setup, namespace, storage);
-  const env = setup.profile === "hip" ? namespace.env : { ...namespace.env, AMQP_PROFILE: setup.profile };
+  const env = {
+    ...namespace.env,
+    ...(setup.profile !== "hip" && { AMQP_PROFILE: setup.profile }),
+    ...(setup.storedUsers && { AMQP_USER: "guest:guest", AMQP_MANAGEMENT_PORT: "0" }),
+  };
   const processes = await Processes.start(gateways, bus, history.faults, env, program);
   const observer = await openBus(bus.urls, namespace.nats?.login, namespace.ownStream);
+  const unconfirmed = new UnconfirmedPublisher(world, random("unconfirmed"));
+  const observed: Violation[] = [];
   let reader: Reader | undefined;
   const startReader = async (): Promise<void> => {
     if (setup.nativeReader) reader = await Reader.start(observer, random("reader"));
   };
   try {
     await prepare(world, random("prepare"), "parked", world.parked);
+    await deleteAndAge(world, random("age"), observer, processes);
     await churnAlone(world, random, options.seconds);
     // A storage fault would leave gaps in the reader's sequences, so the reader starts after it.
     if (storage === undefined) await startReader();
@@ -97,9 +106,13 @@ export async function torture(options: TortureOptions): Promise<TortureResult> {
       while (missingWork(history, setup, options.seconds).length > 0 && now() < deadline) await sleep(500);
       world.stopping.abort();
     };
-    await Promise.all([...startActors(world, random, rate), schedule.then(stop)]);
+    await Promise.all([...startActors(world, random, rate), unconfirmed.run(), schedule.then(stop)]);
     if (reader !== undefined) history.reading = await reader.stop();
     await drain(world, random("drain"), observer);
+    observed.push(
+      ...(await unconfirmed.check()),
+      ...(await nothingDeletedReturns(world, random("deleted"), processes)),
+    );
     await deleteAll(world, random("delete"), observer, processes);
   } catch (error) {
     world.complain(`the run ended early: ${error instanceof Error ? error.stack : error}`);
@@ -109,7 +122,7 @@ export async function torture(options: TortureOptions): Promise<TortureResult> {
     await processes.stop();
   }
   const logs = processes.logs();
-  return { history, violations: [...check(history), ...nothingStalls(logs, history.faults)], logs };
+  return { history, violations: [...check(history), ...observed, ...nothingStalls(logs, history.faults)], logs };
 }
 
 /**

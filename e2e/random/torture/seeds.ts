@@ -11,17 +11,18 @@ export const AMQP_RUNS: readonly RunOptions[] = [
   // A power cut, damaged files, and partitions of four servers with three copies.
   { seed: 166, seconds: 12, faults: ALL },
   { seed: 60, seconds: 12, faults: ALL },
-  { seed: 7, seconds: 40, faults: ["bus"], servers: 3, set: "spareServers=1" },
+  { seed: 7, seconds: 40, faults: ["bus"], servers: 3, set: "serverFault=partition,spareServers=1" },
   { seed: 273, seconds: 30, faults: ALL },
   ...[1180, 7852, 1497, 471].map((seed) => ({ seed, seconds: 12, faults: ALL })),
   // A tenant with a stream of its own.
-  { seed: 53, seconds: 30, faults: ["kill", "bus"], servers: 3 },
+  { seed: 53, seconds: 30, faults: ["kill", "bus"], servers: 3, set: "serverFault=kill" },
+  { seed: 3, seconds: 30, faults: ["bus"], servers: 3, set: "serverFault=restart,parkedQueues=0,spareServers=0" },
 ];
 
 export const SERVICE_BUS_RUNS: readonly RunOptions[] = [
   ...[88, 1971, 155].map((seed) => ({ seed, seconds: 12, faults: KILLS })),
   { seed: 2, seconds: 30, faults: KILLS },
-  { seed: 7, seconds: 30, faults: ["bus"], servers: 3 },
+  { seed: 7, seconds: 30, faults: ["bus"], servers: 3, set: "serverFault=partition" },
   { seed: 53, seconds: 20, faults: KILLS, set: "namespace=root,ownStream=true,storage=none,parkedQueues=0" },
 ];
 

@@ -17,8 +17,8 @@ const STORAGE_DIMENSIONS = {
   bucket: FILE_STATES,
   /** Whether the storage fault kills only nats-server or the gateways too. */
   outage: ["nats", "machine"],
-  /** What happens to one of three servers. */
-  serverFault: ["kill", "partition"],
+  /** What happens to one of three servers. `restart` stops them in order, in lame duck mode. */
+  serverFault: ["kill", "partition", "restart"],
   /** Servers of a cluster beyond the three that hold the copies of a stream. */
   spareServers: [0, 0, 1, 2],
   /** The tenant or Service Bus namespace has a stream of its own. */
@@ -26,7 +26,7 @@ const STORAGE_DIMENSIONS = {
 } as const;
 
 /** Queues whose backlog waits until the end. JetStream lists consumers in pages of 256, and their names in pages of 1,024. */
-const PARKED_QUEUES = [0, 0, 230, 300, 300, 1_000, 1_100] as const;
+const PARKED_QUEUES = [0, 0, 230, 300, 500, 1_000, 1_100] as const;
 
 export const DIMENSIONS = {
   namespace: ["root", "restricted-user", "virtual-host", "jwt-tenant", "nats-account"],
@@ -40,6 +40,8 @@ export const DIMENSIONS = {
   settle: ["acknowledged", "mixed", "mixed"],
   /** A lagging native reader delays the trim, which can hide its faults. */
   nativeReader: [true, false],
+  /** Logins are on, and users are stored and deleted. */
+  storedUsers: [true, true, false],
   /** `rabbitmq` adds routed bindings and message priorities. */
   profile: ["hip", "rabbitmq"],
   ...STORAGE_DIMENSIONS,
@@ -97,6 +99,8 @@ export function drawSetup<D extends Dimensions & typeof STORAGE_DIMENSIONS>(
   if (setup.storage === "files") force("ownStream", false, "with storage=files, which damages the shared stream");
   const mayOwn = "protocol" in dimensions ? ["virtual-host", "jwt-tenant"] : ["root"];
   if (!mayOwn.includes(`${setup.namespace}`)) force("ownStream", false, "in this namespace");
+  if ("storedUsers" in dimensions && !["root", "restricted-user", "virtual-host"].includes(`${setup.namespace}`))
+    force("storedUsers", false, "in this namespace");
   return setup as Drawn<D>;
 }
 

@@ -67,6 +67,11 @@ async function clustered(
         cluster.isolate(victim, PARTITIONS[turn % PARTITIONS.length] ?? "routes", except);
         await sleep(MIN_PARTITION_MS + away * 2);
         cluster.heal();
+      } else if (serverFault === "restart") {
+        turn = (turn ?? 0) + 1;
+        const next = cluster.server(`n${(turn % cluster.servers.length) + 1}`);
+        await next.kill("SIGUSR2");
+        await next.start();
       } else {
         await victim.kill();
         await whileDead?.();

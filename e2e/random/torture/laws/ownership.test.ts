@@ -42,15 +42,19 @@ describe("while the owner's connection lives", () => {
     for (const said of [locked, unfound]) expect(judged([asked(6_000, { asker: "o/0", ...said })])).toContain(SERVES);
   });
 
-  it("it may be gone once its gateway lost its lease, was stopped or killed, or one of three servers, but is nobody else's", () => {
-    for (const kind of ["gateway-stop", "gateway-kill", "lease-lapsed", "server-kill"] as const) {
-      const trouble = fault(kind, kind === "server-kill" ? -1 : 1, 5_500, 5_600);
+  it("it may be gone once its gateway lost its lease, was stopped or killed, but is nobody else's", () => {
+    for (const kind of ["gateway-stop", "gateway-kill", "lease-lapsed"] as const) {
+      const trouble = fault(kind, 1, 5_500, 5_600);
       expect(judged([asked(6_000, unfound)], trouble)).toEqual([]);
       expect(judged([asked(6_000, { kind: "declare", asker: "o/1" })], trouble)).toEqual([]);
       expect(judged([asked(6_000, {})], trouble)).toEqual([OWNERS]);
     }
     // Not for what befell others.
-    for (const other of [fault("gateway-stop", 0, 5_500, 5_600), fault("bus-kill", -1, 5_500, 5_600)])
+    for (const other of [
+      fault("gateway-stop", 0, 5_500, 5_600),
+      fault("bus-kill", -1, 5_500, 5_600),
+      fault("server-kill", -1, 5_500, 5_600),
+    ])
       expect(judged([asked(6_000, unfound)], other)).toContain(OWNERS);
   });
 });

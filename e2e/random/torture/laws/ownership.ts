@@ -1,7 +1,7 @@
 // The laws of exclusive queues: nobody but the owner's connection uses one while that lives, on any replica; and it goes
 // with it: within a second of the socket's end where nothing else happens, within 15 s where a gateway died, later only
 // by what the bus was away. A replica that lost its lease (killed, stopped, or the bus away) may lose what its
-// connections own, and so does a server of a cluster that dies what it alone kept; even then nobody else may use it, but declare it anew.
+// connections own; even then nobody else may use it, but declare it anew.
 import type { Fault, History, Operation, Ownership } from "../history.ts";
 import { isOfBus, LEASE } from "./lives.ts";
 import type { Violation } from "./violation.ts";
@@ -15,9 +15,7 @@ const AFTERMATH = 15_000;
 
 /** Since when the owner may have lost it although its connection lives. */
 function shakenSince({ gateway, sent }: Ownership, faults: readonly Fault[]): number {
-  const shaken = faults.filter(
-    ({ kind, target, until }) => (target === gateway || kind === "server-kill") && until >= sent,
-  );
+  const shaken = faults.filter(({ target, until }) => target === gateway && until >= sent);
   const since = shaken.map(({ kind, from }) => Math.max(sent, kind === "lease-lapsed" ? from - LEASE : from));
   return Math.min(Number.POSITIVE_INFINITY, ...since);
 }

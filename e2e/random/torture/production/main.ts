@@ -1,7 +1,7 @@
 // The torture on the reference deployment of deploy/production:
 //   node e2e/random/torture/production/main.ts --seconds 1800 [--rate 150] [--out FOLDER]
 // Under load of all three protocols it restarts the gateways and the servers one by one, renews the certificate and makes a
-// backup, in a cycle. Then it restores the last backup into an empty cluster. Needs a build, openssl and NATS_SERVER_BIN.
+// backup, in a cycle. Then it restores the last backup into an empty cluster. Needs a build and openssl.
 // Exit code 1 where a law was broken. `--out` keeps the gateways' logs.
 import { execFile } from "node:child_process";
 import { X509Certificate } from "node:crypto";
@@ -16,6 +16,7 @@ import { BIN, type Gateway } from "../../../harness/gateway.ts";
 import { endProcess, releaseAll, temporaryFolder } from "../../../harness/owned.ts";
 import { until } from "../../../harness/patience.ts";
 import { LOGIN_FILES, Production } from "../../../operations/ops/production.ts";
+import { prepareCommand } from "../command.ts";
 import { now } from "../history.ts";
 import { type Access, APP_KEY, declare, PROTOCOLS } from "./clients.ts";
 import { Load } from "./load.ts";
@@ -42,8 +43,7 @@ const backup = join(temporaryFolder("backup"), "backup");
 const gateways: Gateway[] = [];
 const violations: string[] = [];
 
-// An exit takes the processes away, a signal alone would not.
-for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => process.exit(1));
+await prepareCommand();
 
 try {
   await torture();
@@ -64,9 +64,7 @@ process.exit(violations.length === 0 ? 0 : 1);
 async function torture(): Promise<void> {
   const site = await Production.create();
   if (site.createSecrets("localhost") !== 0) throw new Error("create-secrets.sh failed");
-  const keys = JSON.parse(site.read("secrets/servicebus-keys.json"));
-  keys[APP_KEY] = { key: crypto.randomUUID(), rights: ["Listen", "Send"] };
-  writeFileSync(join(site.folder, "secrets/servicebus-keys.json"), JSON.stringify(keys));
+  const keys = site.addKey(APP_KEY);
   const password = site.passwordOf("app");
   const accessTo =
     ({ amqpPorts }: Production) =>
@@ -85,8 +83,7 @@ async function torture(): Promise<void> {
   for (const end = now() + seconds * 1_000; now() < end; ) {
     for (const index of site.gateways.keys())
       await step(`restart gateway ${index + 1}`, () => restartGateway(site, index));
-    for (const index of site.servers.keys())
-      await step(`restart server ${index + 1}`, () => restartServer(site, index));
+    for (const index of site.servers.keys()) await step(`restart server ${index + 1}`, () => site.restartServer(index));
     await step("renew the certificate", () => renewCertificate(site));
     await step("back up", async () => {
       rmSync(backup, { recursive: true, force: true });
@@ -154,25 +151,6 @@ async function restartGateway(site: Production, index: number): Promise<void> {
   const exit = await site.gateways[index]?.kill("SIGTERM");
   if (exit?.code !== 0) violations.push(`gateway ${index + 1} stopped with ${JSON.stringify(exit)}`);
   await startGateway(site, index);
-}
-
-async function restartServer(site: Production, index: number): Promise<void> {
-  const server = site.servers[index];
-  if (server !== undefined) await endProcess(server, "SIGTERM");
-  site.startServer(index);
-  await until(() => areStreamsWhole(site, index).catch(() => false));
-}
-
-/** Asks that server, so it must be up too. */
-async function areStreamsWhole(site: Production, index: number): Promise<boolean> {
-  const connection = await site.connectNats(LOGIN_FILES, index);
-  try {
-    const { streams } = await jetstreamManager(connection);
-    const infos = await Promise.all((await streams.names().next()).map((name) => streams.info(name)));
-    return infos.every(({ cluster }) => cluster?.leader && cluster.replicas?.every(({ current }) => current));
-  } finally {
-    await connection.close();
-  }
 }
 
 /** JetStream answers before the third server has joined. */
