@@ -1,15 +1,17 @@
 // Requests of Terraform, Ansible, Hop and EasyNetQ, with RabbitMQ's answers.
 import { beforeAll, expect, it } from "vitest";
 import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
+import { temporaryFolder } from "../../harness/owned.ts";
 import { channelOf, login } from "../../security/logins.ts";
 import { Http, managementUrl } from "./http.ts";
 
+const ARGS = ["--profile", "rabbitmq", "--management-port", "0", "--user", "guest:guest"];
 const GUEST = { user: "guest", password: "guest" };
 const ALL = { configure: ".*", write: ".*", read: ".*" };
 let gateway: BootedGateway;
 let http: Http;
 beforeAll(async () => {
-  gateway = await bootGateway({ args: ["--profile", "rabbitmq", "--management-port", "0", "--user", "guest:guest"] });
+  gateway = await bootGateway({ args: ARGS });
   http = new Http(managementUrl(gateway));
   await http.ask("PUT", "queues/%2F/q", {});
 });
@@ -60,4 +62,23 @@ it("protects a virtual host from deletion", async () => {
   expect(await http.get("vhosts/kept")).toMatchObject({ protected_from_deletion: true });
   expect(await status("DELETE", "vhosts/kept/deletion/protection")).toBe(204);
   expect(await status("DELETE", "vhosts/kept")).toBe(204);
+});
+
+it("revokes a virtual host from the user of the settings, until it is granted or created again", async () => {
+  const options = { args: ARGS, dataDir: temporaryFolder("amqp-revoked") };
+  const first = await bootGateway(options);
+  const before = new Http(managementUrl(first));
+  for (const vhost of ["granted", "created"]) {
+    await before.ask("PUT", `vhosts/${vhost}`, {});
+    expect((await before.ask("DELETE", `permissions/${vhost}/guest`)).status).toBe(204);
+  }
+  await before.ask("PUT", "users/guest", { tags: "administrator,monitoring" });
+  await first.stop();
+  const second = await bootGateway(options);
+  const after = new Http(managementUrl(second));
+  expect(await after.get("permissions")).toMatchObject([{ vhost: "/" }]);
+  await expect(login(second.port, { ...GUEST, vhost: "granted" })).rejects.toThrow();
+  await after.ask("PUT", "permissions/granted/guest", ALL);
+  for (const method of ["DELETE", "PUT"]) await after.ask(method, "vhosts/created", {});
+  for (const vhost of ["granted", "created"]) await login(second.port, { ...GUEST, vhost });
 });

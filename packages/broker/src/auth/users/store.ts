@@ -77,7 +77,7 @@ export class UserStore implements Users {
     // Written first: a bucket without users would let a gateway without settings start without logins.
     for (const user of users) {
       const before = await this.#write(user.name, (existing) => {
-        const { addedTags, topicPermissions, limits } = existing?.isConfigured ? existing : user;
+        const { addedTags, topicPermissions, limits, revokedVhosts } = existing?.isConfigured ? existing : user;
         const tags = [...new Set([...user.tags, ...(addedTags ?? [])])];
         const added = addedTags?.filter((tag) => !user.tags.includes(tag));
         return {
@@ -85,6 +85,7 @@ export class UserStore implements Users {
           tags,
           ...(added && { addedTags: added }),
           ...(topicPermissions && { topicPermissions }),
+          ...(revokedVhosts && { revokedVhosts }),
           ...(limits && { limits }),
           isConfigured: true,
         };

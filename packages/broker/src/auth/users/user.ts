@@ -27,6 +27,8 @@ export interface User {
   readonly tags: readonly string[];
   /** `all`: every right in every virtual host. */
   readonly permissions: readonly UserPermission[] | "all";
+  /** The exceptions from `all`, which were made at run time. */
+  readonly revokedVhosts?: readonly string[];
   readonly topicPermissions?: readonly TopicPermission[];
   /** Over all gateways and virtual hosts. */
   readonly limits?: Readonly<Partial<Record<"max-connections" | "max-channels", number>>>;
@@ -61,6 +63,7 @@ export function readUser(name: unknown, fields: Readonly<Record<string, unknown>
     tags: tags.filter((tag) => tag !== ""),
     permissions: existing?.permissions ?? [],
     ...(existing?.topicPermissions && { topicPermissions: existing.topicPermissions }),
+    ...(existing?.revokedVhosts && { revokedVhosts: existing.revokedVhosts }),
     ...(existing?.limits && { limits: existing.limits }),
   };
 }
@@ -87,8 +90,9 @@ export function describeUser({ name, passwordHash, tags, limits = {} }: User): R
 }
 
 /** The user's rights in a virtual host; undefined if it has no access. */
-export function permissionIn({ permissions }: User, vhost: string): UserPermission | undefined {
-  if (permissions === "all") return { vhost, configure: ".*", write: ".*", read: ".*" };
+export function permissionIn({ permissions, revokedVhosts }: User, vhost: string): UserPermission | undefined {
+  if (permissions === "all")
+    return revokedVhosts?.includes(vhost) ? undefined : { vhost, configure: ".*", write: ".*", read: ".*" };
   return permissions.find((each) => each.vhost === vhost);
 }
 
@@ -99,11 +103,17 @@ export function withPermission(
   patterns: Readonly<Record<string, unknown>> | undefined,
 ): User {
   const others = user.permissions === "all" ? [] : user.permissions.filter((each) => each.vhost !== vhost);
-  if (patterns === undefined) return { ...user, permissions: others };
+  if (patterns === undefined)
+    return user.permissions === "all" ? withRevocation(user, vhost, true) : { ...user, permissions: others };
   const checked = (right: string): string => readPattern(patterns, right, `in vhost ${vhost}`);
   const permission = { vhost, configure: checked("configure"), write: checked("write"), read: checked("read") };
-  if (user.permissions === "all" && isUnrestricted(permission)) return user;
+  if (user.permissions === "all" && isUnrestricted(permission)) return withRevocation(user, vhost, false);
   return { ...user, permissions: [...others, permission].sort((a, b) => (a.vhost < b.vhost ? -1 : 1)) };
+}
+
+function withRevocation({ revokedVhosts: before = [], ...user }: User, vhost: string, isRevoked: boolean): User {
+  const revokedVhosts = [...before.filter((each) => each !== vhost), ...(isRevoked ? [vhost] : [])];
+  return revokedVhosts.length === 0 ? user : { ...user, revokedVhosts };
 }
 
 /** Whether the patterns match every name. */

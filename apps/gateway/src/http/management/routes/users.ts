@@ -18,6 +18,7 @@ import type { Api } from "../request.ts";
 import { list, type RequestTo, type Route, route } from "../route.ts";
 import type { Session } from "../sessions.ts";
 
+const EVERY_RIGHT = { configure: ".*", write: ".*", read: ".*" };
 const names = v.array(v.string("a list of names"), "a list of names");
 
 export const USER_ROUTES: readonly Route[] = [
@@ -119,19 +120,17 @@ async function grant(request: Grant, api: Api, add: typeof withTopicPermission):
 /** The creator of a virtual host gets every right in it. */
 export async function grantCreator(api: Api, { record }: Session, vhost: string): Promise<void> {
   if (record === undefined || record.isConfigured) return;
-  await storeOf(api).change(
-    record.name,
-    (user) => user && withPermission(user, vhost, { configure: ".*", write: ".*", read: ".*" }),
-  );
+  await storeOf(api).change(record.name, (user) => user && withPermission(user, vhost, EVERY_RIGHT));
 }
 
 /** A later virtual host of the same name must not inherit permissions. */
 export async function revokeAll(api: Api, vhost: string): Promise<void> {
-  const revoked = (user: User): User =>
-    withoutTopicPermissions(
-      user.isConfigured || user.permissions === "all" ? user : withPermission(user, vhost, undefined),
-      vhost,
-    );
+  const revoked = (user: User): User => {
+    const rest = withoutTopicPermissions(user, vhost);
+    // A user of all virtual hosts loses only its exception.
+    if (user.permissions === "all") return withPermission(rest, vhost, EVERY_RIGHT);
+    return user.isConfigured ? rest : withPermission(rest, vhost, undefined);
+  };
   for (const user of await all(api))
     if (!isDeepStrictEqual(revoked(user), user))
       await storeOf(api).change(user.name, (current) => current && revoked(current));
