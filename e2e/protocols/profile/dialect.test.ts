@@ -53,6 +53,7 @@ it("announces one version, and a listed node that leads each queue", async () =>
   expect((await request("PUT", "/queues/led", declared)).body).toMatchObject({ leader: node, replicas: [node] });
   // rhea hides the type of a number: 0x54 is an int.
   expect(Buffer.concat(received).includes("x-delivery-limit\x54\x0c")).toBe(true);
+  expect((await request("PUT", "/queues/aged", { arguments: { "x-max-age": "1s" } })).status).toBe(409);
 });
 
 it("prefers the receiver with the higher rabbitmq:priority", async () => {
@@ -167,4 +168,26 @@ it("refuses a message above the size limit with 406", async () => {
   const channel = await open();
   channel.sendToQueue("any", Buffer.alloc(9_001));
   await expect.poll(() => channel.codes).toEqual([406]);
+});
+
+it("ends the link to a deleted exchange as not found", async () => {
+  const channel = await open();
+  await channel.assertExchange("gone", "fanout");
+  const sender = await openSender(await open10(), "/exchanges/gone");
+  await channel.deleteExchange("gone");
+  sender.send({ body: "a" });
+  expect(await until(() => sender.error ?? false)).toMatchObject({ condition: "amqp:not-found" });
+});
+
+it("treats an empty filter value in a stream as none", async () => {
+  const channel = await open();
+  await channel.assertQueue("fruit", { arguments: { "x-queue-type": "stream" } });
+  for (const value of ["apple", "", "banana"])
+    channel.sendToQueue("fruit", Buffer.from(value), { headers: { "x-stream-filter-value": value } });
+  await channel.prefetch(9);
+  const texts: string[] = [];
+  const filters = { "x-stream-offset": "first", "x-stream-filter": "banana", "x-stream-match-unfiltered": true };
+  await channel.consume("fruit", (message) => texts.push(`${message?.content}`), { arguments: filters });
+  await until(() => texts.includes("banana"));
+  expect(texts).toEqual(["", "banana"]);
 });

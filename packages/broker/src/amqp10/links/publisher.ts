@@ -261,8 +261,10 @@ export class Publisher implements IncomingLink {
       this.#target !== undefined && (refusal.name === "no-queue" || refusal.name === "no-exchange");
     // Only the end of a link is logged, not each rejected message.
     if ((delivery.settled || isTargetDeleted) && !this.#link.detached) this.#connection.refused(refusal);
-    const { vhost } = this.#connection;
-    const error = isTargetDeleted ? errorOf("amqp:resource-deleted", textIn(refusal, vhost)) : toError(refusal, vhost);
+    const { vhost, virtualHost } = this.#connection;
+    // RabbitMQ reports a deleted exchange as not found.
+    const saysDeleted = isTargetDeleted && (refusal.name === "no-queue" || virtualHost.profile !== "rabbitmq");
+    const error = saysDeleted ? errorOf("amqp:resource-deleted", textIn(refusal, vhost)) : toError(refusal, vhost);
     this.#confirms.reject(delivery, error, isTargetDeleted);
   }
 }

@@ -76,7 +76,7 @@ export async function answer(connection: LinkConnection, method: string, target:
     const answered = await operation(connection, { names, query: new URLSearchParams(query), body });
     if (!isRefusal(answered)) return answered;
     connection.refused(answered);
-    return { status: statusOf(answered), body: textIn(answered, connection.vhost) };
+    return { status: statusOf(answered, connection), body: textIn(answered, connection.vhost) };
   } catch (error) {
     if (error instanceof BadBody) return badRequest(error.message);
     if (error instanceof URIError) return badRequest(`'${path}' is not percent-encoded`);
@@ -84,7 +84,8 @@ export async function answer(connection: LinkConnection, method: string, target:
   }
 }
 
-function statusOf({ name, code }: Refusal): number {
+function statusOf({ name, code }: Refusal, { virtualHost }: LinkConnection): number {
+  if (name === "invalid-argument" && virtualHost.profile === "rabbitmq") return 409;
   if (code === 403 || code === 404) return code;
   return name === "inequivalent-queue" || name === "inequivalent-exchange" ? 409 : 400;
 }
