@@ -9,6 +9,7 @@ import { missing } from "../../clients/script.ts";
 export interface JavaProgram {
   /** Writes a line, if one is given, and resolves to the next line of the output. */
   next(line?: string): Promise<string>;
+  stop(): void;
 }
 
 export function missingJava(source: URL): string | undefined {
@@ -40,6 +41,7 @@ export function startJava(source: URL, connection: string, options: readonly str
   });
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   return {
+    stop: () => void child.kill("SIGKILL"),
     async next(line) {
       if (line !== undefined) child.stdin.write(`${line}\n`);
       const { done, value } = await lines.next();

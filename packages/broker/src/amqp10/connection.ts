@@ -128,6 +128,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
       broke: (error) => this.broke(error),
       fail: (refusal) => this.fail(refusal),
       finish: (work) => this.finish(work),
+      onDetach: (link, cleanUp) => this.onDetach(link, cleanUp),
       failTransaction: (txnId, reason) => this.failTransaction(txnId, reason),
     });
     const mechanisms = ["PLAIN", ...(isAnonymous ? ["ANONYMOUS", ...(nodes?.mechanisms ?? [])] : [])];
@@ -459,7 +460,9 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
       this.fail(refusal);
       return;
     }
-    const isSole = !this.#login.isServiceBusOnly && desiredCapabilities?.includes(SOLE_CONNECTION) === true;
+    // On Service Bus, the connections that share a subscription have the same client id.
+    const isSole =
+      !this.#login.isServiceBusOnly && !this.#hasKey && desiredCapabilities?.includes(SOLE_CONNECTION) === true;
     if (isSole) await this.#claimContainer(open);
     if (this.#engine.closed) return;
     this.#handshake.cancel();

@@ -26,7 +26,16 @@ export interface ConnectionNodes {
 export interface NodeConnection
   extends Pick<
     LinkConnection,
-    "traffic" | "ready" | "refused" | "broke" | "finish" | "fail" | "failTransaction" | "transactions" | "idle"
+    | "traffic"
+    | "ready"
+    | "refused"
+    | "broke"
+    | "finish"
+    | "fail"
+    | "failTransaction"
+    | "transactions"
+    | "idle"
+    | "onDetach"
   > {
   /** The client's address. */
   readonly remote: string;

@@ -12,6 +12,7 @@ import {
   type MessagePart,
   symbol,
   textOf,
+  typed,
   type Value,
   withSectionsInOrder,
 } from "@amqp/codec10";
@@ -36,6 +37,7 @@ export interface Facts extends DeliveryFacts {
 const ANNOTATION = {
   state: "x-opt-message-state",
   scheduledTime: "x-opt-scheduled-enqueue-time",
+  jmsDeliveryTime: "x-opt-delivery-time",
   deadLetterSource: "x-opt-deadletter-source",
 } as const;
 export const PARTITION_KEY = "x-opt-partition-key";
@@ -155,7 +157,11 @@ export function withState(message: Message, state: MessageState): Message {
 }
 
 function annotatedTime(message: Message): number | undefined {
-  const time = lookup(message.messageAnnotations, ANNOTATION.scheduledTime);
+  const { messageAnnotations: annotations } = message;
+  const jmsTime = lookup(annotations, ANNOTATION.jmsDeliveryTime);
+  const time =
+    lookup(annotations, ANNOTATION.scheduledTime) ??
+    (typeof jmsTime === "bigint" ? typed("timestamp", jmsTime) : jmsTime);
   const isTime = typeof time === "object" && time !== null && "type" in time && time.type === "timestamp";
   return isTime ? Number(time.value) : undefined;
 }

@@ -43,6 +43,10 @@ export async function exportNamespace(connection: string): Promise<Exported> {
   for (const { name: topic, description } of await read("$Resources/Topics")) {
     const subscriptions: unknown[] = [];
     for (const { name, description: own } of await read(`${topic}/Subscriptions`)) {
+      if (name.includes("$")) {
+        notes.push(`${topic}/${name} is left out: its JMS client creates it`);
+        continue;
+      }
       const rules = (await read(`${topic}/Subscriptions/${name}/Rules`)).map((entry) => {
         const rule = readRule(entry.description, entry.name);
         if (typeof rule === "string") throw new BootError(`${topic}/${name}: ${rule}`, "export another namespace");

@@ -51,7 +51,7 @@ export class Authorizations {
       if (rights.includes(right) || rights.includes("Manage")) return undefined;
     }
     if (isCovered || this.#ofLogin.length > 0) return lacksRight(right, path);
-    return `no token was put for '${path}', or it has expired: put one at $cbs`;
+    return `no token was put for '${path}', or it has expired: put one at $cbs, or log in with the right key`;
   }
 
   /** The key or identity that gives the right. */

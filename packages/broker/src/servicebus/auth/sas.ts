@@ -120,7 +120,9 @@ export function authorizePassword(
   entityKeys: readonly EntityKey[],
 ): readonly Authorization[] {
   const digest = (text: string): Buffer => createHash("sha256").update(text).digest();
-  const matches = ({ key }: SharedAccessKey): boolean => timingSafeEqual(digest(key), digest(password));
+  // Microsoft's JMS library takes the rest of a connection string for the key.
+  const given = [password, password.replace(/;UseDevelopmentEmulator=true;?$/i, "")].map(digest);
+  const matches = ({ key }: SharedAccessKey): boolean => given.some((each) => timingSafeEqual(digest(key), each));
   const common = { holder: user, scope: "", expiresAt: Number.POSITIVE_INFINITY };
   const shared = findKey(keys, user);
   if (shared !== undefined && matches(shared))

@@ -1,11 +1,13 @@
 // The entities that this replica serves, by address. They follow their records: a new entity is served at once, a change applies
 // to open links, and a deletion ends them.
 import { ErrorCondition } from "@amqp/codec10";
+import { toSelects } from "../../amqp10/links/filters.ts";
 import { Duplicates } from "../queue/duplicates.ts";
 import { Queue, type QueueContext, type QueueSettings } from "../queue/queue.ts";
 import { Sessions } from "../queue/sessions.ts";
 import { pathOf, splitSubscription, TRANSFER_SUFFIX, tokenOf, withoutNamespace } from "./addresses.ts";
 import { type EntityOptions, readOptions, type Status } from "./description.ts";
+import { Keepers } from "./keepers.ts";
 import { EntityLinks } from "./links.ts";
 import type { EntityRecord, EntityRecords } from "./records.ts";
 import { Subscription } from "./subscription.ts";
@@ -41,11 +43,14 @@ interface Entity {
 
 /** Longer than any valid path, and short enough for a NATS request. */
 const MAX_PATH_CHARS = 512;
+/** How long a temporary entity outlives a replica that has died or lost NATS. */
+const UNKEPT_LIMIT_MS = 50_000;
 const DEAD_LETTERS = "$DeadLetterQueue";
 const TRANSFER_DEAD_LETTERS = "$Transfer/$DeadLetterQueue";
 export const DISABLED = "com.microsoft:entity-disabled";
 
 export class Entities {
+  readonly keepers: Keepers = new Keepers();
   readonly #records: EntityRecords;
   readonly #context: QueueContext;
   readonly #entities: Map<string, Entity> = new Map<string, Entity>();
@@ -117,6 +122,7 @@ export class Entities {
 
   /** When the entity was last used on this replica, a topic also through its subscriptions; undefined for never. */
   usedAt(path: string, now: number): number | undefined {
+    if (this.#records.get(path)?.isTemporary === true) return this.keepers.has(path) ? now : undefined;
     const used = [path, ...(this.#subscriptions.get(path)?.keys() ?? [])].flatMap((each) => {
       const { links, queue } = this.#entities.get(each) ?? {};
       const forwardedAt = queue?.takeForwardedAt();
@@ -129,8 +135,8 @@ export class Entities {
   /** The idle limit in milliseconds of each entity that is deleted when idle. */
   idleLimits(): ReadonlyMap<string, number> {
     const limits = new Map<string, number>();
-    for (const [path, { settings, queue }] of this.#entities) {
-      const { idleLimit } = settings.options;
+    for (const [path, { settings, queue, record }] of this.#entities) {
+      const idleLimit = record.isTemporary === true ? UNKEPT_LIMIT_MS : settings.options.idleLimit;
       if (idleLimit === Number.POSITIVE_INFINITY) continue;
       const below = [...(this.#subscriptions.get(path)?.keys() ?? [])].map((each) => this.#entities.get(each)?.queue);
       if (![queue, ...below].some((each) => each?.isForwarding === true)) limits.set(path, idleLimit);
@@ -250,7 +256,13 @@ export class Entities {
       [`${path}/${TRANSFER_DEAD_LETTERS.toLowerCase()}`, { ...common, queue: transfer }],
     ]);
     if (!isSubscription) return { ...common, record, queue, nodes, due: target };
-    const subscription = new Subscription(queue, target, this.#context.store);
+    const selector = record.jms?.subscription.selector;
+    const subscription = new Subscription(
+      queue,
+      target,
+      this.#context.store,
+      selector ? toSelects(selector) : undefined,
+    );
     subscription.rules = record.rules;
     return { ...common, record, queue, nodes, due: target, subscription };
   }
@@ -304,7 +316,7 @@ export function missing(path: string): string {
 
 /** Whether a change affects where messages are stored, so that the served entity must be replaced. */
 function isOther(before: EntityRecord, after: EntityRecord): boolean {
-  if (before.kind !== after.kind) return true;
+  if (before.kind !== after.kind || before.jms?.subscription.selector !== after.jms?.subscription.selector) return true;
   const [one, other] = [readOptions(before), readOptions(after)];
   return (
     one.requiresSession !== other.requiresSession ||

@@ -49,7 +49,11 @@ export class IdleEntities {
       this.#since.set(path, known);
       if (now() - known < limit || !(await this.#isIdle(path, limit))) continue;
       const isDeleted = await deleteEntity(path, records, this.#options.store, ({ updatedAt }) => updatedAt <= known);
-      if (isDeleted) log.info({ path }, `${record.path} was deleted: nobody has used it for its AutoDeleteOnIdle`);
+      if (isDeleted)
+        log.info(
+          { path },
+          `${record.path} was deleted: ${record.isTemporary === true ? "its client is gone" : "nobody has used it for its AutoDeleteOnIdle"}`,
+        );
     }
   }
 
@@ -63,6 +67,7 @@ export class IdleEntities {
       this.#since.set(path, now() - idle);
       return false;
     }
+    if (this.#options.records.get(path)?.isTemporary === true) return true;
     const scheduled = entities.find(path)?.target?.scheduled;
     if (scheduled === undefined || (await store.subjects(`${scheduled}.*`)).size === 0) return true;
     this.#since.set(path, now());

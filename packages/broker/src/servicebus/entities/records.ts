@@ -1,6 +1,9 @@
 // The records of all entities: one stream message each, written by both the entity file and administration. Every replica caches
 // all records and is notified of changes. A write succeeds only if the record is still the one that its writer read, so only one
 // of several concurrent writers wins.
+
+import { compileSelector } from "@amqp/selector";
+import type { Subscription } from "../../amqp10/subscriptions/subscriptions.ts";
 import type { ReplicatedQueues } from "../../core/ports/replicated-queues.ts";
 import { MAX_BATCH_MESSAGES, type NewMessage, replacing } from "../nats/batches.ts";
 import type { Store, StoredMessage } from "../nats/store.ts";
@@ -27,6 +30,10 @@ export interface EntityRecord extends EntityDescription {
   readonly file?: FileEntry;
   /** Locks that began before `until` may last so long, though new ones are shorter. */
   readonly longerLocks?: { readonly duration: number; readonly until: number };
+  /** It is deleted when no link keeps it: see keepers.ts. */
+  readonly isTemporary?: boolean;
+  /** Set for a subscription that a JMS client has created. `key` stands for its name, client id and durability. */
+  readonly jms?: { readonly key: string; readonly subscription: Subscription };
   /** It is being deleted: nobody finds it any more, and its messages are on their way out. */
   readonly isEnding?: true;
 }
@@ -206,6 +213,7 @@ export class EntityRecords implements Described {
         throw new Error("it describes another entity");
       readOptions(record);
       record.rules.forEach(compileRule);
+      compileSelector(record.jms?.subscription.selector ?? "");
       return record;
     } catch (err) {
       this.#store.log.warn(

@@ -17,10 +17,13 @@ export class Subscription {
   readonly #queue: Queue;
   readonly #target: Target;
   readonly #store: Store;
+  /** The message selector of a JMS subscription. */
+  readonly #selects: ((message: Message) => boolean) | undefined;
   #rules: readonly Rule[] = [];
 
   /** @param target what its queue's messages are sent to: the queue, or its sessions */
-  constructor(queue: Queue, target: Target, store: Store) {
+  constructor(queue: Queue, target: Target, store: Store, selects?: (message: Message) => boolean) {
+    this.#selects = selects;
     this.#queue = queue;
     this.#target = target;
     this.#store = store;
@@ -46,6 +49,7 @@ export class Subscription {
 
   /** The copies to store for a message that is sent to the topic, and matches these rules. */
   copies(message: Message, matching: readonly MatchedRule[], hops: number): readonly NewMessage[] {
+    if (this.#selects?.(message) === false) return [];
     const changed = matching.flatMap((rule) => this.#changed(message, rule, hops));
     const isTakenAsItIs = matching.some(({ act, filterError }) => act === undefined && filterError === undefined);
     return isTakenAsItIs ? [...this.#target.copies(message, hops), ...changed] : changed;

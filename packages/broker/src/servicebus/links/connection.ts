@@ -4,6 +4,7 @@
 import { ErrorCondition, fields, lookup, ReceiverSettleMode, TerminusExpiryPolicy } from "@amqp/codec10";
 import { errorOf, type Receiver, type Sender } from "@amqp/engine10";
 import { toError } from "../../amqp10/errors.ts";
+import { DELAYED_DELIVERY } from "../../amqp10/links/delay.ts";
 import { hasSelector } from "../../amqp10/links/filters.ts";
 import type { ConnectionNodes, NodeConnection } from "../../amqp10/nodes.ts";
 import { Coordinator } from "../../amqp10/transactions/coordinator.ts";
@@ -31,9 +32,11 @@ import { isSessionId, SESSION_ID_TOO_LONG } from "../message.ts";
 import type { Store } from "../nats/store.ts";
 import type { Queue } from "../queue/queue.ts";
 import type { Session, Sessions } from "../queue/sessions.ts";
+import { Browser } from "./browser.ts";
 import { committer } from "./commit.ts";
 import { Consumer } from "./consumer.ts";
-import { isBrowser, subscriptionNameOf } from "./jms.ts";
+import { isAzureJms, isBrowser, kindOf, subscriptionNameOf, wantsPremium } from "./jms.ts";
+import { JmsEntities, toLinkError } from "./jms-entities.ts";
 import { openManagement } from "./management.ts";
 import {
   checkProperties,
@@ -133,6 +136,7 @@ export class ServiceBusConnection implements ConnectionNodes {
   #attach(link: Receiver | Sender): boolean {
     const terminus = link.role ? link.peer?.target : link.peer?.source;
     if (link.role && terminus?.type === "coordinator") return this.#attachCoordinator(link);
+    if (this.#attachJms(link)) return true;
     if (terminus === undefined || terminus.type === "coordinator" || terminus.address === undefined) return false;
     const { path, part } = parseAddress(terminus.address);
     if (path === CBS) {
@@ -154,11 +158,40 @@ export class ServiceBusConnection implements ConnectionNodes {
       this.#attachNode(link, cbs);
       return true;
     }
-    this.#isServiceBusClient ||= this.#logOut !== undefined && this.#connection.isServiceBusOnly();
+
     const node = this.#find(path);
     if (node !== undefined) this.#attachTo(link, node, path, part);
-    else if (this.#isServiceBusClient) this.#connection.finish(this.#attachLate(link, path, part));
+    else if (this.#isServiceBusClient) this.#answerLater(link, this.#attachLate(link, terminus.address));
     return node !== undefined || this.#isServiceBusClient;
+  }
+
+  /** Answers the attaches of JMS clients that name no entity, or cannot be served; false for all others. */
+  #attachJms(link: Receiver | Sender): boolean {
+    const hasKey = this.#logOut !== undefined;
+    const isAzure = isAzureJms(this.#connection.peer());
+    if (!isAzure && !(hasKey && this.#connection.isServiceBusOnly())) return false;
+    this.#isServiceBusClient = true;
+    const { source, target } = link.peer ?? {};
+    const temporary = target?.type === "target" && target.dynamic ? kindOf(link, "temporary-") : undefined;
+    if (!hasKey) link.refuse(errorOf(ErrorCondition.UNAUTHORIZED_ACCESS, WRONG_KEY));
+    else if (this.#isPremium && this.#shared.store.tier !== undefined) refuse(link, NEEDS_PREMIUM);
+    else if (link.role && temporary !== undefined) this.#answerLater(link, this.#jms.createTemporary(link, temporary));
+    else if (!link.role && source === undefined && this.#isPremium)
+      this.#answerLater(link, this.#jms.attachForUnsubscribe(link));
+    else return false;
+    return true;
+  }
+
+  get #isPremium(): boolean {
+    return wantsPremium(this.#connection.peer());
+  }
+
+  get #jms(): JmsEntities {
+    return new JmsEntities(this.#shared, this.#authorizations, this.#connection);
+  }
+
+  #answerLater(link: Receiver | Sender, answering: Promise<void>): void {
+    this.#connection.finish(answering.catch((error: unknown) => link.refuse(toLinkError(error, this.#connection))));
   }
 
   #find(path: string): Node | undefined {
@@ -167,13 +200,11 @@ export class ServiceBusConnection implements ConnectionNodes {
   }
 
   /** Another replica may have just created the entity. */
-  async #attachLate(link: Receiver | Sender, path: string, part: Part): Promise<void> {
-    try {
-      await this.#shared.entities.read(inNamespace(this.#authorizations.namespace ?? "", path));
-    } catch (error) {
-      link.refuse(toError(this.#connection.broke(error)));
-      return;
-    }
+  async #attachLate(link: Receiver | Sender, address: string): Promise<void> {
+    const { path, part } = parseAddress(address);
+    await this.#shared.entities.read(inNamespace(this.#authorizations.namespace ?? "", path));
+    const kind = this.#isPremium && this.#find(path) === undefined ? kindOf(link) : undefined;
+    if (kind !== undefined) await this.#jms.createOnFirstUse(kind, address);
     const node = this.#find(path);
     if (link.detached) return;
     if (node === undefined) link.refuse(errorOf(ErrorCondition.NOT_FOUND, missing(path)));
@@ -191,8 +222,21 @@ export class ServiceBusConnection implements ConnectionNodes {
       return;
     }
     const subscription = node.queue === undefined ? subscriptionNameOf(link) : undefined;
-    if (subscription === undefined) this.#attachEntity(link, node, path);
-    else this.#attachSubscription(link, pathOf(subscriptionPath(path, subscription)));
+    const named = subscription === undefined ? undefined : pathOf(subscriptionPath(path, subscription));
+    const subscribes = kindOf(link, "temporary-") === "topic" || (this.#isPremium && kindOf(link) === "topic");
+    // An ordinary subscription of a durable consumer's name comes first.
+    if (
+      !link.role &&
+      node.queue === undefined &&
+      subscribes &&
+      (named === undefined || this.#find(named) === undefined)
+    ) {
+      this.#answerLater(
+        link,
+        this.#jms.subscribe(link, path).then((own) => this.#attachSubscription(link, own, true)),
+      );
+    } else if (named === undefined) this.#attachEntity(link, node, path);
+    else this.#attachSubscription(link, named, false);
   }
 
   /** The requests of a send-via link are for its destination. */
@@ -218,10 +262,10 @@ export class ServiceBusConnection implements ConnectionNodes {
     return !link.role && first.entity !== topLevelOf(path);
   }
 
-  #attachSubscription(link: Receiver | Sender, path: string): void {
+  #attachSubscription(link: Receiver | Sender, path: string, appliesSelector: boolean): void {
     const node = this.#find(path);
     const unauthorized = this.#authorizations.check(path, "Listen");
-    if (node !== undefined) this.#attachEntity(link, node, path);
+    if (node !== undefined) this.#attachEntity(link, node, path, { appliesSelector });
     else if (unauthorized !== undefined) link.refuse(errorOf(ErrorCondition.UNAUTHORIZED_ACCESS, unauthorized));
     else link.refuse(errorOf(ErrorCondition.NOT_FOUND, missing(path)));
   }
@@ -269,9 +313,14 @@ export class ServiceBusConnection implements ConnectionNodes {
     }
   }
 
-  /** @param isVia the entity is the final destination of a send-via link */
-  #attachEntity(link: Receiver | Sender, node: Node, path: string, isVia = false): void {
-    const { target, queue, sessions, settings, links } = node;
+  /** `isVia`: the entity is the final destination of a send-via link. `appliesSelector`: it was created with the link's selector. */
+  #attachEntity(
+    link: Receiver | Sender,
+    node: Node,
+    path: string,
+    { isVia = false, appliesSelector = false } = {},
+  ): void {
+    const { target, settings, links } = node;
     const right = link.role ? "Send" : "Listen";
     const unauthorized = this.#authorizations.check(path, right);
     if (unauthorized !== undefined) {
@@ -290,10 +339,18 @@ export class ServiceBusConnection implements ConnectionNodes {
       if (destination !== undefined) this.#attachVia(link, destination);
       else if (target === undefined) refuse(link, `nobody can send to '${path}': send to its queue or topic`);
       else this.#attachPublisher(link, target, links);
-    } else if (queue === undefined) refuse(link, `'${path}' is a topic: receive from one of its subscriptions`);
+    } else this.#attachReceiving(link, node, path, appliesSelector);
+  }
+
+  #attachReceiving(link: Sender, { queue, sessions, links }: Node, path: string, appliesSelector: boolean): void {
+    if (queue === undefined) refuse(link, `'${path}' is a topic: receive from one of its subscriptions`);
     else if (queue.isForwarding) refuse(link, `'${path}' forwards its messages: receive them where they go`);
-    else if (hasSelector(link.peer?.source?.filter))
-      refuse(link, "message selectors are not supported: use a subscription with a SQL rule");
+    else if (isBrowser(link) && this.#isPremium) new Browser(link, queue, this.#shared.store, this.#connection).start();
+    else if (!appliesSelector && hasSelector(link.peer?.source?.filter))
+      refuse(
+        link,
+        "message selectors are not supported here: use a JMS subscription of the Premium tier, or a subscription with a SQL rule",
+      );
     // A browser's link is pre-settled, so it would delete what it shows.
     else if (isBrowser(link)) refuse(link, `'${path}' cannot be browsed over a link: peek with a Service Bus SDK`);
     else {
@@ -314,7 +371,7 @@ export class ServiceBusConnection implements ConnectionNodes {
   #attachVia(link: Receiver, path: string): void {
     const node = this.#find(path);
     if (node === undefined) link.refuse(errorOf(ErrorCondition.NOT_FOUND, missing(path)));
-    else this.#attachEntity(link, node, path, true);
+    else this.#attachEntity(link, node, path, { isVia: true });
   }
 
   #attachPublisher(link: Receiver, target: Target, links: EntityLinks): void {
@@ -326,6 +383,7 @@ export class ServiceBusConnection implements ConnectionNodes {
     // The Python client requests settle mode `second`, but then does not settle.
     link.accept({
       rcvSettleMode: ReceiverSettleMode.FIRST,
+      offeredCapabilities: this.#isPremium ? [DELAYED_DELIVERY] : undefined,
       maxMessageSize: BigInt(target.maxMessageSize),
       properties: destination === undefined ? undefined : fields({ [DESTINATION]: destination }),
     });
@@ -374,6 +432,9 @@ export class ServiceBusConnection implements ConnectionNodes {
   }
 }
 
+const WRONG_KEY = "the key is wrong: check SharedAccessKeyName and SharedAccessKey in the connection string";
+const NEEDS_PREMIUM =
+  "JMS 2.0 needs Azure's Premium tier: set the client's pricing tier to standard, or unset AMQP_SERVICEBUS_TIER";
 const SPANS_ENTITIES =
   "Local transactions cannot span multiple top-level entities such as queue or topic. Receive from the entity that this client used first.";
 const CANNOT_BE_LOCKED = "com.microsoft:session-cannot-be-locked";

@@ -54,6 +54,8 @@ interface Answer {
   readonly from: string;
   /** Milliseconds; absent where it was never used there. */
   readonly idle?: number;
+  /** Beside `idle`: whether a link keeps the entity there. */
+  readonly isKept?: boolean | undefined;
   /** Whether it carried out a {@link LockRequest}. */
   readonly settled?: boolean | "failed" | undefined;
   /** The answer to a {@link HoldersQuery}. */
@@ -71,6 +73,8 @@ export interface Follower {
   changed(path: string | undefined): Promise<void>;
   /** Milliseconds since somebody used the entity here; undefined for never. */
   idle(path: string): number | undefined;
+  /** See keepers.ts. */
+  isKept?(path: string): boolean;
   /** False if the lock is not held here. */
   settle?(request: LockRequest): Promise<boolean>;
   held?(query: HoldersQuery): Promise<readonly number[]>;
@@ -129,6 +133,13 @@ export class Announcements {
     return answers?.flatMap(({ idle }) => idle ?? []);
   }
 
+  /** Whether a link of another replica keeps the entity; undefined if that is unknown. */
+  async isKept(path: string): Promise<boolean | undefined> {
+    const answers: Answer[] = [];
+    const all = await this.#ask({ from: this.#id, says: "idle", path }, answers);
+    return answers.some(({ isKept }) => isKept === true) || (all && false);
+  }
+
   /** Whether another replica held the lock and carried out the request; undefined if that is unknown. */
   async relay(lock: LockRequest): Promise<boolean | undefined> {
     const answers: Answer[] = [];
@@ -179,6 +190,7 @@ export class Announcements {
     this.#others.add(from);
     if (says === "changed") await this.#follower.changed(path);
     const idle = says === "idle" && path !== undefined ? this.#follower.idle(path) : undefined;
+    const isKept = says === "idle" && path !== undefined ? this.#follower.isKept?.(path) : undefined;
     // Answer in time even if JetStream is slow: a silent replica is taken for gone.
     const settling = lock && this.#follower.settle?.(lock);
     let settled: Answer["settled"] = settling && "failed";
@@ -193,7 +205,7 @@ export class Announcements {
     }
     const held = holders && (await this.#follower.held?.(holders));
     if (this.#connection.isClosed()) return;
-    const answer: Answer = { from: this.#id, settled, held, ...(idle !== undefined && { idle }) };
+    const answer: Answer = { from: this.#id, settled, held, isKept, ...(idle !== undefined && { idle }) };
     message.respond(JSON.stringify(answer));
   }
 

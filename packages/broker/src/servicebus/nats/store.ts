@@ -412,6 +412,11 @@ export class Store {
     return await this.#announcements?.idle(path);
   }
 
+  /** See {@link Announcements.isKept}. */
+  async isKept(path: string): Promise<boolean | undefined> {
+    return await this.#announcements?.isKept(path);
+  }
+
   /** See {@link Announcements.relay}. */
   async relay(request: LockRequest): Promise<boolean | undefined> {
     return await this.#announcements?.relay(request);

@@ -47,7 +47,7 @@ export const peekMessage: Operation = {
 };
 
 /** Undefined for a message that was moved and awaits deletion. */
-async function show(
+export async function show(
   queue: Queue | undefined,
   { subject, sequence, time, payload }: StoredMessage,
   isRecorded: boolean,

@@ -115,3 +115,22 @@ it("a topic is used by its subscriptions' clients, and what forwards is never id
   await replicas[0].records.remove(["topic/subscriptions/forwards"]);
   expect((await pass(8)).filter((path) => path.startsWith("topic"))).toEqual([]);
 });
+
+it("a temporary queue ends when no replica has the link that created it, although others still send to it", async () => {
+  const record = {
+    kind: "queue",
+    path: "reply",
+    properties: {},
+    rules: [],
+    createdAt: now,
+    updatedAt: now,
+    isTemporary: true,
+  } as const;
+  await replicas[0].records.write(record, undefined);
+  const owner = await open();
+  owner.entities.keepers.add("reply", {});
+  use(replicas[1], "reply");
+  expect(await pass(10)).toContain("reply");
+  await owner.close();
+  expect(await pass(2)).not.toContain("reply");
+});

@@ -1,0 +1,104 @@
+// A JMS QueueBrowser: a link that peeks at a queue's active messages until the client drains or detaches it.
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Message } from "@amqp/codec10";
+import type { OutcomeEvent, Sender } from "@amqp/engine10";
+import { toError } from "../../amqp10/errors.ts";
+import type { OutgoingLink } from "../../amqp10/link-connection.ts";
+import { readFilters, toSelects } from "../../amqp10/links/filters.ts";
+import type { NodeConnection } from "../../amqp10/nodes.ts";
+import { readMessage } from "../message.ts";
+import type { Store, StoredMessage } from "../nats/store.ts";
+import { show } from "../operations/peek.ts";
+import type { Queue } from "../queue/queue.ts";
+
+const PAGE_MESSAGES = 100;
+const POLL_INTERVAL_MS = 1_000;
+
+export class Browser implements OutgoingLink {
+  readonly #link: Sender;
+  readonly #queue: Queue;
+  readonly #store: Store;
+  readonly #connection: NodeConnection;
+  /** Called when the link's credit changes, or the link ends. */
+  #changed: () => void = () => undefined;
+
+  constructor(link: Sender, queue: Queue, store: Store, connection: NodeConnection) {
+    this.#link = link;
+    this.#queue = queue;
+    this.#store = store;
+    this.#connection = connection;
+  }
+
+  /** Answers the attach. */
+  start(): void {
+    const link = this.#link;
+    const filters = readFilters(link.peer?.source?.filter, "queue");
+    if ("condition" in filters) {
+      link.refuse(filters);
+      return;
+    }
+    link.context = this;
+    link.accept();
+    this.#run(toSelects(filters.selector ?? "")).catch((error: unknown) =>
+      link.detach(toError(this.#connection.broke(error))),
+    );
+  }
+
+  credited(): void {
+    this.#changed();
+  }
+
+  outcome({ deliveries, state, settled }: OutcomeEvent): void {
+    if (!settled) for (const delivery of deliveries) delivery.settle(state);
+  }
+
+  detached(): void {
+    this.#changed();
+  }
+
+  async #run(selects: (message: Message) => boolean): Promise<void> {
+    const link = this.#link;
+    for (let from = 1; await this.#hasCredit(); ) {
+      const { draining } = link;
+      const page = await this.#store.browse(this.#queue.all, from, PAGE_MESSAGES);
+      await this.#queue.records.listAmong(page.map(({ sequence }) => sequence));
+      for (const stored of page) {
+        from = stored.sequence + 1;
+        const message = await this.#show(stored);
+        if (message === undefined || !selects(message)) continue;
+        if (!(await this.#hasCredit())) return;
+        link.send(Buffer.from(`${stored.sequence}`), [message.octets]);
+      }
+      if (page.length > 0) continue;
+      if (draining) link.drained();
+      else if (!link.draining) await Promise.race([this.#change(), sleep(POLL_INTERVAL_MS, undefined, { ref: false })]);
+    }
+  }
+
+  /** Undefined for a message that no consumer would get. */
+  async #show(stored: StoredMessage): Promise<Message | undefined> {
+    const queue = this.#queue;
+    const isExpired =
+      queue.deadLetters !== undefined && Date.now() >= queue.expiryOf(readMessage(stored.payload), stored.time);
+    if (isExpired || stored.subject.startsWith(queue.scheduled)) return undefined;
+    const record = await queue.records.readIfKnown(stored.sequence);
+    const octets =
+      record?.state === "deferred"
+        ? undefined
+        : await show(queue, stored, record !== undefined, queue.options.timeToLive);
+    return octets && readMessage(octets);
+  }
+
+  /** Waits for credit; false once the link has ended. */
+  async #hasCredit(): Promise<boolean> {
+    await this.#connection.ready();
+    while (!this.#link.detached && this.#link.credit === 0) await this.#change();
+    return !this.#link.detached;
+  }
+
+  #change(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#changed = resolve;
+    });
+  }
+}
