@@ -18,7 +18,8 @@ const KEYS = {
   limited: { key: "shop-key", rights: ["Send", "Listen"] },
 };
 
-const connectionTo = (host: string, port: number = 5672): string => connectionString(port, "shop-key").replace("127.0.0.1", host);
+const connectionTo = (host: string, port: number = 5672): string =>
+  connectionString(port, "shop-key").replace("127.0.0.1", host);
 
 describe.skipIf(missingJava(SHOP) !== undefined)("JMS", () => {
   let startFirst: () => Promise<Gateway>;
@@ -67,7 +68,8 @@ describe.skipIf(missingJava(SHOP) !== undefined)("JMS", () => {
     ["shared", "[1, 1, 2, 2, 2]"],
     ["browser", "[1, 3, 1]"],
     ["delay", "[soon]"],
-    ["temporary", "[1, 1]"],
+    ["temporary", /^\[1, 1, .*is temporary.*could not be found/],
+    ["rollback", "[1, 1, 2, 1, 2, 3]"],
     ["refusals", /noLocal.*selectors are not supported.*the key is wrong(.*'Manage' claim){3}/],
   ])("%s", async (check, line) => {
     expect(await features.next(check)).toMatch(line);

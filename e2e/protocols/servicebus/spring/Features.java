@@ -67,6 +67,21 @@ public class Features {
           send(b, destination, 1);
           receive(consumer);
         }
+        var own = a.createTemporaryQueue();
+        Queue named = b.createQueue(own.getQueueName());
+        refused(() -> b.createConsumer(named));
+        own.delete();
+        refused(() -> send(b, named, 1));
+      }
+      case "rollback" -> {
+        send(a, queue, 1, 2, 3);
+        try (var transacted = b.createContext(JMSContext.SESSION_TRANSACTED)) {
+          var consumer = transacted.createConsumer(queue);
+          for (int count = 1; count <= 3; count++) {
+            for (int n = 0; n < count; n++) receive(consumer);
+            transacted.rollback();
+          }
+        }
       }
       case "refusals" -> {
         refused(() -> a.createConsumer(topic, null, true));

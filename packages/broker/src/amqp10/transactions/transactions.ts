@@ -45,7 +45,10 @@ export type Commit<M, D> = (
 ) => Promise<CommitOutcome | ErrorInput>;
 
 /** What a transaction needs of a delivery. */
-type Endable = Pick<Delivery, "settle">;
+interface Endable {
+  /** May return a promise, which resolves when the delivery is back in its queue. */
+  settle(outcome: "requeue"): unknown;
+}
 
 /** A settlement that is applied when its transaction commits. */
 interface Step<D> {
@@ -179,7 +182,8 @@ export class Transactions<M = RoutedMessage, D extends Endable = Delivery> {
     const { messages, steps, failure, octets } = transaction;
     if (fail || failure !== undefined) {
       this.#octets -= octets;
-      rollBack(steps);
+      // A JMS client next releases the later messages that it has prefetched, which must not overtake these.
+      await Promise.all(rollBack(steps));
       return fail ? undefined : failure;
     }
     let outcome: CommitOutcome | ErrorInput | undefined;
@@ -241,8 +245,8 @@ export function inTransaction(given: DeliveryState | undefined, outcome: StateIn
 }
 
 /** Requeues the deliveries that the client has settled, as failed deliveries. The client keeps the others (AMQP 4.4.2). */
-function rollBack(steps: readonly Step<Endable>[]): void {
-  for (const { delivery, answer } of steps) if (answer === undefined) delivery.settle("requeue");
+function rollBack(steps: readonly Step<Endable>[]): readonly unknown[] {
+  return steps.filter(({ answer }) => answer === undefined).map(({ delivery }) => delivery.settle("requeue"));
 }
 
 function unknownId(): ErrorInput {

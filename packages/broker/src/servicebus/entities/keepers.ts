@@ -5,10 +5,11 @@ import { KeyedMutex } from "../../util/keyed-mutex.ts";
 export class Keepers {
   /** Orders the creation and deletion of entities on this replica. */
   readonly changes: KeyedMutex = new KeyedMutex();
-  readonly #links: Map<string, Set<object>> = new Map();
+  /** By path, each link with its connection. */
+  readonly #links: Map<string, Map<object, object>> = new Map();
 
-  add(path: string, link: object): void {
-    this.#links.set(path, (this.#links.get(path) ?? new Set()).add(link));
+  add(path: string, link: object, connection: object): void {
+    this.#links.set(path, (this.#links.get(path) ?? new Map()).set(link, connection));
   }
 
   delete(path: string, link: object): void {
@@ -16,7 +17,11 @@ export class Keepers {
     if (links?.delete(link) === true && links.size === 0) this.#links.delete(path);
   }
 
+  isKeptBy(path: string, connection: object): boolean {
+    return [...(this.#links.get(path)?.values() ?? [])].includes(connection);
+  }
+
   has(path: string, except?: object): boolean {
-    return [...(this.#links.get(path) ?? [])].some((link) => link !== except);
+    return [...(this.#links.get(path)?.keys() ?? [])].some((link) => link !== except);
   }
 }

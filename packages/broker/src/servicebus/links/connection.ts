@@ -221,6 +221,10 @@ export class ServiceBusConnection implements ConnectionNodes {
       this.#attachManagement(link, path);
       return;
     }
+    if (!link.role && this.#jms.isForeign(path)) {
+      refuse(link, `'${path}' is temporary: only the connection that created it can receive from it`);
+      return;
+    }
     const subscription = node.queue === undefined ? subscriptionNameOf(link) : undefined;
     const named = subscription === undefined ? undefined : pathOf(subscriptionPath(path, subscription));
     const subscribes = kindOf(link, "temporary-") === "topic" || (this.#isPremium && kindOf(link) === "topic");

@@ -189,7 +189,7 @@ export class Consumer implements OutgoingLink, PullSink {
     const drained = this.#stopPull().then(() => {
       // Most were only prefetched, so a detach is no failed delivery. A lost connection may be one.
       for (const { context } of returned)
-        this.#queue.settlement[by === "transport" ? "abandon" : "release"](context as HeldMessage);
+        void this.#queue.settlement[by === "transport" ? "abandon" : "release"](context as HeldMessage);
       for (const message of this.#strays.splice(0)) this.#queue.settlement.requeue(message);
     });
     // Start ending the session now, so that a client that asks for it before the pull has drained waits.

@@ -4,7 +4,7 @@ import { createHash, randomUUID } from "node:crypto";
 import { ErrorCondition, lookup, TerminusExpiryPolicy } from "@amqp/codec10";
 import { type DetachEvent, type ErrorInput, errorOf, type Link, type Receiver, type Sender } from "@amqp/engine10";
 import { toError } from "../../amqp10/errors.ts";
-import type { OutgoingLink } from "../../amqp10/link-connection.ts";
+import type { IncomingLink, OutgoingLink } from "../../amqp10/link-connection.ts";
 import { DYNAMIC } from "../../amqp10/links/dynamic-nodes.ts";
 import { readFilters } from "../../amqp10/links/filters.ts";
 import type { NodeConnection } from "../../amqp10/nodes.ts";
@@ -16,7 +16,14 @@ import {
 } from "../../amqp10/subscriptions/subscriptions.ts";
 import type { Authorizations } from "../auth/authorizations.ts";
 import type { Right } from "../auth/sas.ts";
-import { inNamespace, namespaceOf, pathOf, subscriptionPath, withoutNamespace } from "../entities/addresses.ts";
+import {
+  inNamespace,
+  namespaceOf,
+  pathOf,
+  subscriptionPath,
+  topLevelOf,
+  withoutNamespace,
+} from "../entities/addresses.ts";
 import { deleteEntity, finishDeletion } from "../entities/deletion.ts";
 import { checkName, readOptions } from "../entities/description.ts";
 import { DescriptionError, TooManyEntities } from "../entities/description-error.ts";
@@ -80,7 +87,25 @@ export class JmsEntities {
       this.#keep(link, path, path);
       await this.#create({ kind, path, isTemporary: true });
     });
+    // The client's `delete()` returns with the answer to its detach, which therefore follows the deletion.
+    const answer = async (): Promise<void> => {
+      await this.#release(link, path, path).finally(() => link.detach());
+    };
+    link.answersDetach = true;
+    link.context = {
+      delivery: () => undefined,
+      detached: () => this.#connection.finish(answer()),
+    } satisfies IncomingLink;
     link.accept({ target: { type: "target", address: path, ...DYNAMIC, capabilities: [`temporary-${kind}`] } });
+  }
+
+  /** Whether this is another connection's temporary queue or topic, from which only that connection may receive. */
+  isForeign(path: string): boolean {
+    const stored = this.#stored(topLevelOf(path));
+    return (
+      this.#shared.records.get(stored)?.isTemporary === true &&
+      !this.#shared.entities.keepers.isKeptBy(stored, this.#connection)
+    );
   }
 
   /** Resolves to the path of the subscription from which the link is to receive. */
@@ -200,15 +225,17 @@ export class JmsEntities {
 
   /** @param key orders the entity's deletion behind its creation */
   #keep(link: Link, path: string, key: string): void {
+    this.#shared.entities.keepers.add(this.#stored(path), link, this.#connection);
+    this.#connection.onDetach(link, () => this.#release(link, path, key));
+  }
+
+  #release(link: Link, path: string, key: string): Promise<void> {
     const { entities, records, store } = this.#shared;
     const stored = this.#stored(path);
-    entities.keepers.add(stored, link);
-    this.#connection.onDetach(link, () => {
-      entities.keepers.delete(stored, link);
-      return entities.keepers.changes.run(key, async () => {
-        if (records.get(stored)?.isTemporary === true && (await this.#isKept(path)) === false)
-          await deleteEntity(stored, records, store);
-      });
+    entities.keepers.delete(stored, link);
+    return entities.keepers.changes.run(key, async () => {
+      if (records.get(stored)?.isTemporary === true && (await this.#isKept(path)) === false)
+        await deleteEntity(stored, records, store);
     });
   }
 

@@ -17,7 +17,7 @@ export interface Settler {
   complete(held: HeldMessage): Promise<boolean>;
   release(held: HeldMessage): boolean;
   settle(held: HeldMessage, outcome: Outcome): Promise<boolean>;
-  abandon(held: HeldMessage): void;
+  abandon(held: HeldMessage): Promise<void>;
   handOver(held: HeldMessage): boolean;
   renew(held: HeldMessage): Promise<number | undefined>;
   exclusiveUntil(held: HeldMessage): number;
@@ -65,8 +65,8 @@ export class HeldMessage implements Lock {
   }
 
   /** Called on the rollback of a transaction in which the client settled the message. */
-  settle(): void {
-    this.queue.settlement.abandon(this);
+  settle(): Promise<void> {
+    return this.queue.settlement.abandon(this);
   }
 }
 

@@ -5,6 +5,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Entries, fields, type Outcome } from "@amqp/codec10";
 import type { PulledMessage } from "../../core/ports/jetstream.ts";
+import { atMost } from "../../util/at-most.ts";
 import type { QueueOptions } from "../entities/description.ts";
 import type { Target } from "../entities/target.ts";
 import { mergeProperties, readMessage, toDeadLetter } from "../message.ts";
@@ -19,6 +20,8 @@ import type { Removals } from "./removals.ts";
 
 /** JetStream's ack wait exceeds the lock duration by this margin, so that the lock expires in the gateway first. */
 export const ACK_WAIT_MARGIN_MS = 5_000;
+/** How long later messages, and the answer to a rollback, wait for an abandoned message. */
+const ORDERED_RETURN_TIMEOUT_MS = 2_000;
 const RENEW_RETRY_DELAY_MS = 100;
 
 /** The outcome assumed when a lock expires or a client gives up a message without settling it. */
@@ -54,6 +57,7 @@ export class Settlement implements Settler {
   readonly #store: Store;
   readonly #locks: Locks<HeldMessage>;
   readonly #removals: Removals;
+  #abandoned: Promise<void> = Promise.resolve();
   readonly #holders: Map<number, HeldMessage>;
 
   constructor(queue: SettledQueue, store: Store, { locks, holders, removals }: Unsettled) {
@@ -93,9 +97,16 @@ export class Settlement implements Settler {
     return this.#locks.find(held.token) === held;
   }
 
-  /** Abandons a message in the background. */
-  abandon(held: HeldMessage): void {
-    if (this.#locks.take(held)) this.#queue.runInBackground(this.fail(held));
+  /** Abandons a message in the background. Messages return in the order of the calls. Never rejects. */
+  abandon(held: HeldMessage): Promise<void> {
+    if (!this.#locks.take(held)) return this.#abandoned;
+    const abandoning = this.#applyOutcome(held, FAILED, this.#abandoned);
+    this.#queue.runInBackground(abandoning);
+    this.#abandoned = atMost(
+      ORDERED_RETURN_TIMEOUT_MS,
+      abandoning.catch(() => undefined),
+    ).then(() => undefined);
+    return this.#abandoned;
   }
 
   /** Detects the redelivery of a message that is still locked or being settled here, as happens after a server crash. */
@@ -222,14 +233,15 @@ export class Settlement implements Settler {
   }
 
   /** False if another client has had the message meanwhile; that client's settlement stands. */
-  async #apply(held: HeldMessage, { messages, finish }: Step): Promise<boolean> {
+  async #apply(held: HeldMessage, { messages, finish }: Step, after?: Promise<void>): Promise<boolean> {
     const before = this.exclusiveUntil(held);
     if (messages.length > 0 && (await this.#store.append(messages, { before })) === undefined) return false;
+    if (after !== undefined) await after;
     await finish();
     return true;
   }
 
-  async #applyOutcome(held: HeldMessage, outcome: Outcome): Promise<boolean> {
+  async #applyOutcome(held: HeldMessage, outcome: Outcome, after?: Promise<void>): Promise<boolean> {
     const before = await this.#queue.records.readIfKnown(held.sequence);
     if (before?.state === "moved") {
       await this.remove(held.sequence, held);
@@ -238,7 +250,7 @@ export class Settlement implements Settler {
     // A record without a copy duplicates nothing if it is stored late.
     const isCopied = outcome.type === "rejected" || (outcome.type === "modified" && this.#isLastDelivery(held));
     const step = await (isCopied ? this.#planWithIntent(held, outcome, before) : this.#plan(held, outcome, before));
-    return step !== undefined && held.run === this.#queue.run && (await this.#apply(held, step));
+    return step !== undefined && held.run === this.#queue.run && (await this.#apply(held, step, after));
   }
 
   #isLastDelivery({ deliveryCount }: HeldMessage): boolean {

@@ -128,7 +128,7 @@ it("a temporary queue ends when no replica has the link that created it, althoug
   } as const;
   await replicas[0].records.write(record, undefined);
   const owner = await open();
-  owner.entities.keepers.add("reply", {});
+  owner.entities.keepers.add("reply", {}, {});
   use(replicas[1], "reply");
   expect(await pass(10)).toContain("reply");
   await owner.close();
