@@ -5,6 +5,16 @@ import type { Open } from "@amqp/codec10";
 import type { Receiver, Sender } from "@amqp/engine10";
 import type { LinkConnection } from "./link-connection.ts";
 
+// JMS clients ask these nodes for the same things as queues and exchanges.
+export { DELAYED_DELIVERY } from "./links/delay.ts";
+export { DYNAMIC } from "./links/dynamic-nodes.ts";
+export {
+  planSubscription,
+  type Subscription,
+  type SubscriptionPlan,
+  type SubscriptionRequest,
+} from "./subscriptions/subscriptions.ts";
+
 export interface Nodes {
   /** Further SASL mechanisms by which their clients come without a user. */
   readonly mechanisms: readonly string[];

@@ -8,7 +8,8 @@
 //   administration.ts creates, updates and deletes entities at run time
 //   auth/             cbs.ts receives tokens, sas.ts and identities.ts verify them, authorizations.ts tracks a connection's rights
 //   links/            connection.ts attaches a client's links: publisher.ts for sending, consumer.ts for receiving, requests.ts for
-//                     $cbs and $management (management.ts); commit.ts commits a transaction
+//                     $cbs and $management (management.ts); commit.ts commits a transaction; jms-entities.ts creates the
+//                     entities of JMS clients
 //   operations/       the operations of $management
 //   explorer/         browsing and moving messages for operators
 //   rest/             sending and receiving for HTTP clients

@@ -3,7 +3,7 @@
 // of several concurrent writers wins.
 
 import { compileSelector } from "@amqp/selector";
-import type { Subscription } from "../../amqp10/subscriptions/subscriptions.ts";
+import type { Subscription } from "../../amqp10/nodes.ts";
 import type { ReplicatedQueues } from "../../core/ports/replicated-queues.ts";
 import { MAX_BATCH_MESSAGES, type NewMessage, replacing } from "../nats/batches.ts";
 import type { Store, StoredMessage } from "../nats/store.ts";

@@ -4,9 +4,8 @@
 import { ErrorCondition, fields, lookup, ReceiverSettleMode, TerminusExpiryPolicy } from "@amqp/codec10";
 import { errorOf, type Receiver, type Sender } from "@amqp/engine10";
 import { toError } from "../../amqp10/errors.ts";
-import { DELAYED_DELIVERY } from "../../amqp10/links/delay.ts";
 import { hasSelector } from "../../amqp10/links/filters.ts";
-import type { ConnectionNodes, NodeConnection } from "../../amqp10/nodes.ts";
+import { type ConnectionNodes, DELAYED_DELIVERY, type NodeConnection } from "../../amqp10/nodes.ts";
 import { Coordinator } from "../../amqp10/transactions/coordinator.ts";
 import { Transactions } from "../../amqp10/transactions/transactions.ts";
 import type { Log } from "../../logger.ts";

@@ -5,15 +5,15 @@ import { ErrorCondition, lookup, TerminusExpiryPolicy } from "@amqp/codec10";
 import { type DetachEvent, type ErrorInput, errorOf, type Link, type Receiver, type Sender } from "@amqp/engine10";
 import { toError } from "../../amqp10/errors.ts";
 import type { IncomingLink, OutgoingLink } from "../../amqp10/link-connection.ts";
-import { DYNAMIC } from "../../amqp10/links/dynamic-nodes.ts";
 import { readFilters } from "../../amqp10/links/filters.ts";
-import type { NodeConnection } from "../../amqp10/nodes.ts";
 import {
+  DYNAMIC,
+  type NodeConnection,
   planSubscription,
   type Subscription,
   type SubscriptionPlan,
   type SubscriptionRequest,
-} from "../../amqp10/subscriptions/subscriptions.ts";
+} from "../../amqp10/nodes.ts";
 import type { Authorizations } from "../auth/authorizations.ts";
 import type { Right } from "../auth/sas.ts";
 import {

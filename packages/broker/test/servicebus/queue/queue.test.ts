@@ -95,7 +95,7 @@ it("is gone after its transaction was committed, though nobody was told and its 
   const step = await queue.settlement.prepare(held, { type: "accepted" });
   await store.append(step?.messages ?? []);
   queue.settlement.resume(held);
-  queue.settlement.abandon(held);
+  await queue.settlement.abandon(held);
   await until(async () => (await store.browse(queue.all, 1, 1)).length === 0);
 });
 
