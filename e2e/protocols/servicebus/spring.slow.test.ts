@@ -21,6 +21,12 @@ const KEYS = {
 const connectionTo = (host: string, port: number = 5672): string =>
   connectionString(port, "shop-key").replace("127.0.0.1", host);
 
+async function listed<T>(items: AsyncIterable<T>): Promise<T[]> {
+  const all: T[] = [];
+  for await (const item of items) all.push(item);
+  return all;
+}
+
 describe.skipIf(missingJava(SHOP) !== undefined)("JMS", () => {
   let startFirst: () => Promise<Gateway>;
   let first: Gateway;
@@ -30,10 +36,10 @@ describe.skipIf(missingJava(SHOP) !== undefined)("JMS", () => {
   let features: JavaProgram;
 
   const subscriptionsOf = async (topic: string): Promise<string[]> =>
-    (await Array.fromAsync(admin.listSubscriptions(topic))).map(({ subscriptionName }) => subscriptionName);
+    (await listed(admin.listSubscriptions(topic))).map(({ subscriptionName }) => subscriptionName);
   const temporaries = async (): Promise<unknown[]> =>
-    [...(await Array.fromAsync(admin.listQueues())), ...(await Array.fromAsync(admin.listTopics()))].filter(
-      ({ name }) => name.startsWith("jms-"),
+    [...(await listed(admin.listQueues())), ...(await listed(admin.listTopics()))].filter(({ name }) =>
+      name.startsWith("jms-"),
     );
 
   beforeAll(async () => {
