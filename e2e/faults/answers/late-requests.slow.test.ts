@@ -23,7 +23,8 @@ it.for(["shop", "%2F"])("a bind in %s during a compaction's purge keeps the held
   const nats = await startNats();
   const tap = await NatsTap.start(nats.port);
   const compacting = await start(tap.url);
-  const serving = await start(nats.url);
+  const acks = await NatsTap.start(nats.port);
+  const serving = await start(acks.url);
   const open = () => openChannel(`${serving.url}/${vhost}`);
   const [channel, holder] = [await open(), await open()];
   for (const queue of ["work", "other"]) await channel.assertQueue(queue);
@@ -37,9 +38,13 @@ it.for(["shop", "%2F"])("a bind in %s during a compaction's purge keeps the held
   await channel.deleteQueue("other");
   await until(() => tap.heldCount > 0);
 
+  // The loss needs a purged message that is delivered and not yet acknowledged.
+  acks.hold(/^\$JS\.ACK/, "+ACK");
   const consuming = channel.bindQueue("work", "amq.fanout", "").then(() => channel.consume("work", () => undefined));
-  await Promise.race([consuming.then(() => sleep(30)), sleep(1_000)]);
+  await sleep(1_500);
   tap.release();
+  await sleep(500);
+  acks.release();
   await consuming;
   // The trim removes a message that the consumer has lost.
   await sleep(6_000);
