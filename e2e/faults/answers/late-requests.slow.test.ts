@@ -40,12 +40,15 @@ it.for(["shop", "%2F"])("a bind in %s during a compaction's purge keeps the held
 
   // The loss needs a purged message that is delivered and not yet acknowledged.
   acks.hold(/^\$JS\.ACK/, "+ACK");
-  const consuming = channel.bindQueue("work", "amq.fanout", "").then(() => channel.consume("work", () => undefined));
+  let delivered = 0;
+  const consuming = channel.bindQueue("work", "amq.fanout", "").then(() => channel.consume("work", () => delivered++));
   await sleep(1_500);
   tap.release();
   await sleep(500);
   acks.release();
   await consuming;
+  await until(() => delivered === 5);
+  channel.ackAll();
   // The trim removes a message that the consumer has lost.
   await sleep(6_000);
   await serving.stop();
@@ -54,7 +57,7 @@ it.for(["shop", "%2F"])("a bind in %s during a compaction's purge keeps the held
   const texts: string[] = [];
   for (let message = await reader.get("work"); message; message = await reader.get("work"))
     texts.push(`${message.content}`);
-  expect(texts).toEqual(["held", ...Array(5).fill("later")]);
+  expect(texts).toEqual(["held"]);
   await compacting.stop();
 });
 

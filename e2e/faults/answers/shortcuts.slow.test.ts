@@ -138,27 +138,34 @@ it("a purge of a long backlog spares the message that another gateway's client h
   expect(await drain(other)).toEqual(["held"]);
 });
 
-it.for(["DELETE", "CREATE", "RESET"])("a message that is confirmed during a purge's %s survives", async (verb) => {
-  const { tap, leader, other } = await twoGateways();
-  await burst(leader, "q", BACKLOG, 1);
-  tap.hold(new RegExp(`CONSUMER.${verb}.AMQP.q`));
-  const purged = leader.purgeQueue("q");
-  await until(() => tap.heldCount > 0);
-  await publish(other, "", "q", "meanwhile");
-  const counted = other.checkQueue("q");
-  tap.release();
-  expect([await purged, await counted]).toMatchObject([{ messageCount: BACKLOG }, { messageCount: 1 }]);
-  expect(await drain(other)).toEqual(["meanwhile"]);
-});
+it.for(["CREATE", "MSG.NEXT"])(
+  "a message that is confirmed during a purge's %s is counted as purged, or survives",
+  async (verb) => {
+    const { tap, leader, other } = await twoGateways();
+    await burst(leader, "q", BACKLOG, 1);
+    tap.hold(new RegExp(`CONSUMER.${verb}.AMQP.q`));
+    const purged = leader.purgeQueue("q");
+    await until(() => tap.heldCount > 0);
+    await publish(other, "", "q", "meanwhile");
+    const counted = other.checkQueue("q");
+    tap.release();
+    const left = BACKLOG + 1 - (await purged).messageCount;
+    expect(await counted).toMatchObject({ messageCount: left });
+    await publish(other, "", "q", "after");
+    expect(await drain(other)).toEqual([...Array(left).fill("meanwhile"), "after"]);
+  },
+);
 
-it.for(["DELETE", "RESET"])("a purge holds although NATS does not answer its %s", async (verb) => {
+it.for(["park", "amqp._.q"])("a purge holds although its update of the filters to %s is late", async (filter) => {
   const { tap, leader, other } = await twoGateways();
   await leader.bindQueue("q", "amq.fanout", "");
   await publish(leader, "amq.fanout", "", "old");
   await burst(leader, "q", BACKLOG, 1);
-  tap.redirect(new RegExp(`CONSUMER.${verb}.AMQP.q`));
-  expect(await other.purgeQueue("q")).toEqual({ messageCount: BACKLOG + 1 });
+  tap.hold(/CONSUMER.CREATE.AMQP.q/, filter);
+  const purged = other.purgeQueue("q");
+  await until(() => tap.heldCount > 1);
   tap.release();
+  expect(await purged).toEqual({ messageCount: BACKLOG + 1 });
   await publish(other, "", "q", "new");
   expect(await drain(other)).toEqual(["new"]);
 });

@@ -137,11 +137,12 @@ export class QueueLifecycle {
     startsAbove: number | undefined,
   ): Promise<CreatedConsumer | Refusal> {
     const { jetstream, election, topology } = this.#context;
+    const { revision } = topology;
     const filters = [implicitFilter(toName(queue.name), topology.root)];
     for (let tries = 1; ; tries++) {
       const isSingleCopy = tries < MAX_CREATE_ATTEMPTS && this.#singleCopies.takes(record);
       try {
-        return await this.#create(queue, { filters, isSingleCopy, startsAbove });
+        return await this.#create(queue, { filters, revision, isSingleCopy, startsAbove });
       } catch (error) {
         if (tries === MAX_CREATE_ATTEMPTS) throw error;
         // Creating the same consumer again does not change it; another one might need an election too.
@@ -160,9 +161,12 @@ export class QueueLifecycle {
     }
   }
 
-  async #create(queue: QueueLife, options: ConsumerStart & Pick<ConsumerSpec, "filters">): Promise<CreatedConsumer> {
+  async #create(
+    queue: QueueLife,
+    options: ConsumerStart & Pick<ConsumerSpec, "filters" | "revision">,
+  ): Promise<CreatedConsumer> {
     const { jetstream, election } = this.#context;
-    const spec = { ...options, queue: queue.name, revision: this.#context.topology.revision, queueId: queue.id };
+    const spec = { ...options, queue: queue.name, queueId: queue.id };
     const created = await jetstream.createConsumer(spec, election.leaseCheck);
     this.#filters.note(queue.name, created.made);
     return created;
@@ -245,7 +249,7 @@ export class QueueLifecycle {
     await this.#filters.announceExtension(queue);
     this.#filters.forget(queue.name);
     await jetstream.deleteConsumer(queue.name, election.leaseCheck, queue.server !== undefined);
-    return await this.#create(queue, { ...start, filters: topology.filters(queue.name) });
+    return await this.#create(queue, { ...start, filters: topology.filters(queue.name), revision: topology.revision });
   }
 
   #deleteLevel(name: string): Promise<unknown> {

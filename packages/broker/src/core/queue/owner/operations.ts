@@ -135,7 +135,9 @@ async function skipBacklog(parts: OperationParts, reader: Reader, upTo: number):
     state.purgeArrived(level, upTo, parts.clock.now());
     try {
       await jetstream.settled(level.name);
-      return await peers.skip(level.name, level.position, upTo);
+      const skipped = await peers.skip(level.name, level.position, upTo);
+      if (skipped > 0) state.skipped(level, upTo);
+      return skipped;
     } finally {
       reader.resync();
     }

@@ -88,6 +88,8 @@ export class Level {
   /** Messages up to these sequences are removed when they arrive. */
   overflowUpTo: number = 0;
   purgeUpTo: number = 0;
+  /** The consumer has passed these without a delivery, so a purge need not pull them. */
+  skippedUpTo: number = 0;
   purged: number = 0;
   /** Removed without a delivery since the last pull. More are likely to follow. */
   dropped: number = 0;

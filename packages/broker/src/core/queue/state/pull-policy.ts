@@ -61,7 +61,9 @@ export class PullPolicy {
     const { ready } = level;
     // JetStream delivers the requeued messages first, and with them the bodies that were not kept.
     const supply = ready.at(0)?.message === undefined ? 0 : ready.length;
-    const doomed = Math.max(level.purgeUpTo, this.#queue.isCongested ? 0 : level.overflowUpTo) > level.position;
+    const doomed =
+      Math.max(level.purgeUpTo, this.#queue.isCongested ? 0 : level.overflowUpTo) >
+      Math.max(level.position, level.skippedUpTo);
     let wanted = Math.max(level.asked, doomed ? supply + REMOVAL_BATCH : 0);
     if (!this.#queue.isCongested) wanted = Math.max(wanted, this.#wanted(level, supply, outstanding, now));
     if (wanted > supply) wanted += Math.min(level.dropped * 2, REMOVAL_BATCH);

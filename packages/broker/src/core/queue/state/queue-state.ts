@@ -278,6 +278,10 @@ export class QueueState {
     this.#dropDeadHead(level, now);
   }
 
+  skipped(level: Level, upTo: number): void {
+    level.skippedUpTo = upTo;
+  }
+
   /** To be called only while all levels are synced. */
   advance(now: number): void {
     this.consumers.elect();
