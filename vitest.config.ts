@@ -38,7 +38,7 @@ const LAST = [
 /** The tests under sustained load, which only a full run can afford (e2e/harness/full-run.ts). */
 const UNDER_LOAD = [
   "bench/{guard,scaling/work}",
-  "e2e/faults/cluster/{accounts,boot,changes}",
+  "e2e/faults/cluster/{accounts,boot}",
   "e2e/faults/durability/leftovers",
   "e2e/faults/environments/{overload,stalls}",
   "e2e/protocols/amqp10/large-transactions",
