@@ -23,6 +23,8 @@ it.each<[string, string, object?]>([
   ["DELETE", "?if-empty=yes"],
   ["DELETE", "?if-empty=True"],
   ["DELETE", "?if-unused=ture"],
+  ["DELETE", "?if_empty=true"],
+  ["POST", "/discard?text=other", {}],
   ["POST", "/discard", { count: true }],
   ["POST", "/discard", { text: null }],
   ["POST", "/discard", { constructor: "x" }],

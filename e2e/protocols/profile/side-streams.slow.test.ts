@@ -197,14 +197,16 @@ it("deletes the waiting messages of a deleted virtual host", async () => {
 
 it("refuses a virtual host whose stream does not fit, and keeps the API working for the others", async () => {
   const limits = perVhost({ vhosts: { "*": { maxBytes: 64 * MIB } } });
-  const { gateway } = await start(account("max_file: 32MB"), { ...limits, AMQP_MANAGEMENT_PORT: "0" });
+  const { gateway, jsm } = await start(account("max_file: 32MB"), { ...limits, AMQP_MANAGEMENT_PORT: "0" });
   const api = new Http(managementUrl(gateway));
   const refused = { status: 507, body: { reason: expect.stringContaining("max_file") } };
   expect(await api.ask("PUT", "vhosts/large")).toMatchObject(refused);
   expect(await api.get("vhosts")).toMatchObject([{ name: "/" }]);
-  // An import lists the virtual host before it opens it.
   await api.ask("POST", "definitions", { vhosts: [{ name: "large" }], queues: [{ vhost: "large", name: "q" }] });
-  expect(await api.get("vhosts")).toMatchObject([{ name: "/" }, { name: "large", state: "unavailable" }]);
+  expect(await api.get("vhosts")).toHaveLength(1);
+  // As after a crash during the import, which lists the virtual host before it opens it.
+  await jsm.jetstream().publish("$KV.amqp.settings", JSON.stringify({ vhosts: ["large"] }));
+  await expect.poll(() => api.get("vhosts")).toMatchObject([{ name: "/" }, { name: "large", state: "unavailable" }]);
   for (const path of ["overview", "queues", "connections"]) await api.get(path);
   expect(await api.ask("GET", "queues/large")).toMatchObject(refused);
   expect(await api.ask("DELETE", "vhosts/large")).toMatchObject({ status: 204 });

@@ -89,7 +89,7 @@ async function withPlan<T>(
 async function declare(plan: Plan, total: number): Promise<void> {
   const refusals = await withProgress("importing", (told) => runImport(plan, (done) => told(`${done} of ${total}`)));
   if (refusals.length > 0) {
-    const what = `the import stopped, for something changed meanwhile: ${refusals.join("; ")}`;
+    const what = `the import stopped midway: ${refusals.join("; ")}`;
     throw new BootError(what, "import the file again: what is there already is left as it is");
   }
 }

@@ -46,7 +46,7 @@ export async function ensureCertificate({ ca, server, names }: DevelopmentTls, l
     }
     log.info(
       { ca },
-      `clients trust this gateway with NODE_EXTRA_CA_CERTS=${ca}; docs/users/servicebus.md has other languages`,
+      `clients trust this gateway with NODE_EXTRA_CA_CERTS=${ca}; docs/users/servicebus-clients.md has other languages`,
     );
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);

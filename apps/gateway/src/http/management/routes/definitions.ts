@@ -83,7 +83,8 @@ async function readDefinitions(
     plan,
     (_, made) => made && audit({ audit: "import", object: made.name, ...made.audit }),
   );
-  if (refusals.length > 0) throw badRequest(`something changed meanwhile, import it again: ${refusals.join("; ")}`);
+  if (refusals.length > 0)
+    throw badRequest(`the import stopped midway; correct this and import again: ${refusals.join("; ")}`);
   const { notes } = plan;
   if (notes.length === 0) return NO_CONTENT;
   // RabbitMQ's tools expect a 204, which has no body.

@@ -89,6 +89,7 @@ export function explorerRoutes<Path extends QueuePath>(
     route(`POST ${path}/move`, access, {
       summary: "Sends a selection back, `to_queue`, or `to_exchange` with an optional `routing_key`",
       body: Move,
+      options: only({}),
       ...AUDITED,
       run: (request, api) => move(request, api, toTarget(request.body)),
     }),
@@ -96,6 +97,7 @@ export function explorerRoutes<Path extends QueuePath>(
       summary: "Moves the message `sequence` with a new `payload` or changed `properties`",
       body: only({ sequence: integer(1), ...Content.entries, payload: v.optional(text), ...Target.entries }),
       carries: "message",
+      options: only({}),
       ...AUDITED,
       run: async (request, api) => {
         const { body, signal, progress: onProgress } = request;
@@ -108,6 +110,7 @@ export function explorerRoutes<Path extends QueuePath>(
     route(`POST ${path}/discard`, access, {
       summary: "Deletes a selection",
       body: Selection,
+      options: only({}),
       ...AUDITED,
       run: (request, api) => move(request, api, { kind: "discard" }),
     }),

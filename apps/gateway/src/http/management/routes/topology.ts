@@ -47,7 +47,7 @@ export const TOPOLOGY_ROUTES: readonly Route[] = [
     },
   }),
   route("DELETE queues/:vhost/:queue", USER, {
-    options: v.object({ "if-unused": condition, "if-empty": condition }),
+    options: conditions({ "if-unused": condition, "if-empty": condition }),
     run: async ({ management, queue, options: { "if-unused": ifUnused, "if-empty": ifEmpty } }) => {
       found(await management.queue(queue));
       return done(management.deleteQueue(queue, { ifUnused, ifEmpty }));
@@ -75,7 +75,7 @@ export const TOPOLOGY_ROUTES: readonly Route[] = [
     },
   }),
   route("DELETE exchanges/:vhost/:exchange", USER, {
-    options: v.object({ "if-unused": condition }),
+    options: conditions({ "if-unused": condition }),
     run: ({ management, exchange, options }) => {
       found(management.exchanges().find(({ name }) => name === exchange));
       return done(management.deleteExchange(exchange, { ifUnused: options["if-unused"] }));
@@ -151,4 +151,18 @@ function findBinding(ends: RequestTo<BindingPath>, key: string): BindingFields |
 function checkRoom(management: Management, { limits }: Api, kind: "queues" | "bindings", isNew: () => boolean): void {
   const lack = lackOfRoom(management, limits, kind, 1);
   if (lack !== undefined && isNew()) throw new Failure(400, "resource_error", lack);
+}
+
+/** A misspelled condition would make the deletion unconditional. Other parameters are ignored, as in RabbitMQ. */
+function conditions<Entries extends v.ObjectEntries>(
+  entries: Entries,
+): v.GenericSchema<unknown, v.InferOutput<v.LooseObjectSchema<Entries, undefined>>> {
+  const isKnown = (key: string): boolean => Object.hasOwn(entries, key) || !/^if/i.test(key) || key === "if-empty";
+  return v.pipe(
+    v.looseObject(entries),
+    v.check(
+      (query) => Object.keys(query).every(isKnown),
+      `has an unknown condition; use ${Object.keys(entries).join(" or ")}`,
+    ),
+  );
 }
