@@ -1,91 +1,4 @@
-# Three NATS servers and two gateways. Apply it through kustomization.yaml, which adds the configuration and the secrets.
-apiVersion: apps/v1
-kind: StatefulSet
-metadata:
-  name: nats
-spec:
-  serviceName: nats
-  replicas: 3
-  # No server is ready without a majority.
-  podManagementPolicy: Parallel
-  minReadySeconds: 10
-  selector:
-    matchLabels: { app.kubernetes.io/name: nats }
-  template:
-    metadata:
-      labels: { app.kubernetes.io/name: nats }
-    spec:
-      automountServiceAccountToken: false
-      # The 30 seconds of lame duck mode, and about 12 for each 1,000 queues.
-      terminationGracePeriodSeconds: 90
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 1000
-        fsGroup: 1000
-        seccompProfile: { type: RuntimeDefault }
-      affinity:
-        podAntiAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels: { app.kubernetes.io/name: nats }
-      containers:
-        - name: nats
-          image: nats:2.15.1
-          workingDir: /etc/amqp
-          command: [/nats-server, --config, nats.conf, --http_port, "8222"]
-          env:
-            - { name: SERVER_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
-            - { name: STORE_DIR, value: /data }
-            - { name: CLUSTER_LISTEN, value: '"0.0.0.0:6222"' }
-            - name: ROUTES
-              value: '["nats://nats-0.nats:6222", "nats://nats-1.nats:6222", "nats://nats-2.nats:6222"]'
-          # Ready once its copies are current, so that a rollout waits for each server.
-          readinessProbe:
-            httpGet: { path: /healthz, port: 8222 }
-            timeoutSeconds: 5
-          lifecycle:
-            # Lame duck mode, in which the server ignores the SIGTERM that follows.
-            preStop:
-              exec: { command: [/nats-server, --signal, ldm=1] }
-          resources:
-            requests: { cpu: "1", memory: 1Gi }
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
-          volumeMounts:
-            - { name: data, mountPath: /data }
-            - { name: config, mountPath: /etc/amqp/nats.conf, subPath: nats.conf }
-            - { name: secrets, mountPath: /etc/amqp/secrets, readOnly: true }
-      volumes:
-        - { name: config, configMap: { name: nats } }
-        - { name: secrets, secret: { secretName: nats } }
-  volumeClaimTemplates:
-    - metadata: { name: data }
-      spec:
-        accessModes: [ReadWriteOnce]
-        resources:
-          requests: { storage: 60Gi }
----
-apiVersion: v1
-kind: Service
-metadata:
-  name: nats
-spec:
-  clusterIP: None
-  publishNotReadyAddresses: true
-  selector: { app.kubernetes.io/name: nats }
----
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: nats
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: { app.kubernetes.io/name: nats }
----
+# Generated from the Helm chart by deploy/helm/generate.sh. See docs/operators/deployment.md.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -106,6 +19,177 @@ spec:
       ports:
         - { port: 6222 }
 ---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: nats
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app.kubernetes.io/name: nats }
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: nats
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: { app.kubernetes.io/name: nats }
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: nats
+spec:
+  serviceName: nats
+  replicas: 3
+  # No server is ready without a majority.
+  podManagementPolicy: Parallel
+  minReadySeconds: 10
+  selector:
+    matchLabels: { app.kubernetes.io/name: nats }
+  template:
+    metadata:
+      labels: { app.kubernetes.io/name: nats }
+    spec:
+      automountServiceAccountToken: false
+      # A service named amqp or nats would set variables that look like settings.
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
+      # The 30 seconds of lame duck mode, and about 12 for each 1,000 queues.
+      terminationGracePeriodSeconds: 90
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: { app.kubernetes.io/name: nats }
+      containers:
+        - name: nats
+          image: "nats:2.15.1"
+          workingDir: /etc/amqp
+          resources:
+            requests:
+              cpu: "1"
+              memory: 1Gi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          command: [/nats-server, --config, nats.conf, --http_port, "8222"]
+          env:
+            - { name: SERVER_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: STORE_DIR, value: /data }
+            - { name: CLUSTER_LISTEN, value: '"0.0.0.0:6222"' }
+            - name: ROUTES
+              value: '["nats://nats-0.nats:6222", "nats://nats-1.nats:6222", "nats://nats-2.nats:6222"]'
+          # Ready once its copies are current, so that a rollout waits for each server.
+          readinessProbe:
+            httpGet: { path: /healthz, port: 8222 }
+            timeoutSeconds: 5
+          lifecycle:
+            # Lame duck mode, in which the server ignores the SIGTERM that follows.
+            preStop:
+              exec: { command: [/nats-server, --signal, ldm=1] }
+          volumeMounts:
+            - { name: data, mountPath: /data }
+            - { name: config, mountPath: /etc/amqp/nats.conf, subPath: nats.conf }
+            - { name: secrets, mountPath: /etc/amqp/secrets, readOnly: true }
+      volumes:
+        - { name: config, configMap: { name: nats } }
+        - name: secrets
+          projected:
+            sources:
+              - secret:
+                  name: "nats"
+                  items:
+                    - { key: nats.pem, path: nats.pem }
+                    - { key: nats.key, path: nats.key }
+                    - { key: login.pem, path: login.pem }
+  volumeClaimTemplates:
+    - metadata: { name: data }
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: { storage: 60Gi }
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: amqp-gateway
+spec:
+  podSelector:
+    matchLabels: { app.kubernetes.io/name: amqp-gateway }
+  policyTypes: [Ingress, Egress]
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels:
+              amqp-client: "true"
+      ports:
+        - { port: 5671 }
+        - { port: 15671 }
+    # Prometheus. The kubelet's probes need no rule.
+    - from:
+        - namespaceSelector:
+            matchLabels:
+              kubernetes.io/metadata.name: monitoring
+      ports:
+        - { port: 15692 }
+  egress:
+    - to:
+        - podSelector:
+            matchLabels: { app.kubernetes.io/name: nats }
+      ports:
+        - { port: 4222 }
+    - to:
+        - namespaceSelector: {}
+          podSelector:
+            matchLabels: { k8s-app: kube-dns }
+      ports:
+        - { port: 53, protocol: UDP }
+        - { port: 53, protocol: TCP }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: amqp-gateway
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app.kubernetes.io/name: amqp-gateway }
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: "amqp"
+  labels: { app.kubernetes.io/name: amqp-gateway }
+spec:
+  type: ClusterIP
+  selector: { app.kubernetes.io/name: amqp-gateway }
+  ports:
+    - { name: amqps, port: 5671, targetPort: amqps }
+    - { name: management, port: 15671, targetPort: management }
+---
+# The metrics need no login, so they stay off the service that a load balancer may publish.
+apiVersion: v1
+kind: Service
+metadata:
+  name: amqp-gateway
+  labels: { app.kubernetes.io/name: amqp-gateway, app.kubernetes.io/component: metrics }
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: { app.kubernetes.io/name: amqp-gateway }
+  ports:
+    - { name: ops, port: 15692, targetPort: ops }
+---
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -122,17 +206,20 @@ spec:
     metadata:
       labels: { app.kubernetes.io/name: amqp-gateway }
       annotations:
-        prometheus.io/scrape: "true"
         prometheus.io/port: "15692"
+        prometheus.io/scrape: "true"
     spec:
       automountServiceAccountToken: false
-      # The service amqp would set variables that look like settings.
+      # A service named amqp or nats would set variables that look like settings.
       enableServiceLinks: false
-      # preStop, the gateway's own 25 seconds, and some.
-      terminationGracePeriodSeconds: 40
       securityContext:
         runAsNonRoot: true
+        runAsUser: 1000
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
         seccompProfile: { type: RuntimeDefault }
+      # preStop, the gateway's own 25 seconds, and some.
+      terminationGracePeriodSeconds: 40
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
@@ -141,8 +228,18 @@ spec:
             matchLabels: { app.kubernetes.io/name: amqp-gateway }
       containers:
         - name: gateway
-          image: amqp-gateway
+          image: "amqp-gateway:latest"
           workingDir: /etc/amqp
+          resources:
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 500m
+              memory: 256Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
           env:
             - { name: AMQP_CONFIG, value: gateway.toml }
             - { name: NATS_URL, value: "tls://nats-0.nats:4222,tls://nats-1.nats:4222,tls://nats-2.nats:4222" }
@@ -150,6 +247,10 @@ spec:
             - { name: amqps, containerPort: 5671 }
             - { name: management, containerPort: 15671 }
             - { name: ops, containerPort: 15692 }
+          startupProbe:
+            httpGet: { path: /healthz, port: ops }
+            periodSeconds: 2
+            failureThreshold: 60
           livenessProbe:
             httpGet: { path: /healthz, port: ops }
             timeoutSeconds: 3
@@ -161,72 +262,21 @@ spec:
             # The pod is taken out of the service meanwhile, so that no client connects to a gateway that stops.
             preStop:
               exec: { command: [sleep, "5"] }
-          resources:
-            requests: { cpu: 500m, memory: 256Mi }
-            limits: { memory: 1Gi }
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: config, mountPath: /etc/amqp/gateway.toml, subPath: gateway.toml }
             - { name: secrets, mountPath: /etc/amqp/secrets, readOnly: true }
       volumes:
         - { name: config, configMap: { name: amqp-gateway } }
-        - { name: secrets, secret: { secretName: amqp-gateway } }
----
-apiVersion: v1
-kind: Service
-metadata:
-  name: amqp
-  labels: { app.kubernetes.io/name: amqp-gateway }
-spec:
-  selector: { app.kubernetes.io/name: amqp-gateway }
-  ports:
-    - { name: amqps, port: 5671, targetPort: amqps }
-    - { name: management, port: 15671, targetPort: management }
----
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: amqp-gateway
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: { app.kubernetes.io/name: amqp-gateway }
----
-apiVersion: networking.k8s.io/v1
-kind: NetworkPolicy
-metadata:
-  name: amqp-gateway
-spec:
-  podSelector:
-    matchLabels: { app.kubernetes.io/name: amqp-gateway }
-  policyTypes: [Ingress, Egress]
-  ingress:
-    # Clients: pods of this namespace with the label amqp-client: "true".
-    - from:
-        - podSelector:
-            matchLabels: { amqp-client: "true" }
-      ports:
-        - { port: 5671 }
-        - { port: 15671 }
-    # Prometheus. The kubelet's probes need no rule.
-    - from:
-        - namespaceSelector:
-            matchLabels: { kubernetes.io/metadata.name: monitoring }
-      ports:
-        - { port: 15692 }
-  egress:
-    - to:
-        - podSelector:
-            matchLabels: { app.kubernetes.io/name: nats }
-      ports:
-        - { port: 4222 }
-    - to:
-        - namespaceSelector: {}
-          podSelector:
-            matchLabels: { k8s-app: kube-dns }
-      ports:
-        - { port: 53, protocol: UDP }
-        - { port: 53, protocol: TCP }
+        - name: secrets
+          projected:
+            sources:
+              - secret:
+                  name: "amqp-gateway"
+                  items:
+                    - { key: "definitions.json", path: "definitions.json" }
+                    - { key: "login.key", path: "login.key" }
+                    - { key: "login.pem", path: "login.pem" }
+                    - { key: "nats.pem", path: "nats.pem" }
+                    - { key: "servicebus-keys.json", path: "servicebus-keys.json" }
+                    - { key: "tls.key", path: "tls.key" }
+                    - { key: "tls.pem", path: "tls.pem" }

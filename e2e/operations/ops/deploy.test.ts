@@ -79,7 +79,8 @@ describe("deploy/", () => {
         expect(Number.parseInt(services[name].stop_grace_period, 10)).toBeGreaterThan(duration);
       }
     }
-    const pod = parseAllDocuments(read("production/kubernetes.yaml"))[0]?.toJS().spec.template.spec;
+    const objects = parseAllDocuments(read("production/kubernetes.yaml")).map((each) => each.toJS());
+    const pod = objects.find(({ kind }) => kind === "StatefulSet").spec.template.spec;
     expect(pod.containers[0].lifecycle.preStop.exec.command).toEqual([
       pod.containers[0].command[0],
       "--signal",

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Puts the programs that check the files in deploy/ into the folder that is given: HAProxy and Prometheus's promtool from Debian,
-# whose packages would start them as services, and actionlint, Docker Compose and Kubernetes's API server from conda-forge.
+# whose packages would start them as services, and actionlint, Docker Compose, Helm and Kubernetes's API server from conda-forge.
 set -euo pipefail
 mkdir -p "$1"
 cd "$1"
@@ -18,5 +18,11 @@ fi
 if [ ! -x actionlint ]; then
   micromamba create -q -y -p "$PWD/conda" -c conda-forge actionlint docker-compose etcd kubernetes-client kubernetes-server
   mv conda/bin/{actionlint,docker-compose,etcd,kube-apiserver,kubectl} .
+  rm -r conda
+fi
+
+if [ ! -x helm ]; then
+  micromamba create -q -y -p "$PWD/conda" -c conda-forge kubernetes-helm
+  mv conda/bin/helm .
   rm -r conda
 fi

@@ -1,0 +1,118 @@
+# Alert rules for the gateway. docs/operators/monitoring.md says what to do about each. Adjust the thresholds to your traffic.
+groups:
+  - name: amqp-gateway
+    rules:
+      - alert: AmqpGatewayNotReady
+        expr: amqp_ready == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} cannot serve clients"
+          description: "GET /readyz says why."
+
+      - alert: AmqpNoTopologyLeader
+        expr: sum by (vhost, stream) (amqp_topology_leader) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "No gateway leads the topology of {{ $labels.stream }}"
+          description: "Queues cannot be declared, deleted or bound, and the stream is not trimmed."
+
+      - alert: AmqpQueueStalled
+        expr: max by (vhost, queue, entity) (amqp_queue_stalled) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.queue }}{{ $labels.entity }} delivers nothing"
+          description: "It has had ready messages and a consumer with credit for 30 seconds."
+
+      - alert: AmqpDueMessageLate
+        expr: max by (vhost, queue, exchange, entity) (amqp_due_message_late) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "A message for {{ $labels.queue }}{{ $labels.exchange }}{{ $labels.entity }} is more than 30 seconds late"
+          description: "Its queue or the storage is full, or NATS is unavailable."
+
+      - alert: AmqpStreamUnavailable
+        expr: max by (stream) (amqp_stream_unavailable) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "The stream {{ $labels.stream }} does not answer"
+          description: "Most of its NATS servers are down, or cannot reach each other."
+
+      - alert: AmqpDiskSyncFails
+        expr: |
+          increase(amqp_background_failures_total{task="disk-sync"}[5m]) > 0
+          or (amqp_background_failures_total{task="disk-sync"} unless amqp_background_failures_total offset 5m)
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} cannot sync its store to disk"
+          description: "It refuses persistent messages."
+
+      - alert: AmqpStreamAlmostFull
+        expr: amqp_stream_bytes / amqp_stream_max_bytes > 0.85
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The stream {{ $labels.stream }} is {{ $value | humanizePercentage }} full"
+          description: "Publishers are refused before it is full. Consume or purge the largest queues, or raise the limit."
+
+      - alert: AmqpStreamHeld
+        expr: |
+          (time() - amqp_stream_oldest_message_timestamp_seconds)
+            * on (instance, vhost, stream) group_right () amqp_stream_held_by > 86400
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.consumer }} needs messages that are {{ $value | humanizeDuration }} old"
+          description: "The stream {{ $labels.stream }} cannot shrink until they are consumed, or the queue is purged or deleted."
+
+      - alert: AmqpMessagesUnroutable
+        expr: sum by (instance) (rate(amqp_global_messages_unroutable_dropped_total[5m])) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Messages on {{ $labels.instance }} reach no queue"
+          description: "{{ $value | humanize }} a second are published to an exchange without a matching binding, and dropped."
+
+      - alert: AmqpMessagesRedelivered
+        expr: |
+          sum by (instance) (rate(amqp_global_messages_redelivered_total[5m]))
+            / sum by (instance) (rate(amqp_global_messages_delivered_total[5m])) > 0.2
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the deliveries on {{ $labels.instance }} are repeated"
+          description: "Consumers fail, or requeue what they cannot process."
+
+      - alert: AmqpPublishSlow
+        expr: histogram_quantile(0.9, sum by (instance, le) (rate(amqp_nats_publish_ack_seconds_bucket[5m]))) > 0.5
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "JetStream takes {{ $value | humanizeDuration }} to store messages of {{ $labels.instance }}"
+          description: "Publishers wait for their confirms as long."
+
+      - alert: AmqpManyReplicatedQueues
+        # Without a limit, 1,000 is what a small cluster carries.
+        expr: amqp_replicated_queues >= 0.8 * (amqp_replicated_queues_limit or amqp_replicated_queues * 0 + 1000)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The cluster has {{ $value }} replicated queues"
+          description: "Delete some, or size the NATS servers for more and set AMQP_MAX_REPLICATED_QUEUES."
+
+      - alert: AmqpLoginsFail
+        expr: rate(amqp_auth_attempts_failed_total[5m]) > 0.1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Logins on {{ $labels.instance }} are refused"
+          description: "A client has wrong credentials, or somebody guesses them. The log names the addresses."
+
+      - alert: AmqpGatewayBusy
+        expr: rate(process_cpu_seconds_total[5m]) / on (instance) amqp_workers > 0.9
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} uses all of its CPU time"
+          description: "A process has one core: raise AMQP_WORKERS, or add gateways."

@@ -1,0 +1,9 @@
+{{- if eq .Values.mode "cluster" }}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ .Values.nats.name }}
+data:
+  nats.conf: |
+    {{- tpl (.Files.Get "files/nats.conf.tpl") . | trim | nindent 4 }}
+{{- end }}
