@@ -33,6 +33,7 @@ try {
       [...clients.flows].map(([queue, flow]) => `${queue} ${Math.round(flow.longestPauseMs)} ms`).join(", "),
     );
   }
+  await clients.finish();
   for (const [queue, { received }] of clients.flows)
     if (received.some((number, index) => number !== index)) clients.errors.push(`${queue} has a gap or a duplicate`);
   if (clients.errors.length > 0) throw new Error(clients.errors.join("\n"));

@@ -37,8 +37,7 @@ it.for([
     await server.start();
   }
   await cluster.healthy();
-  await clients.stopPublishing();
-  await until(clients.mark());
+  await clients.finish();
 
   expect(clients.errors).toEqual([]);
   for (const [queue, { source, received }] of clients.flows)

@@ -5,6 +5,7 @@ import { ServiceBusClient } from "@azure/service-bus";
 import amqplib, { type Options } from "amqplib";
 import rhea from "rhea";
 import type { Gateway } from "../../harness/gateway.ts";
+import { until } from "../../harness/patience.ts";
 import { connectionString } from "../../protocols/servicebus/entity-file.ts";
 
 export const ENTITY = "orders";
@@ -82,9 +83,12 @@ export class SteadyClients {
     this.#startServiceBus(publishing, consuming);
   }
 
-  async stopPublishing(): Promise<void> {
+  /** Stops the publishers, and waits for their messages. */
+  async finish(): Promise<void> {
     this.#isPublishing = false;
     await Promise.all(this.#publishers);
+    const isComplete = ({ source, received }: Flow) => received.length >= source.sent;
+    await until(() => this.errors.length > 0 || [...this.flows.values()].every(isComplete));
   }
 
   /** Returns a test of whether each queue has delivered the last message that was published until now. */
@@ -106,10 +110,16 @@ export class SteadyClients {
     };
     const source = { sent: 0 };
     const received = this.#flow(ENTITY, source);
+    const sequences = new Map<number, number>();
     open(consuming)
       .createReceiver(ENTITY)
       .subscribe({
-        processMessage: async ({ body }) => received(body),
+        processMessage: async ({ body, sequenceNumber }) => {
+          received(body);
+          // A message in transit at a failure returns when its lock ends. The sequence numbers show the publisher's order.
+          sequences.set(Number(body), Number(sequenceNumber));
+          this.flows.get(ENTITY)?.received.sort((a, b) => Number(sequences.get(a)) - Number(sequences.get(b)));
+        },
         processError: async ({ error }) => this.#failed("Service Bus")(error),
       });
     const sender = open(publishing).createSender(ENTITY);
