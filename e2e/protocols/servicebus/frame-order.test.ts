@@ -193,7 +193,7 @@ it("a message without a body section keeps its properties, also through a rule's
     expect([message.bodyType, message.properties, message.applicationProperties]).toMatchObject([
       undefined,
       properties,
-      [["a", 1]],
+      [["a", 1], ...(address === queue ? [] : [["RuleName", "r"]])],
     ]);
   }
 });
