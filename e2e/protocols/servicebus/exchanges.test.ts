@@ -104,7 +104,7 @@ describe("what was confirmed", () => {
     await channel.assertExchange("kept", "topic");
     const publish = (text: string, options: Options.Publish): unknown =>
       channel.publish("kept", "k", Buffer.from(text), options);
-    publish("group", { appId: "g".repeat(129), headers: { ttl: 5_000_000 } });
+    publish("group", { appId: "g".repeat(129), headers: { ttl: "1:0:0" } });
     publish("ttl", { appId: "g", headers: { ttl: -1 } });
     await channel.waitForConfirms();
     const client = await Transactor.connect(one.port);
