@@ -1,5 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { link, rm, writeFile } from "node:fs/promises";
+import { codeOf } from "./listen-error.ts";
 
 /** Creates a private file unless it exists. If several gateways start together, the first one's file wins. */
 export async function writeOnce(file: string, text: string): Promise<void> {
@@ -8,7 +9,7 @@ export async function writeOnce(file: string, text: string): Promise<void> {
   try {
     await link(draft, file);
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== "EEXIST") throw error;
+    if (codeOf(error) !== "EEXIST") throw error;
   } finally {
     await rm(draft);
   }

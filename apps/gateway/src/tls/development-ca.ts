@@ -14,6 +14,7 @@ import type { pki } from "node-forge";
 import { BootError } from "../boot-error.ts";
 import type { DevelopmentTls } from "../config/tls-config.ts";
 import { isAddress } from "../config/values.ts";
+import { codeOf } from "../listen-error.ts";
 import { makeFolder } from "../make-folder.ts";
 import type { Logger } from "../telemetry/log.ts";
 import { writeOnce } from "../write-once.ts";
@@ -132,7 +133,7 @@ async function read(file: string): Promise<string | undefined> {
   try {
     return await readFile(file, "utf8");
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
+    if (codeOf(error) === "ENOENT") return undefined;
     throw error;
   }
 }

@@ -1,6 +1,7 @@
 /** Exchanges, queues and bindings as clients declare them, with the names that clients use. */
 import type { QueuePolicy, QueueRecord, RoutedPlace } from "@amqp/topology";
 import { type Refusal, refuse } from "../../refusals.ts";
+import { isReplicated } from "./replicated-queues.ts";
 
 /** An exchange as a client declares it. */
 export interface ExchangeSpec {
@@ -60,6 +61,6 @@ export function checkQuorum({ name, type, durable, exclusive, autoDelete }: Queu
 }
 
 /** Whether the queue ends with its connection or with the broker, so that its consumer needs no files and no replicas. */
-export function isTransient({ durable, exclusive }: Pick<QueueRecord, "durable" | "exclusive">): boolean {
-  return !durable || exclusive !== null;
+export function isTransient(queue: Pick<QueueRecord, "durable" | "exclusive">): boolean {
+  return !isReplicated(queue);
 }

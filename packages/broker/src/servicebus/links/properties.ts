@@ -3,6 +3,7 @@ import { ErrorCondition, lookup, type Open, type Source, textOf, type Value } fr
 import { type ErrorInput, errorOf, type Receiver, type Sender } from "@amqp/engine10";
 import { parseAddress } from "../entities/addresses.ts";
 import type { Node } from "../entities/entities.ts";
+import { TICKS_PER_MS, UNIX_EPOCH_TICKS } from "../entities/rule-operands.ts";
 
 export const DESTINATION = "com.microsoft:transfer-destination-address";
 export const SESSION_FILTER = "com.microsoft:session-filter";
@@ -70,5 +71,5 @@ export function timeoutOf(link: Sender): number {
 
 /** A time as .NET counts it: in units of 100 ns since the year 1. */
 export function toTicks(milliseconds: number): bigint {
-  return BigInt(Math.floor(milliseconds)) * 10_000n + 621_355_968_000_000_000n;
+  return BigInt(Math.floor(milliseconds)) * TICKS_PER_MS + UNIX_EPOCH_TICKS;
 }
