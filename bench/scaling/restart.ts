@@ -2,21 +2,13 @@
 import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { NatsCluster } from "../../e2e/faults/cluster/servers.ts";
-import { ENTITY, SteadyClients } from "../../e2e/faults/cluster/steady-clients.ts";
-import { startGateway } from "../../e2e/harness/gateway.ts";
+import { SteadyClients, startGateways } from "../../e2e/faults/cluster/steady-clients.ts";
 import { releaseAll } from "../../e2e/harness/owned.ts";
 import { until } from "../../e2e/harness/patience.ts";
-import { entityFile } from "../../e2e/protocols/servicebus/entity-file.ts";
 
 const [rounds = "3", signal = "SIGUSR2"] = process.argv.slice(2);
 const cluster = await NatsCluster.start();
-const env = {
-  NATS_URL: cluster.urls,
-  AMQP_STREAM_REPLICAS: "3",
-  AMQP_PROFILE: "rabbitmq",
-  AMQP_SERVICEBUS_CONFIG: entityFile([{ Name: ENTITY }]),
-};
-const gateways = [await startGateway({ env }), await startGateway({ env })] as const;
+const gateways = await startGateways(cluster.urls);
 const clients = new SteadyClients();
 try {
   await clients.start(...gateways);

@@ -1,11 +1,9 @@
 // Each of three NATS servers stops in turn, under clients of two gateways.
 import { afterAll, expect, it, onTestFinished } from "vitest";
-import { startGateway } from "../../harness/gateway.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
-import { entityFile } from "../../protocols/servicebus/entity-file.ts";
 import { NatsCluster } from "./servers.ts";
-import { ENTITY, SteadyClients } from "./steady-clients.ts";
+import { SteadyClients, startGateways } from "./steady-clients.ts";
 
 afterAll(releaseAll);
 
@@ -14,13 +12,7 @@ it.for([
   ["a crash", "SIGKILL"],
 ] as const)("clients do not notice %s", async ([, signal]) => {
   const cluster = await NatsCluster.start();
-  const env = {
-    NATS_URL: cluster.urls,
-    AMQP_STREAM_REPLICAS: "3",
-    AMQP_PROFILE: "rabbitmq",
-    AMQP_SERVICEBUS_CONFIG: entityFile([{ Name: ENTITY }]),
-  };
-  const gateways = [await startGateway({ env }), await startGateway({ env })] as const;
+  const gateways = await startGateways(cluster.urls);
   const clients = new SteadyClients();
   onTestFinished(async () => {
     await clients.close();

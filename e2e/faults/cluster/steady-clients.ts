@@ -4,11 +4,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { ServiceBusClient } from "@azure/service-bus";
 import amqplib, { type Options } from "amqplib";
 import rhea from "rhea";
-import type { Gateway } from "../../harness/gateway.ts";
+import { type Gateway, startGateway } from "../../harness/gateway.ts";
 import { until } from "../../harness/patience.ts";
-import { connectionString } from "../../protocols/servicebus/entity-file.ts";
+import { connectionString, entityFile } from "../../protocols/servicebus/entity-file.ts";
 
-export const ENTITY = "orders";
+const ENTITY = "orders";
 const PUBLISH_INTERVAL_MS = 20;
 const FANOUT = "amq.fanout";
 /** Enough for each server to keep some consumers. */
@@ -21,6 +21,17 @@ export interface Flow {
   longestPauseMs: number;
 }
 
+/** Two gateways with the features that the clients use. */
+export async function startGateways(natsUrls: string): Promise<readonly [Gateway, Gateway]> {
+  const env = {
+    NATS_URL: natsUrls,
+    AMQP_STREAM_REPLICAS: "3",
+    AMQP_PROFILE: "rabbitmq",
+    AMQP_SERVICEBUS_CONFIG: entityFile([{ Name: ENTITY }]),
+  };
+  return [await startGateway({ env }), await startGateway({ env })];
+}
+
 export class SteadyClients {
   /** By queue. */
   readonly flows: Map<string, Flow> = new Map();
@@ -29,7 +40,7 @@ export class SteadyClients {
   readonly #closers: (() => unknown)[] = [];
   #isPublishing = true;
 
-  /** The gateways need the RabbitMQ profile and the Service Bus queue {@link ENTITY}. */
+  /** Takes the gateways of {@link startGateways}. */
   async start(publishing: Gateway, consuming: Gateway): Promise<void> {
     const [out, into] = [await this.#connect(publishing), await this.#connect(consuming)];
     const [plain, confirming, channel] = [

@@ -175,11 +175,11 @@ function times<T>(count: number, make: (n: number) => T): T[] {
 /** What a failed run prints: every law that was broken, the first breaches of each with their history, and the seed. */
 export function report(options: TortureOptions, { history, violations }: TortureResult): string {
   const lines: string[] = [describeSetup(drawSetup(DIMENSIONS, options)), summary(history)];
-  const byLaw = groupBy(violations, ({ law }) => law);
+  const byLaw = Map.groupBy(violations, ({ law }) => law);
   for (const [law, all] of byLaw) {
     lines.push(`\n${law}: ${all.length}`);
     // Of one message or queue the first says as much as all.
-    const firsts = [...groupBy(all, ({ message, queue }) => `${message} ${queue}`).values()].flatMap(
+    const firsts = [...Map.groupBy(all, ({ message, queue }) => `${message} ${queue}`).values()].flatMap(
       ([first]) => first ?? [],
     );
     for (const violation of firsts.slice(0, 3)) {
@@ -206,8 +206,10 @@ export function summary(history: History): string {
   const sent = deliveries.filter(({ settlement }) => settlement === "sent").length;
   const purges = operations.filter(({ messages }) => messages !== undefined);
   const purged = purges.reduce((sum, { messages = 0 }) => sum + messages, 0);
-  const ends = [...groupBy(transactions, ({ outcome }) => outcome)].map(([outcome, all]) => `${all.length} ${outcome}`);
-  const kinds = [...groupBy(faults, ({ kind }) => kind)].map(([kind, all]) => `${all.length} ${kind}`);
+  const ends = [...Map.groupBy(transactions, ({ outcome }) => outcome)].map(
+    ([outcome, all]) => `${all.length} ${outcome}`,
+  );
+  const kinds = [...Map.groupBy(faults, ({ kind }) => kind)].map(([kind, all]) => `${all.length} ${kind}`);
   return [
     `${publishes.length} published (${confirmed} confirmed)`,
     `${deliveries.length} delivered (${again} again, ${sent} without acknowledgement)`,
@@ -220,10 +222,4 @@ export function summary(history: History): string {
     reading === undefined ? "no native reader" : `${reading.read} read natively during ${reading.trims} trims`,
     kinds.length === 0 ? "no faults" : kinds.join(", "),
   ].join("; ");
-}
-
-function groupBy<T>(all: readonly T[], name: (each: T) => string): ReadonlyMap<string, readonly T[]> {
-  const groups = new Map<string, T[]>();
-  for (const each of all) groups.set(name(each), [...(groups.get(name(each)) ?? []), each]);
-  return groups;
 }
