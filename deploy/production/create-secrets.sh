@@ -24,7 +24,7 @@ fi
 mkdir -m 700 secrets
 cd secrets
 certificate() {
-  openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days "$2" -subj "/CN=$1" \
+  openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -pkeyopt ec_param_enc:named_curve -nodes -days "$2" -subj "/CN=$1" \
     -addext "subjectAltName=$3" -keyout "$1.key" -out "$1.pem"
 }
 certificate nats 3650 "DNS:nats-1,DNS:nats-2,DNS:nats-3,DNS:nats-0.nats,DNS:nats-1.nats,DNS:nats-2.nats,DNS:localhost"

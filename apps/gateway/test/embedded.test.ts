@@ -1,7 +1,8 @@
 /** The embedded server: a real nats-server, killed, blocked and left behind. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import fs, { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
 import { type AddressInfo, createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -9,11 +10,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { jetstream, jetstreamManager } from "@nats-io/jetstream";
 import type { NatsConnection } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { until } from "../../../e2e/harness/patience.ts";
-import { EmbeddedServer } from "../src/nats/embedded/embedded.ts";
+import { type EmbeddedOptions, EmbeddedServer } from "../src/nats/embedded/embedded.ts";
 import { identityOf, stillRuns } from "../src/nats/embedded/identity.ts";
-import { environmentOf } from "../src/nats/embedded/process.ts";
+import { environmentOf, portServedFrom } from "../src/nats/embedded/process.ts";
 import { findNatsServer } from "../src/nats/install/nats-server.ts";
 import { createLog, type Logger } from "../src/telemetry/log.ts";
 
@@ -34,7 +35,7 @@ afterEach(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-async function start(options: { port?: number; dataDir?: string; delay?: number } = {}): Promise<EmbeddedServer> {
+async function start(options: Partial<EmbeddedOptions> = {}): Promise<EmbeddedServer> {
   const server = await EmbeddedServer.start({
     binary,
     port: 0,
@@ -65,6 +66,38 @@ function listens(server: Server, port: number): Promise<boolean> {
 }
 
 describe("a start", () => {
+  it.each(["", "2>/dev/null"])("serves through a launcher without exec, and stops its server %s", async (redirect) => {
+    const launcher = join(folder, "launcher");
+    writeFileSync(launcher, `#!/bin/sh\n"${binary}" "$@" ${redirect}\nexit $?\n`, { mode: 0o755 });
+    const server = await start({ binary: launcher });
+    await withServer(server, (connection) => connection.flush());
+    await server.stop();
+    await expect.poll(() => portServedFrom(join(folder, "data"))).toBeUndefined();
+  });
+
+  it("falls back to AMQP_SYNC=always on a used store where a link gets another inode, as on sshfs", async () => {
+    const first = await start();
+    await withServer(first, async (connection) => {
+      await (await jetstreamManager(connection)).streams.add({ name: "kept" });
+      await jetstream(connection).publish("kept");
+    });
+    await first.stop();
+    // An earlier start that hung has left its marker.
+    writeFileSync(join(folder, "data", "synced.id"), "");
+    const link = vi.spyOn(fs, "linkSync").mockImplementation(fs.copyFileSync);
+    syncBuiltinESMExports();
+    onTestFinished(() => {
+      link.mockRestore();
+      syncBuiltinESMExports();
+    });
+    const second = await start({ sync: "confirm" });
+    expect(second.sync).toBe("always");
+    expect(lines.join("")).toContain("another inode number");
+    await withServer(second, async (connection) => {
+      expect((await (await jetstreamManager(connection)).streams.info("kept")).state.messages).toBe(1);
+    });
+  });
+
   it("serves JetStream on the loopback address with a payload of 8 MiB, and says when it syncs", async () => {
     const server = await start();
     const connection = await connect({ servers: server.url });

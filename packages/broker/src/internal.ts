@@ -167,5 +167,6 @@ export { RestError } from "./servicebus/rest/errors.ts";
 export type { RestMessage, RestValue } from "./servicebus/rest/message.ts";
 export type { RestMessaging } from "./servicebus/rest/messaging.ts";
 export { forEachConcurrently } from "./util/concurrently.ts";
+export { diskSpace } from "./util/disk-space.ts";
 export { type JsonFile, parseJsonFile } from "./util/json-file.ts";
 export { retry } from "./util/retry.ts";

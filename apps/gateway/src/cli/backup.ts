@@ -137,9 +137,9 @@ async function withServer<T>(place: Place, isRestore: boolean, use: (place: Plac
     dataDir,
     // Closes the port, since the data may belong to a gateway with users.
     issuerSeed: createIssuerSeed(),
-    // A backup may contain the profile's larger messages. The server warns about that limit at each start.
+    // A backup may contain the profile's larger messages.
     profile: isRestore ? "rabbitmq" : undefined,
-    log: createErrorLog(isRestore && logLevel === "warn" ? "error" : logLevel),
+    log: createErrorLog(logLevel),
   }).finally(() => returnToOwner(dataDir));
   try {
     return await use({ ...place, nats: { ...place.nats, servers: [server.url], login: embeddedLogin(dataDir) } });

@@ -12,7 +12,7 @@ import { makeFolder } from "../../make-folder.ts";
 import type { Logger } from "../../telemetry/log.ts";
 import { identityOf, type ProcessIdentity, stillRuns } from "./identity.ts";
 import { tryLock } from "./lock.ts";
-import { stopServer } from "./stop.ts";
+import { signalServer, stopServer } from "./stop.ts";
 
 /** A data folder that belongs to this process until it is released. */
 export interface Claim {
@@ -109,7 +109,7 @@ async function stopOrphan(folder: string, file: string, log: Logger): Promise<vo
   const untilEnded = async (): Promise<void> => {
     while (stillRuns(server)) await sleep(POLL_MS);
   };
-  await stopServer((signal) => stillRuns(server) && process.kill(server.pid, signal), untilEnded(), folder, log);
+  await stopServer((signal) => stillRuns(server) && signalServer(server.pid, signal), untilEnded(), folder, log);
 }
 
 function write(file: string, identity: ProcessIdentity | undefined): void {

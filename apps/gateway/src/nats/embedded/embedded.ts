@@ -8,18 +8,18 @@
  * A failed first start fails the boot; later starts are retried forever, with a growing delay.
  */
 
-import { statfsSync, writeFileSync } from "node:fs";
-import { statfs } from "node:fs/promises";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Profile } from "@amqp/broker";
+import { diskSpace } from "@amqp/broker/internal";
 import { BootError } from "../../boot-error.ts";
 import type { SyncMode } from "../../config/sync.ts";
 import type { Logger } from "../../telemetry/log.ts";
 import { authorization, embeddedLogin } from "../embedded-logins.ts";
 import { connectNats } from "../nats.ts";
 import { type Claim, claimFolder, serverNameOf } from "./claim.ts";
-import { findSyncObstacle } from "./disk/probe.ts";
+import { findFileSystemObstacle, findSyncObstacle } from "./disk/probe.ts";
 import { SyncedStore } from "./disk/synced-store.ts";
 import { NeverReady, type Serving, serveNats } from "./process.ts";
 import { stopServer } from "./stop.ts";
@@ -87,27 +87,28 @@ export class EmbeddedServer {
   static async start(options: EmbeddedOptions): Promise<EmbeddedServer> {
     const server = await EmbeddedServer.#launch(options);
     const { dataDir, log } = options;
-    const obstacle = options.sync === "confirm" ? await server.#findSyncObstacle() : undefined;
+    const obstacle = server.sync === "confirm" ? await server.#findSyncObstacle() : undefined;
     if (obstacle !== undefined) {
-      log.warn(`the gateway cannot sync the store itself, and falls back to the slower AMQP_SYNC=always: ${obstacle}`);
       await server.stop();
-      return await EmbeddedServer.start({ ...options, sync: "always" });
+      return await EmbeddedServer.start(fallBack(options, obstacle));
     }
     const { port, pid, sync } = server;
     log.info(
-      { port, pid, dataDir, syncInterval: syncInterval(options) },
+      { port, pid, dataDir, syncInterval: syncInterval(server.#options) },
       `embedded nats-server runs on ${HOST}:${port}, store ${dataDir}, synced to disk ${DURABILITY[sync]}`,
     );
     return server;
   }
 
-  static async #launch(options: EmbeddedOptions): Promise<EmbeddedServer> {
-    const { port, dataDir, log, binary } = options;
+  static async #launch(wanted: EmbeddedOptions): Promise<EmbeddedServer> {
+    const { port, dataDir, log, binary } = wanted;
     const claim = await claimFolder(dataDir, log);
     const store = new SyncedStore(dataDir, log);
     try {
+      const obstacle = wanted.sync === "confirm" ? await findFileSystemObstacle(dataDir) : undefined;
+      const options = obstacle === undefined ? wanted : fallBack(wanted, obstacle);
       await prepareStore(store, options);
-      const serving = await serveNats(binary, configure(options, port), dataDir, log, claim);
+      const serving = await serveNats(binary, await configure(options, port), dataDir, log, claim);
       return new EmbeddedServer(options, claim, store, serving);
     } catch (error) {
       await store.close();
@@ -192,8 +193,8 @@ export class EmbeddedServer {
     for (let free = 0; free < RESTART_FREE_BYTES; ) {
       await sleep(DISK_POLL_MS, undefined, { ref: false });
       if (this.#stopping.signal.aborted || this.#serving !== serving) return;
-      free = await statfs(dataDir).then(
-        ({ bavail, bsize }) => bavail * bsize,
+      free = await diskSpace(dataDir).then(
+        ({ freeBytes }) => freeBytes,
         () => 0,
       );
     }
@@ -203,7 +204,7 @@ export class EmbeddedServer {
   async #restart(): Promise<boolean> {
     const { log, binary, dataDir } = this.#options;
     try {
-      this.#serving = await serveNats(binary, configure(this.#options, this.port), dataDir, log, this.#claim);
+      this.#serving = await serveNats(binary, await configure(this.#options, this.port), dataDir, log, this.#claim);
       log.info({ port: this.port, pid: this.pid }, `embedded nats-server runs again on ${HOST}:${this.port}`);
       return true;
     } catch (error) {
@@ -211,6 +212,13 @@ export class EmbeddedServer {
       return false;
     }
   }
+}
+
+function fallBack(options: EmbeddedOptions, obstacle: string): EmbeddedOptions {
+  options.log.warn(
+    `the gateway cannot sync the store itself, and falls back to the slower AMQP_SYNC=always: ${obstacle}`,
+  );
+  return { ...options, sync: "always" };
 }
 
 async function prepareStore(store: SyncedStore, { sync, dataDir }: EmbeddedOptions): Promise<void> {
@@ -228,10 +236,10 @@ function syncInterval({ sync }: EmbeddedOptions): string {
 }
 
 /** Writes the server's configuration into the data folder. */
-function configure(options: EmbeddedOptions, port: number): string {
+async function configure(options: EmbeddedOptions, port: number): Promise<string> {
   const { dataDir } = options;
   const file = join(dataDir, "nats-server.conf");
-  const { blocks, bsize } = statfsSync(dataDir);
+  const { totalBytes } = await diskSpace(dataDir);
   const lines = [
     "# Written by amqp-gateway at every start; edits are overwritten.",
     `host: "${HOST}"`,
@@ -244,7 +252,7 @@ function configure(options: EmbeddedOptions, port: number): string {
     "jetstream {",
     `  store_dir: ${JSON.stringify(dataDir)}`,
     // The gateway watches the disk. The default is a part of the free space at the start, which a stored backlog can exceed.
-    `  max_file_store: ${Math.min(blocks * bsize * DISK_GROWTH_FACTOR, Number.MAX_SAFE_INTEGER)}`,
+    `  max_file_store: ${Math.min(totalBytes * DISK_GROWTH_FACTOR, Number.MAX_SAFE_INTEGER)}`,
     `  sync_interval: "${syncInterval(options)}"`,
     // A transaction is one atomic batch: this fits 10,000 messages and as many acknowledgements.
     "  limits { batch { max_msgs: 20000 } }",

@@ -10,6 +10,7 @@ import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Logger } from "../../telemetry/log.ts";
 import type { Claim } from "./claim.ts";
+import { signalServer } from "./stop.ts";
 
 /** How a run ended. */
 export interface Ended {
@@ -45,6 +46,11 @@ export class NeverReady extends Error {
 }
 
 const DISK_FULL = /no space left on device|dis[ck] quota exceeded|not enough space on the disk/i;
+/** A warning about the gateway's own setting, on which users cannot act. */
+const LARGE_PAYLOAD = /^Maximum payloads over /;
+/** The server writes its ports file a moment after it reports ready. */
+const PORTS_FILE_TIMEOUT_MS = 10_000;
+const PORTS_POLL_MS = 5;
 /** How many warning and error lines are kept. */
 const MAX_ERROR_LINES = 5;
 /** With so many cores or fewer, the gateway and its clients want the others. */
@@ -80,22 +86,41 @@ export async function serveNats(
   });
   const complaints: string[] = [];
   const { promise: diskFull, resolve: onDiskFull } = Promise.withResolvers<void>();
-  const ready = new Promise<"ready">((resolve) => listen(child, log, complaints, () => resolve("ready"), onDiskFull));
-  const ended = endOf(child, complaints);
+  let deadline = Number.POSITIVE_INFINITY;
+  listen(child, log, complaints, () => (deadline = performance.now() + PORTS_FILE_TIMEOUT_MS), onDiskFull);
+  let isOver = false;
+  const ended = endOf(child, complaints).finally(() => (isOver = true));
+  if (child.pid === undefined) throw new NeverReady(await ended);
+  let { pid } = child;
+  const signal = (name: NodeJS.Signals): void => {
+    if (!isOver) signalServer(pid, name);
+  };
   // A start on a full disk can skip streams, or never write the ports file.
   let isStarting = true;
-  void diskFull.then(() => isStarting && child.kill("SIGKILL"));
+  void diskFull.then(() => isStarting && signal("SIGKILL"));
   try {
-    if (child.pid !== undefined) claim?.remember(child.pid);
+    claim?.remember(pid);
+    let port = portServedFrom(portsFolder);
+    for (; port === undefined; port = portServedFrom(portsFolder)) {
+      if (isOver) throw new NeverReady(await ended);
+      if (performance.now() > deadline) {
+        const how = `wrote no ports file into ${portsFolder}: ${binary} must pass all its arguments to a server on this machine`;
+        throw new NeverReady({ how, complaints });
+      }
+      await sleep(PORTS_POLL_MS);
+    }
+    // Windows has no process groups, so a server behind a launcher is addressed by the id in `nats-server_<pid>.ports`.
+    const serverPid = Number(/_(\d+)\.ports$/.exec(portsFiles(portsFolder)[0] ?? "")?.[1] ?? pid);
+    if (process.platform === "win32" && serverPid !== pid) {
+      pid = serverPid;
+      claim?.remember(pid);
+    }
+    isStarting = false;
+    return { pid, port, ended, diskFull, signal };
   } catch (error) {
-    child.kill("SIGKILL");
+    signal("SIGKILL");
     throw error;
   }
-  const first = await Promise.race([ready, ended]);
-  if (first !== "ready" || child.pid === undefined) throw new NeverReady(await ended);
-  const port = await readPort(portsFolder, child.pid, ended);
-  isStarting = false;
-  return { pid: child.pid, port, ended, diskFull, signal: (name) => child.kill(name) };
 }
 
 function listen(
@@ -108,7 +133,7 @@ function listen(
   if (child.stderr === null) return;
   createInterface({ input: child.stderr }).on("line", (line) => {
     const [, level = "", text = line] = /^\[\d+\] \S+ \S+ \[(\w+)\] (.*)$/.exec(line) ?? [];
-    if (level === "INF" || level === "DBG" || level === "TRC") {
+    if (level === "INF" || level === "DBG" || level === "TRC" || LARGE_PAYLOAD.test(text)) {
       log.debug({ from: "nats-server" }, text);
       if (text === "Server is ready") isReady();
       return;
@@ -127,21 +152,6 @@ function endOf(child: ChildProcess, complaints: readonly string[]): Promise<Ende
       resolve({ how: signal === null ? `ended with code ${code}` : `was ended by ${signal}`, complaints });
     });
   });
-}
-
-/** The ports file, `nats-server_<pid>.ports`, is written a moment after the server is ready. */
-async function readPort(folder: string, pid: number, ended: Promise<Ended>): Promise<number> {
-  let over: Ended | undefined;
-  void ended.then((how) => {
-    over = how;
-  });
-  for (;;) {
-    const file = portsFiles(folder).find((name) => name.endsWith(`_${pid}.ports`));
-    const port = file === undefined ? undefined : portIn(join(folder, file));
-    if (port !== undefined) return port;
-    if (over !== undefined) throw new NeverReady(over);
-    await sleep(5);
-  }
 }
 
 /**

@@ -2,12 +2,27 @@
  * Stops a nats-server in order. It closes its consumers one after the other, and only then writes its streams' indexes. It shows no
  * progress meanwhile, so the timeout grows with the number of consumers.
  */
+import { codeOf } from "../../listen-error.ts";
 import type { Logger } from "../../telemetry/log.ts";
 import { listConsumerFolders } from "./disk/layout.ts";
 
 const BASE_TIMEOUT_MS = 8_000;
 /** nats-server sleeps about 10 ms for each consumer, and 100 ms at most. */
 const CONSUMER_TIMEOUT_MS = 100;
+
+/** Signals the whole group of that process, which may be a launcher with the server as its child. */
+export function signalServer(pid: number, name: NodeJS.Signals): void {
+  // The group -1 would be every process.
+  for (const target of process.platform === "win32" || pid === 1 ? [pid] : [-pid, pid]) {
+    try {
+      process.kill(target, name);
+      return;
+    } catch (error) {
+      // macOS answers EPERM for a group whose processes have all ended.
+      if (target > 0 && codeOf(error) !== "ESRCH") throw error;
+    }
+  }
+}
 
 /** Resolves after `ended`. */
 export async function stopServer(

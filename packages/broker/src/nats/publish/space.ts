@@ -4,10 +4,11 @@
  * A reading of the usage allows a fraction of the reserve to be written, and is renewed halfway. So writes rarely wait, and
  * gateways that do not see each other's writes overshoot only into the reserve.
  */
-import { statfs } from "node:fs/promises";
+
 import { setTimeout as sleep } from "node:timers/promises";
 import { type AccountLimits, quotaOf, type StreamSettings, type StreamSnapshot } from "@amqp/topology";
 import type { Log } from "../../logger.ts";
+import { diskSpace } from "../../util/disk-space.ts";
 import type { Requests } from "../api/api.ts";
 import { accountUsage, orUnlimited, type Room, roomOf } from "./room.ts";
 
@@ -209,7 +210,7 @@ export class StreamSpace {
         READ_TIMEOUT_MS,
       ),
       requests.read<AccountLimits>("INFO", undefined, READ_TIMEOUT_MS),
-      storeDir === undefined ? undefined : statfs(storeDir),
+      storeDir === undefined ? undefined : diskSpace(storeDir),
     ]);
     this.settings = config;
     const { accountBytes, accountLimit } = accountUsage(account, config.num_replicas ?? 1);
@@ -227,7 +228,7 @@ export class StreamSpace {
       quotaBytes: this.#quotaBytes,
       accountBytes: Math.max(accountBytes, this.#otherStreamsBytes + state.bytes),
       accountLimit,
-      diskFree: disk === undefined ? UNLIMITED : disk.bavail * disk.bsize,
+      diskFree: disk === undefined ? UNLIMITED : disk.freeBytes,
     });
   }
 

@@ -1,5 +1,5 @@
 /** Reports every stream of a deployment: its size, its limit, and the health of its replicas. */
-import { statfs } from "node:fs/promises";
+
 import {
   type AccountLimits,
   type Deployment,
@@ -8,6 +8,7 @@ import {
   streamApi,
 } from "@amqp/topology";
 import type { NatsConnection } from "@nats-io/nats-core";
+import { diskSpace } from "../../util/disk-space.ts";
 import { LIST_TIMEOUT_MS } from "../api/streams.ts";
 import { accountUsage, orUnlimited } from "../publish/room.ts";
 import { queueOfSubject } from "../side/specs.ts";
@@ -63,7 +64,7 @@ export async function readStorage(
   const api = streamApi(connection, domain, LIST_TIMEOUT_MS);
   const listed = await deploymentStreams<StreamInfo>(api, deployment);
   const account = await api<AccountLimits>("INFO");
-  const disk = storeDir === undefined ? undefined : await statfs(storeDir);
+  const disk = storeDir === undefined ? undefined : await diskSpace(storeDir);
   return [...listed].map(([name, info]) => {
     const replicas = Number(info?.config.num_replicas ?? Number.NaN);
     const bytes = info?.state.bytes ?? Number.NaN;
@@ -74,7 +75,7 @@ export async function readStorage(
           [orUnlimited(info?.config.max_bytes), "stream"],
           [orUnlimited(listed.get(SIDE_STREAM.exec(name)?.[1] ?? "")?.config.max_bytes), "stream"],
           [Math.floor(bytes + accountLimit - accountBytes), "account"],
-          [disk === undefined ? Number.POSITIVE_INFINITY : bytes + disk.bavail * disk.bsize, "disk"],
+          [disk === undefined ? Number.POSITIVE_INFINITY : bytes + disk.freeBytes, "disk"],
         ] as const
       )
         .filter(([limit]) => Number.isFinite(limit))

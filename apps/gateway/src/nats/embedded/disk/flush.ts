@@ -22,8 +22,13 @@ export async function flushTree(folder: string): Promise<void> {
   const entries = readdirSync(folder, { recursive: true, withFileTypes: true });
   for (const entry of entries) if (entry.isFile()) await flush(join(entry.parentPath, entry.name), syncData, "r+");
   if (process.platform === "win32") return;
-  for (const entry of entries) if (entry.isDirectory()) await flushFolder(join(entry.parentPath, entry.name));
-  await flushFolder(folder);
+  try {
+    for (const entry of entries) if (entry.isDirectory()) await flushFolder(join(entry.parentPath, entry.name));
+    await flushFolder(folder);
+  } catch (error) {
+    // Some shared file systems cannot sync a folder.
+    if (codeOf(error) !== "EINVAL" && codeOf(error) !== "ENOTSUP") throw error;
+  }
   // The parent may be unreadable.
   await flushFolder(dirname(folder)).catch(() => false);
 }

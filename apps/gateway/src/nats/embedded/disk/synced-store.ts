@@ -9,8 +9,9 @@ import { basename, dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Logger } from "../../../telemetry/log.ts";
 import { ConsumerStates } from "./consumer-states.ts";
-import { flushFolder } from "./flush.ts";
+import { flushFolder, flushTree } from "./flush.ts";
 import { LINKS_FOLDER, listStreams, streamsFolder } from "./layout.ts";
+import { findFileSystemObstacle } from "./probe.ts";
 import { recoverStream } from "./recovery.ts";
 import { StreamSync } from "./stream-sync.ts";
 
@@ -56,7 +57,8 @@ export class SyncedStore {
         );
       }
     }
-    await this.#unlink();
+    // The folder may have been copied to a file system on which `StreamSync` does not work.
+    await this.#unlink((await findFileSystemObstacle(this.#dataDir)) === undefined);
   }
 
   /** Links every block, and from then on releases the links that are no longer needed and saves the consumers' states. */
@@ -96,10 +98,11 @@ export class SyncedStore {
     }
   }
 
-  async #unlink(): Promise<void> {
+  async #unlink(canLink: boolean = true): Promise<void> {
     this.#streams.clear();
-    await this.#eachStream((stream) => stream.syncMessages());
-    for (const stream of this.#streams.keys()) {
+    if (canLink) await this.#eachStream((stream) => stream.syncMessages());
+    for (const stream of listStreams(this.#dataDir)) {
+      if (!canLink) await flushTree(this.#folderOf(stream));
       await rm(join(this.#folderOf(stream), LINKS_FOLDER), { recursive: true, force: true });
     }
     this.#streams.clear();
