@@ -1,5 +1,5 @@
 /**
- * Distributed tracing by OpenTelemetry: where `OTEL_EXPORTER_OTLP_ENDPOINT` is set, a span for each message that a client
+ * Distributed tracing by OpenTelemetry: where an exporter or an OTLP endpoint is set, a span for each message that a client
  * publishes, until it is stored, and one for each delivery, since it was stored. They belong to the trace that the publisher
  * named in the message, which goes on unchanged. OpenTelemetry's other variables are its own.
  */
@@ -15,7 +15,8 @@ export interface Tracing {
 
 /** Undefined if tracing is not configured. Nothing is loaded then. */
 export async function startTracing(env: NodeJS.ProcessEnv, log: Logger): Promise<Tracing | undefined> {
-  if (!(env.OTEL_EXPORTER_OTLP_ENDPOINT || env.OTEL_EXPORTER_OTLP_TRACES_ENDPOINT)) return undefined;
+  const hasExporter = !["", "none"].includes(env.OTEL_TRACES_EXPORTER?.trim() ?? "");
+  if (!(hasExporter || env.OTEL_EXPORTER_OTLP_ENDPOINT || env.OTEL_EXPORTER_OTLP_TRACES_ENDPOINT)) return undefined;
   if (env.OTEL_SDK_DISABLED?.trim().toLowerCase() === "true") return undefined;
   const { diag, DiagLogLevel, ROOT_CONTEXT, SpanKind, SpanStatusCode, trace } = await import("@opentelemetry/api");
   const { diagLogLevelFromString } = await import("@opentelemetry/core");

@@ -68,7 +68,9 @@ function isGood(server: string | undefined, authority: X509Certificate, names: r
 type Forge = typeof import("node-forge");
 
 function makeAuthority(forge: Forge): string {
-  const name = [{ name: "commonName", value: `amqp-gateway development CA of ${hostname()}` }];
+  // The default, PrintableString, has no underscore. node-forge does not read its own UTF-8 back, so other scripts are replaced.
+  const value = `amqp-gateway development CA of ${hostname().replace(/[^ -~]/g, "-")}`;
+  const name = [{ name: "commonName", value, valueTagClass: forge.asn1.Type.UTF8 as number }];
   const keys = makeKeys(forge);
   const certificate = prepare(forge, keys.publicKey, AUTHORITY_DAYS);
   certificate.setSubject(name);
