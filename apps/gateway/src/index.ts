@@ -2,6 +2,7 @@
  * The API for programs that embed a gateway: configuration, boot, and the nats-server finder, which the repository's scripts
  * use too. The program `amqp-gateway` is main.ts.
  */
+export type { Addresses } from "./boot/addresses.ts";
 export { boot, type Gateway } from "./boot/boot.ts";
 export type { Ports } from "./boot/ports.ts";
 export { BootError } from "./boot-error.ts";

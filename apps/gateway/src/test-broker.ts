@@ -1,103 +1,56 @@
-/** A throwaway broker for an application's tests: free ports, a temporary data directory, and nothing left behind. */
-import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { mkdtemp } from "node:fs/promises";
-import { homedir, tmpdir } from "node:os";
-import { join } from "node:path";
-import { boot } from "./boot/boot.ts";
+/**
+ * A throwaway broker for an application's tests. It runs in a process of its own (test-broker-process.ts), which a test's fake
+ * clock does not reach. For the same reason, this file uses no timer.
+ */
+import { fork } from "node:child_process";
+import { extname } from "node:path";
+import { fileURLToPath } from "node:url";
+import type { Addresses } from "./boot/addresses.ts";
 import { BootError } from "./boot-error.ts";
-import { parseConfig } from "./config/parse.ts";
-import { createErrorLog } from "./telemetry/log.ts";
 
 /** Options of {@link startTestBroker}. */
 export interface TestBrokerOptions {
-  /** Flags of `amqp-gateway`, such as `["--profile", "rabbitmq"]` or `["--servicebus-config", "Config.json"]`. */
+  /** Flags of `amqp-gateway dev`, such as `["--profile", "hip"]` or `["--servicebus-config", "Config.json"]`. */
   readonly args?: readonly string[];
 }
 
 /** A running throwaway broker. `await using` stops it. */
-export interface TestBroker extends AsyncDisposable {
-  /** For AMQP 0-9-1 and 1.0 clients. It contains no credentials. */
-  readonly url: string;
-  /** For Azure Service Bus clients, with the emulator's key. */
-  readonly connectionString: string;
+export interface TestBroker extends Addresses, AsyncDisposable {
   readonly port: number;
-  readonly natsUrl: string;
+  readonly managementPort?: number | undefined;
   /** Stops the broker and deletes its data. Idempotent. */
   stop(): Promise<void>;
 }
 
-const EMULATOR_KEY = "SharedAccessKeyName=RootManageSharedAccessKey;SharedAccessKey=SAS_KEY_VALUE";
+/** The only message of the broker's process: its addresses, or why it did not start. */
+export type StartResult = (Addresses & Pick<TestBroker, "port" | "managementPort">) | string;
 
 /**
- * Test runners kill their workers, and nats-server outlives its parent. This program cleans up when its standard input closes,
- * however the test process ended. After an orderly stop there is no PID file.
- */
-const CLEANER = `
-const fs = require("node:fs");
-const folder = process.argv[1];
-process.stdin.resume().on("close", () => {
-  try {
-    process.kill(JSON.parse(fs.readFileSync(folder + "/nats-server.pid", "utf8")).pid, "SIGKILL");
-  } catch {}
-  fs.rmSync(folder, { recursive: true, force: true, maxRetries: 10 });
-});`;
-
-/**
- * Starts an empty broker in this process. It ignores the settings in the environment, so that `NATS_URL` cannot point a test
- * at real data.
+ * Starts an empty broker with the features of `amqp-gateway dev`, on free ports. It ignores the settings in the environment, so
+ * that `NATS_URL` cannot point a test at real data.
  * @throws BootError
  */
 export async function startTestBroker({ args = [] }: TestBrokerOptions = {}): Promise<TestBroker> {
-  const dataDir = await mkdtemp(join(tmpdir(), "amqp-test-broker-"));
-  const cleanUp = startCleaner(dataDir);
-  try {
-    const env = {
-      AMQP_HOST: "127.0.0.1",
-      CLOUD_AMQP_PORT: "0",
-      AMQP_NATS_PORT: "0",
-      AMQP_OPS_PORT: "none",
-      AMQP_SERVICEBUS: "1",
-      AMQP_SERVICEBUS_ADMIN_PORT: "none",
-      AMQP_DATA_DIR: dataDir,
-      AMQP_SYNC: "interval",
-      LOG_LEVEL: "warn",
-    };
-    const command = parseConfig(args, { env, platform: process.platform, home: homedir() });
-    if (command.kind !== "run")
-      throw new BootError(command.kind === "error" ? command.text : `--${command.kind} starts no broker`);
-    const { config } = command;
-    if (config.port === undefined) throw new BootError("a test broker needs a port without TLS", "remove --port none");
-    const log = createErrorLog(config.logLevel);
-    for (const warning of config.warnings) log.warn(warning);
-    const gateway = await boot(config, log);
-    const { host, port = 0, nats } = gateway;
-    const address = `${host.includes(":") ? `[${host}]` : host}:${port}`;
-    const stop = (): Promise<void> => gateway.stop().then(cleanUp);
-    return {
-      url: `amqp://${address}`,
-      connectionString: `Endpoint=sb://${address};${EMULATOR_KEY};UseDevelopmentEmulator=true`,
-      port,
-      natsUrl: nats.join(","),
-      stop,
-      [Symbol.asyncDispose]: stop,
-    };
-  } catch (error) {
-    await cleanUp();
-    throw error;
-  }
-}
-
-function startCleaner(dataDir: string): () => Promise<void> {
-  const cleaner = spawn(process.execPath, ["-e", CLEANER, dataDir], {
+  const extension = extname(fileURLToPath(import.meta.url));
+  const options = {
+    execArgv: extension === ".ts" ? ["--experimental-strip-types", "--conditions=@amqp/source"] : [],
+    env: process.env,
+    // Test runners kill their workers' process groups, and the broker must outlive that to clean up.
     detached: true,
     windowsHide: true,
-    env: { ...process.env, NODE_OPTIONS: "" },
-    stdio: ["pipe", "ignore", "ignore"],
-  });
-  const exited = once(cleaner, "exit");
-  return async () => {
-    cleaner.stdin.destroy();
-    await exited;
   };
+  const program = fileURLToPath(new URL(`./test-broker-process${extension}`, import.meta.url));
+  const child = fork(program, args, { ...options, stdio: ["ignore", 2, 2, "ipc"] });
+  const ended = new Promise<string>((resolve) => {
+    child.on("error", ({ message }) => resolve(`the test broker's process cannot be started: ${message}`));
+    child.once("exit", (code, signal) => resolve(`the test broker's process ended with ${signal ?? `code ${code}`}`));
+  });
+  const stop = async (): Promise<void> => {
+    if (child.connected) child.disconnect();
+    await ended;
+  };
+  const result = await Promise.race([new Promise<StartResult>((resolve) => child.once("message", resolve)), ended]);
+  if (typeof result !== "string") return { ...result, stop, [Symbol.asyncDispose]: stop };
+  await stop();
+  throw new BootError(result);
 }

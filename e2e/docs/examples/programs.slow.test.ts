@@ -54,18 +54,27 @@ it("the policy applies to a matching queue", async () => {
 });
 
 it.each([
-  ["vitest", '"vitest"', ["node_modules/vitest/vitest.mjs", "run", "--root", "."]],
+  [
+    "vitest",
+    'import { test, vi } from "vitest"; vi.useFakeTimers();',
+    [join(root, "node_modules/vitest/vitest.mjs"), "run", "--root", "."],
+  ],
   // Babel would transform the linked packages, which an installation has in node_modules.
-  ["Jest", '"@jest/globals"', ["e2e/node_modules/jest/bin/jest.js", "--no-cache", "--transform={}"]],
-] as const)("the test broker's example passes in %s", async (_, globals, [runner, ...args]) => {
+  [
+    "Jest",
+    'import { jest, test } from "@jest/globals"; jest.useFakeTimers();',
+    [join(root, "e2e/node_modules/jest/bin/jest.js"), "--no-cache", "--transform={}"],
+  ],
+  ["node:test", 'import { mock, test } from "node:test"; mock.timers.enable();', ["--test", "broker.test.mjs"]],
+] as const)("the test broker's example passes in %s, under fake timers", async (_, setup, args) => {
   const { code = "" } = blocks.find((block) => block.code.includes("await startTestBroker()")) ?? {};
-  await writeFile(join(folder, "broker.test.mjs"), code.replace('"vitest"', globals));
+  await writeFile(join(folder, "broker.test.mjs"), code.replace('import { test } from "vitest";', setup));
   await writeFile(join(folder, "package.json"), "{}");
   await writeFile(
     join(folder, "vitest.config.mjs"),
     "export default { test: { server: { deps: { external: [/dist/] } } } };",
   );
   const env = { NODE_OPTIONS: "--experimental-vm-modules", NO_COLOR: "1", FORCE_COLOR: undefined };
-  const { stdout, stderr } = await run(process.execPath, [join(root, runner), ...args], env);
-  expect(stdout + stderr).toMatch(/Tests:? +1 passed/);
+  const { stdout, stderr } = await run(process.execPath, [...args], env);
+  expect(stdout + stderr).toMatch(/Tests:? +1 passed| pass 1$/m);
 });

@@ -10,7 +10,25 @@ import { accepts } from "../../../apps/gateway/test/program.ts";
 import { own, temporaryFolder } from "../../harness/owned.ts";
 import { entityFile } from "../../protocols/servicebus/entity-file.ts";
 
-afterEach(() => vi.unstubAllEnvs());
+afterEach(() => vi.unstubAllEnvs().useRealTimers());
+
+test("it has the features of dev, and a clock of its own", async () => {
+  vi.useFakeTimers();
+  await using broker = await startTestBroker({ args: ["--ops-port=0"] });
+  const connection = await connect(broker.url);
+  const channel = await connection.createConfirmChannel();
+  await channel.assertQueue("orders.created", { messageTtl: 3_600_000 });
+  channel.sendToQueue("orders.created", Buffer.from("order"));
+  await channel.waitForConfirms();
+  vi.setSystemTime(Date.now() + 86_400_000);
+  expect(await channel.get("orders.created")).toMatchObject({ content: Buffer.from("order") });
+  await connection.close();
+  vi.useRealTimers();
+  const headers = { authorization: `Basic ${btoa("guest:guest")}` };
+  const queues = await fetch(`${broker.managementUrl}/api/queues`, { headers });
+  expect(await queues.json()).toMatchObject([{ name: "orders.created" }]);
+  expect((await fetch(`${broker.opsUrl}/readyz`)).status).toBe(200);
+});
 
 test("brokers are separate and ignore the environment", async () => {
   await using first = await startTestBroker();

@@ -3,11 +3,12 @@
  * its settings; what would run for minutes, that there is such a program.
  */
 import { spawnSync } from "node:child_process";
-import { chmodSync, writeFileSync } from "node:fs";
+import { chmodSync, copyFileSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { BIN, type Gateway, startGateway } from "../../harness/gateway.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
+import { entityFile } from "../../protocols/servicebus/entity-file.ts";
 import { type Block, blocks, root } from "./documents.ts";
 
 /** Run by tests of their own (e2e/docs/examples, e2e/operations/ops/runbook.slow.test.ts, e2e/operations/management, e2e/operations/cli, e2e/security/users.slow.test.ts), or in need of Docker or Azure. */
@@ -19,6 +20,7 @@ const isElsewhere = ({ document, code }: Block): boolean =>
 /** Programs by the names that the documents call them. `$NODE`, `$BIN` and `$ROOT` are set. */
 const PROGRAMS: Readonly<Record<string, string>> = {
   "amqp-gateway": `case "$1" in
+    dev) shift; exec "$NODE" "$BIN" config --profile rabbitmq --servicebus "$@" ;;
     --help | [a-z]*) exec "$NODE" "$BIN" "$@" ;;
     *) exec "$NODE" "$BIN" config "$@" ;;
   esac`,
@@ -48,6 +50,7 @@ describe("the commands of the documents", () => {
       writeFileSync(join(folder, name), `#!/bin/sh\n${script}\n`);
       chmodSync(join(folder, name), 0o755);
     }
+    copyFileSync(entityFile([{ Name: "orders" }]), join(folder, "Config.json"));
     gateway = await startGateway({ env: { AMQP_NAMES: "escaped" } });
   });
   afterAll(releaseAll);
@@ -67,10 +70,7 @@ describe("the commands of the documents", () => {
     // Variables alone are settings, and those of Service Bus go with this one.
     const isSettings = !/^[a-z]/m.test(code);
     const script = `${code.replaceAll("<tenant>", "tenant")}\n${isSettings ? "amqp-gateway config" : ""}`;
-    const { status, stderr } = run(
-      script,
-      document === "docs/users/servicebus.md" ? { AMQP_SERVICEBUS_CONFIG: "-" } : {},
-    );
+    const { status, stderr } = run(script, document === "docs/users/servicebus.md" ? { AMQP_SERVICEBUS: "1" } : {});
     expect({ status, stderr }).toEqual({ status: 0, stderr: "" });
   });
 

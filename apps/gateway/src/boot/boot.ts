@@ -8,6 +8,7 @@ import { loadDefinitions } from "../admin/definitions/load.ts";
 import { BootError } from "../boot-error.ts";
 import { readAccounts } from "../config/auth/accounts.ts";
 import type { Config, ConfigOnNats } from "../config/config.ts";
+import { rememberProfile } from "../config/presets.ts";
 import { readServiceBus } from "../config/servicebus/service-bus.ts";
 import { readTenantStreams } from "../config/tenant-streams.ts";
 import { type LegacyConfig, upgradeConfig } from "../deprecated.ts";
@@ -85,6 +86,11 @@ export async function boot(given: Config | LegacyConfig, log: Logger, signal?: A
     const nats = await startNats(config, log, steps);
     const served = await (config.workers > 1 ? bootWorkers : bootAlone)({ ...config, nats }, log, steps);
     steps.done();
+    try {
+      if (config.nats.kind === "embedded") rememberProfile(config.nats.dataDir, config.profile);
+    } catch (error) {
+      warn(`the data folder cannot remember its profile (${String(error)}): set AMQP_PROFILE at the next start`);
+    }
     for (const warning of warnings) log.warn(warning);
     if (identity !== undefined) announceIdentity(identity, config, served, log);
     ops?.serving(served.reporting);
@@ -148,7 +154,7 @@ async function openAndListen(config: ConfigOnNats, told: Told, steps: Steps): Pr
       (opened) => opened.close(),
     );
     const reload = async (): Promise<void> => void (await Promise.all([ports.reload(), listener.reload()]));
-    return { ...ports, reload, lost: broker.lost, reporting };
+    return { ...ports, ...listener.portNumbers, reload, lost: broker.lost, reporting };
   }
   return { ...ports, lost: broker.lost, reporting };
 }

@@ -23,6 +23,10 @@ export interface Ports {
   readonly port: number | undefined;
   /** Undefined if there is no TLS port. */
   readonly tlsPort: number | undefined;
+  /** Of the management API without TLS, if it is served. */
+  readonly managementPort?: number | undefined;
+  /** Of the management API over HTTPS, if it is served. */
+  readonly managementTlsPort?: number | undefined;
   /** Reloads the certificate. An unusable one is logged, and the old one stays. */
   reload(): Promise<void>;
 }

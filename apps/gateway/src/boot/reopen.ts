@@ -15,8 +15,10 @@ const REOPENING = "the broker is reopening because";
 export async function serveReopening(config: ConfigOnNats, open: Open, log: Logger, outer: Steps): Promise<Served> {
   let steps = outer.nested();
   const first = await open(config, steps, false);
-  const { port, tlsPort = 0 } = first;
-  const samePorts = { ...config, port, tls: config.tls && { ...config.tls, port: tlsPort } };
+  const { port, tlsPort = 0, managementPort = 0, managementTlsPort = 0 } = first;
+  const https = config.management?.tls && { tls: { ...config.management.tls, port: managementTlsPort } };
+  const management = config.management && { ...config.management, port: managementPort, ...https };
+  const samePorts = { ...config, port, management, tls: config.tls && { ...config.tls, port: tlsPort } };
   let current: Served | undefined = first;
   let problem = "";
 

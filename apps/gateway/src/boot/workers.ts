@@ -76,6 +76,8 @@ export async function bootWorkers(config: ConfigOnNats, log: Logger, steps: Step
   return {
     port,
     tlsPort,
+    managementPort: management?.isTlsOnly ? undefined : management?.port,
+    managementTlsPort: management?.tls?.port,
     reload,
     lost: new Promise(() => {}),
     reporting: { reports: (detail) => gather(workers, detail), isSeparate: true },

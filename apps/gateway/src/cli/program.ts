@@ -5,13 +5,14 @@ import type { Management } from "@amqp/broker/internal";
 import completion from "@bomb.sh/tab/commander";
 import { Command, Option } from "commander";
 import { BootError } from "../boot-error.ts";
-import { readConfig } from "../config/config.ts";
+import { readConfig, resolveSettings } from "../config/config.ts";
 import { fileSchema } from "../config/file-schema.ts";
 import type { Machine } from "../config/folders.ts";
 import { gatherSettings } from "../config/gather.ts";
 import { readLimits } from "../config/limits.ts";
 import { acceptSettingsFirst, addAllSettings, addSettings, settingFlags } from "../config/options.ts";
-import { withRabbitMqSettings } from "../config/rabbitmq/rabbitmq.ts";
+import { withDevDefaults } from "../config/presets.ts";
+import { readServiceBus } from "../config/servicebus/service-bus.ts";
 import { readTenantStreams } from "../config/tenant-streams.ts";
 import { readVersion } from "../version.ts";
 import { addBackup } from "./backup.ts";
@@ -19,6 +20,7 @@ import { check } from "./check.ts";
 import { showConfig } from "./config.ts";
 import { toCount } from "./count.ts";
 import { importDefinitions, readDefinitions, writeDefinitions } from "./definitions.ts";
+import { serveForDevelopment } from "./dev.ts";
 import { addEntities } from "./entities.ts";
 import { addExploring } from "./explore.ts";
 import { consume, type PublishOptions, publish, publishLines, trace } from "./messages.ts";
@@ -28,7 +30,7 @@ import { addPolicies } from "./policies.ts";
 import { serve } from "./serve.ts";
 import { writeEntities } from "./servicebus.ts";
 import { addShovels } from "./shovels.ts";
-import { showTopology } from "./topology.ts";
+import { showQueues, showTopology } from "./topology.ts";
 import { addUsers } from "./users.ts";
 import { addPlace, granted, manage, readPlace, visit } from "./visit.ts";
 
@@ -73,7 +75,7 @@ export function program(): Command {
     .addHelpText("after", examples("source <(amqp-gateway completion bash)"));
   line.addHelpText(
     "after",
-    examples("amqp-gateway", "NATS_URL=nats://nats:4222 amqp-gateway --names escaped", "amqp-gateway check"),
+    examples("amqp-gateway dev", "NATS_URL=nats://nats:4222 amqp-gateway --names escaped", "amqp-gateway check"),
   );
   return line.addHelpText("after", () => `\n${ABOUT_SETTINGS}\n\n${server.helpInformation()}`);
 }
@@ -84,16 +86,27 @@ function asTyped(text: string): string {
 }
 
 function addServe(line: Command): Command {
+  addAllSettings(line.command("dev"))
+    .summary("serve every protocol and the management page on this machine")
+    .description(
+      "Serves with the defaults --profile rabbitmq --servicebus --management-port 15672 --log-level warn, and prints the addresses.",
+    )
+    .addHelpText("after", examples("amqp-gateway dev", "amqp-gateway dev --servicebus-config Config.json"))
+    .action(async (_, command: Command) => {
+      const given = withDevDefaults(gatherSettings(settingFlags(command), machine.env), machine);
+      process.exit(await serveForDevelopment(readConfig(given, machine)));
+    });
   addAllSettings(line.command("config").option("--schema", "print a JSON Schema of the file, for editors"))
     .description("check the settings, and print them with the origin of each")
     .addHelpText("after", examples("amqp-gateway config --config gateway.toml"))
     .action(async (_, command: Command) => {
       if (command.opts().schema === true) return printJson(fileSchema());
       const gathered = gatherSettings(settingFlags(command), machine.env);
-      const { warnings, tenantStreams } = readConfig(gathered, machine);
+      const { warnings, tenantStreams, serviceBus } = readConfig(gathered, machine);
+      if (serviceBus !== undefined) await readServiceBus(serviceBus);
       if (tenantStreams !== undefined) await readTenantStreams(tenantStreams);
       for (const warning of warnings) warn(warning);
-      process.stdout.write(showConfig(withRabbitMqSettings(gathered, machine.env).given));
+      process.stdout.write(showConfig(resolveSettings(gathered, machine).given));
     });
   return addAllSettings(line.command("serve", { isDefault: true }))
     .description("serve clients until stopped (the default command)")
@@ -160,7 +173,13 @@ function addDefinitions(line: Command): void {
 }
 
 function addQueue(line: Command): void {
-  const group = line.command("queue").description("read, move, purge or delete the messages of a queue");
+  const group = line.command("queue").description("list queues, and read, move, purge or delete their messages");
+  addPlace(group.command("list").option("--json", "print JSON"))
+    .description("list the queues with their messages and consumers")
+    .addHelpText("after", examples("amqp-gateway queue list"))
+    .action(({ json }: Json, command: Command) =>
+      manage(command, machine, (management) => showQueues(management, json === true), { mustExist: true }),
+    );
   addPlace(group.command("purge <queue>"))
     .description("delete the ready messages of a queue")
     .addHelpText("after", examples("amqp-gateway queue purge invoices"))

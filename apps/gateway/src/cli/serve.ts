@@ -13,7 +13,7 @@ import { createLog, type Logger } from "../telemetry/log.ts";
 const STOP_TIMEOUT_MS = 25_000;
 
 /** Serves until a signal comes or it can serve no more; resolves to the exit code. */
-export async function serve(config: Config): Promise<number> {
+export async function serve(config: Config, onReady?: (gateway: Gateway) => void): Promise<number> {
   const log = createLog(config.logLevel);
   for (const warning of config.warnings) log.warn(warning);
   const stopping = new AbortController();
@@ -54,6 +54,7 @@ export async function serve(config: Config): Promise<number> {
   if (config.profile === "rabbitmq") log.info("Server startup complete; the RabbitMQ profile is on");
   if (config.serviceBus !== undefined) log.info("Emulator Service is Successfully Up!");
   announce(gateway, log);
+  onReady?.(gateway);
   const lost = gateway.lost.then((error) => {
     log.fatal(`the gateway cannot serve any more: ${error.message}: start it again`);
     return 1;

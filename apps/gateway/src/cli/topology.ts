@@ -1,16 +1,16 @@
-/** `amqp-gateway topology`: exchanges, queues with their numbers, and bindings; as JSON by the names of RabbitMQ's HTTP API. */
+/** `amqp-gateway topology` and `queue list`: exchanges, queues with their numbers, and bindings; as JSON by the names of RabbitMQ's HTTP API. */
 
 import { type JsonObject, type Management, queuePolicy } from "@amqp/broker/internal";
 import { listedBindings } from "../admin/definitions/bindings.ts";
 import { print, printJson, printTable } from "./output.ts";
 import { warnOfMissing } from "./visit.ts";
 
+type QueueItem = Awaited<ReturnType<Management["queues"]>>["items"][number];
+
 export async function showTopology(management: Management, isJson: boolean): Promise<void> {
   const exchanges = [...management.exchanges()].sort(byName);
-  const { items, missing } = await management.queues({ allowUncounted: true });
-  const queues = [...items].sort(byName);
+  const queues = await readQueues(management);
   const bindings = listedBindings(management);
-  warnOfMissing(missing);
   if (isJson) {
     printJson({
       exchanges: exchanges.map(({ kind, autoDelete, alternate, ...exchange }) => ({
@@ -18,17 +18,7 @@ export async function showTopology(management: Management, isJson: boolean): Pro
         type: kind,
         auto_delete: autoDelete,
       })),
-      queues: queues.map((queue) => ({
-        name: queue.name,
-        durable: queue.durable,
-        auto_delete: queue.autoDelete,
-        exclusive: queue.exclusive,
-        arguments: queue.arguments,
-        effective_policy_definition: queuePolicy(queue),
-        messages_ready: queue.ready,
-        messages_unacknowledged: queue.unacked,
-        consumers: queue.consumers,
-      })),
+      queues: queues.map(queueToJson),
       bindings,
     });
     return;
@@ -39,6 +29,45 @@ export async function showTopology(management: Management, isJson: boolean): Pro
     exchanges.map((exchange) => [exchange.name, exchange.kind, features(exchange, exchange.arguments)]),
   );
   title("Queues");
+  printQueues(queues);
+  title("Bindings");
+  printTable(
+    ["exchange", "key", "queue"],
+    bindings.map(({ source, routing_key: key, destination, destination_type: type }) => [
+      source,
+      key,
+      type === "queue" ? destination : `${destination} (exchange)`,
+    ]),
+  );
+}
+
+export async function showQueues(management: Management, isJson: boolean): Promise<void> {
+  const queues = await readQueues(management);
+  if (isJson) printJson(queues.map(queueToJson));
+  else printQueues(queues);
+}
+
+async function readQueues(management: Management): Promise<readonly QueueItem[]> {
+  const { items, missing } = await management.queues({ allowUncounted: true });
+  warnOfMissing(missing);
+  return items.toSorted(byName);
+}
+
+function queueToJson(queue: QueueItem): object {
+  return {
+    name: queue.name,
+    durable: queue.durable,
+    auto_delete: queue.autoDelete,
+    exclusive: queue.exclusive,
+    arguments: queue.arguments,
+    effective_policy_definition: queuePolicy(queue),
+    messages_ready: queue.ready,
+    messages_unacknowledged: queue.unacked,
+    consumers: queue.consumers,
+  };
+}
+
+function printQueues(queues: readonly QueueItem[]): void {
   printTable(
     ["name", "ready", "unacked", "consumers", "features"],
     queues.map((queue) => {
@@ -51,15 +80,6 @@ export async function showTopology(management: Management, isJson: boolean): Pro
         features(queue, { ...queue.arguments, ...queuePolicy(queue) }),
       ];
     }),
-  );
-  title("Bindings");
-  printTable(
-    ["exchange", "key", "queue"],
-    bindings.map(({ source, routing_key: key, destination, destination_type: type }) => [
-      source,
-      key,
-      type === "queue" ? destination : `${destination} (exchange)`,
-    ]),
   );
 }
 

@@ -21,6 +21,7 @@ import {
 import { type ManagementConfig, readManagement } from "./management.ts";
 import { type NamedFile, toFile } from "./named-file.ts";
 import { type NatsConfig, readNatsConfig } from "./nats-config.ts";
+import { withRememberedProfile } from "./presets.ts";
 import { readProfileSettings } from "./profile-settings.ts";
 import { withRabbitMqSettings } from "./rabbitmq/rabbitmq.ts";
 import { readIdentityFolder, withDevelopmentIdentity } from "./servicebus/development-identity.ts";
@@ -117,13 +118,16 @@ export interface ConfigOnNats extends Config {
   };
 }
 
+/** Adds the settings that follow from the data folder, from other settings, and from those of RabbitMQ and the emulator. @throws BadSetting */
+export function resolveSettings(gathered: Gathered, machine: Machine): { given: Gathered; warnings: string[] } {
+  const rabbitMq = withRabbitMqSettings(withRememberedProfile(gathered, machine), machine.env);
+  const { given, warnings } = withEmulatorSettings(withDevelopmentIdentity(rabbitMq.given), machine.env);
+  return { given, warnings: [...unknownVariables(machine.env), ...rabbitMq.warnings, ...warnings] };
+}
+
 /** @throws BadSetting */
 export function readConfig(gathered: Gathered, machine: Machine): Config {
-  const rabbitMq = withRabbitMqSettings(gathered, machine.env);
-  const { given, warnings: emulatorWarnings } = withEmulatorSettings(
-    withDevelopmentIdentity(rabbitMq.given),
-    machine.env,
-  );
+  const { given, warnings: settingWarnings } = resolveSettings(gathered, machine);
   const nats = readNatsConfig(given, machine);
   const auth = readAuth(given);
   const { streamReplicas: replicas } = given;
@@ -169,13 +173,7 @@ export function readConfig(gathered: Gathered, machine: Machine): Config {
     limits: readLimits(given),
     unconfirmed: read(given, "maxUnconfirmed"),
     logLevel: read(given, "logLevel"),
-    warnings: [
-      ...unknownVariables(machine.env),
-      ...rabbitMq.warnings,
-      ...emulatorWarnings,
-      ...warnings,
-      ...syncWarnings,
-    ],
+    warnings: [...settingWarnings, ...warnings, ...syncWarnings],
   };
 }
 

@@ -4,7 +4,7 @@ import { CommanderError, Command as CommandLine } from "commander";
 import { type ParsedConfig, withDeprecatedKeys } from "../deprecated.ts";
 import { readConfig } from "./config.ts";
 import type { Machine } from "./folders.ts";
-import { BadSetting, gatherSettings } from "./gather.ts";
+import { BadSetting, type Gathered, gatherSettings } from "./gather.ts";
 import { addSettings, explainUsage, settingFlags } from "./options.ts";
 import { SETTING_NAMES } from "./settings.ts";
 
@@ -20,11 +20,19 @@ export function parseConfig(
   argv: readonly string[],
   machine: Machine = { env: process.env, platform: process.platform, home: homedir() },
 ): Command {
+  return parseWithDefaults(argv, machine, (given) => given);
+}
+
+export function parseWithDefaults(
+  argv: readonly string[],
+  machine: Machine,
+  withDefaults: (given: Gathered, machine: Machine) => Gathered,
+): Command {
   const line = addSettings(new CommandLine("amqp-gateway").version(""), SETTING_NAMES);
   line.exitOverride().configureOutput({ writeOut: () => undefined, writeErr: () => undefined });
   try {
     line.parse(argv, { from: "user" });
-    const config = readConfig(gatherSettings(settingFlags(line), machine.env), machine);
+    const config = readConfig(withDefaults(gatherSettings(settingFlags(line), machine.env), machine), machine);
     return { kind: "run", config: withDeprecatedKeys(config) };
   } catch (error) {
     if (error instanceof BadSetting) return { kind: "error", text: error.message };

@@ -54,6 +54,7 @@ const FAILURES = {
 } as const;
 
 export class ManagementListener {
+  readonly portNumbers: { managementPort?: number; managementTlsPort?: number } = {};
   readonly #ports: HttpPort[] = [];
   readonly #host: string;
   /** Where a proxy serves this port. */
@@ -134,6 +135,7 @@ export class ManagementListener {
       refuseListen(error, { host, port, hostSetting: "AMQP_MANAGEMENT_HOST", another });
     });
     this.#ports.push(opened);
+    this.portNumbers[field] = opened.number;
     listeners.push({ protocol, host, port: opened.number, certificate: files?.cert });
     const shown = host.includes(":") ? `[${host}]` : host;
     this.#log.info({ [field]: opened.number }, `serving the management API on ${protocol}://${shown}:${opened.number}`);

@@ -1,0 +1,50 @@
+/** Defaults that replace those of the settings table: the ones of `dev`, and the profile that a data folder remembers. */
+import { existsSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { Profile } from "@amqp/broker";
+import { dataFolder, type Machine } from "./folders.ts";
+import type { Flags, Gathered, Given } from "./gather.ts";
+import type { SettingName } from "./settings.ts";
+
+/** This empty file marks a data folder whose last gateway had the RabbitMQ profile. */
+const PROFILE_FILE = "rabbitmq.profile";
+
+/** Turns on every protocol and the management page, unless the user's settings rule one out. */
+export function withDevDefaults(given: Gathered, { platform }: Machine): Gathered {
+  // These log the variables that clients need.
+  const logsInstructions = isChosen(given.tlsDevelopment ?? given.serviceBusDevelopmentIdentity);
+  return withDefaults(given, "dev", {
+    managementPort: "15672",
+    ...(!hasStrictNames(given) && { profile: "rabbitmq" }),
+    ...(given.auth?.text !== "jwt" && given.auth?.text !== "nats" && { serviceBus: "1" }),
+    ...(!logsInstructions && { logLevel: "warn" }),
+    // Windows would fall back to this mode with a warning.
+    ...(platform === "win32" && given.natsUrl === undefined && { sync: "always" }),
+  });
+}
+
+export function withRememberedProfile(given: Gathered, machine: Machine): Gathered {
+  if (given.natsUrl !== undefined || hasStrictNames(given)) return given;
+  const file = join(given.dataDir?.text ?? dataFolder(machine), PROFILE_FILE);
+  return existsSync(file) ? withDefaults(given, file, { profile: "rabbitmq" }) : given;
+}
+
+export function rememberProfile(dataDir: string, profile: Profile | undefined): void {
+  const file = join(dataDir, PROFILE_FILE);
+  if (profile === "rabbitmq") writeFileSync(file, "");
+  else rmSync(file, { force: true });
+}
+
+function withDefaults(given: Gathered, from: string, defaults: Flags): Gathered {
+  const open = Object.entries(defaults).filter(([name]) => !isChosen(given[name as SettingName]));
+  return { ...given, ...Object.fromEntries(open.map(([name, text]) => [name, { text, from }])) };
+}
+
+function isChosen(setting: Given | undefined): boolean {
+  return setting !== undefined && setting.isDefault !== true;
+}
+
+/** Strict names exclude the RabbitMQ profile. */
+function hasStrictNames({ names }: Gathered): boolean {
+  return isChosen(names) && names?.text === "strict";
+}

@@ -1,0 +1,66 @@
+/** The process of `startTestBroker`. It serves until its parent disconnects or dies, and then deletes its data. */
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { homedir, tmpdir } from "node:os";
+import { join } from "node:path";
+import process from "node:process";
+import { addressesOf } from "./boot/addresses.ts";
+import { boot, type Gateway } from "./boot/boot.ts";
+import { BootError } from "./boot-error.ts";
+import type { Config } from "./config/config.ts";
+import { parseWithDefaults } from "./config/parse.ts";
+import { withDevDefaults } from "./config/presets.ts";
+import { createErrorLog } from "./telemetry/log.ts";
+import type { StartResult } from "./test-broker.ts";
+
+const stopping = new AbortController();
+const stopped = once(stopping.signal, "abort");
+for (const event of ["disconnect", "SIGINT", "SIGTERM"]) process.on(event, () => stopping.abort());
+if (!process.connected) stopping.abort();
+process.on("uncaughtException", (error) => {
+  if (!stopping.signal.aborted) createErrorLog("fatal").fatal({ err: error }, "a bug: the test broker stops");
+  stopping.abort();
+});
+
+const dataDir = mkdtempSync(join(tmpdir(), "amqp-test-broker-"));
+let gateway: Gateway | undefined;
+try {
+  const config = readArguments();
+  const log = createErrorLog(config.logLevel);
+  for (const warning of config.warnings) log.warn(warning);
+  gateway = await boot(config, log, stopping.signal);
+  report({ ...addressesOf(gateway, config), port: gateway.port ?? 0, managementPort: gateway.managementPort });
+} catch (error) {
+  report(error instanceof Error ? error.message : String(error));
+}
+await stopped;
+await gateway?.stop();
+rmSync(dataDir, { recursive: true, force: true, maxRetries: 10 });
+process.exit();
+
+function report(result: StartResult): void {
+  // The callback takes the error if the parent is gone.
+  process.send?.(result, undefined, undefined, () => undefined);
+}
+
+/** @throws BootError */
+function readArguments(): Config {
+  const env = {
+    AMQP_HOST: "127.0.0.1",
+    CLOUD_AMQP_PORT: "0",
+    AMQP_NATS_PORT: "0",
+    AMQP_MANAGEMENT_PORT: "0",
+    AMQP_OPS_PORT: "none",
+    AMQP_SERVICEBUS_ADMIN_PORT: "none",
+    AMQP_DATA_DIR: dataDir,
+    AMQP_SYNC: "interval",
+    LOG_LEVEL: "warn",
+  };
+  const machine = { env, platform: process.platform, home: homedir() };
+  const command = parseWithDefaults(process.argv.slice(2), machine, withDevDefaults);
+  if (command.kind !== "run")
+    throw new BootError(command.kind === "error" ? command.text : `--${command.kind} starts no broker`);
+  if (command.config.port === undefined)
+    throw new BootError("a test broker needs a port without TLS", "remove --port none");
+  return command.config;
+}

@@ -1,0 +1,56 @@
+// `amqp-gateway dev`, used through the addresses of its banner.
+import { ServiceBusClient } from "@azure/service-bus";
+import { connect } from "amqplib";
+import { expect, onTestFinished, test } from "vitest";
+import { Program } from "../../../apps/gateway/test/program.ts";
+import { temporaryFolder } from "../../harness/owned.ts";
+import { entityFile } from "../../protocols/servicebus/entity-file.ts";
+import { start } from "./run.ts";
+
+const FREE_PORTS = ["--port=0", "--nats-port=0", "--ops-port=none", "--servicebus-admin-port=none"];
+
+async function serve(...args: string[]): Promise<{ readonly text: string; stop(): Promise<number | null> }> {
+  const program = new Program([...args, ...FREE_PORTS], { NATS_SERVER_BIN: process.env.NATS_SERVER_BIN });
+  const stop = (): Promise<number | null> => {
+    program.signal("SIGINT");
+    return program.ended;
+  };
+  onTestFinished(async () => void (await stop()));
+  await expect.poll(() => program.text).toMatch(/^ {2}Data |serving AMQP on/m);
+  return { text: program.text, stop };
+}
+
+test("dev serves everything without a warning, and the data folder remembers the profile", async () => {
+  const data = `--data-dir=${temporaryFolder("dev")}`;
+  const dev = await serve("dev", data, "--management-port=0", "--servicebus-config", entityFile([{ Name: "jobs" }]));
+  expect(dev.text).toMatch(/^amqp-gateway \S+ is ready\. Ctrl-C stops it\.\n\n( {2}.*\n){6}\n?$/);
+  const address = (start: string): string => dev.text.split(/\s/).find((word) => word.startsWith(start)) ?? "";
+  const connection = await connect(address("amqp://"));
+  await (await connection.createChannel()).assertQueue("orders.created", { maxPriority: 3 });
+  await connection.close();
+  const client = new ServiceBusClient(address("Endpoint="));
+  await client.createSender("jobs").sendMessages({ body: "job" });
+  await client.close();
+  expect(await (await fetch(address("http://"))).text()).toContain("<html");
+  expect((await start(["queue", "list", data]).end).out).toMatch(/^name .*\norders\.created +0 .*x-max-priority=3/);
+  expect(await dev.stop()).toBe(0);
+
+  expect((await serve(data)).text).toContain("the RabbitMQ profile is on");
+});
+
+test("--profile hip makes the folder forget the profile", async () => {
+  const data = `--data-dir=${temporaryFolder("dev")}`;
+  const config = async (): Promise<string> => (await start(["config", data]).end).out;
+  await (await serve(data, "--profile=rabbitmq")).stop();
+  expect(await config()).toMatch(/^profile = "rabbitmq" +# .*rabbitmq\.profile$/m);
+  await (await serve(data, "--profile=hip")).stop();
+  expect(await config()).toMatch(/^profile = "hip" +# default$/m);
+});
+
+test("config shows the ports in force, and refuses a Config.json that a start refuses", async () => {
+  const { out } = await start(["config", "--servicebus"], { EMULATOR_HTTP_PORT: "5400", AMQP_PORT: "5680" }).end;
+  expect(out).toMatch(/^servicebus-admin-port = 5400 +# EMULATOR_HTTP_PORT$/m);
+  expect(out).toMatch(/^port = 5680 +# AMQP_PORT$/m);
+  const refused = await start(["config", "--servicebus-config", import.meta.filename]).end;
+  expect(refused).toMatchObject({ code: 1, err: expect.stringContaining("correct the file") });
+});
