@@ -70,7 +70,13 @@ describe("the commands of the documents", () => {
     // Variables alone are settings, and those of Service Bus go with this one.
     const isSettings = !/^[a-z]/m.test(code);
     const script = `${code.replaceAll("<tenant>", "tenant")}\n${isSettings ? "amqp-gateway config" : ""}`;
-    const { status, stderr } = run(script, document === "docs/users/servicebus.md" ? { AMQP_SERVICEBUS: "1" } : {});
+    const identities = code.includes("AMQP_JWT_JWKS") && { AMQP_SERVICEBUS_KEYS: "keys.json" };
+    const entry = { rights: ["Send"], ...(!identities && { key: "secret" }) };
+    writeFileSync(join(folder, "keys.json"), JSON.stringify({ sender: entry }));
+    const { status, stderr } = run(
+      script,
+      document === "docs/users/servicebus.md" ? { AMQP_SERVICEBUS: "1", ...identities } : {},
+    );
     expect({ status, stderr }).toEqual({ status: 0, stderr: "" });
   });
 
