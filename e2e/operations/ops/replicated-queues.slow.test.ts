@@ -29,6 +29,15 @@ it.for(["0", "1"])("refuses queues and entities beyond the limit (a stream for e
   await entities.createSubscription("events", "billing");
   expect(await check()).toMatch(/^ok +replicated queues +3 of 5/m);
 
+  const http = new Http(managementUrl(second));
+  const queues = ["kept", "x", "y", "z"].map((name) => ({ name, vhost: name === "z" ? "shop" : "/", durable: true }));
+  const definitions = { queues, exchanges: [{ name: "early", vhost: "/", type: "topic" }] };
+  const reason = /nothing was imported.*3 more would exceed its limit of 5.*AMQP_MAX_REPLICATED_QUEUES/s;
+  expect((await http.ask("POST", "definitions", definitions)).body.reason).toMatch(reason);
+  const importing = start(["definitions", "import", "-"], { NATS_URL: env.NATS_URL }, JSON.stringify(definitions));
+  expect((await importing.end).err).toMatch(reason);
+  expect((await http.ask("GET", "exchanges/%2F/early")).status).toBe(404);
+
   const racing = await Promise.allSettled(
     ["a", "b", "c", "d"].map(async (name) => (await channel("shop")).assertQueue(name)),
   );
@@ -36,9 +45,9 @@ it.for(["0", "1"])("refuses queues and entities beyond the limit (a stream for e
   expect(await check()).toMatch(/^warning +replicated queues +5 of 5: delete some/m);
   await expect((await channel()).assertQueue("more")).rejects.toThrow(/506.*AMQP_MAX_REPLICATED_QUEUES.*raise it/);
   await expect(entities.createQueue("more")).rejects.toThrow("AMQP_MAX_REPLICATED_QUEUES");
-  expect(
-    (await new Http(managementUrl(second)).ask("PUT", "queues/%2F/more", { durable: true })).body.reason,
-  ).toContain("AMQP_MAX_REPLICATED_QUEUES");
+  expect((await http.ask("PUT", "queues/%2F/more", { durable: true })).body.reason).toContain(
+    "AMQP_MAX_REPLICATED_QUEUES",
+  );
   const larger = { ...env, AMQP_SERVICEBUS_CONFIG: entityFile([{ Name: "filed" }, { Name: "more" }]) };
   expect(await refusalToBoot({ env: larger })).toContain("AMQP_MAX_REPLICATED_QUEUES");
 

@@ -1,4 +1,4 @@
-/** The limits of a namespace, for queues and bindings that are created over HTTP or imported. */
+/** The limits of a namespace and of the deployment, for queues and bindings that are created over HTTP or imported. */
 import { DEFAULT_LIMITS, type Limits } from "@amqp/broker";
 import type { Management } from "@amqp/broker/internal";
 
@@ -16,4 +16,13 @@ export function lackOfRoom(
   if (count === 0 || size[kind] + count <= limit) return undefined;
   const setting = `AMQP_MAX_NAMESPACE_${kind.toUpperCase()}`;
   return `the virtual host has ${size[kind]} ${kind}, and ${count} more would exceed its limit of ${limit}: delete some, or raise ${setting}`;
+}
+
+/** Why `added` new durable queues do not fit the deployment. It asks the gateways, because a command does not know their limit. */
+export async function lackOfReplicatedRoom({ inspector }: Management, added: number): Promise<string | undefined> {
+  if (added === 0) return undefined;
+  const { items } = await inspector.gateways();
+  const usage = (items.find(({ leads }) => leads) ?? items[0])?.replicatedQueues;
+  if (usage?.limit === undefined || usage.count + added <= usage.limit) return undefined;
+  return `the broker has ${usage.count} durable queues and Service Bus entities, and ${added} more would exceed its limit of ${usage.limit}: delete some, or raise AMQP_MAX_REPLICATED_QUEUES`;
 }

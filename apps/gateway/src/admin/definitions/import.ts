@@ -12,7 +12,7 @@ import {
   type Users,
 } from "@amqp/broker/internal";
 import { fromVhostLimits } from "../limits.ts";
-import { lackOfRoom, type NamespaceLimits } from "../quota.ts";
+import { lackOfReplicatedRoom, lackOfRoom, type NamespaceLimits } from "../quota.ts";
 import { planUsers } from "../users/definitions.ts";
 import type { BindingDefinition, Definitions, ExchangeDefinition, QueueDefinition } from "./format.ts";
 import { isFederationKey, planParameters } from "./parameters.ts";
@@ -95,6 +95,9 @@ export async function planImport(
     steps.queues.push(...planned.queues);
     steps.bindings.push(...planned.bindings);
   }
+  const replicated = steps.queues.filter(({ state, isReplicated }) => state === "new" && isReplicated).length;
+  const lack = root && (await lackOfReplicatedRoom(root, replicated));
+  if (lack !== undefined) problems.push(lack);
   const { steps: users, notes } = await planUsers(definitions, store);
   const { steps: parameters, notes: leftOut } = planParameters(definitions, root, hasShovels);
   for (const { name, state } of [...Object.values(steps).flat(), ...users, ...parameters])
@@ -232,6 +235,7 @@ class VirtualHostPlan {
           name: `queue ${name}${this.#where}`,
           details: formatArguments(definition.arguments, applied),
           state: toState(previewer.queue(name, declaration), applied),
+          isReplicated: definition.durable,
           run: async () => {
             const made = await management.declareQueue(name, declaration);
             return isRefusal(made) ? made : undefined;
