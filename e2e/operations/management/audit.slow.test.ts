@@ -189,6 +189,57 @@ describe("the audit log", () => {
     expect(JSON.stringify(gateway.lines)).not.toContain("hunter2");
   });
 
+  const value = {
+    "src-uri": "amqp://admin:secret@/%2F",
+    "src-queue": "from",
+    "dest-uri": "amqp://",
+    "dest-queue": "to",
+  };
+
+  it("has the ends of a shovel, however it is stored", async () => {
+    const ends = { src_uri: expect.not.stringContaining("secret"), src_queue: "from", dest_queue: "to" };
+    const parameters = [{ component: "shovel", vhost: "/", name: "s", value }];
+    await audited(() => admin.ask("POST", "definitions", { parameters }), [ends, { status: 204 }]);
+    await audited(() => admin.ask("PUT", "parameters/shovel/%2F/s", { value }), [ends]);
+    await audited(async () => command("shovel", "set", "s", JSON.stringify(value)), [{ request: ends }]);
+  });
+
+  it("has exports, of which only one with secrets restores a shovel's password", async () => {
+    await admin.ask("PUT", "parameters/shovel/%2F/s", { value });
+    const files: object[] = [];
+    await audited(
+      async () => files.push(await admin.get("definitions/%2F"), await admin.get("definitions/%2F?secrets=true")),
+      [false, true].map((secrets) => ({ user: "admin", audit: "export", request: { secrets } })),
+    );
+    await admin.ask("DELETE", "parameters/shovel/%2F/s");
+    const masked = await admin.ask("POST", "definitions/%2F", files[0]);
+    expect(masked.headers.get("import-notes")).toContain("left out: shovel s in vhost /");
+    expect(await admin.get("shovels")).toEqual([]);
+    await admin.ask("POST", "definitions/%2F", files[1]);
+    await expect.poll(() => admin.get("shovels")).toMatchObject([{ state: "running" }]);
+  });
+
+  it("has the commands that copy data out of the broker", async () => {
+    const [exported, backup] = [file({}), join(temporaryFolder("audit"), "backup")];
+    const commands = [
+      ["definitions", "export", exported, "--secrets"],
+      ["consume", "missing"],
+      ["backup", backup],
+    ];
+    await audited(
+      async () => commands.map((args) => command(...args)),
+      ["definitions export", "consume missing", "backup"].map((text) => ({ object: expect.stringContaining(text) })),
+    );
+    expect(readFileSync(exported, "utf8")).toContain(value["src-uri"]);
+  });
+
+  it("stands beside a warning for each refused login", async () => {
+    await new Http(admin.url, "nobody:hunter2").ask("GET", "overview");
+    await expect
+      .poll(() => gateway.lines.find(({ msg }) => msg === "login refused"))
+      .toMatchObject({ level: "warn", peer, mechanism: "HTTP", reason: expect.any(String) });
+  });
+
   const deletions = ["queues/%2F/q/contents", "queues/%2F/q", "exchanges/%2F/x"];
   const deleted = deletions.map((object) => ({ user: "admin", peer, audit: "DELETE", object }));
 

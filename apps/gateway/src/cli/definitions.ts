@@ -21,10 +21,11 @@ export async function writeDefinitions(
   management: Management,
   file: string | undefined,
   broker: RunningBroker,
+  hasSecrets: boolean,
 ): Promise<void> {
   const { users } = broker;
   const root = (await broker.manage("/")) as Management;
-  const exported = await exportDefinitions(vhost, management, root).finally(() => root.close());
+  const exported = await exportDefinitions(vhost, management, root, hasSecrets).finally(() => root.close());
   const about = { product_name: "amqp-gateway", product_version: readVersion() };
   const text = JSON.stringify({ ...about, ...(await exportUsers(users, [vhost])), ...exported }, undefined, 2);
   if (file === undefined) print(text);

@@ -7,7 +7,9 @@ import { decodeText, jsonContent } from "../config/encoding.ts";
 import type { Machine } from "../config/folders.ts";
 import { gatherSettings } from "../config/gather.ts";
 import { settingFlags } from "../config/options.ts";
+import { addToAudit } from "../nats/command-audit.ts";
 import {
+  describeEnds,
   findShovel,
   NEEDS_OWN_USERS,
   NEEDS_PROFILE,
@@ -65,6 +67,11 @@ export function addShovels(line: Command, machine: Machine, examples: (line: str
       const value = readValue(text);
       if (!runsShovels(gatherSettings(settingFlags(set), machine.env).auth?.text ?? ""))
         throw new BootError(NEEDS_OWN_USERS);
+      try {
+        addToAudit(set, describeEnds(value));
+      } catch (error) {
+        throw error instanceof InvalidShovel ? new BootError(error.message) : error;
+      }
       return onRoot(set, async (root, vhost) => {
         granted(await root.changeSettings({ part: "parameters", set: toShovelParameter(root, vhost, name, value) }));
       });

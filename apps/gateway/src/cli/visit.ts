@@ -28,7 +28,7 @@ import { nearest } from "../config/nearest.ts";
 import { addSettings, settingFlags } from "../config/options.ts";
 import type { SettingName } from "../config/settings.ts";
 import { read } from "../config/values.ts";
-import { describeCommand, reporting } from "../nats/command-audit.ts";
+import { describeCommand, isChange, reporting } from "../nats/command-audit.ts";
 import { isServerOf } from "../nats/embedded/claim.ts";
 import { createStreamSync } from "../nats/embedded/disk/confirm-sync.ts";
 import { syncsBeforeConfirm } from "../nats/embedded/disk/synced-store.ts";
@@ -89,7 +89,7 @@ export interface Place {
   readonly logLevel: LogLevel;
   /** For a command that outlasts an outage: how long NATS may take to answer, and the command to stop after a signal. */
   readonly timeoutMs?: number;
-  /** The audit log fields of a command that changes something. */
+  /** The audit log fields of a command that changes or exports something. */
   readonly audit?: object | undefined;
 }
 
@@ -108,7 +108,7 @@ function locate(command: Command, machine: Machine): Place {
   if (nats.kind === "servers" && command.getOptionValueSource("dataDir") === "cli") {
     if (command.name() === "restore")
       throw new BootError("a restore has one target", "omit --data-dir to restore into NATS_URL, or unset NATS_URL");
-    if (describeCommand(command) !== undefined || command.name() === "consume")
+    if (isChange(command))
       throw new BootError("--data-dir and NATS_URL name two brokers", "omit --data-dir, or unset NATS_URL");
     warn("--data-dir has no effect, because NATS_URL is set");
   }

@@ -7,26 +7,39 @@ import type { Command } from "commander";
 import type { Logger } from "../telemetry/log.ts";
 import type { NatsConnections } from "./nats.ts";
 
-const CHANGES = ["set", "delete", "grant", "revoke", "purge", "move", "repair", "import", "restart"];
+const CHANGES = ["set", "delete", "grant", "revoke", "purge", "move", "repair", "import", "restart", "consume"];
+/** These change nothing, but copy messages or password hashes out of the broker. */
+const COPIES = ["backup", "export"];
 /** Passwords and NATS credentials are not among them. */
 const LOGGED_OPTIONS = [
   ...["vhost", "tags", "configure", "write", "read", "operator", "servicebus", "deadLetters", "to", "exchange", "key"],
-  ...["count", "reason", "origin", "sequence", "messageId", "header", "text", "state", "session"],
+  ...["count", "reason", "origin", "sequence", "messageId", "header", "text", "state", "session", "secrets"],
 ];
 
 const subjectOf = (bucket: string): string => `_AMQP.${bucket}.$audit`;
 
-/** The fields of the command's audit line; undefined if it changes nothing. */
+const details: WeakMap<Command, object> = new WeakMap();
+
+/** Adds fields to the audit line of a command that has not connected yet. */
+export function addToAudit(command: Command, fields: object): void {
+  details.set(command, fields);
+}
+
+export function isChange(command: Command): boolean {
+  const { run, dryRun } = command.opts();
+  return dryRun !== true && (command.name() === "migrate" ? run === true : CHANGES.includes(command.name()));
+}
+
+/** The fields of the command's audit line; undefined if it has none. */
 export function describeCommand(command: Command): object | undefined {
+  if (!isChange(command) && !COPIES.includes(command.name())) return undefined;
   const options = command.opts();
-  const isChange = command.name() === "migrate" ? options.run === true : CHANGES.includes(command.name());
-  if (!isChange || options.dryRun === true) return undefined;
   // These arguments are URIs with passwords, or contain them.
   const shown = command.args.filter((_, at) => !/^(url|shovel)$/.test(command.registeredArguments[at]?.name() ?? ""));
   return {
     user: `${systemUser()}@${hostname()}`,
     object: [command.parent?.name(), command.name(), ...shown].join(" "),
-    request: Object.fromEntries(LOGGED_OPTIONS.map((name) => [name, options[name]])),
+    request: { ...Object.fromEntries(LOGGED_OPTIONS.map((name) => [name, options[name]])), ...details.get(command) },
   };
 }
 

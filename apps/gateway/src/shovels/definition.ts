@@ -128,6 +128,8 @@ export function withoutPasswords(value: unknown): JsonObject {
   return mapUris(value, (uri, key) => parseUri(uri, key).shown);
 }
 
+export class MaskedPassword extends InvalidShovel {}
+
 /**
  * Takes each masked password from the same URI of the stored value, so that what was shown can be stored again.
  * @throws InvalidShovel
@@ -137,7 +139,7 @@ export function withStoredPasswords(value: unknown, stored: unknown): JsonObject
     if (parseUri(uri, key).password !== PASSWORD_MASK) return uri;
     const candidates = isObject(stored) ? [stored[key]].flat().map(String) : [];
     const found = candidates.find((each) => parseUri(each, key).shown === uri);
-    if (found === undefined) throw new InvalidShovel(`the password in ${key} is masked: write the real one`);
+    if (found === undefined) throw new MaskedPassword(`the password in ${key} is masked: write the real one`);
     return found;
   });
 }

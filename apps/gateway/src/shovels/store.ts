@@ -43,16 +43,20 @@ export async function shovelStates(root: Management): Promise<readonly JsonObjec
   const stored = storedShovels(root);
   const reported = stored.length === 0 ? undefined : await root.inspector.shared?.<ShovelStatus>(SHOVEL);
   return stored.map(({ vhost, name, value }) => {
-    const { source, destination } = parseShovel(value);
     const status = reported?.items.find((each) => each.vhost === vhost && each.name === name);
     const { state = "starting", reason, since, forwarded, pending } = status ?? {};
     return {
       ...{ name, vhost, type: "dynamic", state, reason, forwarded, pending },
       timestamp: since && new Date(since).toISOString().slice(0, 19).replace("T", " "),
-      ...describeEnd("src", source),
-      ...describeEnd("dest", destination),
+      ...describeEnds(value),
     };
   });
+}
+
+/** The source and the destination, without passwords. @throws InvalidShovel */
+export function describeEnds(value: unknown): JsonObject {
+  const { source, destination } = parseShovel(value);
+  return { ...describeEnd("src", source), ...describeEnd("dest", destination) };
 }
 
 function describeEnd(end: string, { uris, queue, exchange, key }: ShovelEnd): JsonObject {

@@ -129,6 +129,8 @@ export class Server {
     if (delay > 0) await sleep(delay);
     const answer = await this.#options.authenticator.authenticate(credentials);
     if (!isLoginRefused(answer)) return answer;
+    const { peer, mechanism } = credentials;
+    this.#options.log.warn({ peer, mechanism, reason: answer.refused }, "login refused");
     this.#registry.loginFailed();
     this.#rateLimiter.failed(origin, performance.now(), credentials);
     return answer;

@@ -23,8 +23,13 @@ export interface Exported {
 /** The prefix of names that only the broker may assign. */
 const RESERVED_PREFIX = "amq.";
 
-/** `root` is the virtual host `/`, which stores the shovels. Their passwords are masked. */
-export async function exportDefinitions(vhost: string, management: Management, root: Management): Promise<Exported> {
+/** `root` is the virtual host `/`, which stores the shovels. Their passwords are masked unless `hasSecrets`. */
+export async function exportDefinitions(
+  vhost: string,
+  management: Management,
+  root: Management,
+  hasSecrets = false,
+): Promise<Exported> {
   const { settings } = management;
   const policies: PolicyDefinition[] = settings?.policies.map((policy) => ({ vhost, ...policy })) ?? [];
   const limits = fromVhostLimits(settings?.metadata);
@@ -38,7 +43,7 @@ export async function exportDefinitions(vhost: string, management: Management, r
     ...(limits === undefined ? [] : [{ vhost, component: "vhost-limits", name: "limits", value: limits }]),
     ...storedShovels(root)
       .filter((shovel) => shovel.vhost === vhost)
-      .map(describeShovel),
+      .map((shovel) => ({ ...describeShovel(shovel), ...(hasSecrets && { value: shovel.value }) })),
   ];
   const addPolicy = (name: string, applyTo: string, args: JsonObject): void => {
     if (Object.keys(args).length === 0) return;

@@ -1,7 +1,15 @@
-/** The parameters of a definitions file. One that would route messages is imported or refused; only an inert one is left out. */
+/** The parameters of a definitions file. Each is imported or refused, unless it is inert or its password is masked. */
 import { isDeepStrictEqual } from "node:util";
 import type { Management } from "@amqp/broker/internal";
-import { NEEDS_OWN_USERS, NEEDS_PROFILE, type Parameter, SHOVEL, toShovelParameter } from "../../shovels/store.ts";
+import { MaskedPassword } from "../../shovels/definition.ts";
+import {
+  describeEnds,
+  NEEDS_OWN_USERS,
+  NEEDS_PROFILE,
+  type Parameter,
+  SHOVEL,
+  toShovelParameter,
+} from "../../shovels/store.ts";
 import { InvalidShovel } from "../../shovels/uri.ts";
 import type { Definitions, ParameterDefinition } from "./format.ts";
 import { toStep } from "./settings.ts";
@@ -26,9 +34,11 @@ export function planParameters(
   for (const parameter of definitions.parameters) {
     const { component, vhost } = parameter;
     const name = `${component} ${parameter.name} in vhost ${vhost}`;
-    if (component === SHOVEL)
-      steps.push(hasShovels ? planShovel(name, parameter, root) : refusedStep(name, NEEDS_OWN_USERS));
-    else if (component === "federation-upstream" && isUsed(parameter, definitions))
+    if (component === SHOVEL) {
+      const step = hasShovels ? planShovel(name, parameter, root) : refusedStep(name, NEEDS_OWN_USERS);
+      if (step !== undefined) steps.push(step);
+      else notes.push(`left out: ${name}, because its password is masked: write the real one, or export with secrets`);
+    } else if (component === "federation-upstream" && isUsed(parameter, definitions))
       steps.push(refusedStep(name, NO_FEDERATION));
     else if (component !== "vhost-limits") notes.push(`left out: ${name}, which nothing here uses`);
   }
@@ -41,11 +51,17 @@ export function planParameters(
   return { steps, notes };
 }
 
-function planShovel(label: string, { vhost, name, value }: ParameterDefinition, root: Management | undefined): Step {
+/** Undefined if the file has a masked password that no stored shovel supplies. */
+function planShovel(
+  label: string,
+  { vhost, name, value }: ParameterDefinition,
+  root: Management | undefined,
+): Step | undefined {
   if (root?.settings === undefined) return refusedStep(label, NEEDS_PROFILE);
   try {
-    return toParameterStep(root, label, toShovelParameter(root, vhost, name, value));
+    return { ...toParameterStep(root, label, toShovelParameter(root, vhost, name, value)), audit: describeEnds(value) };
   } catch (error) {
+    if (error instanceof MaskedPassword) return undefined;
     if (error instanceof InvalidShovel) return refusedStep(label, error.message);
     throw error;
   }

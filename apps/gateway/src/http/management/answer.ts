@@ -2,6 +2,8 @@
 import { isRefusal, type Refusal } from "@amqp/broker/internal";
 
 export interface Answer {
+  /** Further fields of the request's audit line. */
+  readonly audit?: object;
   readonly status: number;
   /** Absent: an empty body. */
   readonly body?: unknown;

@@ -13,6 +13,7 @@ export function describeChange(route: Route, params: Record<string, string>, bod
     audit: route.method,
     object: route.parts.join("/").replace(/:(\w+)/g, (_, name) => encodeURIComponent(params[name] ?? "")),
     status: answer.status,
+    ...answer.audit,
     ...(Object.keys(request).length > 0 && { request }),
     // The value of a parameter can hold passwords; that of a limit is a number.
     ...(typeof body.value === "number" && { value: body.value }),

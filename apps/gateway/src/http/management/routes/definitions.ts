@@ -1,14 +1,15 @@
 /** `definitions` of the management API: RabbitMQ's definitions file, written and read as `amqp-gateway definitions` does. */
 
 import { type Management, RABBITMQ_VERSION } from "@amqp/broker/internal";
+import * as v from "valibot";
 import { exportDefinitions } from "../../../admin/definitions/export.ts";
 import { BadDefinitions, type Definitions, parseDefinitions } from "../../../admin/definitions/format.ts";
 import { planImport, runImport, vhostsIn } from "../../../admin/definitions/import.ts";
 import { exportUsers } from "../../../admin/users/definitions.ts";
-import { table } from "../../../input/fields.ts";
+import { oneOf, table } from "../../../input/fields.ts";
 import { runsShovels } from "../../../shovels/store.ts";
 import { ADMIN } from "../access.ts";
-import { type Answer, badRequest, Failure, NO_CONTENT, ok } from "../answer.ts";
+import { type Answer, badRequest, Failure, forbidden, NO_CONTENT, ok } from "../answer.ts";
 import type { Body } from "../body.ts";
 import type { Api } from "../request.ts";
 import { type RequestTo, type Route, route } from "../route.ts";
@@ -17,18 +18,29 @@ import { globalParameters } from "./parameters.ts";
 /** Proxies limit the size of headers; the log has all notes. */
 const MAX_NOTES_CHARS = 2_000;
 
+const ExportOptions = v.object({ secrets: v.optional(oneOf("true", "false")) });
+
 export const DEFINITIONS_ROUTES: readonly Route[] = [
-  route("GET definitions/:vhostName?", ADMIN, writeDefinitions),
+  route("GET definitions/:vhostName?", ADMIN, { options: ExportOptions, run: writeDefinitions }),
   route("POST definitions/:vhostName?", ADMIN, { body: table, carries: "definitions", run: readDefinitions }),
 ];
 
 type Request = RequestTo<":vhostName?">;
 
 /** Exports all virtual hosts that the user may use, or one. The export of one omits its name, so another can import it. */
-async function writeDefinitions({ session, vhostName: vhost }: Request, { about, broker }: Api): Promise<Answer> {
+async function writeDefinitions(
+  { session, audit, options, vhostName: vhost }: Request & { readonly options: v.InferOutput<typeof ExportOptions> },
+  { about, broker, isReadOnly }: Api,
+): Promise<Answer> {
+  const hasSecrets = options.secrets === "true";
+  if (hasSecrets && isReadOnly)
+    throw forbidden("a read-only API shows no passwords: run amqp-gateway definitions export --secrets");
   const names = vhost === undefined ? await session.virtualHosts() : [vhost];
   const root = await session.root();
-  const all = await Promise.all(names.map(async (name) => exportDefinitions(name, await session.manage(name), root)));
+  const all = await Promise.all(
+    names.map(async (name) => exportDefinitions(name, await session.manage(name), root, hasSecrets)),
+  );
+  audit({ audit: "export", object: "definitions", request: { vhost, secrets: hasSecrets } });
   const items = <T extends { readonly vhost: string }>(lists: readonly (readonly T[])[]): readonly object[] =>
     lists.flat().map(({ vhost: own, ...item }) => (vhost === undefined ? { vhost: own, ...item } : item));
   return ok({

@@ -6,6 +6,7 @@ import { NO_FEDERATION } from "../../../admin/definitions/parameters.ts";
 import { text } from "../../../input/fields.ts";
 import { hasSameEnds, parseShovel, ShovelValue, urisOf } from "../../../shovels/definition.ts";
 import {
+  describeEnds,
   describeShovel,
   findShovel,
   NEEDS_OWN_USERS,
@@ -118,7 +119,8 @@ export const PARAMETER_ROUTES: readonly Route[] = [
       const before = findShovel(root, vhost, name);
       try {
         checkAuthor(session.record, body.value, before);
-        return await set(session, toShovelParameter(root, vhost, name, body.value), before === undefined);
+        const answer = await set(session, toShovelParameter(root, vhost, name, body.value), before === undefined);
+        return { ...answer, audit: describeEnds(body.value) };
       } catch (error) {
         throw error instanceof InvalidShovel ? badRequest(`Validation failed: ${error.message}`) : error;
       }
