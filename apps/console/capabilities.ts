@@ -9,6 +9,7 @@ export interface Capabilities {
   readonly policies: boolean;
   readonly storage: boolean;
   readonly check: boolean;
+  readonly status: boolean;
   readonly servicebus: boolean;
 }
 
@@ -19,6 +20,7 @@ export const NO_CAPABILITIES: Capabilities = {
   policies: false,
   storage: false,
   check: false,
+  status: false,
   servicebus: false,
 };
 

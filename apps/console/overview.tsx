@@ -1,17 +1,17 @@
-/** The overview: rates, totals, gateways, and recent refusals of clients. */
+/** The overview: troubles, rates, totals, gateways, and recent refusals of clients. */
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import type { GatewayNode, Overview as OverviewData, Refusal } from "./api.ts";
+import type { Entity, GatewayNode, Overview as OverviewData, Point, Refusal } from "./api.ts";
 import { useCapabilities } from "./capabilities.ts";
 import { Chart, type Series } from "./chart.tsx";
+import { Health } from "./health.tsx";
 import { DEPTH, History } from "./history.tsx";
 import { useLive } from "./live.ts";
 import { type Column, noneOf, Table, Totals, Trouble, Waiting } from "./table.tsx";
 import { count, duration, octets, rate } from "./words.ts";
 
 const POLL_INTERVAL_MS = 2_000;
-/** Ten minutes. */
-const MAX_SAMPLES = 300;
+const SHOWN_MS = 600_000;
 
 /** Each with what it counts in the API's `message_stats`. */
 const RATES: readonly (Series & { readonly of: readonly string[] })[] = [
@@ -22,41 +22,67 @@ const RATES: readonly (Series & { readonly of: readonly string[] })[] = [
   { label: "Unroutable", of: ["return_unroutable", "drop_unroutable"], color: "--red", dash: [10, 3, 2, 3] },
 ];
 
-function ratesOf({ message_stats: stats }: OverviewData): readonly number[] {
+const ENTITY_DEPTH: typeof DEPTH = [
+  { label: "Active", of: "active", color: "--blue" },
+  { label: "Dead letters", of: "dead_letters", color: "--red", dash: [6, 4] },
+];
+
+function ratesOf({ message_stats: stats }: OverviewData): Point {
   const one = (name: string): number => {
     const details = stats[`${name}_details`];
     return typeof details === "object" ? details.rate : 0;
   };
-  return RATES.map(({ of }) => of.reduce((all, name) => all + one(name), 0));
+  return Object.fromEntries(RATES.flatMap(({ of }) => of.map((name) => [name, one(name)])));
 }
 
-/** The latest samples, oldest first: times, and the values of each rate. */
-let history: readonly (readonly number[])[] = [[], ...RATES.map(() => [])];
+const sum = (values: readonly (number | undefined)[]): number =>
+  values.reduce<number>((all, value = 0) => all + value, 0);
 
-let depths: readonly Readonly<Record<string, number>>[] = [];
-
-export function Overview(): JSX.Element {
-  const { data, error } = useLive<OverviewData>("overview", POLL_INTERVAL_MS);
-  const isMonitor = useCapabilities().tags.some((tag) => tag === "monitoring" || tag === "administrator");
-  const nodes = useLive<readonly GatewayNode[]>(isMonitor ? "nodes" : undefined, 2 * POLL_INTERVAL_MS);
-  const [samples, setSamples] = useState(history);
-  const [points, setPoints] = useState(depths);
-  useEffect(() => {
-    const { messages_ready: ready, messages_unacknowledged: unacked = 0 } = data?.queue_totals ?? {};
-    if (typeof ready !== "number") return;
-    depths = [...depths.slice(1 - MAX_SAMPLES), { time: Date.now(), ready, unacked }];
-    setPoints(depths);
-  }, [data]);
+/** The gateway's history of the last minutes, continued with each new answer. */
+function usePoints(data: OverviewData | undefined, entities: Point | undefined): readonly Point[] {
+  const { data: earlier = [] } = useLive<readonly Point[]>("overview/history", 0);
+  const [live, setLive] = useState<readonly Point[]>([]);
   const answers = useRef(0);
   useEffect(() => {
+    if (data === undefined) return;
+    const { messages_ready: ready, messages_unacknowledged: unacked } = data.queue_totals;
     // A rate is taken between two requests, so the first answer has none.
-    if (data === undefined || ++answers.current === 1) return;
-    const now = [Date.now() / 1000, ...ratesOf(data)];
-    history = history.map((values, place) => [...values.slice(1 - MAX_SAMPLES), now[place] ?? 0]);
-    setSamples(history);
+    const point = {
+      time: Date.now(),
+      ...(ready !== null && { ready, unacked }),
+      ...(++answers.current > 1 && ratesOf(data)),
+      ...entities,
+    };
+    setLive((points) => [...points.filter(({ time = 0 }) => time > point.time - SHOWN_MS), point]);
   }, [data]);
+  const [start, end] = [Date.now() - SHOWN_MS, live[0]?.time ?? Date.now()];
+  return [...earlier.filter(({ time = 0 }) => time > start && time < end), ...live];
+}
+
+export function Overview(): JSX.Element {
+  // The troubles appear even when the figures cannot be read.
+  return (
+    <>
+      {useCapabilities().status && <Health />}
+      <Figures />
+    </>
+  );
+}
+
+function Figures(): JSX.Element {
+  const { data, error } = useLive<OverviewData>("overview", POLL_INTERVAL_MS);
+  const { tags, servicebus } = useCapabilities();
+  const isMonitor = tags.some((tag) => tag === "monitoring" || tag === "administrator");
+  const nodes = useLive<readonly GatewayNode[]>(isMonitor ? "nodes" : undefined, 2 * POLL_INTERVAL_MS);
+  const entitiesPath = servicebus ? "servicebus?columns=active,scheduled,dead_letters" : undefined;
+  const { data: entities } = useLive<readonly Entity[]>(entitiesPath, 2 * POLL_INTERVAL_MS);
+  const held = (state: "active" | "scheduled" | "dead_letters"): number =>
+    sum(entities?.map((entity) => entity[state]) ?? []);
+  const points = usePoints(data, entities && { active: held("active"), dead_letters: held("dead_letters") });
   if (data === undefined) return <Waiting error={error} />;
-  const rates = ratesOf(data);
+  const having = (name: string): readonly Point[] => points.filter((point) => name in point);
+  const rated = having("publish");
+  const rates = RATES.map(({ of }) => rated.map((point) => sum(of.map((name) => point[name]))));
   const { queue_totals: messages, object_totals: things } = data;
   const totals: readonly (readonly [string, number | null])[] = [
     ["Messages ready", messages.messages_ready],
@@ -71,30 +97,45 @@ export function Overview(): JSX.Element {
       <Trouble error={error} />
       <div class="tools">amqp {data.product_version}</div>
       <Totals totals={totals.map(([name, value]) => [name, count(value)])} />
+      {entities && (
+        <Totals
+          totals={[
+            ["Service Bus entities", count(entities.length)],
+            ["Active in entities", count(held("active"))],
+            ["Scheduled in entities", count(held("scheduled"))],
+            ["Dead-lettered in entities", count(held("dead_letters"))],
+          ]}
+        />
+      )}
       <section>
         <h2>Messages a second</h2>
         <div class="rates">
-          <Chart series={RATES} data={samples} />
+          <Chart series={RATES} data={[rated.map(({ time = 0 }) => time / 1000), ...rates]} />
           <dl>
             {RATES.map(({ label, color }, place) => (
               <div key={label}>
                 <dt class={`key ${color.slice(2)}`}>{label}</dt>
-                <dd>{samples[0]?.length === 0 ? "…" : rate(rates[place] ?? 0)}</dd>
+                <dd>{rated.length === 0 ? "…" : rate(rates[place]?.at(-1) ?? 0)}</dd>
               </div>
             ))}
           </dl>
         </div>
       </section>
       <section>
-        <History title="Depth of all queues" lines={DEPTH} points={points} />
+        <History title="Depth of all queues" lines={DEPTH} points={having("ready")} />
       </section>
+      {entities && (
+        <section>
+          <History title="Depth of all Service Bus entities" lines={ENTITY_DEPTH} points={having("active")} />
+        </section>
+      )}
       <section>
         <h2>Recent refusals</h2>
         <Table
           caption="Recent refusals"
           columns={REFUSALS}
           items={data.refusals}
-          none="No client was refused anything since the gateways started."
+          none="No client has received an error after its login."
         />
       </section>
       {isMonitor && (

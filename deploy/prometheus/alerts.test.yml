@@ -21,17 +21,16 @@ tests:
 
   - interval: 1m
     input_series:
-      - { series: 'amqp_stream_bytes{instance="a",vhost="/",stream="AMQP"}', values: "90x20" }
-      - { series: 'amqp_stream_bytes{instance="a",vhost="/",stream="AMQP_SB"}', values: "90x20" }
-      - { series: 'amqp_stream_max_bytes{instance="a",vhost="/",stream="AMQP_SB"}', values: "100x20" }
-    alert_rule_test:
+      - { series: 'amqp_ready{job="first"}', values: "1x5 stale" }
+      - { series: 'amqp_ready{job="second"}', values: "1x15 stale" }
+    promql_expr_test:
+      - { eval_time: 5m, expr: ALERTS, exp_samples: [] }
       - eval_time: 10m
-        alertname: AmqpStreamAlmostFull
-        exp_alerts:
-          - exp_labels: { severity: warning, instance: a, vhost: /, stream: AMQP_SB }
-            exp_annotations:
-              summary: The stream AMQP_SB is 90% full
-              description: "Publishers are refused before it is full. Consume or purge the largest queues, or raise the limit."
+        expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        exp_samples: [{ labels: '{alertname="AmqpNoGateway",job="first"}', value: 1 }]
+      - eval_time: 20m
+        expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        exp_samples: [{ labels: '{alertname="AmqpNoGateway"}', value: 1 }]
 
   - interval: 1m
     input_series:
@@ -105,14 +104,7 @@ tests:
 
   - interval: 1m
     input_series:
-      - { series: 'amqp_replicated_queues{instance="unlimited"}', values: "900x10" }
-      - { series: 'amqp_replicated_queues{instance="large"}', values: "900x10" }
-      - { series: 'amqp_replicated_queues_limit{instance="large"}', values: "4000x10" }
+      - { series: 'amqp_trouble{kind="logins-refused",instance="a"}', values: "1x5 stale" }
     alert_rule_test:
-      - eval_time: 10m
-        alertname: AmqpManyReplicatedQueues
-        exp_alerts:
-          - exp_labels: { instance: unlimited, severity: warning }
-            exp_annotations:
-              summary: "The cluster has 900 replicated queues"
-              description: "Delete some, or size the NATS servers for more and set AMQP_MAX_REPLICATED_QUEUES."
+      - { eval_time: 5m, alertname: AmqpLoginsFail, exp_alerts: [] }
+      - { eval_time: 11m, alertname: AmqpLoginsFail, exp_alerts: [] }

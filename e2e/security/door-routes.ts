@@ -1,7 +1,13 @@
 // Every HTTP route of the gateway, with what it needs. doors.slow.test.ts tries each row.
 
 /** Need no login. */
-export const OPS_ROUTES: readonly string[] = ["/healthz", "/readyz", "/metrics", "/metrics/per-object"];
+export const OPS_ROUTES: readonly string[] = [
+  "/healthz",
+  "/readyz",
+  "/metrics",
+  "/metrics/per-object",
+  "/metrics/detailed",
+];
 export const PAGE_FILES: readonly string[] = ["/", "/page.js", "/page.css", "/icon.svg", "/notices.txt"];
 
 /** Exists only with the development identity, and needs its secret: development-identity.slow.test.ts tries it. */
@@ -37,7 +43,7 @@ const routes = (text: string): readonly string[] =>
 /** All need a login, and a stored user needs more. */
 export const MANAGEMENT_ROUTES: Readonly<Record<string, readonly string[]>> = {
   "the tag management": routes(`
-    GET overview  GET cluster-name  GET whoami  GET capabilities  GET feature-flags  GET vhosts
+    GET overview  GET overview/history  GET cluster-name  GET whoami  GET capabilities  GET feature-flags  GET vhosts
     GET connections  GET connections/*  GET connections/*/channels  GET vhosts/*/connections
     GET channels  GET channels/*  GET vhosts/*/channels  GET consumers  GET consumers/*
     GET queues  GET queues/*  GET queues/*/*  GET queues/*/*/bindings  GET queues/*/*/history
@@ -63,7 +69,7 @@ export const MANAGEMENT_ROUTES: Readonly<Record<string, readonly string[]>> = {
     GET parameters  GET parameters/*  GET parameters/*/*  GET,PUT,DELETE parameters/*/*/*
     GET shovels  GET shovels/*  GET,DELETE shovels/vhost/*/*  DELETE shovels/vhost/*/*/restart`),
   "the tag monitoring": routes(`
-    GET nodes  GET nodes/*  GET storage  GET servicebus  GET servicebus/*  GET servicebus/*/sessions  GET servicebus/*/match`),
+    GET nodes  GET nodes/*  GET storage  GET status  GET servicebus  GET servicebus/*  GET servicebus/*/sessions  GET servicebus/*/match`),
   "the tag administrator": routes(`
     DELETE connections/*  GET,PUT,DELETE vhosts/*  GET,PUT,DELETE operator-policies/*/*  GET,POST definitions  GET,POST definitions/*
     DELETE connections/username/*  PUT cluster-name  PUT,DELETE global-parameters/*  PUT feature-flags/*/enable

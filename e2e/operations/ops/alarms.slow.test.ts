@@ -9,6 +9,7 @@ import { startGateway } from "../../harness/gateway.ts";
 import { readStream } from "../../protocols/profile/read-stream.ts";
 import { connect, connectionString, entityFile } from "../../protocols/servicebus/namespace.ts";
 import { opsPort, scrape } from "./ops.ts";
+import { expectReported, openOverview, withoutTools } from "./reported.ts";
 
 const STREAM = { arguments: { "x-queue-type": "stream" } };
 const ALARM = /^amqp_(queue_stalled|due_message_late|stream_unavailable)/;
@@ -18,7 +19,7 @@ it("names every stalled queue, late message and unavailable stream, and nothing 
   const tap = await NatsTap.start(nats.port);
   const entities = entityFile([{ Name: "jobs" }]);
   const env = { NATS_URL: tap.url, AMQP_PROFILE: "rabbitmq", AMQP_SERVICEBUS_CONFIG: entities };
-  const gateway = await startGateway({ env, args: ["--ops-port", "0"] });
+  const gateway = await startGateway({ env, args: ["--ops-port", "0", "--management-port", "0"] });
   onTestFinished(() => gateway.stop());
   const alarms = async () => [...(await scrape(opsPort(gateway))).keys()].filter((name) => ALARM.test(name)).sort();
   const channel = await channelOn(gateway);
@@ -68,6 +69,13 @@ it("names every stalled queue, late message and unavailable stream, and nothing 
       warning("a stream does not answer", { stream: silent }),
     ]),
   );
+
+  if (withoutTools === undefined)
+    await expectReported(gateway, nats.url, await openOverview(gateway, "guest", "guest"), [
+      ["queue-stalled", "queue stuck in vhost /", "AmqpQueueStalled"],
+      ["due-message-late", "entity events", "AmqpDueMessageLate"],
+      ["stream-unavailable", `${silent}`, "AmqpStreamUnavailable"],
+    ]);
 
   tap.release();
   await channel.purgeQueue("full");

@@ -71,7 +71,10 @@ it("admits nobody without a secret", async () => {
 it("gives check nothing to warn about, in the command and on the page", async () => {
   const options = { cwd: join(folder, "gateway-1"), env, encoding: "utf8" } as const;
   const findings = JSON.parse(execFileSync(process.execPath, [BIN, "check", "--json"], options));
-  expect(findings.filter(({ state }: { state: string }) => state !== "ok")).toEqual([]);
+  // The previous test has tried a wrong login.
+  expect(
+    findings.filter(({ state, what }: Record<string, string>) => state !== "ok" && what !== "logins refused"),
+  ).toEqual([]);
   expect(findings).toContainEqual(
     expect.objectContaining({ what: "AMQP_SB", text: expect.stringContaining("3 replicas") }),
   );

@@ -5,6 +5,7 @@
 import cluster from "node:cluster";
 import { type BrokerOptions, openAccounts, openBroker, type RunningBroker } from "@amqp/broker";
 import { loadDefinitions } from "../admin/definitions/load.ts";
+import { HealthWatch } from "../admin/health/watch.ts";
 import { BootError } from "../boot-error.ts";
 import { readAccounts } from "../config/auth/accounts.ts";
 import type { Config, ConfigOnNats } from "../config/config.ts";
@@ -135,8 +136,12 @@ async function openAndListen(config: ConfigOnNats, told: Told, steps: Steps): Pr
     () => open().catch(explained(config)),
     (opened) => opened.close(),
   );
+  const health = await steps.take(
+    async () => new HealthWatch(broker, config, log),
+    async (watch) => watch.close(),
+  );
   const reporting: Reporting = {
-    reports: async (detail) => ({ reports: [await report(broker, detail)], problems: [] }),
+    reports: async (detail) => ({ reports: [await report(broker, detail, health)], problems: [] }),
     isSeparate: false,
   };
   const { definitions } = config;
@@ -146,11 +151,10 @@ async function openAndListen(config: ConfigOnNats, told: Told, steps: Steps): Pr
     await steps.take(() => loadDefinitions(definitions, broker, log, config.limits, hasShovels));
   const ports = await openPorts(config, broker, log, steps);
   if (config.profile === "rabbitmq" && hasShovels) await startShovels(config, broker, log, steps);
-  const { management } = config;
-  if (management !== undefined) {
+  if (config.management !== undefined || config.controlSocket !== undefined) {
     const { ManagementListener } = await import("../http/management/listener.ts");
     const listener = await steps.take(
-      () => ManagementListener.open(management, config, broker, log, ports),
+      () => ManagementListener.open(config, broker, log, ports),
       (opened) => opened.close(),
     );
     const reload = async (): Promise<void> => void (await Promise.all([ports.reload(), listener.reload()]));

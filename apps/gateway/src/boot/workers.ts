@@ -58,7 +58,8 @@ export async function bootWorkers(config: ConfigOnNats, log: Logger, steps: Step
   cluster.setupPrimary({ exec, args: [], serialization: "advanced" });
   const workers = Array.from({ length: config.workers }, (_, number) => {
     // The first worker serves the management API for all, and asks the others for their state.
-    const own = number === 0 ? { management } : { management: undefined, definitions: undefined };
+    const own =
+      number === 0 ? { management } : { management: undefined, controlSocket: undefined, definitions: undefined };
     return new WorkerSupervisor(`${number + 1}`, { ...config, port, tls, ops: undefined, ...own }, log);
   });
   const [first, ...others] = workers;

@@ -1,8 +1,7 @@
 /** `amqp-gateway check`: whether a gateway could serve with these settings, and which requirements fail. */
 
-import type { RunningBroker } from "@amqp/broker";
-import type { GatewayReport, Gathered as Told } from "@amqp/broker/internal";
-import { noteGateways, noteRisks } from "../admin/check.ts";
+import { distinct, noteHealth, noteRisks } from "../admin/check.ts";
+import { readHealth } from "../admin/health/deployment.ts";
 import { readConfig } from "../config/config.ts";
 import type { Machine } from "../config/folders.ts";
 import type { Gathered } from "../config/gather.ts";
@@ -37,11 +36,7 @@ export async function check(place: Place, given: Gathered, machine: Machine, isJ
       const isThere = await withNats(each, ({ publishing }) => checkNats(publishing, checked, note));
       if (account !== "") await checkLogins(each.nats);
       if (isThere && !findings.slice(first).some(({ state }) => state === "failed")) {
-        const { items } = await visit(each, (broker) => gateways(broker));
-        noteGateways(
-          items.filter(({ pid }) => pid !== process.pid),
-          note,
-        );
+        noteHealth(await visit(each, readHealth), note);
       }
     } catch (error) {
       if (!(error instanceof Error)) throw error;
@@ -55,10 +50,10 @@ export async function check(place: Place, given: Gathered, machine: Machine, isJ
     // Only a warning: the command may run with other settings than the gateways have.
     findings.push({ state: "warning", what: "settings", text: `a gateway would not start: ${error.message}` });
   }
-  if (isJson) printJson(findings);
+  if (isJson) printJson(distinct(findings));
   else {
     const width = Math.max(...findings.map(({ what }) => what.length));
-    for (const finding of findings) process.stdout.write(toLine(finding, width));
+    for (const finding of distinct(findings)) process.stdout.write(toLine(finding, width));
   }
   return !findings.some(({ state }) => state === "failed");
 }
@@ -67,11 +62,4 @@ const STYLES = { ok: "green", warning: "yellow", failed: "red" } as const;
 
 function toLine({ state, what, text }: Finding, width: number): string {
   return `${render(state.padEnd(7), STYLES[state])}  ${render(what.padEnd(width))}  ${render(text)}\n`;
-}
-
-function gateways(broker: RunningBroker): Promise<Told<GatewayReport>> {
-  return broker.manage("/").then((management) => {
-    if (management === undefined) throw new Error("there is always a vhost /");
-    return management.inspector.gateways().finally(() => management.close());
-  });
 }

@@ -30,6 +30,7 @@ import { addPolicies } from "./policies.ts";
 import { serve } from "./serve.ts";
 import { writeEntities } from "./servicebus.ts";
 import { addShovels } from "./shovels.ts";
+import { status } from "./status.ts";
 import { showQueues, showTopology } from "./topology.ts";
 import { addUsers } from "./users.ts";
 import { addPlace, granted, manage, readPlace, visit } from "./visit.ts";
@@ -57,6 +58,7 @@ export function program(): Command {
       writeErr: (text) => process.stderr.write(asTyped(text)),
     });
   const server = addServe(line);
+  addStatus(line);
   addCheck(line);
   addTopology(line);
   addDefinitions(line);
@@ -112,6 +114,17 @@ function addServe(line: Command): Command {
     .description("serve clients until stopped (the default command)")
     .action(async (_, command: Command) => {
       process.exit(await serve(readConfig(gatherSettings(settingFlags(command), machine.env), machine)));
+    });
+}
+
+function addStatus(line: Command): void {
+  addPlace(line.command("status").option("--json", "print JSON"))
+    .description(
+      "list the running broker's troubles with their remedies; exit code 1 for a warning, 2 if one is critical",
+    )
+    .addHelpText("after", examples("amqp-gateway status", "amqp-gateway status --json | jq '.troubles[].kind'"))
+    .action(async ({ json }: Json, command: Command) => {
+      process.exitCode = await status(readPlace(command, machine), json === true);
     });
 }
 

@@ -50,6 +50,10 @@ export interface Config {
   readonly ops: OpsConfig | undefined;
   /** The management API's listener; undefined if disabled. */
   readonly management: ManagementConfig | undefined;
+  /** The path of a Unix socket that serves the management API without a login. */
+  readonly controlSocket?: string | undefined;
+  /** Fewer running gateways are reported as trouble. */
+  readonly expectedGateways?: number | undefined;
   readonly nats: NatsConfig;
   /** @deprecated Use `nats`. */
   readonly bus?: BusConfig;
@@ -149,6 +153,8 @@ export function readConfig(gathered: Gathered, machine: Machine): Config {
     trustedProxies: readProxies(given),
     ops: readOps(given),
     management,
+    controlSocket: given.controlSocket?.text,
+    expectedGateways: read(given, "expectedGateways"),
     nats,
     auth,
     ...(given.auth?.text === "none" && given.auth.isDefault !== true && { ignoresStoredUsers: true }),

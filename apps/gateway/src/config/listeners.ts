@@ -13,6 +13,10 @@ export interface OpsConfig {
   readonly port: number;
   /** The port was set, and is not merely the default. */
   readonly isNamed: boolean;
+  /** `/metrics` lists each queue and entity. */
+  readonly isPerObject?: boolean;
+  /** Each metric also appears under RabbitMQ's name. */
+  readonly hasRabbitMqNames?: boolean;
 }
 
 /** AMQP over WebSocket. */
@@ -101,7 +105,13 @@ const OPS_PORT = 15_692;
 export function readOps(given: Gathered): OpsConfig | undefined {
   const port = read(given, "opsPort");
   if (port === "none") return undefined;
-  return { host: read(given, "opsHost"), port: port ?? OPS_PORT, isNamed: port !== undefined };
+  return {
+    host: read(given, "opsHost"),
+    port: port ?? OPS_PORT,
+    isNamed: port !== undefined,
+    ...(read(given, "perObjectMetrics") && { isPerObject: true }),
+    ...(read(given, "profile") === "rabbitmq" && { hasRabbitMqNames: true }),
+  };
 }
 
 /** @throws BadSetting */

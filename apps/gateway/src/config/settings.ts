@@ -171,6 +171,27 @@ export const SETTINGS = {
       about:
         "port for health checks and metrics; 0 selects a free port, none disables it; default 15692, if it is free",
     },
+    perObjectMetrics: {
+      env: "AMQP_PER_OBJECT_METRICS",
+      flag: "--per-object-metrics",
+      fallback: "0",
+      type: SWITCH,
+      about: "1 makes /metrics list each queue and Service Bus entity instead of their totals",
+    },
+    expectedGateways: {
+      env: "AMQP_EXPECTED_GATEWAYS",
+      flag: "--expected-gateways",
+      value: "COUNT",
+      type: integer(1, 10_000),
+      about: "number of gateways that should run; with fewer, the status and the alerts report a missing one",
+    },
+    controlSocket: {
+      env: "AMQP_CONTROL_SOCKET",
+      flag: "--control-socket",
+      value: "PATH",
+      about:
+        "Unix socket on which rabbitmqctl manages the broker without a login; only the gateway's system user can open it",
+    },
     managementHost: {
       env: "AMQP_MANAGEMENT_HOST",
       flag: "--management-host",

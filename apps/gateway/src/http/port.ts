@@ -1,9 +1,12 @@
 /** A port that serves only HTTP or HTTPS. */
 import { once } from "node:events";
+import { lstatSync, rmSync } from "node:fs";
 import type { RequestListener, Server } from "node:http";
 import type { Server as SecureServer, ServerOptions } from "node:https";
+import { connect } from "node:net";
 import type { Duplex } from "node:stream";
 import type { TlsOptions } from "@amqp/broker";
+import { codeOf } from "../listen-error.ts";
 import { createServer } from "./node-http.ts";
 
 export interface HttpPortLimits {
@@ -37,6 +40,24 @@ export class HttpPort {
   /** Rejects with the system's error where it cannot be opened. */
   async open(host: string, port: number): Promise<void> {
     this.#server.listen({ host, port });
+    await once(this.#server, "listening");
+  }
+
+  /** Opens a Unix socket that only this system user can connect to. It replaces one that a killed process has left. */
+  async openPrivate(path: string): Promise<void> {
+    if (process.platform === "win32") throw new Error("Windows cannot restrict it to one user");
+    if (lstatSync(path, { throwIfNoEntry: false })?.isSocket() === true) {
+      const probe = connect({ path });
+      await once(probe, "connect").catch((error: unknown) => codeOf(error) === "ECONNREFUSED" && rmSync(path));
+      probe.destroy();
+    }
+    // The file is created within `listen`, so it never has wider permissions.
+    const mask = process.umask(0o077);
+    try {
+      this.#server.listen({ path, exclusive: true });
+    } finally {
+      process.umask(mask);
+    }
     await once(this.#server, "listening");
   }
 

@@ -144,10 +144,8 @@ async function checkStreams(connection: NatsConnection, checked: Checked, note: 
     );
   // A tier's limit is for one replica.
   const capacity = limits.max_storage * (info.tiers === undefined ? 1 : (checked.replicas ?? 1));
-  if (capacity > 0 && storage > 0.7 * capacity) {
-    const state = capacity - storage < LEASE_BYTES ? "failed" : "warning";
-    note(state, "JetStream", "the account's storage is nearly full: consume messages, or raise its max_file");
-  }
+  if (capacity > 0 && capacity - storage < LEASE_BYTES)
+    note("failed", "JetStream", "the account's storage is nearly full: consume messages, or raise its max_file");
   const reports = await inspectStorage(connection, { ...checked, domain: nats.domain });
   const all = await deploymentStreams<StreamInfo>(streamApi(connection, nats.domain, LIST_TIMEOUT_MS), checked);
   for (const { stream: name, exists, refusal, warnings } of reports) {
@@ -191,11 +189,6 @@ function noteUsage(
       "warning",
       `has ${state.consumer_count} of ${config.max_consumers} consumers: raise max_consumers of the account`,
     );
-  if (config.max_bytes > 0 && state.bytes > 0.85 * config.max_bytes)
-    note(
-      "warning",
-      "is nearly full, and refuses writes then: consume messages, or raise its max_bytes (AMQP_STREAM_MAX_BYTES for the message stream)",
-    );
   if (connection.info?.cluster !== undefined && config.num_replicas < 3)
     note("warning", "has fewer than 3 replicas on a cluster: set AMQP_STREAM_REPLICAS=3");
 }
@@ -206,7 +199,7 @@ function copies({ config, cluster }: StreamInfo): string {
   return `${config.num_replicas} ${config.num_replicas === 1 ? "replica" : "replicas"}${behind}`;
 }
 
-function size(octets: number): string {
+export function size(octets: number): string {
   const units = ["B", "KiB", "MiB", "GiB", "TiB"];
   const step = octets <= 0 ? 0 : Math.min(units.length - 1, Math.floor(Math.log2(octets) / 10));
   return `${Math.round((octets / 1024 ** step) * 10) / 10} ${units[step]}`;

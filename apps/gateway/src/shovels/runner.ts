@@ -4,7 +4,7 @@ import { type BrokerManagement, changeProperties, isLoginRefused, type Managemen
 import type { Logger } from "../telemetry/log.ts";
 import { parseShovel, type ShovelEnd } from "./definition.ts";
 import { type Endpoint, localEndpoint } from "./endpoint.ts";
-import { Pump, type PumpEnds } from "./pump.ts";
+import { Pump, type PumpEnds, type PumpStatus } from "./pump.ts";
 import { findShovel, type Parameter, SHOVEL, type ShovelStatus, storedShovels } from "./store.ts";
 import { type AmqpUri, isAllowed } from "./uri.ts";
 
@@ -21,6 +21,7 @@ interface Running {
   readonly parameter: Parameter;
   /** Undefined if this version cannot read the definition. */
   readonly pump: Pump | undefined;
+  readonly failure?: PumpStatus;
   isDone?: boolean;
   stopped?: Promise<void>;
 }
@@ -36,9 +37,10 @@ export class Shovels {
     this.#options = options;
     this.#root = root;
     root.inspector.share?.(SHOVEL, () =>
-      [...this.#running.values()].flatMap(({ parameter: { vhost, name }, pump, stopped }): ShovelStatus[] =>
-        pump === undefined || stopped !== undefined ? [] : [{ vhost, name, ...pump.status }],
-      ),
+      [...this.#running.values()].flatMap(({ parameter: { vhost, name }, pump, failure, stopped }): ShovelStatus[] => {
+        const status = pump?.status ?? failure;
+        return status === undefined || stopped !== undefined ? [] : [{ vhost, name, ...status }];
+      }),
     );
     this.#timer = setInterval(() => this.#follow(), FOLLOW_INTERVAL_MS).unref();
   }
@@ -69,7 +71,14 @@ export class Shovels {
     } catch (error) {
       const { vhost, name } = parameter;
       this.#options.log.error({ vhost, shovel: name }, `a shovel cannot start: ${(error as Error).message}`);
-      return { parameter, pump: undefined };
+      const failure = {
+        state: "terminated",
+        reason: (error as Error).message,
+        since: Date.now(),
+        forwarded: 0,
+        pending: 0,
+      } as const;
+      return { parameter, pump: undefined, failure };
     }
   }
 

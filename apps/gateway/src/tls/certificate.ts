@@ -47,6 +47,13 @@ function parse<T>({ path, from }: NamedFile, what: string, how: string, read: ()
   }
 }
 
+const served: WeakMap<TlsConfig, TlsOptions> = new WeakMap();
+
+/** The certificate that clients get. After a failed renewal it differs from the one in the files. */
+export function servedCertificate(files: TlsConfig): TlsOptions | undefined {
+  return served.get(files);
+}
+
 /** Watches the files of a served certificate. */
 export class CertificateWatch {
   readonly #files: TlsConfig;
@@ -73,6 +80,7 @@ export class CertificateWatch {
     serve: (certificate: TlsOptions) => void,
   ): Promise<CertificateWatch> {
     const watch = new CertificateWatch(files, log, serve);
+    served.set(files, certificate);
     watch.#seen = await fingerprint(files);
     logCertificate(log, certificate, "the certificate is read");
     return watch;
@@ -107,6 +115,7 @@ export class CertificateWatch {
     try {
       const certificate = await readCertificate(this.#files);
       this.#serve(certificate);
+      served.set(this.#files, certificate);
       logCertificate(this.#log, certificate, "reloaded the certificate for new connections");
     } catch (error) {
       // Only one file of the pair may have been written so far; writing the other triggers another reload.
@@ -124,17 +133,20 @@ async function fingerprint({ cert, key, ca }: TlsConfig): Promise<string> {
 }
 
 /** Undefined unless the certificate has expired, or will soon. */
-export function expiryWarning({ cert }: TlsOptions): string | undefined {
+export function expiryOf({ cert }: TlsOptions): { readonly text: string; readonly isExpired: boolean } | undefined {
   const { validTo } = new X509Certificate(cert);
   const left = Date.parse(validTo) - Date.now();
-  if (left < 0) return `the certificate expired on ${validTo}: clients will refuse it; renew it`;
-  return left < EXPIRY_WARNING_MS ? `the certificate expires on ${validTo}: renew it` : undefined;
+  if (left >= EXPIRY_WARNING_MS) return undefined;
+  return {
+    text: left < 0 ? `expired on ${validTo}, and clients will refuse it` : `expires on ${validTo}`,
+    isExpired: left < 0,
+  };
 }
 
 function logCertificate(log: Logger, options: TlsOptions, what: string): void {
   const { subject, validTo, fingerprint256 } = new X509Certificate(options.cert);
   const fields = { subject: subject?.replaceAll("\n", ", "), validTo, fingerprint: fingerprint256 };
   log.info(fields, what);
-  const warning = expiryWarning(options);
-  if (warning !== undefined) log.warn(fields, warning);
+  const expiry = expiryOf(options);
+  if (expiry !== undefined) log.warn(fields, `the certificate ${expiry.text}: renew it`);
 }

@@ -1,7 +1,36 @@
 # Alert rules for the gateway. docs/operators/monitoring.md says what to do about each. Adjust the thresholds to your traffic.
+# `amqp-gateway status` prints the details and the remedy of each amqp_trouble.
 groups:
   - name: amqp-gateway
     rules:
+      - alert: AmqpNoGateway
+        # The second part finds one dead deployment among several, for a day.
+        expr: |
+          absent(amqp_ready)
+          or (group by (job, namespace) (last_over_time(amqp_ready[1d])) unless group by (job, namespace) (amqp_ready))
+            and on () amqp_ready
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "No gateway answers Prometheus"
+          description: "All gateways are down, or their metrics cannot be reached. No other alert of this group can fire."
+
+      - alert: AmqpGatewayMissing
+        expr: max by (job, namespace) (amqp_trouble{kind="gateways-missing"})
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Fewer gateways run than expected"
+          description: "Read the end of the missing gateway's log, and start it again."
+
+      - alert: AmqpCopiesMissing
+        expr: max by (job, namespace, server, stream) (amqp_trouble{kind="copies-missing"})
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Copies are missing: {{ $labels.server }}{{ $labels.stream }}"
+          description: "Start or repair the NATS server, because another failure can stop the broker."
+
       - alert: AmqpGatewayNotReady
         expr: amqp_ready == 0
         for: 1m
@@ -33,7 +62,7 @@ groups:
           description: "Its queue or the storage is full, or NATS is unavailable."
 
       - alert: AmqpStreamUnavailable
-        expr: max by (stream) (amqp_stream_unavailable) > 0
+        expr: max by (stream) (amqp_stream_unavailable or amqp_trouble{kind="stream-unavailable"} and amqp_trouble offset 1m) > 0
         labels: { severity: critical }
         annotations:
           summary: "The stream {{ $labels.stream }} does not answer"
@@ -49,12 +78,44 @@ groups:
           description: "It refuses persistent messages."
 
       - alert: AmqpStreamAlmostFull
-        expr: amqp_stream_bytes / amqp_stream_max_bytes > 0.85
+        expr: max by (job, namespace, account, limit, stream) (amqp_trouble{kind="storage-low"})
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "The stream {{ $labels.stream }} is {{ $value | humanizePercentage }} full"
+          summary: "The storage is near the limit of the {{ $labels.limit }} {{ $labels.stream }}"
           description: "Publishers are refused before it is full. Consume or purge the largest queues, or raise the limit."
+
+      - alert: AmqpStorageFull
+        expr: max by (job, namespace, account) (amqp_trouble{kind="storage-full"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The storage is full, and publishers are refused"
+          description: "Consume or purge the largest queues, or raise the limit."
+
+      - alert: AmqpDeadLettersGrowing
+        expr: max by (job, namespace, vhost, queue, entity) (amqp_trouble{kind="dead-letters-growing"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.queue }}{{ $labels.entity }} has new dead letters"
+          description: "Read their reasons on the page, fix the consumer, and move them back."
+
+      - alert: AmqpShovelFailed
+        expr: max by (job, namespace, vhost, shovel) (amqp_trouble{kind="shovel-failed"})
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "The shovel {{ $labels.shovel }} moves no messages"
+          description: "amqp-gateway status has the reason."
+
+      - alert: AmqpCertificateExpiring
+        expr: max by (job, namespace, instance, file) (amqp_trouble{kind="certificate-expiring"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The certificate {{ $labels.file }} has expired, or will within 14 days"
+          description: "Renew it. The gateway reloads the changed files by itself."
 
       - alert: AmqpStreamHeld
         expr: |
@@ -93,16 +154,16 @@ groups:
           description: "Publishers wait for their confirms as long."
 
       - alert: AmqpManyReplicatedQueues
-        # Without a limit, 1,000 is what a small cluster carries.
-        expr: amqp_replicated_queues >= 0.8 * (amqp_replicated_queues_limit or amqp_replicated_queues * 0 + 1000)
+        expr: max by (job, namespace, account) (amqp_trouble{kind="replicated-queues"})
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "The cluster has {{ $value }} replicated queues"
+          summary: "The cluster is near its limit of replicated queues"
           description: "Delete some, or size the NATS servers for more and set AMQP_MAX_REPLICATED_QUEUES."
 
       - alert: AmqpLoginsFail
-        expr: rate(amqp_auth_attempts_failed_total[5m]) > 0.1
+        expr: max by (job, namespace, instance) (amqp_trouble{kind="logins-refused"})
+        # A single refusal is reported for five minutes, and so does not fire this.
         for: 10m
         labels: { severity: warning }
         annotations:

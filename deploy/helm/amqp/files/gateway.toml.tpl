@@ -12,6 +12,9 @@ max-replicated-queues = 1000 # for NATS servers with one core each
 {{- else if eq .Values.mode "external" }}
 stream-replicas = {{ .Values.externalNats.streamReplicas }}
 {{- end }}
+{{- if ne .Values.mode "single" }}
+expected-gateways = {{ .Values.gateway.replicas | default 2 }}
+{{- end }}
 max-message-size = 16777216 # as in RabbitMQ
 {{- if .Values.servicebus.enabled }}
 servicebus = true

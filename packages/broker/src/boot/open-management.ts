@@ -5,6 +5,7 @@ import type { FindVirtualHost } from "../auth/anonymous.ts";
 import { type AuthenticatedUser, type Credentials, isLoginRefused, type LoginRefused } from "../auth/authenticator.ts";
 import type { Users } from "../auth/users/store.ts";
 import { permissionIn, type User } from "../auth/users/user.ts";
+import type { Inspector } from "../core/monitoring/reports.ts";
 import type { Log } from "../logger.ts";
 import { Management } from "../management/management.ts";
 import type { NatsConnections } from "../nats/connection/connection.ts";
@@ -12,6 +13,7 @@ import { serviceBusStream } from "../nats/provision/specs.ts";
 import type { Server } from "../server/server.ts";
 import type { ServiceBusExplorer } from "../servicebus/explorer/explorer.ts";
 import { visitEntities } from "../servicebus/explorer/visit.ts";
+import type { Monitored } from "./monitor.ts";
 
 /** The virtual hosts of a broker. */
 export interface VirtualHosts {
@@ -47,13 +49,26 @@ export interface BrokerManagement {
   virtualHosts(): Promise<readonly string[]>;
   /** A virtual host, for the operator's own programs: nobody logs in. Undefined: there is none of that name. */
   manage(virtualHost: string): Promise<Management | undefined>;
+  /** The virtual hosts that are open now, without keeping them open. A root is that of a whole NATS account. */
+  inspectors(): readonly { readonly vhost: string; readonly isRoot: boolean; readonly inspector: Inspector }[];
   /** Logs a user in as a connection would, with the same delays after failed logins from the same address. */
   logIn(credentials: Credentials): Promise<ManagementUser | LoginRefused>;
 }
 
-export function toBrokerManagement(hosts: VirtualHosts, server: Server, users?: Users): BrokerManagement {
+export function toBrokerManagement(
+  hosts: VirtualHosts,
+  server: Server,
+  monitored: Monitored,
+  users?: Users,
+): BrokerManagement {
   return {
     users,
+    inspectors: () =>
+      monitored.virtualHosts.map(({ vhost, isWhole, isTenant, virtualHost: { inspector } }) => ({
+        vhost,
+        isRoot: isWhole && !isTenant,
+        inspector,
+      })),
     virtualHosts: () => hosts.names(),
     manage: async (name) => {
       const found = await hosts.find(name);

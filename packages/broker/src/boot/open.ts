@@ -290,7 +290,7 @@ export function toRunningBroker(opened: Opened): RunningBroker {
   const server = new Server({ protocols, authenticator, log, profile: opened.profile });
   const monitor = new Monitor(server, monitored, serviceBus);
   return {
-    ...toBrokerManagement(virtualHosts, server, opened.users),
+    ...toBrokerManagement(virtualHosts, server, monitored, opened.users),
     amqp: byProtocolHeader(protocols),
     listen: (options) => server.listen({ ...options, limits: upgradeLimits(options.limits) }),
     counters: () => toCounters(monitor.statistics()),

@@ -160,7 +160,10 @@ export class Management {
   }
 
   /** See {@link Inspector.queues}: numbers may be two seconds old. */
-  async queues(options?: { readonly allowUncounted?: boolean }): Promise<Gathered<InJson<QueueReport>>> {
+  async queues(options?: {
+    readonly allowUncounted?: boolean;
+    readonly isFresh?: boolean;
+  }): Promise<Gathered<InJson<QueueReport>>> {
     const { items, missing } = await this.inspector.queues(options);
     return { items: items.map(queueInJson), missing };
   }

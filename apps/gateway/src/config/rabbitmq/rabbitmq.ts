@@ -68,6 +68,8 @@ export function withRabbitMqSettings(own: Gathered, env: Machine["env"]): { give
     if (value !== undefined && given[name]?.isDefault) given[name] = { ...value, text: `${convert(toNumber(value))}` };
   }
   applyListeners(given, conf, warnings);
+  const perObject = take(conf, "prometheus.return_per_object_metrics");
+  if (perObject !== undefined && given.perObjectMetrics?.isDefault) given.perObjectMetrics = perObject;
   const vhost = take(conf, "default_vhost");
   if (vhost !== undefined && vhost.text !== "/" && own.vhosts?.text !== "*")
     given.vhosts = { ...vhost, text: own.vhosts ? `${own.vhosts.text},${vhost.text}` : vhost.text };

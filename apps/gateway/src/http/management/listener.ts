@@ -11,6 +11,7 @@ import { InvalidUser, type RunningBroker, type TlsOptions } from "@amqp/broker";
 import { AdministrationError, ExplorerError, limitIn, NotStored, textIn } from "@amqp/broker/internal";
 import { type Check, createCheck } from "../../admin/check.ts";
 import type { NamespaceLimits } from "../../admin/quota.ts";
+import { BootError } from "../../boot-error.ts";
 import type { AuthConfig } from "../../config/auth/auth-config.ts";
 import type { ConfigOnNats } from "../../config/config.ts";
 import type { ManagementConfig } from "../../config/management.ts";
@@ -34,7 +35,7 @@ import type { Listener } from "./reports/reports.ts";
 import { Sampler } from "./reports/sampler.ts";
 import type { Api } from "./request.ts";
 import { findRoute } from "./routes/routes.ts";
-import { Sessions } from "./sessions.ts";
+import { type Session, Sessions } from "./sessions.ts";
 
 const LIMITS = { connections: 1_000, requestTimeout: 30_000 };
 /** How often a pending request checks whether NATS is disconnected. */
@@ -65,7 +66,7 @@ export class ManagementListener {
   #certificate: CertificateWatch | undefined;
 
   private constructor(
-    { host, url, isReadOnly = false }: ManagementConfig,
+    { host = "localhost", url, isReadOnly = false }: Partial<ManagementConfig>,
     auth: AuthConfig["kind"],
     broker: RunningBroker,
     log: Logger,
@@ -84,21 +85,30 @@ export class ManagementListener {
 
   /** `ports`: those of AMQP. @throws BootError */
   static async open(
-    config: ManagementConfig,
     gateway: ConfigOnNats,
     broker: RunningBroker,
     log: Logger,
     ports: Readonly<Record<"port" | "tlsPort", number | undefined>>,
   ): Promise<ManagementListener> {
+    const { management: config, controlSocket } = gateway;
     const auth = broker.users ? "users" : gateway.auth.kind;
     const listeners: Listener[] = [];
     if (ports.port !== undefined) listeners.push({ protocol: "amqp", host: gateway.host, port: ports.port });
     if (ports.tlsPort !== undefined)
       listeners.push({ protocol: "amqp/ssl", host: gateway.host, port: ports.tlsPort, certificate: gateway.tls?.cert });
-    const listener = new ManagementListener(config, auth, broker, log, listeners, gateway.limits, createCheck(gateway));
-    const { tls } = config;
+    const listener = new ManagementListener(
+      config ?? {},
+      auth,
+      broker,
+      log,
+      listeners,
+      gateway.limits,
+      createCheck(gateway, broker),
+    );
+    const tls = config?.tls;
     try {
-      if (config.isTlsOnly !== true) await listener.#listen(config.port, listeners);
+      if (controlSocket !== undefined) await listener.#listenForControl(controlSocket);
+      if (config !== undefined && config.isTlsOnly !== true) await listener.#listen(config.port, listeners);
       if (tls !== undefined) {
         const certificate = await readCertificate(tls);
         const port = await listener.#listen(tls.port, listeners, certificate, tls);
@@ -142,7 +152,17 @@ export class ManagementListener {
     return opened;
   }
 
-  async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  /** @throws BootError */
+  async #listenForControl(path: string): Promise<void> {
+    const opened = new HttpPort(LIMITS, (request, response) => void this.#serve(request, response, true));
+    await opened.openPrivate(path).catch((cause: Error) => {
+      const remedy = "set AMQP_CONTROL_SOCKET to an unused path in a writable folder, or to an empty value";
+      throw new BootError(`the control socket ${path} cannot be opened (${cause.message})`, remedy, { cause });
+    });
+    this.#ports.push(opened);
+  }
+
+  async #serve(request: IncomingMessage, response: ServerResponse, isControl = false): Promise<void> {
     const { method = "GET", url } = request;
     try {
       const target = targetOf(request);
@@ -155,7 +175,11 @@ export class ManagementListener {
         return;
       }
       this.#checkOrigin(request);
-      respond(response, method, await this.#answer(request, response, pathname.slice("/api/".length), searchParams));
+      respond(
+        response,
+        method,
+        await this.#answer(request, response, pathname.slice("/api/".length), searchParams, isControl),
+      );
     } catch (error) {
       respond(response, method, this.#failed(error, method, url));
     }
@@ -191,12 +215,13 @@ export class ManagementListener {
     response: ServerResponse,
     path: string,
     query: URLSearchParams,
+    isControl: boolean,
   ): Promise<Answer> {
     const { method = "GET", headers, socket } = request;
     // These two need no login. The page uses the first to tell users which credentials to enter.
     if (method === "GET" && path === "auth") return ok({ mode: this.#api.auth });
     if (method === "GET" && path === "openapi.json") return ok((await import("./openapi.ts")).OPENAPI);
-    const peer = `${socket.remoteAddress}:${socket.remotePort}`;
+    const peer = isControl ? "control-socket:0" : `${socket.remoteAddress}:${socket.remotePort}`;
     const ended = new AbortController();
     response.once("close", () => ended.abort());
     const progress = (line: object): void => {
@@ -204,7 +229,9 @@ export class ManagementListener {
       if (!response.headersSent) response.writeHead(200, { ...COMMON_HEADERS, "content-type": LINES_TYPE });
       response.write(`${JSON.stringify(line)}\n`);
     };
-    const answering = this.#sessions.run(headers.authorization, peer, async (login) => {
+    const isOperator = isControl && headers.authorization === undefined;
+    const api = isOperator ? { ...this.#api, isReadOnly: false } : this.#api;
+    const work = async (login: Session): Promise<Answer> => {
       const { route, params } = findRoute(method, path);
       // A proxy or the client itself sets this header, so it is only logged.
       const forwardedFor = this.#publicUrl && headers["x-forwarded-for"];
@@ -214,15 +241,15 @@ export class ManagementListener {
       let body: Body = {};
       let answer: Answer;
       try {
-        const session = authorize(route.access, { ...params, session: login, peer }, this.#api);
-        if (isChange && this.#api.isReadOnly) throw new Failure(403, "read_only", READ_ONLY);
+        const session = authorize(route.access, { ...params, session: login, peer }, api);
+        if (isChange && api.isReadOnly) throw new Failure(403, "read_only", READ_ONLY);
         const management = await admit(route, session, params);
         if (isChange) body = await readJson(route, request, LIMITS.requestTimeout);
         // A handler sees only parsed input, so malformed input cannot fail a request after its first effect.
         const options = route.options && parse(route.options, Object.fromEntries(query));
         const reason = headers["x-reason"]?.toString();
         const asked = { session, management, query, options, reason, peer, signal: ended.signal, progress, audit };
-        answer = await route.run({ ...params, ...asked, body: route.body && parse(route.body, body) }, this.#api);
+        answer = await route.run({ ...params, ...asked, body: route.body && parse(route.body, body) }, api);
       } catch (error) {
         if (error instanceof Failure || error instanceof ExplorerError)
           error.message = textIn({ text: error.message }, params.vhost ?? params.vhostName ?? "/");
@@ -230,8 +257,11 @@ export class ManagementListener {
       }
       if (isChange && route.audit !== false) audit(describeChange(route, params, body, answer));
       return answer;
-    });
-    return await this.#unlessAway(answering);
+    };
+    const sessions = this.#sessions;
+    return await this.#unlessAway(
+      isOperator ? sessions.runAsOperator(work) : sessions.run(headers.authorization, peer, work),
+    );
   }
 
   /** Local state is answered at once. A request that waits for NATS fails with 503 while NATS is disconnected. */

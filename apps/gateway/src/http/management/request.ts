@@ -27,7 +27,10 @@ export interface ApiRequest {
 export interface Api {
   readonly auth: AuthConfig["kind"];
   readonly isReadOnly: boolean;
-  readonly broker: Pick<RunningBroker, "problems" | "isAway" | "users" | "serviceBus" | "storage" | "streams">;
+  readonly broker: Pick<
+    RunningBroker,
+    "problems" | "inspectors" | "isAway" | "users" | "serviceBus" | "storage" | "streams"
+  >;
   readonly check: Check;
   readonly limits: NamespaceLimits;
   readonly about: About;

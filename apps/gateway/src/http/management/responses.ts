@@ -17,6 +17,13 @@ export interface Overview {
   readonly refusals: readonly Refusal[];
 }
 
+export interface Status {
+  readonly troubles: readonly Readonly<Record<"kind" | "severity" | "text" | "remedy", string>>[];
+}
+
+/** A `time` in milliseconds, with depths, and with rates by the names of `message_stats`. */
+export type Point = Readonly<Record<string, number>>;
+
 export interface Refusal {
   readonly time: number;
   readonly name: string;

@@ -15,6 +15,8 @@ const MAX_SESSIONS = 1_000;
 export class Session {
   readonly user: string;
   readonly record: ManagementUser["record"];
+  /** It came through the control socket. */
+  readonly isOperator: boolean;
   readonly #login: ManagementUser;
   readonly #broker: BrokerManagement;
   #unrestricted: Session | undefined;
@@ -22,7 +24,8 @@ export class Session {
   /** The open virtual hosts that were created at run time. */
   readonly #created: Set<string> = new Set();
 
-  constructor(login: ManagementUser, broker: BrokerManagement) {
+  constructor(login: ManagementUser, broker: BrokerManagement, isOperator = false) {
+    this.isOperator = isOperator;
     this.record = login.record;
     this.#broker = broker;
     this.user = login.user;
@@ -31,16 +34,7 @@ export class Session {
 
   /** The same user with the gateway's own rights in every virtual host, for the routes that its tags allow. */
   get unrestricted(): Session {
-    const broker = this.#broker;
-    this.#unrestricted ??= new Session(
-      {
-        ...this.#login,
-        virtualHosts: () => broker.virtualHosts(),
-        manage: (name) => broker.manage(name),
-        leave: () => undefined,
-      },
-      broker,
-    );
+    this.#unrestricted ??= new Session({ ...this.#login, ...everyRight(this.#broker) }, this.#broker);
     this.#unrestricted.#unrestricted = this.#unrestricted;
     return this.#unrestricted;
   }
@@ -104,6 +98,10 @@ export class Session {
   }
 }
 
+function everyRight(broker: BrokerManagement): Omit<ManagementUser, "user"> {
+  return { virtualHosts: () => broker.virtualHosts(), manage: (name) => broker.manage(name), leave: () => undefined };
+}
+
 interface Entry {
   readonly session: Promise<Session>;
   uses: number;
@@ -139,6 +137,12 @@ export class Sessions {
     } finally {
       if (--entry.uses === 0) entry.timer = setTimeout(() => this.#end(key, entry), SESSION_IDLE_TIMEOUT_MS).unref();
     }
+  }
+
+  /** Runs `work` with the gateway's own rights, for a request on the control socket. */
+  async runAsOperator<T>(work: (session: Session) => Promise<T>): Promise<T> {
+    const session = new Session({ user: "rabbitmqctl", ...everyRight(this.#broker) }, this.#broker, true);
+    return await work(session).finally(() => session.close());
   }
 
   async close(): Promise<void> {

@@ -3,8 +3,9 @@
  *
  *     GET /healthz   200 as long as the process answers
  *     GET /readyz    200 if clients can be served, else 503 and why not, a line each
- *     GET /metrics   Prometheus's text format; ?prefix=rabbitmq for RabbitMQ's own names
+ *     GET /metrics   Prometheus's text format; also RabbitMQ's own names under its profile, or with ?prefix=rabbitmq
  *     GET /metrics/per-object   the same, with the numbers of each queue
+ *     GET /metrics/detailed     the families of queue metrics that the query names, as in RabbitMQ
  *
  * It opens before anything else is started and closes last, so that a gateway that starts or stops says so. It is in the
  * gateway because the packages register no HTTP route (HIP §7).
@@ -15,7 +16,7 @@ import { codeOf, refuseListen } from "../../listen-error.ts";
 import type { Logger } from "../../telemetry/log.ts";
 import { HttpPort } from "../port.ts";
 import { targetOf } from "../target.ts";
-import { PREFIX, toText } from "./metrics.ts";
+import { PREFIX, toDetailedText, toText } from "./metrics.ts";
 import { type Detail, processMetrics, type Report } from "./report.ts";
 
 /** The gateway's lifecycle stage. */
@@ -43,11 +44,13 @@ const LIMITS = { connections: 100, requestTimeout: 10_000 };
 
 export class OpsListener {
   readonly #port: HttpPort;
+  readonly #config: OpsConfig;
   readonly #log: Logger;
   #stage: Stage = "starting";
   #reporting: Reporting | undefined;
 
-  private constructor(log: Logger) {
+  private constructor(config: OpsConfig, log: Logger) {
+    this.#config = config;
     this.#log = log;
     this.#port = new HttpPort(LIMITS, (request, response) => void this.#serve(request, response));
   }
@@ -57,12 +60,9 @@ export class OpsListener {
    * @param warn is called in that case
    * @throws BootError
    */
-  static async open(
-    { host, port, isNamed }: OpsConfig,
-    log: Logger,
-    warn: (text: string) => void,
-  ): Promise<OpsListener | undefined> {
-    const listener = new OpsListener(log);
+  static async open(config: OpsConfig, log: Logger, warn: (text: string) => void): Promise<OpsListener | undefined> {
+    const { host, port, isNamed } = config;
+    const listener = new OpsListener(config, log);
     try {
       await listener.#port.open(host, port);
     } catch (error) {
@@ -124,11 +124,21 @@ export class OpsListener {
       case "/readyz":
         return this.#ready();
       case "/metrics":
-        return this.#metrics(target.searchParams.get("prefix") ?? PREFIX, "totals");
+        return this.#metrics(
+          target.searchParams.get("prefix"),
+          this.#config.isPerObject === true ? "queues" : "totals",
+        );
       case "/metrics/per-object":
-        return this.#metrics(target.searchParams.get("prefix") ?? PREFIX, "queues");
+        return this.#metrics(target.searchParams.get("prefix"), "queues");
+      case "/metrics/detailed": {
+        const { reports = [] } = (await this.#reporting?.reports("queues")) ?? {};
+        return { status: 200, text: await toDetailedText(reports, target.searchParams), type: METRICS_TYPE };
+      }
       default:
-        return { status: 404, text: "there are /healthz, /readyz, /metrics and /metrics/per-object\n" };
+        return {
+          status: 404,
+          text: "there are /healthz, /readyz, /metrics, /metrics/per-object and /metrics/detailed\n",
+        };
     }
   }
 
@@ -145,13 +155,15 @@ export class OpsListener {
     return [...new Set([...problems, ...reports.flatMap((report) => report.problems)])];
   }
 
-  async #metrics(prefix: string, detail: Detail): Promise<Answer> {
-    if (!/^[a-z][a-z0-9_]{0,63}$/.test(prefix))
+  async #metrics(prefix: string | null, detail: Detail): Promise<Answer> {
+    if (prefix !== null && !/^[a-z][a-z0-9_]{0,63}$/.test(prefix))
       return { status: 400, text: "prefix is the beginning of metrics' names: a-z, 0-9 and _\n" };
+    const prefixes =
+      prefix === null && this.#config.hasRabbitMqNames === true ? [PREFIX, "rabbitmq"] : [prefix ?? PREFIX];
     const reporting = this.#reporting;
     const { reports, problems } = (await reporting?.reports(detail)) ?? { reports: [], problems: [] };
     const own = reporting?.isSeparate === false ? [] : await processMetrics();
     const isReady = this.#stage === "serving" && problems.length === 0;
-    return { status: 200, text: await toText(reports, { own, isReady, prefix }), type: METRICS_TYPE };
+    return { status: 200, text: await toText(reports, { own, isReady, prefixes }), type: METRICS_TYPE };
   }
 }

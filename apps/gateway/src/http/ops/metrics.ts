@@ -63,31 +63,66 @@ export interface Gateway {
   readonly own: readonly object[];
   /** No process is missing or about to stop. */
   readonly isReady: boolean;
-  readonly prefix: string;
+  /** Each metric appears once with each of these. */
+  readonly prefixes: readonly string[];
 }
 
 /** The text for these processes together. */
-export async function toText(reports: readonly Report[], { own, isReady, prefix }: Gateway): Promise<string> {
-  const all = reports.map((report) => [...toMetrics(report, prefix), ...report.process]);
-  const here = [...identity(prefix), ...ready(reports, isReady, prefix), ...own];
-  // RabbitMQ has these metrics only under its prefix.
-  const renamed = [...all, here].map((metrics) => (prefix === PREFIX ? metrics : metrics.flatMap(alsoAs(prefix))));
+export function toText(reports: readonly Report[], { own, isReady, prefixes }: Gateway): Promise<string> {
+  // RabbitMQ has the metrics of the process only under its prefix.
+  const renamed = (metrics: readonly object[]): readonly object[] => [
+    ...metrics,
+    ...prefixes
+      .filter((prefix) => prefix !== PREFIX)
+      .flatMap((prefix) =>
+        (metrics as Metric[])
+          .filter(({ name }) => name.startsWith("process_"))
+          .map((metric) => ({ ...metric, name: `${prefix}_${metric.name}` })),
+      ),
+  ];
+  return aggregate([
+    ...reports.map((report) => [
+      ...prefixes.flatMap((prefix) => toMetrics(report, prefix)),
+      ...renamed(report.process),
+    ]),
+    [...prefixes.flatMap((prefix) => [...identity(prefix), ...ready(reports, isReady, prefix)]), ...renamed(own)],
+  ]);
+}
+
+/** The families of RabbitMQ's `/metrics/detailed` that have measured values here. */
+const FAMILIES: ReadonlyMap<string, readonly string[]> = new Map([
+  ["queue_coarse_metrics", ["messages", "messages_ready", "messages_unacked"]],
+  ["queue_consumer_count", ["consumers"]],
+  ["queue_metrics", ["consumers"]],
+]);
+
+/** The text of `/metrics/detailed`. Each of `family`, `vhost` and `queue` may be repeated in the query. */
+export function toDetailedText(reports: readonly Report[], query: URLSearchParams): Promise<string> {
+  const prefix = "rabbitmq_detailed";
+  const names = query
+    .getAll("family")
+    .flatMap((family) => FAMILIES.get(family) ?? [])
+    .map((name) => `${prefix}_queue_${name}`);
+  const isWanted = ({ labels }: MetricValue): boolean =>
+    ["vhost", "queue"].every((key) => !query.has(key) || query.has(key, `${labels[key]}`));
+  const queues = reports.map(({ virtualHosts }) =>
+    ofVirtualHosts(virtualHosts, prefix)
+      .filter(({ name }) => names.includes(name))
+      .map((metric) => ({ ...metric, values: metric.values.filter(isWanted) })),
+  );
+  return aggregate([...queues, identity("rabbitmq", "detailed")]);
+}
+
+async function aggregate(processes: (readonly object[])[]): Promise<string> {
   const { AggregatorRegistry } = await import("prom-client");
-  return await AggregatorRegistry.aggregate(renamed).metrics();
+  return await AggregatorRegistry.aggregate(processes).metrics();
 }
 
-function alsoAs(prefix: string): (metric: object) => readonly object[] {
-  return (metric) => {
-    const { name } = metric as Metric;
-    return name.startsWith("process_") ? [metric, { ...metric, name: `${prefix}_${name}` }] : [metric];
-  };
-}
-
-function identity(prefix: string): readonly Metric[] {
+function identity(prefix: string, endpoint = "aggregated"): readonly Metric[] {
   const version = readVersion();
   const build = { [`${prefix}_version`]: version, product_name: "amqp", product_version: version };
   const node = `${prefix}@${hostname()}`;
-  const place = { [`${prefix}_node`]: node, [`${prefix}_cluster`]: "amqp", [`${prefix}_endpoint`]: "aggregated" };
+  const place = { [`${prefix}_node`]: node, [`${prefix}_cluster`]: "amqp", [`${prefix}_endpoint`]: endpoint };
   return [
     { ...gauge(`${prefix}_build_info`, "Version of the gateway", 1, build), aggregator: "first" },
     {
@@ -107,7 +142,7 @@ function ready(reports: readonly Report[], isReady: boolean, prefix: string): re
 
 /** Those of one process. */
 function toMetrics(
-  { statistics, streams, virtualHosts, entities, freeBytes }: Report,
+  { statistics, streams, virtualHosts, entities, freeBytes, troubles }: Report,
   prefix: string,
 ): readonly Metric[] {
   return [
@@ -117,6 +152,7 @@ function toMetrics(
     ...ofLatencies(statistics.latencies, prefix),
     ofBackground(statistics, prefix),
     ...ofAlarms(statistics, prefix),
+    ofTroubles(troubles, prefix),
     ...ofStreams(streams, prefix),
     ...ofVirtualHosts(virtualHosts, prefix),
     ...ofEntities(entities, prefix),
@@ -158,6 +194,14 @@ function ofAlarms({ alarms = [] }: BrokerStatistics, prefix: string): readonly M
     const values = alarms.filter((alarm) => alarm.kind === kind).map(({ labels }) => ({ value: 1, labels }));
     return { ...many("gauge", `${prefix}_${kind.replaceAll("-", "_")}`, help, values), aggregator: "max" };
   });
+}
+
+function ofTroubles(troubles: Report["troubles"] = [], prefix: string): Metric {
+  const values = troubles.map(({ kind, labels }) => ({ value: 1, labels: { kind, ...labels } }));
+  return {
+    ...many("gauge", `${prefix}_trouble`, "1 for each trouble that amqp-gateway status lists", values),
+    aggregator: "max",
+  };
 }
 
 function ofConnections(statistics: BrokerStatistics, prefix: string): readonly Metric[] {

@@ -1,6 +1,8 @@
 /** The health and statistics that a serving process reports. They are plain data, so a worker can send them to its parent. */
 import type { BrokerStatistics, EntityStatus, RunningBroker, StreamStatus, VirtualHostStatus } from "@amqp/broker";
 import type { Registry } from "prom-client";
+import { unready } from "../../admin/health/deployment.ts";
+import type { HealthWatch } from "../../admin/health/watch.ts";
 import { readFreeBytes } from "../free-storage.ts";
 
 /** A metric in the form in which prom-client hands it from process to process. */
@@ -24,6 +26,8 @@ export interface MetricValue {
 export interface Report {
   /** Why the process cannot serve clients now; empty if it can. */
   readonly problems: readonly string[];
+  /** Absent if only problems were requested. */
+  readonly troubles?: readonly { readonly kind: string; readonly labels: Readonly<Record<string, string>> }[];
   readonly statistics: BrokerStatistics;
   /** Empty where JetStream does not answer. */
   readonly streams: readonly StreamStatus[];
@@ -79,19 +83,21 @@ async function startProcessMetrics(): Promise<Registry> {
   return registry;
 }
 
-export async function report(broker: RunningBroker, detail: Detail): Promise<Report> {
+export async function report(broker: RunningBroker, detail: Detail, health: HealthWatch): Promise<Report> {
   const problems = await broker.problems();
   const statistics = broker.statistics();
   if (detail === "problems") return { problems, statistics, streams: [], virtualHosts: [], entities: [], process: [] };
-  const [streams, led, entities, ofProcess, freeBytes] = await Promise.all([
+  const [streams, led, entities, ofProcess, freeBytes, found] = await Promise.all([
     broker.streams().catch(() => []),
     broker.led().catch(() => []),
     detail === "queues" ? broker.entities().catch(() => []) : [],
     processMetrics(),
     readFreeBytes(broker),
+    health.forMetrics(),
   ]);
   const virtualHosts = led.map((status) => toCounts(status, detail));
-  return { problems, statistics, streams, virtualHosts, entities, freeBytes, process: ofProcess };
+  const troubles = [...unready(problems), ...found];
+  return { problems, troubles, statistics, streams, virtualHosts, entities, freeBytes, process: ofProcess };
 }
 
 function toCounts({ vhost, exchanges, queues }: VirtualHostStatus, detail: Detail): VirtualHostCounts {

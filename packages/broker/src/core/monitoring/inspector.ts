@@ -146,6 +146,29 @@ export class ReplicaInspector implements Inspector {
     return specs;
   }
 
+  deadLetterQueues(): ReadonlySet<string> {
+    const queues = [...this.#context.topology.queues()];
+    const targets = queues.flatMap(({ policy }) => policy?.deadLetter ?? []);
+    if (targets.length === 0) return new Set();
+    const names = new Set(targets.flatMap(({ exchange, key }) => (exchange === "" ? (key ?? []) : [])));
+    const exchanges = new Set(targets.map(({ exchange }) => toName(exchange)));
+    const onward = Map.groupBy(this.exchangeBindings(), ({ source }) => source);
+    // The loop also visits the exchanges that it adds.
+    for (const exchange of exchanges)
+      for (const { destination } of onward.get(exchange) ?? []) exchanges.add(destination);
+    for (const { exchange, queue } of this.bindings()) if (exchanges.has(exchange)) names.add(queue);
+    // A queue that dead-letters onwards is part of a retry loop, unless a policy for all queues points it at itself.
+    for (const { name, policy: { deadLetter, ttl } = {} } of queues) {
+      const queue = toName(name);
+      if (deadLetter === undefined || !names.has(queue)) continue;
+      const target = toName(deadLetter.exchange);
+      const isOwnTarget =
+        target === "" ? deadLetter.key === queue : this.bindings(queue).some(({ exchange }) => exchange === target);
+      if (ttl !== undefined || !isOwnTarget) names.delete(queue);
+    }
+    return names;
+  }
+
   exchangeBindings(): readonly ExchangeBindingSpec[] {
     const { topology } = this.#context;
     return [...topology.routed.all()]
@@ -159,6 +182,7 @@ export class ReplicaInspector implements Inspector {
   }
 
   async queues(options?: QueueListOptions): Promise<Gathered<QueueReport>> {
+    if (options?.isFresh === true) this.#numbers = undefined;
     const { consumers, retained, uncounted, uses, missing, at } = await this.#recentNumbers(options?.isSample === true);
     const items: QueueReport[] = [];
     for (const queue of [...this.#context.topology.queues()]) {

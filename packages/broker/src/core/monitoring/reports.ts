@@ -216,6 +216,8 @@ export interface QueueListOptions {
   readonly allowUncounted?: boolean;
   /** A background reading, which is not cached: it must not make the numbers of the next request older. */
   readonly isSample?: boolean;
+  /** Reads the numbers now, even if recent ones are cached. */
+  readonly isFresh?: boolean;
 }
 
 /** Reports the exchanges, queues, bindings, connections, channels and consumers of a virtual host. */
@@ -224,6 +226,8 @@ export interface Inspector {
   exchanges(): readonly ExchangeReport[];
   /** All bindings, or those of one queue, except the default exchange's. */
   bindings(queue?: string): readonly BindingSpec[];
+  /** The queues in which dead letters end: another queue dead-letters to them, and they pass none on. */
+  deadLetterQueues?(): ReadonlySet<string>;
   /** The bindings between exchanges. */
   exchangeBindings?(): readonly ExchangeBindingSpec[];
   /**

@@ -52,6 +52,9 @@ interface StreamInfo extends StreamLeadership {
   };
 }
 
+/** A follower answers its leader's heartbeat every second. */
+const MAX_SILENCE_NS = 10e9;
+
 /** Stream queues and delayed messages have the size limit of their message stream, whose name theirs starts with. */
 const SIDE_STREAM = /^([^@]+)_(?:DELAY(?:@.+)?|Q(?:@.+)?_\d+)$/;
 
@@ -99,8 +102,12 @@ export async function readStorage(
 function replicasOf({ cluster }: StreamInfo, ownServer: string): readonly StreamReplica[] {
   const leader = cluster === undefined ? ownServer : cluster.leader;
   if (!leader) return [];
-  const followers = (cluster?.replicas ?? []).map(({ name = "", current = false, offline, lag = 0 }): StreamReplica => {
-    return { server: name, state: offline === true ? "offline" : current ? "current" : "behind", lag };
-  });
+  const followers = (cluster?.replicas ?? []).map(
+    ({ name = "", current = false, offline, active, lag = 0 }): StreamReplica => {
+      // NATS marks a killed server as offline only after minutes. `active` is 0 if this leader has never heard from it.
+      const isSilent = active > MAX_SILENCE_NS || (active === 0 && !current);
+      return { server: name, state: offline === true || isSilent ? "offline" : current ? "current" : "behind", lag };
+    },
+  );
   return [{ server: leader, state: "leader", lag: 0 }, ...followers];
 }

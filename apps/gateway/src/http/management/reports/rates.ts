@@ -16,6 +16,11 @@ const MAX_SERIES = 1_000;
 
 export class Rates {
   readonly #samples: Map<string, Sample[]> = new Map<string, Sample[]>();
+  readonly #maxAgeMs: number;
+
+  constructor(maxAgeMs: number = MAX_SAMPLE_AGE_MS) {
+    this.#maxAgeMs = maxAgeMs;
+  }
 
   /** The increase of each counter per second. `of` identifies the set of counters. */
   of(of: string, counts: Counts, now: number = performance.now()): Counts {
@@ -24,7 +29,7 @@ export class Rates {
     while (samples[1] !== undefined && now - samples[1].at >= RATE_WINDOW_MS) samples.shift();
     const [first] = samples;
     const seconds = first === undefined ? 0 : (now - first.at) / 1000;
-    const isFit = first !== undefined && seconds * 1000 >= MIN_INTERVAL_MS && seconds * 1000 < MAX_SAMPLE_AGE_MS;
+    const isFit = first !== undefined && seconds * 1000 >= MIN_INTERVAL_MS && seconds * 1000 < this.#maxAgeMs;
     const latest = samples.at(-1);
     if (latest === undefined || now - latest.at >= MIN_INTERVAL_MS) samples.push({ at: now, counts });
     this.#samples.delete(of);

@@ -4,7 +4,7 @@
  */
 
 import { unescape as unescapeQuery } from "node:querystring";
-import type { QueueReport, TrafficCounts } from "@amqp/broker";
+import type { QueueReport } from "@amqp/broker";
 import {
   type ChannelReport,
   type ConnectionReport,
@@ -27,6 +27,7 @@ import { ERLANG_NODE, ERLANG_OVERVIEW, ERLANG_PROCESS, ERLANG_QUEUE } from "./ne
 import { nodeNamesOf, nodesOf, ownNode, resourcesOf, type VhostNodes } from "./nodes.ts";
 import type { Rates } from "./rates.ts";
 import type { Sampler } from "./sampler.ts";
+import { sumStats, toStats } from "./totals.ts";
 
 export type Item = Record<string, unknown>;
 
@@ -66,7 +67,9 @@ export function listQueues(
   query?: URLSearchParams,
 ): Listed<shown.Queue> {
   return ofEach(session, vhost, async (management, name) => {
-    const [{ items }, nodes] = await Promise.all([management.queues(ALLOW_UNCOUNTED), nodesOf(session, name)]);
+    // Scripts expect rabbitmqctl to show the effect of their last step.
+    const options = { ...ALLOW_UNCOUNTED, isFresh: session.isOperator };
+    const [{ items }, nodes] = await Promise.all([management.queues(options), nodesOf(session, name)]);
     const history = await sampler.of(session, name);
     history.recordAll(items);
     return items.map((queue) => ({ ...toQueue(queue, name, history, nodes), ...history.depth(queue.name, query) }));
@@ -562,13 +565,6 @@ export async function overview(
 const EXCHANGE_TYPES = ["direct", "fanout", "topic"];
 const PROFILE_EXCHANGE_TYPES = ["headers", "x-consistent-hash", "x-modulus-hash", "x-delayed-message"];
 
-function sumStats(reports: readonly GatewayReport[]): Record<string, number> {
-  const counts: Record<string, number> = {};
-  for (const { traffic } of reports)
-    for (const [name, count] of Object.entries(toStats(traffic))) counts[name] = (counts[name] ?? 0) + count;
-  return counts;
-}
-
 function withRates(
   counts: Readonly<Record<string, number>>,
   rates: Readonly<Record<string, number>>,
@@ -579,23 +575,4 @@ function withRates(
       [`${name}_details`, { rate: rates[name] ?? 0 }],
     ]),
   );
-}
-
-/** Counts by RabbitMQ's names. */
-function toStats(traffic: TrafficCounts): Record<string, number> {
-  const { deliveredConsumeManualAck, deliveredConsumeAutoAck, deliveredGetManualAck, deliveredGetAutoAck } = traffic;
-  return {
-    publish: traffic.received,
-    confirm: traffic.confirmed,
-    return_unroutable: traffic.unroutableReturned,
-    drop_unroutable: traffic.unroutableDropped,
-    deliver: deliveredConsumeManualAck,
-    deliver_no_ack: deliveredConsumeAutoAck,
-    get: deliveredGetManualAck,
-    get_no_ack: deliveredGetAutoAck,
-    get_empty: traffic.getEmpty,
-    deliver_get: deliveredConsumeManualAck + deliveredConsumeAutoAck + deliveredGetManualAck + deliveredGetAutoAck,
-    redeliver: traffic.redelivered,
-    ack: traffic.acknowledged,
-  };
 }

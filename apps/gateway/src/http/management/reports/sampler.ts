@@ -1,25 +1,32 @@
 /**
  * Keeps a {@link QueueHistory} for each virtual host, and one for Service Bus. Requests record what they read. Between requests
  * it samples `/`, Service Bus, and the virtual hosts that were asked for lately: sampling keeps a virtual host open.
+ * For the totals of the overview it also reads the other open virtual hosts, if they are few.
  */
 import type { RunningBroker } from "@amqp/broker";
-import type { ExploredEntity } from "@amqp/broker/internal";
+import type { ExploredEntity, Inspector } from "@amqp/broker/internal";
 import type { AuthConfig } from "../../../config/auth/auth-config.ts";
 import type { Logger } from "../../../telemetry/log.ts";
+import type { Point } from "../responses.ts";
 import type { Session } from "../sessions.ts";
 import { QueueHistory, type Reading } from "./history.ts";
+import { Rates } from "./rates.ts";
+import { sumOf, sumStats, TotalsHistory } from "./totals.ts";
 
 const INTERVAL_MS = 5_000;
 /** A round is followed by a pause this many times as long, so that sampling many queues takes at most 1% of the time. */
 const PAUSE_RATIO = 100;
 const MAX_PAUSE_MS = 300_000;
+const MAX_UNWATCHED_VHOSTS = 20;
 const WATCHED_MS = 900_000;
 
-type Broker = Pick<RunningBroker, "manage" | "serviceBus" | "isAway">;
+type Broker = Pick<RunningBroker, "manage" | "inspectors" | "serviceBus" | "isAway">;
 
 export class Sampler {
   /** Entities have only a depth: `ready` is the active count, and `unacked` that of dead letters. */
   readonly entities: QueueHistory = new QueueHistory();
+  readonly totals: TotalsHistory = new TotalsHistory();
+  readonly #rates: Rates = new Rates(2 * MAX_PAUSE_MS);
   readonly #broker: Broker;
   /** Each user has one virtual host, and `/` is another name for it. */
   readonly #hasTenants: boolean;
@@ -71,26 +78,36 @@ export class Sampler {
   /** Never rejects. A failure leaves a gap in the history, and health checks report its cause. */
   async #sample(): Promise<void> {
     const failed = (error: unknown): void => this.#log.debug({ err: error }, "queues could not be sampled");
-    for (const [name, { history, until }] of this.#watched) {
+    const [time, vhosts] = [Date.now(), new Map<string, Point>()];
+    const read = async (name: string, inspector: Inspector): Promise<void> => {
+      const [queues, gateways] = await Promise.all([
+        inspector.queues({ allowUncounted: true, isSample: true }),
+        inspector.gateways(),
+      ]);
+      this.#watched.get(name)?.history.recordAll(queues.items);
+      const { ready = 0, unacked = 0 } = sumOf(queues.items.map(({ ready, unacked }) => ({ ready, unacked })));
+      const rates = this.#rates.of(name, sumStats(gateways.items));
+      if (!Number.isNaN(ready)) vhosts.set(name, { ready, unacked, ...rates });
+    };
+    for (const [name, { until }] of this.#watched) {
       if (this.#isClosed) return;
       if (Date.now() > until) this.#watched.delete(name);
-      else await this.#sampleQueues(name, history).catch(failed);
+      else
+        await this.#broker
+          .manage(name)
+          .then((open) => open && read(name, open.inspector).finally(() => open.close()))
+          .catch(failed);
     }
-    await this.#sampleEntities().catch(failed);
+    const others = this.#broker.inspectors().filter(({ vhost }) => vhost !== "/" && !this.#watched.has(vhost));
+    if (others.length <= MAX_UNWATCHED_VHOSTS)
+      await Promise.all(others.map(({ vhost, inspector }) => read(vhost, inspector).catch(failed)));
+    this.totals.record({ time, vhosts, entities: (await this.#sampleEntities().catch(failed)) ?? {} });
   }
 
-  async #sampleQueues(vhost: string, history: QueueHistory): Promise<void> {
-    const management = await this.#broker.manage(vhost);
-    try {
-      history.recordAll((await management?.inspector.queues({ allowUncounted: true, isSample: true }))?.items ?? []);
-    } finally {
-      await management?.close();
-    }
-  }
-
-  async #sampleEntities(): Promise<void> {
+  async #sampleEntities(): Promise<Point> {
     const entities = (await this.#broker.serviceBus?.explorer.entities()) ?? [];
     this.entities.recordAll(entities.map(({ path, active, deadLetter }) => toReading(path, active, deadLetter)));
+    return sumOf(entities.map(({ active, deadLetter }) => ({ active, dead_letters: deadLetter })));
   }
 }
 

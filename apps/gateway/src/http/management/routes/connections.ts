@@ -44,6 +44,6 @@ function checkMayClose(session: Session, { auth }: Api, user: string): void {
   if (session.record?.tags.includes("administrator") === false && user !== session.user)
     throw forbidden("closing another user's connection needs the tag administrator");
   // NATS has no permission for this, and RabbitMQ lets only administrators close other users' connections.
-  if (auth === "nats" && user !== session.user)
+  if (auth === "nats" && !session.isOperator && user !== session.user)
     throw forbidden(`this is a connection of ${user}: log in as that user, or end its login in NATS`);
 }

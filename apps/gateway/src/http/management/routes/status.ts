@@ -1,10 +1,12 @@
 /** The routes that report on the broker as a whole. */
+import { readHealth, unready } from "../../../admin/health/deployment.ts";
 import { readFreeBytes } from "../../free-storage.ts";
 import { type Access, ADMIN, denialOf, MONITOR, OBSERVER } from "../access.ts";
 import { type Answer, ok } from "../answer.ts";
 import { named, toItem } from "../lists.ts";
 import * as reports from "../reports/reports.ts";
 import type { Api, ApiRequest } from "../request.ts";
+import type * as shown from "../responses.ts";
 import { type Handler, list, type Route, route } from "../route.ts";
 import type { Session } from "../sessions.ts";
 import { clusterNameOf } from "./parameters.ts";
@@ -16,11 +18,17 @@ const CHECK: Access = {
   ...ADMIN,
   denial: (_, api) => (isShared(api) ? "this needs the tag administrator; or run amqp-gateway check" : undefined),
 };
+const STATUS: Access = {
+  ...MONITOR,
+  denial: (_, api) => (isShared(api) ? "tenants share the gateway: run amqp-gateway status" : undefined),
+};
 const STORAGE: Access = {
   ...MONITOR,
   denial: (_, { auth }) => (auth === "jwt" ? "tenants share the storage: use the metrics" : undefined),
 };
 
+const seesEntities = (request: ApiRequest, api: Api): boolean =>
+  denialOf(SERVICE_BUS_MONITOR, request, api) === undefined;
 const tagsOf = ({ record }: Session): readonly string[] => record?.tags ?? ["administrator"];
 
 const listNodes: Handler<ApiRequest, readonly reports.Item[]> = async ({ session }, api) =>
@@ -42,8 +50,21 @@ export const STATUS_ROUTES: readonly Route[] = [
   }),
   route("GET check", CHECK, {
     summary: "Lists the findings of `amqp-gateway check`",
-    run: async ({ session }, { check }) =>
-      ok(await check(async () => (await (await session.manage("/")).inspector.gateways()).items)),
+    run: async (_, { check }) => ok(await check()),
+  }),
+  route("GET status", STATUS, {
+    summary: "Lists the troubles of `amqp-gateway status`",
+    run: async (request, api) => {
+      const { broker } = api;
+      const all = broker.isAway ? unready(["NATS is disconnected"]) : (await readHealth(broker)).troubles;
+      const troubles = all.filter(({ labels }) => labels.entity === undefined || seesEntities(request, api));
+      return ok({ troubles } satisfies shown.Status);
+    },
+  }),
+  route("GET overview/history", OBSERVER, {
+    summary: "Reports the totals and rates of the last ten minutes",
+    run: async (request, api) =>
+      ok(api.sampler.totals.of(await request.session.virtualHosts(), seesEntities(request, api))),
   }),
   route("GET capabilities", OBSERVER, { summary: "Reports what the page offers to this user", run: showCapabilities }),
 ];
@@ -60,6 +81,7 @@ async function showCapabilities(request: ApiRequest, api: Api): Promise<Answer> 
     policies: management?.settings !== undefined,
     storage: may(STORAGE),
     check: may(CHECK),
+    status: may(STATUS),
     // Without stored users the view stays, because its refusal says how to get access.
     servicebus: api.broker.serviceBus !== undefined && (session.record === undefined || may(SERVICE_BUS_MONITOR)),
   });

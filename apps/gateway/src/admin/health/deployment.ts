@@ -1,0 +1,157 @@
+/** Finds the troubles of a whole deployment. It keeps no state, so a command gets the same answer as a gateway. */
+import type { RunningBroker, StreamStorage } from "@amqp/broker";
+import type { GatewayReport, Gathered } from "@amqp/broker/internal";
+import { SHOVEL, type ShovelStatus } from "../../shovels/store.ts";
+import { nameOf, ordered, type Trouble, trouble } from "./troubles.ts";
+
+export const HEALTH_TOPIC = "health";
+/** The number of replicated queues that a small cluster carries. */
+const SMALL_CLUSTER_QUEUES = 1_000;
+const QUEUES_WARNING_RATIO = 0.8;
+/** Publishers are refused from 90% of a stream's limit, and from 75% of the others. */
+const STORAGE_LIMITS = {
+  stream: { ratio: 0.85, name: "its size limit (AMQP_STREAM_MAX_BYTES)" },
+  account: { ratio: 0.7, name: "max_file of the NATS account" },
+  disk: { ratio: 0.7, name: "the room on the disk" },
+} as const;
+/** Other programs can fill the disk while the streams are small. */
+const MIN_FREE_DISK_BYTES = 256 * 1024 * 1024;
+/** Under load, a healthy copy is often some operations behind its leader. */
+const MAX_REPLICA_LAG = 10_000;
+
+/** The part of the health that only one gateway process knows, which it shares with the others. */
+export interface ProcessHealth {
+  /** The workers of a gateway have the same value. */
+  readonly gateway: string;
+  readonly expectedGateways: number;
+  readonly troubles: readonly Trouble[];
+}
+
+export interface Health {
+  readonly gateways: readonly GatewayReport[];
+  readonly streams: readonly StreamStorage[];
+  readonly troubles: readonly Trouble[];
+}
+
+type Broker = Pick<RunningBroker, "inspectors" | "storage" | "problems">;
+
+/** The troubles of the deployment and of all its processes. */
+export async function readHealth(broker: Broker): Promise<Health> {
+  const [problems, { processes, ...health }] = await Promise.all([broker.problems(), readDeployment(broker, "/")]);
+  const shared = processes.flatMap(({ troubles }) => troubles);
+  return { ...health, troubles: ordered([...unready(problems), ...health.troubles, ...shared]) };
+}
+
+export function unready(problems: readonly string[]): readonly Trouble[] {
+  return problems.map((problem) => trouble("not-ready", problem));
+}
+
+/** `account` is `/`, or a NATS account. The result's `troubles` leave out those of its `processes`. */
+export async function readDeployment(
+  broker: Broker,
+  account: string,
+): Promise<Health & { readonly processes: readonly ProcessHealth[] }> {
+  const root = broker.inspectors().find(({ vhost, isRoot }) => isRoot && vhost === account)?.inspector;
+  const [streams, gateways = { items: [], missing: [] }, shared, shovels] = await Promise.all([
+    broker.storage(account).catch(() => undefined),
+    root?.gateways(),
+    root?.shared?.<ProcessHealth>(HEALTH_TOPIC),
+    root?.shared?.<ShovelStatus>(SHOVEL),
+  ]);
+  const processes = shared?.items ?? [];
+  const queues = replicatedQueuesOf(gateways.items);
+  const troubles = [
+    ...(streams === undefined
+      ? unready(["JetStream does not list its streams"])
+      : [...ofCopies(streams), ...ofStorage(streams)]),
+    ...ofGateways(gateways, processes),
+    ...(shovels?.items ?? []).flatMap(ofShovel),
+    ...(queues?.isHigh === true ? [trouble("replicated-queues", queues.text)] : []),
+  ];
+  return { gateways: gateways.items, streams: streams ?? [], processes, troubles };
+}
+
+/** One trouble for each server, however many streams have a copy there. */
+export function ofCopies(streams: readonly StreamStorage[]): readonly Trouble[] {
+  const lost = streams.flatMap(({ replicas }) =>
+    replicas.filter(({ state, lag }) => state === "offline" || lag > MAX_REPLICA_LAG),
+  );
+  const servers = [...Map.groupBy(lost, ({ server }) => server)].map(([server, { length }]) =>
+    trouble(
+      "copies-missing",
+      `the NATS server ${server} has no current copy of ${length} of ${streams.length} streams`,
+      { server },
+    ),
+  );
+  const short = streams.flatMap(({ name: stream, replicas: { length }, configuredReplicas }) => {
+    if (length === 0) return trouble("stream-unavailable", `stream ${stream} does not answer`, { stream });
+    if (length >= configuredReplicas) return [];
+    return trouble(
+      "copies-missing",
+      `stream ${stream} has lost a server, and has ${length} of ${configuredReplicas} copies`,
+      { stream },
+    );
+  });
+  return [...servers, ...short];
+}
+
+/** Streams share the room of their account or disk, so each of those limits is judged once, by all stored bytes. */
+export function ofStorage(streams: readonly StreamStorage[]): readonly Trouble[] {
+  const total = streams.reduce((sum, { bytes }) => sum + (bytes || 0), 0);
+  const sharedLimits = new Set(streams.filter(({ queue }) => queue === undefined).map(({ maxBytes }) => maxBytes));
+  const found = new Map<string, Trouble>();
+  for (const { name, bytes, maxBytes, limitedBy: limit, queue } of streams) {
+    if (limit === undefined || maxBytes === undefined) continue;
+    // A stream queue with a limit of its own drops its oldest messages there, as its owner has asked.
+    if (limit === "stream" && queue !== undefined && !sharedLimits.has(maxBytes)) continue;
+    const [used, free] = [limit === "stream" ? bytes : total, Math.max(0, maxBytes - bytes)];
+    const ratio = used / (used + free);
+    if (!(ratio > STORAGE_LIMITS[limit].ratio || (limit === "disk" && free < MIN_FREE_DISK_BYTES))) continue;
+    const subject = limit === "stream" ? `stream ${name} uses` : "the streams use";
+    const text = `${subject} ${Math.floor(100 * ratio)}% of ${STORAGE_LIMITS[limit].name}, and ${Math.floor(free / 2 ** 20)} MiB are left`;
+    found.set(
+      `${limit} ${subject}`,
+      trouble("storage-low", text, { limit, ...(limit === "stream" && { stream: name }) }),
+    );
+  }
+  return [...found.values()];
+}
+
+function ofGateways(
+  { items, missing }: Gathered<GatewayReport>,
+  processes: readonly ProcessHealth[],
+): readonly Trouble[] {
+  if (items.length === 0) return [{ ...trouble("gateways-missing", "no gateway answers"), severity: "critical" }];
+  // A gateway of an earlier release shares no health, and counts once for each process.
+  const running = new Set(processes.map(({ gateway }) => gateway)).size + Math.max(0, items.length - processes.length);
+  const expected = Math.max(...processes.map(({ expectedGateways }) => expectedGateways));
+  const troubles: Trouble[] = [];
+  if (running < expected)
+    troubles.push(trouble("gateways-missing", `${running} of ${expected} gateways running (AMQP_EXPECTED_GATEWAYS)`));
+  else if (missing.length > 0)
+    troubles.push(
+      trouble(
+        "gateways-missing",
+        `no answer from ${missing.length} of ${items.length + missing.length} gateway processes`,
+      ),
+    );
+  if (items.some(({ isFull }) => isFull))
+    troubles.push(trouble("storage-full", "the storage is full, and publishers are refused"));
+  return troubles;
+}
+
+function ofShovel({ vhost, name: shovel, state, reason = "no reason given" }: ShovelStatus): readonly Trouble[] {
+  if (state !== "terminated" && state !== "blocked") return [];
+  return [trouble("shovel-failed", `${nameOf({ vhost, shovel })} is ${state} (${reason})`, { vhost, shovel })];
+}
+
+/** Undefined unless queues are replicated or limited. */
+export function replicatedQueuesOf(
+  gateways: readonly GatewayReport[],
+): { readonly text: string; readonly isHigh: boolean } | undefined {
+  const usage = (gateways.find(({ leads }) => leads) ?? gateways[0])?.replicatedQueues;
+  if (usage === undefined) return undefined;
+  const { count, limit = SMALL_CLUSTER_QUEUES } = usage;
+  const text = `${count} of ${usage.limit ?? `about ${limit} that a small cluster carries`}`;
+  return { text, isHigh: count >= QUEUES_WARNING_RATIO * limit };
+}

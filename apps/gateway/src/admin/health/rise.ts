@@ -1,0 +1,24 @@
+/** How much a number has risen in the last five minutes. A fall cancels the latest rises. */
+
+const WINDOW_MS = 300_000;
+
+export class Rise {
+  #value: number;
+  /** The value before each recent rise, the oldest first. */
+  #before: { readonly at: number; readonly value: number }[] = [];
+
+  constructor(value: number) {
+    this.#value = value;
+  }
+
+  get recent(): number {
+    return this.#value - (this.#before[0]?.value ?? this.#value);
+  }
+
+  record(value: number, at: number = performance.now()): void {
+    this.#before = [...this.#before, { at, value: this.#value }].filter(
+      (each) => each.value < value && at - each.at < WINDOW_MS,
+    );
+    this.#value = value;
+  }
+}

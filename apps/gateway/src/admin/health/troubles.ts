@@ -1,0 +1,50 @@
+/** The kinds of trouble that `status`, `check`, the metrics, the alerts and the page all report. Each has one remedy. */
+
+const KINDS = {
+  "not-ready": ["critical", "check the NATS servers, and the network between them and the gateway"],
+  "stream-unavailable": ["critical", "start the NATS servers that are down, or repair the network between them"],
+  "storage-full": ["critical", "consume or purge the largest queues, or raise the storage limit"],
+  "disk-sync-failing": ["critical", "repair the disk, mount it again, and restart the gateway"],
+  "queue-stalled": ["critical", "check NATS; if it is healthy, restart the gateway that reports the stall"],
+  "copies-missing": ["warning", "start or repair that NATS server, because another failure can stop the broker"],
+  "gateways-missing": ["warning", "read the end of the missing gateway's log, and start it again"],
+  "storage-low": ["warning", "consume or purge the largest queues, or raise that limit before publishers are refused"],
+  "due-message-late": ["warning", "drain the full queue, or free storage"],
+  "dead-letters-growing": ["warning", "read their reasons on the page, fix the consumer, and move them back"],
+  "shovel-failed": ["warning", "correct the shovel, or bring back the broker that it connects to"],
+  "logins-refused": ["warning", "correct or block the clients whose addresses the gateway's log names"],
+  "certificate-expiring": ["warning", "renew it; the gateway reloads the changed files by itself"],
+  "replicated-queues": [
+    "warning",
+    "delete some, or size the NATS servers for more and set AMQP_MAX_REPLICATED_QUEUES (docs/operators/cluster.md)",
+  ],
+} as const;
+
+export type TroubleKind = keyof typeof KINDS;
+
+/** A fault that lasts at this moment. */
+export interface Trouble {
+  readonly kind: TroubleKind;
+  /** `critical`: clients are affected now. */
+  readonly severity: "critical" | "warning";
+  /** The affected object, as the labels of its metric. */
+  readonly labels: Readonly<Record<string, string>>;
+  readonly text: string;
+  readonly remedy: string;
+}
+
+export function trouble(kind: TroubleKind, text: string, labels: Trouble["labels"] = {}): Trouble {
+  const [severity, remedy] = KINDS[kind];
+  return { kind, severity, labels, text, remedy };
+}
+
+/** Sorts the critical ones first, and drops those that several processes report alike. */
+export function ordered(troubles: readonly Trouble[]): readonly Trouble[] {
+  const distinct = new Map(troubles.map((each) => [`${each.severity} ${each.kind} ${each.text}`, each]));
+  return [...distinct].sort(([one], [other]) => (one < other ? -1 : 1)).map(([, each]) => each);
+}
+
+/** Names an object by its labels: `queue orders in vhost /`. */
+export function nameOf({ vhost, ...object }: Trouble["labels"]): string {
+  return `${Object.entries(object).flat().join(" ")}${vhost === undefined ? "" : ` in vhost ${vhost}`}`;
+}

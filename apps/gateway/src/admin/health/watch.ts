@@ -1,0 +1,147 @@
+/** Finds the troubles that only this gateway process can see, or that need a memory of the last minutes, and shares them. */
+import cluster from "node:cluster";
+import { randomUUID } from "node:crypto";
+import { hostname } from "node:os";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Alarm, RunningBroker } from "@amqp/broker";
+import type { Config } from "../../config/config.ts";
+import type { Logger } from "../../telemetry/log.ts";
+import { expiryOf, servedCertificate } from "../../tls/certificate.ts";
+import { HEALTH_TOPIC, type ProcessHealth, readDeployment } from "./deployment.ts";
+import { Rise } from "./rise.ts";
+import { nameOf, type Trouble, trouble } from "./troubles.ts";
+
+const INTERVAL_MS = 10_000;
+/** A round is followed by a pause this many times as long, so that counting many queues takes about 1% of the time. */
+const PAUSE_RATIO = 100;
+const MAX_PAUSE_MS = 60_000;
+/** A scrape must not wait for a JetStream that does not answer. */
+const SCRAPE_TIMEOUT_MS = 5_000;
+
+const ALARM_TEXTS: Readonly<Record<Alarm["kind"], string>> = {
+  "queue-stalled": `has ready messages and a consumer with credit on ${hostname()}, but has delivered nothing for 30 seconds`,
+  "due-message-late": "has a delayed or scheduled message that is more than 30 seconds late",
+  "stream-unavailable": "does not answer",
+};
+
+type DeadLetters = ReadonlyMap<string, { readonly labels: Trouble["labels"]; readonly rise: Rise }>;
+
+export class HealthWatch {
+  readonly #broker: RunningBroker;
+  readonly #config: Config;
+  readonly #gateway: string;
+  readonly #closed: AbortController = new AbortController();
+  readonly #refusedLogins: Rise = new Rise(0);
+  readonly #failedSyncs: Rise = new Rise(0);
+  #deadLetters: DeadLetters = new Map();
+
+  constructor(broker: RunningBroker, config: Config, log: Logger) {
+    this.#broker = broker;
+    this.#config = config;
+    this.#gateway = cluster.isWorker
+      ? `${hostname()} ${process.ppid} ${config.port ?? config.tls?.port}`
+      : randomUUID();
+    void this.#run(log);
+  }
+
+  close(): void {
+    this.#closed.abort();
+  }
+
+  /** This process's troubles, and those of each deployment whose topology it leads: all gateways together report each once. */
+  async forMetrics(): Promise<readonly Trouble[]> {
+    const led = this.#broker.inspectors().filter(({ isRoot, inspector }) => isRoot && inspector.leads);
+    const reading = led.map(async ({ vhost: account }) => {
+      const late = sleep(SCRAPE_TIMEOUT_MS, undefined, { ref: false });
+      const { troubles = [] } =
+        (await Promise.race([readDeployment(this.#broker, account).catch(() => undefined), late])) ?? {};
+      return troubles.map((each) => (account === "/" ? each : { ...each, labels: { account, ...each.labels } }));
+    });
+    return [...this.#own(), ...(await Promise.all(reading)).flat()];
+  }
+
+  async #run(log: Logger): Promise<void> {
+    const { signal } = this.#closed;
+    while (!signal.aborted) {
+      const start = performance.now();
+      this.#share();
+      this.#readCounters();
+      if (!this.#broker.isAway)
+        await this.#countDeadLetters().catch((err: unknown) => log.debug({ err }, "dead letters were not counted"));
+      const pauseMs = Math.min(MAX_PAUSE_MS, Math.max(INTERVAL_MS, PAUSE_RATIO * (performance.now() - start)));
+      await sleep(pauseMs, undefined, { signal, ref: false }).catch(() => undefined);
+    }
+  }
+
+  /** Repeated, because a NATS account can be opened again. An account learns nothing of the others' queues. */
+  #share(): void {
+    const { expectedGateways = 1 } = this.#config;
+    for (const { vhost: account, inspector } of this.#broker.inspectors().filter(({ isRoot }) => isRoot)) {
+      const isVisible = ({ kind, labels }: Trouble): boolean =>
+        account === "/" || ((labels.vhost ?? account) === account && kind !== "stream-unavailable");
+      inspector.share?.(HEALTH_TOPIC, (): ProcessHealth[] => [
+        { gateway: this.#gateway, expectedGateways, troubles: this.#own().filter(isVisible) },
+      ]);
+    }
+  }
+
+  #readCounters(): void {
+    const { failedLogins, backgroundFailures } = this.#broker.statistics();
+    this.#refusedLogins.record(failedLogins);
+    this.#failedSyncs.record(backgroundFailures?.["disk-sync"] ?? 0);
+  }
+
+  #own(): readonly Trouble[] {
+    this.#readCounters();
+    const { alarms = [] } = this.#broker.statistics();
+    const troubles = alarms.map(({ kind, labels }) => trouble(kind, `${nameOf(labels)} ${ALARM_TEXTS[kind]}`, labels));
+    const recently = (kind: Trouble["kind"], { recent }: Rise, what: string, labels?: Trouble["labels"]): void => {
+      if (recent > 0)
+        troubles.push(
+          trouble(kind, `${recent} ${what.replace("(s)", recent === 1 ? "" : "s")} in the last five minutes`, labels),
+        );
+    };
+    const here = `on ${hostname()} (process ${process.pid})`;
+    recently("logins-refused", this.#refusedLogins, `refused login(s) ${here}`);
+    recently("disk-sync-failing", this.#failedSyncs, `failed sync(s) to disk ${here}`);
+    for (const { labels, rise } of this.#deadLetters.values())
+      recently("dead-letters-growing", rise, `new dead letter(s) in ${nameOf(labels)}`, labels);
+    for (const files of [this.#config.tls, this.#config.management?.tls]) {
+      const served = files && servedCertificate(files);
+      if (files && served) troubles.push(...ofCertificate(files.cert.path, served));
+    }
+    return troubles;
+  }
+
+  /** The leader of a virtual host counts its dead letters. A dead-letter queue that has a consumer is being worked on. */
+  async #countDeadLetters(): Promise<void> {
+    const counts: [Trouble["labels"], number][] = (await this.#broker.entities()).map(({ path, deadLetter }) => [
+      { entity: path },
+      deadLetter,
+    ]);
+    for (const { vhost, inspector } of this.#broker.inspectors()) {
+      const names = inspector.leads === true ? inspector.deadLetterQueues?.() : undefined;
+      if (names === undefined || names.size === 0) continue;
+      // One tenant's unavailable stream must not hide the dead letters of the others.
+      const listed = await inspector.queues({ allowUncounted: true, isSample: true }).catch(() => undefined);
+      for (const { name: queue, ready, unacked, consumers } of listed?.items ?? [])
+        if (names.has(queue) && consumers === 0 && !Number.isNaN(ready))
+          counts.push([{ vhost, queue }, ready + unacked]);
+    }
+    this.#deadLetters = new Map(
+      counts.map(([labels, count]) => {
+        const key = JSON.stringify(labels);
+        const known = this.#deadLetters.get(key) ?? { labels, rise: new Rise(count) };
+        known.rise.record(count);
+        return [key, known];
+      }),
+    );
+  }
+}
+
+export function ofCertificate(file: string, certificate: Parameters<typeof expiryOf>[0]): readonly Trouble[] {
+  const expiry = expiryOf(certificate);
+  if (expiry === undefined) return [];
+  const found = trouble("certificate-expiring", `the certificate ${file} ${expiry.text}`, { file });
+  return [expiry.isExpired ? { ...found, severity: "critical" } : found];
+}

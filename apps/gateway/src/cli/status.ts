@@ -1,0 +1,56 @@
+/** `amqp-gateway status`: what is wrong with a running broker now, and what to do about it. */
+import { type Health, readHealth, unready } from "../admin/health/deployment.ts";
+import { size } from "../nats/check.ts";
+import { escapeLine, print, printJson } from "./output.ts";
+import { Interrupted, type Place, placesOf, visit } from "./visit.ts";
+
+/** The exit codes are those of a Nagios plugin. */
+const STATES = ["ok", "warning", "critical"] as const;
+
+/** Prints the status, and resolves to the exit code. */
+export async function status(place: Place, isJson: boolean): Promise<number> {
+  const accounts = await Promise.all(
+    [...(await placesOf(place))].map(async ([account, each]) => ({ account, ...(await read(each)) })),
+  );
+  const troubles = accounts.flatMap(({ account, troubles }) =>
+    troubles.map((each) => ({ ...each, ...(account && { account }) })),
+  );
+  const code = Math.max(0, ...troubles.map(({ severity }) => STATES.indexOf(severity)));
+  if (isJson) printJson({ status: STATES[code], troubles });
+  else
+    for (const { account, ...health } of accounts) {
+      if (account !== "") print(`account ${escapeLine(account)}`, "bold");
+      printHealth(health);
+    }
+  return code;
+}
+
+/** A broker that cannot be reached is the worst status, not a failure of the command. */
+async function read(place: Place): Promise<Health> {
+  try {
+    return await visit(place, readHealth);
+  } catch (error) {
+    if (error instanceof Interrupted || !(error instanceof Error)) throw error;
+    return { gateways: [], streams: [], troubles: unready([error.message]) };
+  }
+}
+
+function printHealth({ gateways, streams, troubles }: Health): void {
+  const line = (title: string, text: string): string => `${title.padEnd(10)}${escapeLine(text)}`;
+  if (troubles.length === 0) print(line("ok", "no trouble was found"), "green");
+  for (const { severity, kind, text, remedy } of troubles) {
+    print(line(severity, `${kind}: ${text}`), severity === "critical" ? "red" : "yellow");
+    print(line("", `remedy: ${remedy}`));
+  }
+  if (gateways.length > 0)
+    print(
+      line(
+        "gateways",
+        gateways
+          .map(({ host, pid, connections }) => `${host} (process ${pid}, connections: ${connections})`)
+          .join(", "),
+      ),
+    );
+  const stored = streams.reduce((sum, { bytes }) => sum + (bytes || 0), 0);
+  if (streams.length > 0) print(line("storage", `${size(stored)} in ${streams.length} streams`));
+}
