@@ -16,6 +16,8 @@ COPY --from=build /opt/amqp /opt/amqp
 RUN install --directory --owner=node --group=node /data
 # The ports are open to other containers. Set AMQP_AUTH, or AMQP_ALLOW_ANONYMOUS=1 where only trusted ones reach them.
 ENV NODE_ENV=production AMQP_HOST=0.0.0.0 AMQP_OPS_HOST=0.0.0.0 AMQP_OPS_PORT=15692 AMQP_DATA_DIR=/data
+# For rabbitmqctl. /dev/shm is writable even where the root file system is not.
+ENV AMQP_CONTROL_SOCKET=/dev/shm/amqp-control.sock
 ENV PATH=/opt/amqp/deploy/docker/bin:$PATH
 # The user node, by number: Kubernetes can tell that it is not root.
 USER 1000:1000

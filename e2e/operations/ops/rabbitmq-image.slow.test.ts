@@ -111,7 +111,7 @@ test("guest logs in by default, and the health checks follow readiness", async (
     `rabbitmq-diagnostics check_port_listener ${gateway.port}`,
   ])
     await expect.poll(() => status(command)).toBe(0);
-  expect(status("rabbitmqctl add_user a b")).toBe(64);
+  expect(status("rabbitmqctl stop_app")).toBe(64);
   expect(status("amqp-gateway --version")).toBe(0);
   const nats = Number(gateway.lines.find(({ msg }) => msg.startsWith("embedded nats-server runs"))?.pid);
   process.kill(nats, "SIGSTOP");

@@ -18,11 +18,20 @@ export function missingRabbitMq(): string | undefined {
 
 /** Resolves to its URL. With a port, it also serves its management API there. `releaseAll` ends it. */
 export async function startRabbitMq(managementPort?: number, plugins: readonly string[] = []): Promise<string> {
+  return (await startRabbitMqWith("", managementPort, plugins)).url;
+}
+
+/** Adds lines to its rabbitmq.conf, and also resolves to the environment in which its rabbitmqctl reaches it. */
+export async function startRabbitMqWith(
+  conf: string,
+  managementPort: number | undefined,
+  plugins: readonly string[],
+): Promise<{ readonly url: string; readonly env: NodeJS.ProcessEnv }> {
   const folder = temporaryFolder("rabbitmq");
   const [port, distribution, epmd] = await freePorts(3);
   writeFileSync(
     join(folder, "rabbitmq.conf"),
-    `listeners.tcp.default = 127.0.0.1:${port}\ndistribution.listener.interface = 127.0.0.1\n` +
+    `listeners.tcp.default = 127.0.0.1:${port}\ndistribution.listener.interface = 127.0.0.1\n${conf}\n` +
       (managementPort === undefined ? "" : `management.tcp.ip = 127.0.0.1\nmanagement.tcp.port = ${managementPort}\n`),
   );
   if (managementPort !== undefined)
@@ -53,5 +62,5 @@ export async function startRabbitMq(managementPort?: number, plugins: readonly s
   });
   ownOrphan(Number(readFileSync(env.RABBITMQ_PID_FILE, "utf8")));
   await connection.close();
-  return url;
+  return { url, env };
 }
