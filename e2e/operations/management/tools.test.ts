@@ -48,8 +48,18 @@ it("creates a user without a password, who cannot log in", async () => {
   expect((await new Http(http.url, "bare:").ask("GET", "whoami")).status).toBe(401);
 });
 
-it("has no permissions in a missing virtual host, and creates none with tracing", async () => {
-  expect(await status("PUT", "vhosts/missing", { tracing: true })).toBe(400);
+it("reads back a virtual host's tracing until it is turned off, or the virtual host is deleted", async () => {
+  const tracingAfter = async (body: object): Promise<unknown> => {
+    await http.ask("PUT", "vhosts/traced", body);
+    return (await http.get("vhosts/traced")).tracing;
+  };
+  for (const tracing of [true, false, true]) expect(await tracingAfter({ tracing })).toBe(tracing);
+  expect(await tracingAfter({ description: "other" })).toBe(true);
+  await http.ask("DELETE", "vhosts/traced");
+  expect(await tracingAfter({})).toBe(false);
+});
+
+it("has no permissions in a missing virtual host", async () => {
   expect(await status("GET", "permissions/missing/guest")).toBe(404);
   for (const kind of ["permissions", "topic-permissions"])
     expect(await status("PUT", `${kind}/missing/guest`, { ...ALL, exchange: "x" })).toBe(400);

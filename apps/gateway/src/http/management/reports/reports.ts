@@ -16,7 +16,7 @@ import {
 } from "@amqp/broker/internal";
 import { listedBindings } from "../../../admin/definitions/bindings.ts";
 import { fromMetadata } from "../../../admin/definitions/settings.ts";
-import { isProtected } from "../../../admin/protection.ts";
+import { hasFlag } from "../../../admin/vhost-flags.ts";
 import type { NamedFile } from "../../../config/named-file.ts";
 import { notFound } from "../answer.ts";
 import type { Costly } from "../lists.ts";
@@ -463,9 +463,10 @@ export async function listVhosts(session: Session): Promise<readonly Item[]> {
     const state = {
       cluster_state: Object.fromEntries(serving.map((gateway) => [nodeName(gateway), "running"])),
       message_stats: sumStats(serving),
-      protected_from_deletion: isProtected(await session.root(), name),
+      protected_from_deletion: hasFlag(await session.root(), name, "deletion-protection"),
+      tracing: hasFlag(await session.root(), name, "tracing"),
     };
-    return [{ name, tracing: false, ...fromMetadata(management.settings?.metadata), ...totalsOf(items), ...state }];
+    return [{ name, ...fromMetadata(management.settings?.metadata), ...totalsOf(items), ...state }];
   });
   const byName = new Map(open.map((item) => [item.name, item]));
   return names.map((name) => byName.get(name) ?? { name, tracing: false, state: "unavailable" });

@@ -10,7 +10,7 @@ import {
 import * as v from "valibot";
 import { toMetadata, withInitialQueueType } from "../../../admin/definitions/settings.ts";
 import { NO_VHOST_LIMITS } from "../../../admin/limits.ts";
-import { isProtected, protection } from "../../../admin/protection.ts";
+import { flagChange, hasFlag } from "../../../admin/vhost-flags.ts";
 import { flag } from "../../../input/fields.ts";
 import { Policy } from "../../../input/objects.ts";
 import { type Access, ADMIN, MEMBER, OBSERVER, POLICYMAKER } from "../access.ts";
@@ -22,6 +22,8 @@ import { grantCreator, revokeAll } from "./users.ts";
 
 const FIXED_VHOSTS =
   "virtual hosts are named by AMQP_VHOSTS, the token issuer or NATS: change them there. With AMQP_PROFILE=rabbitmq and AMQP_AUTH=none or users they can be created";
+const NO_FIREHOSE =
+  "tracing is stored, but nothing is published to amq.rabbitmq.trace: use amqp-gateway trace, or OpenTelemetry";
 /** NServiceBus requires `stream_queue` as a proof of RabbitMQ 3.10's quorum queues, and declares no stream. */
 const FEATURE_FLAGS = ["quorum_queue", "stream_queue", "implicit_default_bindings", "virtual_host_metadata"];
 const FLAG_FIELDS = {
@@ -90,7 +92,6 @@ export const SETTINGS_ROUTES: readonly Route[] = [
       const isNew = !["/", ...(await session.virtualHosts())].includes(name);
       if (root.settings === undefined || (isNew && api.auth !== "none" && api.auth !== "users"))
         throw badRequest(FIXED_VHOSTS);
-      if (body.tracing) throw badRequest("tracing is not available: use amqp-gateway trace, or OpenTelemetry");
       const merge = toMetadata(body);
       if (typeof merge === "string") throw badRequest(merge);
       unlessRefused(checkSettingsChange({ part: "metadata", merge }));
@@ -101,13 +102,15 @@ export const SETTINGS_ROUTES: readonly Route[] = [
       });
       const present = isNew ? undefined : management.settings?.metadata;
       await change(management, { part: "metadata", merge: withInitialQueueType(merge, present, root) });
+      if (typeof body.tracing === "boolean") await change(root, flagChange(name, "tracing", body.tracing));
+      if (body.tracing) api.log.warn({ vhost: name }, NO_FIREHOSE);
       if (isNew) await grantCreator(api, session, name);
       return stored(isNew);
     },
   }),
   ...(["POST", "DELETE"] as const).map((method) =>
     route(`${method} vhosts/:vhost/deletion/protection`, ADMIN, async ({ session, vhost }) =>
-      change(await session.root(), protection(vhost, method === "POST")),
+      change(await session.root(), flagChange(vhost, "deletion-protection", method === "POST")),
     ),
   ),
   route("DELETE vhosts/:name", ADMIN, async ({ session, name }, api) => {
@@ -119,7 +122,7 @@ export const SETTINGS_ROUTES: readonly Route[] = [
     });
     if (!root.settings.vhosts.includes(name)) throw badRequest(FIXED_VHOSTS);
     await root.sync();
-    if (isProtected(root, name))
+    if (hasFlag(root, name, "deletion-protection"))
       throw new Failure(
         412,
         "precondition_failed",
