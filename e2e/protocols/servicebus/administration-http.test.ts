@@ -1,5 +1,8 @@
 // The administration API by Microsoft's clients, unchanged: entities, rules, counts, pages and errors.
+import { once } from "node:events";
 import { readFileSync } from "node:fs";
+import { request } from "node:http";
+import { text } from "node:stream/consumers";
 import {
   type CorrelationRuleFilter,
   type CreateQueueOptions,
@@ -9,6 +12,7 @@ import {
 import { ServiceBusAdministrationClient as Before } from "service-bus-7.9";
 import { beforeAll, describe, expect, it } from "vitest";
 import { Authority, missingOpenssl } from "../../security/authority.ts";
+import { tokenFor } from "./entity-file.ts";
 import { connect, connectionString, startNamespace } from "./namespace.ts";
 
 const reason = missingOpenssl();
@@ -263,5 +267,38 @@ describe("errors", () => {
     const response = await fetch(`http://127.0.0.1:${port}/from-file`);
     expect([response.status, response.headers.get("content-type")]).toEqual([401, "application/xml;charset=utf-8"]);
     expect(await response.text()).toMatch(/^<Error><Code>401<\/Code><Detail>SubCode=40100: Unauthorized/);
+  });
+});
+
+describe("plain requests", () => {
+  async function ask(method: string, path: string, more: object = {}, body = ""): Promise<string> {
+    const headers = { authorization: tokenFor(port).token, ...more };
+    const [response] = await once(request({ host: "127.0.0.1", port, method, path, headers }).end(body), "response");
+    return `${response.statusCode} ${await text(response)}`;
+  }
+
+  it("count a topic's filters from API version 2024-05 on", async () => {
+    await latest.createTopic("filtered");
+    await latest.createSubscription("filtered", "rules");
+    await latest.createRule("filtered", "rules", "paid", { subject: "paid" });
+    expect(await ask("GET", "/filtered?api-version=2024-05")).toContain(
+      ">1</SqlFilterCount><CorrelationFilterCount>1<",
+    );
+    expect(await ask("GET", "/filtered?api-version=2021-05")).not.toContain("FilterCount");
+  });
+
+  it("name the namespace after its host", async () => {
+    expect(await ask("GET", "/$namespaceinfo", { host: "shop.localhost:5300" })).toContain("<Name>shop</Name>");
+  });
+
+  it("change nothing if a parameter or the kind of description is wrong", async () => {
+    await latest.createQueue("spared", { maxDeliveryCount: 3 });
+    await connect(connectionString(port)).createSender("spared").sendMessages({ body: 1 });
+    for (const path of ["/$messages?entity=other", "/$entities?prefix=test", "/spared?if-empty=true"])
+      expect(await ask("DELETE", path)).toMatch(/^400.*nothing was deleted/);
+    expect(await ask("DELETE", "/spared/messages/head?timeout=soon")).toMatch(/^400/);
+    const topic = "<entry><content><TopicDescription/></content></entry>";
+    expect(await ask("PUT", "/spared", { "if-match": "*" }, topic)).toMatch(/^400.*is a queue/);
+    expect(await ask("GET", "/spared")).toMatch(/<MaxDeliveryCount>3<.*<MessageCount>1</);
   });
 });

@@ -79,6 +79,9 @@ export interface RuntimeCounts extends MessageCounts {
   readonly accessedAt: number;
   /** A topic's. */
   readonly subscriptions: number;
+  /** The rules of all subscriptions of a topic. */
+  readonly sqlFilters?: number;
+  readonly correlationFilters?: number;
 }
 
 /** Paths and names are the same in whichever case. Every method may reject with an {@link AdministrationError}. */
@@ -220,6 +223,9 @@ export class Administration implements ServiceBusAdministration {
       measure("$dlq.m.>"),
       measure(`${TRANSFER_SUFFIX}.m.>`),
     ]);
+    const subscriptions = kind === "topic" ? records.subscriptions(this.#pathOf(path)) : [];
+    const rules = subscriptions.flatMap((each) => each.rules);
+    const correlationFilters = rules.filter(({ filter }) => typeof filter !== "string").length;
     return {
       active: active.messages + sessions.messages + due.messages,
       deadLetter: dead.messages,
@@ -228,7 +234,8 @@ export class Administration implements ServiceBusAdministration {
       transferDeadLetter: transfer.messages,
       size: due.bytes + active.bytes + sessions.bytes + scheduled.bytes + dead.bytes + transfer.bytes,
       accessedAt: idles.length === 0 ? 0 : Date.now() - Math.min(...idles),
-      subscriptions: kind === "topic" ? records.subscriptions(this.#pathOf(path)).length : 0,
+      subscriptions: subscriptions.length,
+      ...(kind === "topic" && { sqlFilters: rules.length - correlationFilters, correlationFilters }),
     };
   }
 

@@ -32,6 +32,8 @@ import { childOf, childrenOf, MAX_TAGS, node, readXml } from "./xml.ts";
 const MAX_BODY_BYTES = 256 * 1024;
 /** The default and maximum number of entities on a page. */
 const PAGE_SIZE = 100;
+/** The first version of the API in which a topic counts its filters. */
+const FILTER_COUNTS_VERSION = "2024-05";
 
 interface Answer {
   readonly status: number;
@@ -161,7 +163,7 @@ export class AdministrationApi {
       case "root":
         return nothing(origin);
       case "namespace":
-        return { status: 200, type: "entry", body: writeEntry(this.#namespace(entities.name), origin) };
+        return { status: 200, type: "entry", body: writeEntry(this.#namespace(namespaceName(request)), origin) };
       case "queues":
         return await this.#feed(request, "Queues", (page) => entities.list("queue", page));
       case "topics":
@@ -195,7 +197,12 @@ export class AdministrationApi {
     }
   }
 
-  async #delete({ resource, entities }: Request): Promise<Answer> {
+  async #delete({ resource, entities, query }: Request): Promise<Answer> {
+    // Whoever adds a parameter expects it to narrow the deletion.
+    const unknown = [...query.keys()].find(
+      (name) => !["api-version", "enrich", "timeout"].includes(name.toLowerCase()),
+    );
+    if (unknown !== undefined) throw invalid(`a deletion has no parameter '${unknown}', so nothing was deleted`);
     if (resource.kind === "messages") await entities.empty();
     else if (resource.kind === "everything") await entities.clear();
     else if (resource.kind === "rule") await entities.deleteRule(resource.subscription, resource.name);
@@ -222,6 +229,10 @@ export class AdministrationApi {
     if (resource.kind !== "entity" && resource.kind !== "subscription")
       throw new Refused(405, "this cannot be changed.");
     const kind = kindOf(description, resource.kind);
+    const present = isUpdate ? await entities.get(resource.path) : undefined;
+    // An update resets each property that it omits.
+    if (present !== undefined && present.kind !== kind)
+      throw invalid(`'${present.path}' is a ${present.kind}: send a ${DESCRIPTIONS[present.kind]}`);
     const keys = readAuthorizationRules(description);
     const properties = readProperties(description, kind);
     await checkTargets(properties);
@@ -269,11 +280,13 @@ export class AdministrationApi {
     return feed({ title, path, entries, next: following }, origin);
   }
 
-  async #entry(entity: AdministeredEntity, { host, entities }: Request): Promise<Entry> {
-    return entryOf(entity, entityNode(entity, { host }, await entities.counts(entity.path)));
+  async #entry(entity: AdministeredEntity, { host, entities, origin }: Request): Promise<Entry> {
+    const counts = await entities.counts(entity.path);
+    const { sqlFilters: _, correlationFilters: __, ...older } = counts;
+    return entryOf(entity, entityNode(entity, { host }, origin.apiVersion < FILTER_COUNTS_VERSION ? older : counts));
   }
 
-  #namespace(name: string = NAMESPACE): Entry {
+  #namespace(name: string): Entry {
     const time = timeOf(this.#startedAt);
     const description = node(
       "NamespaceInfo",
@@ -294,6 +307,11 @@ export class AdministrationApi {
       description,
     };
   }
+}
+
+/** Unless the key or the entity file gives it a name of its own, a namespace is named after its host, as in Azure. */
+function namespaceName({ entities: { name = NAMESPACE }, host }: Request): string {
+  return name === NAMESPACE ? (/^[a-z][\w-]*(?=\.)/i.exec(host)?.[0] ?? name) : name;
 }
 
 /** A reset applies to the whole namespace. Azure has no such request. */

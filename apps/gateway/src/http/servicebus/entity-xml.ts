@@ -30,7 +30,7 @@ const ELEMENTS: Readonly<Record<EntityKind, readonly string[]>> = {
     ...["FilteringMessagesBeforePublishing", "IsAnonymousAccessible", "AuthorizationRules", "Status", "UserMetadata"],
     ...["CreatedAt", "UpdatedAt", "AccessedAt", "SupportOrdering", "CountDetails", "SubscriptionCount"],
     ...["AutoDeleteOnIdle", "EnablePartitioning", "EntityAvailabilityStatus", "EnableSubscriptionPartitioning"],
-    ...["EnableExpress", "MaxMessageSizeInKilobytes"],
+    ...["EnableExpress", "MaxMessageSizeInKilobytes", "SqlFilterCount", "CorrelationFilterCount"],
   ],
   subscription: [
     ...["LockDuration", "RequiresSession", "DefaultMessageTimeToLive", "DeadLetteringOnMessageExpiration"],
@@ -53,7 +53,7 @@ const CONSTANTS: Properties = {
 /** Properties that a client cannot set, although it sends them back as it read them. */
 const READ_ONLY = [
   ...["SizeInBytes", "MessageCount", "CreatedAt", "UpdatedAt", "AccessedAt", "CountDetails", "SubscriptionCount"],
-  ...["EntityAvailabilityStatus", "AuthorizationRules"],
+  ...["EntityAvailabilityStatus", "AuthorizationRules", "SqlFilterCount", "CorrelationFilterCount"],
 ];
 /** Addresses of other entities. */
 const FORWARDING = ["ForwardTo", "ForwardDeadLetteredMessagesTo"];
@@ -91,6 +91,8 @@ export function entityNode(
     UpdatedAt: timeOf(updatedAt),
     AccessedAt: counts && timeOf(counts.accessedAt || (kind === "subscription" ? createdAt : 0)),
     SubscriptionCount: counts && String(counts.subscriptions),
+    SqlFilterCount: counts?.sqlFilters?.toString(),
+    CorrelationFilterCount: counts?.correlationFilters?.toString(),
     CountDetails: counts && countNodes(counts),
   };
   const contentOf = (name: string): string | readonly Node[] | undefined => {

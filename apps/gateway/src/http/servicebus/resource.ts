@@ -13,7 +13,7 @@ export type Resource =
   | { readonly kind: "entity"; readonly path: string };
 
 const SUBSCRIPTION = /^(.+)\/subscriptions(?:\/([^/]+)(?:\/rules(?:\/(.+))?)?)?$/i;
-const RULES = /\/rules$/i;
+const RULES = /\/subscriptions\/[^/]+\/rules$/i;
 
 /**
  * @param pathname a URL's path, still percent-encoded
