@@ -238,3 +238,16 @@ it("a transfer without a payload is rejected", async () => {
   expect(outcome).toMatchObject({ type: "rejected", error: { condition: "amqp:decode-error" } });
   client.destroy();
 });
+
+it("refuses a dynamic node whose lifetime-policy is no policy", async () => {
+  const connection = await connect10();
+  const terminus = (policy: unknown): object => ({
+    dynamic: true,
+    dynamic_node_properties: { "lifetime-policy": policy },
+  });
+  const invalid = { condition: "amqp:invalid-field" };
+  await expect(openReceiver(connection, { source: terminus(7) })).rejects.toMatchObject(invalid);
+  await expect(openSender(connection, { target: terminus(7) })).rejects.toMatchObject(invalid);
+  const sender = await openSender(connection, { target: terminus(types.wrap_described(types.wrap_list([]), 0x2b)) });
+  expect(await send(sender, { body: "a" })).toBe("accepted");
+});

@@ -1,5 +1,6 @@
 // Details of RabbitMQ on which its own clients and their frameworks depend.
 import { once } from "node:events";
+import { connect as connectTls } from "node:tls";
 import { PROTOCOL_HEADER } from "@amqp/codec";
 import type { ConsumeMessage } from "amqplib";
 import { types } from "rhea";
@@ -18,7 +19,10 @@ const ARGS = ["--profile", "rabbitmq", "--websocket", "--login-delay", "0", "--m
 let gateway: BootedGateway;
 let http: Http;
 beforeAll(async () => {
-  gateway = await bootGateway({ args: ARGS, env: { AMQP_USER: "admin:secret-1", AMQP_MAX_MESSAGE_SIZE: "9000" } });
+  gateway = await bootGateway({
+    args: [...ARGS, "--tls-development", "localhost", "--tls-port", "0"],
+    env: { AMQP_USER: "admin:secret-1", AMQP_MAX_MESSAGE_SIZE: "9000" },
+  });
   http = new Http(managementUrl(gateway), "admin:secret-1");
 });
 const open = async () => await channelOf(await login(gateway.port, ADMIN));
@@ -28,14 +32,27 @@ it("lets a client that has closed end its socket first, but does not wait for ev
   const tcp = await AmqpSocket.open({ host: "127.0.0.1", port: gateway.port }, { response: "\0admin\0secret-1" });
   const web = new WebSocket(`ws://127.0.0.1:${gateway.port}`);
   await once(web, "open");
-  const amqp10 = await open10();
+  const secure = { host: "127.0.0.1", port: gateway.tlsPort ?? 0, rejectUnauthorized: false };
+  const tls = connectTls(secure).resume();
+  await once(tls, "secureConnect");
+  const amqp10 = [
+    await open10(),
+    await connectTo(secure.port, { ...ADMIN, ...secure, servername: "localhost", transport: "tls" }),
+  ];
   // rhea would end its socket at the answer.
-  amqp10.socket.removeAllListeners("data");
+  for (const { socket } of amqp10) socket.removeAllListeners("data");
   const start = performance.now();
   tcp.send(0, "connection.close", { replyCode: 200 });
-  web.send(Buffer.concat([Buffer.from(PROTOCOL_HEADER), methodOf(0, "connection.close", { replyCode: 200 })]));
-  amqp10.close();
-  const ends = [tcp.expectClosed(), once(web, "close"), once(amqp10.socket, "end")];
+  const closing = Buffer.concat([Buffer.from(PROTOCOL_HEADER), methodOf(0, "connection.close", { replyCode: 200 })]);
+  web.send(closing);
+  tls.write(closing);
+  for (const connection of amqp10) connection.close();
+  const ends = [
+    tcp.expectClosed(),
+    once(web, "close"),
+    once(tls, "end"),
+    ...amqp10.map(({ socket }) => once(socket, "end")),
+  ];
   for (const waited of await Promise.all(ends.map((end) => end.then(() => performance.now() - start))))
     expect(waited).toBeGreaterThan(1_000);
 });

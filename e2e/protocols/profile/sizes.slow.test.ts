@@ -33,3 +33,8 @@ it.for([48_600, 58_000, 111_000])("keeps a header of %i bytes through expiry, in
   await expect.poll(() => messages).toMatchObject([{ body: "body", application_properties: { trace } }]);
   connection.close();
 });
+
+it("announces RabbitMQ's limit to AMQP 1.0 senders", async () => {
+  const connection = await connectTo(gateway(0).port);
+  expect((await openSender(connection, "/exchanges/amq.topic")).max_message_size).toBe(2 ** 24);
+});

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import type { BootedGateway } from "../../harness/booted.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
+import { Http, managementUrl } from "../../operations/management/http.ts";
 import { channelOf, login, publish } from "../../security/logins.ts";
 import { connectTo, openReceiver, openSender } from "../amqp10/rhea.ts";
 import { connect, connectionString, startNamespace } from "./namespace.ts";
@@ -95,4 +96,31 @@ it.each([
 
 it("the emulator's key is not accepted as the only login", async () => {
   await expect(start(["--auth", "keys"], "SAS_KEY_VALUE")).rejects.toThrow("well-known key");
+});
+
+it("under the profile, ANONYMOUS is guest:guest where that login works, but never for Microsoft's SDKs", async () => {
+  const gateway = await start(["--profile", "rabbitmq", "--user", "admin:secret", "--management-port", "0"]);
+  const http = new Http(managementUrl(gateway), "admin:secret");
+  const attach = async (address: string): Promise<string> =>
+    await openSender(await connectTo(gateway.port, { username: "anonymous", password: undefined }), address).then(
+      () => "attached",
+      ({ condition }) => condition,
+    );
+  const [topic, denied] = ["/exchanges/amq.topic", "amqp:unauthorized-access"];
+  expect(await attach(topic)).toBe(denied);
+  await http.ask("PUT", "users/guest", { password: "guest" });
+  expect(await attach(topic)).toBe(denied);
+  await http.ask("PUT", "permissions/%2F/guest", { configure: "^$", write: "^amq.topic$", read: "^$" });
+  expect([await attach(topic), await attach("/exchanges/amq.direct"), await attach("orders")]).toEqual([
+    "attached",
+    denied,
+    denied,
+  ]);
+  await connect(connectionString(gateway.port, KEY, "own"))
+    .createSender("orders")
+    .sendMessages({ body: "keyed" });
+  expect(gateway.lines.filter(({ msg, user }) => msg === "connection opened" && user === "guest")).toHaveLength(3);
+  await http.ask("PUT", "users/guest", { password: "another" });
+  expect(await attach(topic)).toBe(denied);
+  expect(gateway.lines.filter(({ msg }) => msg === "login refused")).toEqual([]);
 });

@@ -4,7 +4,7 @@
 
 import { createHash } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { fields, type Open, SaslCode, type Value } from "@amqp/codec10";
+import { fields, lookup, type Open, SaslCode, type Value } from "@amqp/codec10";
 import { type CloseEvent, Engine, type ErrorInput, type Event, type Link, type SaslInitEvent } from "@amqp/engine10";
 import type { Credentials } from "../auth/authenticator.ts";
 import type { Credit } from "../core/ports/credit.ts";
@@ -15,6 +15,7 @@ import { type Refusal, refuse } from "../refusals.ts";
 import { deletionOf } from "../server/audit.ts";
 import { ReadPauses } from "../server/flow-control.ts";
 import { ANONYMOUS_LOGIN, NODE_NAME, RABBITMQ_VERSION } from "../server/identity.ts";
+import { DEFAULT_LIMITS } from "../server/limits.ts";
 import { certificateUser, Login, type LoginOwner } from "../server/login.ts";
 import type { Protocol, ProtocolConnection, Services } from "../server/protocol.ts";
 import { Quota } from "../server/quota.ts";
@@ -27,6 +28,7 @@ import { ofLink, toError } from "./errors.ts";
 import type { IncomingLink, LinkConnection, OutgoingLink, ResponseLink } from "./link-connection.ts";
 import { attach } from "./links/attach.ts";
 import { DELAYED_DELIVERY, retryTimeOf } from "./links/delay.ts";
+import { refusesLifetime } from "./links/dynamic-nodes.ts";
 import { modifiedProperties } from "./links/modified.ts";
 import type { ConnectionNodes, Nodes } from "./nodes.ts";
 import { Output, type OutputOwner } from "./output.ts";
@@ -41,6 +43,11 @@ import { KeptSubscriptions } from "./subscriptions/kept-subscriptions.ts";
 import { Transactions } from "./transactions/transactions.ts";
 
 const LOGIN_UNAVAILABLE = "the credentials cannot be checked now";
+
+/** RabbitMQ's default limit. Over AMQP 1.0 it covers all sections of a message. */
+const RABBITMQ_MESSAGE_BYTES = 16 * 1024 * 1024;
+/** Up to this, a max_payload only leaves room for the headers of such a message. */
+const PROFILE_MAX_PAYLOAD_BYTES = 17 * 1024 * 1024;
 
 const NO_BYTES = new Uint8Array(0);
 /** How long a stopping gateway waits for JetStream to store a client's messages. */
@@ -83,6 +90,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
   #isLoggedIn: boolean = false;
   /** The client's password is a Service Bus key. */
   #hasKey: boolean = false;
+  #mechanism: string | undefined;
   #isClosed: boolean = false;
   /** Output is held back until the close. */
   #isSettling: boolean = false;
@@ -290,7 +298,13 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
   }
 
   get messageSize(): number {
-    return Math.min(this.#services.limits.messageSize, this.virtualHost.maxMessageSize);
+    const { messageSize } = this.#services.limits;
+    const { maxMessageSize, profile } = this.virtualHost;
+    const isDefault =
+      profile === "rabbitmq" &&
+      messageSize === DEFAULT_LIMITS.messageSize &&
+      maxMessageSize <= PROFILE_MAX_PAYLOAD_BYTES;
+    return Math.min(isDefault ? RABBITMQ_MESSAGE_BYTES : messageSize, maxMessageSize);
   }
 
   delivered(body: Uint8Array): void {
@@ -367,7 +381,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
         return;
       case "attach":
         this.traffic.links++;
-        if (this.#nodes?.attach(event.link) === true) return;
+        if (refusesLifetime(event.link) || this.#nodes?.attach(event.link) === true) return;
         if (this.#login.isServiceBusOnly) event.link.refuse(LOGIN_REQUIRED);
         else void attach(event.link, this);
         return;
@@ -409,6 +423,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
   }
 
   async #authenticate({ mechanism, response }: SaslInitEvent): Promise<void> {
+    this.#mechanism = mechanism;
     const credentials = readCredentials(mechanism, response, certificateUser(this.#services, this.#transport));
     if (credentials === undefined) this.#login.failed();
     const refused = credentials === undefined ? "its response is malformed" : await this.#logIn(credentials);
@@ -453,6 +468,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     // Any other value is a DNS host name (AMQP 2.7.1).
     const vhost = hostname.startsWith("vhost:") ? hostname.slice("vhost:".length) : "/";
     this.vhost = vhost || "/";
+    if (this.#mayBeGuest(open)) await this.#login.tryUser({ ...ANONYMOUS, peer: this.#transport.remote }, this.vhost);
     const isThere = await this.#login.enter(vhost);
     if (this.#engine.closed) return;
     const refusal = isThere ? this.#login.open() : this.#login.refusalOf(vhost);
@@ -489,6 +505,12 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     this.#services.log.info(this.#fields(), "connection opened");
     this.#tick();
     this.#handleEvents();
+  }
+
+  /** Microsoft's SDKs, which name their framework, use ANONYMOUS too. Changes and limits of the user guest must not affect them. */
+  #mayBeGuest({ properties }: Open): boolean {
+    const isAnonymous = this.#mechanism === ANONYMOUS.mechanism && this.#login.isServiceBusOnly;
+    return isAnonymous && this.#services.anonymousAsGuest === true && lookup(properties, "framework") === undefined;
   }
 
   /** Closes the connection if another one has its container-id. */

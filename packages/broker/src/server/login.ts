@@ -169,6 +169,22 @@ export class Login implements FrontEnd {
     return client !== undefined;
   }
 
+  /**
+   * Gives a client that was admitted to Service Bus the login of a user, if that user may enter the virtual host. A refusal is no
+   * failed login, because the client did not choose the credentials.
+   */
+  async tryUser(credentials: Credentials, vhost: string): Promise<void> {
+    const user = await this.#services.authenticator.authenticate(credentials);
+    if (isLoginRefused(user)) return;
+    try {
+      if (this.#move(await user.enter?.(vhost))) this.isServiceBusOnly = false;
+    } catch (error) {
+      this.#notEntered(error);
+    } finally {
+      user.leave();
+    }
+  }
+
   #toServiceBusClient(): AuthenticatedUser | undefined {
     const virtualHost = this.#services.authenticator.serviceBusHost;
     this.isServiceBusOnly = virtualHost !== undefined;

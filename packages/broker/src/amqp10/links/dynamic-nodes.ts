@@ -3,16 +3,34 @@
 // Exchanges have no owner, so a temporary topic is an auto-delete exchange with an empty exclusive queue bound to it. If the
 // gateway dies, the topology leader deletes that queue, and the exchange goes with its last binding.
 import { randomUUID } from "node:crypto";
-import { type FieldsOf, fields, toDescribed } from "@amqp/codec10";
-import type { Link } from "@amqp/engine10";
+import { ErrorCondition, type FieldsOf, fields, lookup, toDescribed } from "@amqp/codec10";
+import { errorOf, type Link, type Receiver, type Sender } from "@amqp/engine10";
 import { isRefusal, type Refusal } from "../../refusals.ts";
 import type { LinkConnection } from "../link-connection.ts";
+import { is, isDescribed } from "./filters.ts";
 
 /** The fields that mark a dynamic terminus in the answer to an attach. */
 export const DYNAMIC: Pick<FieldsOf<"source">, "dynamic" | "dynamicNodeProperties"> = {
   dynamic: true,
   dynamicNodeProperties: fields({ "lifetime-policy": toDescribed({ type: "delete-on-close" }) }),
 };
+
+const LIFETIME_POLICIES = ["close", "no-links", "no-messages", "no-links-or-messages"].map((end, index) => ({
+  code: BigInt(0x2b + index),
+  name: `amqp:delete-on-${end}:list`,
+}));
+
+/** Refuses a link whose lifetime-policy is none of the standard's. The answer to any of those states the policy in force. */
+export function refusesLifetime(link: Receiver | Sender): boolean {
+  const terminus = link.role ? link.peer?.target : link.peer?.source;
+  if (terminus?.type === "coordinator" || terminus?.dynamic !== true) return false;
+  const policy = lookup(terminus.dynamicNodeProperties, "lifetime-policy") ?? null;
+  if (policy === null || (isDescribed(policy) && LIFETIME_POLICIES.some((each) => is(policy, each)))) return false;
+  link.refuse(
+    errorOf(ErrorCondition.INVALID_FIELD, "the lifetime-policy is invalid: omit it, or send amqp:delete-on-close:list"),
+  );
+  return true;
+}
 
 /** Resolves to the new node's address: a bare name, so that a queue also works as a reply-to in AMQP 0-9-1. */
 export function declareDynamic(
