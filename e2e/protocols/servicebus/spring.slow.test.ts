@@ -73,10 +73,11 @@ describe.skipIf(missingJava(SHOP) !== undefined)("JMS", () => {
     ["durable", /^\[2, .*in use.*, .*in use.*, 4, .*(no durable subscription|does not exist)/],
     ["shared", "[1, 1, 2, 2, 2]"],
     ["browser", "[1, 3, 1]"],
+    ["selector", "[5, 3, 3, null, 1, 2, 4, 6]"],
     ["delay", "[soon]"],
     ["temporary", /^\[1, 1, .*is temporary.*could not be found/],
     ["rollback", "[1, 1, 2, 1, 2, 3]"],
-    ["refusals", /noLocal.*selectors are not supported.*the key is wrong(.*'Manage' claim){3}/],
+    ["refusals", /noLocal.*the key is wrong(.*'Manage' claim){3}/],
   ])("%s", async (check, line) => {
     expect(await features.next(check)).toMatch(line);
   });

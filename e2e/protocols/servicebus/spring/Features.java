@@ -56,6 +56,24 @@ public class Features {
         }
         receive(b.createConsumer(queue));
       }
+      case "selector" -> {
+        var waiting = b.createConsumer(queue, "n = 5");
+        send(a, queue, 1, 2, 3, 4, 5, 6);
+        receive(waiting);
+        try (var transacted = a.createContext(JMSContext.SESSION_TRANSACTED)) {
+          var consumer = transacted.createConsumer(queue, "n = 3");
+          receive(consumer);
+          transacted.rollback();
+          receive(consumer);
+          transacted.commit();
+          seen.add(consumer.receiveNoWait());
+        }
+        var rest = a.createConsumer(queue);
+        for (int n = 0; n < 4; n++) {
+          var message = rest.receive();
+          seen.add(message.getJMSRedelivered() ? "redelivered" : message.getBody(String.class));
+        }
+      }
       case "delay" -> {
         a.createProducer().setDeliveryDelay(3_600_000).send(queue, "later");
         a.createProducer().setDeliveryDelay(200).send(queue, "soon");
@@ -85,7 +103,6 @@ public class Features {
       }
       case "refusals" -> {
         refused(() -> a.createConsumer(topic, null, true));
-        refused(() -> a.createConsumer(a.createQueue("selective"), "n = 1"));
         try (var wrong = connect(GATEWAYS[1].replace("shop-key", "wrong"));
             var limited = connect(GATEWAYS[0].replace("RootManageSharedAccessKey", "limited"))) {
           refused(() -> send(wrong, topic, 1));

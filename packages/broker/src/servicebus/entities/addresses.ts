@@ -58,6 +58,9 @@ export function topLevelOf(path: string): string {
   return path.replace(/\/(?:subscriptions(?:\/.*)?|\$.*)$/s, "");
 }
 
+/** Starts the name of each temporary queue and topic of a JMS client. */
+export const TEMPORARY_PREFIX = "jms-temporary-";
+
 /** Appended to an entity's token for its transfer dead-letter queue. No subscription's token ends so. */
 export const TRANSFER_SUFFIX = "$dlq$transfer";
 

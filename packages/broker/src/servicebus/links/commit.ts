@@ -2,11 +2,13 @@
 // their dead-letter copies. If the cleanup after that fails, a message's next delivery completes it.
 
 import { ErrorCondition } from "@amqp/codec10";
-import { errorOf } from "@amqp/engine10";
+import { type ErrorInput, errorOf } from "@amqp/engine10";
 import type { Commit } from "../../amqp10/transactions/transactions.ts";
 import { isUnanswered } from "../../core/ports/jetstream.ts";
 import type { Log } from "../../logger.ts";
 import { limitIn } from "../../nats-limits.ts";
+import { pathFromToken, TEMPORARY_PREFIX, tokenIn, withoutNamespace } from "../entities/addresses.ts";
+import { type Entities, missing } from "../entities/entities.ts";
 import { storedBytes } from "../nats/admission.ts";
 import { MAX_BATCH_MESSAGES, type NewMessage } from "../nats/batches.ts";
 import { marksOf } from "../nats/marks.ts";
@@ -41,6 +43,31 @@ function toMessages(writes: readonly Write[], room: number): readonly NewMessage
   return writes.flatMap((write) => (wide.has(write.subject) ? write : (write.copies ?? write)));
 }
 
+/**
+ * Omits the messages for subscriptions and temporary entities that were deleted since the send, because nobody wants them. If another
+ * destination was deleted, the transaction fails as a send to it would.
+ */
+function withoutDeleted(writes: readonly Write[], root: string, entities: Entities): readonly Write[] | ErrorInput {
+  const isServed = ({ subject }: NewMessage): boolean => {
+    const token = tokenIn(root, subject);
+    // A subscription may be called "dlq".
+    return (
+      (entities.findByToken(token) ?? entities.findByToken(token.replace(/\$dlq(\$transfer)?$/, ""))) !== undefined
+    );
+  };
+  for (const each of writes.flatMap((write) => (write.copies === undefined ? [] : [write, ...write.copies]))) {
+    const token = tokenIn(root, each.subject);
+    if (token.includes("$") || isServed(each)) continue;
+    const path = pathFromToken(token);
+    if (!withoutNamespace(path).startsWith(TEMPORARY_PREFIX))
+      return errorOf(ErrorCondition.TRANSACTION_ROLLBACK, missing(path));
+  }
+  return writes.flatMap((write) => {
+    if (write.copies === undefined) return write;
+    return isServed(write) ? { ...write, copies: write.copies.filter(isServed) } : [];
+  });
+}
+
 /** Omits the messages that are already settled. Fails only after all writes have ended, so that a rollback sees their records. */
 async function prepareAll(
   settlements: Parameters<Commit<Write, HeldMessage>>[1],
@@ -53,52 +80,59 @@ async function prepareAll(
   return (await Promise.all(preparing)).flat();
 }
 
-export function committer(store: Store, log: Log): Commit<Write, HeldMessage> {
+export function committer(store: Store, entities: Entities, log: Log): Commit<Write, HeldMessage> {
   return async (writes, settlements) => {
-    const messages = withoutOverwritten(writes);
-    const sessions = messages.flatMap(({ session }) => session ?? []);
-    if (sessions.some(({ ending }) => ending !== undefined)) return SESSION_ENDED;
-    const suspended: HeldMessage[] = [];
-    const resumeLocks = (): void => {
-      for (const held of suspended) held.queue.settlement.resume(held);
-    };
-    for (const { delivery } of settlements) {
-      if (!delivery.queue.settlement.suspend(delivery)) {
-        resumeLocks();
-        return "lost";
-      }
-      suspended.push(delivery);
-    }
-    let steps: readonly (readonly [HeldMessage, Step])[];
-    try {
-      steps = await prepareAll(settlements);
-      const isWhole = steps.length === suspended.length && suspended.every(({ run, queue }) => run === queue.run);
-      const records = steps.flatMap(([, step]) => step.messages);
-      const all = [...toMessages(messages, store.maxBatchMessages - records.length), ...records];
-      if (all.length + marksOf(all).length > MAX_BATCH_MESSAGES) {
-        resumeLocks();
-        return "too-many";
-      }
-      const before = Math.min(
-        ...suspended.map((held) => held.queue.settlement.exclusiveUntil(held)),
-        ...sessions.map(({ until }) => until),
-      );
-      if (
-        !isWhole ||
-        (all.length > 0 &&
-          (await store.append(all, { before, isSend: messages.length > sessions.length })) === undefined)
-      ) {
-        resumeLocks();
-        return settlements.length === 0 ? NOT_SCHEDULED : "lost";
-      }
-    } catch (error) {
-      log.warn({ err: error }, "a transaction over Service Bus entities was not committed");
-      resumeLocks();
-      if (error instanceof QuotaError) return "full";
-      if (limitIn(String(error)) !== undefined) throw error;
-      return isUnanswered(error) ? "unknown" : "refused";
-    }
-    for (const [{ queue }, step] of steps) queue.settlement.finish(step);
-    return "stored";
+    const messages = withoutDeleted(withoutOverwritten(writes), store.root, entities);
+    return "condition" in messages ? messages : await commit(store, log, messages, settlements);
   };
+}
+
+async function commit(
+  store: Store,
+  log: Log,
+  ...[messages, settlements]: Parameters<Commit<Write, HeldMessage>>
+): ReturnType<Commit<Write, HeldMessage>> {
+  const sessions = messages.flatMap(({ session }) => session ?? []);
+  if (sessions.some(({ ending }) => ending !== undefined)) return SESSION_ENDED;
+  const suspended: HeldMessage[] = [];
+  const resumeLocks = (): void => {
+    for (const held of suspended) held.queue.settlement.resume(held);
+  };
+  for (const { delivery } of settlements) {
+    if (!delivery.queue.settlement.suspend(delivery)) {
+      resumeLocks();
+      return "lost";
+    }
+    suspended.push(delivery);
+  }
+  let steps: readonly (readonly [HeldMessage, Step])[];
+  try {
+    steps = await prepareAll(settlements);
+    const isWhole = steps.length === suspended.length && suspended.every(({ run, queue }) => run === queue.run);
+    const records = steps.flatMap(([, step]) => step.messages);
+    const all = [...toMessages(messages, store.maxBatchMessages - records.length), ...records];
+    if (all.length + marksOf(all).length > MAX_BATCH_MESSAGES) {
+      resumeLocks();
+      return "too-many";
+    }
+    const before = Math.min(
+      ...suspended.map((held) => held.queue.settlement.exclusiveUntil(held)),
+      ...sessions.map(({ until }) => until),
+    );
+    if (
+      !isWhole ||
+      (all.length > 0 && (await store.append(all, { before, isSend: messages.length > sessions.length })) === undefined)
+    ) {
+      resumeLocks();
+      return settlements.length === 0 ? NOT_SCHEDULED : "lost";
+    }
+  } catch (error) {
+    log.warn({ err: error }, "a transaction over Service Bus entities was not committed");
+    resumeLocks();
+    if (error instanceof QuotaError) return "full";
+    if (limitIn(String(error)) !== undefined) throw error;
+    return isUnanswered(error) ? "unknown" : "refused";
+  }
+  for (const [{ queue }, step] of steps) queue.settlement.finish(step);
+  return "stored";
 }

@@ -4,7 +4,7 @@
 import { ErrorCondition, fields, lookup, ReceiverSettleMode, TerminusExpiryPolicy } from "@amqp/codec10";
 import { errorOf, type Receiver, type Sender } from "@amqp/engine10";
 import { toError } from "../../amqp10/errors.ts";
-import { hasSelector } from "../../amqp10/links/filters.ts";
+import { hasSelector, readFilters, toSelects } from "../../amqp10/links/filters.ts";
 import { type ConnectionNodes, DELAYED_DELIVERY, type NodeConnection } from "../../amqp10/nodes.ts";
 import { Coordinator } from "../../amqp10/transactions/coordinator.ts";
 import { Transactions } from "../../amqp10/transactions/transactions.ts";
@@ -30,6 +30,7 @@ import type { TopicExchanges } from "../exchanges.ts";
 import { isSessionId, SESSION_ID_TOO_LONG } from "../message.ts";
 import type { Store } from "../nats/store.ts";
 import type { Queue } from "../queue/queue.ts";
+import { SelectingPull } from "../queue/selecting-pull.ts";
 import type { Session, Sessions } from "../queue/sessions.ts";
 import { Browser } from "./browser.ts";
 import { committer } from "./commit.ts";
@@ -107,7 +108,8 @@ export class ServiceBusConnection implements ConnectionNodes {
     this.#default = shared;
     this.#connection = connection;
     const { log } = shared;
-    const commit: ReturnType<typeof committer> = (...work) => committer(this.#shared.store, log)(...work);
+    const commit: ReturnType<typeof committer> = (...work) =>
+      committer(this.#shared.store, this.#shared.entities, log)(...work);
     this.#transactions = new Transactions(commit, TRANSACTION_TIMEOUT_MS, () =>
       log.warn({ peer: connection.remote }, "a transaction was idle for too long, and rolled back"),
     );
@@ -349,10 +351,10 @@ export class ServiceBusConnection implements ConnectionNodes {
     if (queue === undefined) refuse(link, `'${path}' is a topic: receive from one of its subscriptions`);
     else if (queue.isForwarding) refuse(link, `'${path}' forwards its messages: receive them where they go`);
     else if (isBrowser(link) && this.#isPremium) new Browser(link, queue, this.#shared.store, this.#connection).start();
-    else if (!appliesSelector && hasSelector(link.peer?.source?.filter))
+    else if (!appliesSelector && !this.#selectsOnQueue(link) && hasSelector(link.peer?.source?.filter))
       refuse(
         link,
-        "message selectors are not supported here: use a JMS subscription of the Premium tier, or a subscription with a SQL rule",
+        "message selectors are not supported here: use a queue or JMS subscription of the Premium tier, or a subscription with a SQL rule",
       );
     // A browser's link is pre-settled, so it would delete what it shows.
     else if (isBrowser(link)) refuse(link, `'${path}' cannot be browsed over a link: peek with a Service Bus SDK`);
@@ -365,6 +367,12 @@ export class ServiceBusConnection implements ConnectionNodes {
       else if (!isSessionId(filter ?? "")) refuse(link, SESSION_ID_TOO_LONG);
       else this.#connection.finish(this.#attachSession(link, sessions, filter, links));
     }
+  }
+
+  #selectsOnQueue(link: Sender): boolean {
+    const { filter } = link.peer?.source ?? {};
+    const isQueue = (kindOf(link) ?? kindOf(link, "temporary-")) === "queue";
+    return this.#isPremium && isQueue && hasSelector(filter) && sessionFilter(link.peer?.source) === undefined;
   }
 
   /**
@@ -418,11 +426,19 @@ export class ServiceBusConnection implements ConnectionNodes {
   }
 
   #startConsumer(link: Sender, queue: Queue, session: Session | undefined, links: EntityLinks): void {
-    const consumer = new Consumer(link, queue, this.#transactions, this.#connection, session);
+    const filters = this.#selectsOnQueue(link) ? readFilters(link.peer?.source?.filter, "queue") : undefined;
+    if (filters !== undefined && "condition" in filters) {
+      link.refuse(filters);
+      return;
+    }
+    const select =
+      filters &&
+      ((sink: Consumer) => new SelectingPull(queue, this.#shared.store, toSelects(filters.selector ?? ""), sink));
+    const consumer = new Consumer(link, queue, this.#transactions, this.#connection, session, select);
     link.context = consumer;
     consumer.onDetached = () => links.touch();
     const { address } = link.peer?.source ?? {};
-    const source = { address, expiryPolicy: TerminusExpiryPolicy.LINK_DETACH };
+    const source = { address, expiryPolicy: TerminusExpiryPolicy.LINK_DETACH, filter: filters?.taken };
     // No max-message-size: with its annotations, a delivery can exceed the limit for sends.
     if (session === undefined) link.accept({ source });
     else {

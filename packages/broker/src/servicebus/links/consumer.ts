@@ -21,6 +21,7 @@ import { atMost } from "../../util/at-most.ts";
 import type { HeldMessage, Taken } from "../queue/held-message.ts";
 import type { Queue } from "../queue/queue.ts";
 import type { QueuePull } from "../queue/queue-pull.ts";
+import type { SelectingPull } from "../queue/selecting-pull.ts";
 import type { Session } from "../queue/sessions.ts";
 import { hasDefaultOutcome } from "./jms.ts";
 import type { EntityTransactions } from "./transactions.ts";
@@ -55,7 +56,8 @@ export class Consumer implements OutgoingLink, PullSink {
   readonly #queue: Queue;
   readonly #connection: NodeConnection;
   readonly #transactions: EntityTransactions;
-  #pull: QueuePull | undefined;
+  #pull: QueuePull | SelectingPull | undefined;
+  readonly #selecting: SelectingPull | undefined;
   /** Resolves when no earlier pull can bring a message. */
   #stopped: Promise<void> = Promise.resolve();
   /** Messages that arrived after the detach. Requeued earlier, they would return to the same pull, out of order. */
@@ -93,6 +95,7 @@ export class Consumer implements OutgoingLink, PullSink {
     transactions: EntityTransactions,
     connection: NodeConnection,
     session?: Session,
+    select?: (sink: Consumer) => SelectingPull,
   ) {
     this.#link = link;
     link.awaitsReserved = link.presettled;
@@ -101,13 +104,19 @@ export class Consumer implements OutgoingLink, PullSink {
     this.#queue = queue;
     this.#connection = connection;
     this.#session = session;
-    this.#unwatch = queue.watch(this);
+    this.#selecting = select?.(this);
+    // A selector leaves messages waiting, which is no stall.
+    this.#unwatch = select === undefined ? queue.watch(this) : () => undefined;
     if (session === undefined) return;
     const text = `the lock on the session '${session.id}' has expired: accept it again`;
     session.lost = () => {
       this.#releaseBuffered();
       link.detach(errorOf(SESSION_LOST, text));
     };
+  }
+
+  get isDetached(): boolean {
+    return this.#isDetached;
   }
 
   get hasCredit(): boolean {
@@ -231,7 +240,7 @@ export class Consumer implements OutgoingLink, PullSink {
   }
 
   #request(count: number, wait: boolean): void {
-    this.#pull ??= this.#queue.pull(this, this.#session === undefined);
+    this.#pull ??= this.#selecting ?? this.#queue.pull(this, this.#session === undefined);
     this.#requested += count;
     this.#pull.request(count, wait);
   }

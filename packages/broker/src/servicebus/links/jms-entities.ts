@@ -21,6 +21,7 @@ import {
   namespaceOf,
   pathOf,
   subscriptionPath,
+  TEMPORARY_PREFIX,
   topLevelOf,
   withoutNamespace,
 } from "../entities/addresses.ts";
@@ -33,7 +34,6 @@ import { DEFAULT_RULE } from "../entities/rule.ts";
 import type { TopicExchanges } from "../exchanges.ts";
 import type { Store } from "../nats/store.ts";
 
-const TEMPORARY_PREFIX = "jms-temporary-";
 const PLAIN_NAME = /^[\w.-]{0,100}$/;
 
 interface Namespace {

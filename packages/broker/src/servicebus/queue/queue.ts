@@ -25,7 +25,7 @@ import { Removals } from "./removals.ts";
 import { ACK_WAIT_MARGIN_MS, Settlement } from "./settlement.ts";
 
 /** How long a message may be in transit from NATS without shortening its lock. */
-const MAX_TRANSIT_MS: number = ACK_WAIT_MARGIN_MS / 2;
+export const MAX_TRANSIT_MS: number = ACK_WAIT_MARGIN_MS / 2;
 /** How long a redelivery waits for other replicas to say whether they hold the message. */
 const HOLDERS_TIMEOUT_MS = 1_000;
 /** Effectively unlimited: the session lock decides when a message is redelivered. */
@@ -77,6 +77,8 @@ export class Queue implements Target {
   readonly subjects: readonly string[];
   /** For a session: the end of its lock, in milliseconds since the epoch. */
   lockedUntil: number = Number.POSITIVE_INFINITY;
+  /** Links with selectors take turns, because each one's pass hides messages from the others. */
+  readonly passes: KeyedMutex = new KeyedMutex();
   readonly #consumer: string;
   readonly #store: Store;
   readonly #context: QueueContext;
@@ -299,6 +301,12 @@ export class Queue implements Target {
     const { consumers } = this.#store;
     const pull = consumers.pull(this.#consumer, sink, isBrief);
     return new QueuePull(pull, this.#removals, () => consumers.flush(this.#consumer));
+  }
+
+  /** Returns pulled messages uncounted, and waits until a standalone server has taken them back. */
+  async requeueAll(messages: readonly Pick<PulledMessage, "sequence" | "ackSubject">[]): Promise<void> {
+    for (const message of messages) this.settlement.requeue(message);
+    if (messages.length > 0) await this.#store.consumers.flush(this.#consumer);
   }
 
   /**

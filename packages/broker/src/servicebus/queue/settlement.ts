@@ -110,7 +110,7 @@ export class Settlement implements Settler {
   }
 
   /** Detects the redelivery of a message that is still locked or being settled here, as happens after a server crash. */
-  isHeld({ sequence, ackSubject }: PulledMessage): boolean {
+  isHeld({ sequence, ackSubject }: Pick<PulledMessage, "sequence" | "ackSubject">): boolean {
     const holder = this.holderOf(sequence);
     if (holder === undefined) return false;
     // The consumer tracks only the latest delivery.
@@ -125,7 +125,7 @@ export class Settlement implements Settler {
   }
 
   /** Returns a pulled message to JetStream without changing its delivery count, unless a client holds it. */
-  requeue(message: PulledMessage): void {
+  requeue(message: Pick<PulledMessage, "sequence" | "ackSubject">): void {
     if (!this.isHeld(message)) this.#requeue(message.sequence, message.ackSubject);
   }
 
