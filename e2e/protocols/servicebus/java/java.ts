@@ -27,13 +27,17 @@ export function trusting(dataDir: string): readonly string[] {
   return [`-Djavax.net.ssl.trustStore=${store}`, "-Djavax.net.ssl.trustStorePassword=changeit"];
 }
 
-export function startJava(source: URL, connection: string, options: readonly string[] = []): JavaProgram {
+/** @param file the program to run in place of `source`, with the same libraries */
+export function startJava(
+  source: URL,
+  connection: string,
+  options: readonly string[] = [],
+  file: string = fileURLToPath(source),
+): JavaProgram {
   const libraries = fileURLToPath(new URL(".packages/*", source));
-  const child = spawn(
-    "java",
-    ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", libraries, ...options, fileURLToPath(source)],
-    { env: { ...process.env, CONNECTION: connection } },
-  );
+  const child = spawn("java", ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", libraries, ...options, file], {
+    env: { ...process.env, CONNECTION: connection },
+  });
   own(child);
   let errors = "";
   child.stderr.on("data", (chunk: Buffer) => {
