@@ -1,7 +1,8 @@
 // @azure/service-bus, unchanged, while its gateway stops in order, as in a rolling update.
 import { expect, it } from "vitest";
 import { startNats } from "../../harness/nats-server.ts";
-import { connect, connectionString, startNamespace } from "./namespace.ts";
+import { temporaryFolder } from "../../harness/owned.ts";
+import { connect, connectionString, receiveOne, startNamespace } from "./namespace.ts";
 
 it("a message that is on its way when the gateway stops is stored, and its sender told so", async () => {
   const nats = await startNats();
@@ -17,4 +18,19 @@ it("a message that is on its way when the gateway stops is stored, and its sende
   process.kill(nats.pid, "SIGCONT");
   await expect(sent).resolves.toBeUndefined();
   await stopped;
+});
+
+it("abandoned and locked messages do not wait for their locks to end after the embedded server has restarted", async () => {
+  const dataDir = temporaryFolder("amqp-returned");
+  const queues = [{ Name: "orders", Properties: { LockDuration: "PT5M" } }];
+  const first = await startNamespace(queues, { dataDir });
+  const client = connect(connectionString(first.port));
+  await client.createSender("orders").sendMessages([{ body: "abandoned" }, { body: "locked" }]);
+  const before = client.createReceiver("orders");
+  const [abandoned] = [await receiveOne(before), await receiveOne(before)];
+  await before.abandonMessage(abandoned);
+  await client.close();
+  await first.stop();
+  const after = connect(connectionString((await startNamespace(queues, { dataDir })).port)).createReceiver("orders");
+  expect([(await receiveOne(after)).body, (await receiveOne(after)).body].sort()).toEqual(["abandoned", "locked"]);
 });

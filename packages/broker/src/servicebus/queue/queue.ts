@@ -325,9 +325,7 @@ export class Queue implements Target {
   close(): void {
     this.#unregister?.();
     this.#store.consumers.reconnectListeners.delete(this.#reconnected);
-    for (const { ackSubject } of this.#locks.close())
-      if (ackSubject !== undefined) this.#store.consumers.nak(ackSubject);
-    this.#holders.clear();
+    this.settlement.close();
   }
 
   /** Drops all locks after a server restart, because JetStream redelivers the held messages. */

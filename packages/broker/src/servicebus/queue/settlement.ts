@@ -59,6 +59,8 @@ export class Settlement implements Settler {
   readonly #removals: Removals;
   #abandoned: Promise<void> = Promise.resolve();
   readonly #holders: Map<number, HeldMessage>;
+  /** The ack subjects of returned messages that are not yet redelivered. Known only while no other replica runs. */
+  readonly #returned: Map<number, string> = new Map();
 
   constructor(queue: SettledQueue, store: Store, { locks, holders, removals }: Unsettled) {
     this.#queue = queue;
@@ -111,6 +113,7 @@ export class Settlement implements Settler {
 
   /** Detects the redelivery of a message that is still locked or being settled here, as happens after a server crash. */
   isHeld({ sequence, ackSubject }: Pick<PulledMessage, "sequence" | "ackSubject">): boolean {
+    this.#returned.delete(sequence);
     const holder = this.holderOf(sequence);
     if (holder === undefined) return false;
     // The consumer tracks only the latest delivery.
@@ -131,7 +134,22 @@ export class Settlement implements Settler {
 
   #requeue(sequence: number, ackSubject: string, exclusiveUntil?: number): void {
     this.#holders.delete(sequence);
+    if (this.#store.isAlone) this.#returned.set(sequence, ackSubject);
+    else this.#returned.clear();
     this.#removals.requeue(sequence, () => this.#store.consumers.nak(ackSubject, 0, exclusiveUntil));
+  }
+
+  /**
+   * Returns all locked messages. A standalone server may stop next, and would forget plain NAKs until the ack wait ends. It stores
+   * a NAK with a delay, so earlier returns are repeated in that form too.
+   */
+  close(): void {
+    const { consumers, isAlone, isClustered } = this.#store;
+    const locked = this.#locks.close().flatMap(({ ackSubject }) => ackSubject ?? []);
+    const earlier = isAlone && !isClustered ? this.#returned.values() : [];
+    for (const ackSubject of [...earlier, ...locked]) consumers.nak(ackSubject, isClustered ? 0 : 1);
+    this.#returned.clear();
+    this.#holders.clear();
   }
 
   /** The time until which no other client can get the message, in milliseconds since the epoch: shortly after the lock ends. */
@@ -360,6 +378,7 @@ export class Settlement implements Settler {
   /** Deletes a message, then its record and its lease. */
   async remove(sequence: number, held?: HeldMessage): Promise<void> {
     const holder = this.#holders.get(sequence);
+    this.#returned.delete(sequence);
     try {
       // The deletion is retried, but only while no other client can have the message.
       await this.#removals.remove(
