@@ -261,3 +261,26 @@ it("counts the unacknowledged messages of each consumer, in both protocols", asy
     .toMatchObject([2, 3, 4].map((count) => ({ messages_unacknowledged: count })));
   connection.close();
 });
+
+it("repairs a message behind more than 256 MiB, and leaves the others whole and in order", async () => {
+  const { channel, http } = site;
+  for (const queue of ["deep", "mended"]) await channel.assertQueue(queue);
+  const bodyOf = (index: number): Buffer => Buffer.alloc(2 ** 20, index);
+  for (let index = 0; index <= 260; index++) {
+    channel.sendToQueue("deep", bodyOf(index), { messageId: `${index}` });
+    await channel.waitForConfirms();
+  }
+  const [{ sequence }] = await http.get("queues/%2F/deep/peek?message_id=260&truncate=0");
+  const { body } = await http.ask("POST", "queues/%2F/deep/repair", { sequence, payload: "fixed", to_queue: "mended" });
+  expect(body).toMatchObject({ moved: 1 });
+  expect(await payloads("queues/%2F/mended")).toEqual(["fixed"]);
+  // The owner caches the first 32 MiB, and reads the others again.
+  for (let index = 0; index < 40; index++) {
+    const message = await channel.get("deep", { noAck: true });
+    expect(message && [message.properties.messageId, message.content.equals(bodyOf(index))]).toEqual([
+      `${index}`,
+      true,
+    ]);
+  }
+  expect(await channel.deleteQueue("deep")).toEqual({ messageCount: 220 });
+});

@@ -39,8 +39,8 @@ import { propertiesToJson, typedHeadersOf } from "./properties.ts";
 
 const MAX_BATCH_MESSAGES = 256;
 const MAX_BATCH_BYTES: number = 4 * 1024 * 1024;
-/** A queue can be read only from its head, so unselected messages before the last selected one are held until the end. */
-const MAX_HELD_BYTES: number = 256 * 1024 * 1024;
+/** A queue can be read only from its head, so unselected messages before the last selected one are held, without their content. */
+const MAX_HELD_MESSAGES = 500_000;
 const RELEASE_BATCH_MESSAGES = 2_000;
 const HELD_OVERHEAD_BYTES = 1_024;
 /** Gateways remember this many released messages. Further ones would count as failed deliveries. */
@@ -152,7 +152,7 @@ export class AmqpQueueExplorer implements QueueExplorer {
   /** Finds the selected messages without taking any. */
   async #count(plan: Planner, most: number | undefined, tally: MoveTally): Promise<Extent> {
     const { messages: ready } = granted(await this.#virtualHost.checkQueue(this.#client, this.#queue));
-    let [position, span, lastSequence, largestBytes, passedBytes, heldBytes] = [0, 0, 0, 0, 0, 0];
+    let [position, span, lastSequence, largestBytes] = [0, 0, 0, 0];
     const loads = new Map<string, Load>();
     for await (const delivery of this.#browse()) {
       if (position++ === ready || !tally.proceed()) break;
@@ -160,11 +160,10 @@ export class AmqpQueueExplorer implements QueueExplorer {
       const step = plan(delivery);
       if (typeof step === "string") tally.skip(step);
       if (typeof step !== "object") {
-        passedBytes += sizeOf(delivery);
         tally.passed++;
         continue;
       }
-      [span, heldBytes, lastSequence] = [position, passedBytes, Math.max(lastSequence, delivery.sequence)];
+      [span, lastSequence] = [position, Math.max(lastSequence, delivery.sequence)];
       for (const queue of (step.copy && this.#virtualHost.queuesReached?.(step.copy.route, step.copy)) ?? []) {
         const { messages = 0, bytes = 0 } = loads.get(queue) ?? {};
         loads.set(queue, { messages: messages + 1, bytes: bytes + (step.copy?.body[0]?.length ?? 0) });
@@ -176,8 +175,8 @@ export class AmqpQueueExplorer implements QueueExplorer {
       passed > MAX_HELD_WITH_DELIVERY_LIMIT &&
       this.#virtualHost.profile !== "rabbitmq" &&
       (await this.#virtualHost.inspector.queue(this.#queue))?.policy?.deliveryLimit !== undefined;
-    if (heldBytes > MAX_HELD_BYTES || isLimited) {
-      const text = `${passed} other messages are ahead of the selected ones, too many to hold: move those first, or set a count`;
+    if (passed > MAX_HELD_MESSAGES || isLimited) {
+      const text = `${passed} other messages are ahead of the selected ones, too many to hold: first move some of them to another queue`;
       throw new ExplorerError("invalid", text);
     }
     return { span, lastSequence, largestBytes, loads };
@@ -210,8 +209,8 @@ export class AmqpQueueExplorer implements QueueExplorer {
   /** `held` has every delivery that is taken and not moved. */
   async #transfer(plan: Planner, extent: Extent, held: Set<Delivery>, tally: MoveTally): Promise<void> {
     const { span, lastSequence, largestBytes } = extent;
-    let [taken, heldBytes] = [0, 0];
-    while (tally.moved < tally.total && heldBytes <= MAX_HELD_BYTES && tally.proceed()) {
+    let taken = 0;
+    while (tally.moved < tally.total && held.size <= MAX_HELD_MESSAGES && tally.proceed()) {
       const batch = await this.#take(Math.min(batchSize(largestBytes), Math.max(1, span - taken)), held);
       taken += batch.length;
       const steps: Step[] = [];
@@ -219,7 +218,7 @@ export class AmqpQueueExplorer implements QueueExplorer {
         const isDue = delivery.sequence <= lastSequence && tally.moved + steps.length < tally.total;
         const step = isDue ? plan(delivery) : undefined;
         if (typeof step === "object") steps.push(step);
-        else heldBytes += sizeOf(delivery);
+        else delivery.dropContent?.();
       }
       tally.passed += batch.length - steps.length;
       await this.#commit(steps, held, tally);

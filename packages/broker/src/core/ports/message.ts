@@ -145,6 +145,8 @@ export interface Delivery {
    * replace the message's own in this queue's later deliveries and in its dead letter.
    */
   settle(outcome: Outcome, properties?: Properties): void;
+  /** Frees the memory of the body and the properties, for a holder that will only release the delivery. */
+  dropContent?(): void;
 }
 
 /**

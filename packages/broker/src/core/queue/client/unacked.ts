@@ -7,9 +7,12 @@ import { DELIVERY_OVERHEAD_BYTES, MemoryShare } from "./memory-budget.ts";
 /** Requeues and rejections that are remembered. An owner that misses an older one still redelivers its message. */
 const MAX_REMEMBERED_SETTLEMENTS = 4_096;
 
+const NO_BYTES: Uint8Array = new Uint8Array(0);
+
 /** Told once how a delivery ended. */
 export interface Settler {
   settled(held: UnackedDelivery, outcome: Outcome): void;
+  readonly unacked: UnackedDeliveries;
 }
 
 /** A message that a client has received. */
@@ -20,7 +23,7 @@ export class UnackedDelivery implements Delivery {
   readonly routingKey: string;
   properties: Properties;
   readonly format: MessageFormat;
-  readonly body: Uint8Array;
+  body: Uint8Array;
   readonly time: number;
   readonly redelivered: boolean;
   readonly deliveryCount: number;
@@ -28,7 +31,7 @@ export class UnackedDelivery implements Delivery {
   readonly consumer: number;
   readonly group: string | undefined;
   /** Its part of the memory budget; 0 if it needs no acknowledgement. */
-  readonly memoryBytes: number;
+  memoryBytes: number;
   isAmended: boolean = false;
   /** Absent once it ended, and for a delivery without acknowledgement. */
   #settler: Settler | undefined;
@@ -76,6 +79,11 @@ export class UnackedDelivery implements Delivery {
     settler.settled(this, outcome);
   }
 
+  dropContent(): void {
+    [this.body, this.properties] = [NO_BYTES, NO_BYTES];
+    this.#settler?.unacked.shrink(this);
+  }
+
   /** What the client says later is ignored. */
   forget(): void {
     this.#settler = undefined;
@@ -118,6 +126,13 @@ export class UnackedDeliveries {
     if (held.memoryBytes === 0) return;
     this.count++;
     this.memory.take(held.memoryBytes);
+  }
+
+  /** The delivery has dropped its content. */
+  shrink(held: UnackedDelivery): void {
+    if (this.#bySequence.get(held.sequence) !== held) return;
+    this.memory.release(held.memoryBytes - DELIVERY_OVERHEAD_BYTES);
+    held.memoryBytes = DELIVERY_OVERHEAD_BYTES;
   }
 
   /** False if the delivery is void. */

@@ -67,8 +67,9 @@ export class Ledger {
 
   /** Keeps the message if the budget allows it, or if it `isDue`. */
   cache(entry: Entry, message: Message, isDue: boolean = false): void {
-    // The client of a local gateway has the same bytes, which count against that gateway's budget.
-    const bytes = entry.holder?.isRemote === false ? 0 : bytesOf(message) + MESSAGE_OVERHEAD_BYTES;
+    // A consumer on the local gateway has the same bytes, which count against that gateway's budget. A get may drop its copy.
+    const isShared = entry.holder?.isRemote === false && entry.consumer !== undefined;
+    const bytes = isShared ? 0 : bytesOf(message) + MESSAGE_OVERHEAD_BYTES;
     this.#charge(entry, 0);
     const maxBytes = this.#shared.bytes + bytes > MAX_SHARED_BYTES ? MIN_CACHED_BYTES : MAX_CACHED_BYTES;
     const fits = isDue || bytes === 0 || this.#cachedBytes + bytes <= maxBytes;
