@@ -23,7 +23,6 @@ import {
   type PublishWatcher,
   type Pull,
   type PullSink,
-  type ReadMessage,
   type Routed,
   type Settlement,
   type StoredMessage,
@@ -492,7 +491,7 @@ export class NatsJetStream implements JetStream, TrimmedStream {
     return await this.#consumers.count(filters, above);
   }
 
-  async messageAbove(filter: string, above: number): Promise<ReadMessage | undefined> {
+  async messageAbove(filter: string, above: number): Promise<WholeMessage | undefined> {
     return await messageAbove(this.#requests, this.#options.stream, filter, above);
   }
 

@@ -128,8 +128,11 @@ export function parseDefinitions(source: string, vhost: string): Definitions {
   // such queues.
   const exchanges = definitions.exchanges.filter((exchange) => exchange.name !== "" && isNamedByClient(exchange));
   const queues = definitions.queues.filter(isNamedByClient);
+  const portable = definitions.bindings.filter(({ source }) => !source.startsWith("amq.rabbitmq."));
+  const internal = definitions.bindings.length - portable.length;
+  if (internal > 0) others.set("bindings to RabbitMQ's own trace, log and event exchanges", internal);
   // Every queue is bound to the default exchange by its name.
-  const bindings = definitions.bindings.filter(
+  const bindings = portable.filter(
     ({ source, destination: name, destination_type: type, routing_key: key }) =>
       type !== "queue" || (isNamedByClient({ name }) && !(source === "" && key === name)),
   );

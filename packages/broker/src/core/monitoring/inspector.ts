@@ -12,7 +12,7 @@ import { isFault, toName, toWord } from "@amqp/translator";
 import { atMost } from "../../util/at-most.ts";
 import { forEachConcurrently } from "../../util/concurrently.ts";
 import type { ReplicaContext } from "../host/context.ts";
-import { type ConsumerState, namesLevel, type StreamState } from "../ports/jetstream.ts";
+import { type ConsumerState, namesLevel, type StreamState, type WholeMessage } from "../ports/jetstream.ts";
 import { declaredKind } from "../ports/profile.ts";
 import type { ExchangeBindingSpec } from "../ports/specs.ts";
 import type { BindingSpec } from "../ports/virtual-host.ts";
@@ -236,7 +236,8 @@ export class ReplicaInspector implements Inspector {
     if (queue?.state !== "ready") return undefined;
     const own = uses.items.filter((use) => use.queue === word);
     const report = toReport(queue, states, sum(own).get(word), uses.missing.length === 0 ? Date.now() : undefined);
-    return { ...report, oldest: await this.#oldestAmong(levels, states) };
+    const oldest = await this.#oldestAmong(levels, states);
+    return { ...report, oldest: oldest?.time, oldestBodyBytes: oldest?.body.length };
   }
 
   async oldest(queues: readonly string[]): Promise<ReadonlyMap<string, number>> {
@@ -247,7 +248,7 @@ export class ReplicaInspector implements Inspector {
       if (queue?.state !== "ready" || queue.type === "stream") return;
       const levels = this.#withLevels(queue);
       const states = await Promise.all(levels.map((level) => this.#context.jetstream.consumerState(level.name)));
-      const time = await this.#oldestAmong(levels, states);
+      const time = (await this.#oldestAmong(levels, states))?.time;
       if (time !== undefined) found.set(name, time);
     });
     return found;
@@ -469,13 +470,13 @@ export class ReplicaInspector implements Inspector {
     return [queue, ...this.#context.topology.levelsOf(queue)];
   }
 
-  async #oldestAmong(levels: readonly Queue[], states: LevelStates): Promise<number | undefined> {
-    const times = await Promise.all(levels.map((level, index) => this.#oldestIn(level, states[index])));
-    return times.filter((time) => time !== undefined).sort((a, b) => a - b)[0];
+  async #oldestAmong(levels: readonly Queue[], states: LevelStates): Promise<WholeMessage | undefined> {
+    const firsts = await Promise.all(levels.map((level, index) => this.#oldestIn(level, states[index])));
+    return firsts.filter((first) => first !== undefined).sort((a, b) => a.time - b.time)[0];
   }
 
-  /** The publish time of the queue's oldest ready or unacknowledged message. */
-  async #oldestIn(queue: Queue, state: ConsumerState | undefined): Promise<number | undefined> {
+  /** The queue's oldest ready or unacknowledged message. */
+  async #oldestIn(queue: Queue, state: ConsumerState | undefined): Promise<WholeMessage | undefined> {
     if (state === undefined || (state.pending === 0 && state.ackPending === 0)) return undefined;
     const { topology, jetstream } = this.#context;
     if (isWidened(topology, queue)) return undefined;
@@ -488,8 +489,8 @@ export class ReplicaInspector implements Inspector {
       searches += filters.length;
       if (searches > MAX_SEARCHES_PER_QUEUE) return undefined;
       const firsts = await Promise.all(filters.map((filter) => jetstream.messageAbove(filter, above)));
-      const times = firsts.flatMap((first) => (first === undefined || first.sequence > until ? [] : [first.time]));
-      if (times.length > 0) return Math.min(...times);
+      const inside = firsts.flatMap((first) => (first === undefined || first.sequence > until ? [] : [first]));
+      if (inside.length > 0) return inside.sort((a, b) => a.time - b.time)[0];
     }
     return undefined;
   }

@@ -173,6 +173,8 @@ export interface QueueReport extends Omit<QueueSpec, "policy"> {
 export interface QueueDetails extends QueueReport {
   /** When the oldest message that is ready or unacknowledged was published, milliseconds since the epoch. */
   readonly oldest: number | undefined;
+  /** The size of that message's body. Absent for a stream queue. */
+  readonly oldestBodyBytes?: number | undefined;
 }
 
 /** Asks for the delayed messages of an exchange, or for those addressed to a queue. */

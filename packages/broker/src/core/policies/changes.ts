@@ -84,7 +84,17 @@ function faultOf(policy: Policy, keys: ReadonlyMap<string, Validator>): string |
   const entries = Object.entries(policy.definition);
   for (const [key, value] of entries.filter(([name]) => !isPlacementKey(name))) {
     const isValid = keys.get(key);
-    if (isValid === undefined) return `'${key}' is not supported in this policy; use ${[...keys.keys()].join(", ")}`;
+    if (isValid === undefined) {
+      // All keys together are longer than the text of a refusal may be.
+      const alike = [...keys.keys()].filter((known) =>
+        known.split("-").some((word) => key.split(/[-_]/).includes(word)),
+      );
+      const remedy =
+        alike.length > 0
+          ? `did you mean ${alike.slice(0, 3).join(" or ")}?`
+          : "docs/users/rabbitmq-profile.md lists the keys";
+      return `'${key}' is not supported in this policy; ${remedy}`;
+    }
     if (!isValid(value)) return `'${key}' cannot be ${JSON.stringify(value)}`;
   }
   return entries.length === 0 ? "the definition is empty" : undefined;

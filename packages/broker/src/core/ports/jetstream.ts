@@ -345,7 +345,7 @@ export interface StreamReader {
    */
   count(filters: readonly string[], above: number | Date): Promise<number>;
   /** The first message above `above` on this filter, as the stream's leader has it now; undefined: none. */
-  messageAbove(filter: string, above: number): Promise<ReadMessage | undefined>;
+  messageAbove(filter: string, above: number): Promise<WholeMessage | undefined>;
   /** Undefined if the stream does not have it. */
   readMessage(sequence: number): Promise<WholeMessage | undefined>;
   /**

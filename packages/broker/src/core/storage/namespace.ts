@@ -17,7 +17,6 @@ import type {
   PublishWatcher,
   Pull,
   PullSink,
-  ReadMessage,
   Routed,
   Settlement,
   SideStreams,
@@ -216,7 +215,7 @@ export class NamespacedJetStream implements JetStream {
     return this.#jetstream.readMessage(sequence);
   }
 
-  messageAbove(filter: string, above: number): Promise<ReadMessage | undefined> {
+  messageAbove(filter: string, above: number): Promise<WholeMessage | undefined> {
     return this.#jetstream.messageAbove(filter, above);
   }
 

@@ -2,7 +2,7 @@
  * Reads, searches and purges a stream. ../provision/ creates and updates it.
  */
 import { type LeaseCheck, mayHaveDeposedLeader, type StreamLeadership, type StreamSettings } from "@amqp/topology";
-import type { ReadMessage, StreamState, WholeMessage } from "../../core/ports/jetstream.ts";
+import type { StreamState, WholeMessage } from "../../core/ports/jetstream.ts";
 import { Code, hasCode, type Requests } from "../api/api.ts";
 import { readAllPages } from "../api/paging.ts";
 import { canPurge } from "../api/servers.ts";
@@ -142,7 +142,7 @@ export async function messageAbove(
   stream: string,
   filter: string,
   above: number,
-): Promise<ReadMessage | undefined> {
+): Promise<WholeMessage | undefined> {
   const message = await readAbove(requests, stream, filter, above);
   return message && toWholeMessage(message);
 }

@@ -86,13 +86,19 @@ export async function showQueue(
   const management = await session.manage(vhost);
   const queue = await management.queue(name);
   if (queue === undefined) throw missing(management, "queue", name, vhost);
-  const { oldest } = queue;
+  const { oldest, ready, unacked, oldestBodyBytes: bodyBytes = ready + unacked === 0 ? 0 : undefined } = queue;
   const history = await sampler.of(session, vhost);
   history.record(queue);
   const consumers = (await listConsumers(session, vhost)).filter((each) => each.queue.name === name);
   return {
     ...toQueue(queue, vhost, history, await nodesOf(session, vhost)),
     ...history.depth(name, query),
+    // An estimate: JetStream counts a consumer's messages, but not their bytes.
+    ...(bodyBytes !== undefined && {
+      message_bytes: (ready + unacked) * bodyBytes,
+      message_bytes_ready: ready * bodyBytes,
+      message_bytes_unacknowledged: unacked * bodyBytes,
+    }),
     // Seconds, as RabbitMQ has it.
     head_message_timestamp: oldest === undefined ? null : Math.floor(oldest / 1000),
     consumer_details: consumers,
