@@ -51,10 +51,13 @@ export function Action({ label, name, tag, ...dialog }: ActionProps): JSX.Elemen
   );
 }
 
+const currentView = (): string => location.hash.replace(/\?.*/s, "");
+
 /** Holds the open dialog outside the views, whose rows come and go while it runs. */
 export function Dialogs(): JSX.Element {
   const [dialog, setDialog] = useState<Dialog>();
   const [notice, setNotice] = useState<string>();
+  const noticeView = useRef("");
   open = (next) => {
     setNotice(undefined);
     setDialog(next);
@@ -62,11 +65,19 @@ export function Dialogs(): JSX.Element {
   const close = (result?: string): void => {
     setDialog(undefined);
     setNotice(result);
+    noticeView.current = currentView();
   };
+  useEffect(() => {
+    const dismiss = (): void => {
+      if (noticeView.current !== currentView()) setNotice(undefined);
+    };
+    addEventListener("hashchange", dismiss);
+    return () => removeEventListener("hashchange", dismiss);
+  }, []);
   return (
     <>
       {dialog !== undefined && <OpenDialog dialog={dialog} close={close} />}
-      <div aria-live="polite">
+      <div class="notices" aria-live="polite">
         {notice !== undefined && (
           <p class="notice">
             <span>{notice}</span>
@@ -127,14 +138,16 @@ function OpenDialog({ dialog, close }: { dialog: Dialog; close: (result?: string
             />
           </p>
         )}
-        <Trouble error={error} />
-        <div class="actions end">
-          <button type="button" onClick={() => element.current?.close()}>
-            {progress === undefined ? "Cancel" : "Stop"}
-          </button>
-          <button type="submit" class={isDestructive ? "primary danger" : "primary"} disabled={isBusy}>
-            {verb}
-          </button>
+        <div class="footer">
+          <Trouble error={error} />
+          <div class="actions end">
+            <button type="button" onClick={() => element.current?.close()}>
+              {progress === undefined ? "Cancel" : "Stop"}
+            </button>
+            <button type="submit" class={isDestructive ? "primary danger" : "primary"} disabled={isBusy}>
+              {verb}
+            </button>
+          </div>
         </div>
       </form>
     </dialog>

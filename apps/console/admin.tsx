@@ -4,8 +4,9 @@ import { useState } from "preact/hooks";
 import { Action } from "./action.tsx";
 import { checkIsNew, get, pathOf, send } from "./api.ts";
 import { useCapabilities } from "./capabilities.ts";
-import { Field } from "./fields.tsx";
+import { Checks, Field } from "./fields.tsx";
 import { useLive } from "./live.ts";
+import { Limits, TopicPermissions } from "./restrictions.tsx";
 import { linkTo } from "./route.ts";
 import { type Column, noneOf, Table, Trouble } from "./table.tsx";
 import { Remove } from "./topology-actions.tsx";
@@ -19,12 +20,21 @@ type Permission = Readonly<Record<"user" | "vhost" | (typeof RIGHTS)[number], st
 
 const RIGHTS = ["configure", "write", "read"] as const;
 
+const TAGS: ReadonlyMap<string, string> = new Map([
+  ["management", "may log in to this page"],
+  ["policymaker", "may also set policies and shovels"],
+  ["monitoring", "may log in, and see all connections and the storage"],
+  ["administrator", "may do all of that, and manage users and Service Bus"],
+  ["impersonator", "may publish with another user's id"],
+]);
+
 export function Admin({ vhosts }: { readonly vhosts: readonly string[] }): JSX.Element {
   const { users, policies } = useCapabilities();
   return (
     <>
       {users ? <Users vhosts={vhosts} /> : <p>This gateway stores no users. Set AMQP_USER to manage them here.</p>}
       <VirtualHosts vhosts={vhosts} isEditable={policies} />
+      {policies && <Limits kind="vhost" owners={vhosts} />}
       <Definitions />
     </>
   );
@@ -33,6 +43,7 @@ export function Admin({ vhosts }: { readonly vhosts: readonly string[] }): JSX.E
 function Users({ vhosts }: { readonly vhosts: readonly string[] }): JSX.Element {
   const users = useLive<readonly User[]>("users?columns=name,tags", 0);
   const permissions = useLive<readonly Permission[]>("permissions", 0);
+  const hasProfile = useCapabilities().policies;
   const names = users.data?.map(({ name }) => name) ?? [];
   const userColumns: readonly Column<User>[] = [
     { title: "Name", cell: ({ name }) => name },
@@ -91,6 +102,8 @@ function Users({ vhosts }: { readonly vhosts: readonly string[] }): JSX.Element 
           none={noneOf(permissions, "There are none.")}
         />
       </section>
+      {hasProfile && <TopicPermissions users={names} vhosts={vhosts} />}
+      <Limits kind="user" owners={names} />
     </>
   );
 }
@@ -106,7 +119,7 @@ function EditUser({ user }: { readonly user?: User }): JSX.Element {
       run={async (form) => {
         if (user === undefined) await checkIsNew("users?columns=name", "user", form.text("name"));
         const password = form.text("password") === "" ? {} : { password: form.text("password") };
-        await send("PUT", pathOf("users", form.text("name")), { tags: form.text("tags"), ...password });
+        await send("PUT", pathOf("users", form.text("name")), { tags: form.list("tags"), ...password });
         return `Saved the user ${form.text("name")}.`;
       }}
     >
@@ -118,12 +131,8 @@ function EditUser({ user }: { readonly user?: User }): JSX.Element {
         isRequired={user === undefined}
         hint={user && "Empty: unchanged."}
       />
-      <Field
-        name="tags"
-        label="Tags"
-        value={user?.tags.join(", ")}
-        hint="management, policymaker, monitoring, administrator"
-      />
+      <Checks name="tags" label="Tags" options={TAGS} checked={user?.tags ?? []} />
+      <p>An application needs no tag, only access to a virtual host.</p>
     </Action>
   );
 }

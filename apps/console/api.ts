@@ -1,6 +1,6 @@
 /**
  * The page's client of the management API. The login is stored for this tab and sent only by the page: the browser never adds
- * it itself, so no other site can use it.
+ * it itself, so no other site can use it. A new tab asks the open ones for it, so it is not kept after the last one closes.
  */
 
 export type * from "../gateway/src/http/management/responses.ts";
@@ -16,9 +16,34 @@ export function isLoggedIn(): boolean {
   return login !== undefined;
 }
 
+/** Only pages of this origin can join the channel. */
+const tabs = new BroadcastChannel(LOGIN_STORAGE_KEY);
+/** A tab takes another one's login only when it opens. */
+let isAsking = false;
+
+function setLogin(next: string | undefined): void {
+  [login, isAsking] = [next, false];
+  if (next === undefined) sessionStorage.removeItem(LOGIN_STORAGE_KEY);
+  else sessionStorage.setItem(LOGIN_STORAGE_KEY, next);
+}
+
+/** Calls `onChange` when another tab has logged this one in or out. */
+export function shareLogin(onChange: () => void): void {
+  tabs.onmessage = ({ data }: MessageEvent<{ asks?: true; offers?: string; ends?: string }>) => {
+    const stored = sessionStorage.getItem(LOGIN_STORAGE_KEY);
+    if (data.asks && stored !== null) tabs.postMessage({ offers: stored });
+    if (!(isAsking && data.offers !== undefined) && data.ends !== stored) return;
+    setLogin(data.offers);
+    onChange();
+  };
+  isAsking = login === undefined;
+  if (isAsking) tabs.postMessage({ asks: true });
+}
+
+/** Also logs out the other tabs that have this login. */
 export function logOut(): void {
-  login = undefined;
-  sessionStorage.removeItem(LOGIN_STORAGE_KEY);
+  tabs.postMessage({ ends: login });
+  setLogin(undefined);
 }
 
 /** @throws Error that says why not */
@@ -27,9 +52,9 @@ export async function logIn(user: string, password: string): Promise<void> {
   login = btoa(String.fromCharCode(...octets));
   try {
     await get("whoami");
-    sessionStorage.setItem(LOGIN_STORAGE_KEY, login);
+    setLogin(login);
   } catch (error) {
-    logOut();
+    setLogin(undefined);
     throw error instanceof NotLoggedIn ? new Error("This user and password are not accepted.") : error;
   }
 }

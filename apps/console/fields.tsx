@@ -1,6 +1,7 @@
 /** The fields of dialogs, and the reading of what was entered. */
 import type { JSX } from "preact";
 import { useId } from "preact/hooks";
+import { fromRows } from "./rows.ts";
 
 export class Form {
   readonly #data: FormData;
@@ -21,29 +22,15 @@ export class Form {
     return this.#data.get(name) as Blob;
   }
 
-  /** An empty field is an empty object. */
+  /** The checked values of {@link Checks}. */
+  list(name: string): string[] {
+    return this.#data.getAll(name).map(String);
+  }
+
+  /** The value of `Entries`. @throws Error */
   object(name: string): Record<string, unknown> {
-    return parseObject(this.text(name), name);
+    return fromRows(JSON.parse(this.text(name)));
   }
-}
-
-const STRINGS_AND_NUMBERS = /"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*/g;
-
-/** @throws Error */
-function parseObject(text: string, what: string): Record<string, unknown> {
-  let value: unknown;
-  try {
-    value = JSON.parse(text.trim() || "{}");
-  } catch (error) {
-    throw new Error(`Invalid JSON in the ${what}: ${(error as Error).message}`);
-  }
-  const rounded = text
-    .match(STRINGS_AND_NUMBERS)
-    ?.find((token) => /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token)));
-  if (rounded !== undefined)
-    throw new Error(`${rounded} in the ${what} would be rounded: put it in quotes, or use a smaller number.`);
-  if (typeof value === "object" && value !== null && !Array.isArray(value)) return { ...value };
-  throw new Error(`The ${what} must be a JSON object, such as {"name": "value"}.`);
 }
 
 interface FieldProps {
@@ -58,6 +45,7 @@ interface FieldProps {
   readonly rows?: number;
   /** Makes it a choice. */
   readonly options?: readonly string[];
+  readonly onChoice?: (option: string) => void;
 }
 
 export function Field(props: FieldProps): JSX.Element {
@@ -69,7 +57,7 @@ export function Field(props: FieldProps): JSX.Element {
     <div class="field">
       <label for={id}>{label}</label>
       {options !== undefined ? (
-        <select {...common}>
+        <select {...common} onChange={({ currentTarget }) => props.onChoice?.(currentTarget.value)}>
           {[...new Set([value ?? [], options].flat())].map((option) => (
             <option key={option} value={option}>
               {option}
@@ -91,5 +79,30 @@ export function Check({ name, label, isOn = false }: { name: string; label: stri
     <label class="check">
       <input type="checkbox" name={name} defaultChecked={isOn} /> {label}
     </label>
+  );
+}
+
+interface ChecksProps {
+  readonly name: string;
+  readonly label: string;
+  /** Each value with its meaning. */
+  readonly options: ReadonlyMap<string, string>;
+  /** Those that are not among the options are shown too. */
+  readonly checked: readonly string[];
+}
+
+export function Checks({ name, label, options, checked }: ChecksProps): JSX.Element {
+  return (
+    <fieldset>
+      <legend>{label}</legend>
+      {[...new Set([...options.keys(), ...checked])].map((value) => (
+        <label class="check" key={value}>
+          <input type="checkbox" name={name} value={value} defaultChecked={checked.includes(value)} />
+          <span>
+            {value} <small>{options.get(value) ?? "has no effect"}</small>
+          </span>
+        </label>
+      ))}
+    </fieldset>
   );
 }

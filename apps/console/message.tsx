@@ -74,27 +74,43 @@ const DEATHS: readonly Column<Fields>[] = [
   { title: "Routing keys", cell: ({ "routing-keys": keys }) => <code>{[keys].flat().map(plain).join(", ")}</code> },
 ];
 
+const DECODINGS = {
+  gzip: "decompressed gzip",
+  deflate: "decompressed deflate",
+  "amqp-string": "an AMQP 1.0 string",
+  "amqp-value": "an AMQP 1.0 value",
+} as const;
+
+/** Undefined for a binary body. */
+export function textOf({ decoded, payload, payload_encoding: encoding }: Message): string | undefined {
+  return decoded?.text ?? (encoding === "string" ? payload : undefined);
+}
+
 function Payload({ preview, source }: { preview: Message; source: Source }): JSX.Element {
   const [isWanted, setWanted] = useState(false);
   const whole = useLive<readonly Message[]>(
-    isWanted ? `${source.path}/peek?sequences=${preview.sequence}` : undefined,
+    isWanted ? `${source.path}/peek?decode=true&sequences=${preview.sequence}` : undefined,
     0,
   );
   const message = whole.data?.[0] ?? preview;
-  const { payload, payload_encoding: encoding, payload_bytes: size } = message;
-  const isCut = size > PREVIEW_BYTES && message === preview;
+  const { decoded, payload_bytes: size } = message;
+  const text = textOf(message);
+  // A page of messages does not decompress large bodies. These are the starts of gzip and deflate in base64.
+  const mayDecode = text === undefined && /^(H4s|e[AFJN])/.test(message.payload);
+  const isCut = (size > PREVIEW_BYTES || decoded?.truncated === true || mayDecode) && message === preview;
   const isEditable = !useCapabilities().read_only && !source.isFixed && preview.state !== "scheduled";
-  const formatted = useMemo(() => (encoding === "string" ? formatJson(payload) : undefined), [payload, encoding]);
+  const formatted = useMemo(() => (text === undefined ? undefined : formatJson(text)), [text]);
   return (
     <div>
       <h3>
         Payload{" "}
         <small>
           {octets(size)}
-          {encoding === "base64" ? ", as base64" : formatted === undefined ? "" : ", formatted JSON"}
+          {decoded && `, ${DECODINGS[decoded.from]}`}
+          {text === undefined ? ", as base64" : formatted === undefined ? "" : ", formatted JSON"}
         </small>
       </h3>
-      <pre class="payload">{formatted ?? payload}</pre>
+      <pre class="payload">{formatted ?? text ?? message.payload}</pre>
       <Trouble error={whole.data?.length === 0 ? "The message has left the queue." : whole.error} />
       {isCut && whole.data === undefined && (
         <button type="button" disabled={isWanted && whole.error === undefined} onClick={() => setWanted(true)}>

@@ -4,7 +4,7 @@ import { useRef, useState } from "preact/hooks";
 import type { Message } from "./api.ts";
 import { useCapabilities } from "./capabilities.ts";
 import { refresh, useLive } from "./live.ts";
-import { MessageDetails, PREVIEW_BYTES } from "./message.tsx";
+import { MessageDetails, PREVIEW_BYTES, textOf } from "./message.tsx";
 import { MoveActions, type Source } from "./move.tsx";
 import { change, type Route } from "./route.ts";
 import { type Search, SearchForm, usePeek } from "./search.tsx";
@@ -14,7 +14,7 @@ import { count, dateTime, messages, plain } from "./words.ts";
 const PAGE_SIZE = 20;
 const SUMMARY_CHARS = 200;
 /** The filters in the page's address. Each value starts with `=`, because a reason or a session id can be empty. */
-const FILTERS = ["reason", "origin", "state", "session", "message_id", "header", "text"] as const;
+const FILTERS = ["reason", "origin", "state", "session", "message_id", "correlation_id", "header", "text"] as const;
 
 const EMPTY_LIST = { reading: "Reading…", stopped: "None so far.", done: "No messages.", failed: "Unknown." } as const;
 
@@ -37,6 +37,7 @@ export function Messages({ route, source }: { readonly route: Route; readonly so
     ...filter,
     count: `${PAGE_SIZE + 1}`,
     offset: `${offset}`,
+    decode: "true",
     truncate: `${PREVIEW_BYTES}`,
   });
   const { found, state, scanned, error, stop } = usePeek(`${source.path}/peek?${asked}`);
@@ -55,7 +56,7 @@ export function Messages({ route, source }: { readonly route: Route; readonly so
   const hasNext = found.length > PAGE_SIZE || page.reduce((sum, each) => sum + each.payload_bytes, 0) >= 2 ** 25;
   const turn = (to: number): void => change(route, { offset: to <= 0 ? "" : `${to}` });
   const search = (terms: Search): void => {
-    const { message_id: _id, header: _header, text: _text, ...others } = filter;
+    const { message_id: _id, correlation_id: _correlation, header: _header, text: _text, ...others } = filter;
     const next = { ...others, ...terms };
     // The address does not change for the same search.
     if (offset === 0 && JSON.stringify(next) === JSON.stringify(filter)) refresh();
@@ -147,15 +148,7 @@ export function Messages({ route, source }: { readonly route: Route; readonly so
 
 function Row({ message, source }: { readonly message: Message; readonly source: Source }): JSX.Element {
   const [isOpen, setOpen] = useState(false);
-  const {
-    published_at: time,
-    routing_key: key,
-    properties,
-    death,
-    state,
-    payload,
-    payload_encoding: encoding,
-  } = message;
+  const { published_at: time, routing_key: key, properties, death, state } = message;
   return (
     <details onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
       <summary>
@@ -163,7 +156,7 @@ function Row({ message, source }: { readonly message: Message; readonly source: 
         {death !== undefined && <span class="badge bad">{death.reason || "dead letter"}</span>}
         {state !== undefined && state !== "active" && <span class="badge">{state}</span>}
         <span class="cut">{key ?? plain(properties.subject ?? properties.message_id)}</span>
-        <code class="cut rest">{encoding === "base64" ? "(binary)" : payload.slice(0, SUMMARY_CHARS)}</code>
+        <code class="cut rest">{textOf(message)?.slice(0, SUMMARY_CHARS) ?? "(binary)"}</code>
       </summary>
       {isOpen && <MessageDetails message={message} source={source} />}
     </details>

@@ -3,7 +3,7 @@ import { type JSX, render } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { Dialogs } from "./action.tsx";
 import { Admin } from "./admin.tsx";
-import { isLoggedIn, logIn, logOut } from "./api.ts";
+import { isLoggedIn, logIn, logOut, shareLogin } from "./api.ts";
 import { type Capabilities, CapabilitiesContext, NO_CAPABILITIES } from "./capabilities.ts";
 import { Check } from "./check.tsx";
 import { Channels, ConnectionPage, Connections } from "./connections.tsx";
@@ -25,6 +25,7 @@ function App(): JSX.Element {
     setIn(false);
   };
   onLeave(leave);
+  useEffect(() => shareLogin(() => setIn(isLoggedIn())), []);
   return isIn ? <Shell leave={leave} /> : <Login enter={() => setIn(true)} />;
 }
 

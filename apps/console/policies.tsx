@@ -2,7 +2,9 @@
 import type { JSX } from "preact";
 import { Action } from "./action.tsx";
 import { checkIsNew, pathOf, send } from "./api.ts";
+import { Entries } from "./entries.tsx";
 import { Field } from "./fields.tsx";
+import { OPERATOR_POLICY_KEYS, POLICY_KEYS } from "./keys.ts";
 import { useLive } from "./live.ts";
 import { type Column, noneOf, Table, Trouble } from "./table.tsx";
 import { Remove } from "./topology-actions.tsx";
@@ -107,14 +109,14 @@ function EditPolicy({ kind, policy }: { readonly kind: Kind; readonly policy?: P
       <Field name="pattern" label="Pattern" value={policy?.pattern} hint="A regular expression for names." isRequired />
       <Field name="target" label="Applies to" value={policy?.["apply-to"]} options={targets} />
       <Field name="priority" label="Priority" type="number" value={`${policy?.priority ?? 0}`} />
-      <Field
+      <Entries
         name="definition"
         label="Definition"
-        rows={4}
-        value={policy && JSON.stringify(policy.definition, undefined, 2)}
-        hint='JSON, such as {"message-ttl": 60000}. A lower limit removes messages at once.'
-        isRequired
+        keys={kind.isOperator ? OPERATOR_POLICY_KEYS : POLICY_KEYS}
+        value={policy?.definition}
+        other="key"
       />
+      <p>A lower limit removes messages from the matching queues at once.</p>
     </Action>
   );
 }

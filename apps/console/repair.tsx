@@ -2,7 +2,10 @@
 import type { JSX } from "preact";
 import { Action } from "./action.tsx";
 import type { Message } from "./api.ts";
-import { Field, type Form } from "./fields.tsx";
+import { Entries } from "./entries.tsx";
+import { Check, Field, type Form } from "./fields.tsx";
+import { formatJson } from "./format-json.ts";
+import { MESSAGE_PROPERTIES, SERVICE_BUS_PROPERTIES } from "./keys.ts";
 import { type Source, transfer } from "./move.tsx";
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -11,26 +14,37 @@ type Fields = Readonly<Record<string, unknown>>;
 const FIXED_HEADERS =
   /^(x-(death|deaths-since-move|(first|last)-death-(exchange|queue|reason))|DeadLetter(Reason|ErrorDescription))$/;
 const FIXED_PROPERTIES = /^(headers|delivery_count|scheduled_enqueue_time)$/;
-/** The start of an AMQP 1.0 body that is one string. */
-const STRING_BODY = /^\0Sw(?:\xa1.|\xb1.{4})/s;
 
 /** `message` has its whole payload. */
 export function Repair({ message, source }: { readonly message: Message; readonly source: Source }): JSX.Element {
   const { sequence, death } = message;
   const properties = without(message.properties, FIXED_PROPERTIES);
   const headers = without((message.properties.headers ?? {}) as Fields, FIXED_HEADERS);
-  const [payload, encoding] = editablePayload(message);
-  const toRequest = (form: Form): object => {
+  // JSON has fewer types than an AMQP 1.0 map or list, which is therefore edited in its encoding.
+  const decoded = message.decoded?.from === "amqp-value" ? undefined : message.decoded;
+  const [body, encoding] =
+    decoded === undefined ? [message.payload, message.payload_encoding] : [decoded.text, "string"];
+  const json = encoding === "string" && /^\s*[[{]/.test(body) ? formatJson(body) : undefined;
+  const payload = json ?? body;
+  const compression = decoded?.from === "gzip" || decoded?.from === "deflate" ? decoded.from : undefined;
+  const toRequest = async (form: Form): Promise<object> => {
     const edited = form.object("properties");
-    if ("headers" in edited) throw new Error("Enter headers in their own field.");
+    if ("headers" in edited) throw new Error("Enter headers in their own fields.");
     // A text area turns every line break into a line feed.
     const text = form.text("payload").replace(/\r\n?/g, "\n");
+    const isText = form.text("encoding") === "string";
+    const isJson = json !== undefined || /[/+]json\s*(;|$)/i.test(String(edited.content_type));
+    if (isText && isJson && !form.flag("unchecked")) checkJson(text);
     const isSame = text === payload.replace(/\r\n?/g, "\n") && form.text("encoding") === encoding;
+    const written = body.includes("\r\n") ? text.replaceAll("\n", "\r\n") : text;
+    const content =
+      isText && compression !== undefined
+        ? { payload: await compress(written, compression), payload_encoding: "base64" }
+        : { payload: written, payload_encoding: form.text("encoding") };
     const target = form.text("target");
     return {
       sequence,
-      ...(!isSame && { payload: payload.includes("\r\n") ? text.replaceAll("\n", "\r\n") : text }),
-      ...(!isSame && { payload_encoding: form.text("encoding") }),
+      ...(!isSame && content),
       properties: { ...patchOf(properties, edited), headers: patchOf(headers, form.object("headers")) },
       ...(target !== death?.origin && { to_queue: target }),
     };
@@ -41,17 +55,28 @@ export function Repair({ message, source }: { readonly message: Message; readonl
       name={`Edit and send message ${sequence}`}
       title={`Edit message ${sequence}`}
       verb="Send"
-      run={(form, running) => transfer(`${source.path}/repair`, toRequest(form), "Repaired", running)}
+      run={async (form, running) => transfer(`${source.path}/repair`, await toRequest(form), "Repaired", running)}
     >
-      <Field name="payload" label="Payload" value={payload} rows={7} />
-      <Field name="encoding" label="Payload encoding" value={encoding} options={["string", "base64"]} />
-      <Field name="properties" label="Properties" value={JSON.stringify(properties, undefined, 2)} rows={4} />
       <Field
+        name="payload"
+        label="Payload"
+        value={payload}
+        rows={10}
+        hint={compression && `The text is compressed again with ${compression}.`}
+      />
+      <Check name="unchecked" label="Allow invalid JSON" />
+      <Field name="encoding" label="Payload encoding" value={encoding} options={["string", "base64"]} />
+      <Entries
+        name="properties"
+        label="Properties"
+        keys={source.isServiceBus ? SERVICE_BUS_PROPERTIES : MESSAGE_PROPERTIES}
+        value={properties}
+      />
+      <Entries
         name="headers"
         label={source.isServiceBus ? "Application properties" : "Headers"}
-        value={JSON.stringify(headers, undefined, 2)}
-        rows={4}
-        hint="Those that you leave unchanged keep their types."
+        value={headers}
+        other={source.isServiceBus ? "property" : "header"}
       />
       <Field
         name="target"
@@ -77,12 +102,18 @@ function patchOf(before: Fields, after: Fields): Fields {
   return Object.fromEntries([...removed.map((name) => [name, null]), ...changed]);
 }
 
-/** An AMQP 1.0 string is browsed in its encoding, but edited as text. */
-function editablePayload({ payload, payload_encoding: encoding, properties }: Message): readonly [string, string] {
-  const bytes = encoding === "base64" && properties.type === "amqp-1.0" ? atob(payload) : "";
-  const [head] = STRING_BODY.exec(bytes) ?? [];
-  if (head === undefined) return [payload, encoding];
-  const codes = Uint8Array.from(bytes, (character) => character.charCodeAt(0));
-  const length = codes.subarray(4, head.length).reduce((sum, code) => 256 * sum + code, 0);
-  return [new TextDecoder().decode(codes.subarray(head.length, head.length + length)), "string"];
+/** @throws Error */
+function checkJson(text: string): void {
+  try {
+    JSON.parse(text);
+  } catch (error) {
+    throw new Error(`The payload is not valid JSON (${(error as Error).message}). Correct it, or allow invalid JSON.`);
+  }
+}
+
+/** Resolves to base64. */
+async function compress(text: string, format: CompressionFormat): Promise<string> {
+  const stream = new Blob([text]).stream().pipeThrough(new CompressionStream(format));
+  const bytes = new Uint8Array(await new Response(stream).arrayBuffer());
+  return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
 }

@@ -5,7 +5,12 @@ import { getWithProgress, type Message } from "./api.ts";
 import { failureOf, REFRESH_EVENT } from "./live.ts";
 
 /** The API's filters that search a queue, with their labels. */
-export const SEARCHES = { text: "Body contains", message_id: "Message id", header: "Header" } as const;
+export const SEARCHES = {
+  text: "Body contains",
+  message_id: "Message id",
+  correlation_id: "Correlation id",
+  header: "Header",
+} as const;
 
 type Kind = keyof typeof SEARCHES;
 export type Search = Readonly<Partial<Record<Kind, string>>>;

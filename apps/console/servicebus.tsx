@@ -2,13 +2,22 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { type Entity, type Page, pathOf, type Rule } from "./api.ts";
-import { Field } from "./fields.tsx";
+import { Form } from "./fields.tsx";
 import { History } from "./history.tsx";
-import { useLive } from "./live.ts";
+import { SERVICE_BUS_PROPERTIES } from "./keys.ts";
+import { failureOf, useLive } from "./live.ts";
 import { filterOf, Messages, showOnly } from "./messages.tsx";
 import { linkTo, type Route } from "./route.ts";
 import { SEARCHES } from "./search.tsx";
-import { CreateEntity, EditEntity, EditRule, PROPERTIES_HINT, Send } from "./servicebus-actions.tsx";
+import {
+  CreateEntity,
+  describeProperty,
+  EditEntity,
+  EditRule,
+  MessageProperties,
+  readMessageProperties,
+  Send,
+} from "./servicebus-actions.tsx";
 import { type Column, List, noneOf, Pairs, Table, Totals, Trouble, Waiting } from "./table.tsx";
 import { Remove } from "./topology-actions.tsx";
 import { count, plain } from "./words.ts";
@@ -158,12 +167,7 @@ export function EntityPage({ route, name }: { readonly route: Route; readonly na
         {!isTopic && <History title="Depth" lines={DEPTH} points={data.history} />}
         <div>
           <h2>Properties</h2>
-          <Pairs
-            pairs={Object.entries(properties).map(([key, value]) => [
-              key,
-              value.startsWith("P10675199D") ? "never" : value,
-            ])}
-          />
+          <Pairs pairs={Object.entries(properties).map(([key, value]) => [key, describeProperty(value)])} />
         </div>
       </section>
     </>
@@ -265,7 +269,7 @@ function Rules({ entity: { name, rules }, isEditable }: { entity: Entity; isEdit
       isAction: true,
       cell: (rule) => (
         <div class="actions">
-          {typeof rule.filter === "string" && (rule.filterParameters ?? rule.actionParameters) === undefined && (
+          {(rule.filterParameters ?? rule.actionParameters) === undefined && (
             <EditRule subscription={name} rule={rule} />
           )}
           <Remove
@@ -306,20 +310,29 @@ const MATCHES: readonly Column<SubscriptionMatch>[] = [
 
 function Match({ path }: { readonly path: string }): JSX.Element {
   const [properties, setProperties] = useState<string>();
+  const [invalid, setInvalid] = useState<string>();
   const asked = properties === undefined ? undefined : `${path}/match?${new URLSearchParams({ properties })}`;
   const { data, error, isCurrent } = useLive<readonly SubscriptionMatch[]>(asked, 0);
   const submit = (event: SubmitEvent): void => {
     event.preventDefault();
-    setProperties(String(new FormData(event.currentTarget as HTMLFormElement).get("properties")));
+    try {
+      setProperties(
+        JSON.stringify(readMessageProperties(new Form(new FormData(event.currentTarget as HTMLFormElement)))),
+      );
+      setInvalid(undefined);
+    } catch (failure) {
+      setProperties(undefined);
+      setInvalid(failureOf(failure));
+    }
   };
   return (
     <section>
       <h2>Which subscriptions would a message reach?</h2>
       <form class="inline" onSubmit={submit}>
-        <Field name="properties" label="Properties of the message" rows={2} hint={PROPERTIES_HINT} />
+        <MessageProperties keys={SERVICE_BUS_PROPERTIES} />
         <button type="submit">Test the rules</button>
       </form>
-      <Trouble error={error} />
+      <Trouble error={invalid ?? error} />
       {data !== undefined && isCurrent && error === undefined && (
         <Table caption="Reached subscriptions" columns={MATCHES} items={data} none="The topic has no subscriptions." />
       )}

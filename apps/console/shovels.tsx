@@ -3,7 +3,9 @@ import type { JSX } from "preact";
 import { Action } from "./action.tsx";
 import { checkIsNew, pathOf, send } from "./api.ts";
 import { useCapabilities } from "./capabilities.ts";
+import { Entries } from "./entries.tsx";
 import { Field } from "./fields.tsx";
+import { SHOVEL_KEYS } from "./keys.ts";
 import { useLive } from "./live.ts";
 import { type Column, Table, Trouble } from "./table.tsx";
 import { Remove } from "./topology-actions.tsx";
@@ -31,7 +33,14 @@ export function Shovels({ vhost }: { readonly vhost: string }): JSX.Element {
   );
   const columns: readonly Column<Shovel>[] = [
     { title: "Name", cell: ({ name }) => name },
-    { title: "State", cell: ({ state, reason }) => <span class="long">{reason ? `${state}: ${reason}` : state}</span> },
+    {
+      title: "State",
+      cell: ({ state, reason }) => (
+        <>
+          <span class={`badge ${reason ? "bad" : state === "running" ? "good" : ""}`}>{state}</span> {reason}
+        </>
+      ),
+    },
     { title: "Source", cell: (shovel) => <End shovel={shovel} end="src" /> },
     { title: "Destination", cell: (shovel) => <End shovel={shovel} end="dest" /> },
     { title: "Forwarded", isNumber: true, cell: ({ forwarded }) => forwarded },
@@ -70,7 +79,7 @@ function End({ shovel, end }: { readonly shovel: Shovel; readonly end: "src" | "
         ? `exchange ${exchange}`
         : "each message's exchange";
   return (
-    <span class="long">
+    <span>
       {what} at <code>{shovel[`${end}_uri`]}</code>
     </span>
   );
@@ -78,7 +87,6 @@ function End({ shovel, end }: { readonly shovel: Shovel; readonly end: "src" | "
 
 function NewShovel({ path, vhost }: { readonly path: string; readonly vhost: string }): JSX.Element {
   const local = `amqp:///${encodeURIComponent(vhost)}`;
-  const hint = "Without a host it is this broker. Another one is amqps://USER:PASSWORD@HOST/VHOST.";
   return (
     <Action
       label="New shovel"
@@ -88,18 +96,20 @@ function NewShovel({ path, vhost }: { readonly path: string; readonly vhost: str
       run={async (form) => {
         const name = form.text("name");
         await checkIsNew(path, "shovel", name);
-        const ends = ["src-uri", "src-queue", "dest-uri", "dest-queue"].filter((key) => form.text(key) !== "");
-        const value = { ...Object.fromEntries(ends.map((key) => [key, form.text(key)])), ...form.object("options") };
+        const entries = Object.entries(form.object("definition"));
+        const value = Object.fromEntries(entries.filter(([key, each]) => each !== "" || !key.endsWith("-queue")));
         await send("PUT", `${path}/${pathOf(name)}`, { value });
         return `Saved the shovel ${name}.`;
       }}
     >
       <Field name="name" label="Name" isRequired />
-      <Field name="src-uri" label="Source URI" value={local} hint={hint} isRequired />
-      <Field name="src-queue" label="Source queue" />
-      <Field name="dest-uri" label="Destination URI" value={local} isRequired />
-      <Field name="dest-queue" label="Destination queue" />
-      <Field name="options" label="Options" rows={2} hint='JSON, such as {"dest-exchange": "orders"}.' />
+      <Entries
+        name="definition"
+        label="Definition"
+        keys={SHOVEL_KEYS}
+        value={{ "src-uri": local, "src-queue": "", "dest-uri": local, "dest-queue": "" }}
+        other="key"
+      />
     </Action>
   );
 }
@@ -126,14 +136,8 @@ function EditShovel({
         return `Saved the shovel ${name}.`;
       }}
     >
-      <Field
-        name="definition"
-        label="Definition"
-        rows={8}
-        value={JSON.stringify(value, undefined, 2)}
-        hint="An unchanged URI keeps its password."
-        isRequired
-      />
+      <Entries name="definition" label="Definition" keys={SHOVEL_KEYS} value={value} other="key" />
+      <p>An unchanged URI keeps its password.</p>
     </Action>
   );
 }

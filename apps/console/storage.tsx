@@ -47,7 +47,12 @@ const STREAMS: readonly Column<Stream>[] = [
         {name}
         <small class="long">
           {queue === null ? (
-            description
+            // The stored text identifies the stream, but means little to a reader.
+            description.endsWith("(HIP-1326)") ? (
+              "AMQP: the messages of all queues"
+            ) : (
+              description
+            )
           ) : (
             <>
               The stream queue <a href={linkTo("queues", queue.vhost, queue.name)}>{queue.name}</a>

@@ -2,7 +2,9 @@
 import type { JSX } from "preact";
 import { Action } from "./action.tsx";
 import { type Binding, pathOf, send } from "./api.ts";
+import { Entries } from "./entries.tsx";
 import { Check, Field } from "./fields.tsx";
+import { BINDING_ARGUMENTS, EXCHANGE_ARGUMENTS, MESSAGE_PROPERTIES, QUEUE_ARGUMENTS } from "./keys.ts";
 
 const EXCHANGE_TYPES = ["direct", "topic", "fanout", "headers", "x-consistent-hash", "x-delayed-message"];
 
@@ -26,7 +28,7 @@ export function DeclareQueue({ vhost }: { readonly vhost: string }): JSX.Element
       <Field name="type" label="Type" options={["default", "classic", "quorum", "stream"]} />
       <Check name="durable" label="Durable" isOn />
       <Check name="auto_delete" label="Delete it after its last consumer" />
-      <Field name="arguments" label="Arguments" rows={3} hint='JSON, such as {"x-dead-letter-exchange": "dlx"}' />
+      <Entries name="arguments" label="Arguments" keys={QUEUE_ARGUMENTS} other="argument" />
     </Action>
   );
 }
@@ -53,12 +55,7 @@ export function DeclareExchange({ vhost }: { readonly vhost: string }): JSX.Elem
       <Check name="durable" label="Durable" isOn />
       <Check name="auto_delete" label="Delete it after its last binding" />
       <Check name="internal" label="Internal" />
-      <Field
-        name="arguments"
-        label="Arguments"
-        rows={3}
-        hint='JSON, such as {"alternate-exchange": "unrouted"} or {"x-delayed-type": "topic"}'
-      />
+      <Entries name="arguments" label="Arguments" keys={EXCHANGE_ARGUMENTS} other="argument" />
     </Action>
   );
 }
@@ -80,7 +77,7 @@ export function Bind({ vhost, source, queue }: { vhost: string; source?: string;
       {queue === undefined && <Field name="kind" label="Kind" options={["queue", "exchange"]} />}
       <Field name="other" label={queue === undefined ? "Destination" : "Exchange"} isRequired />
       <Field name="key" label="Binding key" />
-      <Field name="arguments" label="Arguments" rows={2} hint='JSON, such as {"x-match": "all", "region": "eu"}' />
+      <Entries name="arguments" label="Arguments" keys={BINDING_ARGUMENTS} other="argument" />
     </Action>
   );
 }
@@ -114,9 +111,8 @@ export function Publish({ vhost, exchange, queue }: { vhost: string; exchange: s
       verb="Publish"
       run={async (form) => {
         const [headers, properties] = [form.object("headers"), form.object("properties")];
+        if ("headers" in properties) throw new Error("Enter headers in their own fields.");
         const hasHeaders = Object.keys(headers).length > 0;
-        if (hasHeaders && "headers" in properties)
-          throw new Error("Enter headers in one field only: Headers or Properties.");
         const response = await send("POST", pathOf("exchanges", vhost, exchange, "publish"), {
           routing_key: queue ?? form.text("key"),
           properties: { delivery_mode: 2, ...(hasHeaders && { headers }), ...properties },
@@ -131,8 +127,8 @@ export function Publish({ vhost, exchange, queue }: { vhost: string; exchange: s
       {queue === undefined && <Field name="key" label="Routing key" />}
       <Field name="payload" label="Payload" rows={5} />
       <Check name="base64" label="Decode it from base64" />
-      <Field name="headers" label="Headers" rows={2} hint='JSON, such as {"region": "eu"}' />
-      <Field name="properties" label="Properties" rows={2} hint='JSON, such as {"content_type": "application/json"}' />
+      <Entries name="properties" label="Properties" keys={MESSAGE_PROPERTIES} other="property" />
+      <Entries name="headers" label="Headers" other="header" />
     </Action>
   );
 }

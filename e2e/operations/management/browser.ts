@@ -1,7 +1,7 @@
 // Debian's Chromium, without a window, on the page of a gateway. `AMQP_CLIENTS_REQUIRED=1` (as in CI) makes its absence an error.
 import { fileURLToPath } from "node:url";
 import axe from "axe-core";
-import { type Browser, chromium, type Page } from "playwright-core";
+import { type Browser, chromium, type Locator, type Page } from "playwright-core";
 import { isFullRun } from "../../harness/full-run.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { missing } from "../../protocols/clients/script.ts";
@@ -31,6 +31,45 @@ export async function logIn(page: Page, user: string, password: string): Promise
   await page.getByLabel("Password").fill(password);
   await page.keyboard.press("Enter");
   await page.getByRole("navigation", { name: "Views" }).waitFor();
+}
+
+/** Values by their labels. `+Label` first adds that key. An object holds the entries to add with the button of that name. */
+type Fields = Readonly<Record<string, string | boolean | Readonly<Record<string, string | number>>>>;
+
+export async function fill(form: Locator, fields: Fields): Promise<void> {
+  const click = (name: string): Promise<void> => form.getByRole("button", { name, exact: true }).click();
+  for (const [label, value] of Object.entries(fields)) {
+    if (label.startsWith("+")) await click(`Add ${label.slice(1)}`);
+    const field = form.getByLabel(label.replace(/^\+/, ""), { exact: true });
+    if (typeof value === "boolean") await field.setChecked(value);
+    else if (typeof value === "string") {
+      const isChoice = await field.evaluate(({ tagName }) => tagName === "SELECT");
+      await (isChoice ? field.selectOption(value) : field.fill(value));
+    } else {
+      for (const [name, each] of Object.entries(value)) {
+        await click(label);
+        await form.locator("input:focus").fill(name);
+        await fill(form, {
+          [`Value of ${name}`]: `${each}`,
+          [`Type of ${name}`]: typeof each === "number" ? "number" : "text",
+        });
+      }
+    }
+  }
+}
+
+/** Opens a dialog, fills it, and submits it. Resolves to the notice of the result, or the error. */
+export async function act(
+  page: Page,
+  button: string | RegExp,
+  fields: Fields = {},
+  beforeSubmit?: () => Promise<void>,
+): Promise<string> {
+  await page.getByRole("button", { name: button, exact: true }).click();
+  await fill(page.getByRole("dialog"), fields);
+  await beforeSubmit?.();
+  await page.locator("dialog [type=submit]").click();
+  return (await page.locator(".notice span, dialog [role=alert]").textContent()) ?? "";
 }
 
 /** What axe-core finds wrong, and where. */

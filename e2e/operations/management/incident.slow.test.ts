@@ -1,12 +1,13 @@
 // An operator fixes an incident in a real browser: finds a poison message, reads why it died, repairs it and sends it back.
 // biome-ignore-all lint/performance/useDomNodeTextContent: the tests check the text as it is rendered
 import { readFileSync } from "node:fs";
+import { gunzipSync, gzipSync } from "node:zlib";
 import { connect as connectAmqp } from "amqplib";
 import type { Browser, BrowserContextOptions, Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { releaseAll } from "../../harness/owned.ts";
 import { connect, connectionString } from "../../protocols/servicebus/namespace.ts";
-import { faultsOf, launchBrowser, logIn, screenshot, withoutBrowser } from "./browser.ts";
+import { act, faultsOf, fill, launchBrowser, logIn, screenshot, withoutBrowser } from "./browser.ts";
 import { fillEntity, fillQueue, HAYSTACK_MESSAGES, NEEDLE } from "./haystack.ts";
 import { declareWork, poison, poisonEntity, type Site, startSite } from "./incident.ts";
 
@@ -32,19 +33,6 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
     await page.goto(`${url}/#/${place}`);
     await logIn(page, "admin", "secret-1");
     return page;
-  }
-
-  /** Opens a dialog, fills it, and submits it. Resolves to the notice of the result. */
-  async function act(page: Page, button: string, fields: Readonly<Record<string, string>> = {}): Promise<string> {
-    await page.getByRole("button", { name: button, exact: true }).click();
-    const dialog = page.getByRole("dialog");
-    for (const [label, value] of Object.entries(fields)) {
-      const field = dialog.getByLabel(label, { exact: true });
-      const isChoice = await field.evaluate(({ tagName }) => tagName === "SELECT");
-      await (isChoice ? field.selectOption(value) : field.fill(value));
-    }
-    await dialog.locator("[type=submit]").click();
-    return await page.locator(".notice span, dialog [role=alert]").innerText();
   }
 
   it("finds a poison message of AMQP 0-9-1, shows why it died, and sends it back", async () => {
@@ -121,9 +109,11 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
       await page.locator("summary").click();
       await page.getByRole("button", { name: /^Edit and send/ }).click();
       const dialog = page.getByRole("dialog");
-      expect(await dialog.getByLabel("Payload", { exact: true }).inputValue()).toBe(NEEDLE);
+      expect(await dialog.getByLabel("Payload", { exact: true }).inputValue()).toBe(
+        JSON.stringify(JSON.parse(NEEDLE), undefined, 2),
+      );
       await dialog.getByLabel("Payload", { exact: true }).fill(FIXED);
-      await dialog.getByLabel(headers).fill((await dialog.getByLabel(headers).inputValue()).replace("xx", "eu"));
+      await dialog.getByRole("group", { name: headers }).getByLabel("Value of region").fill("eu");
       await dialog.getByRole("button", { name: "Send" }).click();
       expect(await page.locator(".notice span, dialog [role=alert]").innerText()).toBe("Repaired 1 message.");
       await page.close();
@@ -204,7 +194,9 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
     const page = await open("exchanges/%2F");
     await act(page, "New exchange", { Name: "news", Type: "topic" });
     await page.getByRole("link", { name: "Queues" }).click();
-    expect(await act(page, "New queue", { Name: "inbox", Arguments: "{" })).toContain("Invalid JSON in the arguments");
+    expect(await act(page, "New queue", { Name: "inbox", "+Message TTL": "soon" })).toBe(
+      "x-message-ttl must be a number.",
+    );
     expect(await faultsOf(page)).toEqual([]);
     await page.keyboard.press("Escape");
     await act(page, "New queue", { Name: "inbox", Type: "quorum" });
@@ -212,7 +204,7 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
     await act(page, "Add binding", { Exchange: "news", "Binding key": "eu.#" });
     await page.getByRole("link", { name: "news" }).click();
     await page.getByRole("link", { name: "queue inbox" }).waitFor();
-    await act(page, "Publish", { "Routing key": "eu.1", Payload: "hello", Headers: '{"a":1}' });
+    await act(page, "Publish", { "Routing key": "eu.1", Payload: "hello", "Add header": { a: 1 } });
     expect(await http.get("queues/%2F/inbox/peek")).toMatchObject([
       { payload: "hello", properties: { headers: { a: 1 } } },
     ]);
@@ -253,7 +245,7 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
   it("edits policies and users, closes a connection, and exports and imports definitions", async () => {
     const { http, gateway } = site;
     const page = await open("policies/%2F");
-    await act(page, "New policy", { Name: "ttl", Pattern: "^none$", Definition: '{"message-ttl":1000}' });
+    await act(page, "New policy", { Name: "ttl", Pattern: "^none$", "+Message TTL": "1000" });
     await act(page, "Edit the policy ttl", { Priority: "3" });
     expect(await http.get("policies/%2F/ttl")).toMatchObject({ priority: 3, definition: { "message-ttl": 1000 } });
     await page.getByRole("link", { name: "Admin" }).click();
@@ -281,24 +273,101 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
 
   it("creates a subscription with a rule, tests the rules, and sends", async () => {
     const page = await open("servicebus/events");
-    await act(page, "New subscription", { Name: "eu", Properties: '{"MaxDeliveryCount":2}' });
+    await act(page, "New subscription", { Name: "eu", "+Max delivery count": "2" });
     await page.getByRole("link", { name: "events/Subscriptions/eu" }).click();
     await act(page, "Delete the rule $Default");
     await act(page, "New rule", { Name: "region", "SQL filter": "region = 'eu'" });
     await act(page, "Edit");
     await page.goBack();
-    const properties = '{"headers":{"region":"eu","amount":5}}';
-    await page.getByLabel("Properties of the message").fill(properties);
+    const properties = { "Add property": { region: "eu", amount: 5 } };
+    await fill(page.getByRole("main"), properties);
     await page.getByRole("button", { name: "Test the rules" }).click();
     const reached = await page.getByRole("region", { name: "Reached subscriptions" }).innerText();
     expect(reached).toMatch(/audit\s+yes\s+\$Default\s+\S+billing\s+no\s+\S+eu\s+yes\s+region/);
-    await act(page, "Send", { Payload: "x", Properties: properties });
+    await act(page, "Send", { Payload: "x", ...properties });
     expect((await site.http.get("servicebus/events")).subscriptions).toMatchObject([
       { active: 1 },
       { active: 0 },
       { active: 1, properties: { MaxDeliveryCount: "2" } },
     ]);
     await page.close();
+  });
+
+  it("sets tags, limits, topic permissions, entity properties and a correlation filter in forms", async () => {
+    const { http } = site;
+    await http.ask("PUT", "users/clerk", { password: "secret-3", tags: "admin" });
+    const page = await open("admin");
+    const submit = (button: string, fields: Parameters<typeof act>[2]): Promise<string> =>
+      act(page, button, fields, async () => {
+        await screenshot(page, `form-${button.replaceAll(" ", "-")}`, { fullPage: false });
+        expect(await faultsOf(page), button).toEqual([]);
+      });
+    await submit("Edit the user clerk", { "admin has no effect": false, "management may log in to this page": true });
+    await submit("Limit a user", { User: "clerk", Limit: "max-channels", Value: "7" });
+    expect(await http.get("users/clerk")).toMatchObject({ tags: ["management"], limits: { "max-channels": 7 } });
+    await act(page, "Limit a virtual host", { Limit: "max-queues", Value: "900" });
+    expect(await http.get("vhost-limits")).toEqual([{ vhost: "/", value: { "max-queues": 900 } }]);
+    await submit("Restrict routing keys", { User: "clerk", "Topic exchange": "amq.topic", Write: "^eu" });
+    expect(await http.get("topic-permissions")).toMatchObject([{ user: "clerk", write: "^eu", read: ".*" }]);
+
+    await page.getByRole("link", { name: "Service Bus" }).click();
+    await page.locator(".notice").waitFor({ state: "detached" });
+    await submit("New queue or topic", { Name: "news", Kind: "topic", "+Message time to live": "P1D" });
+    await page.getByRole("link", { name: "news", exact: true }).click();
+    await submit("Edit", { "Message time to live": "never", "Max size in MB": "2048" });
+    expect((await http.get("servicebus/news")).properties).toMatchObject({
+      DefaultMessageTimeToLive: expect.stringMatching(/^P10675199D/),
+      MaxSizeInMegabytes: "2048",
+    });
+    await act(page, "New subscription", { Name: "paid" });
+    await page.getByRole("link", { name: "news/Subscriptions/paid" }).click();
+    const paid = { "+Subject": "paid", "Add property": { amount: 5 } };
+    await submit("Edit the rule $Default", { "Kind of filter": "correlation", ...paid });
+    await page.goBack();
+    await act(page, "Send", { Payload: "yes", ...paid });
+    await act(page, "Send", { Payload: "no", "+Subject": "paid" });
+    await submit("Send", { Payload: "later", "+Scheduled time": "2099-01-01T09:00", ...paid });
+    expect(await http.get("servicebus/news")).toMatchObject({ scheduled: 1, subscriptions: [{ active: 1 }] });
+    await page.close();
+  });
+
+  it("finds compressed JSON by its correlation id, and repairs it only with valid JSON", async () => {
+    const { channel } = site;
+    for (const queue of ["zipped", "unzipped"]) await channel.assertQueue(queue);
+    const headers = { trace: "line 1\r\nline 2" };
+    for (const id of ["1", "2"])
+      channel.sendToQueue("zipped", gzipSync(`{"order":${id}}`), {
+        correlationId: id,
+        contentEncoding: "gzip",
+        headers,
+      });
+    await channel.waitForConfirms();
+    const page = await open("queues/%2F/zipped");
+    await fill(page.getByRole("main"), { "Search by": "Correlation id", "Search for": "2" });
+    await page.keyboard.press("Enter");
+    await expect.poll(() => page.locator("summary code").allInnerTexts()).toEqual(['{"order":2}']);
+    await page.locator("summary").click();
+    const repair = (payload: string): Promise<string> =>
+      act(page, /^Edit and send/, { Payload: payload, "Send to": "unzipped" });
+    expect(await repair('{"order":')).toContain("not valid JSON");
+    await page.keyboard.press("Escape");
+    expect(await repair('{"order":3}')).toBe("Repaired 1 message.");
+    const repaired = await channel.get("unzipped", { noAck: true });
+    expect(repaired).toMatchObject({ properties: { contentEncoding: "gzip", headers } });
+    expect(repaired && String(gunzipSync(repaired.content))).toBe('{"order":3}');
+    await page.close();
+  });
+
+  it("logs a new tab in, and all tabs out", async () => {
+    const context = await browser.newContext();
+    const [first, second] = [await context.newPage(), await context.newPage()];
+    await first.goto(site.http.url);
+    await logIn(first, "admin", "secret-1");
+    await second.goto(site.http.url);
+    await second.getByRole("button", { name: "Log out" }).click();
+    await first.getByRole("button", { name: "Log in" }).waitFor();
+    expect(await first.evaluate("sessionStorage.length + localStorage.length")).toBe(0);
+    await context.close();
   });
 
   it.each([

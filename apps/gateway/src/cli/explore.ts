@@ -122,6 +122,7 @@ function addTarget(command: Command): Command {
 function addSelection(command: Command): Command {
   return command
     .option("--message-id <id>", "only messages with this id")
+    .option("--correlation-id <id>", "only messages with this correlation id")
     .option("--header <name[=value]>", "only messages with this header", toSearchTerm)
     .option("--text <text>", "only messages whose body contains this text", toSearchTerm)
     .option("--reason <reason>", "only dead letters with this reason")
@@ -164,8 +165,19 @@ function toExactInteger(_: string, value: unknown, { source = "" }: { readonly s
 }
 
 function toSelection(options: Options): MessageSelection {
-  const { sequence, reason, origin, state, session, messageId, header, text, count } = options;
-  return { sequences: sequence && new Set(sequence), reason, origin, state, session, messageId, header, text, count };
+  const { sequence, reason, origin, state, session, messageId, correlationId, header, text, count } = options;
+  return {
+    sequences: sequence && new Set(sequence),
+    reason,
+    origin,
+    state,
+    session,
+    messageId,
+    correlationId,
+    header,
+    text,
+    count,
+  };
 }
 
 async function explore(

@@ -34,6 +34,7 @@ export interface MessageSelection {
   readonly reason?: string | undefined;
   readonly origin?: string | undefined;
   readonly messageId?: string | undefined;
+  readonly correlationId?: string | undefined;
   /** `name` for any value, or `name=value`. A value that is no string is compared as JSON. */
   readonly header?: string | undefined;
   /** The body contains this text, in UTF-8. */
@@ -92,7 +93,7 @@ export class ExplorerError extends Error {
 
 /** Ignores {@link MessageSelection.count}. */
 export function isSelected(message: BrowsedMessage, selection: MessageSelection): boolean {
-  const { sequences, reason, origin, state, session, messageId, header, text } = selection;
+  const { sequences, reason, origin, state, session, messageId, correlationId, header, text } = selection;
   return (
     (sequences === undefined || sequences.has(message.sequence)) &&
     (reason === undefined || reason === message.death?.reason) &&
@@ -100,6 +101,7 @@ export function isSelected(message: BrowsedMessage, selection: MessageSelection)
     (state === undefined || state === message.state) &&
     (session === undefined || session === message.properties.session_id) &&
     (messageId === undefined || messageId === message.properties.message_id) &&
+    (correlationId === undefined || correlationId === message.properties.correlation_id) &&
     (header === undefined || hasHeader(message, header)) &&
     (text === undefined || hasText(message, text))
   );

@@ -98,6 +98,14 @@ export interface Message extends Payload {
   readonly death?: { readonly reason: string; readonly origin: string } | undefined;
   readonly properties: Arguments;
   readonly published_at: number;
+  /** With `decode=true`: the text of a compressed body or of an AMQP 1.0 value. */
+  readonly decoded?:
+    | {
+        readonly text: string;
+        readonly from: "gzip" | "deflate" | "amqp-string" | "amqp-value";
+        readonly truncated: boolean;
+      }
+    | undefined;
 }
 
 export interface Exchange {

@@ -7,9 +7,10 @@ import {
   type QueueExplorer,
   readPage,
   repairMessage,
+  toReadable,
 } from "@amqp/broker/internal";
 import * as v from "valibot";
-import { integer, oneOf, only, parse, text } from "../../../input/fields.ts";
+import { flag, integer, oneOf, only, parse, text } from "../../../input/fields.ts";
 import { Content, decodePayload } from "../../../input/objects.ts";
 import { type Access, userWith } from "../access.ts";
 import { type Answer, badRequest, ok } from "../answer.ts";
@@ -19,6 +20,7 @@ import type { Message } from "../responses.ts";
 import { type Handler, type RequestTo, type Route, route } from "../route.ts";
 import { PayloadFormat, payloadOf, ScanLimit } from "./messages.ts";
 
+const MAX_DECODED_PAGE_BYTES: number = 16 * 1024 * 1024;
 const SEQUENCES = "a list of whole numbers";
 const sequences = v.array(v.pipe(v.number(SEQUENCES), v.safeInteger(SEQUENCES)), SEQUENCES);
 const commaSeparated = v.transform((list: string) => list.split(",").map(Number));
@@ -26,7 +28,7 @@ const commaSeparated = v.transform((list: string) => list.split(",").map(Number)
 /** Neither a misspelled filter nor an empty term, as from an unset variable, may select every message. */
 const Selection = only({
   sequences: v.optional(sequences),
-  ...v.entriesFromList(["reason", "origin", "session", "message_id"], v.optional(text)),
+  ...v.entriesFromList(["reason", "origin", "session", "message_id", "correlation_id"], v.optional(text)),
   ...v.entriesFromList(
     ["header", "text"],
     v.optional(v.pipe(text, v.nonEmpty("the text to search for, but is empty"))),
@@ -60,6 +62,7 @@ export function explorerRoutes<Path extends QueuePath>(
         ...PayloadFormat.entries,
         sequences: v.optional(v.pipe(text, commaSeparated, sequences)),
         count: v.optional(integer(1, 500), 20),
+        decode: v.optional(flag, false),
         offset: v.optional(integer(0), 0),
       }),
       run: async (request, api) => {
@@ -68,7 +71,10 @@ export function explorerRoutes<Path extends QueuePath>(
         const toItem = (message: BrowsedMessage): Message => {
           const { sequence, exchange, routingKey, redelivered, state, death, properties, time, body } = message;
           const place = { sequence, exchange, routing_key: routingKey, redelivered, state, death };
-          return { ...place, properties, ...payloadOf(body, options), published_at: time };
+          const readable = options.decode ? toReadable(body, Math.floor(MAX_DECODED_PAGE_BYTES / count)) : undefined;
+          const text = readable?.text.slice(0, options.truncate) ?? "";
+          const decoded = readable && { ...readable, text, truncated: text.length < readable.text.length };
+          return { ...place, properties, decoded, ...payloadOf(body, options), published_at: time };
         };
         const page = await readPage(await open(request, api), { ...toSelection(options), count }, options.offset, {
           signal,
@@ -126,8 +132,30 @@ export const QUEUE_EXPLORER_ROUTES: readonly Route[] = explorerRoutes(
 type Selected = v.InferOutput<typeof Selection>;
 
 function toSelection(selected: Selected): MessageSelection {
-  const { sequences, message_id: messageId, reason, origin, session, header, text, state, count } = selected;
-  return { sequences: sequences && new Set(sequences), messageId, reason, origin, session, header, text, state, count };
+  const {
+    sequences,
+    message_id: messageId,
+    correlation_id: correlationId,
+    reason,
+    origin,
+    session,
+    header,
+    text,
+    state,
+    count,
+  } = selected;
+  return {
+    sequences: sequences && new Set(sequences),
+    messageId,
+    correlationId,
+    reason,
+    origin,
+    session,
+    header,
+    text,
+    state,
+    count,
+  };
 }
 
 function toTarget(target: v.InferOutput<typeof Target>): MoveTarget {

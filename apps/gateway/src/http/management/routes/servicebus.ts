@@ -1,7 +1,7 @@
 /** The routes of the management API for Service Bus. An entity's path is one percent-encoded part of the URL. */
 import { type ServiceBusAdministration, splitSubscription } from "@amqp/broker/internal";
 import * as v from "valibot";
-import { oneOf, only, parse, text } from "../../../input/fields.ts";
+import { oneOf, only, parse, table, text } from "../../../input/fields.ts";
 import { Content, decodePayload, optionalTable } from "../../../input/objects.ts";
 import { entityToJson, sessionToJson, toRestMessage } from "../../servicebus/json.ts";
 import { type Access, ADMIN, MONITOR } from "../access.ts";
@@ -33,6 +33,34 @@ const ENTITY_PROPERTIES = [
   ...["DeadLetteringOnMessageExpiration", "DeadLetteringOnFilterEvaluationExceptions"],
   ...["ForwardTo", "ForwardDeadLetteredMessagesTo", "MaxSizeInMegabytes", "MaxMessageSizeInKilobytes"],
 ];
+
+const CORRELATED = [
+  "correlationId",
+  "messageId",
+  "to",
+  "replyTo",
+  "label",
+  "sessionId",
+  "replyToSessionId",
+  "contentType",
+] as const;
+const PropertyValue = v.union([text, v.number(), v.boolean(), only({ type: text, value: text })]);
+const CorrelationFilter = v.pipe(
+  only({
+    ...v.entriesFromList(CORRELATED, v.exactOptional(text)),
+    properties: v.exactOptional(
+      v.custom<Record<string, v.InferOutput<typeof PropertyValue>>>(
+        (all) =>
+          all instanceof Object && !Array.isArray(all) && Object.values(all).every((each) => v.is(PropertyValue, each)),
+        "an object of strings, numbers and booleans",
+      ),
+    ),
+  }),
+  v.check(
+    ({ properties, ...fields }) => Object.keys({ ...properties, ...fields }).length > 0,
+    "a correlation filter needs at least one property",
+  ),
+);
 
 /** @throws Failure */
 function editable(path: string): string {
@@ -79,11 +107,16 @@ export const SERVICE_BUS_ROUTES: readonly Route[] = [
     run: ({ entity }, api) => done(open(api).delete(editable(entity))),
   }),
   route("PUT servicebus/:entity/rules/:name", SERVICE_BUS_ADMIN, {
-    summary: "Sets a rule's SQL `filter` and `action`",
-    body: only({ filter: text, action: v.optional(text) }),
+    summary: "Sets a rule's `filter`, which is SQL or the fields of a correlation filter, and its `action`",
+    body: only({ filter: v.union([text, table], "SQL text or an object"), action: v.optional(text) }),
     audit: ["filter"],
     run: async ({ entity, name, body: { filter, action } }, api) => {
-      const rule = { name, filter, ...(action && { action }), createdAt: Date.now() };
+      const rule = {
+        name,
+        filter: typeof filter === "string" ? filter : parse(CorrelationFilter, filter),
+        ...(action && { action }),
+        createdAt: Date.now(),
+      };
       const isNew = (await open(api).rule(editable(entity), name)) === undefined;
       await (isNew ? open(api).createRule(entity, rule) : open(api).updateRule(entity, rule));
       return stored(isNew);

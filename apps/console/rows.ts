@@ -1,0 +1,49 @@
+/** Converts between an object and the rows in which a form edits it. A row that the user leaves alone keeps its exact value. */
+import type { ValueType } from "./keys.ts";
+
+export interface Row {
+  readonly name: string;
+  readonly type: ValueType;
+  readonly text: string;
+  /** The value before any edit of the text or the type. */
+  readonly original?: unknown;
+}
+
+const TYPES: Readonly<Record<string, ValueType>> = { string: "text", number: "number", boolean: "boolean" };
+const STRINGS_AND_NUMBERS = /"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*/g;
+
+export function toRows(object: object): Row[] {
+  return Object.entries(object).map(([name, original]) => {
+    const type = TYPES[typeof original] ?? "JSON";
+    return { name, type, text: type === "text" ? original : JSON.stringify(original), original };
+  });
+}
+
+/** @throws Error that names the row */
+export function fromRows(rows: readonly Row[]): Record<string, unknown> {
+  const values = new Map<string, unknown>();
+  for (const row of rows) {
+    if (values.has(row.name)) throw new Error(`${row.name} is given twice: remove one.`);
+    values.set(row.name, row.original === undefined ? toValue(row) : row.original);
+  }
+  return Object.fromEntries(values);
+}
+
+function toValue({ name, type, text }: Row): unknown {
+  if (type === "text") return text;
+  if (type === "time") return new Date(text).toUTCString();
+  const rounded = text
+    .match(STRINGS_AND_NUMBERS)
+    ?.find((token) => /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token)));
+  if (rounded !== undefined)
+    throw new Error(`${rounded} in ${name} would be rounded: enter it as text, or use a smaller number.`);
+  if (type === "number") {
+    if (text.trim() !== "" && Number.isFinite(Number(text))) return Number(text);
+    throw new Error(`${name} must be a number.`);
+  }
+  try {
+    return JSON.parse(text);
+  } catch (error) {
+    throw new Error(`${name} is not valid JSON: ${(error as Error).message}`);
+  }
+}
