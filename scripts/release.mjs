@@ -1,10 +1,9 @@
 /**
- * `npm run release`: a release from its changesets to its tarballs, in a copy of the last commit. Nothing is published and the
+ * `npm run release`: builds the tarballs of the last commit, with that commit's version, in a copy. Nothing is published and the
  * repository stays as it is; release/ then has the standalone tarball, the packages that would be published, and a bill of
  * materials.
  *
- * `npm run release -- --publish` does the same here: it also commits the new versions and change logs, tags the commit and
- * publishes the packages.
+ * `npm run release -- --publish` does the same here: it also tags the commit and publishes the packages.
  */
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -23,10 +22,10 @@ export async function release({ env, args }) {
   const here = fileURLToPath(root);
   if (isPublishing) {
     if ((await output("git", ["status", "--porcelain"], { env })) !== "") throw new Error("commit your changes first");
+    if (readdirSync(join(here, ".changeset")).some((name) => name.endsWith(".md")))
+      throw new Error("move the changesets into CHANGELOG.md first, as CONTRIBUTING.md describes");
     await make(here, env);
     const version = versionIn(here);
-    await step("adding the change logs", "git", ["add", "--all"], env); // the first ones are new files
-    await step("committing", "git", ["commit", "--quiet", "--message", `Release ${version}`], env);
     await step("tagging", "git", ["tag", `v${version}`], env);
     await publish(here, env);
     console.log(`published ${version}: push the commit and its tag`);
@@ -45,12 +44,10 @@ export async function release({ env, args }) {
   return 0;
 }
 
-/** New versions, the change logs, a build, and the tarballs with what they bring along. */
+/** A build, and the tarballs with what they bring along. */
 async function make(folder, env) {
   const pnpm = (what, ...args) => step(what, "pnpm", args, env, { cwd: folder, quiet: true });
   await pnpm("installing", ...BUILT, "install", "--frozen-lockfile", "--prefer-offline");
-  await pnpm("writing versions and change logs", "exec", "changeset", "version");
-  await output("npm", ["pkg", "set", `version=${versionIn(folder)}`], { cwd: folder, env });
   await pnpm("building", "exec", "turbo", "run", "build", "--no-update-notifier");
   rmSync(destination, { recursive: true, force: true });
   mkdirSync(packages, { recursive: true });

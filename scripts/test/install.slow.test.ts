@@ -90,7 +90,10 @@ async function expectToServe(cwd: string, ...command: string[]): Promise<void> {
 async function expectToInstall(source: string): Promise<void> {
   const cwd = emptyProject();
   await npm(cwd, "install", source);
-  expect(await npm(cwd, "exec", "--no", "--", "amqp-gateway", "--version")).toMatch(/^(?!0\.0\.0)\d+\.\d+\.\d+/);
+  const { version } = createRequire(root)("./package.json");
+  expect((await npm(cwd, "exec", "--no", "--", "amqp-gateway", "--version")).trim()).toBe(version);
+  // The second start finds a used data folder.
+  await expectToServe(cwd, "--no", "--", "amqp-gateway");
   await expectToServe(cwd, "--no", "--", "amqp-gateway");
   const start = 'import { startTestBroker } from "@amqp/gateway"; const { url, stop } = await startTestBroker();';
   expect(await node(cwd, `${start} ${ROUND_TRIP} await stop();`)).toBe("hello\n");

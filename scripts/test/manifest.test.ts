@@ -15,3 +15,12 @@ it("the root has the version and the third-party dependencies of the packages", 
   );
   for (const { version } of packages) expect(version).toBe(manifest(root).version);
 });
+
+it.each([
+  ["CHANGELOG.md", /^## (\S+)/m],
+  ["docs/operators/upgrading.md", /an upgrade to (\S+)\./],
+  ["deploy/helm/amqp/Chart.yaml", /^version: (\S+)/m],
+  ["deploy/helm/amqp/Chart.yaml", /^appVersion: (\S+)/m],
+])("%s has that version at %s", (file, pattern) => {
+  expect(pattern.exec(readFileSync(new URL(file, root), "utf8"))?.[1]).toBe(manifest(root).version);
+});
