@@ -1,28 +1,23 @@
-/** The README's example works as pasted: it runs as it stands there, against a gateway, and prints what the README says. */
+/** The README's example works as pasted, and its three messages are readable through the route that the page uses. */
 import { execFile } from "node:child_process";
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { expect, test } from "vitest";
-import { bootGateway } from "../../harness/booted.ts";
+import { startTestBroker } from "@amqp/gateway";
+import { expect, onTestFinished, test } from "vitest";
 import { PATIENCE } from "../../harness/patience.ts";
+import { Http } from "../../operations/management/http.ts";
+import { blocks } from "./documents.ts";
 
-const e2e = fileURLToPath(new URL("../..", import.meta.url));
-
-test("the example prints the output that stands below it", async () => {
-  const readme = await readFile(new URL("../../../README.md", import.meta.url), "utf8");
-  const [, example, output] = /```js\n([\s\S]*?)```[\s\S]*?```text\n([\s\S]*?)```/.exec(readme) ?? [];
-  if (example === undefined || output === undefined) throw new Error("README.md has no example with its output");
-  const gateway = await bootGateway();
-  // Beneath e2e, where amqplib is installed.
-  const folder = await mkdtemp(`${e2e}/.readme-`);
-  try {
-    const program = `${folder}/hello.mjs`;
-    await writeFile(program, example.replace("amqp://127.0.0.1", gateway.url));
-    const { stdout } = await promisify(execFile)(process.execPath, [program], { timeout: PATIENCE });
-    expect(stdout).toBe(output);
-  } finally {
-    await rm(folder, { recursive: true, force: true });
-    await gateway.stop();
-  }
+test("the example sends a message in each protocol", async () => {
+  const { code = "" } = blocks.find(({ document, language }) => document === "README.md" && language === "js") ?? {};
+  const broker = await startTestBroker();
+  onTestFinished(broker.stop);
+  const http = new Http(broker.managementUrl ?? "");
+  await http.ask("PUT", "servicebus/payments", { kind: "queue" });
+  const args = ["--input-type=module", "--eval", code.replaceAll("5672", `${broker.port}`)];
+  await promisify(execFile)(process.execPath, args, { cwd: import.meta.dirname, timeout: PATIENCE });
+  expect(await http.get("queues/%2F/invoices/peek?decode=true")).toMatchObject([
+    { payload: "hello from AMQP 0-9-1" },
+    { decoded: { text: "hello from AMQP 1.0" } },
+  ]);
+  expect(await http.get("servicebus/payments/peek")).toMatchObject([{ payload: '"hello from Service Bus"' }]);
 });
