@@ -27,8 +27,10 @@ export default class Totals implements Reporter {
       count.failed += module.errors().length;
       if (module.errors().length > 0) lines.push(`failed: ${module.relativeModuleId}`);
       for (const test of module.children.allTests()) {
-        count[test.result().state] += 1;
-        if (test.result().state === "failed") lines.push(`failed: ${nameOf(test)}`);
+        const result = test.result();
+        count[result.state] += 1;
+        if (result.state === "skipped" && result.note) lines.push(`skipped, ${result.note}: ${nameOf(test)}`);
+        if (result.state === "failed") lines.push(`failed: ${nameOf(test)}`);
         if (test.diagnostic()?.flaky === true) lines.push(`passed only when run again: ${nameOf(test)}`);
       }
     }

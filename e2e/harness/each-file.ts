@@ -1,16 +1,18 @@
 // What every test file leaves as it found it, for the next one in the same process: vitest runs this before each file
 // (`setupFiles`). Helpers say with `afterTest` what they close; what the harness has started ends with the file.
 import fc from "fast-check";
-import { afterAll, afterEach } from "vitest";
+import { afterAll, afterEach, beforeEach } from "vitest";
 import { cpuSeconds } from "./cpu-time.ts";
 import { stopOwnTime } from "./own-time.ts";
 import { endTest, releaseAll } from "./owned.ts";
+import { beginTest } from "./platform.ts";
 
 const environment = { ...process.env };
 const cpuAtStart = cpuSeconds();
 
 fc.configureGlobal({ seed: Number(process.env.AMQP_PROPERTY_SEED ?? 1326) });
 
+beforeEach(beginTest);
 afterEach(endTest);
 // biome-ignore lint/correctness/noEmptyPattern: vitest requires a pattern for the fixtures
 afterAll(async ({}, file) => {

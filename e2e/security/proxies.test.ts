@@ -4,6 +4,7 @@ import { type ChannelModel, connect } from "amqplib";
 import { afterAll, describe, expect, it } from "vitest";
 import { type BootedGateway, bootGateway } from "../harness/booted.ts";
 import { releaseAll } from "../harness/owned.ts";
+import { needs } from "../harness/platform.ts";
 import { startProxy } from "../harness/proxy.ts";
 import { missingHaproxy, startHaproxy } from "../operations/ops/haproxy.ts";
 import { Authority, missingOpenssl } from "./authority.ts";
@@ -24,6 +25,7 @@ function peers({ lines }: BootedGateway): readonly string[] {
 
 describe.skipIf(missingHaproxy())("clients behind HAProxy", () => {
   it.each([["send-proxy"], ["send-proxy-v2"]])("have their own limits with %s", async (options) => {
+    needs("loopback addresses beside 127.0.0.1");
     const args = ["--trusted-proxies", "127.0.0.1", "--max-connections-per-address", "1"];
     const gateway = await bootGateway({ args });
     const port = await startHaproxy([`server gateway 127.0.0.1:${gateway.port} ${options} check inter 50`]);

@@ -3,7 +3,8 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
-import { afterEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { needs } from "../../e2e/harness/platform.ts";
 
 const root = new URL("../../", import.meta.url);
 const child = new URL("scripts/child.mjs", root).href;
@@ -47,11 +48,14 @@ describe("exit codes", () => {
     ["process.exit(3)", 3],
     ["process.kill(process.pid, 'SIGKILL')", 137],
   ])("%s ends the parent with %i", async (program, code) => {
+    if (code > 128) needs("POSIX signals");
     expect(await once(parent(program), "close")).toEqual([code, null]);
   });
 });
 
 describe("signals", () => {
+  beforeEach(() => needs("POSIX signals"));
+
   it.each([
     ["SIGTERM", 7],
     ["SIGHUP", 8],

@@ -8,6 +8,7 @@ import fc from "fast-check";
 import { expect, it, onTestFinished } from "vitest";
 import { temporaryFolder } from "../../../e2e/harness/owned.ts";
 import { PATIENCE, until } from "../../../e2e/harness/patience.ts";
+import { needs } from "../../../e2e/harness/platform.ts";
 import { createStreamSync } from "../src/nats/embedded/disk/confirm-sync.ts";
 import { blockPath, listBlocks, listLinks, readMessages, streamsFolder } from "../src/nats/embedded/disk/layout.ts";
 import { findSyncObstacle } from "../src/nats/embedded/disk/probe.ts";
@@ -20,6 +21,7 @@ const { path: binary } = await findNatsServer();
 const log = createLog("silent");
 
 async function start(dataDir = temporaryFolder("disk")) {
+  needs("the gateway's own sync of the store");
   const server = await EmbeddedServer.start({ binary, port: 0, dataDir, log, sync: "confirm" });
   const connection = await connect({ servers: server.url });
   const stop = async (): Promise<void> => {
@@ -110,6 +112,7 @@ it("frees the space of deleted blocks, and leaves no link at a stop", async () =
 });
 
 it("rejects when the system refuses the sync, and logs that once", async () => {
+  needs("Linux's /dev and /proc");
   const dataDir = temporaryFolder("disk");
   const folder = join(streamsFolder(dataDir), "S");
   mkdirSync(join(folder, "msgs"), { recursive: true });

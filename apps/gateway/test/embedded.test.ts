@@ -12,6 +12,7 @@ import type { NatsConnection } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { until } from "../../../e2e/harness/patience.ts";
+import { needs } from "../../../e2e/harness/platform.ts";
 import { type EmbeddedOptions, EmbeddedServer } from "../src/nats/embedded/embedded.ts";
 import { identityOf, stillRuns } from "../src/nats/embedded/identity.ts";
 import { environmentOf, portServedFrom } from "../src/nats/embedded/process.ts";
@@ -67,6 +68,7 @@ function listens(server: Server, port: number): Promise<boolean> {
 
 describe("a start", () => {
   it.each(["", "2>/dev/null"])("serves through a launcher without exec, and stops its server %s", async (redirect) => {
+    needs("a POSIX shell");
     const launcher = join(folder, "launcher");
     writeFileSync(launcher, `#!/bin/sh\n"${binary}" "$@" ${redirect}\nexit $?\n`, { mode: 0o755 });
     const server = await start({ binary: launcher });
@@ -76,6 +78,7 @@ describe("a start", () => {
   });
 
   it("falls back to AMQP_SYNC=always on a used store where a link gets another inode, as on sshfs", async () => {
+    needs("the gateway's own sync of the store");
     const first = await start();
     await withServer(first, async (connection) => {
       await (await jetstreamManager(connection)).streams.add({ name: "kept" });
@@ -137,6 +140,7 @@ describe("a start", () => {
   });
 
   it("is refused where the data folder cannot be made", async () => {
+    needs("Linux's /dev and /proc");
     writeFileSync(join(folder, "file"), "");
     await expect(start({ dataDir: join(folder, "file", "data") })).rejects.toThrow(/cannot be used .*AMQP_DATA_DIR/);
     // Node.js's own way to make folders never came back from there.

@@ -18,6 +18,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { zipSync } from "fflate";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { needs } from "../../../e2e/harness/platform.ts";
 import { aptSources } from "../src/nats/install/debian.ts";
 import { type Fetcher, type FindOptions, findNatsServer } from "../src/nats/install/nats-server.ts";
 import { fetchRelease, RELEASE } from "../src/nats/install/release.ts";
@@ -34,6 +35,7 @@ afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
 /** A program at `path` below the folder that says it is nats-server of that version. */
 function server(path: string, version: string): string {
+  needs("a POSIX shell");
   const file = join(folder, path);
   mkdirSync(dirname(file), { recursive: true });
   writeFileSync(file, `#!/bin/sh\necho "nats-server: v${version}"\n`);
@@ -52,6 +54,7 @@ const gives = (name: string, version: string): Fetcher => ({
 const fails = (name: string): Fetcher => ({ name, fetch: () => Promise.reject(new Error("no way")) });
 
 function find(options: FindOptions): ReturnType<typeof findNatsServer> {
+  needs("a POSIX shell");
   const cache = join(folder, "cache");
   return findNatsServer({ cache, fetchers: [], tell: (line) => told.push(line), ...options });
 }
@@ -78,7 +81,7 @@ describe("NATS_SERVER_BIN", () => {
   it("fails when it is missing, or no nats-server", async () => {
     const missing = join(folder, "missing");
     await expect(find({ env: { NATS_SERVER_BIN: missing } })).rejects.toThrow(`${missing} cannot be run (ENOENT)`);
-    await expect(find({ env: { NATS_SERVER_BIN: "/bin/true" } })).rejects.toThrow("/bin/true is not a nats-server");
+    await expect(find({ env: { NATS_SERVER_BIN: "/usr/bin/true" } })).rejects.toThrow("/bin/true is not a nats-server");
   });
 });
 

@@ -1,4 +1,5 @@
 /** No command, flag, variable, configuration key or management route of a release disappears. */
+import { devNull } from "node:os";
 import { describe, expect, it } from "vitest";
 import { listCommands, RELEASES, recorded } from "../../../e2e/operations/releases/releases.ts";
 import { program } from "../src/cli/program.ts";
@@ -14,7 +15,7 @@ describe.each(RELEASES)("release %s", (release) => {
   it("keeps its variables and configuration file keys", () => {
     // The value is an empty file, because AMQP_CONFIG is opened.
     for (const from of recorded(release, "variables"))
-      expect(Object.values(gatherSettings({}, { [from]: "/dev/null" }))).toContainEqual({ text: "/dev/null", from });
+      expect(Object.values(gatherSettings({}, { [from]: devNull }))).toContainEqual({ text: devNull, from });
     for (const key of recorded(release, "file-keys"))
       expect(Object.values(parseConfigFile(`${key} = "1"`, "file"))).toEqual([{ text: "1", from: `${key} in file` }]);
   });

@@ -3,8 +3,10 @@ import { expect, it } from "vitest";
 import { startNats } from "../../harness/nats-server.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 import { connect, connectionString, receiveOne, startNamespace } from "./namespace.ts";
+import { needs } from "../../harness/platform.ts";
 
 it("a message that is on its way when the gateway stops is stored, and its sender told so", async () => {
+  needs("POSIX signals");
   const nats = await startNats();
   const { port, stop } = await startNamespace([{ Name: "orders" }], { env: { NATS_URL: nats.url } });
   const client = connect(connectionString(port));

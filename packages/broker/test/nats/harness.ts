@@ -7,6 +7,7 @@ import type { NatsConnection } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
 import { freePort } from "../../../../e2e/harness/free-ports.ts";
 import { until } from "../../../../e2e/harness/patience.ts";
+import { needs } from "../../../../e2e/harness/platform.ts";
 import type {
   JetStreamListener,
   PublishOutcome,
@@ -91,6 +92,7 @@ export class NatsServer {
   }
 
   freeze(): void {
+    needs("POSIX signals");
     this.#process?.kill("SIGSTOP");
   }
 
