@@ -48,6 +48,8 @@ export class NeverReady extends Error {
 const DISK_FULL = /no space left on device|dis[ck] quota exceeded|not enough space on the disk/i;
 /** A warning about the gateway's own setting, on which users cannot act. */
 const LARGE_PAYLOAD = /^Maximum payloads over /;
+/** Windows can only terminate the server, which therefore rebuilds its indexes at every start. */
+const OUTDATED_INDEX = /^Filestore .* state (is )?outdated/;
 /** The server writes its ports file a moment after it reports ready. */
 const PORTS_FILE_TIMEOUT_MS = 10_000;
 const PORTS_POLL_MS = 5;
@@ -133,7 +135,8 @@ function listen(
   if (child.stderr === null) return;
   createInterface({ input: child.stderr }).on("line", (line) => {
     const [, level = "", text = line] = /^\[\d+\] \S+ \S+ \[(\w+)\] (.*)$/.exec(line) ?? [];
-    if (level === "INF" || level === "DBG" || level === "TRC" || LARGE_PAYLOAD.test(text)) {
+const isExpected = LARGE_PAYLOAD.test(text) || (process.platform === "win32" && OUTDATED_INDEX.test(text));
+    if (level === "INF" || level === "DBG" || level === "TRC" || isExpected) {
       log.debug({ from: "nats-server" }, text);
       if (text === "Server is ready") isReady();
       return;
