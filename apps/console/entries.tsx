@@ -163,7 +163,8 @@ function EntryFields({ entry: { name, type, text, known, isNew }, noun, change, 
       </div>
       {known && (
         <small id={`${id}-hint`}>
-          <code>{name}</code> {known.hint}
+          <code>{name}</code>
+          {known.hint && ` · ${known.hint}`}
         </small>
       )}
     </div>

@@ -58,6 +58,13 @@ export function Repair({ message, source }: { readonly message: Message; readonl
       run={async (form, running) => transfer(`${source.path}/repair`, await toRequest(form), "Repaired", running)}
     >
       <Field
+        name="target"
+        label="Send to"
+        value={death?.origin}
+        hint="The original is removed once this queue has the edited copy."
+        isRequired
+      />
+      <Field
         name="payload"
         label="Payload"
         value={payload}
@@ -77,13 +84,6 @@ export function Repair({ message, source }: { readonly message: Message; readonl
         label={source.isServiceBus ? "Application properties" : "Headers"}
         value={headers}
         other={source.isServiceBus ? "property" : "header"}
-      />
-      <Field
-        name="target"
-        label="Send to"
-        value={death?.origin}
-        hint="The original is removed once this queue has the edited copy."
-        isRequired
       />
     </Action>
   );

@@ -34,7 +34,7 @@ export async function logIn(page: Page, user: string, password: string): Promise
 }
 
 /** Values by their labels. `+Label` first adds that key. An object holds the entries to add with the button of that name. */
-type Fields = Readonly<Record<string, string | boolean | Readonly<Record<string, string | number>>>>;
+export type Fields = Readonly<Record<string, string | boolean | Readonly<Record<string, string | number>>>>;
 
 export async function fill(form: Locator, fields: Fields): Promise<void> {
   const click = (name: string): Promise<void> => form.getByRole("button", { name, exact: true }).click();

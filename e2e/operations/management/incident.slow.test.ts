@@ -7,7 +7,7 @@ import type { Browser, BrowserContextOptions, Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { releaseAll } from "../../harness/owned.ts";
 import { connect, connectionString } from "../../protocols/servicebus/namespace.ts";
-import { act, faultsOf, fill, launchBrowser, logIn, screenshot, withoutBrowser } from "./browser.ts";
+import { act, type Fields, faultsOf, fill, launchBrowser, logIn, screenshot, withoutBrowser } from "./browser.ts";
 import { fillEntity, fillQueue, HAYSTACK_MESSAGES, NEEDLE } from "./haystack.ts";
 import { declareWork, poison, poisonEntity, type Site, startSite } from "./incident.ts";
 
@@ -297,7 +297,7 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
     const { http } = site;
     await http.ask("PUT", "users/clerk", { password: "secret-3", tags: "admin" });
     const page = await open("admin");
-    const submit = (button: string, fields: Parameters<typeof act>[2]): Promise<string> =>
+    const submit = (button: string, fields: Fields): Promise<string> =>
       act(page, button, fields, async () => {
         await screenshot(page, `form-${button.replaceAll(" ", "-")}`, { fullPage: false });
         expect(await faultsOf(page), button).toEqual([]);

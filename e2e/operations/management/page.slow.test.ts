@@ -9,7 +9,9 @@ import { startGateway } from "../../harness/gateway.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import {
   brokenAddressesOf,
+  type Fields,
   faultsOf,
+  fill,
   launchBrowser,
   logIn,
   overlapsOf,
@@ -137,8 +139,8 @@ describe.skipIf(withoutBrowser !== undefined)("the page", () => {
 
     const page = await browser.newPage();
     const dialog = page.getByRole("dialog");
-    const submit = async (fields: Record<string, string>): Promise<void> => {
-      for (const [label, text] of Object.entries(fields)) await dialog.getByLabel(label, { exact: true }).fill(text);
+    const submit = async (fields: Fields): Promise<void> => {
+      await fill(dialog, fields);
       await dialog.locator("[type=submit]").click();
     };
     await page.goto(own);
@@ -148,17 +150,17 @@ describe.skipIf(withoutBrowser !== undefined)("the page", () => {
     await page.getByRole("link", { name: "carts" }).click();
     await page.getByRole("button", { name: "Publish" }).click();
     expect(await page.getByRole("link", { name: "Service Bus" }).count()).toBe(0);
-    await submit({ Headers: '{"id": 9007199254740993}' });
-    await dialog.getByText("9007199254740993 in the headers would be rounded").waitFor();
-    await submit({ Headers: '{"a": "9007199254740993"}', Properties: '{"headers": {"b": 2}}' });
-    await dialog.getByText("Enter headers in one field only").waitFor();
+    await submit({ "Add header": { id: 1 }, "Value of id": "9007199254740993" });
+    await dialog.getByText("9007199254740993 in id would be rounded").waitFor();
+    await submit({ "Type of id": "text", "Other property": { headers: 2 } });
+    await dialog.getByText("Enter headers in their own fields").waitFor();
     await page.keyboard.press("Escape");
 
     await page.getByRole("button", { name: "Log out" }).click();
     await logIn(page, "admin", "secret-1");
     await page.goto(`${own}/#/policies/%2F`);
     await page.getByRole("button", { name: "New policy" }).click();
-    await submit({ Name: "ttl", Pattern: "^b", Definition: '{"message-ttl": 2}' });
+    await submit({ Name: "ttl", Pattern: "^b", "+Message TTL": "2" });
     await dialog.getByText("The policy ttl already exists").waitFor();
     await page.keyboard.press("Escape");
     await page.getByRole("link", { name: "Admin" }).click();
