@@ -27,6 +27,7 @@ export function assemble(checkout) {
     },
     // The root lists the dependencies of all packages, because npm reads its manifest before it builds a git dependency.
     dependencies: manifestIn(checkout).dependencies,
+    optionalDependencies: manifestIn(checkout).optionalDependencies,
   };
   writeFileSync(join(target, "package.json"), `${JSON.stringify(manifest, undefined, 2)}\n`);
   return target;

@@ -4,15 +4,15 @@ import { expect, it } from "vitest";
 import { root } from "../child.mjs";
 import { packageFolders } from "../workspace.mjs";
 
-const manifest = (folder: URL): { version: string; dependencies?: Record<string, string> } =>
+const KINDS = ["dependencies", "optionalDependencies"] as const;
+
+const manifest = (folder: URL): { version: string } & Partial<Record<(typeof KINDS)[number], object>> =>
   JSON.parse(readFileSync(new URL("package.json", folder), "utf8"));
 
-it("the root has the version and the third-party dependencies of the packages", () => {
+it.each(KINDS)("the root has the version and the third-party %s of the packages", (kind) => {
   const packages = packageFolders().map(manifest);
-  const needed = packages.flatMap(({ dependencies = {} }) => Object.entries(dependencies));
-  expect(manifest(root).dependencies).toEqual(
-    Object.fromEntries(needed.filter(([name]) => !name.startsWith("@amqp/"))),
-  );
+  const needed = packages.flatMap((each) => Object.entries(each[kind] ?? {}));
+  expect(manifest(root)[kind]).toEqual(Object.fromEntries(needed.filter(([name]) => !name.startsWith("@amqp/"))));
   for (const { version } of packages) expect(version).toBe(manifest(root).version);
 });
 

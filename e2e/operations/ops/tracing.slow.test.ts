@@ -156,3 +156,18 @@ it("exports no argument of the process, and takes the service's name from the re
   expect(text).not.toContain("hunter2");
   for (const part of ["process.pid", "front-door"]) expect(text).toContain(part);
 });
+
+it("exports to Zipkin without an OTLP endpoint", async () => {
+  const collector = await startCollector();
+  const gateway = await startGateway({
+    env: { OTEL_TRACES_EXPORTER: "zipkin", OTEL_EXPORTER_ZIPKIN_ENDPOINT: collector.url },
+  });
+  const connection = await connect(gateway.url);
+  const channel = await connection.createConfirmChannel();
+  channel.sendToQueue("orders", Buffer.from("m"));
+  await channel.waitForConfirms();
+  await connection.close();
+  await gateway.stop();
+  collector.stop();
+  expect(JSON.parse(String(collector.received[0]?.body))).toMatchObject([{ name: "publish orders" }]);
+});

@@ -92,3 +92,11 @@ it("are not made beside a certificate that is named, nor where nobody asks", asy
   const { dataDir: other } = await bootGateway();
   expect(existsSync(join(other, "tls"))).toBe(false);
 });
+
+it("names the CA in a UTF8String, because a host's name may have an underscore", () => {
+  for (const file of [ca, join(dataDir, "tls", "server.pem")]) {
+    const { raw } = new X509Certificate(readFileSync(file));
+    // The tag and the length precede the text.
+    expect(raw[raw.indexOf("amqp-gateway development CA") - 2]).toBe(0x0c);
+  }
+});

@@ -2,8 +2,8 @@
 import { expect, it } from "vitest";
 import { startNats } from "../../harness/nats-server.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
-import { connect, connectionString, receiveOne, startNamespace } from "./namespace.ts";
 import { needs } from "../../harness/platform.ts";
+import { connect, connectionString, receiveOne, startNamespace } from "./namespace.ts";
 
 it("a message that is on its way when the gateway stops is stored, and its sender told so", async () => {
   needs("POSIX signals");

@@ -4,6 +4,7 @@
  * named in the message, which goes on unchanged. OpenTelemetry's other variables are its own.
  */
 import type { Tracer } from "@amqp/broker";
+import { BootError } from "../boot-error.ts";
 import { readVersion } from "../version.ts";
 import type { Logger } from "./log.ts";
 
@@ -19,7 +20,13 @@ export async function startTracing(env: NodeJS.ProcessEnv, log: Logger): Promise
   if (!(hasExporter || env.OTEL_EXPORTER_OTLP_ENDPOINT || env.OTEL_EXPORTER_OTLP_TRACES_ENDPOINT)) return undefined;
   if (env.OTEL_SDK_DISABLED?.trim().toLowerCase() === "true") return undefined;
   const { diag, DiagLogLevel, ROOT_CONTEXT, SpanKind, SpanStatusCode, trace } = await import("@opentelemetry/api");
-  const { diagLogLevelFromString } = await import("@opentelemetry/core");
+  const { diagLogLevelFromString } = await import("@opentelemetry/core").catch((cause: unknown) => {
+    throw new BootError(
+      "tracing is configured, but OpenTelemetry cannot be loaded",
+      "install the gateway with its optional dependencies, or set OTEL_SDK_DISABLED=true",
+      { cause },
+    );
+  });
   const { createProvider } = await import("./trace-provider.ts");
   const say = (text: string, ...more: readonly unknown[]): void => log.warn({ more }, `OpenTelemetry: ${text}`);
   const level = diagLogLevelFromString(env.OTEL_LOG_LEVEL || undefined) ?? DiagLogLevel.WARN;

@@ -135,7 +135,7 @@ function listen(
   if (child.stderr === null) return;
   createInterface({ input: child.stderr }).on("line", (line) => {
     const [, level = "", text = line] = /^\[\d+\] \S+ \S+ \[(\w+)\] (.*)$/.exec(line) ?? [];
-const isExpected = LARGE_PAYLOAD.test(text) || (process.platform === "win32" && OUTDATED_INDEX.test(text));
+    const isExpected = LARGE_PAYLOAD.test(text) || (process.platform === "win32" && OUTDATED_INDEX.test(text));
     if (level === "INF" || level === "DBG" || level === "TRC" || isExpected) {
       log.debug({ from: "nats-server" }, text);
       if (text === "Server is ready") isReady();
