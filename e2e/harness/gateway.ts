@@ -91,7 +91,9 @@ export async function startGateway(options: GatewayOptions = {}): Promise<Gatewa
     lines,
     exited,
     stop: async () => {
-      if (await endProcess(child, "SIGTERM")) for (const pid of embedded) disownOrphan(pid);
+      // On Windows every signal kills the gateway, which leaves its nats-server behind.
+      const wasOrderly = (await endProcess(child, "SIGTERM")) && process.platform !== "win32";
+      if (wasOrderly) for (const pid of embedded) disownOrphan(pid);
       else for (const pid of embedded) killOrphan(pid);
       if (options.dataDir === undefined) removeFolder(dataDir);
     },

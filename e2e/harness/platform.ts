@@ -3,6 +3,7 @@
 const POSIX: readonly NodeJS.Platform[] = ["linux", "darwin", "freebsd"];
 const PLATFORMS = {
   "POSIX signals": POSIX,
+  "the command ps": POSIX,
   "a POSIX shell": POSIX,
   "the gateway's own sync of the store": POSIX,
   "Linux's /dev and /proc": ["linux"],

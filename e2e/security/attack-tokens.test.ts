@@ -13,6 +13,7 @@ import {
 } from "../../packages/broker/test/auth/issuer.ts";
 import { type Gateway, startGateway } from "../harness/gateway.ts";
 import { releaseAll } from "../harness/owned.ts";
+import { needs } from "../harness/platform.ts";
 import { AmqpSocket } from "../harness/socket.ts";
 import { growthDuring } from "./hostile/memory.ts";
 
@@ -160,6 +161,7 @@ describe("a large token", () => {
   });
 
   it("of more than a handshake may have is refused before it is read, without memory", async () => {
+    needs("the command ps");
     const huge = await token(key, { groups: "x".repeat(200_000) });
     const growth = await growthDuring(gateway.pid, async () => {
       for (let round = 0; round < 50; round++) {
