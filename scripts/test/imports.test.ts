@@ -6,7 +6,7 @@
 import { spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { basename, dirname, join, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
@@ -153,7 +153,10 @@ beforeAll(() => {
   for (const line of run.stdout.split("\n")) {
     const place = /file=(?<file>[^,]+),line=(?<line>\d+).*?::(?<message>.*)$/.exec(line)?.groups;
     if (place === undefined) continue;
-    const at = `${String(place.file).split(`${folder}/`).pop()}:${place.line}`;
+    const at = `${String(place.file)
+      .replaceAll(sep, "/")
+      .split(`${basename(folder)}/`)
+      .pop()}:${place.line}`;
     found.set(at, `${found.get(at) ?? ""}${place.message}\n`);
   }
 });

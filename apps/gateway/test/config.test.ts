@@ -1,3 +1,4 @@
+import { resolve } from "node:path";
 import { describe, expect, it } from "vitest";
 import { parseConfig } from "../src/config/parse.ts";
 import { SETTINGS } from "../src/config/settings.ts";
@@ -257,7 +258,7 @@ describe("the bus", () => {
   });
 
   it.each([
-    [{ NATS_CREDS: "/f.creds" }, { kind: "creds", file: { path: "/f.creds", from: "NATS_CREDS" } }],
+    [{ NATS_CREDS: "/f.creds" }, { kind: "creds", file: { path: resolve("/f.creds"), from: "NATS_CREDS" } }],
     [
       { NATS_USER: "u", NATS_PASSWORD: "p" },
       { kind: "user", user: "u", password: "p" },

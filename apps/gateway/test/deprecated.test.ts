@@ -1,4 +1,5 @@
 /** Deprecated settings and configuration keys. e2e/operations/releases boots a gateway with them. */
+import { resolve } from "node:path";
 import { expect, it } from "vitest";
 import { parseConfig } from "../src/config/parse.ts";
 import { type ParsedConfig, SETTINGS, upgradeConfig } from "../src/deprecated.ts";
@@ -33,11 +34,16 @@ it("converts files from and to plain paths", () => {
     NATS_CERT: "/c",
     NATS_KEY: "/d",
   });
-  expect(bus).toMatchObject({ login: { file: "/a" }, tls: { ca: "/b", identity: { cert: "/c", key: "/d" } } });
-  const tls = { port: 0, cert: "/e", key: "/f", ca: "/g", verify: false };
-  expect(upgradeConfig({ ...parsed([]), bus, tls, auth: { kind: "nats", accountsFile: "/h" } })).toMatchObject({
-    nats,
-    tls: { cert: { path: "/e" }, key: { path: "/f" }, ca: { path: "/g" } },
-    auth: { accountsFile: { path: "/h" } },
+  expect(bus).toMatchObject({
+    login: { file: resolve("/a") },
+    tls: { ca: resolve("/b"), identity: { cert: resolve("/c"), key: resolve("/d") } },
   });
+  const tls = { port: 0, cert: resolve("/e"), key: resolve("/f"), ca: resolve("/g"), verify: false };
+  expect(upgradeConfig({ ...parsed([]), bus, tls, auth: { kind: "nats", accountsFile: resolve("/h") } })).toMatchObject(
+    {
+      nats,
+      tls: { cert: { path: resolve("/e") }, key: { path: resolve("/f") }, ca: { path: resolve("/g") } },
+      auth: { accountsFile: { path: resolve("/h") } },
+    },
+  );
 });

@@ -1,4 +1,5 @@
 /** Who may connect, where, and by what: what is refused and what is warned of. */
+import { resolve } from "node:path";
 import { describe, expect, it } from "vitest";
 import { config, error } from "./parsed.ts";
 
@@ -24,7 +25,9 @@ describe("who may connect", () => {
         algorithms: ["ES256", "RS256"],
       },
     });
-    expect(config([], { ...jwt, AMQP_JWT_JWKS: "/etc/keys.json" }).auth).toMatchObject({ keys: "/etc/keys.json" });
+    expect(config([], { ...jwt, AMQP_JWT_JWKS: "/etc/keys.json" }).auth).toMatchObject({
+      keys: resolve("/etc/keys.json"),
+    });
     expect(config([], { ...jwt, AMQP_JWT_JWKS: "http://127.0.0.1:1/k" }).auth).toMatchObject({ kind: "jwt" });
   });
 
@@ -38,7 +41,7 @@ describe("who may connect", () => {
 
   it("whoever the bus lets in, by a file of its accounts; no login of ours beside it, and no bus without logins", () => {
     expect(config(["--host", "0.0.0.0"], nats)).toMatchObject({
-      auth: { kind: "nats", accountsFile: { path: "/etc/accounts.json" } },
+      auth: { kind: "nats", accountsFile: { path: resolve("/etc/accounts.json") } },
     });
     expect(error([], { ...nats, NATS_URL: "" })).toMatch(/^NATS_URL is missing/);
     expect(error([], { ...nats, AMQP_NATS_ACCOUNTS: "" })).toMatch(/^AMQP_NATS_ACCOUNTS is missing/);
@@ -60,12 +63,12 @@ describe("who may connect", () => {
 
 describe("TLS", () => {
   it("is served beside plain AMQP, or alone", () => {
-    const [cert, key] = [{ path: "/c" }, { path: "/k" }];
+    const [cert, key] = [{ path: resolve("/c") }, { path: resolve("/k") }];
     const tls = { port: 5671, cert, key, ca: undefined, verify: false };
     expect(config([], pair)).toMatchObject({ port: 5672, tls });
     expect(config(["--port", "none"], pair)).toMatchObject({ port: undefined, tls });
     const asked = config(["--tls-port", "0", "--tls-verify=require"], { ...pair, AMQP_TLS_CA: "/a" });
-    expect(asked.tls).toMatchObject({ ...tls, port: 0, ca: { path: "/a" }, verify: true });
+    expect(asked.tls).toMatchObject({ ...tls, port: 0, ca: { path: resolve("/a") }, verify: true });
   });
 
   it.each([
@@ -89,9 +92,9 @@ describe("TLS", () => {
     const plain = { NATS_URL: "nats://a" };
     expect(config([], plain).nats).toMatchObject({ tls: undefined });
     expect(config([], { ...plain, NATS_CA: "/a" }).nats).toMatchObject({
-      tls: { ca: { path: "/a", from: "NATS_CA" } },
+      tls: { ca: { path: resolve("/a"), from: "NATS_CA" } },
     });
-    const identity = { cert: { path: "/c" }, key: { path: "/k" } };
+    const identity = { cert: { path: resolve("/c") }, key: { path: resolve("/k") } };
     expect(config([], { ...plain, NATS_CERT: "/c", NATS_KEY: "/k" }).nats).toMatchObject({ tls: { identity } });
     expect(config(["--nats-tls-first"], plain).nats).toMatchObject({ tls: { first: true } });
   });

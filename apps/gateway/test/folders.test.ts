@@ -1,4 +1,5 @@
 import { readFileSync } from "node:fs";
+import { resolve } from "node:path";
 import { describe, expect, it } from "vitest";
 import { cacheFolder, dataFolder } from "../src/config/folders.ts";
 import { config, type Env } from "./parsed.ts";
@@ -26,6 +27,6 @@ describe("the per-user folders", () => {
   });
 
   it("AMQP_DATA_DIR names another", () => {
-    expect(config([], { AMQP_DATA_DIR: "/d" }).nats).toEqual({ kind: "embedded", port: 4222, dataDir: "/d" });
+    expect(config([], { AMQP_DATA_DIR: "/d" }).nats).toEqual({ kind: "embedded", port: 4222, dataDir: resolve("/d") });
   });
 });

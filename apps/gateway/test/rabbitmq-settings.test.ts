@@ -1,6 +1,6 @@
 /** RabbitMQ's variables and rabbitmq.conf as settings. */
 import { mkdirSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { delimiter, join, resolve, sep } from "node:path";
 import { expect, it } from "vitest";
 import { gatherSettings } from "../src/config/gather.ts";
 import { withRabbitMqSettings } from "../src/config/rabbitmq/rabbitmq.ts";
@@ -42,7 +42,7 @@ it.each<[string, Env, string]>([
 it("reads ports and Erlang arguments, and warns about unsupported keys", () => {
   const path = file("empty.json", "{}");
   const env = environment("listeners.tcp.default = 127.0.0.2:5673\nmanagement.tcp.port = 8080\nlog.console = true", {
-    RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: `-rabbitmq_management load_definitions "${path}"`,
+    RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: `-rabbitmq_management load_definitions "${path.replaceAll(sep, "/")}"`,
     RABBITMQ_ERLANG_COOKIE: "secret",
   });
   expect(config([], env)).toMatchObject({
@@ -79,12 +79,15 @@ const HTTPS = "management.ssl.port = 15671\nmanagement.ssl.certfile = /m.pem\nma
 /** With the variables and the defaults of the image. */
 function inImage(conf: string, more: Env = {}): Env {
   const env = environment(conf, { AMQP_HOST: "0.0.0.0", AMQP_OPS_HOST: "0.0.0.0", ...more });
-  return { ...env, RABBITMQ_CONFIG_FILE: `${DEFAULTS}:${env.RABBITMQ_CONFIG_FILE}` };
+  return { ...env, RABBITMQ_CONFIG_FILE: `${DEFAULTS}${delimiter}${env.RABBITMQ_CONFIG_FILE}` };
 }
 
 it.each<[string, object]>([
-  [`listeners.tcp = none\n${TLS}`, { port: undefined, tls: { port: 5671, cert: { path: "/c.pem" }, verify: false } }],
-  [CLIENTS, { tls: { verify: true, ca: { path: "/ca.pem" } } }],
+  [
+    `listeners.tcp = none\n${TLS}`,
+    { port: undefined, tls: { port: 5671, cert: { path: resolve("/c.pem") }, verify: false } },
+  ],
+  [CLIENTS, { tls: { verify: true, ca: { path: resolve("/ca.pem") } } }],
   [`${CLIENTS}ssl_options.fail_if_no_peer_cert = false\nssl_options.depth = 2`, { tls: { verify: false } }],
   [`${TLS}ssl_options.versions.1 = tlsv1.3\nssl_options.versions.2 = tlsv1.2`, { tls: { port: 5671 } }],
   ["listeners.tcp.local = 127.0.0.1:5673", { host: "127.0.0.1", port: 5673 }],
@@ -93,7 +96,7 @@ it.each<[string, object]>([
     "management.listener.ip = 127.0.0.1\nmanagement.listener.port = 80",
     { management: { host: "127.0.0.1", port: 80 } },
   ],
-  [HTTPS, { management: { isTlsOnly: true, tls: { port: 15671, cert: { path: "/m.pem" } } } }],
+  [HTTPS, { management: { isTlsOnly: true, tls: { port: 15671, cert: { path: resolve("/m.pem") } } } }],
   [`${HTTPS}management.tcp.port = 15672`, { management: { port: 15672, tls: { port: 15671 } } }],
   ["prometheus.tcp.ip = 127.0.0.1", { ops: { host: "127.0.0.1" } }],
   ["anonymous_login_user = none", { refusesAnonymousGuest: true }],

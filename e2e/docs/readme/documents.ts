@@ -1,6 +1,6 @@
 /** The repository's documents and the code blocks in them, for the tests that run what they show. */
 import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 
 export const root: string = fileURLToPath(new URL("../../..", import.meta.url));
@@ -8,7 +8,7 @@ export const root: string = fileURLToPath(new URL("../../..", import.meta.url));
 const documentsIn = (folder: string, recursive = false): string[] =>
   readdirSync(join(root, folder), { recursive, encoding: "utf8" })
     .filter((name) => name.endsWith(".md"))
-    .map((name) => join(folder, name));
+    .map((name) => join(folder, name).replaceAll(sep, "/"));
 
 /** Paths relative to the repository. */
 export const documents: readonly string[] = [...documentsIn("."), ...documentsIn("docs", true)];

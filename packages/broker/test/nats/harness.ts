@@ -44,7 +44,8 @@ export class NatsServer {
   static async start(extra = "", domain: string | null = "", limits = ""): Promise<NatsServer> {
     const directory = await mkdtemp(join(tmpdir(), "bus-"));
     const named = domain === "" ? "" : `domain: ${domain}`;
-    const jetstream = domain === null ? "" : `jetstream { store_dir: "${join(directory, "js")}"\n${named}\n${limits} }`;
+    const jetstream =
+      domain === null ? "" : `jetstream { store_dir: ${JSON.stringify(join(directory, "js"))}\n${named}\n${limits} }`;
     const server = new NatsServer(directory, `max_payload: ${8 * MIB}\n${jetstream}\n${extra}\n`);
     server.port = await freePort();
     await server.run();
@@ -59,7 +60,10 @@ export class NatsServer {
   async run(): Promise<void> {
     const config = join(this.#directory, "nats.conf");
     const ports = await mkdtemp(join(this.#directory, "ports-"));
-    await writeFile(config, `${this.#config}\nport: ${this.port}\nhost: "127.0.0.1"\nports_file_dir: "${ports}"\n`);
+    await writeFile(
+      config,
+      `${this.#config}\nport: ${this.port}\nhost: "127.0.0.1"\nports_file_dir: ${JSON.stringify(ports)}\n`,
+    );
     const child = spawn(BINARY, ["-c", config], { stdio: ["ignore", "ignore", "pipe"] });
     this.#process = child;
     running.add(child);

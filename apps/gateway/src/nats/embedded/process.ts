@@ -41,7 +41,9 @@ export class NeverReady extends Error {
 
   /** Whether the server exited because its port is taken. */
   get portTaken(): boolean {
-    return this.complaints.some((line) => /address already in use|Only one usage of each socket/.test(line));
+    return this.complaints.some((line) =>
+      /address already in use|Only one usage of each socket|error #10048/.test(line),
+    );
   }
 }
 
