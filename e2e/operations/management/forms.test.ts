@@ -5,7 +5,6 @@ import fc from "fast-check";
 import { beforeAll, expect, it } from "vitest";
 import * as keys from "../../../apps/console/keys.ts";
 import { fromRows, toRows } from "../../../apps/console/rows.ts";
-import { parseShovel } from "../../../apps/gateway/src/shovels/definition.ts";
 import { bootGateway } from "../../harness/booted.ts";
 import { Http, managementUrl } from "./http.ts";
 
@@ -46,7 +45,8 @@ it("the API accepts the example of every key", async () => {
     payload: "",
     properties: examples(keys.MESSAGE_PROPERTIES),
   });
-  for (const without of [/exchange/, /queue/]) parseShovel(examples(keys.SHOVEL_KEYS, without));
+  for (const without of [/exchange/, /queue/])
+    await accept("PUT", `parameters/shovel/%2F/no-${without.source}`, { value: examples(keys.SHOVEL_KEYS, without) });
 
   const { queue, topic, subscription } = keys.ENTITY_PROPERTIES;
   await accept("PUT", "servicebus/archive");
