@@ -150,9 +150,9 @@ describe("a visitor", () => {
     consume.kill("SIGINT");
     expect(await consume.end).toMatchObject({ code: 130, err: "" });
     expect((await channel.checkQueue("held")).consumerCount).toBe(0);
-    // Nobody else leads, and nothing was worth a line at the default level.
-    const logged = gateway.lines.slice(before).filter(({ level }) => level !== "debug");
-    expect(logged.map(({ msg }) => msg)).toEqual([]);
+    // Nobody else leads, and only the audit log has a line at the default level.
+    const logged = () => gateway.lines.slice(before).filter(({ level }) => level !== "debug");
+    await expect.poll(() => logged().map(({ msg }) => msg)).toEqual(["audit"]);
     await connection.close();
   });
 
