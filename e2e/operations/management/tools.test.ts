@@ -37,7 +37,11 @@ it("reports a queue's exclusive consumer, its arguments, and the figures that ar
   expect(await http.get("queues/%2F/q?lengths_age=600&lengths_incr=5")).toMatchObject({
     exclusive_consumer_tag: "only",
     consumer_details: [{ arguments: { "x-priority": 3 } }],
-    messages_ready_details: { samples: expect.arrayContaining([{ sample: 0, timestamp: expect.any(Number) }]) },
+    messages_ready_details: {
+      avg: 0,
+      avg_rate: 0,
+      samples: expect.arrayContaining([{ sample: 0, timestamp: expect.any(Number) }]),
+    },
   });
   expect((await http.get("queues?disable_stats=true"))[0]).not.toHaveProperty("messages");
   expect(await http.get("queues?disable_stats=true&enable_queue_totals=true")).toMatchObject([{ messages: 0 }]);

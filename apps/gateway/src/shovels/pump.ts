@@ -21,6 +21,8 @@ export interface PumpStatus {
   readonly forwarded: number;
   /** Received, and not confirmed yet. */
   readonly pending: number;
+  /** The messages still to forward; absent if there is no end. */
+  readonly remaining?: number;
 }
 
 /** The pump opens each endpoint, has it prepared, and closes it. `lost` is called if an endpoint ends by itself. */
@@ -65,7 +67,13 @@ export class Pump {
   }
 
   get status(): PumpStatus {
-    return { ...this.#state, forwarded: this.#forwarded, pending: this.#held.size };
+    const remaining = this.#remaining;
+    return {
+      ...this.#state,
+      forwarded: this.#forwarded,
+      pending: this.#held.size,
+      ...(Number.isFinite(remaining) && { remaining }),
+    };
   }
 
   async stop(): Promise<void> {

@@ -44,9 +44,14 @@ export async function shovelStates(root: Management): Promise<readonly JsonObjec
   const reported = stored.length === 0 ? undefined : await root.inspector.shared?.<ShovelStatus>(SHOVEL);
   return stored.map(({ vhost, name, value }) => {
     const status = reported?.items.find((each) => each.vhost === vhost && each.name === name);
-    const { state = "starting", reason, since, forwarded, pending } = status ?? {};
+    const { state = "starting", reason, since, forwarded, pending, remaining } = status ?? {};
     return {
       ...{ name, vhost, type: "dynamic", state, reason, forwarded, pending },
+      ...((state === "running" || state === "blocked") && {
+        blocked_status: state,
+        remaining: remaining === undefined ? "unlimited" : Math.max(0, remaining - (pending ?? 0)),
+        remaining_unacked: remaining ?? "unlimited",
+      }),
       timestamp: since && new Date(since).toISOString().slice(0, 19).replace("T", " "),
       ...describeEnds(value),
     };

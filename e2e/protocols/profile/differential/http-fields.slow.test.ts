@@ -17,7 +17,7 @@ const ABSENT = [
   /\.(message_stats(\.\w+)?|churn_rates|idle_since|incoming|outgoing|deliveries|consumer_timeout|(recv|send)_\w+)$/,
   /^(overview|vhosts|nodes)\..*_details$|^queues\.\w+_details\.rate$/,
   /^nodes\.((connection|channel|queue)_(created|closed|declared|deleted))$/,
-  /^connections\.(auth_mechanism|(peer_cert|ssl)_\w+)$|^channels\.\w+_uncommitted$/,
+  /^connections\.(peer_cert|ssl)_\w+$|^channels\.\w+_uncommitted$/,
   /^queues\.(message_bytes\w*|messages_\w*(ram|paged_out|persistent|dlx|high|normal|returned))$/,
   /^queues\.(consumer_(capacity|utilisation)|storage_version|open_files|publishers|exclusive_consumer_tag)$/,
   /^exchanges\.user_who_performed_action$|^definitions\.(original_\w+|explanation|metadata|description|limits)$/,
@@ -76,7 +76,10 @@ describe.skipIf(missingRabbitMq() !== undefined)("the HTTP API beside RabbitMQ's
       args: ["--profile", "rabbitmq", "--management-port", "0", "--user", "guest:guest"],
     });
     ours = await prepare(gateway.url, new Http(managementUrl(gateway)));
-    theirs = await prepare(await startRabbitMq(port), new Http(`http://127.0.0.1:${port}`));
+    theirs = await prepare(
+      await startRabbitMq(port, ["rabbitmq_shovel_management"]),
+      new Http(`http://127.0.0.1:${port}`),
+    );
   });
 
   it.each(
@@ -88,6 +91,17 @@ describe.skipIf(missingRabbitMq() !== undefined)("the HTTP API beside RabbitMQ's
   )("%s has RabbitMQ's fields", async (path) => {
     const found = differences(await theirs.get(path), await ours.get(path), path.replace(/\/.*/, ""));
     expect(found.filter((field) => !ABSENT.some((pattern) => pattern.test(field)))).toEqual([]);
+  });
+
+  // After the lists, because RabbitMQ shows a shovel's connections among them.
+  it("shovels and their parameters have RabbitMQ's fields", async () => {
+    const value = { "src-uri": "amqp://", "src-queue": "from", "dest-uri": "amqp://", "dest-queue": "to" };
+    for (const http of [ours, theirs]) {
+      await http.ask("PUT", "parameters/shovel/%2F/s", { value }, { "content-type": "application/json" });
+      await expect.poll(() => http.get("shovels"), { interval: 250 }).toMatchObject([{ state: "running" }]);
+    }
+    for (const path of ["shovels", "shovels/vhost/%2F/s", "parameters/shovel", "parameters/shovel/%2F/s"])
+      expect(differences(await theirs.get(path), await ours.get(path), path)).toEqual([]);
   });
 
   it("lists RabbitMQ's key for each binding, and finds a binding by it and by its routing key", async () => {

@@ -11,6 +11,7 @@ import type { Tuning } from "./handshake.ts";
 export interface Describable {
   readonly vhost: string;
   readonly user: string;
+  readonly login: { readonly mechanism: string | undefined };
   readonly remote: string;
   readonly traffic: Traffic;
   readonly tuning: Tuning;
@@ -28,6 +29,7 @@ export function describing(connection: Describable, transport: Transport): Descr
       peer: connection.remote,
       local: transport.local,
       isEncrypted: transport.encrypted,
+      mechanism: connection.login.mechanism,
       protocol: "AMQP 0-9-1",
       clientProperties: tableToJson(connection.clientProperties),
       ...connection.tuning,

@@ -213,8 +213,9 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
 
   #close(error: ErrorInput): void {
     // A close needs an open before it. This property makes the client wait for the error instead of reporting success.
+    // Without a version, RabbitMQ's Java client would report that in place of the error.
     if (this.#engine.peer !== undefined)
-      this.#engine.open({ properties: fields({ "amqp:connection-establishment-failed": true }) });
+      this.#engine.open({ properties: fields({ "amqp:connection-establishment-failed": true, version: RABBITMQ_VERSION }) });
     this.#engine.close(error);
     this.#handleEvents();
   }
@@ -484,7 +485,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     this.#handshake.cancel();
     const { virtualHost } = this.#login;
     const { remote: peer, local, encrypted: isEncrypted } = this.#transport;
-    const opened = { vhost, user: this.user, peer, local, isEncrypted };
+    const opened = { vhost, user: this.user, peer, local, isEncrypted, mechanism: this.#mechanism };
     const close = (reason: string): void => this.fail(refuse("forced", { text: reason }));
     const described = describing(this.#engine, this.traffic, opened, close);
     this.#opened = { virtualHost, client: virtualHost.openClient(described) };

@@ -17,7 +17,7 @@ interface Consuming {
 export function describing(
   engine: Engine,
   traffic: Traffic,
-  opened: Pick<ConnectionDescription, "vhost" | "user" | "peer" | "local" | "isEncrypted">,
+  opened: Pick<ConnectionDescription, "vhost" | "user" | "peer" | "local" | "isEncrypted" | "mechanism">,
   close: (reason: string) => void,
 ): DescribedConnection {
   return {

@@ -59,6 +59,8 @@ export class Login implements FrontEnd {
   blockedReason: string | undefined;
   /** The client is no user: the connection must restrict it to Service Bus entities. */
   isServiceBusOnly: boolean = false;
+  /** The SASL mechanism of the accepted credentials. */
+  mechanism: string | undefined;
 
   constructor(services: Services, owner: LoginOwner) {
     this.#services = services;
@@ -252,6 +254,7 @@ export class Login implements FrontEnd {
       return DISCONNECTED;
     }
     this.#user = answer;
+    this.mechanism = credentials?.mechanism;
     answer.virtualHost.join(this);
     if (answer.expiresAt !== undefined) this.#expire(answer.expiresAt);
     return undefined;

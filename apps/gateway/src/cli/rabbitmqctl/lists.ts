@@ -127,7 +127,7 @@ export const LISTS: readonly Command[] = [
     "queue_name channel_pid consumer_tag ack_required prefetch_count active arguments | activity_status"),
   list("connections", "Listing connections ...", () => "connections",
     `user peer_host peer_port state | pid name vhost host port ssl protocol channels channel_max frame_max timeout
-     client_properties container_id connected_at`),
+     client_properties container_id connected_at auth_mechanism`),
   list("channels", "Listing channels ...", () => "channels",
     `pid user consumer_count messages_unacknowledged | connection name number vhost transactional confirm
      messages_unconfirmed prefetch_count`),

@@ -59,6 +59,8 @@ export interface ConnectionDescription {
   /** The gateway's own address and port, where it is known. */
   readonly local?: string | undefined;
   readonly isEncrypted?: boolean | undefined;
+  /** The SASL mechanism of its login. */
+  readonly mechanism?: string | undefined;
   readonly protocol: "AMQP 0-9-1" | "AMQP 1.0";
   /** Only in AMQP 1.0. */
   readonly containerId?: string | undefined;

@@ -88,9 +88,14 @@ export class QueueHistory {
     const ageMs = Number(query?.get("lengths_age")) * 1000;
     const recent = ageMs > 0 ? samples.filter(({ time }) => time >= Date.now() - ageMs) : undefined;
     const details = (total: (sample: Sample) => number): object => {
-      const rate =
-        before && last && Math.round(((total(last) - total(before)) * 100_000) / (last.time - before.time)) / 100;
-      return { rate, samples: recent?.map((sample) => ({ sample: total(sample), timestamp: sample.time })).reverse() };
+      const rateSince = (from: Sample | undefined): number | undefined =>
+        from && last && Math.round(((total(last) - total(from)) * 100_000) / (last.time - from.time || 1)) / 100;
+      return {
+        rate: rateSince(before),
+        samples: recent?.map((sample) => ({ sample: total(sample), timestamp: sample.time })).reverse(),
+        avg: recent && averageOf(recent, total),
+        avg_rate: rateSince(recent?.[0]),
+      };
     };
     return {
       messages_details: details(({ ready, unacked }) => ready + unacked),
@@ -106,6 +111,17 @@ export class QueueHistory {
     if (series === undefined || rates === undefined) return undefined;
     return { ...series.totals, ...Object.fromEntries(NAMES.map((key) => [`${key}_details`, { rate: rates[key] }])) };
   }
+}
+
+/** Weighted by time, because an unchanged stretch has only two samples. */
+function averageOf(samples: readonly Sample[], total: (sample: Sample) => number): number | undefined {
+  const [first, last] = [samples[0], samples.at(-1)];
+  if (first === undefined || last === undefined || first === last) return first && total(first);
+  const area = samples.reduce((sum, sample, place) => {
+    const before = samples[place - 1] ?? sample;
+    return sum + ((total(before) + total(sample)) / 2) * (sample.time - before.time);
+  }, 0);
+  return area / (last.time - first.time);
 }
 
 function mapCounts(of: (name: keyof Counts) => number): Counts {

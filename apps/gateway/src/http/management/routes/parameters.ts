@@ -19,9 +19,8 @@ import {
   toShovelParameter,
 } from "../../../shovels/store.ts";
 import { FILE_PARAMETERS, InvalidShovel, PASSWORD_MASK } from "../../../shovels/uri.ts";
-import { type Access, ADMIN, OBSERVER, POLICYMAKER } from "../access.ts";
+import { type Access, ADMIN, denialOf, OBSERVER, POLICYMAKER } from "../access.ts";
 import { type Answer, badRequest, done, forbidden, found, ok, stored, unlessRefused } from "../answer.ts";
-import { named } from "../lists.ts";
 import { nodesOf } from "../reports/nodes.ts";
 import { type Handler, list, type RequestTo, type Route, route } from "../route.ts";
 import type { Session } from "../sessions.ts";
@@ -129,9 +128,12 @@ export const PARAMETER_ROUTES: readonly Route[] = [
   route("DELETE parameters/:component/:vhost/:name", POLICYMAKER, removeShovel),
 
   list("GET shovels/:vhost?", SHOVEL_OBSERVER, listStates),
-  route("GET shovels/vhost/:vhost/:name", SHOVEL_OBSERVER, async (request) =>
-    named(await listStates(request), request),
-  ),
+  route("GET shovels/vhost/:vhost/:name", SHOVEL_OBSERVER, async (request, api) => {
+    const state = found((await listStates(request)).find(({ name }) => name === request.name));
+    // As in RabbitMQ, the answer has the definition too, but only for administrators: monitoring may not read it.
+    const mayRead = denialOf(ADMIN, request, api) === undefined;
+    return ok({ ...(mayRead && describeShovel(await existing(request))), ...state });
+  }),
   route("DELETE shovels/vhost/:vhost/:name", POLICYMAKER, removeShovel),
   route("DELETE shovels/vhost/:vhost/:name/restart", POLICYMAKER, async (request) =>
     set(request.session, { ...(await existing(request)), restartedAt: Date.now() }),
