@@ -215,7 +215,9 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     // A close needs an open before it. This property makes the client wait for the error instead of reporting success.
     // Without a version, RabbitMQ's Java client would report that in place of the error.
     if (this.#engine.peer !== undefined)
-      this.#engine.open({ properties: fields({ "amqp:connection-establishment-failed": true, version: RABBITMQ_VERSION }) });
+      this.#engine.open({
+        properties: fields({ "amqp:connection-establishment-failed": true, version: RABBITMQ_VERSION }),
+      });
     this.#engine.close(error);
     this.#handleEvents();
   }
