@@ -98,7 +98,9 @@ export class SelectingPull {
     const free = await this.#freeAmong(
       [...this.#matches].flatMap(([each, at]) => (at <= performance.now() ? each : [])),
     );
-    while (free.length < this.#requested && !this.#sink.isDetached) {
+    for (let read = 0; free.length < this.#requested && !this.#sink.isDetached; read += PAGE_MESSAGES) {
+      // A match does not wait for later ones that its pass could not reach.
+      if (free.length > 0 && read >= MAX_PASSED_MESSAGES) break;
       const page = await this.#store.browse(queue.active, this.#readUpTo + 1, PAGE_MESSAGES);
       if (page.length === 0) break;
       const found = page.filter(({ payload }) => this.#selects(readMessage(payload))).map(({ sequence }) => sequence);
