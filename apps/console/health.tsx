@@ -7,7 +7,10 @@ import { type Column, Table, Trouble } from "./table.tsx";
 const POLL_INTERVAL_MS = 5_000;
 
 const COLUMNS: readonly Column<Status["troubles"][number]>[] = [
-  { title: "Severity", cell: ({ severity }) => <span class="badge bad">{severity}</span> },
+  {
+    title: "Severity",
+    cell: ({ severity }) => <span class={severity === "critical" ? "badge bad" : "badge"}>{severity}</span>,
+  },
   { title: "Trouble", cell: ({ kind }) => <span class="whole">{kind.replaceAll("-", " ")}</span> },
   { title: "Finding", cell: ({ text }) => <span class="long">{text}</span> },
   { title: "Remedy", cell: ({ remedy }) => <span class="long">{remedy}</span> },

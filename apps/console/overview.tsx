@@ -95,17 +95,21 @@ function Figures(): JSX.Element {
   return (
     <>
       <Trouble error={error} />
-      <div class="tools">amqp {data.product_version}</div>
-      <Totals totals={totals.map(([name, value]) => [name, count(value)])} />
+      <section>
+        <div class="tools">amqp {data.product_version}</div>
+        <Totals totals={totals.map(([name, value]) => [name, count(value)])} />
+      </section>
       {entities && (
-        <Totals
-          totals={[
-            ["Service Bus entities", count(entities.length)],
-            ["Active in entities", count(held("active"))],
-            ["Scheduled in entities", count(held("scheduled"))],
-            ["Dead-lettered in entities", count(held("dead_letters"))],
-          ]}
-        />
+        <section>
+          <Totals
+            totals={[
+              ["Service Bus entities", count(entities.length)],
+              ["Active in entities", count(held("active"))],
+              ["Scheduled in entities", count(held("scheduled"))],
+              ["Dead-lettered in entities", count(held("dead_letters"))],
+            ]}
+          />
+        </section>
       )}
       <section>
         <h2>Messages a second</h2>

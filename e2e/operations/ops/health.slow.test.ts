@@ -84,15 +84,10 @@ it.skipIf(withoutTools)(
     await new Http(http.url, "nobody:wrong").ask("GET", "overview");
     const value = { "src-uri": "amqp:///nowhere", "src-queue": "a", "dest-uri": "amqp:///nowhere", "dest-queue": "b" };
     await http.ask("PUT", "parameters/shovel/shop/lost", { value });
-    await until(async () => (await burst(channel, "backlog", 1, MIB / 8)) === 0);
-    const [{ replicas }] = await http.get("storage");
-    const follower = cluster.server(replicas[1].server);
-    await follower.kill("SIGKILL");
-    await expect.poll(troubles, { interval: 1_000 }).toMatch(/^(?!.*not-ready).*copies-missing/);
+    await until(async () => (await burst(channel, "backlog", 1, MIB / 16)) === 0);
 
     const page = await openOverview(gateway, "admin", "secret");
     await expectReported(gateway, cluster.urls, page, [
-      ["copies-missing", replicas[1].server, "AmqpCopiesMissing"],
       ["gateways-missing", "1 of 2", "AmqpGatewayMissing"],
       ["storage-low", "stream AMQP uses", "AmqpStreamAlmostFull"],
       ["storage-full", "publishers are refused", "AmqpStorageFull"],
@@ -111,6 +106,11 @@ it.skipIf(withoutTools)(
     expect((await http.get("overview/history"))[0]).toMatchObject({ ready: 0, dead_letters: 0, publish: 0 });
     expect(await faultsOf(page)).toEqual([]);
     await screenshot(page, "troubles");
+
+    const [{ replicas }] = await http.get("storage");
+    const follower = cluster.server(replicas[1].server);
+    await follower.kill("SIGKILL");
+    await expectReported(gateway, cluster.urls, page, [["copies-missing", replicas[1].server, "AmqpCopiesMissing"]]);
     await page.close();
 
     issue(90);

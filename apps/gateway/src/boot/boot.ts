@@ -137,7 +137,7 @@ async function openAndListen(config: ConfigOnNats, told: Told, steps: Steps): Pr
     (opened) => opened.close(),
   );
   const health = await steps.take(
-    async () => new HealthWatch(broker, config, log),
+    async () => new HealthWatch(broker, config),
     async (watch) => watch.close(),
   );
   const reporting: Reporting = {

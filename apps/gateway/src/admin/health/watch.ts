@@ -5,8 +5,8 @@ import { hostname } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Alarm, RunningBroker } from "@amqp/broker";
 import type { Config } from "../../config/config.ts";
-import type { Logger } from "../../telemetry/log.ts";
 import { expiryOf, servedCertificate } from "../../tls/certificate.ts";
+import { DeadLetters } from "./dead-letters.ts";
 import { HEALTH_TOPIC, type ProcessHealth, readDeployment } from "./deployment.ts";
 import { Rise } from "./rise.ts";
 import { nameOf, type Trouble, trouble } from "./troubles.ts";
@@ -24,8 +24,6 @@ const ALARM_TEXTS: Readonly<Record<Alarm["kind"], string>> = {
   "stream-unavailable": "does not answer",
 };
 
-type DeadLetters = ReadonlyMap<string, { readonly labels: Trouble["labels"]; readonly rise: Rise }>;
-
 export class HealthWatch {
   readonly #broker: RunningBroker;
   readonly #config: Config;
@@ -33,15 +31,15 @@ export class HealthWatch {
   readonly #closed: AbortController = new AbortController();
   readonly #refusedLogins: Rise = new Rise(0);
   readonly #failedSyncs: Rise = new Rise(0);
-  #deadLetters: DeadLetters = new Map();
+  readonly #deadLetters: DeadLetters = new DeadLetters();
 
-  constructor(broker: RunningBroker, config: Config, log: Logger) {
+  constructor(broker: RunningBroker, config: Config) {
     this.#broker = broker;
     this.#config = config;
     this.#gateway = cluster.isWorker
       ? `${hostname()} ${process.ppid} ${config.port ?? config.tls?.port}`
       : randomUUID();
-    void this.#run(log);
+    void this.#run();
   }
 
   close(): void {
@@ -60,14 +58,13 @@ export class HealthWatch {
     return [...this.#own(), ...(await Promise.all(reading)).flat()];
   }
 
-  async #run(log: Logger): Promise<void> {
+  async #run(): Promise<void> {
     const { signal } = this.#closed;
     while (!signal.aborted) {
       const start = performance.now();
       this.#share();
       this.#readCounters();
-      if (!this.#broker.isAway)
-        await this.#countDeadLetters().catch((err: unknown) => log.debug({ err }, "dead letters were not counted"));
+      if (!this.#broker.isAway) await this.#deadLetters.count(this.#broker);
       const pauseMs = Math.min(MAX_PAUSE_MS, Math.max(INTERVAL_MS, PAUSE_RATIO * (performance.now() - start)));
       await sleep(pauseMs, undefined, { signal, ref: false }).catch(() => undefined);
     }
@@ -104,38 +101,13 @@ export class HealthWatch {
     const here = `on ${hostname()} (process ${process.pid})`;
     recently("logins-refused", this.#refusedLogins, `refused login(s) ${here}`);
     recently("disk-sync-failing", this.#failedSyncs, `failed sync(s) to disk ${here}`);
-    for (const { labels, rise } of this.#deadLetters.values())
+    for (const { labels, rise } of this.#deadLetters.unattended)
       recently("dead-letters-growing", rise, `new dead letter(s) in ${nameOf(labels)}`, labels);
     for (const files of [this.#config.tls, this.#config.management?.tls]) {
       const served = files && servedCertificate(files);
       if (files && served) troubles.push(...ofCertificate(files.cert.path, served));
     }
     return troubles;
-  }
-
-  /** The leader of a virtual host counts its dead letters. A dead-letter queue that has a consumer is being worked on. */
-  async #countDeadLetters(): Promise<void> {
-    const counts: [Trouble["labels"], number][] = (await this.#broker.entities()).map(({ path, deadLetter }) => [
-      { entity: path },
-      deadLetter,
-    ]);
-    for (const { vhost, inspector } of this.#broker.inspectors()) {
-      const names = inspector.leads === true ? inspector.deadLetterQueues?.() : undefined;
-      if (names === undefined || names.size === 0) continue;
-      // One tenant's unavailable stream must not hide the dead letters of the others.
-      const listed = await inspector.queues({ allowUncounted: true, isSample: true }).catch(() => undefined);
-      for (const { name: queue, ready, unacked, consumers } of listed?.items ?? [])
-        if (names.has(queue) && consumers === 0 && !Number.isNaN(ready))
-          counts.push([{ vhost, queue }, ready + unacked]);
-    }
-    this.#deadLetters = new Map(
-      counts.map(([labels, count]) => {
-        const key = JSON.stringify(labels);
-        const known = this.#deadLetters.get(key) ?? { labels, rise: new Rise(count) };
-        known.rise.record(count);
-        return [key, known];
-      }),
-    );
   }
 }
 
