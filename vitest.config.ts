@@ -19,7 +19,7 @@ const RETRIED = [
   "e2e/operations/management/page.slow.test.ts",
   "e2e/docs/readme/diagrams.slow.test.ts",
   // Deployment tools.
-  "e2e/operations/ops/tools.slow.test.ts",
+  "e2e/operations/ops/{image,tools}.slow.test.ts",
   // Timing and resource guards.
   "bench/guard.slow.test.ts",
   "e2e/security/attack-flood.slow.test.ts",
@@ -49,7 +49,7 @@ const leftOut = [...defaultExclude, ...(isFullRun ? [] : UNDER_LOAD)];
 
 /** Long files start first, so that no worker is left with one at the end. */
 const LONG =
-  /(torture|overload|partitions|doors|differential|page|tools|attack-flood|incident|trim|cluster|alarms|servicebus.deposed-leader|durability.rollback)\.slow/;
+  /(torture|overload|partitions|doors|differential|page|ops.image|ops.health|attack-flood|incident|trim|cluster|alarms|servicebus.deposed-leader|durability.rollback)\.slow/;
 
 class LongFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {

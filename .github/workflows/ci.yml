@@ -17,7 +17,11 @@ jobs:
         node: ["20", "22.15.0", "26"]
         shard: [1, 2, 3]
     runs-on: ubuntu-latest
-    container: node:${{ matrix.node }}-bookworm
+    container:
+      image: node:${{ matrix.node }}-bookworm
+      # Tests mount loop devices, create network namespaces, and run the image.
+      options: --privileged
+      volumes: ["/dev:/dev"]
     timeout-minutes: 120
     env:
       # Each night, also the tests under sustained load, and every variant.

@@ -9,13 +9,21 @@ jobs:
   long:
     runs-on: ubuntu-latest
     timeout-minutes: 240
+    # .ci/clients needs Debian, and power cuts mount a disk image.
+    container:
+      image: node:24-bookworm
+      options: --privileged
+      volumes: ["/dev:/dev"]
+    env:
+      AMQP_CLIENTS_REQUIRED: "1"
     steps:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0
-      - uses: actions/setup-node@v4
+      - uses: mamba-org/setup-micromamba@v2
         with:
-          node-version: "24"
-      - run: bash e2e/operations/ops/install.sh "$PWD/e2e/operations/ops/.packages"
-      # Power cuts mount a disk image.
-      - run: sudo env "PATH=$PATH" .ci/long
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: git config --global --add safe.directory '*'
+      - run: bash .ci/clients
+      - run: .ci/long

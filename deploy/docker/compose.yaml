@@ -15,9 +15,8 @@ x-nats: &nats
 
 x-gateway: &gateway
   image: amqp-gateway
-  build:
-    context: ../..
-    dockerfile: deploy/docker/Dockerfile
+  # Only gateway-1 builds it: two builds of one tag can collide.
+  pull_policy: never
   restart: unless-stopped
   stop_grace_period: 30s
   depends_on: [nats-1, nats-2, nats-3]
@@ -25,6 +24,7 @@ x-gateway: &gateway
   environment:
     NATS_URL: nats://nats-1:4222,nats://nats-2:4222,nats://nats-3:4222
     AMQP_STREAM_REPLICAS: "3"
+    AMQP_EXPECTED_GATEWAYS: "2"
     AMQP_NAMES: escaped
     # The ports are published on the loopback address only.
     AMQP_ALLOW_ANONYMOUS: "1"
@@ -83,6 +83,9 @@ services:
     volumes: [nats-3:/data]
   gateway-1:
     <<: *gateway
+    build:
+      context: ../..
+      dockerfile: deploy/docker/Dockerfile
     ports: ["127.0.0.1:5672:5672", "127.0.0.1:15692:15692"]
   gateway-2:
     <<: *gateway

@@ -1,8 +1,22 @@
 #!/bin/sh
-# Starts the gateway. Where a Config.json is mounted as for Microsoft's Service Bus emulator, its entities are served as there:
+# Runs the gateway or a command. Where a Config.json is mounted as for Microsoft's Service Bus emulator, its entities are served as there:
 # with the well-known key, to whoever reaches the port. These defaults end with the first login or key of your own.
 set -eu
-here=$(dirname "$0")
+here=$(CDPATH='' cd "$(dirname "$0")" && pwd)
+# A published port does not reach the container's loopback. So once the variables say who may connect, the management port is as
+# open as the AMQP port, unless a proxy serves it or a file can name its address.
+case "${AMQP_USER:+users}:${AMQP_USERS:+users}:${AMQP_AUTH:-}:${AMQP_ALLOW_ANONYMOUS:-}" in
+  *:none: | *:none:0 | *:none:false) ;;
+  *users* | *:jwt:* | *:nats:* | *:1 | *:true)
+    if [ "${AMQP_HOST:-}" = 0.0.0.0 ] && [ -n "${AMQP_MANAGEMENT_PORT:-}${AMQP_MANAGEMENT_TLS_CERT:-}" ] &&
+      [ -z "${AMQP_CONFIG:-}${AMQP_MANAGEMENT_URL:-}" ]; then
+      case " $* " in
+        *" --config"* | *" --management-url"* | *" --host"*) ;;
+        *) export AMQP_MANAGEMENT_HOST="${AMQP_MANAGEMENT_HOST:-0.0.0.0}" ;;
+      esac
+    fi
+    ;;
+esac
 # The emulator's own variables ask for its place even without a file. Other machines then reach only Service Bus.
 case "${ACCEPT_EULA:-}:${SQL_SERVER:-}" in
   [Yy]:?*) export AMQP_SERVICEBUS_EMULATOR="${AMQP_SERVICEBUS_EMULATOR:-1}" ;;

@@ -22,9 +22,8 @@ x-nats-environment: &nats-environment
 
 x-gateway: &gateway
   image: amqp-gateway
-  build:
-    context: ../..
-    dockerfile: deploy/docker/Dockerfile
+  # Only gateway-1 builds it: two builds of one tag can collide.
+  pull_policy: never
   restart: unless-stopped
   stop_grace_period: 30s
   depends_on: [nats-1, nats-2, nats-3]
@@ -57,6 +56,9 @@ services:
     volumes: ["nats-3:/data"]
   gateway-1:
     <<: *gateway
+    build:
+      context: ../..
+      dockerfile: deploy/docker/Dockerfile
     ports: ["5671:5671", "15671:15671"]
   gateway-2:
     <<: *gateway

@@ -6,6 +6,7 @@ import amqplib from "amqplib";
 import { expect, it, onTestFinished } from "vitest";
 import { bootGateway } from "../../harness/booted.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
+import { whyNoDisk } from "../../harness/power-cut.ts";
 
 const IMAGE_BYTES = 256 * 1024 ** 2;
 const canMount = process.getuid?.() === 0 && spawnSync("mount.exfat-fuse", ["-V"]).error === undefined;
@@ -24,6 +25,8 @@ function mountExfat(): string {
 
 it("refuses the second of two names that would share a folder", async ({ skip }) => {
   skip(!canMount && process.env.AMQP_CLIENTS_REQUIRED === undefined, "needs root, exfat-fuse and exfatprogs");
+  const noDisk = await whyNoDisk();
+  skip(noDisk !== undefined, noDisk);
   const env = { AMQP_PROFILE: "rabbitmq", AMQP_VHOSTS: "shop,Shop" };
   const gateway = await bootGateway({ dataDir: mountExfat(), env });
   onTestFinished(() => gateway.stop());

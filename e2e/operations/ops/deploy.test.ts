@@ -89,6 +89,12 @@ describe("deploy/", () => {
     expect(pod.terminationGracePeriodSeconds).toBeGreaterThan(duration);
   });
 
+  it.each(["production", "docker"])("builds the image of %s/compose.yaml once, and never pulls it", (folder) => {
+    const { services } = parse(read(`${folder}/compose.yaml`), { merge: true });
+    expect(Object.keys(services).filter((name) => services[name].build)).toEqual(["gateway-1"]);
+    expect(services["gateway-2"]).toMatchObject({ image: services["gateway-1"].image, pull_policy: "never" });
+  });
+
   it("has systemd start a gateway until there is a NATS server", () => {
     const unit = read("systemd/amqp-gateway.service");
     expect(unit).toMatch(/^Restart=always$/m);

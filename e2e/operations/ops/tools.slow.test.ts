@@ -1,8 +1,6 @@
-// The files in deploy/, and what /metrics answers, as the tools check them that read them later. There is no Docker here: what the
-// Dockerfile runs is run without it.
-import { spawnSync } from "node:child_process";
-import { cpSync, globSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { basename, join } from "node:path";
+// The files in deploy/, and what /metrics answers, as the tools check them that read them later.
+import { globSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { connect } from "amqplib";
 import { validate as checkDockerfile } from "dockerfile-utils";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -82,34 +80,5 @@ describe.skipIf(missing("Docker Compose (e2e/operations/ops/install.sh)", [compo
 describe("the image", () => {
   it("has a valid Dockerfile", () => {
     expect(checkDockerfile(readFileSync(join(root, "deploy/docker/Dockerfile"), "utf8"))).toEqual([]);
-  });
-
-  it("is built from the files that it gets, and serves as Microsoft's emulator would where its file is mounted", async () => {
-    const folder = join(temporaryFolder("image"), "amqp");
-    mkdirSync(folder);
-    const lines = readFileSync(join(root, "deploy/docker/Dockerfile.dockerignore"), "utf8").split("\n");
-    const excluded = lines.filter((line) => line.startsWith("**/")).map((line) => line.slice(3));
-    for (const line of lines.filter((each) => each.startsWith("!"))) {
-      const options = { recursive: true, filter: (source: string) => !excluded.includes(basename(source)) };
-      cpSync(join(root, line.slice(1)), join(folder, line.slice(1)), options);
-    }
-    run("sh", ["deploy/docker/build.sh"], { cwd: folder });
-
-    const config = join(folder, "Config.json");
-    const entities = {
-      UserConfig: { Namespaces: [{ Name: "sbemulatorns", Queues: [{ Name: "orders" }], Topics: [] }] },
-    };
-    writeFileSync(config, JSON.stringify(entities));
-    const gateway = await startGateway({
-      program: ["sh", join(folder, "deploy/docker/entrypoint.sh")],
-      env: { EMULATOR_CONFIG: config, AMQP_HOST: "0.0.0.0" },
-      args: ["--ops-port", "0"],
-    });
-    expect(gateway.lines.map(({ msg }) => msg)).toContain("serving Azure Service Bus: 1 queues, 0 topics");
-    const environment = { ...process.env, AMQP_OPS_PORT: `${opsPort(gateway)}` };
-    const check = [join(folder, "deploy/docker/healthcheck.mjs")];
-    expect(run(process.execPath, check, { env: environment })).toBe("ready\n");
-    await gateway.stop();
-    expect(spawnSync(process.execPath, check, { env: environment }).status).not.toBe(0);
   });
 });

@@ -16,6 +16,7 @@ import {
   readPlainPort,
   readProxies,
   readWebSocket,
+  requireProfileForLogin,
   type WebSocketConfig,
 } from "./listeners.ts";
 import { type ManagementConfig, readManagement } from "./management.ts";
@@ -143,6 +144,7 @@ export function readConfig(gathered: Gathered, machine: Machine): Config {
   const tls = readTls(given, machine);
   const port = readPlainPort(given, tls);
   const management = readManagement(given, tls);
+  requireProfileForLogin(given, auth, machine.env);
   const { host, warnings } = readHost(given, auth, port, management);
   const sync = readSync(given, nats.kind);
   const syncWarnings = sync === "always" && nats.kind === "servers" ? [EXTERNAL_SYNC_WARNING] : [];

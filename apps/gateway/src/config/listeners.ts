@@ -1,6 +1,7 @@
 import { parseNetwork } from "@amqp/broker/internal";
 import type { AuthConfig } from "./auth/auth-config.ts";
 import { userWarnings } from "./auth/users.ts";
+import type { Machine } from "./folders.ts";
 import type { Gathered, Given } from "./gather.ts";
 import type { ManagementConfig } from "./management.ts";
 import { hasServiceBus } from "./servicebus/service-bus-config.ts";
@@ -55,6 +56,16 @@ export function readHost(
     warnings.push(...exposed(given, { ...required(given, "managementUrl"), text }, auth));
   }
   return { host: address.text, warnings: [...new Set(warnings)] };
+}
+
+/** Somebody who has set RabbitMQ's login must not be advised to allow anonymous clients. @throws BadSetting */
+export function requireProfileForLogin(given: Gathered, auth: AuthConfig, env: Machine["env"]): void {
+  const from = ["RABBITMQ_DEFAULT_USER", "RABBITMQ_DEFAULT_USER_FILE"].find((name) => env[name]);
+  if (from === undefined || read(given, "profile") === "rabbitmq" || auth.kind !== "none" || auth.isLocalOnly) return;
+  if (!isLoopback(read(given, "host")) && !read(given, "allowAnonymous"))
+    throw bad({ text: "", from }, "is ignored without the RabbitMQ profile, so clients would need no login", {
+      instead: "set AMQP_PROFILE=rabbitmq",
+    });
 }
 
 /** HIP Security: not exposed while nobody is authenticated; loopback is no exposure. @throws BadSetting */
