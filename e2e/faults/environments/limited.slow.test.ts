@@ -206,6 +206,8 @@ it("runs check and topology with the gateway's AMQP_AUTH=nats settings", async (
     code: 0,
     out: expect.stringMatching(/ACME: gateways.*UMBRELLA: gateways/s),
   });
+  await expect(login(port, { ...app, password: "wrong" })).rejects.toThrow("403");
+  expect((await run("status")).out).toMatch(/account ACME.*logins-refused.*account UMBRELLA/s);
   expect(await run("topology", "--vhost", "ACME")).toMatchObject({ code: 0, out: expect.stringContaining("invoices") });
   expect(await run("topology")).toMatchObject({ code: 1, err: expect.stringContaining("--vhost to one of ACME") });
   bus.replace('"$JS.FC.>", ', "");

@@ -1,6 +1,7 @@
 /** The commands that change the broker, and the export of its definitions. */
 import { readFileSync } from "node:fs";
 import { isatty } from "node:tty";
+import { warn } from "../output.ts";
 import { writePrivateFile } from "../private-file.ts";
 import { at, CommandError, call, callIfFound, EXIT, ifMissing, type Row } from "./api.ts";
 import { type Command, command, type Options } from "./command.ts";
@@ -68,7 +69,8 @@ export const CHANGES: readonly Command[] = [
     ({ vhost }, queue) => call(at`DELETE queues/${vhost}/${queue}/contents`).catch(ifMissing(EXIT.data))),
   command("delete_queue <queue> --if-empty --if-unused", "Deleting queue '$1' on vhost '$vhost' ...", deleteQueue),
   command("close_connection <pid> <reason>", "Closing connection $1, reason: $2...", async (_, pid, reason) => {
-    await close("GET connections", reason, (connection) => pidOf(connection) === pid);
+    const closed = await close("GET connections", reason, (connection) => pidOf(connection) === pid);
+    if (closed === 0) warn(`no open connection has the pid ${pid}: see list_connections pid`);
   }),
   command("close_all_connections <reason> --global", "Closing all connections in $scope, reason: $1...", async ({ vhost, global }, reason) =>
     `Closed ${await close(global ? "GET connections" : at`GET vhosts/${vhost}/connections`, reason)} connections`),

@@ -105,6 +105,8 @@ export class ManagementListener {
       gateway.limits,
       createCheck(gateway, broker),
     );
+    // rabbitmqctl shows no history.
+    if (config === undefined) listener.#api.sampler.close();
     const tls = config?.tls;
     try {
       if (controlSocket !== undefined) await listener.#listenForControl(controlSocket);
