@@ -183,13 +183,18 @@ const GATEWAY_LAYERS = [
   ["config", "input"],
 ];
 
+/** These files connect only to learn whether somebody listens, and exchange no data. */
+const PROBES = { cli: [exempt("rabbitmqctl/checks.ts", sockets)], http: [exempt("port.ts", sockets)] };
+
 const gatewayFolders = GATEWAY_LAYERS.flatMap((layer, depth) =>
   layer.map((name) => {
     const above = GATEWAY_LAYERS.slice(0, depth + 1)
       .flat()
       .filter((other) => other !== name);
     const upwards = forbid(`${name}/ imports only the gateway's folders below it.`, folders(...above));
-    return name === "nats" ? { ...exempt(name, natsClient), rules: [upwards] } : zone(name, [upwards], ...natsAdapters);
+    return name === "nats"
+      ? { ...exempt(name, natsClient), rules: [upwards] }
+      : zone(name, [upwards], ...natsAdapters, ...(PROBES[name] ?? []));
   }),
 );
 
