@@ -2,8 +2,8 @@
 import { ALARM_AFTER_MS, type AlarmLabels } from "./alarms.ts";
 import { atMost } from "./at-most.ts";
 
-/** Idle queues take turns, because each check is a request to NATS. Those that seem stalled are checked every time. */
-const MAX_IDLE_CHECKS = 100;
+/** Each check is a request to NATS, so idle queues take turns, and so do those that seem stalled. */
+const MAX_CHECKS = 100;
 const CHECK_TIMEOUT_MS = 3_000;
 
 /** A queue, or one consumer of it, as this process sees it. */
@@ -35,13 +35,14 @@ export class Stalls {
     });
     const fresh = waiting.map((receiver) => [receiver, { progress: receiver.progress, checkedAt: 0 }] as const);
     this.#idle = new Map<Receiver, Idle>([...fresh, ...unchanged]);
+    unchanged.sort(([, a], [, b]) => a.checkedAt - b.checkedAt);
     const suspects = unchanged.filter(([, { ready }]) => ready !== undefined);
-    const others = unchanged
-      .filter(([, { ready }]) => ready === undefined)
-      .sort(([, a], [, b]) => a.checkedAt - b.checkedAt);
-    await Promise.all([...suspects, ...others.slice(0, MAX_IDLE_CHECKS)].map((each) => check(...each, now)));
+    const others = unchanged.filter(([, { ready }]) => ready === undefined);
+    await Promise.all(
+      [suspects, others].flatMap((some) => some.slice(0, MAX_CHECKS).map((each) => check(...each, now))),
+    );
     return suspects.flatMap(([{ labels, progress }, idle]) =>
-      progress === idle.progress && now - (idle.ready?.since ?? now) >= ALARM_AFTER_MS ? [labels] : [],
+      progress === idle.progress && idle.checkedAt - (idle.ready?.since ?? now) >= ALARM_AFTER_MS ? [labels] : [],
     );
   }
 }

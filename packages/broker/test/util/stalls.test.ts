@@ -41,3 +41,13 @@ it("finds one stalled queue among many idle ones, with a bounded number of check
   expect(found).toEqual([{ queue: "last" }]);
   expect(checks).toBeLessThanOrEqual(20 * 100);
 });
+
+it("bounds its checks when all queues stall", async () => {
+  let checks = 0;
+  const findReady = async () => Math.sign(++checks);
+  const [stalls, receivers] = [new Stalls(), Array.from({ length: 950 }, (_, n) => ({ ...stuck(`${n}`), findReady }))];
+  let found: unknown;
+  for (let round = 0; round < 30; round++) found = await stalls.find(receivers, round * 5_000);
+  expect(found).toHaveLength(950);
+  expect(checks).toBeLessThanOrEqual(30 * 200);
+});
