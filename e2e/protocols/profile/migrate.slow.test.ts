@@ -262,6 +262,47 @@ describe.skipIf(missingRabbitMq() !== undefined)("a running RabbitMQ", () => {
     for (const queue of queues) expect(await idsHere(queue)).toEqual(numbers(600));
   });
 
+  it.for([
+    ["cancel", "003c001e"],
+    ["ack", "003c0050"],
+  ] as const)("is moved exactly once if the connection is lost with a basic.%s", async ([method, ids]) => {
+    const queue = `cut.${method}`;
+    await fill(queue, 700, undefined, quorum(20));
+    let seen = 0;
+    const proxy = createServer((client) => {
+      const server = connect(Number(new URL(rabbitUrl).port), "127.0.0.1");
+      const cut = () => [client, server].map((socket) => socket.destroy());
+      let isCut = false;
+      server.on("error", cut).pipe(client.on("error", cut).on("close", cut));
+      client.on("data", (chunk: Buffer) => {
+        if (chunk.includes(Buffer.from(ids, "hex")) && ++seen === 2) {
+          isCut = true;
+          void until(async () => (await depthOf(queue)) > 1).finally(cut);
+        }
+        if (!isCut) server.write(chunk);
+      });
+    });
+    await once(proxy.listen(0, "127.0.0.1"), "listening");
+    const url = `amqp://guest:guest@127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+    const ended = await migrate("--run", "--until-empty", "--queues", `^${queue}`, "--amqp-url", url).end;
+    proxy.close();
+    expect(seen).toBeGreaterThan(2);
+    expect(ended).toMatchObject({ code: 0, out: expect.stringMatching(/ 700 +0/) });
+    expect(await idsHere(queue)).toEqual(numbers(700));
+  });
+
+  it("keeps a message on its last delivery if the login cannot write a copy", async () => {
+    const channel = await fill("readonly", 1, () => TOO_LARGE, quorum(0));
+    await tellRabbit("PUT", "users/reader", { password: "reader", tags: "" });
+    await tellRabbit("PUT", "permissions/%2F/reader", { ...ALL, write: "" });
+    const url = `amqp://reader:reader@${new URL(rabbitUrl).host}`;
+    expect(await migrate("--run", "--until-empty", "--queues", "^readonly", "--amqp-url", url).end).toMatchObject({
+      code: 1,
+      out: expect.stringContaining("write to amq.default"),
+    });
+    expect(await drain(channel, "readonly")).toHaveLength(1);
+  });
+
   it("is moved within 300 MiB when large messages follow small ones, and with large headers", async () => {
     const queues = numbers(4).map((n) => `heavy.${n}`);
     for (const queue of queues) await fill(queue, 400, (n) => (n < 5 ? 10 : 256 * 1024));
@@ -337,6 +378,25 @@ describe.skipIf(missingRabbitMq() !== undefined)("a running RabbitMQ", () => {
     }
     expect(await idsHere("pulled")).toEqual(numbers(60).toSpliced(20, 1));
     expect((await drain(channel, "pulled")).map(({ length }) => length)).toEqual([TOO_LARGE]);
+  });
+
+  it("keeps the message of a blocked shovel that cannot copy it, however often its gateway restarts", async () => {
+    const channel = await fill("halted", 1, () => TOO_LARGE, quorum(2));
+    const env = { AMQP_PROFILE: "rabbitmq", AMQP_USER: "guest:guest", NATS_URL: (await startNats()).url };
+    const value = { "src-uri": rabbitUrl, "src-queue": "halted", "dest-uri": "amqp://" };
+    for (const [run, state] of ["blocked", "blocked", "terminated", "terminated"].entries()) {
+      const gateway = await bootGateway({ env, args: ["--management-port", "0"] });
+      const api = new Http(managementUrl(gateway));
+      const status = () => api.get("shovels/vhost/%2F/halted");
+      await api.ask("PUT", "parameters/shovel/%2F/halted", { value });
+      await expect.poll(status).toMatchObject({ state, reason: expect.stringContaining("max_payload") });
+      if (run === 3) {
+        expect(await drain(channel, "halted")).toHaveLength(1);
+        await api.ask("DELETE", "shovels/vhost/%2F/halted/restart");
+        await expect.poll(status).toMatchObject({ state: "running" });
+      }
+      await gateway.stop();
+    }
   });
 
   it.for([

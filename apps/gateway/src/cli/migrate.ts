@@ -8,7 +8,6 @@ import { clearProgress, escapeLine, print, printError, printJson, printTable, wa
 import { addPlace, readPlace, stoppable, visit } from "./visit.ts";
 
 const URL_VARIABLE = "MIGRATE_URL";
-const EXIT_DELAY_MS = 1_000;
 const BAR_WIDTH = 24;
 /** An unanswered batch is repeated under its id for this long. JetStream remembers an id for two minutes. */
 const NATS_TIMEOUT_MS = 100_000;
@@ -75,8 +74,6 @@ export function addMigrate(line: Command, machine: Machine, examples: (...lines:
         if (results.some(({ left, reason }) => left > 0 || reason !== undefined)) process.exitCode = 1;
       });
     });
-    // The timers of requests that were lost with a NATS server would keep the process until their timeout.
-    setTimeout(() => process.stdout.write("", () => process.exit()), EXIT_DELAY_MS).unref();
   });
 }
 

@@ -39,6 +39,8 @@ export interface PumpEnds {
   readonly reconnectDelayMs: number;
   /** Called when the state or its reason changes. */
   changed(status: PumpStatus): void;
+  /** Each further start would cost a message one of its deliveries. Never rejects. */
+  halt(reason: string): Promise<void>;
 }
 
 interface Held {
@@ -150,6 +152,7 @@ export class Pump {
     } catch (error) {
       const reason = `a message returns to the source, whose delivery limit can drop it: ${(error as Error).message}`;
       this.#ends.changed({ ...this.status, reason });
+      if (this.#state.state === "blocked") await this.#ends.halt(`${this.#state.reason}; ${reason}`);
     }
   }
 

@@ -1,4 +1,5 @@
 /** Connections to other AMQP 0-9-1 brokers, by amqplib. It is imported on demand. */
+import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
@@ -17,6 +18,7 @@ import { type AmqpUri, FILE_PARAMETERS } from "./uri.ts";
 const CONNECT_TIMEOUT_MS = 10_000;
 const CLOSE_TIMEOUT_MS = 2_000;
 const HEARTBEAT_S = 10;
+const DELIVERY_HEADERS: readonly string[] = ["x-delivery-count", "x-acquired-count"];
 const NOT_FOUND = 404;
 const DELIVERY_TRANSIT_MS = 500;
 const COPY_TIMEOUT_MS = 5_000;
@@ -33,6 +35,9 @@ export interface RemoteDelivery {
   readonly failures: number;
   /** A message that was copied from a stream has it too. */
   readonly streamOffset: unknown;
+  readonly isRedelivered: boolean;
+  /** The same for every delivery of a message. */
+  digest(): string;
 }
 
 export class RemoteConnection {
@@ -333,7 +338,19 @@ function toDelivery(queue: string, received: Message): RemoteDelivery {
     ...{ queue, tag, messageId, streamOffset: headers["x-stream-offset"] },
     message: { exchange, routingKey, properties: rawPropertiesOf(received), body: received.content },
     failures: (redelivered && Number(headers["x-delivery-count"])) || 0,
+    isRedelivered: redelivered,
+    digest: () => digestOf(received),
   };
+}
+
+function digestOf({ fields: { exchange, routingKey }, properties, content }: Message): string {
+  const headers = Object.entries(properties.headers ?? {}).filter(([name]) => !DELIVERY_HEADERS.includes(name));
+  const described = JSON.stringify([
+    exchange,
+    routingKey,
+    { ...properties, headers: headers.map((each) => JSON.stringify(each)).sort() },
+  ]);
+  return createHash("sha256").update(described).update(content).digest("base64");
 }
 
 /** Never rejects. amqplib's promise stays pending if the socket ends first. */

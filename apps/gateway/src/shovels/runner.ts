@@ -19,7 +19,7 @@ export interface ShovelsOptions {
 
 interface Running {
   readonly parameter: Parameter;
-  /** Undefined if this version cannot read the definition. */
+  /** Undefined if it is halted, or this version cannot read the definition. */
   readonly pump: Pump | undefined;
   readonly failure?: PumpStatus;
   isDone?: boolean;
@@ -64,7 +64,10 @@ export class Shovels {
 
   #start(parameter: Parameter): Running {
     try {
-      const pump = new Pump(endsOf(parameter, this.#options));
+      const { halted, restartedAt = 0 } = parameter;
+      if (halted?.restartedAt === restartedAt)
+        throw new Error(`${halted.reason}. Remove the cause, and restart the shovel`);
+      const pump = new Pump({ ...endsOf(parameter, this.#options), halt: (reason) => this.#halt(parameter, reason) });
       const running: Running = { parameter, pump };
       void pump.ended.then((isDone) => Object.assign(running, { isDone }));
       return running;
@@ -87,6 +90,14 @@ export class Shovels {
     return running.stopped;
   }
 
+  async #halt(parameter: Parameter, reason: string): Promise<void> {
+    const { vhost, name, restartedAt = 0 } = parameter;
+    if (!isDeepStrictEqual(findShovel(this.#root, vhost, name), parameter)) return;
+    await this.#root
+      .changeSettings({ part: "parameters", set: { ...parameter, halted: { reason, restartedAt } } })
+      .catch((err: unknown) => this.#options.log.warn({ err, vhost, shovel: name }, "a shovel could not be halted"));
+  }
+
   /** For `src-delete-after`. A failure is retried at the next poll. */
   async #delete(running: Running): Promise<void> {
     const { component, vhost, name } = running.parameter;
@@ -100,7 +111,7 @@ export class Shovels {
 }
 
 /** @throws InvalidShovel */
-function endsOf({ vhost, name, value }: Parameter, options: ShovelsOptions): PumpEnds {
+function endsOf({ vhost, name, value }: Parameter, options: ShovelsOptions): Omit<PumpEnds, "halt"> {
   const shovel = parseShovel(value);
   const { source, destination, prefetch, deleteAfter } = shovel;
   const hop = {

@@ -1,4 +1,5 @@
 /** The stored shovels, which are parameters in the settings of `/`, and their states. */
+import { isDeepStrictEqual } from "node:util";
 import type { JsonObject, Management } from "@amqp/broker/internal";
 import { parseShovel, type ShovelEnd, withoutPasswords, withStoredPasswords } from "./definition.ts";
 import type { PumpStatus } from "./pump.ts";
@@ -30,7 +31,8 @@ export function findShovel(root: Management, vhost: string, name: string): Param
 export function toShovelParameter(root: Management, vhost: string, name: string, value: unknown): Parameter {
   parseShovel(value);
   const stored = findShovel(root, vhost, name);
-  return { ...stored, component: SHOVEL, vhost, name, value: withStoredPasswords(value, stored?.value) };
+  const complete = withStoredPasswords(value, stored?.value);
+  return { ...(isDeepStrictEqual(complete, stored?.value) && stored), component: SHOVEL, vhost, name, value: complete };
 }
 
 /** As RabbitMQ lists and exports it, but without passwords. */

@@ -15,6 +15,7 @@ import {
   isRemoteShovel,
   LOCAL_USER,
   labelOf,
+  mayCopy,
   mayRead,
   rightsRemedy,
   whyItStays,
@@ -100,6 +101,7 @@ export class Migration {
       new Mover({
         ...{ broker, uri, version, clusterName: overview.cluster_name, isForced: options.force === true },
         declare: async (queue) => await this.#declare([queue], await this.#rabbit.definitions()),
+        mayCopy: (vhost) => mayCopy(all, this.#reader, vhost),
         waits: (queue, reason) => this.#listener.warn(`queue ${queue} waits: ${reason}`),
       });
     await mover?.verify(new Set(movable.map(({ vhost }) => vhost))).catch(({ message }: Error) => {

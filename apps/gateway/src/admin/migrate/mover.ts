@@ -23,6 +23,7 @@ export interface MoverOptions {
   readonly isForced: boolean;
   /** Declares a queue again that has expired here. */
   declare(queue: LiveQueue): Promise<void>;
+  mayCopy(vhost: string): boolean;
   waits(queue: string, reason: string): void;
 }
 
@@ -94,6 +95,7 @@ export class Mover {
         if (!exists) throw new Error(`there is no queue '${queue.name}' on this broker`);
         return relay;
       },
+      mayCopy: this.#options.mayCopy(queue.vhost),
       waits: (reason) => waits(labelOf(queue), reason),
     });
     mover.moved = this.#queues.get(labelOf(queue))?.moved ?? 0;

@@ -5,12 +5,14 @@
  * RabbitMQ counts every returned message towards a quorum queue's delivery limit. Messages that have failed before are therefore
  * taken one at a time, and one that is on its last delivery is replaced by a copy instead of being returned.
  */
+
 import { setTimeout as sleep } from "node:timers/promises";
 import { fromRequeuedCopy, isRefusal, type OutgoingMessage, type Relay } from "@amqp/broker/internal";
 import { sizeOf, takeBatch, withRemedy } from "../../shovels/endpoint.ts";
 import type { RemoteDelivery, RemoteEndpoint } from "../../shovels/remote.ts";
 import type { LiveQueue } from "./rabbitmq.ts";
 import { consumersRemedy } from "./report.ts";
+import { StoredMessages } from "./stored-messages.ts";
 import type { Turn, Turns } from "./turns.ts";
 
 const MAX_ROUND_MESSAGES = 500;
@@ -36,6 +38,8 @@ export interface QueueMoverOptions {
   openSource(lost: (error: Error) => void): Promise<RemoteEndpoint>;
   /** Called before each round, and while the queue waits. Rejects if the queue does not exist here. */
   destination(): Promise<Relay>;
+  /** Whether the login may publish to the default exchange of RabbitMQ. */
+  readonly mayCopy: boolean;
   waits(reason: string): void;
 }
 
@@ -44,8 +48,6 @@ export class QueueMover {
   moved = 0;
   /** Ready on RabbitMQ, or in the current round. Undefined until it is counted. */
   left: number | undefined;
-  /** Messages that may have been stored here without leaving RabbitMQ. */
-  uncertain = 0;
   /** Why it waits. */
   reason: string | undefined;
   /** It has consumers, or a message that cannot be moved: waiting does not help. */
@@ -53,6 +55,7 @@ export class QueueMover {
   readonly #options: QueueMoverOptions;
   readonly #stopping: AbortController = new AbortController();
   readonly #ended: Promise<void>;
+  readonly #stored: StoredMessages = new StoredMessages();
   #roundSize = 1;
   #sourceFailure: Error | undefined;
   #wake: () => void = () => undefined;
@@ -61,6 +64,11 @@ export class QueueMover {
     this.#options = options;
     this.queue = options.queue;
     this.#ended = this.#run();
+  }
+
+  /** Messages that may have been stored here without leaving RabbitMQ. */
+  get uncertain(): number {
+    return this.#stored.uncertain;
   }
 
   get isStopped(): boolean {
@@ -82,7 +90,12 @@ export class QueueMover {
         source = await this.#options.openSource((error) => this.#lose(error));
         await this.#follow(source);
       } catch (error) {
-        this.#wait((error as Error).message, error instanceof Unmovable);
+        this.#wait((error as Error).message, error instanceof NeedsUser);
+        // Only an answer shows that the last acknowledgement has arrived.
+        await source?.count(this.queue.name).then(
+          () => this.#stored.acknowledged(),
+          () => this.#stored.connectionLost(false),
+        );
       }
       // This returns the unacknowledged messages together, and so in their order.
       await source?.close();
@@ -99,6 +112,7 @@ export class QueueMover {
       const destination = await this.#options.destination();
       if (ready === 0) await this.#pause(POLL_INTERVAL_MS);
       else {
+        this.#requireCopies();
         const turn = await this.#options.turns.take();
         try {
           if (turn.hasWaited && !this.isStopped) ready = await this.#count(source);
@@ -109,7 +123,16 @@ export class QueueMover {
         }
       }
       ready = await this.#count(source, ready > 0);
+      this.#stored.acknowledged();
     }
+  }
+
+  /** Any message can be on its last delivery, and only a copy saves it if it cannot be moved. */
+  #requireCopies(): void {
+    if (!Number.isFinite(this.#options.deliveryLimit) || this.#options.mayCopy) return;
+    throw new NeedsUser(
+      "it has a delivery limit: grant this user the right to write to amq.default on RabbitMQ, and run the command again",
+    );
   }
 
   /** Resolves to the number of messages that may be taken now. */
@@ -133,7 +156,6 @@ export class QueueMover {
 
   async #round(source: RemoteEndpoint, destination: Relay, size: number, turn: Turn): Promise<void> {
     const held = new Set<RemoteDelivery>();
-    const movedBefore = this.moved;
     let [received, largest, isComplete] = [0, 1, false];
     let lastStored: RemoteDelivery | undefined;
     let cancelled: Promise<void> | undefined;
@@ -152,11 +174,12 @@ export class QueueMover {
       if (++received === size) void cancel();
       this.#wake();
     };
-    const stored = (delivery: RemoteDelivery): void => {
+    const stored: Stored = (delivery, isNew = true) => {
+      this.#stored.add(delivery);
       held.delete(delivery);
       source.release(delivery);
       lastStored = delivery;
-      this.moved++;
+      if (isNew) this.moved++;
       this.left = Math.max(0, (this.left ?? 0) - 1);
     };
     const subscribing = source.subscribe(this.queue.name, { prefetch: size, arguments: {} }, deliver, lose);
@@ -166,7 +189,9 @@ export class QueueMover {
     try {
       while (!isComplete || held.size > 0) {
         if (this.#sourceFailure !== undefined) throw this.#sourceFailure;
-        if (held.size === 0) await new Promise<void>((resolve) => (this.#wake = resolve));
+        const [first] = held;
+        if (first === undefined) await new Promise<void>((resolve) => (this.#wake = resolve));
+        else if (this.#stored.recognise(first)) stored(first, false);
         else if (size === 1 && this.queue.type === "quorum") {
           for (const delivery of held) source.release(delivery);
           await cancel();
@@ -178,7 +203,7 @@ export class QueueMover {
       isComplete = true;
       for (const delivery of held) source.release(delivery);
       await cancel();
-      if (this.#sourceFailure !== undefined) this.uncertain += this.moved - movedBefore;
+      if (this.#sourceFailure !== undefined) this.#stored.connectionLost(!this.#options.isForced);
       else if (lastStored !== undefined) source.acknowledge(lastStored, true);
     }
     const mayReturn = lastStored?.failures === 0 && this.#options.deliveryLimit > 0;
@@ -188,14 +213,17 @@ export class QueueMover {
   /** Stores the first batch of `held`. */
   async #store(destination: Relay, held: Set<RemoteDelivery>, stored: Stored, retries: number): Promise<void> {
     for (let retry = 0; ; retry++) {
-      const batch = takeBatch(held);
+      const batch = takeBatch(held, this.#stored.mayBeAmong(held) ? 1 : undefined);
       try {
         await destination.store(batch.map(toOutgoing), (index) => stored(batch[index] as RemoteDelivery));
         return this.#wait(undefined);
       } catch (thrown) {
         const error = thrown as Error;
         const rest = batch.filter((delivery) => held.has(delivery));
-        if (error.cause === "unknown") this.uncertain += rest.length;
+        if (error.cause === "unknown") {
+          this.#stored.unrecognisable += rest.length;
+          throw new NeedsUser(`${error.message}: run the command again when NATS answers`);
+        }
         if (isRefusal(error.cause) && rest[0] !== undefined) throw new Unmovable(rest[0], error);
         this.#wait(error.message);
         if (retry >= retries || this.isStopped) throw error;
@@ -222,7 +250,7 @@ export class QueueMover {
       } catch (error) {
         turn.giveWay(sizeOf(delivery.message));
         if (isLast) await this.#requeueCopy(source, delivery, error as Error);
-        if (isLast || error instanceof Unmovable || this.isStopped) throw error;
+        if (isLast || error instanceof NeedsUser || this.isStopped) throw error;
       }
       await this.#pause(RETRY_DELAY_MS);
       if (this.#sourceFailure !== undefined) throw this.#sourceFailure;
@@ -234,7 +262,7 @@ export class QueueMover {
     for (;;) {
       try {
         await source.requeueCopy(delivery);
-        if (!(cause instanceof Unmovable)) await this.#pause(DELAY_AFTER_COPY_MS);
+        if (!(cause instanceof NeedsUser)) await this.#pause(DELAY_AFTER_COPY_MS);
         return;
       } catch (error) {
         const risk = `${cause.message}. RabbitMQ drops or dead-letters it when this command ends, unless it accepts a copy: ${(error as Error).message}`;
@@ -261,10 +289,13 @@ export class QueueMover {
   }
 }
 
-type Stored = (delivery: RemoteDelivery) => void;
+type Stored = (delivery: RemoteDelivery, isNew?: boolean) => void;
 
-/** This broker refuses the message itself, so its queue is not read again in this run. */
-class Unmovable extends Error {
+/** The queue is not read again in this run. */
+class NeedsUser extends Error {}
+
+/** This broker refuses the message itself. */
+class Unmovable extends NeedsUser {
   constructor({ message, messageId }: RemoteDelivery, refusal: Error) {
     const name = messageId === undefined ? `with the routing key '${message.routingKey}'` : `'${messageId}'`;
     const reason = withRemedy(refusal);

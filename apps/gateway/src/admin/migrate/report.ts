@@ -68,6 +68,16 @@ export function labelOf({ vhost, name }: Pick<LiveQueue, "vhost" | "name">): str
   return `${name} in vhost ${vhost}`;
 }
 
+/** Whether the user may publish to the default exchange. An unknown right, or a pattern that only Erlang can read, is assumed. */
+export function mayCopy({ permissions }: Definitions, user: string | undefined, vhost: string): boolean {
+  const write = String(permissions.find((each) => each.user === user && each.vhost === vhost)?.write ?? ".*");
+  try {
+    return write !== "" && new RegExp(write).test("amq.default");
+  } catch {
+    return true;
+  }
+}
+
 /** Whether the user has permissions in the virtual host. Those of a user of another backend are unknown, and assumed. */
 export function mayRead({ users, permissions }: Definitions, user: string | undefined, vhost: string): boolean {
   return (

@@ -318,7 +318,9 @@ export function sharedBy(connection: NatsConnection): Shared {
   if (found === undefined) {
     const seams = clientInternals(connection);
     const wire = seams === undefined ? new ClientWire(connection) : new RawWire(connection, seams);
-    found = { wire, replies: new ReplyInbox(wire) };
+    const replies = new ReplyInbox(wire);
+    void connection.closed().then(() => replies.closed());
+    found = { wire, replies };
     shared.set(connection, found);
   }
   return found;

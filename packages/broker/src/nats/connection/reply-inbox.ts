@@ -101,6 +101,11 @@ export class ReplyInbox {
     }
   }
 
+  /** Fails every request, whose timers would otherwise keep the process alive. */
+  closed(): void {
+    for (const waiting of this.#waiting.values()) waiting.failed(new TimeoutError());
+  }
+
   #listen(): void {
     this.#subscription ??= this.#wire.subscribe(
       `${this.#inbox}*`,
