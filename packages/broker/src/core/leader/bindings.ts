@@ -27,6 +27,7 @@ import { type ExchangeBindingSpec, toRoutedPlace } from "../ports/specs.ts";
 import type { BindingSpec } from "../ports/virtual-host.ts";
 import { bindingError } from "../routing/matchers.ts";
 import { type ConsumerFilters, MAX_FILTERS_IN_BURST, WIDENED_DURATION_MS } from "./consumer-filters.ts";
+import type { Repair } from "./repair.ts";
 import { addRouted, removeRouted } from "./routed-bindings.ts";
 
 /** A binding that passed the checks and waits for its queue's mutex. */
@@ -79,11 +80,6 @@ export interface QueueCleanup {
   searchOrphansLater(): void;
 }
 
-/** Replaces the missing or damaged consumer of a queue. */
-export interface ConsumerRestorer {
-  restoreConsumer(queue: Queue, damage?: string): Promise<void>;
-}
-
 /** The filters of all messages that are published to an exchange. */
 function allOf({ name }: Exchange, root: string): readonly string[] {
   const filters = toFilters("fanout", toName(name), "", root);
@@ -95,20 +91,20 @@ export class Bindings {
   readonly #filters: ConsumerFilters;
   readonly #closer: IntervalCloser;
   readonly #cleanup: QueueCleanup;
-  readonly #restorer: ConsumerRestorer;
+  readonly #repair: Repair;
 
   constructor(
     context: ReplicaContext,
     filters: ConsumerFilters,
     closing: IntervalCloser,
     cleanup: QueueCleanup,
-    restorer: ConsumerRestorer,
+    repair: Repair,
   ) {
     this.#context = context;
     this.#filters = filters;
     this.#closer = closing;
     this.#cleanup = cleanup;
-    this.#restorer = restorer;
+    this.#repair = repair;
   }
 
   /** See `VirtualHost.bind`: in order, up to the first refusal; those of one queue need one update of its consumer. */
@@ -184,18 +180,13 @@ export class Bindings {
     }
     if (fresh.size > 0) {
       // First the filters, then the sequence: the consumer cannot pass any message above it.
-      await this.#widenOrRestore(queue, [...fresh.values()]);
+      if (!(await this.#widen(queue, [...fresh.values()])))
+        throw new JetStreamUnavailable("the queue's consumer is missing");
       const from = await jetstream.lastSequence();
       await Promise.all([...fresh.values()].map((bind) => this.#write(queue, bind, from)));
     }
     return Promise.all(binds.map((bind) => this.#closeIfExchangeDeleted(queue, bind)));
   };
-
-  async #widenOrRestore(queue: Queue, binds: readonly Bind[]): Promise<void> {
-    if (await this.#widen(queue, binds)) return;
-    await this.#restorer.restoreConsumer(queue);
-    if (!(await this.#widen(queue, binds))) throw new JetStreamUnavailable("the queue's consumer is missing");
-  }
 
   /** Extends the consumer's filters to cover these bindings; false if the consumer is gone. */
   async #widen(queue: Queue, binds: readonly Bind[]): Promise<boolean> {
@@ -203,6 +194,7 @@ export class Bindings {
     const added = binds.flatMap(({ filters }) => filters);
     const isBurst = this.#filters.bound(queue);
     if (this.#filters.cover(queue, added)) return true;
+    await this.#repair.restoreFilters(queue, await this.#filters.read(queue));
     const own = antichain([...topology.filters(queue.name), ...added]);
     if (own.length <= MAX_FILTERS_IN_BURST || (!isBurst && own.length <= MAX_FILTERED_BINDINGS))
       return await this.#filters.write(queue, own);

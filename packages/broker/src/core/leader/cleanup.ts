@@ -4,6 +4,7 @@
  *
  * A filter is removed only when every message of its closed interval is acknowledged.
  */
+
 import { type Binding, type Interval, living, type Queue } from "@amqp/topology";
 import { isFault, isWord, toFilters, toName } from "@amqp/translator";
 import { TaskStatus, untilDone } from "../../util/background.ts";
@@ -14,6 +15,7 @@ import { anyAbove } from "../storage/stream-search.ts";
 import type { IntervalCloser } from "./bindings.ts";
 import { type ConsumerFilters, MAX_FILTERS_IN_BURST } from "./consumer-filters.ts";
 import type { QueueLifecycle } from "./queue-lifecycle.ts";
+import type { Repair } from "./repair.ts";
 import { deleteOrphanStreams } from "./stream-queues.ts";
 
 /** The first and the longest delay before a queue is checked again. */
@@ -24,6 +26,7 @@ export class Cleanup {
   readonly #context: ReplicaContext;
   readonly #filters: ConsumerFilters;
   readonly #lifecycle: QueueLifecycle;
+  readonly #repair: Repair;
   readonly #closer: IntervalCloser;
   /** Called for an exchange that lost a binding here. */
   readonly #unbound: (exchange: string) => void;
@@ -37,12 +40,14 @@ export class Cleanup {
     context: ReplicaContext,
     filters: ConsumerFilters,
     lifecycle: QueueLifecycle,
+    repair: Repair,
     closing: IntervalCloser,
     unbound: (exchange: string) => void,
   ) {
     this.#context = context;
     this.#filters = filters;
     this.#lifecycle = lifecycle;
+    this.#repair = repair;
     this.#closer = closing;
     this.#unbound = unbound;
   }
@@ -166,14 +171,15 @@ export class Cleanup {
    * The consumer's state is read under the mutex, so after the end of each interval was written.
    */
   async #narrow(queue: Queue): Promise<boolean> {
-    const { topology, jetstream } = this.#context;
+    const { topology } = this.#context;
     const closed = topology
       .bindingsOf(queue.name)
       .filter((binding) => binding.intervals.length > 0 && isSpent(binding, queue));
     // An earlier removal of filters may have failed, though no record asks for it any more.
     if (closed.length === 0 && this.#filters.match(queue, topology.filters(queue.name))) return true;
-    const state = await jetstream.consumerState(queue.name, queue.server !== undefined);
-    if (state === undefined) return true;
+    const state = await this.#filters.read(queue);
+    if (state?.queueId !== queue.id) return true;
+    if (await this.#repair.restoreFilters(queue, state)) return false;
     let left = false;
     for (const { exchange, key, arguments: args } of closed) {
       await retryConflicts(this.#context, async () => {

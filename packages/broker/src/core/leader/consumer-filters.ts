@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Queue } from "@amqp/topology";
 import { type ReplicaContext, retryConflicts } from "../host/context.ts";
-import { type ConsumerSpec, isTimeout } from "../ports/jetstream.ts";
+import { type ConsumerSpec, type ConsumerState, isTimeout } from "../ports/jetstream.ts";
 import { isSame, uncovered } from "../storage/stream-search.ts";
 
 /** Above this many filters, a consumer is widened to the whole exchange during a burst of binds. */
@@ -79,8 +79,9 @@ export class ConsumerFilters {
    */
   async write(queue: Queue, filters: readonly string[]): Promise<boolean> {
     if (this.match(queue, filters)) return true;
-    const present = await this.#read(queue);
-    if (present === undefined) return false;
+    const known = this.#written.get(queue.name);
+    const present = known?.queueId === queue.id ? known : await this.read(queue);
+    if (present?.queueId !== queue.id) return false;
     if (!this.cover(queue, filters)) await this.announceExtension(queue);
     return await this.#update({ ...present, filters, ackWaitMs: undefined });
   }
@@ -97,20 +98,19 @@ export class ConsumerFilters {
 
   /** Has JetStream requeue the unacknowledged messages, by a brief ack wait. If this fails, the next {@link write} restores it. */
   async redeliver(queue: Queue, attempt: number): Promise<boolean> {
-    const present = await this.#read(queue);
-    if (present === undefined || !(await this.#update({ ...present, ackWaitMs: BRIEF_ACK_WAIT_MS }))) return false;
+    const present = await this.read(queue);
+    if (present?.queueId !== queue.id || !(await this.#update({ ...present, ackWaitMs: BRIEF_ACK_WAIT_MS })))
+      return false;
     this.#redeliveredAt = performance.now();
     await sleep(REDELIVERY_MS * (attempt + 1));
-    return await this.#update({ ...present, ackWaitMs: undefined });
+    return await this.#update({ ...((await this.read(queue)) ?? present), ackWaitMs: undefined });
   }
 
-  async #read({ name, id, server }: Queue): Promise<ConsumerSpec | undefined> {
-    if (this.#written.get(name)?.queueId !== id) {
-      const state = await this.#context.jetstream.consumerState(name, server !== undefined);
-      if (state?.queueId !== id) return undefined;
-      this.note(name, state);
-    }
-    return this.#written.get(name);
+  /** Asks NATS, because a former leader's late update can have replaced the known configuration. */
+  async read({ name, id, server }: Queue): Promise<ConsumerState | undefined> {
+    const state = await this.#context.jetstream.consumerState(name, server !== undefined);
+    if (state?.queueId === id) this.note(name, state);
+    return state;
   }
 
   async #update(wanted: ConsumerSpec): Promise<boolean> {

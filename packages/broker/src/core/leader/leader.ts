@@ -57,11 +57,11 @@ export class Leader {
     this.#singleCopies = new SingleCopyQueues(context, (queue) => this.#lifecycle.restoreConsumer(queue));
     this.#lifecycle = new QueueLifecycle(context, this.#filters, this.#singleCopies);
     this.#closer = new IntervalCloser(context);
-    this.#cleanup = new Cleanup(context, this.#filters, this.#lifecycle, this.#closer, (exchange) =>
+    this.#repair = new Repair(context, this.#filters, this.#lifecycle);
+    this.#cleanup = new Cleanup(context, this.#filters, this.#lifecycle, this.#repair, this.#closer, (exchange) =>
       this.exchanges.bindingsRemovedInBackground(exchange),
     );
-    const bindings = new Bindings(context, this.#filters, this.#closer, this.#cleanup, this.#lifecycle);
-    this.#repair = new Repair(context, this.#filters, this.#lifecycle);
+    const bindings = new Bindings(context, this.#filters, this.#closer, this.#cleanup, this.#repair);
     this.exchanges = new Exchanges(context, bindings);
     this.#queues = new Queues(context, this.#lifecycle, this.exchanges, this.#subscriptions, this.#cleanup);
     this.#deadReplicas = new DeadReplicas(context, this.#queues);

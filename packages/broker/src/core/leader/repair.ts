@@ -18,7 +18,6 @@ import {
   intervalsOf,
   uncovered,
 } from "../storage/stream-search.ts";
-import type { ConsumerRestorer } from "./bindings.ts";
 import type { ConsumerFilters } from "./consumer-filters.ts";
 import { LOST_FILTER } from "./queue-lifecycle.ts";
 
@@ -26,6 +25,11 @@ import { LOST_FILTER } from "./queue-lifecycle.ts";
 const STATE_MAX_AGE_MS = 1_000;
 const REPAIR_CONCURRENCY = 16;
 const POLL_INTERVAL_MS = 100;
+
+/** Replaces the missing or damaged consumer of a queue. */
+interface ConsumerRestorer {
+  restoreConsumer(queue: Queue, damage?: string): Promise<void>;
+}
 
 export class Repair {
   readonly #context: ReplicaContext;
@@ -91,6 +95,16 @@ export class Repair {
         ? "was missing"
         : ((await this.#damageOf(queue, state)) ?? (await this.#correctFilters(queue, state)));
     if (damage !== undefined) await this.#restorer.restoreConsumer(queue, damage);
+  }
+
+  /**
+   * Precedes an update of the filters, which would hide that the consumer has lacked one. Resolves to whether it needed a repair.
+   * The caller holds the queue's mutex.
+   */
+  async restoreFilters(queue: Queue, state: ConsumerState | undefined): Promise<boolean> {
+    if (state?.queueId === queue.id && this.#lacking(queue, state).length === 0) return false;
+    await this.consumerLocked(queue, state);
+    return true;
   }
 
   /** Resolves to the damage if the consumer may have passed messages on a filter that it lacked. */
