@@ -44,6 +44,8 @@ export interface VirtualHostOptions extends Omit<LocalVirtualHostOptions, "healt
   readonly monitored: Monitored;
   /** The stream is this virtual host's own, and its failures do not make the gateway unready. */
   readonly isTenant?: boolean;
+  /** The prefix of its queues in consumer names; absent where it has the whole stream. */
+  readonly consumerPrefix?: string;
 }
 
 export interface OpenVirtualHost {

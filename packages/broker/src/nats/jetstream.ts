@@ -34,6 +34,7 @@ import {
 import { type MessageFormat, PROFILE_PROPERTIES_MAX_BYTES, type Properties } from "../core/ports/message.ts";
 import { SinkWrapper } from "../core/ports/sink-wrapper.ts";
 import type { Log } from "../logger.ts";
+import { fittedName } from "../util/fitted-name.ts";
 import { BootRequests, Requests } from "./api/api.ts";
 import { Elections } from "./api/cluster.ts";
 import { requestWithinPayload } from "./api/leaf.ts";
@@ -244,7 +245,7 @@ export class NatsJetStream implements JetStream, TrimmedStream {
       inboxPrefix,
       expires: options.pullExpires ?? DEFAULT_TIMEOUT_MS,
       flowing: () => MAX_DRAIN_MS,
-      nextSubject: (queue: string) => this.#requests.subject(`CONSUMER.MSG.NEXT.${stream}.${queue}`),
+      nextSubject: (queue: string) => this.#requests.subject(`CONSUMER.MSG.NEXT.${stream}.${fittedName(queue)}`),
       isDeleted,
     };
     this.#pulls = new Pulls({ ...pulling, connection: delivering, guard: delivering.guard });
@@ -263,7 +264,11 @@ export class NatsJetStream implements JetStream, TrimmedStream {
     this.#elections = new Elections({
       connection: api.client,
       stream,
-      elected: (queue) => listener.consumerLeaderChanged?.(queue),
+      elected: (consumer) =>
+        void this.#consumers.wholeName(consumer).then(
+          (queue) => listener.consumerLeaderChanged?.(queue),
+          () => undefined,
+        ),
       logElected: () => this.#repeatUnanswered(),
     });
   }
@@ -462,7 +467,9 @@ export class NatsJetStream implements JetStream, TrimmedStream {
     const isSingleCopy = spec.isSingleCopy === true && (this.#isReplicated || this.#isStandalone);
     const create = (): Promise<CreatedConsumer> => this.#consumers.create({ ...spec, isSingleCopy }, leaseCheck);
     // The consumer of an existing queue is rebuilt even if an earlier version allowed it a clashing name.
-    return await (spec.deliversAll === true ? create() : withOwnFolder({ ...this.#options, name: spec.queue }, create));
+    return await (spec.deliversAll === true
+      ? create()
+      : withOwnFolder({ ...this.#options, name: fittedName(spec.queue) }, create));
   }
 
   async updateConsumer(spec: ConsumerSpec, leaseCheck?: LeaseCheck): Promise<boolean> {

@@ -1,7 +1,9 @@
 /** Translates a user's configure, write and read rights into NATS permissions, with RabbitMQ's meaning of each right. */
+
 import { type Named, ROOT, toName, toWord } from "@amqp/translator";
 import type { Permissions } from "../../core/ports/jetstream.ts";
 import type { Namespace } from "../../core/storage/namespace.ts";
+import { fittedName } from "../../util/fitted-name.ts";
 import { namesMatching } from "./patterns.ts";
 import type { UserPermission } from "./user.ts";
 
@@ -29,7 +31,7 @@ export function permittedSubjects(
       return exchange === "*" ? [`${root}.>`] : [subject, `${subject}.>`];
     }),
     ...tokens("queue", read).flatMap((queue) => {
-      const consumer = `${stream}.${queue === "*" ? queue : consumerPrefix + queue}`;
+      const consumer = `${stream}.${queue === "*" ? queue : fittedName(consumerPrefix + queue)}`;
       return [`$JS.API.CONSUMER.MSG.NEXT.${consumer}`, `$JS.ACK.${consumer}.>`, `${root}.$txn.${queue}.>`];
     }),
     ...tokens("exchange", read).flatMap((source) => [

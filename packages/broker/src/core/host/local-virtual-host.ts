@@ -63,8 +63,6 @@ import { Replica, type ReplicaOptions } from "./replica.ts";
 import { Replies } from "./replies.ts";
 
 export interface LocalVirtualHostOptions extends ReplicaOptions {
-  /** The prefix of its queues in consumer names; absent where it has the whole stream. */
-  readonly consumerPrefix?: string;
   /** Carries direct replies between gateways. */
   readonly replies: ReplyTransport;
 }
@@ -109,7 +107,7 @@ export class LocalVirtualHost implements VirtualHost {
   /** As {@link Replica.open}. */
   static async open(options: LocalVirtualHostOptions): Promise<LocalVirtualHost> {
     const replica = await Replica.open(options);
-    const names = new Names(replica.context.names, options.consumerPrefix, replica.context.profile);
+    const names = new Names(replica.context.names, replica.context.profile);
     const replies = new Replies(options.replies);
     return new LocalVirtualHost({
       replica,

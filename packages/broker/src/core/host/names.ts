@@ -6,19 +6,10 @@
  * identified by their words: their names as subject tokens (`toWord` of the translator).
  */
 
-import {
-  checkName,
-  checkWord,
-  type Fault,
-  isFault,
-  type Named,
-  type NameRule,
-  PREDECLARED,
-  toWord,
-  WORD_OCTETS,
-} from "@amqp/translator";
+import { checkName, type Fault, isFault, type Named, type NameRule, PREDECLARED, toWord } from "@amqp/translator";
 import { type Refusal, refuse, refuseFault } from "../../refusals.ts";
 import { checkExchangeKind, HEADERS_EXCHANGES, type Profile } from "../ports/profile.ts";
+import { checkEscapedName } from "../storage/namespace.ts";
 
 /** The prefix of names that only the broker assigns (AMQP 3.1.2, 3.1.3). */
 const RESERVED_PREFIX = "amq.";
@@ -27,14 +18,11 @@ const CLIENT_GENERATED = /^client\.gen-[\w-]*$/;
 
 export class Names {
   readonly #rule: NameRule;
-  readonly #octets: number;
   readonly #profile: Profile;
 
-  /** `consumerPrefix` precedes a queue's word in the name of its consumer. */
-  constructor(rule: NameRule, consumerPrefix = "", profile: Profile = "hip") {
+  constructor(rule: NameRule, profile: Profile = "hip") {
     this.#profile = profile;
     this.#rule = rule;
-    this.#octets = WORD_OCTETS - consumerPrefix.length;
   }
 
   /** The refusal if the name is invalid for a queue or an exchange. */
@@ -62,9 +50,7 @@ export class Names {
   #check(what: Named, name: string): Fault | undefined {
     const isExempt = name.startsWith(RESERVED_PREFIX) || (what === "queue" && CLIENT_GENERATED.test(name));
     if (this.#rule === "strict" && !isExempt) return checkName(what, name);
-    // An exchange has no consumer, so any short string fits, even if each of its bytes is escaped.
-    const isShortExchange = what === "exchange" && Buffer.byteLength(name) <= WORD_OCTETS;
-    return checkWord(what, name, isShortExchange ? 3 * WORD_OCTETS : this.#octets);
+    return checkEscapedName(what, name);
   }
 
   /** The prefix of server-named queues. */

@@ -5,7 +5,7 @@
  * a queue (HIP §2), so neither clients without a namespace nor other tenants can name what is inside.
  */
 import type { LeaseCheck, ServerRun } from "@amqp/topology";
-import { checkWord, isWord, ROOT, toWord } from "@amqp/translator";
+import { checkWord, type Fault, isWord, type Named, ROOT, toWord, WORD_OCTETS } from "@amqp/translator";
 import type {
   ConsumerSpec,
   ConsumerState,
@@ -30,8 +30,6 @@ import type { Profile } from "../ports/profile.ts";
 
 /** A valid organisation name: one token of a subject, of a consumer name and of a bucket key. */
 const ORG = /^[A-Za-z0-9_-]{1,63}$/;
-/** A consumer's name holds the names of its virtual host and its queue. */
-const MAX_ESCAPED_BYTES = 128;
 
 /** One tenant's prefixes. */
 export interface Namespace {
@@ -44,10 +42,15 @@ export interface Namespace {
   readonly keyPrefix: string;
 }
 
+/** Any short string of AMQP is short enough, even if each of its bytes is escaped. */
+export function checkEscapedName(what: Named, name: string): Fault | undefined {
+  return checkWord(what, name, Buffer.byteLength(name) <= WORD_OCTETS ? 3 * WORD_OCTETS : WORD_OCTETS);
+}
+
 /** The namespace of an organisation; undefined if the name is invalid. The RabbitMQ profile escapes names. */
 export function toNamespace(name: unknown, profile: Profile = "hip"): Namespace | undefined {
   if (typeof name !== "string") return undefined;
-  const isValid = profile === "hip" ? ORG.test(name) : checkWord("queue", name, MAX_ESCAPED_BYTES) === undefined;
+  const isValid = profile === "hip" ? ORG.test(name) : checkEscapedName("queue", name) === undefined;
   if (!isValid) return undefined;
   const org = toWord("queue", name);
   return { org, root: `${ROOT}.@${org}`, consumerPrefix: `${org}@`, keyPrefix: `o.${org}.` };

@@ -2,11 +2,13 @@
  * The JetStream consumers that queues are: created, updated, deleted, read and listed; and temporary ones that count
  * messages, or read them beside the queues.
  */
+
 import { setTimeout as sleep } from "node:timers/promises";
 import type { LeaseCheck, StreamLeadership } from "@amqp/topology";
 import { type MsgHdrs, nuid } from "@nats-io/nats-core";
 import type { ConsumerSpec, ConsumerState, CreatedConsumer, StoredMessage } from "../../core/ports/jetstream.ts";
 import { forEachConcurrently } from "../../util/concurrently.ts";
+import { fittedName, isHashedName } from "../../util/fitted-name.ts";
 import { Code, hasCode, isTransient, JetStreamError, type Requests } from "../api/api.ts";
 import { untilCaughtUp, untilCreated } from "../api/cluster.ts";
 import { readAllPages } from "../api/paging.ts";
@@ -18,6 +20,8 @@ const SECOND_NS = 1_000_000_000;
 /** HIP §2. */
 const ACK_WAIT_NS: number = 300 * SECOND_NS;
 const QUEUE_ID_KEY = "amqp-queue-id";
+/** The whole name, if the consumer's own is hashed. */
+const QUEUE_KEY = "amqp-queue";
 const REVISION_KEY = "amqp-revision";
 /** No word of a queue contains `$`, so no queue has the name of a temporary consumer. */
 const COUNT_PREFIX = "$count-";
@@ -87,6 +91,8 @@ export class Consumers {
   readonly #stream: string;
   readonly #isClustered: () => boolean;
   readonly #isBeyondEnd: (sequence: number) => Promise<boolean>;
+  /** The whole names of the consumers whose own are hashed. */
+  readonly #wholeNames: Map<string, string> = new Map();
 
   /** @param isBeyondEnd whether a sequence is above the stream's last one */
   constructor(
@@ -107,7 +113,7 @@ export class Consumers {
     const timeout = isPlaced ? SINGLE_COPY_TIMEOUT_MS : undefined;
     const info = await createOverLeftovers(this.#requests, {
       stream: this.#stream,
-      name: spec.queue,
+      name: fittedName(spec.queue),
       create: () => this.#requests.write<ConsumerInfo>(this.#verb("CREATE", spec.queue), request, leaseCheck, timeout),
       isMisplaced: async ({ delivered }) =>
         (spec.deliversAll === true && delivered.consumer_seq > 0) || (await this.#isBeyondEnd(delivered.stream_seq)),
@@ -116,7 +122,7 @@ export class Consumers {
     const made = toState(info);
     if (isPlaced) return { made, server: info.cluster?.leader };
     if (!this.#isClustered()) return made.deliveredSequence > 0 ? { made } : { made, from: made.delivered };
-    await untilCreated(this.#requests, this.#stream, spec.queue, info);
+    await untilCreated(this.#requests, this.#stream, info.name, info);
     return { made };
   }
 
@@ -205,9 +211,19 @@ export class Consumers {
       const { consumers, total } = await this.#requests.read<NamesPage>(`CONSUMER.NAMES.${this.#stream}`, { offset });
       return { entries: (consumers ?? []).map((name) => [name, true] as const), total };
     });
-    return [...names.keys()].filter(
-      (name) => ![COUNT_PREFIX, CURSOR_PREFIX, LIST_PREFIX].some((prefix) => name.startsWith(prefix)),
-    );
+    for (const name of this.#wholeNames.keys()) if (!names.has(name)) this.#wholeNames.delete(name);
+    await forEachConcurrently([...names.keys()].filter(isHashedName), READ_CONCURRENCY, async (name) => {
+      this.#wholeNames.set(name, await this.wholeName(name));
+    });
+    return [...names.keys()]
+      .filter((name) => ![COUNT_PREFIX, CURSOR_PREFIX, LIST_PREFIX].some((prefix) => name.startsWith(prefix)))
+      .map((name) => this.#wholeNames.get(name) ?? name);
+  }
+
+  /** Reverses {@link fittedName}. A consumer that does not answer keeps its hashed name, which no queue has. */
+  async wholeName(consumer: string): Promise<string> {
+    const known = this.#wholeNames.get(consumer) ?? consumer;
+    return isHashedName(known) ? ((await this.stateOrLeaderless(known))?.queue ?? known) : known;
   }
 
   /** Possibly incomplete: see {@link durable}. */
@@ -216,7 +232,7 @@ export class Consumers {
     for (let offset = 0; ; ) {
       const page = await this.#requests.read<ConsumerPage>(`CONSUMER.LIST.${this.#stream}`, { offset });
       const consumers = page.consumers ?? [];
-      for (const info of consumers) listed.set(info.name, info);
+      for (const info of consumers) listed.set(queueOf(info), info);
       offset += consumers.length;
       if (consumers.length === 0 || offset >= page.total) return listed;
     }
@@ -299,7 +315,7 @@ export class Consumers {
   }
 
   #verb(verb: string, consumer: string): string {
-    return `CONSUMER.${verb}.${this.#stream}.${consumer}`;
+    return `CONSUMER.${verb}.${this.#stream}.${fittedName(consumer)}`;
   }
 }
 
@@ -310,9 +326,10 @@ function toFilters(filters: readonly string[]): object {
 
 function toConfig(spec: ConsumerSpec): object {
   if (spec.filters.length === 0) throw new Error(`queue ${spec.queue}: no filter would mean the whole log`);
+  const name = fittedName(spec.queue);
   return {
-    name: spec.queue,
-    durable_name: spec.queue,
+    name,
+    durable_name: name,
     ack_policy: "explicit",
     ack_wait: spec.ackWaitMs === undefined ? ACK_WAIT_NS : spec.ackWaitMs * 1_000_000,
     deliver_policy: spec.deliversAll === true ? "all" : "new",
@@ -322,8 +339,17 @@ function toConfig(spec: ConsumerSpec): object {
     max_deliver: -1,
     ...toFilters(spec.filters),
     ...(spec.isSingleCopy === true ? { num_replicas: 1, mem_storage: true } : {}),
-    metadata: { [QUEUE_ID_KEY]: String(spec.queueId), [REVISION_KEY]: String(spec.revision) },
+    metadata: {
+      [QUEUE_ID_KEY]: String(spec.queueId),
+      [REVISION_KEY]: String(spec.revision),
+      ...(name !== spec.queue && { [QUEUE_KEY]: spec.queue }),
+    },
   };
+}
+
+function queueOf({ name, config }: ConsumerInfo): string {
+  const queue = config.metadata?.[QUEUE_KEY];
+  return queue !== undefined && fittedName(queue) === name ? queue : name;
 }
 
 function toState(info: ConsumerInfo): ConsumerState {
@@ -331,7 +357,7 @@ function toState(info: ConsumerInfo): ConsumerState {
   // The difference of consumer sequences includes redeliveries; that of stream sequences includes other queues' messages.
   const above = Math.min(delivered.consumer_seq - floor.consumer_seq, delivered.stream_seq - floor.stream_seq);
   return {
-    queue: info.name,
+    queue: queueOf(info),
     filters: config.filter_subjects ?? (config.filter_subject === undefined ? [] : [config.filter_subject]),
     revision: Number(config.metadata?.[REVISION_KEY] ?? 0),
     queueId: Number(config.metadata?.[QUEUE_ID_KEY] ?? 0),

@@ -10,10 +10,12 @@
  *   $JS.ACK.<stream>.<consumer>.<delivered>.<sseq>.<cseq>.<time>.<pending>                        (9 tokens)
  *   $JS.ACK.<domain>.<account>.<stream>.<consumer>.<delivered>.<sseq>.<cseq>.<time>.<pending>[.…]  (11 and more)
  */
+
 import { Buffer } from "node:buffer";
 import type { PulledMessage, Routed } from "../../core/ports/jetstream.ts";
 import type { MessageFormat, Properties } from "../../core/ports/message.ts";
 import type { Log } from "../../logger.ts";
+import { fittedName } from "../../util/fitted-name.ts";
 import { type Frame, toNumber } from "../connection/frame.ts";
 
 class Delivered implements PulledMessage {
@@ -145,7 +147,7 @@ function endOfToken(octets: Uint8Array, from: number, end: number): number {
  * An ack subject for a delivery whose own subject is unknown: JetStream accepts any count, time and pending.
  */
 export function toAckSubject(stream: string, queue: string, sequence: number, deliverySequence: number): string {
-  return `$JS.ACK.${stream}.${queue}.1.${sequence}.${deliverySequence}.0.0`;
+  return `$JS.ACK.${stream}.${fittedName(queue)}.1.${sequence}.${deliverySequence}.0.0`;
 }
 
 /** The header that has a message's properties. */

@@ -10,6 +10,7 @@ import { apiPrefix } from "@amqp/topology";
 import { intersects, isSubset } from "@amqp/translator";
 import { headers, type MsgHdrs, type NatsConnection } from "@nats-io/nats-core";
 import { ELECTION_TIMEOUT_MS, type Permissions } from "../../core/ports/jetstream.ts";
+import { fittedName } from "../../util/fitted-name.ts";
 import { isNoResponders, isTimeout, permissionViolationIn } from "../client-errors.ts";
 import { IN_PROGRESS, probeSubject } from "../consume/acks.ts";
 
@@ -60,7 +61,7 @@ export class NatsPermissions implements Permissions {
     if (this.#consumable.has(queue)) return undefined;
     const { stream } = this.#options;
     const denied = await Promise.all([
-      this.#denied(`${this.#api}.CONSUMER.MSG.NEXT.${stream}.${queue}`, EMPTY_PULL),
+      this.#denied(`${this.#api}.CONSUMER.MSG.NEXT.${stream}.${fittedName(queue)}`, EMPTY_PULL),
       this.#denied(probeSubject(stream, queue), IN_PROGRESS),
     ]);
     const subject = denied.find((each) => each !== undefined);

@@ -1,10 +1,14 @@
 /** The names, subjects and settings of side streams. They share the owner, replicas and placement of their message stream. */
+
 import { type AccountLimits, ownerOf, type Queue, type StreamSettings, type StreamSpec } from "@amqp/topology";
 import { toName } from "@amqp/translator";
+import { fittedName } from "../../util/fitted-name.ts";
 
 const NANOSECONDS_PER_MS = 1_000_000;
 /** A publish is repeated only within this window. NATS requires one within `max_age`. */
 const DUPLICATE_WINDOW_MS = 120_000;
+/** A virtual host's share of a stream's name. Stored names depend on it. */
+const MAX_TENANT_CHARS = 129;
 
 export interface SideAddress {
   readonly name: string;
@@ -20,7 +24,10 @@ function tenantOf(root: string): string {
 
 /** The prefixes of the names and subjects of a virtual host's stream queues. */
 export function queuePrefixes(stream: string, root: string): SideAddress {
-  return { name: `${stream}_Q${tenantOf(root)}_`, subject: `amqp-q.${tenantOf(root) || "_"}.` };
+  return {
+    name: `${stream}_Q${fittedName(tenantOf(root), MAX_TENANT_CHARS)}_`,
+    subject: `amqp-q.${tenantOf(root) || "_"}.`,
+  };
 }
 
 /** Both contain the id, so that a late deletion or publish cannot reach a queue that was declared again. */
@@ -39,7 +46,7 @@ export function queueOfSubject(
 
 export function delayAddress(stream: string, root: string): SideAddress & { readonly prefix: string } {
   const prefix = `amqp-d.${tenantOf(root) || "_"}.`;
-  return { name: `${stream}_DELAY${tenantOf(root)}`, subject: `${prefix}>`, prefix };
+  return { name: `${stream}_DELAY${fittedName(tenantOf(root), MAX_TENANT_CHARS)}`, subject: `${prefix}>`, prefix };
 }
 
 /** `parent` is the configuration of the message stream. */
