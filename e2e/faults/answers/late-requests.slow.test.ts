@@ -1,4 +1,5 @@
 // A request to JetStream arrives late, after a client has changed what the request relied on.
+
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ConfirmChannel } from "amqplib";
 import { afterEach, expect, it } from "vitest";
@@ -7,6 +8,7 @@ import { startGateway } from "../../harness/gateway.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
+import { closing, drain, login } from "../../security/logins.ts";
 import { NatsTap } from "./nats-tap.ts";
 import { openChannel } from "./stage.ts";
 
@@ -19,7 +21,11 @@ async function publish(channel: ConfirmChannel, exchange: string, key: string, t
   await channel.waitForConfirms();
 }
 
-it.for(["shop", "%2F"])("a bind in %s during a compaction's purge keeps the held message", async (vhost) => {
+it.for([
+  { vhost: "shop", dies: false },
+  { vhost: "%2F", dies: false },
+  { vhost: "shop", dies: true },
+])("a bind during a compaction's purge keeps the held message: %o", async ({ vhost, dies }) => {
   const nats = await startNats();
   const tap = await NatsTap.start(nats.port);
   const compacting = await start(tap.url);
@@ -37,11 +43,13 @@ it.for(["shop", "%2F"])("a bind in %s during a compaction's purge keeps the held
   tap.hold(/STREAM\.PURGE/, "fanout");
   await channel.deleteQueue("other");
   await until(() => tap.heldCount > 0);
+  if (dies) await compacting.kill("SIGKILL");
 
   // The loss needs a purged message that is delivered and not yet acknowledged.
   acks.hold(/^\$JS\.ACK/, "+ACK");
   let delivered = 0;
   const consuming = channel.bindQueue("work", "amq.fanout", "").then(() => channel.consume("work", () => delivered++));
+  if (dies) await consuming;
   await sleep(1_500);
   tap.release();
   await sleep(500);
@@ -53,22 +61,42 @@ it.for(["shop", "%2F"])("a bind in %s during a compaction's purge keeps the held
   await sleep(6_000);
   await serving.stop();
 
-  const reader = await openChannel(`${compacting.url}/${vhost}`);
+  const last = dies ? await start(nats.url) : compacting;
+  const reader = await openChannel(`${last.url}/${vhost}`);
   const texts: string[] = [];
   for (let message = await reader.get("work"); message; message = await reader.get("work"))
     texts.push(`${message.content}`);
   expect(texts).toEqual(["held"]);
-  await compacting.stop();
+  await last.stop();
 });
 
-it.for([{ durable: true }, { durable: false }])(
+it("a recorded purge is repeated, but not on newer messages that have reused its sequences", async () => {
+  const nats = await startNats();
+  const gateway = await start(nats.url);
+  const bus = await openBus(nats.url);
+  const channel = await openChannel(gateway.url);
+  await channel.assertQueue("work");
+  await publish(channel, "", "work", ["planned"]);
+  const newest = Date.now();
+  await sleep(20);
+  await publish(channel, "", "work", ["newer"]);
+  const fence = { newest, purges: [null, { filter: "amqp._.work", below: 100 }] };
+  await bus.nats.request("$KV.amqp.purge", JSON.stringify(fence), { timeout: 10_000 });
+  await channel.bindQueue("work", "amq.direct", "new");
+  expect(await drain(channel, "work")).toEqual(["newer"]);
+  await bus.close();
+  await gateway.stop();
+});
+
+it.for([{ durable: true }, { durable: false }, { next: "bind" }, { next: "unbind" }])(
   "a former leader's update of the filters loses no message: %o",
-  async (options) => {
+  async ({ durable = true, next }) => {
     const nats = await startNats();
     const gateway = await start(nats.url);
     const bus = await openBus(nats.url);
     const channel = await openChannel(gateway.url);
-    await channel.assertQueue("work", options);
+    await channel.assertQueue("work", { durable });
+    await channel.bindQueue("work", "amq.direct", "old");
     const config = await bus.consumer("work");
     await channel.bindQueue("work", "amq.direct", "new");
     const received = new Set<string>();
@@ -81,9 +109,24 @@ it.for([{ durable: true }, { durable: false }])(
     );
     await publish(channel, "amq.direct", "new", ["bound"]);
     await publish(channel, "", "work", ["direct"]);
+    await until(() => received.has("direct"));
+    if (next === "bind") await channel.bindQueue("work", "amq.direct", "newer");
+    if (next === "unbind") await channel.unbindQueue("work", "amq.direct", "old");
 
     await expect.poll(() => [...received].sort(), { timeout: 45_000 }).toEqual(["bound", "direct"]);
     await bus.close();
     await gateway.stop();
   },
 );
+
+it("a publisher without confirms is closed with 320 if NATS does not answer its publish", async () => {
+  const tap = await NatsTap.start((await startNats()).port);
+  const gateway = await startGateway({ env: { NATS_URL: tap.url, AMQP_NATS_TIMEOUT: "3" } });
+  const connection = await login(gateway.port, { user: "guest", password: "guest" });
+  const channel = await connection.createChannel();
+  await channel.assertQueue("work");
+  tap.hold(/^amqp\._\.work/);
+  channel.sendToQueue("work", Buffer.from("lost"));
+  expect(await closing(connection)).toMatchObject({ code: 320 });
+  await gateway.stop();
+});

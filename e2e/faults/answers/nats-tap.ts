@@ -67,7 +67,9 @@ export class NatsTap {
         .on("close", () => {
           this.#sockets.delete(near);
           near.destroy();
-          far.destroy();
+          // A packet that is under way outlives its sender.
+          if (this.#held.length > 0 && !this.#isCut) this.#held.push(() => far.resume().end());
+          else far.destroy();
         });
     }
     far.pipe(near);

@@ -85,7 +85,7 @@ export class TopologyCache {
   lastChange: Entry | undefined;
   hasOwnStream: boolean = false;
   /** {@link Topology.purge}. */
-  purge: RawRecord | undefined;
+  purge: ReplicaRecord | undefined;
   /** {@link Topology.tenantLeases}. */
   readonly tenantLeases: Map<string, ReplicaRecord> = new Map();
   /** {@link Topology.users}. */
@@ -267,7 +267,8 @@ export class TopologyCache {
     if (key !== undefined && tenant !== undefined) this.#applyToTenant(tenant, { ...entry, key });
     if (entry.key === TENANT_STREAM_KEY)
       this.hasOwnStream = entry.value !== undefined && decodeRecord(entry.value)?.stream !== undefined;
-    if (entry.key === PURGE_KEY) this.purge = entry.value && decodeRecord(entry.value);
+    if (entry.key === PURGE_KEY)
+      this.purge = entry.value && { revision: entry.revision, value: decodeRecord(entry.value) ?? {} };
     if (TENANT_LEASE_KEY.test(entry.key)) this.#setTenantLease(entry);
     const parsed = parseKey(entry.key);
     if (parsed === undefined && entry.key !== SETTINGS_KEY && !isRoutedKey(entry.key)) return;

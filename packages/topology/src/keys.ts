@@ -27,7 +27,7 @@ export const FLEET_KEY = "fleet";
 /** The key of the leader's lease: whoever holds it makes every change of the topology. */
 export const LEADER_KEY = "leader";
 
-/** The key of the lease that the compaction of a stream holds while its purges may be under way. */
+/** The key of the record that the compaction of a stream keeps while its purges may be under way. */
 export const PURGE_KEY = "purge";
 
 /** The key of a virtual host's policies and metadata. */

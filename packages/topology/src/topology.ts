@@ -205,8 +205,8 @@ export class Topology {
     return this.#cache.leader();
   }
 
-  /** The value of the lease {@link PURGE_KEY}, while it is held. */
-  purge(): ReplicaRecord["value"] | undefined {
+  /** The record {@link PURGE_KEY}, while it exists. */
+  purge(): ReplicaRecord | undefined {
     return this.#cache.purge;
   }
 

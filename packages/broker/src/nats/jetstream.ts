@@ -61,6 +61,7 @@ import { NatsSideStreams } from "./side/side-streams.ts";
 import { GuardedStream } from "./stream/guarded-stream.ts";
 import type { RollbackGuard } from "./stream/rollback.ts";
 import {
+  firstSince,
   messageAbove,
   nextAbove,
   publishedAt,
@@ -560,6 +561,10 @@ export class NatsJetStream implements JetStream, TrimmedStream {
 
   async publishedAt(sequence: number): Promise<number | undefined> {
     return await publishedAt(this.#requests, this.#options.stream, sequence);
+  }
+
+  async firstSince(time: number): Promise<number | undefined> {
+    return await firstSince(this.#requests, this.#options.stream, time);
   }
 
   async #missing(): Promise<void> {

@@ -282,7 +282,7 @@ export class Replica {
       localQueues,
       streamQueues: new StreamQueues(jetstream, topology, codec, log),
       dueMessages: new DueMessages({ jetstream, topology, routing: this.routing, election, codec, log, vhost }),
-      purgeFence: options.purgeFence ?? new PurgeFence(bucket, topology),
+      purgeFence: options.purgeFence ?? new PurgeFence(bucket, topology, options.trim?.stream),
       election,
       log,
       names,

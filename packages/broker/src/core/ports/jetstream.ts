@@ -192,6 +192,8 @@ export interface StreamState {
   readonly maxBytes: number;
   /** When its first message was stored, milliseconds since the epoch; undefined while it is empty. */
   readonly oldest?: number | undefined;
+  /** When its last message was stored, in the same way. */
+  readonly newest?: number | undefined;
   /** The previous leader may still answer searches and miss the latest messages, so an empty result justifies no deletion. */
   readonly mayHaveDeposedLeader?: boolean;
 }
@@ -482,6 +484,8 @@ export interface TrimmedStream extends Pick<StreamReader, "isClustered" | "strea
   remove(sequences: readonly number[], leaseCheck: LeaseCheck): Promise<void>;
   /** When that message was published, milliseconds since the epoch; undefined if it was removed. */
   publishedAt(sequence: number): Promise<number | undefined>;
+  /** The sequence of the first message that was stored at that time or later. */
+  firstSince(time: number): Promise<number | undefined>;
   /** Calls {@link JetStreamListener.consumersMissing} on every replica. */
   announceMissing(consumers: readonly string[]): void;
   /** Asks the leader of that consumer's virtual host; undefined if it is not certain now. */

@@ -6,15 +6,8 @@
  * docs/contributors/design-notes.md.
  */
 import { forEachConcurrently } from "../../util/concurrently.ts";
-import { retry } from "../../util/retry.ts";
 import type { ReplicaContext } from "../host/context.ts";
-import {
-  type ConsumerState,
-  ELECTION_TIMEOUT_MS,
-  isUnanswered,
-  type StreamState,
-  type TrimmedStream,
-} from "../ports/jetstream.ts";
+import type { ConsumerState, StreamState, TrimmedStream } from "../ports/jetstream.ts";
 import { consumerFields } from "../ports/shown-name.ts";
 import { recordFilter, recordsLike } from "../storage/transaction.ts";
 import { isCheaperSingly } from "./purges.ts";
@@ -187,18 +180,12 @@ export class Compaction {
       isCheaperSingly(view.consumers, worth.reduce((sum, { messages }) => sum + messages, 0) / worth.length)
     )
       return false;
-    const { purgeFence, election } = this.#context;
-    const fenced = atHead.map(({ queue }) => queue);
-    return await purgeFence.around(fenced, async (isHeld) => {
+    const fenced = { consumers: atHead.map(({ queue }) => queue), purges: worth, newest: view.stream.newest ?? 0 };
+    return await this.#context.purgeFence.around(fenced, mayBeExtended, async () => {
       for (const { filter, below } of worth) {
-        if (mayBeExtended() || !isHeld()) return false;
-        // Once a repeat is answered, the unanswered purge has nothing left to remove, however late it arrives.
-        const shouldRetry = (error: unknown): boolean => isUnanswered(error) && isHeld() && election.mayWrite;
-        const messages = await retry(() => view.purge(filter, below), {
-          delayMs: 0,
-          timeoutMs: ELECTION_TIMEOUT_MS,
-          shouldRetry,
-        });
+        // A leader of an earlier release ignores the fence.
+        if (mayBeExtended()) return false;
+        const messages = await view.purge(filter, below);
         if (messages > 0) removed.set(filter, messages);
         purged.set(filter, below);
       }

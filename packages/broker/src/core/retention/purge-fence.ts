@@ -3,66 +3,101 @@
  * could deliver a message that the purge then removes, after which nats-server loses its earlier unacknowledged messages.
  *
  * The two sides may run on different gateways, so each writes to the bucket before it looks for the other's write. A leader sets
- * `extendedAt` in the queue's record, and then waits for the fence. The compaction takes the fence, and then checks the records.
+ * `extendedAt` in the queue's record, and then looks for the fence. The compaction writes the fence, checks the records, and adds its
+ * purges to the fence. Anybody may lift the fence after repeating those purges: the originals then remove nothing, however late.
  */
-import { type Bucket, Lease, PURGE_KEY, type Topology } from "@amqp/topology";
+import { type Bucket, PURGE_KEY, type Topology } from "@amqp/topology";
 import { atMostUntil } from "../../util/at-most.ts";
-import { ELECTION_TIMEOUT_MS, isUnanswered, JetStreamUnavailable } from "../ports/jetstream.ts";
-import { uniqueId } from "../replicas/replica-lease.ts";
+import { JetStreamUnavailable, type TrimmedStream } from "../ports/jetstream.ts";
+import type { Removable } from "./removable.ts";
 
-/** How long the fence outlasts a gateway that died with an unanswered purge. A bind can wait that long. */
-const FENCE_TTL_MS = 15_000;
+/** How long a bind lets the compaction finish by itself. */
+const GRACE_MS = 1_000;
 /** A fence around more consumers applies to all. */
 const MAX_NAMED_CONSUMERS = 1_000;
+
+export interface FencedPurges {
+  readonly consumers: readonly string[];
+  readonly purges: readonly Pick<Removable, "filter" | "below">[];
+  /** The server's time of the stream's last message when the purges were planned. */
+  readonly newest: number;
+}
 
 export class PurgeFence {
   readonly #bucket: Bucket;
   readonly #topology: Topology;
+  readonly #stream: TrimmedStream | undefined;
   readonly #prefix: string;
 
   /** The bucket and topology are those of the virtual host that compacts the stream. */
-  constructor(bucket: Bucket, topology: Topology, consumerPrefix: string = "") {
+  constructor(bucket: Bucket, topology: Topology, stream: TrimmedStream | undefined, consumerPrefix: string = "") {
     this.#bucket = bucket;
     this.#topology = topology;
+    this.#stream = stream;
     this.#prefix = consumerPrefix;
   }
 
   /** The same fence, for a tenant on the stream. */
   within(consumerPrefix: string): PurgeFence {
-    return new PurgeFence(this.#bucket, this.#topology, consumerPrefix);
+    return new PurgeFence(this.#bucket, this.#topology, this.#stream, consumerPrefix);
   }
 
   /**
-   * Runs `purge` behind a fence around these consumers, once the cache has every earlier `extendedAt`. Resolves to its result, or to
-   * false if there can be no fence now.
+   * Runs `purge` behind a fence, and resolves to its result, or to false if there can be no fence now. `mayBeExtended` is asked once the
+   * cache has every earlier `extendedAt`. If `purge` rejects, the fence stays.
    */
-  async around(consumers: readonly string[], purge: (isHeld: () => boolean) => Promise<boolean>): Promise<boolean> {
-    if (consumers.length === 0) return await purge(() => true);
-    let isRenewed = true;
-    const value = { id: uniqueId(), ...(consumers.length <= MAX_NAMED_CONSUMERS && { consumers }) };
-    const options = { ttl: FENCE_TTL_MS, requires: () => isRenewed, lapsed: () => undefined };
-    const lease = await Lease.take(this.#bucket, PURGE_KEY, value, options).catch(() => "conflict" as const);
-    if (lease === "conflict") return false;
-    try {
-      await this.#topology.applied(lease.revision);
-      return await purge(() => lease.held());
-    } catch (error) {
-      // The purge may still arrive, so the fence stays until it expires.
-      isRenewed = !isUnanswered(error);
-      throw error;
-    } finally {
-      if (isRenewed) await lease.release();
-    }
+  async around(
+    { consumers, purges, newest }: FencedPurges,
+    mayBeExtended: () => boolean,
+    purge: () => Promise<boolean>,
+  ): Promise<boolean> {
+    if (consumers.length === 0) return await purge();
+    const encode = (more?: object): Uint8Array =>
+      Buffer.from(JSON.stringify({ ...(consumers.length <= MAX_NAMED_CONSUMERS && { consumers }), ...more }));
+    const created = await this.#bucket.create(PURGE_KEY, encode()).catch(() => "conflict" as const);
+    if (created === "conflict") return false;
+    await this.#topology.applied(created);
+    if (mayBeExtended()) return false;
+    const planned = encode({ newest, purges: purges.map(({ filter, below }) => ({ filter, below })) });
+    const armed = await this.#bucket.update(PURGE_KEY, planned, created).catch(() => "conflict" as const);
+    if (armed === "conflict") return false;
+    const isDone = await purge();
+    await this.#bucket.remove(PURGE_KEY, armed);
+    return isDone;
   }
 
   /** Resolves when the queue's consumer may get more messages. `revision` is that of the write that set `extendedAt`. */
   async passed(queue: string, revision: number): Promise<void> {
     await this.#topology.applied(revision);
-    const { id, consumers } = this.#topology.purge() ?? {};
-    if (id === undefined || (Array.isArray(consumers) && !consumers.includes(this.#prefix + queue))) return;
-    // A later compaction sees the record.
-    const hasEnded = (): boolean => this.#topology.purge()?.id !== id;
-    await atMostUntil(ELECTION_TIMEOUT_MS, hasEnded);
-    if (!hasEnded()) throw new JetStreamUnavailable("a purge of the stream has not been answered");
+    const isOpen = (): boolean => {
+      const fence = this.#topology.purge()?.value;
+      return fence === undefined || (Array.isArray(fence.consumers) && !fence.consumers.includes(this.#prefix + queue));
+    };
+    if (isOpen()) return;
+    await atMostUntil(GRACE_MS, isOpen);
+    while (!isOpen() && !(await this.lift())) await this.#topology.sync();
   }
+
+  /** Repeats the purges of a fence that was left behind, and removes it. False if the fence has changed meanwhile. */
+  async lift(): Promise<boolean> {
+    const fence = this.#topology.purge();
+    if (fence === undefined) return true;
+    const { purges, newest } = fence.value;
+    if (Array.isArray(purges) && typeof newest === "number") await this.#repeat(purges.filter(isPurge), newest);
+    return (await this.#bucket.remove(PURGE_KEY, fence.revision)) !== "conflict";
+  }
+
+  async #repeat(purges: FencedPurges["purges"], newest: number): Promise<void> {
+    const stream = this.#stream;
+    if (stream === undefined) throw new JetStreamUnavailable("a purge of the stream has not been answered");
+    // A stream that was restored or has lost its tail gives the same sequences to newer messages.
+    const { lastSequence } = await stream.streamState();
+    const end = (await stream.firstSince(newest + 1)) ?? lastSequence + 1;
+    if (end > 1)
+      for (const { filter, below } of purges) await stream.purge(filter, Math.min(below, end), () => undefined);
+  }
+}
+
+function isPurge(value: Partial<Removable> | null): boolean {
+  return typeof value?.filter === "string" && Number.isSafeInteger(value.below) && Number(value.below) > 1;
 }

@@ -115,6 +115,8 @@ export class Trim {
 
   /** Resolves to true if there is still nothing to remove. */
   async #check(): Promise<boolean> {
+    // A full disk can refuse the removal of the fence, and needs the trim.
+    await this.#context.purgeFence.lift().catch((error: unknown) => this.#status.failed(error));
     // How much history there is to keep is known only by reading the stream each time.
     const holder = this.#kept === undefined ? this.#holder : undefined;
     const isHeld = holder !== undefined && (await this.#stillHoldsHead(holder));

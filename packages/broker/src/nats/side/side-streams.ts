@@ -24,7 +24,7 @@ import { RECORD_BYTES } from "../publish/space.ts";
 import { GuardedStream } from "../stream/guarded-stream.ts";
 import { OverdueSchedules } from "../stream/overdue.ts";
 import type { RollbackGuard } from "../stream/rollback.ts";
-import { readStreamState, removeMessages, streamExists } from "../stream/stream.ts";
+import { purgeTo, readStreamState, removeMessages, streamExists } from "../stream/stream.ts";
 import { delayAddress, delaySpec, queueAddress, queuePrefixes, queueSpec } from "./specs.ts";
 import { type SideUse, SideWriter, type WriterOptions } from "./writer.ts";
 
@@ -179,7 +179,10 @@ export class NatsSideStreams implements SideStreams {
         return new OverdueSchedules({ stream: name, filter: `${prefix}at.*`, requests, consumers, publishing, log });
       },
       purge: async () => {
-        if (await streamExists(this.#requests, name)) await this.#requests.write(`STREAM.PURGE.${name}`);
+        if (!(await streamExists(this.#requests, name))) return;
+        // Without a sequence, a purge that arrives late would remove newer messages.
+        const { lastSequence } = await readStreamState(this.#requests, name);
+        if (lastSequence > 0) await purgeTo(this.#requests, name, lastSequence, () => undefined);
       },
       remove: (sequences, leaseCheck) => removeMessages(this.#requests, name, sequences, leaseCheck),
     };

@@ -17,6 +17,7 @@ interface StreamInfo extends StreamLeadership {
     readonly first_seq: number;
     readonly first_ts: string;
     readonly last_seq: number;
+    readonly last_ts: string;
     readonly num_subjects?: number;
   };
 }
@@ -44,6 +45,7 @@ export async function readStreamState(requests: Requests, stream: string): Promi
     canPurge: canPurge(config.metadata),
     maxBytes: maxBytes <= 0 ? Number.POSITIVE_INFINITY : maxBytes,
     oldest: state.messages === 0 ? undefined : Date.parse(state.first_ts),
+    newest: state.messages === 0 ? undefined : Date.parse(state.last_ts),
     mayHaveDeposedLeader: mayHaveDeposedLeader(info),
   };
 }
@@ -124,6 +126,11 @@ async function readInfo(requests: Requests, stream: string): Promise<StreamInfo 
 export async function publishedAt(requests: Requests, stream: string, sequence: number): Promise<number | undefined> {
   const message = await requests.readMessage<RawMessage>(stream, { seq: sequence });
   return message && Date.parse(message.time);
+}
+
+export async function firstSince(requests: Requests, stream: string, time: number): Promise<number | undefined> {
+  const search = { start_time: new Date(time).toISOString(), next_by_subj: ">" };
+  return (await requests.readMessage<RawMessage>(stream, search))?.seq;
 }
 
 /** The sequence of the first message above `above` on this filter; undefined if there is none. */
