@@ -9,7 +9,7 @@ import { boot, type Gateway } from "./boot/boot.ts";
 import { BootError } from "./boot-error.ts";
 import type { Config } from "./config/config.ts";
 import { parseWithDefaults } from "./config/parse.ts";
-import { withDevDefaults } from "./config/presets.ts";
+import { withTestDefaults } from "./config/presets.ts";
 import { createErrorLog } from "./telemetry/log.ts";
 import type { StartResult } from "./test-broker.ts";
 
@@ -49,7 +49,6 @@ function readArguments(): Config {
     AMQP_HOST: "127.0.0.1",
     CLOUD_AMQP_PORT: "0",
     AMQP_NATS_PORT: "0",
-    AMQP_MANAGEMENT_PORT: "0",
     AMQP_OPS_PORT: "none",
     AMQP_SERVICEBUS_ADMIN_PORT: "none",
     AMQP_DATA_DIR: dataDir,
@@ -57,7 +56,7 @@ function readArguments(): Config {
     LOG_LEVEL: "warn",
   };
   const machine = { env, platform: process.platform, home: homedir() };
-  const command = parseWithDefaults(process.argv.slice(2), machine, withDevDefaults);
+  const command = parseWithDefaults(process.argv.slice(2), machine, withTestDefaults);
   if (command.kind !== "run")
     throw new BootError(command.kind === "error" ? command.text : `--${command.kind} starts no broker`);
   if (command.config.port === undefined)

@@ -10,7 +10,7 @@ import { BootError } from "./boot-error.ts";
 
 /** Options of {@link startTestBroker}. */
 export interface TestBrokerOptions {
-  /** Flags of `amqp-gateway dev`, such as `["--profile", "hip"]` or `["--servicebus-config", "Config.json"]`. */
+  /** Flags of `amqp-gateway dev`, such as `["--profile", "rabbitmq"]` or `["--servicebus-config", "Config.json"]`. */
   readonly args?: readonly string[];
 }
 
@@ -26,7 +26,7 @@ export interface TestBroker extends Addresses, AsyncDisposable {
 export type StartResult = (Addresses & Pick<TestBroker, "port" | "managementPort">) | string;
 
 /**
- * Starts an empty broker with the features of `amqp-gateway dev`, on free ports. It ignores the settings in the environment, so
+ * Starts an empty broker with every protocol and the management API, on free ports. It ignores the settings in the environment, so
  * that `NATS_URL` cannot point a test at real data.
  * @throws BootError
  */

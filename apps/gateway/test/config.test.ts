@@ -146,6 +146,7 @@ describe("a variable that is no setting", () => {
     ["AMQP_MANAGMENT_PORT", "15672", "did you mean AMQP_MANAGEMENT_PORT?"],
     ["AMQP_CONFG", "gateway.toml", "did you mean AMQP_CONFIG?"],
     ["AMQP_NATS_URL", "nats://a", "did you mean NATS_URL?"],
+    ["AMQP_PORT", "5673", "did you mean CLOUD_AMQP_PORT?"],
   ])("%s=%s is warned of", (name, value, remedy) => {
     expect(config([], { [name]: value })).toEqual({
       ...config([]),

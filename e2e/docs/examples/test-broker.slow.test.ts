@@ -12,7 +12,7 @@ import { entityFile } from "../../protocols/servicebus/entity-file.ts";
 
 afterEach(() => vi.unstubAllEnvs().useRealTimers());
 
-test("it has the features of dev, and a clock of its own", async () => {
+test("it accepts dots in names, returns its addresses, and has a clock of its own", async () => {
   vi.useFakeTimers();
   await using broker = await startTestBroker({ args: ["--ops-port=0"] });
   const connection = await connect(broker.url);
@@ -28,6 +28,19 @@ test("it has the features of dev, and a clock of its own", async () => {
   const queues = await fetch(`${broker.managementUrl}/api/queues`, { headers });
   expect(await queues.json()).toMatchObject([{ name: "orders.created" }]);
   expect((await fetch(`${broker.opsUrl}/readyz`)).status).toBe(200);
+});
+
+test("without the profile, a requeue counts towards the delivery limit, as in earlier releases", async () => {
+  await using broker = await startTestBroker();
+  const connection = await connect(broker.url);
+  const channel = await connection.createChannel();
+  await channel.assertQueue("dead");
+  const limited = { "x-queue-type": "quorum", "x-delivery-limit": 1 };
+  await channel.assertQueue("work", { arguments: limited, deadLetterExchange: "", deadLetterRoutingKey: "dead" });
+  await channel.consume("work", (message) => message && channel.nack(message));
+  channel.sendToQueue("work", Buffer.from("poison"));
+  await expect.poll(() => channel.checkQueue("dead")).toMatchObject({ messageCount: 1 });
+  await connection.close();
 });
 
 test("brokers are separate and ignore the environment", async () => {

@@ -7,10 +7,13 @@ import { temporaryFolder } from "../../harness/owned.ts";
 import { entityFile } from "../../protocols/servicebus/entity-file.ts";
 import { start } from "./run.ts";
 
-const FREE_PORTS = ["--port=0", "--nats-port=0", "--ops-port=none", "--servicebus-admin-port=none"];
+const FREE_PORTS = ["--nats-port=0", "--ops-port=none", "--servicebus-admin-port=none"];
 
 async function serve(...args: string[]): Promise<{ readonly text: string; stop(): Promise<number | null> }> {
-  const program = new Program([...args, ...FREE_PORTS], { NATS_SERVER_BIN: process.env.NATS_SERVER_BIN });
+  const program = new Program([...args, ...FREE_PORTS], {
+    NATS_SERVER_BIN: process.env.NATS_SERVER_BIN,
+    [args[0] === "dev" ? "AMQP_PORT" : "CLOUD_AMQP_PORT"]: "0",
+  });
   const stop = (): Promise<number | null> => {
     program.signal("SIGINT");
     return program.ended;
@@ -25,6 +28,7 @@ test("dev serves everything without a warning, and the data folder remembers the
   const dev = await serve("dev", data, "--management-port=0", "--servicebus-config", entityFile([{ Name: "jobs" }]));
   expect(dev.text).toMatch(/^amqp-gateway \S+ is ready\. Ctrl-C stops it\.\n\n( {2}.*\n){6}\n?$/);
   const address = (start: string): string => dev.text.split(/\s/).find((word) => word.startsWith(start)) ?? "";
+  expect(address("amqp://")).not.toMatch(/:5672$/);
   const connection = await connect(address("amqp://"));
   await (await connection.createChannel()).assertQueue("orders.created", { maxPriority: 3 });
   await connection.close();
@@ -50,7 +54,7 @@ test("--profile hip makes the folder forget the profile", async () => {
 test("config shows the ports in force, and refuses a Config.json that a start refuses", async () => {
   const { out } = await start(["config", "--servicebus"], { EMULATOR_HTTP_PORT: "5400", AMQP_PORT: "5680" }).end;
   expect(out).toMatch(/^servicebus-admin-port = 5400 +# EMULATOR_HTTP_PORT$/m);
-  expect(out).toMatch(/^port = 5680 +# AMQP_PORT$/m);
+  expect(out).toMatch(/^port = 5672 +# default$/m);
   const refused = await start(["config", "--servicebus-config", import.meta.filename]).end;
   expect(refused).toMatchObject({ code: 1, err: expect.stringContaining("correct the file") });
 });

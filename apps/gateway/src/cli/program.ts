@@ -96,7 +96,9 @@ function addServe(line: Command): Command {
     .addHelpText("after", examples("amqp-gateway dev", "amqp-gateway dev --servicebus-config Config.json"))
     .action(async (_, command: Command) => {
       const given = withDevDefaults(gatherSettings(settingFlags(command), machine.env), machine);
-      process.exit(await serveForDevelopment(readConfig(given, machine)));
+      // The defaults have used this variable, so it must not be reported as a misspelled one.
+      const env = { ...machine.env, AMQP_PORT: undefined };
+      process.exit(await serveForDevelopment(readConfig(given, { ...machine, env })));
     });
   addAllSettings(line.command("config").option("--schema", "print a JSON Schema of the file, for editors"))
     .description("check the settings, and print them with the origin of each")

@@ -33,8 +33,8 @@ const entries = Object.entries(SETTINGS) as readonly (readonly [SettingName, Set
  */
 export function gatherSettings(flags: Flags, env: Environment): Gathered {
   const given = (name: SettingName): Given | undefined => {
-    const { env: current, flag, deprecated, alias = deprecated?.env } = SETTINGS[name];
-    const variable = alias === undefined || isSet(current, env[current]) ? current : alias;
+    const { env: current, flag, deprecated } = SETTINGS[name];
+    const variable = deprecated === undefined || isSet(current, env[current]) ? current : deprecated.env;
     const [inFlags, inEnv] = [flags[name], env[variable]];
     if (inFlags !== undefined) return { text: inFlags, from: flag };
     return isSet(variable, inEnv) ? { text: inEnv, from: variable } : undefined;
@@ -57,15 +57,16 @@ export function gatherSettings(flags: Flags, env: Environment): Gathered {
 const SERVICE_LINK_VARIABLE = /^\w+(_SERVICE_(HOST|PORT)|_PORT=\w+:\/\/|_PORT_\d+_|_NAME=\/|_ENV_)/;
 
 /** Whether a user set the variable, rather than Kubernetes or Docker. */
-function isSet(variable: string, value: string | undefined): value is string {
+export function isSet(variable: string, value: string | undefined): value is string {
   return value !== undefined && value !== "" && !SERVICE_LINK_VARIABLE.test(`${variable}=${value}`);
 }
 
 /** A warning for each variable that resembles a setting. Others are ignored: clients read `AMQP_URL`, for example. */
 export function unknownVariables(env: Environment): readonly string[] {
-  // Compared by flag name, since variables have different prefixes: AMQP_NATS_URL means NATS_URL.
+  // Compared by flag name, since variables have different prefixes: AMQP_PORT means CLOUD_AMQP_PORT, and AMQP_NATS_URL means
+  // NATS_URL.
   const variables = new Map(entries.map(([, setting]) => [fileKey(setting), setting.env]));
-  const known = new Set(entries.flatMap(([, setting]) => [setting.env, setting.alias, setting.deprecated?.env]));
+  const known = new Set(entries.flatMap(([, setting]) => [setting.env, setting.deprecated?.env]));
   return Object.entries(env)
     .filter(([name, value]) => name.startsWith("AMQP_") && !known.has(name) && isSet(name, value))
     .flatMap(([name]) => {

@@ -1,25 +1,36 @@
-/** Defaults that replace those of the settings table: the ones of `dev`, and the profile that a data folder remembers. */
+/** Defaults that replace those of the settings table: the ones of `dev` and the test broker, and the profile that a data folder remembers. */
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Profile } from "@amqp/broker";
 import { dataFolder, type Machine } from "./folders.ts";
-import type { Flags, Gathered, Given } from "./gather.ts";
+import { type Flags, type Gathered, type Given, isSet } from "./gather.ts";
 import type { SettingName } from "./settings.ts";
 
 /** This empty file marks a data folder whose last gateway had the RabbitMQ profile. */
 const PROFILE_FILE = "rabbitmq.profile";
 
 /** Turns on every protocol and the management page, unless the user's settings rule one out. */
-export function withDevDefaults(given: Gathered, { platform }: Machine): Gathered {
+export function withDevDefaults(given: Gathered, { platform, env }: Machine): Gathered {
   // These log the variables that clients need.
   const logsInstructions = isChosen(given.tlsDevelopment ?? given.serviceBusDevelopmentIdentity);
-  return withDefaults(given, "dev", {
+  // Only `dev` reads this variable: a deployment may share it with its clients, for which it names a proxy's or the TLS port.
+  const port = isSet("AMQP_PORT", env.AMQP_PORT) ? { port: env.AMQP_PORT } : {};
+  return withDefaults(withDefaults(given, "AMQP_PORT", port), "dev", {
     managementPort: "15672",
     ...(!hasStrictNames(given) && { profile: "rabbitmq" }),
-    ...(given.auth?.text !== "jwt" && given.auth?.text !== "nats" && { serviceBus: "1" }),
+    ...(!hasTenants(given) && { serviceBus: "1" }),
     ...(!logsInstructions && { logLevel: "warn" }),
     // Windows would fall back to this mode with a warning.
     ...(platform === "win32" && given.natsUrl === undefined && { sync: "always" }),
+  });
+}
+
+/** The profile is left to the test, because it changes results that existing tests rely on, such as delivery limits. */
+export function withTestDefaults(given: Gathered): Gathered {
+  return withDefaults(given, "startTestBroker", {
+    managementPort: "0",
+    names: "escaped",
+    ...(!hasTenants(given) && { serviceBus: "1" }),
   });
 }
 
@@ -42,6 +53,10 @@ function withDefaults(given: Gathered, from: string, defaults: Flags): Gathered 
 
 function isChosen(setting: Given | undefined): boolean {
   return setting !== undefined && setting.isDefault !== true;
+}
+
+function hasTenants({ auth }: Gathered): boolean {
+  return auth?.text === "jwt" || auth?.text === "nats";
 }
 
 /** Strict names exclude the RabbitMQ profile. */

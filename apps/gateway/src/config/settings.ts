@@ -26,8 +26,6 @@ import {
 export interface Setting<T = unknown> {
   readonly env: string;
   readonly flag: string;
-  /** A second variable, which counts if `env` is unset. */
-  readonly alias?: string;
   /** Its names in an earlier release, which still work. */
   readonly deprecated?: { readonly env: string; readonly flag: string };
   /** The value's placeholder in `--help`. A setting without one is a switch, which its bare flag turns on. */
@@ -71,13 +69,12 @@ export const SETTINGS = {
     },
     port: {
       env: "CLOUD_AMQP_PORT",
-      alias: "AMQP_PORT",
       flag: "--port",
       value: "PORT",
       fallback: "5672",
       type: PORT_OR_NONE,
       isBasic: true,
-      about: "port for AMQP without TLS; 0 selects a free port, none disables it; AMQP_PORT sets it too",
+      about: "port for AMQP without TLS; 0 selects a free port, none disables it; dev also reads AMQP_PORT",
     },
     host: {
       env: "AMQP_HOST",
