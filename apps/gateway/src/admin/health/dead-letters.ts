@@ -59,14 +59,12 @@ export class DeadLetters {
 async function ofQueues(vhost: string, inspector: Inspector): Promise<readonly Depth[]> {
   const names = inspector.deadLetterQueues?.();
   if (names === undefined || names.size === 0) return [];
-  const { items } = await inspector.queues({ allowUncounted: true, isSample: true });
-  return items
-    .filter(({ name }) => names.has(name))
-    .map(({ name: queue, ready, unacked, consumers }) => ({
-      labels: { vhost, queue },
-      messages: ready + unacked,
-      consumers,
-    }));
+  const { items } = await inspector.queues({ allowUncounted: true, only: names });
+  return items.map(({ name: queue, ready, unacked, consumers }) => ({
+    labels: { vhost, queue },
+    messages: ready + unacked,
+    consumers,
+  }));
 }
 
 async function ofEntities(broker: Pick<RunningBroker, "entities">): Promise<readonly Depth[]> {

@@ -18,7 +18,7 @@ import type { ExchangeBindingSpec } from "../ports/specs.ts";
 import type { BindingSpec } from "../ports/virtual-host.ts";
 import type { Routing } from "../routing/routing.ts";
 import { readConsumerState } from "../storage/consumer-state.ts";
-import { ownConsumers } from "../storage/namespace.ts";
+import { NamespacedJetStream, ownConsumers } from "../storage/namespace.ts";
 import { intervalsOf, isWidened, segmentsAbove } from "../storage/stream-search.ts";
 import type { Clients } from "./clients.ts";
 import type {
@@ -43,6 +43,8 @@ const GATEWAY_TIMEOUT_MS = 2_000;
 const PAGE_BYTES = 256 * 1024;
 /** Queues whose oldest message is looked for at once. */
 const SEARCH_CONCURRENCY = 32;
+/** As many as one page of JetStream's consumer list has. */
+const MAX_SINGLY_COUNTED_QUEUES = 256;
 /** Parts of the stream that are searched for a queue's oldest message. */
 const MAX_SEARCHES_PER_QUEUE = 32;
 
@@ -183,9 +185,13 @@ export class ReplicaInspector implements Inspector {
 
   async queues(options?: QueueListOptions): Promise<Gathered<QueueReport>> {
     if (options?.isFresh === true) this.#numbers = undefined;
-    const { consumers, retained, uncounted, uses, missing, at } = await this.#recentNumbers(options?.isSample === true);
+    const { topology } = this.#context;
+    const only = options?.only && [...options.only].flatMap((name) => topology.queue(toWord("queue", name)) ?? []);
+    const { consumers, retained, uncounted, uses, missing, at } = await (only === undefined
+      ? this.#recentNumbers(options?.isSample === true)
+      : this.#readNumbers(only.flatMap((queue) => this.#withLevels(queue))));
     const items: QueueReport[] = [];
-    for (const queue of [...this.#context.topology.queues()]) {
+    for (const queue of only ?? [...topology.queues()]) {
       if (queue.state !== "ready" || queue.level !== undefined) continue;
       const use = uses.get(queue.name);
       const levels = this.#withLevels(queue);
@@ -417,13 +423,21 @@ export class ReplicaInspector implements Inspector {
     return read;
   }
 
-  async #readNumbers(): Promise<QueueNumbers> {
+  async #readNumbers(only?: readonly Queue[]): Promise<QueueNumbers> {
     const startedAt = Date.now();
-    const [states, uses] = await Promise.all([ownConsumers(this.#context.jetstream), this.#gather<QueueUse>("queues")]);
+    const { topology, jetstream } = this.#context;
+    const wanted = (): readonly Queue[] => only ?? [...topology.queues()];
+    // JetStream's list has the consumers of all virtual hosts on the stream, so a small part of them is cheaper to read singly.
+    const isPart = only !== undefined || jetstream instanceof NamespacedJetStream;
+    const skipsList = isPart && wanted().length <= MAX_SINGLY_COUNTED_QUEUES;
+    const [states, uses] = await Promise.all([
+      skipsList ? this.#readSingly(wanted()) : ownConsumers(jetstream),
+      this.#gather<QueueUse>("queues"),
+    ]);
     const consumers = new Map(states.map((state) => [state.queue, state]));
     const uncounted = new Set<string>();
     const unlisted: Queue[] = [];
-    for (const queue of this.#context.topology.queues()) {
+    for (const queue of wanted()) {
       const listed = consumers.get(queue.name);
       const isUnlisted = listed === undefined && queue.state === "ready" && queue.type !== "stream";
       if (isUnlisted) unlisted.push(queue);
@@ -440,15 +454,27 @@ export class ReplicaInspector implements Inspector {
       ),
     );
     const at = uses.missing.length === 0 ? startedAt : undefined;
-    const [retained] = await Promise.all([this.#countStreams(), atMost(GATEWAY_TIMEOUT_MS, reading)]);
+    const [retained] = await Promise.all([this.#countStreams(wanted()), atMost(GATEWAY_TIMEOUT_MS, reading)]);
     return { consumers, retained, uncounted, uses: sum(uses.items), missing: uses.missing, at };
   }
 
+  /** Leaves out a consumer that does not answer in time. */
+  async #readSingly(queues: readonly Queue[]): Promise<readonly ConsumerState[]> {
+    const states: ConsumerState[] = [];
+    const reading = forEachConcurrently(queues, SEARCH_CONCURRENCY, async ({ name, type }) => {
+      if (type === "stream") return;
+      const state = await this.#context.jetstream.consumerState(name, true).catch(() => undefined);
+      if (state !== undefined) states.push(state);
+    });
+    await atMost(GATEWAY_TIMEOUT_MS, reading);
+    return states;
+  }
+
   /** Leaves out a stream that does not answer in time. */
-  async #countStreams(): Promise<ReadonlyMap<number, StreamState>> {
-    const { topology, streamQueues } = this.#context;
+  async #countStreams(queues: readonly Queue[]): Promise<ReadonlyMap<number, StreamState>> {
+    const { streamQueues } = this.#context;
     const retained = new Map<number, StreamState>();
-    const streams = [...topology.queues()].filter(({ type, state }) => type === "stream" && state === "ready");
+    const streams = queues.filter(({ type, state }) => type === "stream" && state === "ready");
     await forEachConcurrently(streams, SEARCH_CONCURRENCY, async (queue) => {
       const counted = streamQueues
         .streamOf(queue)

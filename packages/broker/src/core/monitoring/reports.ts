@@ -220,6 +220,8 @@ export interface QueueListOptions {
   readonly allowUncounted?: boolean;
   /** A background reading, which is not cached: it must not make the numbers of the next request older. */
   readonly isSample?: boolean;
+  /** Reports only the queues with these names, and bypasses the cache. */
+  readonly only?: ReadonlySet<string>;
   /** Reads the numbers now, even if recent ones are cached. */
   readonly isFresh?: boolean;
 }

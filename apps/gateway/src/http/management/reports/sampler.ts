@@ -1,7 +1,7 @@
 /**
  * Keeps a {@link QueueHistory} for each virtual host, and one for Service Bus. Requests record what they read. Between requests
  * it samples `/`, Service Bus, and the virtual hosts that were asked for lately: sampling keeps a virtual host open.
- * For the totals of the overview it also reads the other open virtual hosts, if they are few.
+ * For the totals of the overview it also reads the other open virtual hosts.
  */
 import type { RunningBroker } from "@amqp/broker";
 import type { ExploredEntity, Inspector } from "@amqp/broker/internal";
@@ -17,7 +17,6 @@ const INTERVAL_MS = 5_000;
 /** A round is followed by a pause this many times as long, so that sampling many queues takes at most 1% of the time. */
 const PAUSE_RATIO = 100;
 const MAX_PAUSE_MS = 300_000;
-const MAX_UNWATCHED_VHOSTS = 20;
 const WATCHED_MS = 900_000;
 
 type Broker = Pick<RunningBroker, "manage" | "inspectors" | "serviceBus" | "isAway">;
@@ -99,8 +98,7 @@ export class Sampler {
           .catch(failed);
     }
     const others = this.#broker.inspectors().filter(({ vhost }) => vhost !== "/" && !this.#watched.has(vhost));
-    if (others.length <= MAX_UNWATCHED_VHOSTS)
-      await Promise.all(others.map(({ vhost, inspector }) => read(vhost, inspector).catch(failed)));
+    for (const { vhost, inspector } of others) if (!this.#isClosed) await read(vhost, inspector).catch(failed);
     this.totals.record({ time, vhosts, entities: (await this.#sampleEntities().catch(failed)) ?? {} });
   }
 
