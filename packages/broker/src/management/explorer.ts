@@ -175,8 +175,9 @@ export class AmqpQueueExplorer implements QueueExplorer {
       passed > MAX_HELD_WITH_DELIVERY_LIMIT &&
       this.#virtualHost.profile !== "rabbitmq" &&
       (await this.#virtualHost.inspector.queue(this.#queue))?.policy?.deliveryLimit !== undefined;
-    if (passed > MAX_HELD_MESSAGES || isLimited) {
-      const text = `${passed} other messages are ahead of the selected ones, too many to hold: first move some of them to another queue`;
+    const limit = isLimited ? MAX_HELD_WITH_DELIVERY_LIMIT : MAX_HELD_MESSAGES;
+    if (passed > limit) {
+      const text = `${passed} other messages are ahead of the selected ones, and only ${limit} can be held: first move the oldest messages to another queue, with a count of at least ${passed - limit}`;
       throw new ExplorerError("invalid", text);
     }
     return { span, lastSequence, largestBytes, loads };
