@@ -28,6 +28,8 @@ const BATCH_MAX_MESSAGES = 500;
 const BATCH_MAX_BYTES: number = 4 * 1024 * 1024;
 /** A planned change of leader takes less, and clients are not told of it. */
 const LEADER_TRANSFER_MS = 1_000;
+/** How long a batch waits for the publishers that its predecessor has just confirmed. */
+const GATHER_MS = 3;
 const TOO_MANY_REQUESTS = 429;
 
 export interface SenderOptions extends BatchOptions {
@@ -59,6 +61,7 @@ export class Sender {
   /** Ascending by number. None of these is stored, unless it is repeated after a lost connection. */
   #waiting: (Publish | Turn)[] = [];
   #batch: { readonly write: Batch; readonly firstNumber: number } | undefined;
+  #gathering: { readonly count: number; readonly timer: NodeJS.Timeout } | undefined;
   #unansweredPlain = 0;
   /** The publishes up to this number were part of a refused batch, and each needs an answer of its own. */
   #singlyUpTo = 0;
@@ -148,6 +151,9 @@ export class Sender {
   /** Sends the next write once the sockets of this turn have been read. */
   #schedule(): void {
     if (this.#isScheduled || this.#waiting.length === 0 || this.#batch !== undefined) return;
+    if (this.#waiting.length < (this.#gathering?.count ?? 0)) return;
+    clearTimeout(this.#gathering?.timer);
+    this.#gathering = undefined;
     this.#isScheduled = true;
     setImmediate(() => {
       this.#isScheduled = false;
@@ -192,6 +198,7 @@ export class Sender {
         if (elapsedMs > LEADER_TRANSFER_MS) this.#setStalled(reason);
       },
       ended: (result) => {
+        if (result.outcome === "stored") this.#gather(this.#waiting.length + publishes.length);
         // New publishes wait until those of the batch are answered or queued again.
         this.#batchEnded(publishes, result);
         this.#batch = undefined;
@@ -201,6 +208,16 @@ export class Sender {
     });
     this.#batch = { write, firstNumber: (publishes[0] as Publish).number };
     write.send();
+  }
+
+  /** Publishers that wait for each confirm would otherwise split into two groups, whose small batches take turns. */
+  #gather(count: number): void {
+    if (count === 1 || !isReplicated(this.#options.settings())) return;
+    const timer = setTimeout(() => {
+      this.#gathering = undefined;
+      this.#schedule();
+    }, GATHER_MS);
+    this.#gathering = { count: Math.min(count, this.#maxMessages), timer };
   }
 
   #batchEnded(publishes: readonly Publish[], { outcome, error, subject }: BatchResult): void {
