@@ -1,6 +1,7 @@
 // A request to JetStream arrives late, after a client has changed what the request relied on.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import type { ConfirmChannel } from "amqplib";
 import { afterEach, expect, it } from "vitest";
 import { openBus } from "../../crosswire/bus.ts";
@@ -8,9 +9,10 @@ import { startGateway } from "../../harness/gateway.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
+import { connectionString } from "../../protocols/servicebus/namespace.ts";
 import { closing, drain, login } from "../../security/logins.ts";
 import { NatsTap } from "./nats-tap.ts";
-import { openChannel } from "./stage.ts";
+import { openChannel, startStage } from "./stage.ts";
 
 afterEach(releaseAll);
 
@@ -129,4 +131,37 @@ it("a publisher without confirms is closed with 320 if NATS does not answer its 
   channel.sendToQueue("work", Buffer.from("lost"));
   expect(await closing(connection)).toMatchObject({ code: 320 });
   await gateway.stop();
+});
+
+it("a repeated purge of all entities spares a newer message", async () => {
+  const { sdk, nats, gateway } = await startStage();
+  const bus = await openBus(nats.url);
+  const sender = sdk.createSender("entity");
+  await sender.sendMessages({ body: "old" });
+  const subject = "$JS.API.STREAM.PURGE.AMQP_SB";
+  const purges: string[] = [];
+  const watching = bus.nats.subscribe(subject, { callback: (_, message) => void purges.push(message.string()) });
+  await bus.nats.flush();
+  expect((await fetch(`http://127.0.0.1:${gateway.port}/$messages`, { method: "DELETE" })).ok).toBe(true);
+  await watching.drain();
+  expect(purges.length).toBeGreaterThan(0);
+  await sender.sendMessages({ body: "new" });
+  for (const data of purges) await bus.nats.request(subject, data, { timeout: 10_000 });
+  expect(await sdk.createReceiver("entity").peekMessages(2)).toMatchObject([{ body: "new" }]);
+  await bus.close();
+});
+
+it("a slow deletion spares the entity that was created again meanwhile", async () => {
+  const { sdk, tap, gateway } = await startStage();
+  const admin = new ServiceBusAdministrationClient(connectionString(gateway.port));
+  tap.hold(/STREAM\.INFO\.AMQP_S/);
+  const deleting = admin.deleteQueue("entity");
+  await expect.poll(() => admin.queueExists("entity")).toBe(false);
+  await until(() => tap.heldCount > 0);
+  tap.holdNoMore();
+  await admin.createQueue("entity");
+  await sdk.createSender("entity").sendMessages({ body: "new" });
+  tap.release();
+  await deleting;
+  expect(await sdk.createReceiver("entity").peekMessages(2)).toMatchObject([{ body: "new" }]);
 });

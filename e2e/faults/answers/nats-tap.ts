@@ -29,6 +29,11 @@ export class NatsTap {
     this.#holding = subjects;
   }
 
+  /** Lets further publishes pass, while the held ones stay. */
+  holdNoMore(): void {
+    this.#holding = undefined;
+  }
+
   /** Publishes on matching subjects go to another one. Without a subscriber there, the server answers 503. */
   redirect(subjects: RegExp, to: string = "nobody"): void {
     this.#redirect = [subjects, to];

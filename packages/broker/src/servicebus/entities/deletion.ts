@@ -55,19 +55,24 @@ export async function finishDeletion(
   const tokens = ending.flatMap(tokensOf);
   await Promise.all(tokens.map((token) => store.consumers.delete(token)));
   // Later messages belong to a recreated entity.
-  await purge(tokens, store, (await store.state()).lastSequence + 1);
-  await records.remove(paths);
+  const before = (await store.state()).lastSequence + 1;
+  // Somebody else may have finished the deletion and created the entity again.
+  await records.follow(paths.length === 1 ? paths[0] : undefined);
+  const isDeleted = (path: string): boolean => records.get(pathOf(path)) === undefined;
+  await purge(ending.filter(({ path }) => isDeleted(path)).flatMap(tokensOf), store, before);
+  await records.remove(paths.filter(isDeleted));
 }
 
 /** Deletes the contents of entities; with `before`, only below that sequence. */
 export async function purge(tokens: readonly string[], store: Store, before?: number): Promise<void> {
+  const below = before ?? (await store.state()).lastSequence + 1;
   let holding = tokens;
   if (tokens.length > MAX_BLIND_PURGES) {
     const subjects = [...(await store.subjects(`${store.root}.>`)).keys()];
     const present = new Set(subjects.map((subject) => tokenIn(store.root, subject)));
     holding = tokens.filter((token) => present.has(token));
   }
-  await Promise.all(holding.map((token) => store.purge(`${store.root}.${token}.>`, before)));
+  await Promise.all(holding.map((token) => store.purge(`${store.root}.${token}.>`, below)));
 }
 
 /** The subject tokens of an entity and its dead-letter queues. */

@@ -451,9 +451,10 @@ export class Store {
     await this.#deletions.removeUpTo(subject, last, timeoutMs);
   }
 
-  /** Deletes all messages on a subject; with `before` those below that sequence. */
+  /** Deletes the messages on a subject below a sequence, by default the present ones. A request that arrives late spares newer ones. */
   async purge(subject: string, before?: number): Promise<void> {
-    await this.#requests.read(`STREAM.PURGE.${this.#options.stream}`, { filter: subject, seq: before });
+    const seq = before ?? (await this.state()).lastSequence + 1;
+    if (seq > 1) await this.#requests.read(`STREAM.PURGE.${this.#options.stream}`, { filter: subject, seq });
   }
 
   async state(): Promise<StreamState> {
