@@ -26,7 +26,11 @@ afterEach(() => rmSync(folder, { recursive: true, force: true }));
 function run(files: Readonly<Record<string, string>>, ...more: readonly string[]): Ended {
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
   const args = ["run", "--root", folder, "--globals", "--reporter=default", `--reporter=${reporter}`, ...more];
-  const { stdout, status } = spawnSync(process.execPath, [vitest, ...args], { cwd: folder, encoding: "utf8" });
+  const { stdout, status } = spawnSync(process.execPath, [vitest, ...args], {
+    cwd: folder,
+    env: { ...process.env, AMQP_TEST_COSTS: undefined },
+    encoding: "utf8",
+  });
   const lines = stdout.trim().split("\n");
   return {
     last: lines.at(-1),
