@@ -34,7 +34,7 @@ it.for([48_600, 58_000, 111_000])("keeps a header of %i bytes through expiry, in
   connection.close();
 });
 
-it("announces RabbitMQ's limit to AMQP 1.0 senders", async () => {
+it("leaves AMQP 1.0 senders room for the properties of a 16 MiB body", async () => {
   const connection = await connectTo(gateway(0).port);
-  expect((await openSender(connection, "/exchanges/amq.topic")).max_message_size).toBe(2 ** 24);
+  expect((await openSender(connection, "/exchanges/amq.topic")).max_message_size).toBeGreaterThan(2 ** 24 + 65_536);
 });

@@ -15,7 +15,6 @@ import { type Refusal, refuse } from "../refusals.ts";
 import { deletionOf } from "../server/audit.ts";
 import { ReadPauses } from "../server/flow-control.ts";
 import { ANONYMOUS_LOGIN, NODE_NAME, RABBITMQ_VERSION } from "../server/identity.ts";
-import { DEFAULT_LIMITS } from "../server/limits.ts";
 import { certificateUser, Login, type LoginOwner } from "../server/login.ts";
 import type { Protocol, ProtocolConnection, Services } from "../server/protocol.ts";
 import { Quota } from "../server/quota.ts";
@@ -43,11 +42,6 @@ import { KeptSubscriptions } from "./subscriptions/kept-subscriptions.ts";
 import { Transactions } from "./transactions/transactions.ts";
 
 const LOGIN_UNAVAILABLE = "the credentials cannot be checked now";
-
-/** RabbitMQ's default limit. Over AMQP 1.0 it covers all sections of a message. */
-const RABBITMQ_MESSAGE_BYTES = 16 * 1024 * 1024;
-/** Up to this, a max_payload only leaves room for the headers of such a message. */
-const PROFILE_MAX_PAYLOAD_BYTES = 17 * 1024 * 1024;
 
 const NO_BYTES = new Uint8Array(0);
 /** How long a stopping gateway waits for JetStream to store a client's messages. */
@@ -301,13 +295,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
   }
 
   get messageSize(): number {
-    const { messageSize } = this.#services.limits;
-    const { maxMessageSize, profile } = this.virtualHost;
-    const isDefault =
-      profile === "rabbitmq" &&
-      messageSize === DEFAULT_LIMITS.messageSize &&
-      maxMessageSize <= PROFILE_MAX_PAYLOAD_BYTES;
-    return Math.min(isDefault ? RABBITMQ_MESSAGE_BYTES : messageSize, maxMessageSize);
+    return Math.min(this.#services.limits.messageSize, this.virtualHost.maxMessageSize);
   }
 
   delivered(body: Uint8Array): void {
