@@ -154,7 +154,7 @@ it("a repeated purge of all entities spares a newer message", async () => {
 it("a slow deletion spares the entity that was created again meanwhile", async () => {
   const { sdk, tap, gateway } = await startStage();
   const admin = new ServiceBusAdministrationClient(connectionString(gateway.port));
-  tap.hold(/STREAM\.INFO\.AMQP_S/);
+  tap.hold(/CONSUMER\.DELETE\.AMQP_SB\..*entity/);
   const deleting = admin.deleteQueue("entity");
   await expect.poll(() => admin.queueExists("entity")).toBe(false);
   await until(() => tap.heldCount > 0);
