@@ -30,6 +30,8 @@ const BATCH_MAX_BYTES: number = 4 * 1024 * 1024;
 const LEADER_TRANSFER_MS = 1_000;
 /** How long a batch waits for the publishers that its predecessor has just confirmed. */
 const GATHER_MS = 3;
+/** Batches wait only after so many in a row had more than one publish under way, so that light traffic is not delayed. */
+const BUSY_BATCHES = 16;
 const TOO_MANY_REQUESTS = 429;
 
 export interface SenderOptions extends BatchOptions {
@@ -62,6 +64,7 @@ export class Sender {
   #waiting: (Publish | Turn)[] = [];
   #batch: { readonly write: Batch; readonly firstNumber: number } | undefined;
   #gathering: { readonly count: number; readonly timer: NodeJS.Timeout } | undefined;
+  #busyBatches = 0;
   #unansweredPlain = 0;
   /** The publishes up to this number were part of a refused batch, and each needs an answer of its own. */
   #singlyUpTo = 0;
@@ -212,7 +215,8 @@ export class Sender {
 
   /** Publishers that wait for each confirm would otherwise split into two groups, whose small batches take turns. */
   #gather(count: number): void {
-    if (count === 1 || !isReplicated(this.#options.settings())) return;
+    this.#busyBatches = count === 1 ? 0 : this.#busyBatches + 1;
+    if (this.#busyBatches < BUSY_BATCHES || !isReplicated(this.#options.settings())) return;
     const timer = setTimeout(() => {
       this.#gathering = undefined;
       this.#schedule();
