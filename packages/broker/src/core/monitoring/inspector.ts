@@ -431,7 +431,7 @@ export class ReplicaInspector implements Inspector {
     const isPart = only !== undefined || jetstream instanceof NamespacedJetStream;
     const skipsList = isPart && wanted().length <= MAX_SINGLY_COUNTED_QUEUES;
     const [states, uses] = await Promise.all([
-      skipsList ? this.#readSingly(wanted()) : ownConsumers(jetstream),
+      skipsList ? [] : ownConsumers(jetstream),
       this.#gather<QueueUse>("queues"),
     ]);
     const consumers = new Map(states.map((state) => [state.queue, state]));
@@ -443,7 +443,7 @@ export class ReplicaInspector implements Inspector {
       if (isUnlisted) unlisted.push(queue);
       if (isUnlisted || listed?.isLeaderless === true) uncounted.add(queue.name);
     }
-    // Most unlisted queues were declared while the list was read.
+    // If the list was read, most unlisted queues were declared meanwhile.
     const reading = forEachConcurrently(unlisted, SEARCH_CONCURRENCY, (queue) =>
       this.#readState(queue).then(
         (state) => {
@@ -456,18 +456,6 @@ export class ReplicaInspector implements Inspector {
     const at = uses.missing.length === 0 ? startedAt : undefined;
     const [retained] = await Promise.all([this.#countStreams(wanted()), atMost(GATEWAY_TIMEOUT_MS, reading)]);
     return { consumers, retained, uncounted, uses: sum(uses.items), missing: uses.missing, at };
-  }
-
-  /** Leaves out a consumer that does not answer in time. */
-  async #readSingly(queues: readonly Queue[]): Promise<readonly ConsumerState[]> {
-    const states: ConsumerState[] = [];
-    const reading = forEachConcurrently(queues, SEARCH_CONCURRENCY, async ({ name, type }) => {
-      if (type === "stream") return;
-      const state = await this.#context.jetstream.consumerState(name, true).catch(() => undefined);
-      if (state !== undefined) states.push(state);
-    });
-    await atMost(GATEWAY_TIMEOUT_MS, reading);
-    return states;
   }
 
   /** Leaves out a stream that does not answer in time. */
