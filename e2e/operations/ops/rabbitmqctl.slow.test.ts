@@ -1,6 +1,6 @@
 // A setup script and a Prometheus scrape get the answers of rabbitmqctl.txt. A full run checks that file against a real RabbitMQ.
 import { spawnSync } from "node:child_process";
-import { statSync } from "node:fs";
+import { statSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "amqplib";
 import { afterAll, expect, it } from "vitest";
@@ -195,6 +195,13 @@ it("refuses other commands and options by name, before it connects", () => {
   ] as const)
     expect(ctl(line)).toMatchObject({ status: 64, stderr: expect.stringContaining(name) });
   expect(ctl("list_users").status).toBe(69);
+});
+
+it("runs through a symbolic link, and names the setting that a health check lacks", () => {
+  const folder = temporaryFolder("bin");
+  symlinkSync(join(root, "deploy/docker/bin/rabbitmqctl"), join(folder, "rabbitmqctl"));
+  const ctl = shell({ PATH: `${folder}:${process.env.PATH}`, AMQP_OPS_PORT: "none" });
+  expect(ctl("status")).toMatchObject({ status: 69, stderr: expect.stringContaining("set AMQP_OPS_PORT") });
 });
 
 it("has a socket that is private, belongs to one gateway with all its workers, and returns after a crash", async () => {

@@ -1,12 +1,13 @@
 /** The health checks of rabbitmqctl and rabbitmq-diagnostics, which are answered from the gateway's /readyz. */
 import { once } from "node:events";
-import { connect } from "node:net";
+import { connect, isIPv6 } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { CommandError, EXIT } from "./api.ts";
 import { type Command, command, type Options } from "./command.ts";
 
 const RETRY_DELAY_MS = 250;
 const DEFAULT_TIMEOUT_SECONDS = 60;
+const DEFAULT_OPS_PORT = "15692";
 const WAITING = ["await_startup", "wait"];
 
 export const CHECKS: readonly Command[] = [
@@ -14,19 +15,35 @@ export const CHECKS: readonly Command[] = [
   ...["check_alarms", "check_local_alarms", "check_port_connectivity", "check_port_listener", ...WAITING],
 ].map((name) => command(`${name} [argument...] --pid`, "", (options, port) => check(name, options, port)));
 
+/** The address at which this machine reaches a listener. */
+function reachable(host: string = ""): string {
+  return ["", "0.0.0.0", "::"].includes(host) ? "127.0.0.1" : host;
+}
+
+function readinessUrl(): string {
+  const [host, port] = [reachable(process.env.AMQP_OPS_HOST), process.env.AMQP_OPS_PORT || DEFAULT_OPS_PORT];
+  if (!(Number(port) > 0))
+    throw new CommandError(
+      EXIT.unavailable,
+      "health checks need the gateway's ops port: set AMQP_OPS_PORT to its number",
+    );
+  return `http://${isIPv6(host) ? `[${host}]` : host}:${port}/readyz`;
+}
+
 async function check(
   name: string,
   { timeout, silent, formatter }: Options,
   port?: string,
 ): Promise<string | undefined> {
+  const url = readinessUrl();
   const signal = AbortSignal.timeout(Number(timeout ?? DEFAULT_TIMEOUT_SECONDS) * 1000);
   for (;;) {
     try {
-      const response = await fetch(`http://127.0.0.1:${process.env.AMQP_OPS_PORT}/readyz`, { signal });
+      const response = await fetch(url, { signal });
       const text = await response.text();
       if (!response.ok) throw new Error(text.trim());
       if (name === "check_port_listener") {
-        const socket = connect({ host: "127.0.0.1", port: Number(port), signal });
+        const socket = connect({ host: reachable(process.env.AMQP_HOST), port: Number(port), signal });
         await once(socket, "connect");
         socket.destroy();
       }
