@@ -21,7 +21,12 @@ const SECRETS = ["password", "pass", "token", "seed", "nkey", "creds", "response
 /** The log of a command, whose results are on standard output: on standard error, as lines of text. */
 export function createErrorLog(level: LogLevel): Logger {
   const colorize = process.stderr.isTTY && process.stderr.hasColors();
-  return createLog(level, lines({ destination: 2, sync: true, colorize }, "time"));
+  const options = { destination: 2, sync: true, colorize };
+  const whole = lines(options, "time");
+  if (level !== "warn") return createLog(level, whole);
+  // At a command's default level, the stack traces of warnings would bury the result.
+  const brief = lines({ ...options, errorLikeObjectKeys: [] }, "time", "err.stack");
+  return createLog(level, { write: (line) => (line.startsWith('{"level":"warn"') ? brief : whole).write(line) });
 }
 
 /**
