@@ -2,6 +2,7 @@
 
 import { distinct, noteHealth, noteRisks } from "../admin/check.ts";
 import { readHealth } from "../admin/health/deployment.ts";
+import { freeBytesIn, ofDisk } from "../admin/health/disk.ts";
 import { readConfig } from "../config/config.ts";
 import type { Machine } from "../config/folders.ts";
 import type { Gathered } from "../config/gather.ts";
@@ -41,6 +42,8 @@ export async function check(place: Place, given: Gathered, machine: Machine, isJ
     } catch (error) {
       if (!(error instanceof Error)) throw error;
       note("failed", "NATS", error.message);
+      for (const { text, remedy } of ofDisk(await freeBytesIn(place.dataDir)))
+        note("warning", "storage full", `${text}: ${remedy}`);
     }
   }
   try {

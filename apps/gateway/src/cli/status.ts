@@ -1,5 +1,6 @@
 /** `amqp-gateway status`: what is wrong with a running broker now, and what to do about it. */
 import { type Health, readHealth, unready } from "../admin/health/deployment.ts";
+import { freeBytesIn, ofDisk } from "../admin/health/disk.ts";
 import { size } from "../nats/check.ts";
 import { escapeLine, print, printJson } from "./output.ts";
 import { Interrupted, type Place, placesOf, visit } from "./visit.ts";
@@ -31,7 +32,11 @@ async function read(place: Place): Promise<Health> {
     return await visit(place, readHealth);
   } catch (error) {
     if (error instanceof Interrupted || !(error instanceof Error)) throw error;
-    return { gateways: [], streams: [], troubles: unready([error.message]) };
+    return {
+      gateways: [],
+      streams: [],
+      troubles: [...ofDisk(await freeBytesIn(place.dataDir)), ...unready([error.message])],
+    };
   }
 }
 

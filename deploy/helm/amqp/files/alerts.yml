@@ -86,12 +86,12 @@ groups:
           description: "Publishers are refused before it is full. Consume or purge the largest queues, or raise the limit."
 
       - alert: AmqpStorageFull
-        expr: max by (job, namespace, account) (amqp_trouble{kind="storage-full"})
+        expr: max by (job, namespace, account, limit, stream) (amqp_trouble{kind="storage-full"})
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "The storage is full, and publishers are refused"
-          description: "Consume or purge the largest queues, or raise the limit."
+          summary: "The {{ with $labels.stream }}stream {{ . }}{{ else }}storage{{ end }} is full, and publishers are refused"
+          description: "Consume or purge the largest queues, raise the limit, or free disk space."
 
       - alert: AmqpDeadLettersGrowing
         expr: max by (job, namespace, vhost, queue, entity) (amqp_trouble{kind="dead-letters-growing"})

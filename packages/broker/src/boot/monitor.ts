@@ -2,12 +2,15 @@
  * A running broker's health, stream status and statistics. The gateway serves them; no port is opened here (HIP §7).
  */
 import { toName } from "@amqp/translator";
+import type { NatsConnection } from "@nats-io/nats-core";
 import type { LocalVirtualHost } from "../core/host/local-virtual-host.ts";
 import { queueChurn } from "../core/monitoring/queue-churn.ts";
 import type { QueueReport } from "../core/monitoring/reports.ts";
 import { type StreamState, splitConsumerName } from "../core/ports/jetstream.ts";
 import type { ReplicatedQueues } from "../core/ports/replicated-queues.ts";
 import { LATENCY_BOUNDS, Latencies, type LatencyCounts } from "../nats/latency.ts";
+import { fullSpaces } from "../nats/publish/space.ts";
+import { queueOfSubject } from "../nats/side/specs.ts";
 import type { StoredStream } from "../nats/stream/storage-report.ts";
 import type { ConnectionStatistics, ProtocolName } from "../server/connection-registry.ts";
 import type { Server } from "../server/server.ts";
@@ -26,6 +29,10 @@ export interface BrokerStatistics extends ConnectionStatistics {
   readonly backgroundFailures?: Readonly<Record<string, number>>;
   /** The stalled queues, late messages and unavailable streams that this process has found. */
   readonly alarms?: readonly Alarm[];
+  /** The streams whose publishers this process refuses. `account` is `/` or a NATS account; `limit` names the limit. */
+  readonly fullStreams?: readonly (Pick<StreamStorage, "account" | "name" | "queue"> & { readonly limit: string })[];
+  /** The size limits in bytes of the Service Bus streams, by name. NATS does not record them. */
+  readonly serviceBusMaxBytes?: Readonly<Record<string, number | undefined>>;
   /** The queues that this process has declared, created and deleted as a topology leader. */
   readonly queueChurn?: Readonly<Record<"declared" | "created" | "deleted", number>>;
   readonly latencies: {
@@ -93,6 +100,8 @@ export class Monitored {
   readonly storage: Map<string, () => Promise<readonly StoredStream[]>> = new Map();
   /** By the root virtual host of each NATS account. */
   readonly replicatedQueues: Map<string, ReplicatedQueues> = new Map();
+  /** With `AMQP_AUTH=nats`: the name of each account, by the connection that guards its streams. */
+  readonly accounts: WeakMap<NatsConnection, string> = new WeakMap();
   readonly #virtualHosts: Set<Opened> = new Set<Opened>();
 
   /** Returns a function that removes the entry. */
@@ -138,6 +147,15 @@ export class Monitor {
       latencies,
       backgroundFailures: backgroundFailures(),
       alarms: raisedAlarms(),
+      fullStreams: [...fullSpaces].map(([{ limit, settings }, { stream, connection }]) => ({
+        account: (connection && this.#monitored.accounts.get(connection)) ?? "/",
+        name: stream,
+        queue: queueOfSubject(String(settings.subjects)),
+        limit,
+      })),
+      serviceBusMaxBytes: Object.fromEntries(
+        (this.#serviceBus?.streams ?? []).map(({ store }) => [store.stream, store.maxBytes]),
+      ),
       queueChurn: { ...queueChurn },
     };
   }

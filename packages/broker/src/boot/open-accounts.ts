@@ -111,6 +111,7 @@ async function openAccount(
 ): Promise<OpenAccount> {
   const log = childLogger(options.log, { vhost: name });
   const connections = await connect();
+  monitored.accounts.set(connections.delivering, name);
   const opening = openStorage(options, connections, log, lose, { vhost: name, monitored });
   const storage = await closeOnFailure(opening, connections);
   const { virtualHost, streamOptions, bucketName } = storage;

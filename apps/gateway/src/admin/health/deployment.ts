@@ -1,5 +1,5 @@
 /** Finds the troubles of a whole deployment. It keeps no state, so a command gets the same answer as a gateway. */
-import type { RunningBroker, StreamStorage } from "@amqp/broker";
+import type { BrokerStatistics, RunningBroker, StreamStorage } from "@amqp/broker";
 import type { GatewayReport, Gathered } from "@amqp/broker/internal";
 import { SHOVEL, type ShovelStatus } from "../../shovels/store.ts";
 import { nameOf, ordered, type Trouble, trouble } from "./troubles.ts";
@@ -18,6 +18,7 @@ const STORAGE_LIMITS = {
 const MIN_FREE_DISK_BYTES = 256 * 1024 * 1024;
 /** Under load, a healthy copy is often some operations behind its leader. */
 const MAX_REPLICA_LAG = 10_000;
+const UNLIMITED: number = Number.POSITIVE_INFINITY;
 
 /** The part of the health that only one gateway process knows, which it shares with the others. */
 export interface ProcessHealth {
@@ -25,6 +26,11 @@ export interface ProcessHealth {
   readonly gateway: string;
   readonly expectedGateways: number;
   readonly troubles: readonly Trouble[];
+  /** The connections to all virtual hosts; a {@link GatewayReport} counts those to one. */
+  readonly clients?: Pick<GatewayReport, "host" | "pid" | "connections">;
+  /** On the disk of the embedded NATS server. */
+  readonly freeDiskBytes?: number | undefined;
+  readonly serviceBusMaxBytes?: BrokerStatistics["serviceBusMaxBytes"];
 }
 
 export interface Health {
@@ -39,7 +45,11 @@ type Broker = Pick<RunningBroker, "inspectors" | "storage" | "problems">;
 export async function readHealth(broker: Broker): Promise<Health> {
   const [problems, { processes, ...health }] = await Promise.all([broker.problems(), readDeployment(broker, "/")]);
   const shared = processes.flatMap(({ troubles }) => troubles);
-  return { ...health, troubles: ordered([...unready(problems), ...health.troubles, ...shared]) };
+  const gateways = health.gateways.map((gateway) => ({
+    ...gateway,
+    ...processes.find(({ clients }) => clients?.host === gateway.host && clients.pid === gateway.pid)?.clients,
+  }));
+  return { ...health, gateways, troubles: ordered([...unready(problems), ...health.troubles, ...shared]) };
 }
 
 export function unready(problems: readonly string[]): readonly Trouble[] {
@@ -63,7 +73,7 @@ export async function readDeployment(
   const troubles = [
     ...(streams === undefined
       ? unready(["JetStream does not list its streams"])
-      : [...ofCopies(streams), ...ofStorage(streams)]),
+      : [...ofCopies(streams), ...ofStorage(streams.map((stream) => processes.reduce(withLimitsOf, stream)))]),
     ...ofGateways(gateways, processes),
     ...(shovels?.items ?? []).flatMap(ofShovel),
     ...(queues?.isHigh === true ? [trouble("replicated-queues", queues.text)] : []),
@@ -93,6 +103,17 @@ export function ofCopies(streams: readonly StreamStorage[]): readonly Trouble[] 
     );
   });
   return [...servers, ...short];
+}
+
+/** Applies the limits that NATS does not report, and that a command can learn only from a gateway. */
+function withLimitsOf(
+  stream: StreamStorage,
+  { freeDiskBytes = UNLIMITED, serviceBusMaxBytes }: ProcessHealth,
+): StreamStorage {
+  const own = serviceBusMaxBytes?.[stream.name] ?? UNLIMITED;
+  const maxBytes = Math.min(own, stream.limitedBy === "disk" ? UNLIMITED : stream.bytes + freeDiskBytes);
+  if (!(maxBytes < (stream.maxBytes ?? UNLIMITED))) return stream;
+  return { ...stream, maxBytes, limitedBy: maxBytes === own ? "stream" : "disk" };
 }
 
 /** Streams share the room of their account or disk, so each of those limits is judged once, by all stored bytes. */
@@ -135,7 +156,9 @@ function ofGateways(
         `no answer from ${missing.length} of ${items.length + missing.length} gateway processes`,
       ),
     );
-  if (items.some(({ isFull }) => isFull))
+  // A gateway of an earlier release does not name its full streams.
+  const isNamed = processes.some((each) => each.troubles.some(({ kind }) => kind === "storage-full"));
+  if (!isNamed && items.some(({ isFull }) => isFull))
     troubles.push(trouble("storage-full", "the storage is full, and publishers are refused"));
   return troubles;
 }

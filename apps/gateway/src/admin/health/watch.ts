@@ -4,10 +4,11 @@ import { randomUUID } from "node:crypto";
 import { hostname } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Alarm, RunningBroker } from "@amqp/broker";
-import type { Config } from "../../config/config.ts";
+import type { ConfigOnNats } from "../../config/config.ts";
 import { expiryOf, servedCertificate } from "../../tls/certificate.ts";
 import { DeadLetters } from "./dead-letters.ts";
 import { HEALTH_TOPIC, type ProcessHealth, readDeployment } from "./deployment.ts";
+import { freeBytesIn, ofDisk } from "./disk.ts";
 import { Rise } from "./rise.ts";
 import { nameOf, type Trouble, trouble } from "./troubles.ts";
 
@@ -26,14 +27,15 @@ const ALARM_TEXTS: Readonly<Record<Alarm["kind"], string>> = {
 
 export class HealthWatch {
   readonly #broker: RunningBroker;
-  readonly #config: Config;
+  readonly #config: ConfigOnNats;
   readonly #gateway: string;
   readonly #closed: AbortController = new AbortController();
   readonly #refusedLogins: Rise = new Rise(0);
   readonly #failedSyncs: Rise = new Rise(0);
   readonly #deadLetters: DeadLetters = new DeadLetters();
+  #freeDiskBytes: number | undefined;
 
-  constructor(broker: RunningBroker, config: Config) {
+  constructor(broker: RunningBroker, config: ConfigOnNats) {
     this.#broker = broker;
     this.#config = config;
     this.#gateway = cluster.isWorker
@@ -64,6 +66,7 @@ export class HealthWatch {
       const start = performance.now();
       this.#share();
       this.#readCounters();
+      this.#freeDiskBytes = await freeBytesIn(this.#config.nats.storeDir);
       if (!this.#broker.isAway) await this.#deadLetters.count(this.#broker);
       const pauseMs = Math.min(MAX_PAUSE_MS, Math.max(INTERVAL_MS, PAUSE_RATIO * (performance.now() - start)));
       await sleep(pauseMs, undefined, { signal, ref: false }).catch(() => undefined);
@@ -75,10 +78,14 @@ export class HealthWatch {
     const { expectedGateways = 1 } = this.#config;
     for (const { vhost: account, inspector } of this.#broker.inspectors().filter(({ isRoot }) => isRoot)) {
       const isVisible = ({ kind, labels }: Trouble): boolean =>
-        account === "/" || ((labels.vhost ?? account) === account && kind !== "stream-unavailable");
-      inspector.share?.(HEALTH_TOPIC, (): ProcessHealth[] => [
-        { gateway: this.#gateway, expectedGateways, troubles: this.#own().filter(isVisible) },
-      ]);
+        account === "/" || ((labels.account ?? labels.vhost ?? account) === account && kind !== "stream-unavailable");
+      inspector.share?.(HEALTH_TOPIC, (): ProcessHealth[] => {
+        const health = { gateway: this.#gateway, expectedGateways, troubles: this.#own().filter(isVisible) };
+        if (account !== "/") return [health];
+        const { connections, serviceBusMaxBytes } = this.#broker.statistics();
+        const clients = { host: hostname(), pid: process.pid, connections };
+        return [{ ...health, clients, serviceBusMaxBytes, freeDiskBytes: this.#freeDiskBytes }];
+      });
     }
   }
 
@@ -90,8 +97,14 @@ export class HealthWatch {
 
   #own(): readonly Trouble[] {
     this.#readCounters();
-    const { alarms = [] } = this.#broker.statistics();
+    const { alarms = [], fullStreams = [] } = this.#broker.statistics();
     const troubles = alarms.map(({ kind, labels }) => trouble(kind, `${nameOf(labels)} ${ALARM_TEXTS[kind]}`, labels));
+    for (const { account, name: stream, queue, limit } of fullStreams) {
+      const owner = queue === undefined ? "" : ` of ${nameOf({ vhost: queue.vhost ?? account, queue: queue.name })}`;
+      const text = `stream ${stream}${owner} is full (limit: ${limit}), and its publishers are refused`;
+      troubles.push(trouble("storage-full", text, { ...(account !== "/" && { account }), stream }));
+    }
+    troubles.push(...ofDisk(this.#freeDiskBytes));
     const recently = (kind: Trouble["kind"], { recent }: Rise, what: string, labels?: Trouble["labels"]): void => {
       if (recent > 0)
         troubles.push(

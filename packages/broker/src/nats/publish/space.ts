@@ -7,9 +7,10 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { type AccountLimits, quotaOf, type StreamSettings, type StreamSnapshot } from "@amqp/topology";
+import type { NatsConnection } from "@nats-io/nats-core";
 import type { Log } from "../../logger.ts";
 import { diskSpace } from "../../util/disk-space.ts";
-import type { Requests } from "../api/api.ts";
+import { Code, hasCode, type Requests } from "../api/api.ts";
 import { accountUsage, orUnlimited, type Room, roomOf } from "./room.ts";
 
 /** The file store's record around a message's subject, headers and payload. */
@@ -44,6 +45,8 @@ export interface SpaceWriter {
 
 export interface StreamSpaceOptions {
   readonly requests: Requests;
+  /** Identifies the NATS account, since every account has streams of the same names. */
+  readonly connection?: NatsConnection;
   readonly stream: string;
   /** A limit in addition to the stream's `max_bytes`. */
   readonly maxBytes?: number | undefined;
@@ -53,6 +56,11 @@ export interface StreamSpaceOptions {
   readonly storeDir?: string | undefined;
   readonly log: Log;
 }
+
+const refusing: Map<StreamSpace, StreamSpaceOptions> = new Map();
+
+/** The streams that have refused a write of this process, and have had no room since. */
+export const fullSpaces: ReadonlyMap<StreamSpace, StreamSpaceOptions> = refusing;
 
 export class StreamSpace {
   /** The stream's configuration at the latest reading; empty before the first one. */
@@ -155,7 +163,9 @@ export class StreamSpace {
   refused(bytes: number): void {
     const wasFull = this.#refusedBytes > 0;
     this.#refusedBytes = Math.max(this.#refusedBytes, bytes, 1);
-    if (wasFull || this.#isClosed) return;
+    if (this.#isClosed) return;
+    refusing.set(this, this.#options);
+    if (wasFull) return;
     const { stream, log } = this.#options;
     log.warn(
       { stream },
@@ -174,6 +184,7 @@ export class StreamSpace {
 
   close(): void {
     this.#isClosed = true;
+    refusing.delete(this);
     clearInterval(this.#timer);
   }
 
@@ -185,6 +196,7 @@ export class StreamSpace {
     try {
       if (!this.#isClosed) this.#room = await this.#readRoom();
     } catch (err) {
+      if (hasCode(err, Code.streamNotFound)) refusing.delete(this);
       // An election must not stop publishers: they use up the room of the last reading.
       this.#options.log.debug({ err }, "the storage usage could not be read");
       const { clientBytes, brokerBytes } = this.#room;
@@ -237,6 +249,7 @@ export class StreamSpace {
     const wanted = Math.max(this.#refusedBytes * RESUME_MESSAGES, fullAtBytes * RESUME_RATIO);
     if (this.#refusedBytes === 0 || clientBytes < Math.min(wanted, fullAtBytes / 2)) return;
     this.#refusedBytes = 0;
+    refusing.delete(this);
     clearInterval(this.#timer);
     this.#options.log.info({ stream: this.#options.stream }, "the stream has room again");
     setImmediate(() => this.#announce(false));

@@ -1,0 +1,17 @@
+/** The disk of the embedded NATS server. It is measured without NATS, which stops answering when the disk is full. */
+import { diskSpace } from "@amqp/broker/internal";
+import { type Trouble, trouble } from "./troubles.ts";
+
+/** The smallest reserve of a disk, which publishers cannot use. */
+const RESERVE_MIB = 32;
+
+/** Undefined without a folder, or if it cannot be measured. */
+export async function freeBytesIn(dataDir: string | undefined): Promise<number | undefined> {
+  return dataDir === undefined ? undefined : (await diskSpace(dataDir).catch(() => undefined))?.freeBytes;
+}
+
+export function ofDisk(freeBytes: number | undefined): readonly Trouble[] {
+  if (freeBytes === undefined || freeBytes >= RESERVE_MIB * 2 ** 20) return [];
+  const text = `the disk of the data folder has under ${RESERVE_MIB} MiB free, and publishers are refused`;
+  return [trouble("storage-full", text, { limit: "disk" })];
+}

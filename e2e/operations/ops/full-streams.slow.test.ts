@@ -1,0 +1,107 @@
+// Storage troubles outside the shared stream. health.slow.test.ts follows a trouble on to its alert and the page.
+import { spawnSync } from "node:child_process";
+import { statfsSync } from "node:fs";
+import { join } from "node:path";
+import type { ConfirmChannel } from "amqplib";
+import { afterAll, expect, it } from "vitest";
+import { burst, channelOn, GUEST, gateway, MIB } from "../../faults/environments/site.ts";
+import { bootGateway } from "../../harness/booted.ts";
+import { freePort } from "../../harness/free-ports.ts";
+import { releaseAll } from "../../harness/owned.ts";
+import { until } from "../../harness/patience.ts";
+import { mountDisk, whyNoDisk } from "../../harness/power-cut.ts";
+import { connect, connectionString } from "../../protocols/servicebus/namespace.ts";
+import { app, DocumentedBus } from "../../security/documented-bus.ts";
+import { channelOf, login } from "../../security/logins.ts";
+import { start } from "../cli/run.ts";
+import { Http, managementUrl } from "../management/http.ts";
+import { scrape } from "./ops.ts";
+
+afterAll(releaseAll);
+
+const LIMIT = { AMQP_STREAM_MAX_BYTES: "1000000" };
+const BODY = Buffer.alloc(30_000);
+const STREAM_QUEUE = { arguments: { "x-queue-type": "stream" } };
+
+type Troubles = readonly { kind: string; account?: string; labels: { stream?: string } }[];
+
+const status = async (env: Record<string, string>): Promise<Troubles> =>
+  JSON.parse((await start(["status", "--json"], env).end).out).troubles;
+const streamsWith = (wanted: string, troubles: Troubles): unknown[] =>
+  troubles.flatMap(({ kind, labels }) => (kind === wanted ? labels.stream : [])).sort();
+const untilRefused = (send: () => Promise<unknown>): Promise<unknown> =>
+  until(() =>
+    send().then(
+      () => false,
+      () => true,
+    ),
+  );
+
+async function fill(channel: ConfirmChannel, queue: string, options?: object): Promise<void> {
+  await channel.assertQueue(queue, options);
+  expect(await burst(channel, queue, 40, BODY.length)).toBeLessThan(40);
+}
+
+it("names each full stream in status, the metrics and the page's route, until it has room or is deleted", async () => {
+  const opsPort = await freePort();
+  const booted = await gateway(
+    { ...LIMIT, AMQP_PROFILE: "rabbitmq", AMQP_VHOSTS: "shop", AMQP_STREAM_PER_VHOST: "1" },
+    { args: ["--ops-port", `${opsPort}`, "--management-port", "0"] },
+  );
+  const [root, shop] = [
+    await channelOn(booted),
+    await channelOf(await login(booted.port, { ...GUEST, vhost: "shop" })),
+  ];
+  expect((await start(["status"], { NATS_URL: booted.natsUrl }).end).out).toContain("connections: 2");
+  await fill(shop, "work");
+  await fill(root, "log", STREAM_QUEUE);
+  await root.assertExchange("later", "x-delayed-message", { arguments: { "x-delayed-type": "fanout" } });
+  await untilRefused(() => {
+    root.publish("later", "", BODY, { headers: { "x-delay": 3_600_000 } });
+    return root.waitForConfirms();
+  });
+  const client = connect(connectionString(booted.port));
+  const sender = client.createSender("jobs");
+  await untilRefused(() => sender.sendMessages({ body: BODY }));
+  await client.close();
+
+  const full = ["AMQP_DELAY", expect.stringMatching(/^AMQP_Q_/), "AMQP_SB", "AMQP_V_shop"];
+  const onPage = async (): Promise<Troubles> => (await new Http(managementUrl(booted)).get("status")).troubles;
+  const troubles = await status({ NATS_URL: booted.natsUrl });
+  expect(streamsWith("storage-full", troubles)).toEqual(full);
+  expect(streamsWith("storage-low", troubles)).toEqual(full);
+  expect(streamsWith("storage-full", await onPage())).toEqual(full);
+  const series = [...(await scrape(opsPort)).keys()];
+  expect(series.flatMap((name) => /^amqp_trouble.*storage-full.*stream="(\w+)"/.exec(name)?.[1] ?? []).sort()).toEqual(
+    full,
+  );
+
+  await shop.purgeQueue("work");
+  await root.deleteQueue("log");
+  await expect.poll(async () => streamsWith("storage-full", await onPage())).toEqual(["AMQP_DELAY", "AMQP_SB"]);
+});
+
+it("reports a full stream only in its own NATS account", async () => {
+  const { env } = await DocumentedBus.start();
+  const { port, stop } = await bootGateway({ env: { ...env, ...LIMIT } });
+  await fill(await channelOf(await login(port, app)), "work");
+  expect((await status(env)).filter(({ kind }) => kind === "storage-full")).toMatchObject([
+    { account: "ACME", labels: { stream: "AMQP" } },
+  ]);
+  await stop();
+});
+
+it("reports a disk that another program fills, even when NATS does not answer", async ({ skip }) => {
+  const reason = await whyNoDisk();
+  if (reason !== undefined) skip(reason);
+  const { path: dataDir } = await mountDisk();
+  const { bavail, bsize } = statfsSync(dataDir);
+  expect(spawnSync("fallocate", ["-l", `${bavail * bsize - 24 * MIB}`, join(dataDir, "../other")]).status).toBe(0);
+  const { natsUrl, stop } = await bootGateway({ dataDir });
+  const [full, low] = ["storage-full", "storage-low"].map((kind) =>
+    expect.objectContaining({ kind, labels: { limit: "disk" } }),
+  );
+  expect(await status({ NATS_URL: natsUrl })).toEqual(expect.arrayContaining([full, low]));
+  await stop();
+  expect(await status({ AMQP_DATA_DIR: dataDir, AMQP_NATS_PORT: new URL(natsUrl).port })).toContainEqual(full);
+});
