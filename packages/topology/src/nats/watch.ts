@@ -87,16 +87,15 @@ export class BucketWatch implements Watch {
   async start(): Promise<this> {
     try {
       await this.#open(this.#generation);
+      void this.#followConnection();
+      this.#clock = setInterval(() => {
+        if (performance.now() - this.#heard > HEARTBEAT_TIMEOUT_MS) this.#reopen();
+      }, HEARTBEAT_INTERVAL_MS).unref();
       await this.#wait(0);
     } catch (error) {
       await this.stop();
       throw error;
     }
-    void this.#followConnection();
-    this.#clock = setInterval(() => {
-      if (performance.now() - this.#heard > HEARTBEAT_TIMEOUT_MS) this.#reopen();
-    }, HEARTBEAT_INTERVAL_MS);
-    this.#clock.unref();
     return this;
   }
 
