@@ -57,7 +57,10 @@ export class PurgeFence {
     const created = await this.#bucket.create(PURGE_KEY, encode()).catch(() => "conflict" as const);
     if (created === "conflict") return false;
     await this.#topology.applied(created);
-    if (mayBeExtended()) return false;
+    if (mayBeExtended()) {
+      await this.#bucket.remove(PURGE_KEY, created);
+      return false;
+    }
     const planned = encode({ newest, purges: purges.map(({ filter, below }) => ({ filter, below })) });
     const armed = await this.#bucket.update(PURGE_KEY, planned, created).catch(() => "conflict" as const);
     if (armed === "conflict") return false;
