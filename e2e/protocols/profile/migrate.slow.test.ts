@@ -380,6 +380,16 @@ describe.skipIf(missingRabbitMq() !== undefined)("a running RabbitMQ", () => {
     expect((await drain(channel, "pulled")).map(({ length }) => length)).toEqual([TOO_LARGE]);
   });
 
+  it("costs no message a delivery when a busy shovel stops", async () => {
+    const channel = await fill("stopped", 10_000, () => 10, quorum(0));
+    await shovel("stopped", { "src-prefetch-count": 20 });
+    await expect.poll(() => depthOf("stopped")).toBeGreaterThan(20);
+    await http.ask("DELETE", "parameters/shovel/%2F/stopped");
+    await expect.poll(() => channel.checkQueue("stopped")).toMatchObject({ consumerCount: 0 });
+    const { messageCount: left } = await channel.checkQueue("stopped");
+    await expect.poll(() => depthOf("stopped")).toBe(10_000 - left);
+  });
+
   it("keeps the message of a blocked shovel that cannot copy it, however often its gateway restarts", async () => {
     const channel = await fill("halted", 1, () => TOO_LARGE, quorum(2));
     const env = { AMQP_PROFILE: "rabbitmq", AMQP_USER: "guest:guest", NATS_URL: (await startNats()).url };

@@ -22,7 +22,7 @@ export interface Endpoint {
   store(messages: readonly OutgoingMessage[], stored: (index: number) => void): Promise<void>;
   /** Whether it holds a message whose earlier deliveries have failed, so that a delivery limit may drop it when it returns. */
   readonly isAtRisk?: boolean;
-  /** Takes no further message that could be at risk. Never rejects. */
+  /** Takes no further message. Only a source that counts a returned message as a failed delivery needs it. Never rejects. */
   stopTaking?(): Promise<void>;
   /** Replaces that message by a copy at the end of its queue. */
   requeueCopy?(): Promise<void>;

@@ -59,6 +59,7 @@ export class Pump {
   #held: Set<Held> = new Set();
   #destination: Endpoint | undefined;
   #destinationFailure: Error | undefined;
+  #stopTimer: NodeJS.Timeout | undefined;
   #wake: () => void = () => undefined;
   /** Ends the wait for an endpoint that does not answer. */
   #abandon: () => void = () => undefined;
@@ -81,8 +82,8 @@ export class Pump {
   async stop(): Promise<void> {
     this.#stopping.abort();
     this.#wake();
-    const timer = setInterval(() => this.#abandon(), STOP_TIMEOUT_MS);
-    await this.ended.finally(() => clearInterval(timer));
+    this.#stopTimer ??= setInterval(() => this.#abandon(), STOP_TIMEOUT_MS);
+    await this.ended.finally(() => clearInterval(this.#stopTimer));
   }
 
   get #remaining(): number {
@@ -134,17 +135,28 @@ export class Pump {
         else await new Promise<void>((resolve) => (this.#wake = resolve));
       }
     } finally {
-      if (source !== undefined) await this.#protect(source, held);
+      if (source !== undefined) await this.#protect(source, held, failure === undefined);
       this.#held = new Set();
       await Promise.allSettled([source?.close(), this.#closeDestination()]);
     }
   }
 
-  /** Stores a message that has failed before, or replaces it by a copy: returning it once more could drop it. Never rejects. */
-  async #protect(source: Endpoint, held: Set<Held>): Promise<void> {
-    await source.stopTaking?.();
-    if (source.isAtRisk && this.#state.state !== "blocked" && this.#remaining > 0)
+  /** Stores the held messages, which would otherwise lose a delivery each. Never rejects. */
+  async #drain(held: Set<Held>): Promise<void> {
+    const deadline = performance.now() + STOP_TIMEOUT_MS;
+    while (held.size > 0 && this.#remaining > 0 && this.#destination !== undefined && performance.now() < deadline) {
+      const before = this.#forwarded;
+      this.#stopTimer?.refresh();
       await this.#forward(held).catch(() => undefined);
+      if (this.#forwarded === before) return;
+    }
+  }
+
+  /** Stores a message that has failed before, or replaces it by a copy: returning it once more could drop it. Never rejects. */
+  async #protect(source: Endpoint, held: Set<Held>, isOpen: boolean): Promise<void> {
+    await source.stopTaking?.();
+    const mayStore = source.isAtRisk === true || (isOpen && source.stopTaking !== undefined);
+    if (mayStore && this.#state.state !== "blocked") await this.#drain(held);
     if (!source.isAtRisk) return;
     try {
       if (!this.#ends.mayRequeueCopy) throw new Error("a copy would lose its exchange and routing key");

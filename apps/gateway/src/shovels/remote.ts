@@ -158,6 +158,7 @@ export class RemoteEndpoint implements Endpoint {
   readonly #isSole: boolean;
   #failure: Error | undefined;
   #isOpen: boolean = true;
+  #isTaking: boolean = true;
   #isClosing: boolean = false;
   /** The delivery that a shovel holds, if it has failed before. */
   #atRisk: RemoteDelivery | undefined;
@@ -165,7 +166,7 @@ export class RemoteEndpoint implements Endpoint {
   readonly #buffered: Set<RemoteDelivery> = new Set();
   /** The change from the first consumer to the one with the full prefetch. */
   #widening: Promise<void> | undefined;
-  #cancelFirst: (() => Promise<unknown>) | undefined;
+  #cancelConsumer: (() => Promise<unknown>) | undefined;
 
   constructor(connection: RemoteConnection, channel: ConfirmChannel, lost: (error: Error) => void, isSole: boolean) {
     this.#connection = connection;
@@ -210,7 +211,12 @@ export class RemoteEndpoint implements Endpoint {
       receiver.deliver(delivery.message, () => this.acknowledge(delivery));
     // The first consumer is at its limit meanwhile. It ends last, or an auto-delete queue would end with it.
     const widen = async (args: JsonObject): Promise<void> => {
-      await this.subscribe(queue, { ...options, arguments: { ...options.arguments, ...args } }, pass, failed);
+      this.#cancelConsumer = await this.subscribe(
+        queue,
+        { ...options, arguments: { ...options.arguments, ...args } },
+        pass,
+        failed,
+      );
       await (await first)();
     };
     let isStream: Promise<boolean> | undefined;
@@ -225,7 +231,8 @@ export class RemoteEndpoint implements Endpoint {
       }
       if (failures > 0) this.#atRisk = delivery;
       receiver.deliver(message, () => {
-        if (failures > 0 || options.prefetch === 1 || this.#widening !== undefined) this.acknowledge(delivery);
+        if (failures > 0 || options.prefetch === 1 || !this.#isTaking || this.#widening !== undefined)
+          this.acknowledge(delivery);
         else
           this.#widening = widen({})
             .then(() => this.acknowledge(delivery))
@@ -238,14 +245,17 @@ export class RemoteEndpoint implements Endpoint {
       (each) => void receive(each).catch(failed),
       failed,
     );
-    this.#cancelFirst = await first;
+    const cancel = await first;
+    this.#cancelConsumer ??= cancel;
   }
 
   async stopTaking(): Promise<void> {
-    if (this.#cancelFirst === undefined || this.#widening !== undefined || !this.#isOpen) return;
+    this.#isTaking = false;
+    await closeInTime({ close: async () => await this.#widening });
+    if (this.#cancelConsumer === undefined || !this.#isOpen) return;
     // A quorum queue counts a delivery that crosses the cancel as failed.
     if (this.#atRisk === undefined) await sleep(DELIVERY_TRANSIT_MS);
-    await closeInTime({ close: this.#cancelFirst });
+    await closeInTime({ close: this.#cancelConsumer });
   }
 
   /** Resolves to the function that cancels the consumer, whose deliveries stay unacknowledged. */
