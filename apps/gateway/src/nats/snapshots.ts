@@ -6,7 +6,9 @@ import {
   findMessage,
   forEachConcurrently,
   hasQuorum,
+  isFromConsumerLeader,
   readAllPages,
+  retry,
   type StreamApi,
   type StreamLeadership,
   streamNames,
@@ -19,6 +21,7 @@ export const ARCHIVE_VERSION = "2.15.0";
 const REQUEST_TIMEOUT_MS = 10_000;
 /** The server may process the whole stream before it answers a part of a transfer. */
 const TRANSFER_TIMEOUT_MS = 300_000;
+const RETRY_DELAY_MS = 100;
 const CHUNK_TIMEOUT_MS = 60_000;
 const STREAM_NOT_FOUND = 10059;
 const CONSUMER_NOT_FOUND = 10014;
@@ -169,8 +172,14 @@ export class SnapshotApi {
   /** The consumers that outlive their server. Unlike {@link consumers}, it misses none while others come and go. */
   async durableConsumers(stream: string): Promise<readonly Consumer[]> {
     const all: Consumer[] = [];
-    await forEachConcurrently(await this.consumerNames(stream), CONSUMER_CONCURRENCY, async (name) => {
+    const isReplicated = ((await this.info(stream))?.config.num_replicas ?? 1) > 1;
+    const read = async (name: string): Promise<Consumer | undefined> => {
       const consumer = await ignoring(CONSUMER_NOT_FOUND, this.#request<Consumer>(`CONSUMER.INFO.${stream}.${name}`));
+      if (consumer === undefined || isFromConsumerLeader(consumer, isReplicated)) return consumer;
+      throw new Error(`the consumer ${name} of ${stream} has no leader`);
+    };
+    await forEachConcurrently(await this.consumerNames(stream), CONSUMER_CONCURRENCY, async (name) => {
+      const consumer = await retry(() => read(name), { delayMs: RETRY_DELAY_MS, timeoutMs: REQUEST_TIMEOUT_MS });
       if (consumer?.config.durable_name !== undefined && consumer.config.mem_storage !== true) all.push(consumer);
     });
     return all;

@@ -48,6 +48,8 @@ export class Requests {
   readonly #waiting: Set<() => void> = new Set();
   readonly #messageReads: ReplyWindow = new ReplyWindow(() => this.#connection.client.info?.max_payload ?? 0);
   #maxPullMessages: number = Number.POSITIVE_INFINITY;
+  /** JetStream's answers come from a cluster, which the connected server need not belong to. */
+  #isClustered: boolean = false;
 
   constructor(connection: RequestConnection, options: RequestsOptions) {
     this.#connection = connection;
@@ -83,6 +85,14 @@ export class Requests {
     return this.#read(`STREAM.MSG.GET.${stream}`, query, this.#options.readTimeout, readMessageReply<T>);
   }
 
+  /** As {@link read}, of a consumer's state as its leader has it. */
+  readConsumer<T>(stream: string, consumer: string, timeout: number = this.#options.readTimeout): Promise<T> {
+    return this.#read(`CONSUMER.INFO.${stream}.${consumer}`, undefined, timeout, (verb, reply) => {
+      if (reply.error !== undefined || isFromConsumerLeader(reply, this.#isClustered)) return readReply<T>(verb, reply);
+      throw new JetStreamError(`${verb}: the consumer has no leader`, { code: Code.clusterNoLeader, timeout: false });
+    });
+  }
+
   #read<T>(verb: string, body: object | undefined, timeout: number, parse: ReplyParser<T>): Promise<T> {
     const deadline = Date.now() + timeout;
     const attemptMs = (failures: number): number => Math.min(FIRST_ATTEMPT_MS * 2 ** failures, LONGEST_ATTEMPT_MS);
@@ -102,9 +112,10 @@ export class Requests {
     body?: object,
     leaseCheck?: LeaseCheck,
     timeout: number = this.#options.writeTimeout,
+    inbox?: string,
   ): Promise<T> {
     const deadline = Date.now() + timeout;
-    return await retry(() => this.#once(verb, body, deadline, readReply<T>, leaseCheck), {
+    return await retry(() => this.#once(verb, body, deadline, readReply<T>, leaseCheck, inbox), {
       delayMs: RETRY_MS,
       timeoutMs: timeout,
       shouldRetry: (error) => error instanceof JetStreamError && !error.timeout && isTransient(error.code),
@@ -162,21 +173,32 @@ export class Requests {
     deadline: number,
     parse: ReplyParser<T>,
     leaseCheck?: LeaseCheck,
+    inbox?: string,
   ): Promise<T> {
     const payload = body === undefined ? "" : JSON.stringify(body);
-    const send = (): Promise<string> => this.#send(this.subject(verb), payload, deadline, leaseCheck);
+    const send = (): Promise<string> => this.#send(this.subject(verb), payload, deadline, leaseCheck, inbox);
     const sendInTime = (): Promise<string> =>
       Date.now() <= deadline ? send() : Promise.reject(toJetStreamError(verb, undefined));
     const reply = await (verb.startsWith("STREAM.MSG.GET.") ? this.#messageReads.run(sendInTime) : send());
     try {
-      return parse(verb, JSON.parse(reply) as ApiReply);
+      const parsed = JSON.parse(reply) as ApiReply;
+      // A single server names itself as the leader of its streams, but not of its consumers.
+      if (parsed.cluster !== undefined)
+        this.#isClustered ||= verb.startsWith("CONSUMER.") || "replicas" in parsed.cluster;
+      return parse(verb, parsed);
     } catch (error) {
       if (hasCode(error, Code.streamNotFound)) this.#options.missing?.();
       throw error;
     }
   }
 
-  async #send(subject: string, payload: string, deadline: number, leaseCheck?: LeaseCheck): Promise<string> {
+  async #send(
+    subject: string,
+    payload: string,
+    deadline: number,
+    leaseCheck?: LeaseCheck,
+    inbox?: string,
+  ): Promise<string> {
     await this.#untilUp(subject, deadline);
     leaseCheck?.();
     const { promise: lost, reject } = Promise.withResolvers<never>();
@@ -189,6 +211,7 @@ export class Requests {
       // Sent in the tick of the lease check.
       const answer = requestWithinPayload(this.#connection, subject, payload, {
         timeout,
+        inbox,
         atOnce: leaseCheck !== undefined,
         choose: (first, later) => (isUnavailable(first) ? preferLeader(first, later, deadline) : undefined),
       });
@@ -220,6 +243,14 @@ export class Requests {
       });
     }
   }
+}
+
+/**
+ * A server that is starting also answers for the consumers that it has not loaded yet, often before their leaders do. It reports no
+ * cluster, no deliveries and no messages.
+ */
+export function isFromConsumerLeader({ cluster }: StreamLeadership, isClustered: boolean): boolean {
+  return !isClustered || cluster?.leader !== undefined;
 }
 
 function isUnavailable(reply: string): boolean {

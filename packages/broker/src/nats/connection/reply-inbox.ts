@@ -3,7 +3,7 @@
  * to cancel its wait. With its other overhead, that was a sixth of the gateway's time for declaring queues.
  */
 import { Buffer } from "node:buffer";
-import { createInbox, NoRespondersError, type PermissionViolationError, TimeoutError } from "@nats-io/nats-core";
+import { createInbox, NoRespondersError, nuid, type PermissionViolationError, TimeoutError } from "@nats-io/nats-core";
 import { Deadline } from "../../util/deadline.ts";
 import { type Frame, readStatus } from "./frame.ts";
 import { requireSubject, type Wire, type WireSubscription } from "./wire.ts";
@@ -29,6 +29,13 @@ export interface RequestOptions {
    * answer, and further ones are appended to `later` meanwhile.
    */
   readonly choose?: ((first: string, later: readonly string[]) => Promise<string> | undefined) | undefined;
+  /** The answer goes to this {@link SharedInbox}. */
+  readonly inbox?: string | undefined;
+}
+
+/** An inbox whose answers other gateways hear too. */
+export interface SharedInbox extends Pick<WireSubscription, "unsubscribe"> {
+  readonly inbox: string;
 }
 
 export class ReplyInbox {
@@ -49,7 +56,7 @@ export class ReplyInbox {
   request(
     subject: string,
     payload: string | Uint8Array,
-    { timeout, headers, atOnce, choose }: RequestOptions,
+    { timeout, headers, atOnce, choose, inbox = this.#inbox }: RequestOptions,
   ): Promise<string> {
     return new Promise((resolve, reject) => {
       this.#listen();
@@ -82,7 +89,7 @@ export class ReplyInbox {
         requireSubject(subject);
         const octets = typeof payload === "string" ? Buffer.from(payload) : payload;
         const head = headers === undefined || headers instanceof Uint8Array ? headers : encodeHeaders(headers);
-        this.#wire.publish(subject, `${this.#inbox}${number}`, octets, head);
+        this.#wire.publish(subject, `${inbox}${number}`, octets, head);
         if (atOnce !== true) return;
         this.#wire.flush();
         this.#wire.flushClient();
@@ -90,6 +97,18 @@ export class ReplyInbox {
         waiting.failed(error as Error);
       }
     });
+  }
+
+  /** `overheard` gets the answers under the prefix that no request of this connection waits for. */
+  share(prefix: string, overheard: (text: string) => void, failed: (error: Error) => void): SharedInbox {
+    const inbox = `${prefix}.${nuid.next()}.`;
+    const receive = (frame: Frame): void => {
+      const number = frame.subject.startsWith(inbox) ? frame.number(inbox.length) : 0;
+      if (this.#waiting.has(number)) this.#answered(frame, number);
+      else if (frame.body.length > 0) overheard(Buffer.from(frame.body).toString());
+    };
+    const subscription = this.#wire.subscribe(`${prefix}.*.*`, receive, failed);
+    return { inbox, unsubscribe: () => subscription.unsubscribe() };
   }
 
   /** Fails the oldest request to the denied subject: the server reports violations in the order of the publishes. */
@@ -109,7 +128,7 @@ export class ReplyInbox {
   #listen(): void {
     this.#subscription ??= this.#wire.subscribe(
       `${this.#inbox}*`,
-      (frame) => this.#answered(frame),
+      (frame) => this.#answered(frame, frame.number(this.#inbox.length)),
       (error) => {
         this.#subscription = undefined;
         for (const waiting of this.#waiting.values()) waiting.failed(error);
@@ -117,8 +136,8 @@ export class ReplyInbox {
     );
   }
 
-  #answered(frame: Frame): void {
-    const waiting = this.#waiting.get(frame.number(this.#inbox.length));
+  #answered(frame: Frame, number: number): void {
+    const waiting = this.#waiting.get(number);
     if (waiting === undefined) return;
     const { body, head } = frame;
     if (body.length === 0 && readStatus(head).code === NO_RESPONDERS) {

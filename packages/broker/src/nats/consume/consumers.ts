@@ -127,11 +127,11 @@ export class Consumers {
   }
 
   /** The spec has to repeat the consumer's start and storage, which cannot change. */
-  async update(spec: ConsumerSpec, leaseCheck?: LeaseCheck): Promise<boolean> {
+  async update(spec: ConsumerSpec, leaseCheck?: LeaseCheck, inbox?: string): Promise<boolean> {
     // Create-or-update would bring a deleted queue back.
     const request = { stream_name: this.#stream, config: toConfig(spec), action: "update" };
     try {
-      await this.#requests.write(this.#verb("CREATE", spec.queue), request, leaseCheck);
+      await this.#requests.write(this.#verb("CREATE", spec.queue), request, leaseCheck, undefined, inbox);
       return true;
     } catch (error) {
       if (hasCode(error, Code.consumerDoesNotExist, Code.consumerNotFound)) return false;
@@ -160,7 +160,7 @@ export class Consumers {
   async state(queue: string, isSingleCopy: boolean = false): Promise<ConsumerState | undefined> {
     const timeoutMs = isSingleCopy && this.#isClustered() ? LEADERLESS_TIMEOUT_MS : undefined;
     try {
-      return toState(await this.#requests.read<ConsumerInfo>(this.#verb("INFO", queue), undefined, timeoutMs));
+      return toState(await this.#info(queue, timeoutMs));
     } catch (error) {
       if (hasCode(error, Code.consumerNotFound)) return undefined;
       throw error;
@@ -194,7 +194,7 @@ export class Consumers {
   /** Undefined if there is none, or it is not durable. */
   async stateOrLeaderless(name: string): Promise<ConsumerState | undefined> {
     try {
-      const info = await this.#requests.read<ConsumerInfo>(this.#verb("INFO", name), undefined, LEADERLESS_TIMEOUT_MS);
+      const info = await this.#info(name, LEADERLESS_TIMEOUT_MS);
       if (info.config.durable_name === undefined) return undefined;
       return { ...toState(info), canPurge: canPurge(info.config.metadata) };
     } catch (error) {
@@ -246,7 +246,7 @@ export class Consumers {
     if (this.#isClustered()) {
       const isLeader = await untilCaughtUp(this.#requests, this.#stream, name);
       if (!isLeader) await sleep(COMMIT_LAG_MS);
-      info = await this.#requests.read<ConsumerInfo>(this.#verb("INFO", name));
+      info = await this.#info(name);
     }
     // Not awaited: if this fails, the consumer expires by itself.
     void this.delete(name).catch(() => false);
@@ -314,6 +314,10 @@ export class Consumers {
     }
   }
 
+  #info(consumer: string, timeoutMs?: number): Promise<ConsumerInfo> {
+    return this.#requests.readConsumer(this.#stream, fittedName(consumer), timeoutMs);
+  }
+
   #verb(verb: string, consumer: string): string {
     return `CONSUMER.${verb}.${this.#stream}.${fittedName(consumer)}`;
   }
@@ -350,6 +354,12 @@ function toConfig(spec: ConsumerSpec): object {
 function queueOf({ name, config }: ConsumerInfo): string {
   const queue = config.metadata?.[QUEUE_KEY];
   return queue !== undefined && fittedName(queue) === name ? queue : name;
+}
+
+/** The consumer as an update has left it; undefined if NATS refused the update. */
+export function parseUpdated(answer: string): ConsumerState | undefined {
+  const info = JSON.parse(answer) as ConsumerInfo;
+  return "error" in info ? undefined : toState(info);
 }
 
 function toState(info: ConsumerInfo): ConsumerState {

@@ -316,7 +316,7 @@ export class EntityConsumers {
   }
 
   #info(name: string): Promise<ConsumerInfo> {
-    return this.#requests.read(`CONSUMER.INFO.${this.#options.stream}.${name}`);
+    return this.#requests.readConsumer(this.#options.stream, name);
   }
 
   async #exists(name: string): Promise<boolean> {
