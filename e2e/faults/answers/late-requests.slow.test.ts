@@ -121,6 +121,43 @@ it.for([{ durable: true }, { durable: false }, { next: "bind" }, { next: "unbind
   },
 );
 
+it.for(["%2F", "shop"])(
+  "a dead leader's update between the next one's read and update loses no message: %s",
+  async (vhost) => {
+    const nats = await startNats();
+    const [late, slow] = [await NatsTap.start(nats.port), await NatsTap.start(nats.port)];
+    const former = await start(late.url);
+    const first = await openChannel(`${former.url}/${vhost}`);
+    await first.assertQueue("work");
+    late.hold(/CONSUMER\.CREATE/, '"update"');
+    first.bindQueue("work", "amq.direct", "unanswered").catch(() => undefined);
+    await until(() => late.heldCount > 0);
+    await former.kill("SIGKILL");
+
+    const gateway = await start(slow.url);
+    const [channel, binder] = [
+      await openChannel(`${gateway.url}/${vhost}`),
+      await openChannel(`${gateway.url}/${vhost}`),
+    ];
+    await channel.bindQueue("work", "amq.direct", "new");
+    const received = new Set<string>();
+    await channel.consume("work", (message) => received.add(`${message?.content}`), { noAck: true });
+    slow.hold(/CONSUMER\.CREATE/, "newer");
+    const binding = binder.bindQueue("work", "amq.direct", "newer");
+    await until(() => slow.heldCount > 0);
+    late.release();
+    await sleep(200);
+    await publish(channel, "amq.direct", "new", ["bound"]);
+    await publish(channel, "", "work", ["direct"]);
+    await until(() => received.has("direct"));
+    slow.release();
+    await binding;
+
+    await expect.poll(() => [...received].sort(), { timeout: 45_000 }).toEqual(["bound", "direct"]);
+    await gateway.stop();
+  },
+);
+
 it("a publisher without confirms is closed with 320 if NATS does not answer its publish", async () => {
   const tap = await NatsTap.start((await startNats()).port);
   const gateway = await startGateway({ env: { NATS_URL: tap.url, AMQP_NATS_TIMEOUT: "3" } });

@@ -40,11 +40,11 @@ import { Elections } from "./api/cluster.ts";
 import { requestWithinPayload } from "./api/leaf.ts";
 import { askServers, checkServer } from "./api/servers.ts";
 import { withOwnFolder } from "./api/store-names.ts";
-import { Connections, type ConnectionUse, type NatsConnections } from "./connection/connection.ts";
-import type { RequestOptions } from "./connection/reply-inbox.ts";
+import { Connections, type ConnectionUse, type NatsConnections, sharedBy } from "./connection/connection.ts";
+import type { RequestOptions, SharedInbox } from "./connection/reply-inbox.ts";
 import { hasSpareSubscriptions } from "./connection/subscription-limit.ts";
 import { Acks } from "./consume/acks.ts";
-import { Consumers } from "./consume/consumers.ts";
+import { Consumers, parseUpdated } from "./consume/consumers.ts";
 import { base64Length, HEADER_LIMIT, HEADER_OVERHEAD } from "./consume/message.ts";
 import { Pulls } from "./consume/pull.ts";
 import type { Latencies } from "./latency.ts";
@@ -171,6 +171,8 @@ export class NatsJetStream implements JetStream, TrimmedStream {
   #trimCalls: TrimCalls | undefined;
   #bucketGuard: StreamGuard | undefined;
   #isReplicated: boolean = false;
+  /** Every gateway hears the answers to updates of consumers, because an update can outlive its sender. */
+  #updates: SharedInbox | undefined;
   #isStandalone: boolean = false;
   #isMissing: boolean = false;
 
@@ -290,6 +292,16 @@ export class NatsJetStream implements JetStream, TrimmedStream {
     this.#stream.enforce(messageSpec(deployment), messages);
     this.#bucketGuard = topology && new StreamGuard(topologySpec(deployment), topology, guarding);
     this.#trimCalls = new TrimCalls(this.#connections.api, bucket, tenant?.scope ?? "", listener);
+    this.#updates = sharedBy(this.#connections.api.client).replies.share(
+      `_AMQP.${bucket}.${tenant?.scope ?? ""}$updated`,
+      (answer) => {
+        const state = parseUpdated(answer);
+        if (state !== undefined) listener.consumerUpdated?.(state);
+      },
+      () => {
+        this.#updates = undefined;
+      },
+    );
     await this.#space.read();
   }
 
@@ -300,6 +312,7 @@ export class NatsJetStream implements JetStream, TrimmedStream {
     this.#bucketGuard?.close();
     this.#elections.close();
     this.#trimCalls?.close();
+    this.#updates?.unsubscribe();
     if (this.#options.guardedBy === undefined) await this.sideStreams.close();
     await this.#pulls.close();
     if (this.#cursorPulls !== this.#pulls) await this.#cursorPulls.close();
@@ -474,7 +487,7 @@ export class NatsJetStream implements JetStream, TrimmedStream {
   }
 
   async updateConsumer(spec: ConsumerSpec, leaseCheck?: LeaseCheck): Promise<boolean> {
-    return await this.#consumers.update(spec, leaseCheck);
+    return await this.#consumers.update(spec, leaseCheck, this.#updates?.inbox);
   }
 
   async isUnserved(queue: string): Promise<boolean> {

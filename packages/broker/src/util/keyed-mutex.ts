@@ -51,6 +51,10 @@ export class KeyedMutex {
     });
   }
 
+  isHeld(name: string): boolean {
+    return this.#queues.has(name);
+  }
+
   /** Resolves when all tasks given so far have run. */
   async idle(): Promise<void> {
     await Promise.all([...this.#queues.keys()].map((name) => this.run(name, async () => {})));

@@ -9,7 +9,7 @@
  * `JetStreamListeners` shares one JetStream between the virtual hosts on it.
  */
 import type { Log } from "../../logger.ts";
-import type { Held, JetStreamListener } from "../ports/jetstream.ts";
+import type { ConsumerState, Held, JetStreamListener } from "../ports/jetstream.ts";
 import type { FrontEnd } from "../ports/virtual-host.ts";
 
 /** What the virtual host does when JetStream's state changes. */
@@ -17,6 +17,7 @@ export interface HealthListener {
   disconnected(): void;
   reconnected(restarted: boolean): void;
   consumerLeaderChanged(queue: string): void;
+  consumerUpdated?(state: ConsumerState): void;
   consumersMissing(queues: readonly string[]): void;
   held(queue: string): Promise<Held | undefined>;
   /** Whether this replica may deliver and acknowledge in this tick. */
@@ -111,6 +112,10 @@ export class Health implements JetStreamListener {
 
   consumerLeaderChanged(queue: string): void {
     this.#listener?.consumerLeaderChanged(queue);
+  }
+
+  consumerUpdated(state: ConsumerState): void {
+    this.#listener?.consumerUpdated?.(state);
   }
 
   consumersMissing(queues: readonly string[]): void {
@@ -223,6 +228,13 @@ export class JetStreamListeners implements JetStreamListener {
   consumerLeaderChanged(consumer: string): void {
     for (const [listener, prefix] of this.#joined)
       if (consumer.startsWith(prefix)) listener.consumerLeaderChanged?.(consumer.slice(prefix.length));
+  }
+
+  /** As {@link consumerLeaderChanged}. */
+  consumerUpdated(state: ConsumerState): void {
+    for (const [listener, prefix] of this.#joined)
+      if (state.queue.startsWith(prefix))
+        listener.consumerUpdated?.({ ...state, queue: state.queue.slice(prefix.length) });
   }
 
   /** As {@link consumerLeaderChanged}: each is told of its own queues. */

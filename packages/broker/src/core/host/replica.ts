@@ -344,6 +344,7 @@ export class Replica {
         if (restarted) this.leader.jetstreamRestarted();
       },
       consumerLeaderChanged: (queue) => localQueues.consumerChanged(queue),
+      consumerUpdated: (state) => this.leader.consumerUpdated(state),
       consumersMissing: (queues) => void this.leader.consumersMissing(queues),
       held: (queue) => this.leader.held(queue),
       // Before it first holds its lease there is nothing to write.

@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Queue } from "@amqp/topology";
-import { type ReplicaContext, retryConflicts } from "../host/context.ts";
+import { queueLock, type ReplicaContext, retryConflicts } from "../host/context.ts";
 import { type ConsumerSpec, type ConsumerState, isTimeout } from "../ports/jetstream.ts";
 import { isSame, uncovered } from "../storage/stream-search.ts";
 
@@ -23,6 +23,8 @@ export class ConsumerFilters {
   /** The configurations that are known. An entry is removed before its consumer is updated. */
   readonly #written: Map<string, ConsumerSpec> = new Map();
   readonly #boundAt: Map<string, number> = new Map();
+  /** The consumer sequences that {@link read} has found, until the update that follows it is answered. */
+  readonly #readAt: Map<string, number> = new Map();
   #redeliveredAt: number = Number.NEGATIVE_INFINITY;
 
   constructor(context: ReplicaContext) {
@@ -41,12 +43,14 @@ export class ConsumerFilters {
   forget(queue: string): void {
     this.#written.delete(queue);
     this.#boundAt.delete(queue);
+    this.#readAt.delete(queue);
   }
 
   /** Another replica may have led meanwhile, so the consumers' filters are unknown. */
   forgetAll(): void {
     this.#written.clear();
     this.#boundAt.clear();
+    this.#readAt.clear();
   }
 
   /** Whether the consumer is known to have exactly these filters, and no interrupted change has left a trace. */
@@ -109,8 +113,19 @@ export class ConsumerFilters {
   /** Asks NATS, because a former leader's late update can have replaced the known configuration. */
   async read({ name, id, server }: Queue): Promise<ConsumerState | undefined> {
     const state = await this.#context.jetstream.consumerState(name, server !== undefined);
-    if (state?.queueId === id) this.note(name, state);
+    if (state?.queueId !== id) return state;
+    this.note(name, state);
+    this.#readAt.set(name, state.deliveredSequence);
     return state;
+  }
+
+  /**
+   * Whether another update, which has left that state, may have come between this leader's read and its own update. At any other time
+   * the next read finds it, or only its answer was late.
+   */
+  mayHide({ queue, deliveredSequence }: ConsumerState): boolean {
+    const readAt = this.#readAt.get(queue);
+    return readAt !== undefined && deliveredSequence >= readAt && this.#context.mutex.isHeld(queueLock(queue));
   }
 
   async #update(wanted: ConsumerSpec): Promise<boolean> {
@@ -127,6 +142,7 @@ export class ConsumerFilters {
         state.revision === spec.revision && state.ackWaitMs === spec.ackWaitMs && isSame(state.filters, spec.filters);
       return isDone || (await update());
     });
+    this.#readAt.delete(spec.queue);
     if (isUpdated) this.note(spec.queue, spec);
     return isUpdated;
   }

@@ -3,7 +3,14 @@ import { isRefusal } from "../../refusals.ts";
 import { atMost } from "../../util/at-most.ts";
 import { untilDone } from "../../util/background.ts";
 import { leaderTask, queueLock, type ReplicaContext, readyQueue } from "../host/context.ts";
-import { type Held, isRejection, JetStreamUnavailable, NameClash, splitConsumerName } from "../ports/jetstream.ts";
+import {
+  type ConsumerState,
+  type Held,
+  isRejection,
+  JetStreamUnavailable,
+  NameClash,
+  splitConsumerName,
+} from "../ports/jetstream.ts";
 import { DELAYED_KIND } from "../ports/profile.ts";
 import { shownName } from "../ports/shown-name.ts";
 import { NotLeading } from "../replicas/leader-election.ts";
@@ -114,10 +121,16 @@ export class Leader {
   /** As {@link Trim.heldBy}. A priority level is reported as its queue. */
   get streamHeldBy(): string | undefined {
     const consumer = this.#trim?.heldBy;
-    const { topology } = this.#context;
-    const { queue: name, tenant } = splitConsumerName(consumer ?? "");
-    const level = (tenant === undefined ? topology : topology.tenants().get(tenant))?.queue(name)?.level;
-    return level === undefined ? consumer : consumer?.replace(name, level.queue);
+    const queue = this.#queueOf(consumer ?? "");
+    return queue?.level === undefined ? consumer : consumer?.replace(queue.name, queue.level.queue);
+  }
+
+  /** The update may be a former leader's, which has taken newer filters from the consumer. */
+  consumerUpdated(state: ConsumerState): void {
+    if (state.revision <= (this.#queueOf(state.queue)?.extendedAt ?? -1)) this.#trim?.awaitRepair();
+    if (!this.#filters.mayHide(state)) return;
+    const task = leaderTask(this.#context, "repair", "checking a consumer after a late update failed");
+    void untilDone(task, () => this.#repair.afterUpdate(state));
   }
 
   /** A NATS server restarted, and may not have loaded every consumer. A new leader checks them when it reconciles. */
@@ -189,6 +202,13 @@ export class Leader {
         ? this.#owners.claim(replicas.self, { ...claim, ticket: 0 })
         : this.#owners.claim(replica, claim);
     return { replica: owner, flaggedUpTo };
+  }
+
+  /** The record of a consumer's queue, which may be a tenant's. */
+  #queueOf(consumer: string): Queue | undefined {
+    const { topology } = this.#context;
+    const { queue, tenant } = splitConsumerName(consumer);
+    return (tenant === undefined ? topology : topology.tenants().get(tenant))?.queue(queue);
   }
 
   /** The replica that owns a queue or a priority level. */

@@ -107,19 +107,33 @@ export class Repair {
     return true;
   }
 
+  /** Rebuilds a consumer that may have skipped messages in that state, even if it has all its filters again. */
+  async afterUpdate(state: ConsumerState): Promise<void> {
+    const { topology, mutex } = this.#context;
+    const before = topology.queue(state.queue);
+    const lacking = before?.id === state.queueId ? this.#lacking(before, state) : [];
+    if (lacking.length === 0) return;
+    await mutex.run(queueLock(state.queue), async () => {
+      const queue = topology.queue(state.queue);
+      if (queue?.state !== "ready" || queue.id !== state.queueId) return;
+      if (await this.#hasMessages(lacking)) await this.#restorer.restoreConsumer(queue, LOST_FILTER);
+    });
+  }
+
   /** Resolves to the damage if the consumer may have passed messages on a filter that it lacked. */
   async #correctFilters(queue: Queue, state: ConsumerState): Promise<string | undefined> {
-    const { topology, jetstream } = this.#context;
     const lacking = this.#lacking(queue, state);
-    const mayHaveSkipped = async (): Promise<boolean> => {
-      for (const { filters, from, until } of lacking) if (await anyAbove(jetstream, filters, from, until)) return true;
-      return false;
-    };
     // The trim keeps such messages only while the filter is lacking, and more may be passed until the update.
-    if (await mayHaveSkipped()) return LOST_FILTER;
+    if (await this.#hasMessages(lacking)) return LOST_FILTER;
     this.#filters.note(queue.name, state);
-    await this.#filters.write(queue, topology.filters(queue.name));
-    return (await mayHaveSkipped()) ? LOST_FILTER : undefined;
+    await this.#filters.write(queue, this.#context.topology.filters(queue.name));
+    return (await this.#hasMessages(lacking)) ? LOST_FILTER : undefined;
+  }
+
+  async #hasMessages(intervals: readonly FilterInterval[]): Promise<boolean> {
+    const { jetstream } = this.#context;
+    for (const { filters, from, until } of intervals) if (await anyAbove(jetstream, filters, from, until)) return true;
+    return false;
   }
 
   /** Describes why the consumer would skip messages of its queue; undefined if it is sound. */

@@ -169,6 +169,8 @@ export interface JetStreamListener {
   leaderless?(stalled: boolean): void;
   /** On a cluster: another server leads that queue's consumer, and may lack the latest acknowledgements. */
   consumerLeaderChanged?(queue: string): void;
+  /** NATS has executed an update that this replica was not waiting for. */
+  consumerUpdated?(state: ConsumerState): void;
   /** The trim has found that these queues lack their consumers. */
   consumersMissing?(queues: readonly string[]): void;
   /** As {@link TrimmedStream.held}; undefined also if this replica does not lead the queue's virtual host. */

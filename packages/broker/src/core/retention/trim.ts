@@ -32,6 +32,7 @@ const MAX_PURGE_STALL_MS = 10;
 const SEARCH_CONCURRENCY = 16;
 /** Listing this many subjects costs about as much as searching for one filter. */
 const MAX_SUBJECTS_PER_FILTER = 10;
+const REPAIR_PAUSE_MS = 10_000;
 
 export interface TrimOptions {
   readonly stream: TrimmedStream;
@@ -59,6 +60,7 @@ export class Trim {
   #missing: string = "";
   #timer: NodeJS.Timeout | undefined;
   #checking: Promise<void> = Promise.resolve();
+  #pausedUntil: number = Number.NEGATIVE_INFINITY;
   #isClosed: boolean = false;
 
   constructor(context: ReplicaContext, { stream, keep }: TrimOptions, filters: ConsumerFilters) {
@@ -78,6 +80,11 @@ export class Trim {
   /** The consumer that needs the stream's first message, as of the latest check that found one. */
   get heldBy(): string | undefined {
     return this.#heldBy;
+  }
+
+  /** A consumer may have skipped messages, although its state no longer shows that. They must stay until it is rebuilt. */
+  awaitRepair(): void {
+    this.#pausedUntil = performance.now() + REPAIR_PAUSE_MS;
   }
 
   async close(): Promise<void> {
@@ -148,6 +155,7 @@ export class Trim {
     } finally {
       this.#pace.wasRead(performance.now(), performance.now() - began);
     }
+    if (began < this.#pausedUntil) return false;
     const last = Math.min(floor.sequence, limit);
     const hasHead = last >= stream.firstSequence;
     const isPostponed = hasHead && !this.#pace.mayTrim(performance.now(), last === stream.lastSequence);
