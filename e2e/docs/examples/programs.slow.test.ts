@@ -67,7 +67,7 @@ it.each([
   ],
   ["node:test", 'import { mock, test } from "node:test"; mock.timers.enable();', ["--test", "broker.test.mjs"]],
 ] as const)("the test broker's example passes in %s, under fake timers", async (_, setup, args) => {
-  const { code = "" } = blocks.find((block) => block.code.includes("await startTestBroker()")) ?? {};
+  const { code = "" } = blocks.find((block) => block.code.includes("await startTestBroker(")) ?? {};
   await writeFile(join(folder, "broker.test.mjs"), code.replace('import { test } from "vitest";', setup));
   await writeFile(join(folder, "package.json"), "{}");
   await writeFile(

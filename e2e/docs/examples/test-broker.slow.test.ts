@@ -12,9 +12,9 @@ import { entityFile } from "../../protocols/servicebus/entity-file.ts";
 
 afterEach(() => vi.unstubAllEnvs().useRealTimers());
 
-test("it accepts dots in names, returns its addresses, and has a clock of its own", async () => {
+test("it takes flags, returns its addresses, and has a clock of its own", async () => {
   vi.useFakeTimers();
-  await using broker = await startTestBroker({ args: ["--ops-port=0"] });
+  await using broker = await startTestBroker({ args: ["--ops-port=0", "--profile", "rabbitmq"] });
   const connection = await connect(broker.url);
   const channel = await connection.createConfirmChannel();
   await channel.assertQueue("orders.created", { messageTtl: 3_600_000 });
@@ -40,6 +40,17 @@ test("without the profile, a requeue counts towards the delivery limit, as in ea
   await channel.consume("work", (message) => message && channel.nack(message));
   channel.sendToQueue("work", Buffer.from("poison"));
   await expect.poll(() => channel.checkQueue("dead")).toMatchObject({ messageCount: 1 });
+  await connection.close();
+});
+
+test("without the profile, names are strict and a generated one can be built on, as in earlier releases", async () => {
+  await using broker = await startTestBroker();
+  const connection = await connect(broker.url);
+  const channel = await connection.createChannel();
+  channel.on("error", () => undefined);
+  const { queue } = await channel.assertQueue("");
+  await channel.assertQueue(`${queue}-retry`);
+  await expect(channel.assertQueue("orders.created")).rejects.toThrow("--profile");
   await connection.close();
 });
 

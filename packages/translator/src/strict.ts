@@ -13,7 +13,8 @@ export type NameRule = "strict" | "escaped";
 
 const NAME = /^[A-Za-z0-9_-]{1,128}$/;
 const FOREIGN = /[^A-Za-z0-9_-]/u;
-const OR_ESCAPE = ", or set AMQP_PROFILE=rabbitmq or AMQP_NAMES=escaped";
+/** Names a flag too, because the test broker ignores the environment. */
+const OR_ESCAPE = ", or set AMQP_PROFILE=rabbitmq (--profile) or AMQP_NAMES=escaped";
 
 /** 406 for a name other than `[A-Za-z0-9_-]`, 1 to 128 characters, and for an exchange `_`. HIP §2. */
 export function checkName(what: Named, name: string): Fault | undefined {

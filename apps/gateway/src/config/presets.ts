@@ -25,11 +25,10 @@ export function withDevDefaults(given: Gathered, { platform, env }: Machine): Ga
   });
 }
 
-/** The profile is left to the test, because it changes results that existing tests rely on, such as delivery limits. */
+/** The profile and the rule for names are left to the test: they change results, such as delivery limits and generated names. */
 export function withTestDefaults(given: Gathered): Gathered {
   return withDefaults(given, "startTestBroker", {
     managementPort: "0",
-    names: "escaped",
     ...(!hasTenants(given) && { serviceBus: "1" }),
   });
 }
