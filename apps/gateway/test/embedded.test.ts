@@ -147,7 +147,7 @@ describe("a start", () => {
     await expect(start({ dataDir: "/proc/amqp/data" })).rejects.toThrow(/cannot be used .*AMQP_DATA_DIR/);
   });
 
-  it("takes over the folder of a gateway that was killed, and stops the server that one left behind", async () => {
+  it.each(["known", "unknown"])("stops the server of a killed gateway, with its start time %s", async (time) => {
     const dataDir = join(folder, "data");
     const module = new URL("../src/nats/embedded/embedded.ts", import.meta.url).href;
     const script = `
@@ -166,10 +166,23 @@ describe("a start", () => {
     gateway.kill("SIGKILL");
     await once(gateway, "exit");
     if (left === undefined) throw new Error("the server did not outlive its gateway");
+    onTestFinished(() => void (stillRuns(left) && process.kill(left.pid, "SIGKILL")));
     expect(stillRuns(left)).toBe(true);
+    // As on a Windows without PowerShell.
+    if (time === "unknown") writeFileSync(join(dataDir, "nats-server.pid"), JSON.stringify({ ...left, started: "" }));
     const server = await start({ dataDir });
     expect(stillRuns(left)).toBe(false);
     expect(server.pid).not.toBe(left.pid);
+  });
+
+  it("leaves a process of unknown start time alone if it serves another folder", async () => {
+    const other = await start();
+    const copy = join(folder, "copy");
+    fs.mkdirSync(copy);
+    writeFileSync(join(copy, `nats-server_${other.pid}.ports`), JSON.stringify({ nats: [other.url] }));
+    writeFileSync(join(copy, "nats-server.pid"), JSON.stringify({ pid: other.pid, started: "" }));
+    await start({ dataDir: copy });
+    expect(lines.join("")).not.toContain("left behind");
   });
 
   it("does not mistake another process with the same number for a holder", async () => {

@@ -4,7 +4,9 @@
  * The gateway holds one lock. Its nats-server inherits a second one, because it outlives a killed gateway: the next gateway stops
  * it, and is refused if it cannot. The PID files name the holders, and keep out earlier releases, which take no lock.
  */
+
 import { closeSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { connect } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { BootError } from "../../boot-error.ts";
@@ -12,6 +14,7 @@ import { makeFolder } from "../../make-folder.ts";
 import type { Logger } from "../../telemetry/log.ts";
 import { identityOf, type ProcessIdentity, stillRuns } from "./identity.ts";
 import { tryLock } from "./lock.ts";
+import { portServedFrom } from "./process.ts";
 import { signalServer, stopServer } from "./stop.ts";
 
 /** A data folder that belongs to this process until it is released. */
@@ -25,6 +28,7 @@ export interface Claim {
 
 /** A process counts as ended before its last thread has closed its files. */
 const LOCK_TIMEOUT_MS = 1_000;
+const GREETING_TIMEOUT_MS = 5_000;
 const POLL_MS = 50;
 const SERVER_NAME = "amqp-gateway";
 const GATEWAY_FILE = "gateway.pid";
@@ -102,14 +106,29 @@ function inUse(folder: string, holder: string): BootError {
 }
 
 async function stopOrphan(folder: string, file: string, log: Logger): Promise<void> {
-  const server = read(file);
-  // Without a start time, the id may belong to any process by now.
-  if (server === undefined || server.started === "" || !stillRuns(server)) return;
+  const recorded = read(file);
+  // Without a start time, as on Windows without PowerShell, the id may belong to any process unless the server still answers.
+  const isUnproved = recorded === undefined || (recorded.started === "" && !(await isServed(folder)));
+  if (isUnproved) return;
+  const server = recorded.started === "" ? identityOf(recorded.pid) : recorded;
+  if (server === undefined || !stillRuns(server)) return;
   log.warn({ pid: server.pid }, "stopping the nats-server that an earlier gateway left behind");
   const untilEnded = async (): Promise<void> => {
     while (stillRuns(server)) await sleep(POLL_MS);
   };
   await stopServer((signal) => stillRuns(server) && signalServer(server.pid, signal), untilEnded(), folder, log);
+}
+
+/** Whether the folder's own nats-server greets on the port that it has recorded. */
+async function isServed(folder: string): Promise<boolean> {
+  const port = portServedFrom(folder);
+  if (port === undefined) return false;
+  const socket = connect(port, "127.0.0.1").setTimeout(GREETING_TIMEOUT_MS);
+  const greeting = await new Promise((resolve) => {
+    for (const event of ["data", "error", "close", "timeout"]) socket.on(event, resolve);
+  });
+  socket.destroy();
+  return String(greeting).includes(`"server_name":"${serverNameOf(folder)}"`);
 }
 
 function write(file: string, identity: ProcessIdentity | undefined): void {

@@ -9,7 +9,6 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Logger } from "../../telemetry/log.ts";
-import type { Claim } from "./claim.ts";
 import { signalServer } from "./stop.ts";
 
 /** How a run ended. */
@@ -62,7 +61,7 @@ const FEW_CORES = 2;
 
 /**
  * The server's environment. On few cores the Go runtime is limited to one, which saves the fifth of the CPU time per message
- * that it spent on waking threads (docs/operators/performance.md). The user's own setting takes precedence.
+ * that it spent on waking threads (docs/contributors/performance-notes.md). The user's own setting takes precedence.
  */
 export function environmentOf(own: NodeJS.ProcessEnv, cores: number): NodeJS.ProcessEnv {
   return cores > FEW_CORES ? own : { GOMAXPROCS: "1", ...own };
@@ -79,7 +78,7 @@ export async function serveNats(
   configFile: string,
   portsFolder: string,
   log: Logger,
-  claim?: Claim,
+  claim?: { readonly serverLock: number; remember(pid: number): void },
 ): Promise<Serving> {
   removePorts(portsFolder);
   const child = spawn(binary, ["-c", configFile, "--ports_file_dir", portsFolder], {
