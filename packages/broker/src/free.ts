@@ -2,7 +2,7 @@
  * Frees the memory of large buffers at once.
  *
  * V8 counts the bytes of all buffers, and collects the whole heap whenever about 32 MiB have been added. With bodies of 1 MiB
- * that was half of the gateway's CPU time (docs/operators/performance.md). So the buffers of large messages are freed
+ * that was half of the gateway's CPU time (docs/contributors/performance-notes.md). So the buffers of large messages are freed
  * explicitly.
  */
 import type { PublishSink } from "./core/ports/jetstream.ts";
