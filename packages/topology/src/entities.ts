@@ -110,7 +110,7 @@ export interface QueueRecord {
     /** In milliseconds since the epoch. */
     readonly at: number;
     readonly messages: number;
-    /** The purged sequences above messages that clients held: each above the first number, up to the second. */
+    /** The purged or repaired sequences above messages that stay: each above the first number, up to the second. */
     readonly gaps?: readonly (readonly [above: number, until: number])[];
   };
   /** The consumer is about to get more messages, unless the revision in its metadata is above this one. */

@@ -4,6 +4,8 @@
  * A move takes messages as `basic.get` does, so it neither triggers auto-delete nor competes for a single active consumer's
  * place. Each batch is one transaction that stores the copies and acknowledges the originals: a kill loses nothing and
  * duplicates nothing. Messages keep their format, whichever protocol published them.
+ *
+ * A single message behind more than can be held is copied and then removed where it is. A kill in between leaves it in both places.
  */
 import { peekProperty } from "@amqp/codec";
 import { toName } from "@amqp/translator";
@@ -43,7 +45,7 @@ const MAX_BATCH_BYTES: number = 4 * 1024 * 1024;
 const MAX_HELD_MESSAGES = 500_000;
 const RELEASE_BATCH_MESSAGES = 2_000;
 const HELD_OVERHEAD_BYTES = 1_024;
-/** Gateways remember this many released messages. Further ones would count as failed deliveries. */
+/** If the moving gateway dies, each held message counts as a failed delivery. */
 const MAX_HELD_WITH_DELIVERY_LIMIT = 10_000;
 
 /** The messages that a move adds to one queue, and their body bytes. */
@@ -60,6 +62,8 @@ interface Extent {
   readonly largestBytes: number;
   /** What each target queue would get. */
   readonly loads: ReadonlyMap<string, Load>;
+  /** The only selected message, if too many are ahead to hold them, and the error if it cannot be removed in place either. */
+  readonly distant?: { readonly step: Step; readonly refusal: ExplorerError };
 }
 
 /** A selected message, with its copy unless it is discarded. */
@@ -103,18 +107,34 @@ export class AmqpQueueExplorer implements QueueExplorer {
     };
     const tally = new MoveTally(options);
     const extent = await this.#count(plan, selection.count ?? selection.sequences?.size, tally);
-    for (const [queue, load] of extent.loads) if (queue !== this.#queue) await this.#checkRoom(queue, load);
+    const { loads, distant } = extent;
+    // A message that is not held still takes room in its own queue when the copy arrives.
+    for (const [queue, load] of loads)
+      if (queue !== this.#queue || distant !== undefined) await this.#checkRoom(queue, load);
     tally.phase = "moving";
     tally.passed = 0;
     const held = new Set<Delivery>();
     try {
-      await this.#transfer(plan, extent, held, tally);
+      if (distant === undefined) await this.#transfer(plan, extent, held, tally);
+      else if (tally.proceed() && !(await this.#moveInPlace(distant.step, tally))) throw distant.refusal;
     } catch (error) {
       throw tally.failure(error);
     } finally {
       await this.#release([...held]);
     }
     return tally.finish();
+  }
+
+  async #moveInPlace(step: Step, tally: MoveTally): Promise<boolean> {
+    const browser = granted(await this.#virtualHost.browse(this.#client, this.#queue));
+    try {
+      return (await browser.remove?.(step.delivery, () => this.#commit([step], new Set(), tally))) === true;
+    } catch (cause) {
+      if (tally.moved === 0) throw cause;
+      throw new ExplorerError("unavailable", "the original may still be in its queue: if so, discard it", { cause });
+    } finally {
+      browser.close();
+    }
   }
 
   /** Returns messages in their order. Tens of thousands at once would occupy nats-server until its clients time out. */
@@ -154,6 +174,7 @@ export class AmqpQueueExplorer implements QueueExplorer {
     const { messages: ready } = granted(await this.#virtualHost.checkQueue(this.#client, this.#queue));
     let [position, span, lastSequence, largestBytes] = [0, 0, 0, 0];
     const loads = new Map<string, Load>();
+    let first: Step | undefined;
     for await (const delivery of this.#browse()) {
       if (position++ === ready || !tally.proceed()) break;
       largestBytes = Math.max(largestBytes, sizeOf(delivery));
@@ -163,6 +184,7 @@ export class AmqpQueueExplorer implements QueueExplorer {
         tally.passed++;
         continue;
       }
+      first ??= step;
       [span, lastSequence] = [position, Math.max(lastSequence, delivery.sequence)];
       for (const queue of (step.copy && this.#virtualHost.queuesReached?.(step.copy.route, step.copy)) ?? []) {
         const { messages = 0, bytes = 0 } = loads.get(queue) ?? {};
@@ -178,7 +200,9 @@ export class AmqpQueueExplorer implements QueueExplorer {
     const limit = isLimited ? MAX_HELD_WITH_DELIVERY_LIMIT : MAX_HELD_MESSAGES;
     if (passed > limit) {
       const text = `${passed} other messages are ahead of the selected ones, and only ${limit} can be held: first move the oldest messages to another queue, with a count of at least ${passed - limit}`;
-      throw new ExplorerError("invalid", text);
+      const refusal = new ExplorerError("invalid", text);
+      if (first === undefined || tally.total > 1) throw refusal;
+      return { span, lastSequence, largestBytes, loads, distant: { step: first, refusal } };
     }
     return { span, lastSequence, largestBytes, loads };
   }
@@ -247,7 +271,7 @@ export class AmqpQueueExplorer implements QueueExplorer {
     if (steps.length === 0) return;
     const outcome = await this.#virtualHost.commit(
       steps.flatMap(({ copy }) => copy ?? []),
-      steps.map(({ delivery }) => ({ delivery, outcome: "complete" })),
+      steps.filter(({ delivery }) => held.has(delivery)).map(({ delivery }) => ({ delivery, outcome: "complete" })),
     );
     if (outcome === "stored") {
       for (const { delivery } of steps) held.delete(delivery);

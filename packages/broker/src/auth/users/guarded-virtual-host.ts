@@ -239,6 +239,7 @@ export class GuardedVirtualHost implements Host, UserRights {
       // An HTTP request has no connection that a withdrawal could close.
       read: async (count) => (check() === undefined ? await browser.read(count) : undefined),
       more: () => browser.more(),
+      remove: async (...args) => check() === undefined && (await browser.remove?.(...args)) === true,
       close: () => this.#close(check, browser),
     };
   }

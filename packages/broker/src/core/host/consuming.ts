@@ -10,6 +10,7 @@ import type { Browser, Client, Retry, SubscribeOptions, Subscriber, Subscription
 import type { QueueSubscription } from "../queue/client/local-queue.ts";
 import { retryLater } from "../streams/retry.ts";
 import { queueLock } from "./context.ts";
+import { canExclude } from "./exclusion.ts";
 import type { Names } from "./names.ts";
 import type { Replica } from "./replica.ts";
 import { toAsker, useQueue } from "./use-queue.ts";
@@ -62,7 +63,15 @@ export class Consuming {
     if (queue.type === "stream") return context.streamQueues.browse(queue);
     const localQueue = context.localQueues.of(queue);
     await localQueue.prepare();
-    return localQueue.browse();
+    return {
+      ...localQueue.browse(),
+      remove: async ({ queue: level, sequence }, storeCopy) => {
+        if (!(await canExclude(context, level))) return false;
+        await storeCopy();
+        await this.#replica.leaderClient.call("exclude", { queue: level, sequence });
+        return true;
+      },
+    };
   }
 
   async get(

@@ -184,6 +184,11 @@ export interface Browser {
   read(count: number): Promise<readonly Delivery[] | undefined>;
   /** Resolves when there may be more, at the latest after a few seconds, and not at all if `read` is called before. */
   more(): Promise<void>;
+  /**
+   * Awaits `storeCopy`, and then removes a browsed message from this queue. A client that has received the message meanwhile keeps it.
+   * False if the queue cannot do that now; `storeCopy` is then not called.
+   */
+  remove?(message: Delivery, storeCopy: () => Promise<void>): Promise<boolean>;
   close(): void;
 }
 

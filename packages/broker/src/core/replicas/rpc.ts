@@ -135,6 +135,12 @@ export interface LeaderOperations {
   repair(question: { readonly queue: string }): Promise<Done>;
 }
 
+/** All calls that the leading replica answers. */
+export interface LeaderCalls extends LeaderOperations {
+  /** Takes one message out of a queue or priority level; resolves when every replica knows that. */
+  exclude(question: { readonly queue: string; readonly sequence: number }): Promise<undefined>;
+}
+
 /** A replica's claim to a queue. */
 export interface Ownership {
   readonly queue: string;

@@ -119,6 +119,8 @@ export class Owner {
     if (record.level === undefined) this.state.policyChanged(record.policy);
     const level = this.state.levels.find(({ name }) => name === record.name) ?? this.#addLevel(record);
     level.flagUpTo(record.suspect ?? 0);
+    const excluded = record.purged?.gaps?.flatMap(([above, until]) => (until === above + 1 ? until : []));
+    if (excluded !== undefined) this.state.excluded(level, excluded);
     if (record.purged !== undefined) this.bindingChanged(record.name);
     this.#changed();
   }

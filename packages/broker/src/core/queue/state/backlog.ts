@@ -22,6 +22,14 @@ export class Backlog {
     return this.#sequences.shift();
   }
 
+  remove(sequences: ReadonlySet<number>): void {
+    for (let left = this.length; left > 0; left--) {
+      const bytes = this.#sizes.peek() as number;
+      const sequence = this.shift() as number;
+      if (!sequences.has(sequence)) this.add(sequence, bytes);
+    }
+  }
+
   removeUpTo(sequence: number): void {
     while (this.length > 0 && (this.#sequences.peek() as number) <= sequence) this.shift();
   }

@@ -254,6 +254,15 @@ export class QueueState {
     this.ledger.remove(entry, "ack");
   }
 
+  /** The queue's record has gaps at these messages, which may have arrived or been measured before. */
+  excluded(level: Level, sequences: readonly number[]): void {
+    if (sequences.some((sequence) => sequence > level.position)) level.backlog.remove(new Set(sequences));
+    for (const sequence of sequences) {
+      const entry = this.ledger.entries.get(sequence);
+      if (entry?.level === level) this.decided(entry, false);
+    }
+  }
+
   /** Removes the ready messages up to that sequence, also those that arrive later; `Level.purged` counts them. */
   purge(upTo: number, now: number): void {
     for (const level of this.levels) {

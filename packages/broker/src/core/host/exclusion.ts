@@ -1,0 +1,46 @@
+/**
+ * Removes one message from a queue without reading those ahead of it.
+ *
+ * JetStream ignores the acknowledgement of a message that it has not delivered, and other queues may share the stored message. So
+ * the queue's record gets a gap of one sequence, as from a purge, and the owner discards the message when it arrives.
+ */
+import type { Delivery } from "../ports/message.ts";
+import { queueLock, type ReplicaContext, retryConflicts } from "./context.ts";
+
+/** Each gap makes an exact count of the queue take more requests. */
+const MAX_GAPS = 100;
+
+type Gap = readonly [above: number, until: number];
+
+/** False while the record is full, or a replica of an earlier release would ignore the gap. */
+export async function canExclude(context: ReplicaContext, queue: string): Promise<boolean> {
+  return context.replicas.areCurrent && (await neededGaps(context, queue)).length < MAX_GAPS;
+}
+
+/** Runs on the topology leader. */
+export async function exclude(
+  context: ReplicaContext,
+  { queue: name, sequence }: Pick<Delivery, "queue" | "sequence">,
+): Promise<undefined> {
+  const { topology, mutex, replicas } = context;
+  await mutex.run(queueLock(name), async () => {
+    const others = (await neededGaps(context, name)).filter((gap) => !isSingle(gap) || gap[1] !== sequence);
+    const gaps: Gap[] = [...others, [sequence - 1, sequence]];
+    await retryConflicts(context, async () => {
+      const queue = topology.queue(name);
+      return queue && topology.updateQueue(queue, { purged: { at: 0, messages: 0, ...queue.purged, gaps } });
+    });
+  });
+  await replicas.barrier(topology.revision);
+  return undefined;
+}
+
+/** The queue's gaps, without the single messages that its consumer has acknowledged since. */
+async function neededGaps({ topology, jetstream }: ReplicaContext, queue: string): Promise<readonly Gap[]> {
+  const { ackFloor = 0 } = (await jetstream.consumerState(queue)) ?? {};
+  return (topology.queue(queue)?.purged?.gaps ?? []).filter((gap) => !isSingle(gap) || gap[1] > ackFloor);
+}
+
+function isSingle([above, until]: Gap): boolean {
+  return until === above + 1;
+}
