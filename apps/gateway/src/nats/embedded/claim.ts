@@ -6,12 +6,13 @@
  */
 
 import { closeSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { connect } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { BootError } from "../../boot-error.ts";
 import { makeFolder } from "../../make-folder.ts";
 import type { Logger } from "../../telemetry/log.ts";
+import { embeddedLogin } from "../embedded-logins.ts";
+import { connectNats } from "../nats.ts";
 import { identityOf, type ProcessIdentity, stillRuns } from "./identity.ts";
 import { tryLock } from "./lock.ts";
 import { portServedFrom } from "./process.ts";
@@ -28,7 +29,6 @@ export interface Claim {
 
 /** A process counts as ended before its last thread has closed its files. */
 const LOCK_TIMEOUT_MS = 1_000;
-const GREETING_TIMEOUT_MS = 5_000;
 const POLL_MS = 50;
 const SERVER_NAME = "amqp-gateway";
 const GATEWAY_FILE = "gateway.pid";
@@ -108,7 +108,7 @@ function inUse(folder: string, holder: string): BootError {
 async function stopOrphan(folder: string, file: string, log: Logger): Promise<void> {
   const recorded = read(file);
   // Without a start time, as on Windows without PowerShell, the id may belong to any process unless the server still answers.
-  const isUnproved = recorded === undefined || (recorded.started === "" && !(await isServed(folder)));
+  const isUnproved = recorded === undefined || (recorded.started === "" && !(await isServed(folder, log)));
   if (isUnproved) return;
   const server = recorded.started === "" ? identityOf(recorded.pid) : recorded;
   if (server === undefined || !stillRuns(server)) return;
@@ -119,16 +119,20 @@ async function stopOrphan(folder: string, file: string, log: Logger): Promise<vo
   await stopServer((signal) => stillRuns(server) && signalServer(server.pid, signal), untilEnded(), folder, log);
 }
 
-/** Whether the folder's own nats-server greets on the port that it has recorded. */
-async function isServed(folder: string): Promise<boolean> {
+/** Whether the folder's own nats-server answers on the port that it has recorded. */
+async function isServed(folder: string, log: Logger): Promise<boolean> {
   const port = portServedFrom(folder);
   if (port === undefined) return false;
-  const socket = connect(port, "127.0.0.1").setTimeout(GREETING_TIMEOUT_MS);
-  const greeting = await new Promise((resolve) => {
-    for (const event of ["data", "error", "close", "timeout"]) socket.on(event, resolve);
-  });
-  socket.destroy();
-  return String(greeting).includes(`"server_name":"${serverNameOf(folder)}"`);
+  const address = {
+    servers: [`nats://127.0.0.1:${port}`],
+    tls: undefined,
+    login: embeddedLogin(folder),
+    domain: undefined,
+  };
+  const connections = await connectNats(address, log).catch(() => undefined);
+  const name = connections?.publishing.info?.server_name;
+  await connections?.close();
+  return name === serverNameOf(folder);
 }
 
 function write(file: string, identity: ProcessIdentity | undefined): void {
