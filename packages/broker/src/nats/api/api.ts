@@ -481,7 +481,7 @@ export function toBootError(what: string, error: unknown): Error {
       `no permission for ${what} in NATS (${error.message}): allow $JS.API.>, $JS.ACK.> and _INBOX.>`,
     );
   }
-  if (error.timeout)
+  if (error.timeout || error.isElecting)
     return new BootError(`${what}: JetStream does not answer; check NATS_URL and that JetStream has a leader`);
   if (hasCode(error, Code.storageResources, Code.insufficientResources, Code.accountResources)) {
     return new BootError(`${what}: ${error.message}; give JetStream more storage or lower AMQP_STREAM_MAX_BYTES`);
