@@ -48,7 +48,6 @@ import { highestSequence } from "../storage/stream-search.ts";
 import { DueMessages } from "../streams/due.ts";
 import { StreamQueues } from "../streams/stream-queues.ts";
 import type { ReplicaContext } from "./context.ts";
-import { exclude } from "./exclusion.ts";
 import type { Health } from "./health.ts";
 import { ReplicaPeers } from "./peers.ts";
 
@@ -306,8 +305,7 @@ export class Replica {
     this.leader = new Leader(this.context, options.trim, boot.flaggedUpTo);
     this.inspector.streamHeldBy = () => this.leader.streamHeldBy;
     const isAbandoned = (): boolean => options.witness?.isRolledBack === true;
-    const calls = { ...this.leader.operations, exclude: exclude.bind(undefined, this.context) };
-    this.leaderClient = new LeaderClient(topology, election, replicas, rpc, calls, isAbandoned);
+    this.leaderClient = new LeaderClient(topology, election, replicas, rpc, this.leader.operations, isAbandoned);
     topology.listen({
       queueChanged: (name, queue, before) => {
         options.witness?.sawSequence(queue?.from ?? 0);

@@ -21,6 +21,7 @@ import { Cleanup } from "./cleanup.ts";
 import { ConsumerFilters } from "./consumer-filters.ts";
 import { DeadReplicas } from "./dead-replicas.ts";
 import { Exchanges } from "./exchanges.ts";
+import { exclude } from "./exclusion.ts";
 import { Expiry } from "./expiry.ts";
 import { OwnerRegistry } from "./owners.ts";
 import { Policies } from "./policies.ts";
@@ -339,6 +340,7 @@ function toOperations(
     },
     skip: (request) => backlogSkip.skip(request),
     ...ownership,
+    exclude: (question) => exclude(context, question),
     repair: async ({ queue: name }) => {
       const queue = await readyQueue(context, name);
       if (queue !== undefined) await repair.consumer(queue, await jetstream.consumerState(name));

@@ -8,7 +8,7 @@ import type { Topology } from "@amqp/topology";
 import { ELECTION_TIMEOUT_MS, type JetStreamFailure } from "../ports/jetstream.ts";
 import { type LeaderElection, NotLeading } from "./leader-election.ts";
 import type { Replicas } from "./replicas.ts";
-import { type LeaderCalls, NoSuchReplica, RemoteError, type ReplicaRpc, RpcTimeout } from "./rpc.ts";
+import { type LeaderOperations, NoSuchReplica, RemoteError, type ReplicaRpc, RpcTimeout } from "./rpc.ts";
 
 /** The longest wait for one answer of a live leader. */
 const CALL_TIMEOUT_MS = 10_000;
@@ -33,9 +33,9 @@ const UNAVAILABLE_ERRORS: ReadonlySet<string> = new Set([
 /** The errors after which the call is repeated. */
 const RETRIED_ERRORS: ReadonlySet<string> = new Set(["BusError", "BucketSilent", "BusAway"]);
 
-type Operation = keyof LeaderCalls;
-type Question<V extends Operation> = Parameters<LeaderCalls[V]>[0];
-type Answer<V extends Operation> = Awaited<ReturnType<LeaderCalls[V]>>;
+type Operation = keyof LeaderOperations;
+type Question<V extends Operation> = Parameters<LeaderOperations[V]>[0];
+type Answer<V extends Operation> = Awaited<ReturnType<LeaderOperations[V]>>;
 
 /** The leader's result, and the revision from which on it is visible. */
 interface Answered<V extends Operation> {
@@ -48,7 +48,7 @@ export class LeaderClient {
   readonly #election: LeaderElection;
   readonly #replicas: Replicas;
   readonly #rpc: ReplicaRpc;
-  readonly #operations: LeaderCalls;
+  readonly #operations: LeaderOperations;
   readonly #isAbandoned: () => boolean;
   #search: Promise<void> | undefined;
 
@@ -58,7 +58,7 @@ export class LeaderClient {
     election: LeaderElection,
     replicas: Replicas,
     rpc: ReplicaRpc,
-    operations: LeaderCalls,
+    operations: LeaderOperations,
     isAbandoned: () => boolean,
   ) {
     this.#isAbandoned = isAbandoned;

@@ -133,10 +133,6 @@ export interface LeaderOperations {
   handOver(question: { readonly replica: string; readonly claim: Ownership; readonly to: string }): Promise<Done>;
   /** Rebuilds the queue's consumer if it is damaged. */
   repair(question: { readonly queue: string }): Promise<Done>;
-}
-
-/** All calls that the leading replica answers. */
-export interface LeaderCalls extends LeaderOperations {
   /** Takes one message out of a queue or priority level; resolves when every replica knows that. */
   exclude(question: { readonly queue: string; readonly sequence: number }): Promise<undefined>;
 }

@@ -4,8 +4,9 @@
  * JetStream ignores the acknowledgement of a message that it has not delivered, and other queues may share the stored message. So
  * the queue's record gets a gap of one sequence, as from a purge, and the owner discards the message when it arrives.
  */
+
+import { queueLock, type ReplicaContext, retryConflicts } from "../host/context.ts";
 import type { Delivery } from "../ports/message.ts";
-import { queueLock, type ReplicaContext, retryConflicts } from "./context.ts";
 
 /** Each gap makes an exact count of the queue take more requests. */
 const MAX_GAPS = 100;
