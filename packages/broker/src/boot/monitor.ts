@@ -2,7 +2,6 @@
  * A running broker's health, stream status and statistics. The gateway serves them; no port is opened here (HIP §7).
  */
 import { toName } from "@amqp/translator";
-import type { NatsConnection } from "@nats-io/nats-core";
 import type { LocalVirtualHost } from "../core/host/local-virtual-host.ts";
 import { queueChurn } from "../core/monitoring/queue-churn.ts";
 import type { QueueReport } from "../core/monitoring/reports.ts";
@@ -101,7 +100,7 @@ export class Monitored {
   /** By the root virtual host of each NATS account. */
   readonly replicatedQueues: Map<string, ReplicatedQueues> = new Map();
   /** With `AMQP_AUTH=nats`: the name of each account, by the connection that guards its streams. */
-  readonly accounts: WeakMap<NatsConnection, string> = new WeakMap();
+  readonly accounts: WeakMap<object, string> = new WeakMap();
   readonly #virtualHosts: Set<Opened> = new Set<Opened>();
 
   /** Returns a function that removes the entry. */
