@@ -14,7 +14,7 @@ interface Difference {
 
 export const DIFFERENCES = {
   "multiple-on-nothing": {
-    rabbitmq: "406 unknown delivery tag for an ack or nack with multiple that matches nothing",
+    rabbitmq: "406 unknown delivery tag for an ack or nack with multiple=true that matches no delivery",
     here: "no error",
     clause: "HIP §3",
   },
@@ -84,12 +84,12 @@ export const DIFFERENCES = {
   "empty-vhost": { rabbitmq: "530 for vhost ''", here: "the same as vhost /", clause: "a choice of this broker" },
   "tune-refusal": {
     rabbitmq: "closes the socket after some seconds when channel-max or frame-max is too large",
-    here: "530 on the connection first",
+    here: "530 on the connection before it closes the socket",
     clause: "a choice of this broker",
   },
   "content-too-large": {
     rabbitmq: "406 on the channel after the whole body was received",
-    here: "311 on the channel then; 406 under the profile",
+    here: "311 on the channel after the whole body; 406 under the RabbitMQ profile",
     clause: "HIP Security Considerations",
   },
   "large-properties": {

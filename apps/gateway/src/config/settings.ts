@@ -217,7 +217,7 @@ export const SETTINGS = {
       env: "AMQP_MANAGEMENT_TLS_CERT",
       flag: "--management-tls-cert",
       value: "FILE",
-      about: "certificate of that port (PEM); default: the AMQP port's",
+      about: "certificate of the management API (PEM); default: the AMQP port's",
     },
     managementTlsKey: {
       env: "AMQP_MANAGEMENT_TLS_KEY",
@@ -229,7 +229,7 @@ export const SETTINGS = {
       env: "AMQP_MANAGEMENT_TLS_CA",
       flag: "--management-tls-ca",
       value: "FILE",
-      about: "requires client certificates from this CA on that port (PEM)",
+      about: "requires client certificates from this CA on the management API (PEM)",
     },
     managementUrl: {
       env: "AMQP_MANAGEMENT_URL",
@@ -370,14 +370,14 @@ export const SETTINGS = {
       fallback: "local",
       type: choice("local", "remote", "always"),
       about:
-        "who may use the emulator's key: local (this machine) or remote (every address), both only without logins; always (every address, also with logins)",
+        "who may use the emulator's key: local (this machine), remote (every address) or always (every address, even if logins are required)",
     },
     serviceBusExchanges: {
       env: "AMQP_SERVICEBUS_EXCHANGES",
       flag: "--servicebus-exchanges",
       value: "NAME,...",
       about:
-        "exchanges that the Service Bus topics of their names may read; default: * (all) without logins, else none",
+        "exchanges whose messages a Service Bus topic of the same name may receive; default: * (all) without logins, else none",
     },
     serviceBusTier: {
       env: "AMQP_SERVICEBUS_TIER",
@@ -490,7 +490,7 @@ export const SETTINGS = {
       value: "WHEN",
       type: choice("confirm", "always", "interval"),
       about:
-        "when the embedded store is synced to disk: confirm (before a persistent message is confirmed; the default), always (at every write) or interval (every two minutes); with NATS_URL, always only groups publishes, and the server needs sync_interval: always",
+        "when the embedded store is synced to disk: confirm (before a persistent message is confirmed; the default), always (at every write) or interval (every two minutes); with NATS_URL, choose always if that server has sync_interval: always, so that publishes share its syncs",
     },
     stream: {
       env: "AMQP_STREAM",
@@ -541,7 +541,8 @@ export const SETTINGS = {
       env: "AMQP_STREAMS_FILE",
       flag: "--streams-file",
       value: "FILE",
-      about: "JSON file with the size limits, replicas and placement tags of those streams (docs/operators/scaling.md)",
+      about:
+        "JSON file with the size limits, replicas and placement tags of the streams of AMQP_STREAM_PER_VHOST (docs/operators/scaling.md)",
     },
   }),
   ...group("Compatibility", {
@@ -573,7 +574,7 @@ export const SETTINGS = {
       type: choice("hip", "rabbitmq"),
       isBasic: true,
       about:
-        "hip (HIP-1326 exactly) or rabbitmq (also the RabbitMQ features that it refuses); the same on all gateways; a data folder remembers it",
+        "feature set: hip (only what the specification HIP-1326 defines) or rabbitmq (further RabbitMQ features); must be the same on all gateways; a data folder remembers it",
     },
     names: {
       env: "AMQP_NAMES",

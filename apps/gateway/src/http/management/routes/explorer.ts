@@ -93,7 +93,8 @@ export function explorerRoutes<Path extends QueuePath>(
       },
     }),
     route(`POST ${path}/move`, access, {
-      summary: "Sends a selection back, `to_queue`, or `to_exchange` with an optional `routing_key`",
+      summary:
+        "Moves the selected messages back to their origin, to `to_queue`, or to `to_exchange` with an optional `routing_key`",
       body: Move,
       options: only({}),
       ...AUDITED,

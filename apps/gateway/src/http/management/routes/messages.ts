@@ -52,7 +52,8 @@ export const MESSAGE_ROUTES: readonly Route[] = [
 /** It reveals no content. */
 function delayedRoute(kind: "exchange" | "queue", access: Access): Route {
   return route(`GET ${kind}s/:vhost/:${kind}/delayed`, access, {
-    summary: "Counts its messages among the first 10,000 delayed ones (`limit`), and lists the next 20",
+    summary:
+      "Searches the first 10,000 delayed messages (`limit`), counts those for this exchange or queue, and lists the next 20",
     options: ScanLimit,
     run: async ({ management, options: { limit }, signal, ...path }) => {
       const name = "queue" in path ? path.queue : exchangeNamed(path.exchange);
