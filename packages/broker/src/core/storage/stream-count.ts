@@ -1,8 +1,34 @@
 /** Counts the messages in segments of the stream, with temporary consumers. */
 import type { JetStream } from "../ports/jetstream.ts";
-import type { Segment } from "./stream-search.ts";
+import { anyAbove, isSame, type Segment } from "./stream-search.ts";
 
 export async function countByConsumers(
+  jetstream: JetStream,
+  consumerFilters: readonly string[],
+  segments: readonly Segment[],
+): Promise<number> {
+  const { joined, holes } = bridgeHoles(segments);
+  let count = await countSegments(jetstream, consumerFilters, joined);
+  for (const { filters, above, until } of holes) if (await anyAbove(jetstream, filters, above, until)) count--;
+  return Math.max(0, count);
+}
+
+/** Joins the segments around each repaired message. Looking that message up is cheaper than four temporary consumers. */
+function bridgeHoles(segments: readonly Segment[]): { readonly joined: Segment[]; readonly holes: Segment[] } {
+  const joined: Segment[] = [];
+  const holes: Segment[] = [];
+  for (const segment of segments) {
+    const last = joined.at(-1);
+    const isHole = segment.filters.length === 0 && segment.until === segment.above + 1;
+    if (last !== undefined && (isHole || isSame(last.filters, segment.filters))) {
+      if (isHole) holes.push({ ...segment, filters: last.filters });
+      joined[joined.length - 1] = { ...last, until: segment.until };
+    } else joined.push(segment);
+  }
+  return { joined, holes };
+}
+
+async function countSegments(
   jetstream: JetStream,
   consumerFilters: readonly string[],
   segments: readonly Segment[],
