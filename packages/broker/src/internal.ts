@@ -140,6 +140,7 @@ export { hasSpareSubscriptions } from "./nats/connection/subscription-limit.ts";
 export { type InspectOptions, inspectStorage, type StorageReport } from "./nats/provision/deployment.ts";
 export { requiredSizeOf } from "./nats/provision/specs.ts";
 export { WINDOW_OCTETS as UNCONFIRMED_OCTETS } from "./nats/publish/in-flight.ts";
+export { MIN_DISK_RESERVE_BYTES } from "./nats/publish/room.ts";
 export { deploymentStreams, listDeploymentStreams } from "./nats/stream/deployment-streams.ts";
 export { limitIn } from "./nats-limits.ts";
 export { isRefusal, type Refusal, textIn } from "./refusals.ts";

@@ -1,9 +1,6 @@
 /** The disk of the embedded NATS server. It is measured without NATS, which stops answering when the disk is full. */
-import { diskSpace } from "@amqp/broker/internal";
+import { diskSpace, MIN_DISK_RESERVE_BYTES } from "@amqp/broker/internal";
 import { type Trouble, trouble } from "./troubles.ts";
-
-/** The smallest reserve of a disk, which publishers cannot use. */
-const RESERVE_MIB = 32;
 
 /** Undefined without a folder, or if it cannot be measured. */
 export async function freeBytesIn(dataDir: string | undefined): Promise<number | undefined> {
@@ -11,7 +8,7 @@ export async function freeBytesIn(dataDir: string | undefined): Promise<number |
 }
 
 export function ofDisk(freeBytes: number | undefined): readonly Trouble[] {
-  if (freeBytes === undefined || freeBytes >= RESERVE_MIB * 2 ** 20) return [];
-  const text = `the disk of the data folder has under ${RESERVE_MIB} MiB free, and publishers are refused`;
+  if (freeBytes === undefined || freeBytes >= MIN_DISK_RESERVE_BYTES) return [];
+  const text = `the disk of the data folder has under ${MIN_DISK_RESERVE_BYTES / 2 ** 20} MiB free, and publishers are refused`;
   return [trouble("storage-full", text, { limit: "disk" })];
 }

@@ -13,7 +13,7 @@ const SHARED_RESERVE_RATIO = 0.25;
 const DEAD_LETTER_RATIO = 0.75;
 const MAX_RESERVE_BYTES: number = 256 * MIB;
 /** The server rewrites blocks of up to 8 MiB to remove messages. */
-const MIN_DISK_RESERVE_BYTES: number = 32 * MIB;
+export const MIN_DISK_RESERVE_BYTES: number = 32 * MIB;
 
 /** Sizes in bytes of one replica. A limit that does not exist or is unknown is infinite. */
 export interface Usage {
