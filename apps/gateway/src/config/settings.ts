@@ -370,7 +370,7 @@ export const SETTINGS = {
       fallback: "local",
       type: choice("local", "remote", "always"),
       about:
-        "who may use the emulator's key: local (this machine), remote (every address) or always (every address, even if logins are required)",
+        "who may use the emulator's key: local (this machine), remote (every address) or always (every address, even if logins are required, which turn local and remote off)",
     },
     serviceBusExchanges: {
       env: "AMQP_SERVICEBUS_EXCHANGES",
