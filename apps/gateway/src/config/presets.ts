@@ -1,7 +1,9 @@
 /** Defaults that replace those of the settings table: the ones of `dev` and the test broker, and the profile that a data folder remembers. */
+
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Profile } from "@amqp/broker";
+import { hasTenants } from "./auth/tenants.ts";
 import { dataFolder, type Machine } from "./folders.ts";
 import { type Flags, type Gathered, type Given, isSet } from "./gather.ts";
 import type { SettingName } from "./settings.ts";
@@ -18,7 +20,7 @@ export function withDevDefaults(given: Gathered, { platform, env }: Machine): Ga
   return withDefaults(withDefaults(given, "AMQP_PORT", port), "dev", {
     managementPort: "15672",
     ...(!hasStrictNames(given) && { profile: "rabbitmq" }),
-    ...(!hasTenants(given) && { serviceBus: "1" }),
+    ...(!hasTenants(given.auth?.text) && { serviceBus: "1" }),
     ...(!logsInstructions && { logLevel: "warn" }),
     // Windows would fall back to this mode with a warning.
     ...(platform === "win32" && given.natsUrl === undefined && { sync: "always" }),
@@ -29,7 +31,7 @@ export function withDevDefaults(given: Gathered, { platform, env }: Machine): Ga
 export function withTestDefaults(given: Gathered): Gathered {
   return withDefaults(given, "startTestBroker", {
     managementPort: "0",
-    ...(!hasTenants(given) && { serviceBus: "1" }),
+    ...(!hasTenants(given.auth?.text) && { serviceBus: "1" }),
   });
 }
 
@@ -52,10 +54,6 @@ function withDefaults(given: Gathered, from: string, defaults: Flags): Gathered 
 
 function isChosen(setting: Given | undefined): boolean {
   return setting !== undefined && setting.isDefault !== true;
-}
-
-function hasTenants({ auth }: Gathered): boolean {
-  return auth?.text === "jwt" || auth?.text === "nats";
 }
 
 /** Strict names exclude the RabbitMQ profile. */

@@ -1,4 +1,5 @@
 /** Reads the settings that only the RabbitMQ profile uses. */
+import { hasTenants } from "./auth/tenants.ts";
 import type { Gathered } from "./gather.ts";
 import { bad, read, required } from "./values.ts";
 
@@ -20,5 +21,5 @@ export function readProfileSettings(given: Gathered): {
 
 /** The virtual hosts of tenants are not known at the start. */
 export function storesQueueType({ profile, auth }: Gathered): boolean {
-  return profile?.text === "rabbitmq" && auth?.text !== "jwt" && auth?.text !== "nats";
+  return profile?.text === "rabbitmq" && !hasTenants(auth?.text);
 }

@@ -1,6 +1,8 @@
 /** The stored shovels, which are parameters in the settings of `/`, and their states. */
+
 import { isDeepStrictEqual } from "node:util";
 import type { JsonObject, Management } from "@amqp/broker/internal";
+import { hasTenants } from "../config/auth/tenants.ts";
 import { parseShovel, type ShovelEnd, withoutPasswords, withStoredPasswords } from "./definition.ts";
 import type { PumpStatus } from "./pump.ts";
 
@@ -16,7 +18,7 @@ export const NEEDS_OWN_USERS =
 
 /** Whether shovels run in this mode of authentication. */
 export function runsShovels(auth: string): boolean {
-  return auth !== "jwt" && auth !== "nats";
+  return !hasTenants(auth);
 }
 
 export function storedShovels(root: Management): readonly Parameter[] {

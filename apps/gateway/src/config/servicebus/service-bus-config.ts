@@ -1,4 +1,5 @@
 import type { AuthOptions, ServiceBusTokens } from "@amqp/broker";
+import { hasTenants } from "../auth/tenants.ts";
 import { readTokens } from "../auth/tokens.ts";
 import type { Gathered, Given } from "../gather.ts";
 import { type NamedFile, toFile } from "../named-file.ts";
@@ -60,7 +61,7 @@ export function readServiceBusFiles(
           : "set AMQP_SERVICEBUS=1",
     });
   }
-  if (auth === "jwt" || auth === "nats") {
+  if (hasTenants(auth)) {
     throw bad(
       entities ?? required(given, "serviceBus"),
       `cannot be combined with AMQP_AUTH=${auth}, because Service Bus clients use their own keys`,

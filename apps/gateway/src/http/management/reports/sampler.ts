@@ -3,9 +3,11 @@
  * it samples `/`, Service Bus, and the virtual hosts that were asked for lately: sampling keeps a virtual host open.
  * For the totals of the overview it also reads the other open virtual hosts.
  */
+
 import type { RunningBroker } from "@amqp/broker";
 import type { ExploredEntity, Inspector } from "@amqp/broker/internal";
 import type { AuthConfig } from "../../../config/auth/auth-config.ts";
+import { hasTenants } from "../../../config/auth/tenants.ts";
 import type { Logger } from "../../../telemetry/log.ts";
 import type { Point } from "../responses.ts";
 import type { Session } from "../sessions.ts";
@@ -36,7 +38,7 @@ export class Sampler {
 
   constructor(broker: Broker, auth: AuthConfig["kind"], log: Logger) {
     this.#broker = broker;
-    this.#hasTenants = auth === "jwt" || auth === "nats";
+    this.#hasTenants = hasTenants(auth);
     this.#log = log;
     if (!this.#hasTenants) this.#watched.set("/", { history: new QueueHistory(), until: Number.POSITIVE_INFINITY });
     this.#schedule(0);

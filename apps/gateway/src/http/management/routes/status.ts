@@ -1,5 +1,7 @@
 /** The routes that report on the broker as a whole. */
+
 import { readHealth, unready } from "../../../admin/health/deployment.ts";
+import { hasTenants } from "../../../config/auth/tenants.ts";
 import { readFreeBytes } from "../../free-storage.ts";
 import { type Access, ADMIN, denialOf, MONITOR, OBSERVER } from "../access.ts";
 import { type Answer, ok } from "../answer.ts";
@@ -13,7 +15,7 @@ import { clusterNameOf } from "./parameters.ts";
 import { SERVICE_BUS_MONITOR } from "./servicebus.ts";
 
 /** Tenants and NATS accounts share the gateway, and none of them is its administrator. */
-const isShared = ({ auth }: Api): boolean => auth === "jwt" || auth === "nats";
+const isShared = ({ auth }: Api): boolean => hasTenants(auth);
 const CHECK: Access = {
   ...ADMIN,
   denial: (_, api) => (isShared(api) ? "this needs the tag administrator; or run amqp-gateway check" : undefined),
