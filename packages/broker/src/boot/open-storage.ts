@@ -107,6 +107,7 @@ export async function openStorage(
   const replicatedQueues = monitored.replicatedQueues.get(tenant === undefined ? vhost : "/");
   const virtualHost = {
     replicatedQueues,
+    keyPrefix: namespace?.keyPrefix,
     vhost,
     stream,
     monitored,

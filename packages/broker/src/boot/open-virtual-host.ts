@@ -119,6 +119,7 @@ export function inNamespace({ virtualHost: whole, rpc, replies }: Storage, names
     vhost: toName(org),
     root,
     consumerPrefix,
+    keyPrefix,
     jetstream: new NamespacedJetStream(whole.jetstream, namespace),
     trim: undefined,
     bucket: whole.bucket.within(keyPrefix),

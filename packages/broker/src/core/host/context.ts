@@ -28,6 +28,8 @@ export interface ReplicaContext {
   readonly dueMessages: DueMessages;
   readonly election: LeaderElection;
   readonly replicatedQueues?: ReplicatedQueues | undefined;
+  /** The prefix of a namespace's keys in the whole bucket. */
+  readonly keyPrefix?: string | undefined;
   readonly purgeFence: PurgeFence;
   readonly log: Log;
   /** The same on every replica. */

@@ -86,6 +86,8 @@ export interface ReplicaOptions {
   readonly codec: PropertyCodec;
   readonly tracer?: Tracer | undefined;
   readonly replicatedQueues?: ReplicatedQueues | undefined;
+  /** The prefix of a namespace's keys in the whole bucket. */
+  readonly keyPrefix?: string | undefined;
 }
 
 const RECOVERIES: RecoveryBudget = new RecoveryBudget(SYSTEM_CLOCK);
@@ -279,6 +281,7 @@ export class Replica {
       replicas,
       mutex: new KeyedMutex(),
       replicatedQueues: options.replicatedQueues,
+      keyPrefix: options.keyPrefix,
       localQueues,
       streamQueues: new StreamQueues(jetstream, topology, codec, log),
       dueMessages: new DueMessages({ jetstream, topology, routing: this.routing, election, codec, log, vhost }),

@@ -6,7 +6,7 @@
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Owner, Queue } from "@amqp/topology";
+import { type Owner, type Queue, queueKey } from "@amqp/topology";
 import { checkName, isWord } from "@amqp/translator";
 import { isRefusal, type Refusal, refuse, refuseFault } from "../../refusals.ts";
 import { forEachConcurrently } from "../../util/concurrently.ts";
@@ -30,6 +30,8 @@ import type { SubscriptionRegistry } from "./subscriptions.ts";
 const DEPOSED_LEADER_POLL_MS = 500;
 const REMOVAL_CONCURRENCY = 64;
 
+type Creation = Refusal | "conflict" | { readonly made: boolean };
+
 /** The leader cannot decide yet. Callers of every version repeat a call that ends with the name of this error. */
 class AskAgain extends NotLeading {}
 
@@ -37,7 +39,7 @@ export class Queues {
   readonly #context: ReplicaContext;
   readonly #lifecycle: QueueLifecycle;
   /** Queues that are being created, which count towards `max-queues`. */
-  #creating = 0;
+  readonly #creating: Set<string> = new Set();
   readonly #exchanges: Exchanges;
   readonly #subscriptions: SubscriptionRegistry;
   readonly #cleanup: QueueCleanup;
@@ -72,29 +74,40 @@ export class Queues {
         if (present?.state === "ready") return difference(asker, spec, present) ?? { made: false };
         // `deleting`: since this runs under the queue's mutex, it was left by a crash or a lost connection.
         if (present !== undefined) await this.#finish(present);
-        const { maxQueues = -1 } = topology.settings().metadata;
-        if (maxQueues >= 0 && topology.size.queues + this.#creating >= maxQueues)
-          return refuse("queue-limit", { queue: name, present: `${maxQueues}` });
-        const { replicatedQueues } = this.#context;
-        if (replicatedQueues === undefined || !isReplicated(spec)) return await this.#create(asker, spec);
-        return await replicatedQueues.admit(
-          1,
-          () => this.#create(asker, spec),
-          (text) => refuse("queue-nats-limit", { text }),
-        );
+        return await this.#createWithinLimits(asker, spec);
       }),
     );
   }
 
-  async #create(asker: Owner, spec: QueueSpec): Promise<Refusal | "conflict" | { readonly made: boolean }> {
+  async #createWithinLimits(asker: Owner, spec: QueueSpec): Promise<Creation> {
+    const { topology, replicatedQueues, keyPrefix = "" } = this.#context;
+    const { maxQueues = -1 } = topology.settings().metadata;
+    if (maxQueues >= 0) {
+      const unrecorded = [...this.#creating].filter((name) => topology.queue(name) === undefined);
+      if (topology.size.queues + unrecorded.length >= maxQueues)
+        return refuse("queue-limit", { queue: spec.name, present: `${maxQueues}` });
+    }
+    if (replicatedQueues === undefined || !isReplicated(spec)) return await this.#create(asker, spec);
+    const key = keyPrefix + queueKey(spec.name);
+    const create = async (): Promise<Creation> => {
+      const creation = await this.#create(asker, spec);
+      // A tenant with its own stream has its own watch, which can be ahead of the one that counts.
+      const queue = topology.queue(spec.name);
+      if (queue?.state === "ready") replicatedQueues.changed(key, isReplicated(queue));
+      return creation;
+    };
+    return await replicatedQueues.admit([key], create, (text) => refuse("queue-nats-limit", { text }));
+  }
+
+  async #create(asker: Owner, spec: QueueSpec): Promise<Creation> {
     const { topology, replicas } = this.#context;
     const { name } = spec;
     try {
       const owner = { ...asker, replica: replicas.presentId(asker.replica) ?? asker.replica };
-      this.#creating++;
+      this.#creating.add(name);
       const made = await this.#lifecycle
         .make(name, spec, spec.exclusive ? owner : null)
-        .finally(() => this.#creating--);
+        .finally(() => this.#creating.delete(name));
       if (made === "conflict" || isRefusal(made)) return made;
       queueChurn.created++;
       return { made: true };

@@ -10,16 +10,17 @@ const QUEUE_KEY = /^(o\.[^.]+\.)?q\.[^.]+$/;
 
 export class ReplicatedQueues {
   readonly #limit: number | undefined;
-  readonly #queueKeys: Set<string> = new Set();
-  readonly #entityPaths: Set<string> = new Set();
-  #creating = 0;
+  /** The bucket keys of queues, and the record subjects of entities. */
+  readonly #existing: Set<string> = new Set();
+  /** Those that are being created, until they exist. A record can arrive long before its write is answered. */
+  readonly #reserved: Set<string> = new Set();
 
   constructor(limit: number | undefined) {
     this.#limit = limit;
   }
 
   get usage(): { readonly count: number; readonly limit: number | undefined } {
-    return { count: this.#queueKeys.size + this.#entityPaths.size, limit: this.#limit };
+    return { count: this.#existing.size, limit: this.#limit };
   }
 
   /** Counts the queues that a watch of the whole bucket reports. */
@@ -28,7 +29,7 @@ export class ReplicatedQueues {
       watch: (listener) =>
         bucket.watch({
           entry: (entry) => {
-            if (QUEUE_KEY.test(entry.key)) this.#queueKeys[isReplicatedRecord(entry) ? "add" : "delete"](entry.key);
+            if (QUEUE_KEY.test(entry.key)) this.changed(entry.key, isReplicatedRecord(entry));
             listener.entry(entry);
           },
           lost: (error) => listener.lost(error),
@@ -36,18 +37,20 @@ export class ReplicatedQueues {
     });
   }
 
-  entityChanged(path: string, isCounted: boolean): void {
-    this.#entityPaths[isCounted ? "add" : "delete"](path);
+  changed(key: string, isCounted: boolean): void {
+    this.#existing[isCounted ? "add" : "delete"](key);
+    if (isCounted) this.#reserved.delete(key);
   }
 
-  /** Runs `create` if there is room for `added` more, and otherwise `refuse` with the name and value of the limit. */
-  async admit<T>(added: number, create: () => Promise<T>, refuse: (limit: string) => T): Promise<T> {
+  /** Runs `create` if there is room for those of `keys` that are new, and otherwise `refuse` with the name and value of the limit. */
+  async admit<T>(keys: readonly string[], create: () => Promise<T>, refuse: (limit: string) => T): Promise<T> {
     const { count, limit = Number.POSITIVE_INFINITY } = this.usage;
-    if (added > 0 && count + this.#creating + added > limit)
+    const added = keys.filter((key) => !this.#existing.has(key) && !this.#reserved.has(key));
+    if (added.length > 0 && count + this.#reserved.size + added.length > limit)
       return refuse(`AMQP_MAX_REPLICATED_QUEUES (${limit} durable queues and Service Bus entities)`);
-    this.#creating += added;
+    for (const key of added) this.#reserved.add(key);
     return await create().finally(() => {
-      this.#creating -= added;
+      for (const key of added) this.#reserved.delete(key);
     });
   }
 }

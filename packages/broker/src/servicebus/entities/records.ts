@@ -116,7 +116,7 @@ export class EntityRecords implements Described {
   async read(path: string): Promise<EntityRecord | undefined> {
     for (;;) {
       const before = this.#byPath.get(path)?.sequence;
-      const stored = await this.#store.get({ last_by_subj: `${this.#subject}.${tokenOf(path)}` });
+      const stored = await this.#store.get({ last_by_subj: this.#subjectOf(path) });
       // Something newer may have come meanwhile.
       if (this.#byPath.get(path)?.sequence !== before) continue;
       if (stored?.sequence === before) return this.#byPath.get(path)?.record;
@@ -196,6 +196,10 @@ export class EntityRecords implements Described {
     if (path !== undefined) await this.#store.announce(others.length === 0 ? path : undefined);
   }
 
+  #subjectOf(path: string): string {
+    return `${this.#subject}.${tokenOf(path)}`;
+  }
+
   /** Undefined for a subject that no gateway writes. */
   #pathIn(subject: string): string | undefined {
     try {
@@ -209,8 +213,7 @@ export class EntityRecords implements Described {
   #parse({ subject, sequence, payload }: StoredMessage): EntityRecord | undefined {
     try {
       const record = JSON.parse(payload.toString()) as EntityRecord;
-      if (subject !== `${this.#subject}.${tokenOf(pathOf(record.path))}`)
-        throw new Error("it describes another entity");
+      if (subject !== this.#subjectOf(pathOf(record.path))) throw new Error("it describes another entity");
       readOptions(record);
       record.rules.forEach(compileRule);
       compileSelector(record.jms?.subscription.selector ?? "");
@@ -226,18 +229,18 @@ export class EntityRecords implements Described {
 
   /** @throws TooManyEntities */
   #append(records: readonly EntityRecord[], messages: NewMessage[]): Promise<number | undefined> {
-    const added = records.filter(({ kind, path }) => kind !== "topic" && !this.#byPath.has(pathOf(path))).length;
+    const counted = records.filter(({ kind }) => kind !== "topic").map(({ path }) => this.#subjectOf(pathOf(path)));
     const append = (): Promise<number | undefined> => this.#store.append(messages);
     const refuse = (limit: string): never => {
       throw new TooManyEntities(`the limit ${limit} is reached: raise it, or delete some`);
     };
-    return this.#replicated?.admit(added, append, refuse) ?? append();
+    return this.#replicated?.admit(counted, append, refuse) ?? append();
   }
 
   #keep(kept: CachedRecord): void {
     const path = pathOf(kept.record.path);
     this.#byPath.set(path, kept);
-    this.#replicated?.entityChanged(path, kept.record.kind !== "topic");
+    this.#replicated?.changed(this.#subjectOf(path), kept.record.kind !== "topic");
     this.#version++;
     const [topic] = splitSubscription(path) ?? [];
     if (topic === undefined) return;
@@ -246,7 +249,7 @@ export class EntityRecords implements Described {
   }
 
   #forget(path: string): void {
-    this.#replicated?.entityChanged(path, false);
+    this.#replicated?.changed(this.#subjectOf(path), false);
     this.#byPath.delete(path);
     this.#version++;
     const [topic] = splitSubscription(path) ?? [];
