@@ -8,23 +8,29 @@ import { channelOn, gateway, server } from "../environments/site.ts";
 import { NatsTap } from "./nats-tap.ts";
 
 const BACKLOG = 1_000;
+const GETS_PER_CHECK = 40;
 
-/** Fills the queue `q`, and gets until messages are read ahead. Resolves to the number of the next one. */
+/**
+ * Fills the queue `q`, and gets until messages are read ahead. Resolves to the number of the next one.
+ * Reading ahead needs a run of quick gets, for which a busy machine can take several backlogs.
+ */
 async function startReadAhead(channel: ConfirmChannel, natsPort: number) {
   const observer = await connect({ port: natsPort });
   onTestFinished(() => observer.close());
   const { consumers } = await jetstreamManager(observer);
   await channel.assertQueue("q");
-  for (let sent = 0; sent < BACKLOG; sent++) channel.sendToQueue("q", Buffer.from(`${sent}`), { persistent: true });
-  await channel.waitForConfirms();
-  for (let next = 0; ; ) {
-    for (const end = next + 40; next < end; next++) {
-      const got = (await channel.get("q")) as GetMessage;
-      expect([`${got.content}`, got.fields.messageCount]).toEqual([`${next}`, BACKLOG - next - 1]);
-      channel.ack(got);
+  for (;;) {
+    for (let sent = 0; sent < BACKLOG; sent++) channel.sendToQueue("q", Buffer.from(`${sent}`), { persistent: true });
+    await channel.waitForConfirms();
+    for (let next = 0; next < BACKLOG; ) {
+      for (const end = next + GETS_PER_CHECK; next < end; next++) {
+        const got = await channel.get("q");
+        expect(got && [`${got.content}`, got.fields.messageCount]).toEqual([`${next}`, BACKLOG - next - 1]);
+        channel.ack(got as GetMessage);
+      }
+      expect((await channel.checkQueue("q")).messageCount).toBe(BACKLOG - next);
+      if (next < BACKLOG && (await consumers.info("AMQP", "q")).num_ack_pending > 0) return next;
     }
-    expect((await channel.checkQueue("q")).messageCount).toBe(BACKLOG - next);
-    if ((await consumers.info("AMQP", "q")).num_ack_pending > 0) return next;
   }
 }
 
