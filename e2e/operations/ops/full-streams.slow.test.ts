@@ -1,5 +1,6 @@
 // Storage troubles outside the shared stream. health.slow.test.ts follows a trouble on to its alert and the page.
-import { spawnSync } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
 import { statfsSync } from "node:fs";
 import { join } from "node:path";
 import type { ConfirmChannel } from "amqplib";
@@ -79,6 +80,23 @@ it("names each full stream in status, the metrics and the page's route, until it
   await shop.purgeQueue("work");
   await root.deleteQueue("log");
   await expect.poll(async () => streamsWith("storage-full", await onPage())).toEqual(["AMQP_DELAY", "AMQP_SB"]);
+});
+
+it("fails RabbitMQ's alarm checks while the stream is full, but not the checks that keep consumers away", async () => {
+  const AMQP_OPS_PORT = `${await freePort()}`;
+  const booted = await gateway(LIMIT, { args: ["--ops-port", AMQP_OPS_PORT, "--management-port", "0"] });
+  const http = new Http(managementUrl(booted));
+  const ctl = join(import.meta.dirname, "../../../deploy/docker/bin/rabbitmqctl");
+  const ask = async (check: string, command: string) => [
+    (await http.ask("GET", `health/checks/${check}`)).status,
+    (await once(spawn(ctl, [command], { env: { ...process.env, AMQP_OPS_PORT }, stdio: "ignore" }), "exit"))[0],
+  ];
+  const channel = await channelOn(booted);
+  await fill(channel, "work");
+  expect(await ask("alarms", "check_alarms")).toEqual([503, 69]);
+  expect(await ask("local-alarms", "check_local_alarms")).toEqual([200, 0]);
+  await channel.purgeQueue("work");
+  await expect.poll(() => ask("alarms", "check_alarms")).toEqual([200, 0]);
 });
 
 it("reports a full stream only in its own NATS account", async () => {

@@ -1,4 +1,4 @@
-/** The health checks of rabbitmqctl and rabbitmq-diagnostics, which are answered from the gateway's /readyz. */
+/** The health checks of rabbitmqctl and rabbitmq-diagnostics, which are answered from the gateway's ops port. */
 import { once } from "node:events";
 import { connect, isIPv6 } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -9,6 +9,7 @@ const RETRY_DELAY_MS = 250;
 const DEFAULT_TIMEOUT_SECONDS = 60;
 const DEFAULT_OPS_PORT = "15692";
 const WAITING = ["await_startup", "wait"];
+const STORAGE_FULL = /^amqp_trouble\{kind="storage-full".*\} 1$/m;
 
 export const CHECKS: readonly Command[] = [
   ...["ping", "status", "cluster_status", "node_health_check", "is_running", "check_running", "check_virtual_hosts"],
@@ -42,6 +43,10 @@ async function check(
       const response = await fetch(url, { signal });
       const text = await response.text();
       if (!response.ok) throw new Error(text.trim());
+      if (name === "check_alarms") {
+        const metrics = await fetch(new URL("/metrics", url), { signal });
+        if (STORAGE_FULL.test(await metrics.text())) throw new Error("the storage is full: run amqp-gateway status");
+      }
       if (name === "check_port_listener") {
         const socket = connect({ host: reachable(process.env.AMQP_HOST), port: Number(port), signal });
         await once(socket, "connect");

@@ -10,7 +10,7 @@ const DAYS: ReadonlyMap<string, number> = new Map(Object.entries({ days: 1, week
 const NO_LISTENER = { status: "failed", reason: "No active listener" };
 /** RabbitMQ's names for the protocols of the AMQP port. */
 const AMQP = ["amqp", "amqp091", "amqp10"];
-const GENERAL_CHECKS = ["alarms", "local-alarms", "virtual-hosts", "is-in-service", "ready-to-serve-clients"];
+const GENERAL_CHECKS = ["local-alarms", "virtual-hosts", "is-in-service", "ready-to-serve-clients"];
 
 const healthy: Handler = async (_, { broker }) => {
   const problems = await broker.problems();
@@ -18,9 +18,21 @@ const healthy: Handler = async (_, { broker }) => {
   return { status: 503, body: { status: "failed", reason: problems.join("; ") } };
 };
 
+/** All gateways share the storage. If `local-alarms` failed too, readiness probes would keep away the consumers that can free it. */
+const withoutAlarms: Handler = async (request, api) => {
+  const answer = await healthy(request, api);
+  if (answer.status !== 200) return answer;
+  const root = api.broker.inspectors().find(({ vhost, isRoot }) => isRoot && vhost === "/");
+  const isFull = (await root?.inspector.gateways())?.items.some((gateway) => gateway.isFull) === true;
+  return isFull
+    ? { status: 503, body: { status: "failed", reason: "the storage is full: run amqp-gateway status" } }
+    : answer;
+};
+
 export const HEALTH_ROUTES: readonly Route[] = [
   route("GET aliveness-test/:vhost", MEMBER, healthy),
   route("GET healthchecks/node", OBSERVER, healthy),
+  route("GET health/checks/alarms", OBSERVER, withoutAlarms),
   ...GENERAL_CHECKS.map((name) => route(`GET health/checks/${name}`, OBSERVER, healthy)),
   route("GET health/checks/node-is-quorum-critical", OBSERVER, healthy),
   route("GET health/checks/port-listener/:number", OBSERVER, ({ number }, { about: { listeners } }) => {
