@@ -262,15 +262,17 @@ describe.skipIf(missingRabbitMq() !== undefined)("a running RabbitMQ", () => {
     for (const queue of queues) expect(await idsHere(queue)).toEqual(numbers(600));
   });
 
+  // With the latency, clearing the 500 returned messages one by one outlasts the 30 seconds after which a failure is final.
   it.for([
-    ["cancel", "003c001e"],
-    ["ack", "003c0050"],
-  ] as const)("is moved exactly once if the connection is lost with a basic.%s", async ([method, ids]) => {
+    ["cancel", "003c001e", 0],
+    ["ack", "003c0050", 15],
+  ] as const)("is moved exactly once if the connection is lost with a basic.%s", async ([method, ids, latencyMs]) => {
     const queue = `cut.${method}`;
     await fill(queue, 700, undefined, quorum(20));
     let seen = 0;
     const proxy = createServer((client) => {
-      const server = connect(Number(new URL(rabbitUrl).port), "127.0.0.1");
+      const server = connect(Number(new URL(rabbitUrl).port), "127.0.0.1").setNoDelay();
+      client.setNoDelay();
       const cut = () => [client, server].map((socket) => socket.destroy());
       let isCut = false;
       server.on("error", cut).pipe(client.on("error", cut).on("close", cut));
@@ -279,7 +281,7 @@ describe.skipIf(missingRabbitMq() !== undefined)("a running RabbitMQ", () => {
           isCut = true;
           void until(async () => (await depthOf(queue)) > 1).finally(cut);
         }
-        if (!isCut) server.write(chunk);
+        if (!isCut) setTimeout(() => server.write(chunk), latencyMs);
       });
     });
     await once(proxy.listen(0, "127.0.0.1"), "listening");

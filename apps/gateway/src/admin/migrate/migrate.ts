@@ -203,8 +203,9 @@ export class Migration {
         moved,
         active.reduce((sum, { left = 0 }) => sum + left, 0),
       );
-      idle = moved === before ? idle + 1 : 0;
-      before = moved;
+      const progress = mover.queues.reduce((sum, each) => sum + each.cleared, moved);
+      idle = progress === before ? idle + 1 : 0;
+      before = progress;
       const isSettled = active.every(
         ({ left, reason, needsUser }) => needsUser || (left === 0 && reason === undefined),
       );

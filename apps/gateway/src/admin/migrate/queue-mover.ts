@@ -46,6 +46,8 @@ export interface QueueMoverOptions {
 export class QueueMover {
   readonly queue: LiveQueue;
   moved = 0;
+  /** Messages that have left RabbitMQ, including those that were moved before a connection was lost. */
+  cleared = 0;
   /** Ready on RabbitMQ, or in the current round. Undefined until it is counted. */
   left: number | undefined;
   /** Why it waits. */
@@ -123,7 +125,7 @@ export class QueueMover {
         }
       }
       ready = await this.#count(source, ready > 0);
-      this.#stored.acknowledged();
+      this.cleared += this.#stored.acknowledged();
     }
   }
 
@@ -180,6 +182,7 @@ export class QueueMover {
       source.release(delivery);
       lastStored = delivery;
       if (isNew) this.moved++;
+      else this.#wait(undefined);
       this.left = Math.max(0, (this.left ?? 0) - 1);
     };
     const subscribing = source.subscribe(this.queue.name, { prefetch: size, arguments: {} }, deliver, lose);

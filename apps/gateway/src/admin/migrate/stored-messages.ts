@@ -17,9 +17,9 @@ export class StoredMessages {
     this.#round.push({ digest: delivery.digest(), hasId: delivery.messageId !== undefined });
   }
 
-  /** RabbitMQ has answered a request that followed their acknowledgement. */
-  acknowledged(): void {
-    this.#round = [];
+  /** RabbitMQ has answered a request that followed their acknowledgement. Returns their number. */
+  acknowledged(): number {
+    return this.#round.splice(0).length;
   }
 
   /** Unless they are sure to return, only an id tells them from other messages with the same content. */
