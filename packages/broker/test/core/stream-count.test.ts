@@ -1,3 +1,4 @@
+import fc from "fast-check";
 import { expect, it } from "vitest";
 import type { JetStream } from "../../src/core/ports/jetstream.ts";
 import { countByConsumers } from "../../src/core/storage/stream-count.ts";
@@ -12,6 +13,10 @@ function streamOf(subjects: readonly string[]) {
       calls.counts++;
       return subjects.filter((subject, sequence) => sequence > above && filters.includes(subject)).length;
     },
+    list: async (filters: string[], above: number, count: number) =>
+      subjects
+        .flatMap((subject, sequence) => (sequence > above && filters.includes(subject) ? { subject, sequence } : []))
+        .slice(0, count),
     lastSequence: async () => subjects.length - 1,
     nextAbove: async (filter: string, above: number) => {
       const sequence = subjects.indexOf(filter, above + 1);
@@ -40,4 +45,22 @@ it("needs one temporary consumer, however many messages were repaired", async ()
   const filters = Array.from({ length: 201 }, (_, index) => (index % 2 === 0 ? ["a"] : []));
   expect(await countByConsumers(stream, ["a"], segmentsOf(filters))).toBe(101);
   expect(calls.counts).toBe(1);
+});
+
+it("counts long histories of short and long segments exactly", async () => {
+  const segment = fc.record({ filters: fc.constantFrom(...FILTERS), length: fc.constantFrom(1, 1, 2, 7, 1_200) });
+  await fc.assert(
+    fc.asyncProperty(fc.array(segment, { minLength: 1, maxLength: 60, size: "max" }), async (history) => {
+      const subjects = [""];
+      let held = 0;
+      const segments = history.map(({ filters, length }, place) => {
+        const above = subjects.length - 1;
+        const added = Array.from({ length }, (_, index) => "abc".charAt((place + index) % 3));
+        subjects.push(...added);
+        held += added.filter((subject) => filters.includes(subject)).length;
+        return { filters, above, until: place === history.length - 1 ? undefined : above + length };
+      });
+      expect(await countByConsumers(streamOf(subjects).stream, ["a", "b"], segments)).toBe(held);
+    }),
+  );
 });

@@ -1,6 +1,11 @@
 /** Counts the messages in segments of the stream, with temporary consumers. */
+import { matches } from "@amqp/translator";
 import type { JetStream } from "../ports/jetstream.ts";
-import { anyAbove, isSame, type Segment } from "./stream-search.ts";
+import { anyAbove, isSame, type Segment, scan } from "./stream-search.ts";
+
+/** A segment costs up to three temporary consumers, so many short ones are cheaper to list. */
+const SCAN_MIN_SEGMENTS = 8;
+const SCAN_MAX_MESSAGES_PER_SEGMENT = 200;
 
 export async function countByConsumers(
   jetstream: JetStream,
@@ -46,7 +51,10 @@ async function countSegments(
   };
   /** A thousand bindings make a thousand segments: ranges without messages are skipped as a whole. */
   const inside = async (from: number, to: number): Promise<number> => {
-    if ((await above(from)) === (await above(to))) return 0;
+    const candidates = (await above(from)) - (await above(to));
+    if (candidates === 0) return 0;
+    if (to - from >= SCAN_MIN_SEGMENTS && candidates <= (to - from) * SCAN_MAX_MESSAGES_PER_SEGMENT)
+      return await countListed(jetstream, consumerFilters, segments.slice(from, to));
     if (to - from > 1) {
       const middle = Math.floor((from + to) / 2);
       return (await inside(from, middle)) + (await inside(middle, to));
@@ -55,6 +63,21 @@ async function countSegments(
     return filters.length === 0 ? 0 : within(jetstream, filters, start, until);
   };
   return await inside(0, segments.length);
+}
+
+async function countListed(
+  jetstream: JetStream,
+  consumerFilters: readonly string[],
+  segments: readonly Segment[],
+): Promise<number> {
+  const end = segments.at(-1)?.until ?? (await jetstream.lastSequence());
+  let [count, place] = [0, 0];
+  for await (const batch of scan(jetstream, consumerFilters, segments[0]?.above ?? end, end))
+    for (const { subject, sequence } of batch) {
+      while (sequence > (segments[place]?.until ?? end)) place++;
+      if (segments[place]?.filters.some((filter) => matches(filter, subject))) count++;
+    }
+  return count;
 }
 
 async function within(

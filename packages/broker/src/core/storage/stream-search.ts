@@ -8,7 +8,12 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Interval, MAX_FILTERED_BINDINGS, type Queue, type Topology, withoutPurged } from "@amqp/topology";
 import { antichain, implicitFilter, isFault, isSubset, toFilters, toName } from "@amqp/translator";
-import { ELECTION_TIMEOUT_MS, JetStreamUnavailable, type StreamReader } from "../ports/jetstream.ts";
+import {
+  ELECTION_TIMEOUT_MS,
+  JetStreamUnavailable,
+  type StoredMessage,
+  type StreamReader,
+} from "../ports/jetstream.ts";
 
 /** The part of the topology that knows a queue's bindings. */
 export type QueueBindings = Pick<Topology, "root" | "bindingsOf" | "filters">;
@@ -83,24 +88,32 @@ export async function countByScan(
 ): Promise<number> {
   const { name } = queue;
   const filters = topology.filters(name);
-  let [found, waitedMs] = [0, 0];
-  for (let { from: above, until } of withoutPurged([{ from: start, until: end }], queue)) {
-    while (found < enough && (await anyWithin(jetstream, [{ above, until, filters }], until))) {
-      const listed = await jetstream.list(filters, above, SCAN_BATCH_MESSAGES);
-      for (const { subject, sequence } of listed)
-        if (
-          sequence <= until &&
-          (topology.holds(name, subject, sequence) || topology.isUndecided(name, subject, sequence))
-        )
-          found++;
-      above = listed.at(-1)?.sequence ?? above;
-      if (listed.length > 0) continue;
-      // The server that lists is behind the stream's leader.
-      waitedMs += await sleep(SCAN_RETRY_DELAY_MS, SCAN_RETRY_DELAY_MS);
-      if (waitedMs > ELECTION_TIMEOUT_MS) throw new JetStreamUnavailable("JetStream does not list a queue's messages");
+  let found = 0;
+  for (const { from, until } of withoutPurged([{ from: start, until: end }], queue))
+    for await (const batch of scan(jetstream, filters, from, until)) {
+      for (const { subject, sequence } of batch)
+        if (topology.holds(name, subject, sequence) || topology.isUndecided(name, subject, sequence)) found++;
+      if (found >= enough) return found;
     }
-  }
   return found;
+}
+
+/** Lists the messages on these filters above `start`, up to `until`, in ascending batches. */
+export async function* scan(
+  stream: StreamReader,
+  filters: readonly string[],
+  start: number,
+  until: number,
+): AsyncIterable<readonly StoredMessage[]> {
+  for (let above = start, waitedMs = 0; await anyWithin(stream, [{ above, until, filters }], until); ) {
+    const listed = await stream.list(filters, above, SCAN_BATCH_MESSAGES);
+    yield listed.filter(({ sequence }) => sequence <= until);
+    above = listed.at(-1)?.sequence ?? above;
+    if (listed.length > 0) continue;
+    // The server that lists is behind the stream's leader.
+    waitedMs += await sleep(SCAN_RETRY_DELAY_MS, SCAN_RETRY_DELAY_MS);
+    if (waitedMs > ELECTION_TIMEOUT_MS) throw new JetStreamUnavailable("JetStream does not list a queue's messages");
+  }
 }
 
 /** The highest stream sequence that these intervals name. */
