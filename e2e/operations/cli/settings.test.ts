@@ -31,8 +31,17 @@ it("the schema accepts the defaults and the manual's file, and refuses mistakes"
     "servicebus = true",
     "[servicebus.admin]\nport = 1",
     '[[users]]\nname = "a"',
+    '[[users]]\nname = "a"\npassword = "b"\ntags = ["management"]\npermissions."/".read = ".*"',
   ])
     expect(fits(parse(file)), JSON.stringify(fits.errors)).toBe(true);
-  for (const file of ["prot = 1", "workers = 65", 'profile = "rabbit"', '[tls]\ncrt = "a"', "websocket = 2"])
+  for (const file of [
+    "prot = 1",
+    "workers = 65",
+    'profile = "rabbit"',
+    '[tls]\ncrt = "a"',
+    "websocket = 2",
+    '[[users]]\npasword = "a"',
+    '[[users]]\npermissions.shop.reed = ".*"',
+  ])
     expect(fits(parse(file)), file).toBe(false);
 });

@@ -1,4 +1,5 @@
 /** The JSON Schema with which editors complete and check the configuration file. */
+import { USERS_SCHEMA } from "./auth/users.ts";
 import { fileKey } from "./gather.ts";
 import { SETTINGS, type Setting } from "./settings.ts";
 
@@ -22,10 +23,11 @@ function toTable(settings: ReadonlyMap<string, Setting>): object {
   return { type: "object", properties, additionalProperties: false };
 }
 
-function toValue({ type, value = "", about, fallback }: Setting): object {
-  const untyped = { type: ["string", "number", ...(value === "JSON" || value.endsWith(",...") ? ["array"] : [])] };
+function toValue(setting: Setting): object {
+  const { type, value = "", about, fallback } = setting;
+  const untyped = { type: ["string", "number", ...(value.endsWith(",...") ? ["array"] : [])] };
   return {
     description: fallback === undefined ? about : `${about}; default ${fallback}`,
-    ...(type?.schema ?? untyped),
+    ...(setting === SETTINGS.users ? USERS_SCHEMA : (type?.schema ?? untyped)),
   };
 }

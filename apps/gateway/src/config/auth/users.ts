@@ -5,8 +5,23 @@ import { BadSetting, type Gathered, type Given } from "../gather.ts";
 import { isObject } from "../named-file.ts";
 import { bad, isLoopback, read, required } from "../values.ts";
 
-const USER_KEYS = ["name", "password", "password_hash", "hashing_algorithm", "tags", "permissions"];
 const NO_RIGHTS = { configure: "", write: "", read: "" };
+const TEXT = { type: "string" };
+const USER_FIELDS = {
+  name: TEXT,
+  password: TEXT,
+  password_hash: TEXT,
+  hashing_algorithm: TEXT,
+  tags: { type: ["string", "array"], items: TEXT },
+  permissions: { type: "object", additionalProperties: tableSchema({ configure: TEXT, write: TEXT, read: TEXT }) },
+};
+
+/** The JSON Schema of the `[[users]]` tables. */
+export const USERS_SCHEMA: object = { type: ["string", "array"], items: tableSchema(USER_FIELDS) };
+
+function tableSchema(properties: object): object {
+  return { type: "object", properties, additionalProperties: false };
+}
 
 /** Applications often set AMQP_USER to a bare username, in an environment that they share with the broker. */
 function isClientVariable(user: Given | undefined): boolean {
@@ -73,7 +88,7 @@ function readList(given: Given, enforcer: Enforcer): readonly User[] {
     });
   return list.map((entry: unknown, at) =>
     explained(`${given.from}, user ${(isObject(entry) && entry.name) || at + 1}`, () => {
-      const fields = table(entry, "a user", USER_KEYS);
+      const fields = table(entry, "a user", Object.keys(USER_FIELDS));
       let user = readUser(fields.name, fields);
       for (const [vhost, rights] of Object.entries(table(fields.permissions ?? {}, "permissions")))
         user = withPermission(user, vhost, {
