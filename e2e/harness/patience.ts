@@ -10,13 +10,16 @@ const MIN_POLL_MS = 5;
 const MAX_POLL_MS = 50;
 
 /** Waits until the condition holds, and resolves with what it returned: anything but false. */
-export async function until<T>(condition: () => T | false | Promise<T | false>): Promise<T> {
+export async function until<T>(
+  condition: () => T | false | Promise<T | false>,
+  timeoutMs: number = PATIENCE,
+): Promise<T> {
   const start = performance.now();
   for (;;) {
     const value = await condition();
     if (value !== false) return value;
     const waited = performance.now() - start;
-    if (waited > PATIENCE) throw new Error(`not within ${PATIENCE} ms: ${condition}`);
+    if (waited > timeoutMs) throw new Error(`not within ${timeoutMs} ms: ${condition}`);
     // A condition may ask a server. Asked every 5 ms through a long wait, it takes the CPU from what it waits for.
     await sleep(Math.min(MIN_POLL_MS + waited / 20, MAX_POLL_MS));
   }

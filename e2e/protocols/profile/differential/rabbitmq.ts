@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 import { connect } from "amqplib";
 import { freePorts } from "../../../harness/free-ports.ts";
 import { own, ownOrphan, temporaryFolder } from "../../../harness/owned.ts";
-import { until } from "../../../harness/patience.ts";
+import { PATIENCE, until } from "../../../harness/patience.ts";
 import { missing } from "../../clients/script.ts";
 
 const PREFIX = fileURLToPath(new URL("../.packages/rabbitmq", import.meta.url));
@@ -59,7 +59,7 @@ export async function startRabbitMqWith(
   const connection = await until(() => {
     if (server.exitCode !== null) throw new Error(`RabbitMQ exited with ${server.exitCode}; see ${folder}`);
     return connect(url).catch(() => sleep(200, false as const));
-  });
+  }, 2 * PATIENCE);
   ownOrphan(Number(readFileSync(env.RABBITMQ_PID_FILE, "utf8")));
   await connection.close();
   return { url, env };
