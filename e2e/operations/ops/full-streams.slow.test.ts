@@ -12,7 +12,7 @@ import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { mountDisk, whyNoDisk } from "../../harness/power-cut.ts";
 import { connect, connectionString } from "../../protocols/servicebus/namespace.ts";
-import { app, DocumentedBus } from "../../security/documented-bus.ts";
+import { app, DocumentedBus, umbrella } from "../../security/documented-bus.ts";
 import { channelOf, login } from "../../security/logins.ts";
 import { start } from "../cli/run.ts";
 import { Http, managementUrl } from "../management/http.ts";
@@ -101,11 +101,15 @@ it("fails RabbitMQ's alarm checks while the stream is full, but not the checks t
 
 it("reports a full stream only in its own NATS account", async () => {
   const { env } = await DocumentedBus.start();
-  const { port, stop } = await bootGateway({ env: { ...env, ...LIMIT } });
+  const { port, stop, lines } = await bootGateway({ env: { ...env, ...LIMIT, AMQP_MANAGEMENT_PORT: "0" } });
   await fill(await channelOf(await login(port, app)), "work");
   expect((await status(env)).filter(({ kind }) => kind === "storage-full")).toMatchObject([
     { account: "ACME", labels: { stream: "AMQP" } },
   ]);
+  const alarms = [app, umbrella].map(({ user, password }) =>
+    new Http(managementUrl({ lines }), `${user}:${password}`).ask("GET", "health/checks/alarms"),
+  );
+  expect(await Promise.all(alarms)).toMatchObject([{ status: 503 }, { status: 200 }]);
   await stop();
 });
 

@@ -1,8 +1,10 @@
 /** RabbitMQ's health checks. */
+
 import { X509Certificate } from "node:crypto";
 import { readNamedFile } from "../../../config/named-file.ts";
 import { MEMBER, OBSERVER } from "../access.ts";
 import { badRequest, ok } from "../answer.ts";
+import { listNodes } from "../reports/reports.ts";
 import { type Handler, type Route, route } from "../route.ts";
 
 const DAY_MS = 86_400_000;
@@ -22,9 +24,8 @@ const healthy: Handler = async (_, { broker }) => {
 const withoutAlarms: Handler = async (request, api) => {
   const answer = await healthy(request, api);
   if (answer.status !== 200) return answer;
-  const root = api.broker.inspectors().find(({ vhost, isRoot }) => isRoot && vhost === "/");
-  const isFull = (await root?.inspector.gateways())?.items.some((gateway) => gateway.isFull) === true;
-  return isFull
+  const nodes = await listNodes(request.session, undefined);
+  return nodes.some((node) => node.disk_free_alarm)
     ? { status: 503, body: { status: "failed", reason: "the storage is full: run amqp-gateway status" } }
     : answer;
 };
