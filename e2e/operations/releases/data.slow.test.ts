@@ -11,8 +11,11 @@ import { expect, it, onTestFinished } from "vitest";
 import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
 import { BIN } from "../../harness/gateway.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
+import { consumerOf } from "../../protocols/amqp10/jms.ts";
+import { openReceiver } from "../../protocols/amqp10/rhea.ts";
 import { connect, connectionString } from "../../protocols/servicebus/namespace.ts";
 import { LARGE_BODY, PROPERTIES, SCHEDULED_TIME, serviceBusEnv, serviceBusMessage } from "./contents.ts";
+import { connectJms, sendCities, subscribeDurably } from "./jms-contents.ts";
 import { PROFILE_ENV, urlOf, VHOSTS } from "./profile-contents.ts";
 import { FOLDER, RELEASES, recorded } from "./releases.ts";
 
@@ -102,6 +105,22 @@ it.each(WITH_SERVICE_BUS)("opens the Service Bus messages and sessions of releas
   await expectMessages(client.createReceiver("events", "billing"), ["second"]);
 });
 
+/** Format 5 has the manifest, consumers in memory, JMS entities and a remembered profile. */
+const SINCE_FORMAT_5 = RELEASES.filter((release) =>
+  recorded(release, "variables").includes("AMQP_MAX_REPLICATED_QUEUES"),
+);
+
+it.each(SINCE_FORMAT_5)("opens the JMS entities of release %s", async (release) => {
+  const connection = await connectJms((await openCopy(release, serviceBusEnv())).port);
+  // New messages show that the subscription still has its selector.
+  await sendCities(connection, "prices", "topic");
+  await sendCities(connection, "prices", "topic");
+  const subscription = await subscribeDurably(connection, 10);
+  await expect.poll(() => subscription.texts).toEqual(["Bern", "Bern", "Bern"]);
+  const queue = await openReceiver(connection, consumerOf("invoices", "queue"));
+  await expect.poll(() => queue.texts).toEqual(["Bern", "Basel"]);
+});
+
 const WITH_BACKUP = RELEASES.filter((release) => recorded(release, "commands").includes("backup"));
 
 it.for(WITH_BACKUP.flatMap((release) => ["data", "backup"].map((source) => ({ release, source }))))(
@@ -112,7 +131,9 @@ it.for(WITH_BACKUP.flatMap((release) => ["data", "backup"].map((source) => ({ re
     const dataDir = join(folder, source === "data" ? "data" : "restored");
     if (source === "backup")
       execFileSync(process.execPath, [BIN, "restore", join(folder, "backup"), "--data-dir", dataDir]);
-    const { port, natsUrl, stop } = await bootGateway({ dataDir, env: PROFILE_ENV });
+    const remembersProfile = SINCE_FORMAT_5.includes(release) && source === "data";
+    const env = { ...PROFILE_ENV, ...(remembersProfile && { AMQP_PROFILE: undefined }) };
+    const { port, natsUrl, stop } = await bootGateway({ dataDir, env });
     onTestFinished(stop);
     for (const vhost of VHOSTS) {
       const [admin, reader] = [
@@ -134,6 +155,8 @@ it.for(WITH_BACKUP.flatMap((release) => ["data", "backup"].map((source) => ({ re
       await expectQueue(restricted, "urgent", ["2", "1"]);
       await expectQueue(channel, "log", ["1", "2"]);
       await expectQueue(channel, "limited", ["2", "3"]);
+      // A queue that is not durable has ended with the broker, and its name is free.
+      expect(await channel.assertQueue("transient")).toMatchObject({ messageCount: 0 });
       await expect(restricted.on("error", () => undefined).get("limited")).rejects.toThrow("403");
       await Promise.all([admin.close(), reader.close()]);
     }

@@ -31,6 +31,7 @@ export async function writeProfile(port: number, vhost: string): Promise<void> {
   const client = await amqp.connect(urlOf(port, "admin", vhost));
   const channel = await client.createConfirmChannel();
   for (const queue of ["by.header", "limited"]) await channel.assertQueue(queue);
+  await channel.assertQueue("transient", { durable: false });
   await channel.assertQueue("urgent", { maxPriority: 5 });
   await channel.assertQueue("log", { arguments: { "x-queue-type": "stream" } });
   await channel.bindQueue("by.header", "amq.headers", "", { city: "Zürich" });
@@ -39,9 +40,10 @@ export async function writeProfile(port: number, vhost: string): Promise<void> {
   channel.publish("amq.headers", "", Buffer.from("1"), { headers: { city: "Zürich" } });
   channel.publish("later", "", Buffer.from("delayed"), { headers: { "x-delay": DELAY_MS } });
   for (const priority of [1, 2]) {
-    for (const queue of ["urgent", "log", "limited"])
+    for (const queue of ["urgent", "log", "limited", "transient"])
       channel.sendToQueue(queue, Buffer.from(`${priority}`), { priority });
   }
   await channel.waitForConfirms();
+  await channel.get("transient", { noAck: true });
   await client.close();
 }

@@ -6,6 +6,7 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 import { ApiNames } from "../../../scripts/api-names.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { serviceBusEnv, writeAmqp, writeServiceBus } from "./contents.ts";
+import { writeJms } from "./jms-contents.ts";
 import { definitionsFile, PROFILE_ENV, VHOSTS, writeProfile } from "./profile-contents.ts";
 import { FOLDER, listCommands } from "./releases.ts";
 
@@ -54,6 +55,7 @@ const [plain, profile] = [temporaryFolder("amqp-release"), temporaryFolder("amqp
 await record(plain, serviceBusEnv(), async (port) => {
   await writeAmqp(port);
   if (has("serviceBusConfig")) await writeServiceBus(port);
+  if (has("maxReplicatedQueues")) await writeJms(port);
 });
 const hasBackups = lists.commands.includes("backup");
 if (hasBackups) {

@@ -1,5 +1,5 @@
 // The fields that Qpid JMS 2.10 puts into its frames, as options for rhea.
-import { filter, type Message, types } from "rhea";
+import rhea, { type Message } from "rhea";
 
 export type Destination = "queue" | "topic" | "temporary-queue" | "temporary-topic";
 
@@ -22,7 +22,7 @@ export const TEMPORARY_TOPIC: object = {
 };
 
 export function consumerOf(address: string, type: Destination, selector?: string): { readonly source: object } {
-  const selected = selector === undefined ? {} : { filter: filter.selector(selector) };
+  const selected = selector === undefined ? {} : { filter: rhea.filter.selector(selector) };
   return { source: { address, expiry_policy: "link-detach", outcomes: OUTCOMES, capabilities: [type], ...selected } };
 }
 
@@ -33,8 +33,8 @@ export function browserOf(queue: string, selector: string): object {
 
 export function textMessage(to: string, type: Destination, body: string): Message {
   const annotations = {
-    "x-opt-jms-dest": types.wrap_byte(DESTINATIONS.indexOf(type)),
-    "x-opt-jms-msg-type": types.wrap_byte(5),
+    "x-opt-jms-dest": rhea.types.wrap_byte(DESTINATIONS.indexOf(type)),
+    "x-opt-jms-msg-type": rhea.types.wrap_byte(5),
   };
   return { to, body, durable: true, message_annotations: annotations };
 }

@@ -1,10 +1,9 @@
 // rhea, unchanged, as promises: what the tests of AMQP 1.0 connect, send and receive with.
 import { once } from "node:events";
-import {
+import rhea, {
   type Connection,
   type ConnectionError,
   type ConnectionOptions,
-  create_container,
   type Delivery,
   type EventContext,
   type Message,
@@ -25,7 +24,7 @@ afterTest(() => {
 /** A connection as guest, unless the options say otherwise; closed after the test. Throws what closes it instead. */
 export async function connectTo(port: number, options: object = {}): Promise<Connection> {
   const login = { host: "127.0.0.1", port, username: "guest", password: "guest", reconnect: false };
-  const connection = create_container().connect({ ...login, ...options } as ConnectionOptions);
+  const connection = rhea.create_container().connect({ ...login, ...options } as ConnectionOptions);
   for (const event of ["connection_error", "session_error", "sender_error", "receiver_error", "disconnected"]) {
     connection.on(event, () => undefined); // rhea throws what nobody hears
   }
