@@ -41,7 +41,7 @@ const UNDER_LOAD = [
   "e2e/faults/cluster/{accounts,boot}",
   "e2e/faults/durability/leftovers",
   "e2e/faults/environments/{overload,stalls}",
-  "e2e/protocols/amqp10/large-transactions",
+  "e2e/faults/amqp10/large-transactions",
   "e2e/random/{model/bindings,soak/soak}",
   "e2e/security/{attack-flood,hostile/stalled}",
 ].map((name) => `${name}.slow.test.ts`);

@@ -85,7 +85,7 @@ if (process.argv[1] !== undefined && import.meta.url === pathToFileURL(process.a
   const load = (path) => import(new URL(`../${path}`, import.meta.url).href);
   const { notImplemented } = await load("packages/broker/dist/index.js");
   const { SETTINGS } = await load("apps/gateway/dist/index.js");
-  const { DIFFERENCES } = await load("e2e/protocols/clients/differences.ts");
+  const { DIFFERENCES } = await load("e2e/spec/differences.ts");
   const { ROUTES } = await load("apps/gateway/src/http/management/routes/routes.ts");
   const code = { refusals: notImplemented(), differences: DIFFERENCES, settings: SETTINGS, routes: ROUTES };
   for (const path of DOCUMENTS) {

@@ -2,7 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { ServiceBusClient } from "@azure/service-bus";
 import { type ChannelModel, type ConfirmChannel, connect } from "amqplib";
-import { connectionString } from "../../e2e/protocols/servicebus/entity-file.ts";
+import { connectionString } from "../../e2e/harness/servicebus/entity-file.ts";
 
 export const BODY: Buffer = Buffer.alloc(1024);
 export const ENTITY = "everyday";

@@ -1,8 +1,9 @@
 // The request-by-request patterns beside RabbitMQ and NATS alone, on three servers, and over a slow link.
-import { NatsCluster } from "../../e2e/faults/cluster/servers.ts";
+
 import { startGateway } from "../../e2e/harness/gateway.ts";
+import { NatsCluster } from "../../e2e/harness/nats-cluster.ts";
 import { startNats } from "../../e2e/harness/nats-server.ts";
-import { entityFile } from "../../e2e/protocols/servicebus/entity-file.ts";
+import { entityFile } from "../../e2e/harness/servicebus/entity-file.ts";
 import { median, type OwnRow } from "../row.ts";
 import { startOurs, startReference } from "../targets.ts";
 import { FLOORS, runFloor, runRelayed, startRelay } from "./floors.ts";

@@ -1,7 +1,7 @@
 // What the gateway's own check of rights costs under the profile: CPU per message, and memory per connected user.
 import { setTimeout as sleep } from "node:timers/promises";
 import { type ChannelModel, connect } from "amqplib";
-import { Http, managementUrl } from "../../e2e/operations/management/http.ts";
+import { Http, managementUrl } from "../../e2e/harness/http.ts";
 import { residentKib } from "../processes.ts";
 import { type Finding, median, type OwnRow } from "../row.ts";
 import { startOurs } from "../targets.ts";

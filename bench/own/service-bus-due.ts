@@ -1,6 +1,6 @@
 // Many scheduled messages of one topic that are due together, beside one of another topic.
 import { ServiceBusClient } from "@azure/service-bus";
-import { connectionString, entityFile } from "../../e2e/protocols/servicebus/entity-file.ts";
+import { connectionString, entityFile } from "../../e2e/harness/servicebus/entity-file.ts";
 import type { Finding, OwnRow } from "../row.ts";
 import { startOurs } from "../targets.ts";
 

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { encodeMessage, encodeValue, typed } from "@amqp/codec10";
 import { connect, headers } from "@nats-io/transport-node";
 import rhea, { type Connection, type EventContext } from "rhea";
-import { entityFile, tokenFor } from "../../e2e/protocols/servicebus/entity-file.ts";
+import { entityFile, tokenFor } from "../../e2e/harness/servicebus/entity-file.ts";
 import { cpuSeconds } from "../processes.ts";
 import { type Finding, median, type OwnRow } from "../row.ts";
 import { startOurs, type Target } from "../targets.ts";

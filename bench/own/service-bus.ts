@@ -2,8 +2,8 @@
 import { once } from "node:events";
 import rhea, { type Connection, type EventContext, type Sender, type Session } from "rhea";
 import { until } from "../../e2e/harness/patience.ts";
+import { entityFile, tokenFor } from "../../e2e/harness/servicebus/entity-file.ts";
 import { AmqpSocket } from "../../e2e/harness/socket.ts";
-import { entityFile, tokenFor } from "../../e2e/protocols/servicebus/entity-file.ts";
 import { cpuSeconds } from "../processes.ts";
 import { type Finding, median, type OwnRow } from "../row.ts";
 import { startOurs, type Target } from "../targets.ts";

@@ -1,8 +1,8 @@
 // The longest pause of each client while a NATS server restarts: node bench/scaling/restart.ts [ROUNDS] [SIGNAL]
 import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
-import { NatsCluster } from "../../e2e/faults/cluster/servers.ts";
 import { SteadyClients, startGateways } from "../../e2e/faults/cluster/steady-clients.ts";
+import { NatsCluster } from "../../e2e/harness/nats-cluster.ts";
 import { releaseAll } from "../../e2e/harness/owned.ts";
 import { until } from "../../e2e/harness/patience.ts";
 

@@ -4,12 +4,12 @@ import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@nats-io/transport-node";
 import type { ConfirmChannel } from "amqplib";
-import { NatsCluster } from "../../e2e/faults/cluster/servers.ts";
 import { type Gateway, startGateway } from "../../e2e/harness/gateway.ts";
+import { Http, managementUrl } from "../../e2e/harness/http.ts";
+import { NatsCluster } from "../../e2e/harness/nats-cluster.ts";
 import { startNats } from "../../e2e/harness/nats-server.ts";
 import { releaseAll } from "../../e2e/harness/owned.ts";
 import { until } from "../../e2e/harness/patience.ts";
-import { Http, managementUrl } from "../../e2e/operations/management/http.ts";
 import { consume, declareBound, EXCHANGE, openChannel, publish } from "./traffic.ts";
 
 const names = (length: number): string[] => Array.from({ length }, (_, index) => `q${index}`);

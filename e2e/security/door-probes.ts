@@ -7,8 +7,8 @@ import { connect as connectNats } from "@nats-io/transport-node";
 import { connect } from "amqplib";
 import { create_container } from "rhea";
 import { WebSocket } from "ws";
-import { connectTo, openReceiver, openSender } from "../protocols/amqp10/rhea.ts";
-import { tokenFor } from "../protocols/servicebus/entity-file.ts";
+import { connectTo, openReceiver, openSender } from "../harness/rhea/links.ts";
+import { tokenFor } from "../harness/servicebus/entity-file.ts";
 
 export interface Endpoint {
   readonly host: string;

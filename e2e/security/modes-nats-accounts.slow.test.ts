@@ -3,11 +3,11 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
+import { channelOf, closing, drain, login, publish } from "../harness/amqplib/logins.ts";
 import { type BootedGateway, bootGateway } from "../harness/booted.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { until } from "../harness/patience.ts";
 import { app, DocumentedBus, umbrella } from "./documented-bus.ts";
-import { channelOf, closing, drain, login, publish } from "./logins.ts";
 
 const OWN = "change-me-umbrella }";
 const OTHER = "another }";

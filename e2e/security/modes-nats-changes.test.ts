@@ -1,10 +1,10 @@
 // What changes at the bus under the logins of the mode `nats`: users come and go, rights are taken back, the bus is killed.
 import { randomUUID } from "node:crypto";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { channelOf, closing, drain, login, publish } from "../harness/amqplib/logins.ts";
 import { type BootedGateway, bootGateway } from "../harness/booted.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { app, consumer, DocumentedBus } from "./documented-bus.ts";
-import { channelOf, closing, drain, login, publish } from "./logins.ts";
 
 let bus: DocumentedBus;
 let gateway: BootedGateway;

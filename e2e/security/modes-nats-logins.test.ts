@@ -2,11 +2,11 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { channelOf, closing, drain, login, publish } from "../harness/amqplib/logins.ts";
 import { type BootedGateway, bootGateway } from "../harness/booted.ts";
 import { startNats } from "../harness/nats-server.ts";
 import { releaseAll, temporaryFolder } from "../harness/owned.ts";
 import { until } from "../harness/patience.ts";
-import { channelOf, closing, drain, login, publish } from "./logins.ts";
 import { makeOperator, type User } from "./operator.ts";
 
 let folder: string;

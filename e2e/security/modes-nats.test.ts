@@ -1,11 +1,11 @@
 // Who may connect, in the mode `nats`, and what they may do: a gateway as its own process; real client libraries.
 import { Connection } from "rabbitmq-client";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { channelOf, drain, login, publish } from "../harness/amqplib/logins.ts";
 import { type BootedGateway, bootGateway } from "../harness/booted.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { PATIENCE } from "../harness/patience.ts";
 import { app, consumer, DocumentedBus, publisher, umbrella } from "./documented-bus.ts";
-import { channelOf, drain, login, publish } from "./logins.ts";
 
 let bus: DocumentedBus;
 let gateway: BootedGateway;

@@ -15,12 +15,12 @@ import {
   signing,
   token,
 } from "../../packages/broker/test/auth/issuer.ts";
+import { channelOf, closing, drain, login, publish } from "../harness/amqplib/logins.ts";
 import { type BootedGateway, bootGateway } from "../harness/booted.ts";
 import { type NatsServer, startNats } from "../harness/nats-server.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { PATIENCE } from "../harness/patience.ts";
 import { AmqpSocket } from "../harness/socket.ts";
-import { channelOf, closing, drain, login, publish } from "./logins.ts";
 
 let nats: NatsServer;
 let bus: NatsConnection;

@@ -3,7 +3,7 @@
 import { connect } from "amqplib";
 import { expect, it } from "vitest";
 import { bootGateway } from "../harness/booted.ts";
-import { Http, managementUrl } from "../operations/management/http.ts";
+import { Http, managementUrl } from "../harness/http.ts";
 import { recorded } from "../operations/releases/releases.ts";
 
 const VHOST = "the-vhost";

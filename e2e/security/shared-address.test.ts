@@ -1,9 +1,9 @@
 // Clients behind one address, as behind a load balancer, while some of them fail to log in.
 import { expect, it } from "vitest";
+import { login } from "../harness/amqplib/logins.ts";
 import { bootGateway } from "../harness/booted.ts";
-import { Http, managementUrl } from "../operations/management/http.ts";
-import { connectTo } from "../protocols/amqp10/rhea.ts";
-import { login } from "./logins.ts";
+import { Http, managementUrl } from "../harness/http.ts";
+import { connectTo } from "../harness/rhea/links.ts";
 
 it("neither an outdated password nor guesses at another user lock a client out", async () => {
   const gateway = await bootGateway({ args: ["--user", "app:new", "--management-port", "0"] });

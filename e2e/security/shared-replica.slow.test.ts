@@ -2,11 +2,11 @@
 import { openBucket, Topology } from "@amqp/topology";
 import { connect } from "@nats-io/transport-node";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { channelOf, closing, drain, login, publish } from "../harness/amqplib/logins.ts";
 import { type Gateway, startGateway } from "../harness/gateway.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { until } from "../harness/patience.ts";
 import { app, consumer, DocumentedBus } from "./documented-bus.ts";
-import { channelOf, closing, drain, login, publish } from "./logins.ts";
 
 const twin = { user: "twin", password: "p" };
 let bus: DocumentedBus;

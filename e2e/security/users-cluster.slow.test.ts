@@ -4,18 +4,18 @@ import { join } from "node:path";
 import { ServiceBusAdministrationClient, ServiceBusClient } from "@azure/service-bus";
 import type { ConfirmChannel } from "amqplib";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { NatsCluster } from "../faults/cluster/servers.ts";
+import { channelOf, closing, drain, login, publish } from "../harness/amqplib/logins.ts";
 import { bootGateway } from "../harness/booted.ts";
 import { type Gateway, startGateway } from "../harness/gateway.ts";
+import { Http, managementUrl } from "../harness/http.ts";
+import { NatsCluster } from "../harness/nats-cluster.ts";
 import { releaseAll, temporaryFolder } from "../harness/owned.ts";
 import { until } from "../harness/patience.ts";
 import { startProxy, type TcpProxy } from "../harness/proxy.ts";
+import { connectTo, openReceiver, openSender, send } from "../harness/rhea/links.ts";
+import { openManagement } from "../harness/rhea/management-links.ts";
+import { connectionString } from "../harness/servicebus/entity-file.ts";
 import { start } from "../operations/cli/run.ts";
-import { Http, managementUrl } from "../operations/management/http.ts";
-import { openManagement } from "../protocols/amqp10/management-links.ts";
-import { connectTo, openReceiver, openSender, send } from "../protocols/amqp10/rhea.ts";
-import { connectionString } from "../protocols/servicebus/entity-file.ts";
-import { channelOf, closing, drain, login, publish } from "./logins.ts";
 
 afterAll(releaseAll);
 

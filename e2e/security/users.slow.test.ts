@@ -4,15 +4,15 @@ import { join } from "node:path";
 import { connect, nkeyAuthenticator } from "@nats-io/transport-node";
 import { afterAll, expect, it } from "vitest";
 import { blocks, root } from "../docs/readme/documents.ts";
+import { channelOf, closing, drain, login, publish } from "../harness/amqplib/logins.ts";
 import { bootGateway, refusalToBoot } from "../harness/booted.ts";
 import { startGateway } from "../harness/gateway.ts";
+import { Http, managementUrl } from "../harness/http.ts";
 import { startNats } from "../harness/nats-server.ts";
 import { releaseAll, temporaryFolder } from "../harness/owned.ts";
+import { connectTo, openSender, send } from "../harness/rhea/links.ts";
+import { openManagement } from "../harness/rhea/management-links.ts";
 import { start } from "../operations/cli/run.ts";
-import { Http, managementUrl } from "../operations/management/http.ts";
-import { openManagement } from "../protocols/amqp10/management-links.ts";
-import { connectTo, openSender, send } from "../protocols/amqp10/rhea.ts";
-import { channelOf, closing, drain, login, publish } from "./logins.ts";
 
 afterAll(releaseAll);
 

@@ -88,7 +88,7 @@ const cases: readonly (readonly [file: string, from: string, message?: string])[
   ["packages/broker/src/nats/pull.ts", "@nats-io/jetstream"],
   ["apps/gateway/src/nats/nats.ts", "@nats-io/transport-node"],
   ["packages/broker/test/queue.test.ts", "@nats-io/jetstream"],
-  ["e2e/crosswire/native.test.ts", "@nats-io/jetstream"],
+  ["e2e/spec/nats/native.test.ts", "@nats-io/jetstream"],
   ["packages/broker/src/server/server.ts", "node:net"],
   ["packages/broker/src/server/server.ts", "node:tls"],
   ["packages/broker/src/amqp091/connection.ts", "node:net", "opens sockets"],

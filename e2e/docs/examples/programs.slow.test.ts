@@ -6,9 +6,9 @@ import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
 import { BIN } from "../../harness/gateway.ts";
+import { Http, managementUrl } from "../../harness/http.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";
-import { Http, managementUrl } from "../../operations/management/http.ts";
 import { blocks, root } from "../readme/documents.ts";
 
 const OUTPUT_COMMENTS = /console\.log\(.*; \/\/ (.*)/g;

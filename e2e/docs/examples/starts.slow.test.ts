@@ -4,16 +4,16 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { beforeAll, expect, it } from "vitest";
+import { missingJava, startJava } from "../../clients/servicebus/java/java.ts";
 import { own, temporaryFolder } from "../../harness/owned.ts";
-import { missing } from "../../protocols/clients/script.ts";
-import { missingJava, startJava } from "../../protocols/servicebus/java/java.ts";
-import { connectionString, startNamespace } from "../../protocols/servicebus/namespace.ts";
+import { missing } from "../../harness/script.ts";
+import { connectionString, startNamespace } from "../../harness/servicebus/namespace.ts";
 import { blocks, root } from "../readme/documents.ts";
 
 const run = promisify(execFile);
-const JAVA = new URL("../../protocols/servicebus/java/", import.meta.url);
-const AZURE = join(root, "e2e/protocols/servicebus/python/.packages");
-const CELERY = join(root, "e2e/protocols/profile/.packages/celery/bin/python");
+const JAVA = new URL("../../clients/servicebus/java/", import.meta.url);
+const AZURE = join(root, "e2e/clients/servicebus/python/.packages");
+const CELERY = join(root, "e2e/clients/rabbitmq/.packages/celery/bin/python");
 let port = 0;
 
 beforeAll(async () => {

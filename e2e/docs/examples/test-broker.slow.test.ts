@@ -8,7 +8,7 @@ import { connect } from "amqplib";
 import { afterEach, expect, test, vi } from "vitest";
 import { accepts } from "../../../apps/gateway/test/program.ts";
 import { own, temporaryFolder } from "../../harness/owned.ts";
-import { entityFile } from "../../protocols/servicebus/entity-file.ts";
+import { entityFile } from "../../harness/servicebus/entity-file.ts";
 
 afterEach(() => vi.unstubAllEnvs().useRealTimers());
 

@@ -3,8 +3,8 @@ import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { startTestBroker } from "@amqp/gateway";
 import { expect, onTestFinished, test } from "vitest";
+import { Http } from "../../harness/http.ts";
 import { PATIENCE } from "../../harness/patience.ts";
-import { Http } from "../../operations/management/http.ts";
 import { blocks } from "./documents.ts";
 
 test("the example sends a message in each protocol", async () => {

@@ -5,7 +5,7 @@ import { SETTINGS } from "@amqp/gateway";
 import { expect, test } from "vitest";
 import { ROUTES } from "../../../apps/gateway/src/http/management/routes/routes.ts";
 import { DOCUMENTS, withTables } from "../../../scripts/readme.mjs";
-import { DIFFERENCES } from "../../protocols/clients/differences.ts";
+import { DIFFERENCES } from "../../spec/differences.ts";
 
 const code = { refusals: notImplemented(), differences: DIFFERENCES, settings: SETTINGS, routes: ROUTES };
 

@@ -1,7 +1,7 @@
 // A backlog that was published while its queue's bindings kept changing.
 import { expect, it, onTestFinished } from "vitest";
-import { openBus } from "../../crosswire/bus.ts";
 import { bootGateway } from "../../harness/booted.ts";
+import { openBus } from "../../harness/nats-client.ts";
 import { openChannel } from "./stage.ts";
 
 it.for(["%2F", "shop"])("is counted exactly, without a temporary consumer for each change: %s", async (vhost) => {

@@ -1,11 +1,11 @@
 // The message count of a queue whose consumer has no leader is unknown: no interface reports it as 0.
 import { afterAll, expect, it } from "vitest";
 import { startGateway } from "../../harness/gateway.ts";
+import { Http, managementUrl } from "../../harness/http.ts";
+import { NatsCluster } from "../../harness/nats-cluster.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { start } from "../../operations/cli/run.ts";
-import { Http, managementUrl } from "../../operations/management/http.ts";
 import { ask, opsPort } from "../../operations/ops/ops.ts";
-import { NatsCluster } from "../cluster/servers.ts";
 import { NatsTap } from "./nats-tap.ts";
 import { openChannel } from "./stage.ts";
 

@@ -4,13 +4,13 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import type { ConfirmChannel } from "amqplib";
 import { afterEach, expect, it } from "vitest";
-import { openBus } from "../../crosswire/bus.ts";
+import { closing, drain, login } from "../../harness/amqplib/logins.ts";
 import { startGateway } from "../../harness/gateway.ts";
+import { openBus } from "../../harness/nats-client.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
-import { connectionString } from "../../protocols/servicebus/namespace.ts";
-import { closing, drain, login } from "../../security/logins.ts";
+import { connectionString } from "../../harness/servicebus/namespace.ts";
 import { NatsTap } from "./nats-tap.ts";
 import { openChannel, startStage } from "./stage.ts";
 

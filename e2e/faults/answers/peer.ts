@@ -11,7 +11,7 @@ import {
   toDescribed,
 } from "@amqp/codec10";
 import { until } from "../../harness/patience.ts";
-import { tokenFor } from "../../protocols/servicebus/entity-file.ts";
+import { tokenFor } from "../../harness/servicebus/entity-file.ts";
 
 const WINDOWS = { nextOutgoingId: 0, outgoingWindow: 10_000 } as const;
 

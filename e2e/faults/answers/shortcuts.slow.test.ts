@@ -3,9 +3,9 @@ import { jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
 import type { ConfirmChannel, GetMessage } from "amqplib";
 import { expect, it, onTestFinished } from "vitest";
+import { publish } from "../../harness/amqplib/logins.ts";
 import { startGateway } from "../../harness/gateway.ts";
 import { until } from "../../harness/patience.ts";
-import { publish } from "../../security/logins.ts";
 import { burst, channelOn, gateway, server } from "../environments/site.ts";
 import { NatsTap } from "./nats-tap.ts";
 

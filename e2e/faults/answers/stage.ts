@@ -4,7 +4,7 @@ import { type ConfirmChannel, connect as connect091 } from "amqplib";
 import { onTestFinished } from "vitest";
 import type { BootedGateway } from "../../harness/booted.ts";
 import { type NatsServer, startNats } from "../../harness/nats-server.ts";
-import { connect, connectionString, startNamespace } from "../../protocols/servicebus/namespace.ts";
+import { connect, connectionString, startNamespace } from "../../harness/servicebus/namespace.ts";
 import { NatsTap } from "./nats-tap.ts";
 import { Peer } from "./peer.ts";
 

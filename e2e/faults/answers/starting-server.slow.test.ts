@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { startGateway } from "../../harness/gateway.ts";
+import { NatsCluster } from "../../harness/nats-cluster.ts";
 import { releaseAll } from "../../harness/owned.ts";
-import { NatsCluster } from "../cluster/servers.ts";
 import { NatsTap } from "./nats-tap.ts";
 import { openChannel } from "./stage.ts";
 

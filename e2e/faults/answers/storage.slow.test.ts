@@ -4,8 +4,8 @@ import { jetstreamManager } from "@nats-io/jetstream";
 import { headers } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
+import { Http, managementUrl } from "../../harness/http.ts";
 import { until } from "../../harness/patience.ts";
-import { Http, managementUrl } from "../../operations/management/http.ts";
 import type { Peer } from "./peer.ts";
 import { openChannel, startStage } from "./stage.ts";
 

@@ -5,10 +5,10 @@ import { join } from "node:path";
 import amqplib from "amqplib";
 import { afterAll, expect, it } from "vitest";
 import { startGateway } from "../../harness/gateway.ts";
+import { NatsCluster } from "../../harness/nats-cluster.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { Load } from "./load.ts";
 import { BUCKET, killAndRestart, STREAM, settle } from "./ordeal.ts";
-import { NatsCluster } from "./servers.ts";
 
 const ACCOUNTS = ["ACME", "UMBRELLA"] as const;
 const USERS = Array.from({ length: 40 }, (_, number) => `user-${number}`);

@@ -2,8 +2,8 @@
 import amqplib, { type ChannelModel, type ConfirmChannel } from "amqplib";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { startGateway } from "../../harness/gateway.ts";
+import { NatsCluster } from "../../harness/nats-cluster.ts";
 import { releaseAll } from "../../harness/owned.ts";
-import { NatsCluster } from "./servers.ts";
 
 const STREAM = "AMQP";
 const DELETIONS = 10;

@@ -1,8 +1,8 @@
 // Each of three NATS servers stops in turn, under clients of two gateways.
 import { afterAll, expect, it, onTestFinished } from "vitest";
+import { NatsCluster } from "../../harness/nats-cluster.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
-import { NatsCluster } from "./servers.ts";
 import { SteadyClients, startGateways } from "./steady-clients.ts";
 
 afterAll(releaseAll);

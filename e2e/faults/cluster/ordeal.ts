@@ -1,8 +1,8 @@
 // What clients go through when a server of the cluster is killed, and what must hold for them meanwhile and afterwards.
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
+import type { NatsCluster } from "../../harness/nats-cluster.ts";
 import type { Load } from "./load.ts";
-import type { NatsCluster } from "./servers.ts";
 
 export const STREAM = "AMQP";
 export const BUCKET = "KV_amqp";

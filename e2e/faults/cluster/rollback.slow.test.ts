@@ -1,11 +1,11 @@
 // A cluster loses the tail of the stream under a running gateway. Messages that are confirmed afterwards are delivered.
 import { cpSync, rmSync } from "node:fs";
 import { expect, it, onTestFinished, vi } from "vitest";
+import { channelOf, drain, login, publish } from "../../harness/amqplib/logins.ts";
 import { startGateway } from "../../harness/gateway.ts";
+import { type ClusterServer, NatsCluster } from "../../harness/nats-cluster.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { damageStore, snapshotStore } from "../../harness/storage-faults.ts";
-import { channelOf, drain, login, publish } from "../../security/logins.ts";
-import { type ClusterServer, NatsCluster } from "./servers.ts";
 
 const open = async (port: number) => await channelOf(await login(port, { user: "guest", password: "guest" }));
 

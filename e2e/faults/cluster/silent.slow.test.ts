@@ -5,9 +5,9 @@ import { join } from "node:path";
 import amqplib from "amqplib";
 import { afterEach, expect, it } from "vitest";
 import { startGateway } from "../../harness/gateway.ts";
+import { type ClusterServer, NatsCluster } from "../../harness/nats-cluster.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
-import { type ClusterServer, NatsCluster } from "./servers.ts";
 
 /** More than the sockets between gateway and server buffer, so that some of it cannot be written. */
 const MESSAGES = 400;

@@ -2,9 +2,9 @@
 import amqplib, { type ChannelModel, type ConfirmChannel } from "amqplib";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { type Gateway, startGateway } from "../../harness/gateway.ts";
+import { type ClusterServer, NatsCluster } from "../../harness/nats-cluster.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";
-import { type ClusterServer, NatsCluster } from "./servers.ts";
 
 const STREAM = "AMQP";
 const BUCKET = "KV_amqp";

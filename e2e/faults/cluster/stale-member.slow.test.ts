@@ -1,12 +1,12 @@
 // Four servers and three replicas. One member loses its two peers, but still reaches the gateway's server, which has no replica.
 import { connect } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
+import { drain, publish } from "../../harness/amqplib/logins.ts";
 import { startGateway } from "../../harness/gateway.ts";
+import { NatsCluster } from "../../harness/nats-cluster.ts";
 import { until } from "../../harness/patience.ts";
-import { drain, publish } from "../../security/logins.ts";
 import { NatsTap } from "../answers/nats-tap.ts";
 import { channelOn, server } from "../environments/site.ts";
-import { NatsCluster } from "./servers.ts";
 
 const STREAMS = ["AMQP", "KV_amqp"];
 const BINDS = 20;

@@ -6,7 +6,7 @@ import amqplib, { type Options } from "amqplib";
 import rhea from "rhea";
 import { type Gateway, startGateway } from "../../harness/gateway.ts";
 import { until } from "../../harness/patience.ts";
-import { connectionString, entityFile } from "../../protocols/servicebus/entity-file.ts";
+import { connectionString, entityFile } from "../../harness/servicebus/entity-file.ts";
 
 const ENTITY = "orders";
 const PUBLISH_INTERVAL_MS = 20;

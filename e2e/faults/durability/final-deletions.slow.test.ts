@@ -1,12 +1,12 @@
 // After a crash, nats-server restores a deleted value of the bucket if its block is old and its marker has expired.
 import { headers } from "@nats-io/nats-core";
 import { afterAll, expect, it } from "vitest";
-import { type Bus, openBus } from "../../crosswire/bus.ts";
 import { outliveMarkers, rollBlock } from "../../harness/aged-bucket.ts";
 import { startGateway } from "../../harness/gateway.ts";
+import { Http, managementUrl } from "../../harness/http.ts";
+import { type Bus, openBus } from "../../harness/nats-client.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
-import { Http, managementUrl } from "../../operations/management/http.ts";
 
 afterAll(releaseAll);
 

@@ -10,7 +10,7 @@ import { BIN, type Gateway, startGateway } from "../../harness/gateway.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { mountDisk, whyNoDisk } from "../../harness/power-cut.ts";
-import { connect, connectionString, entityFile } from "../../protocols/servicebus/namespace.ts";
+import { connect, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";
 import { numbered } from "./load.ts";
 
 const TEXTS = numbered("message", 100);

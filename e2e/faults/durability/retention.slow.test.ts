@@ -3,11 +3,11 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { pipeline } from "node:stream/promises";
 import { expect, it, onTestFinished } from "vitest";
-import { type Bus, openBus } from "../../crosswire/bus.ts";
+import { channelOf, drain, login, publish } from "../../harness/amqplib/logins.ts";
 import { type Gateway, startGateway } from "../../harness/gateway.ts";
+import { type Bus, openBus } from "../../harness/nats-client.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { until } from "../../harness/patience.ts";
-import { channelOf, drain, login, publish } from "../../security/logins.ts";
 
 const GUEST = { user: "guest", password: "guest" };
 const LIST_REQUEST = /CONSUMER\.(?:LIST|NAMES)\.AMQP .*\r\n\{"offset":(\d+)\}/;

@@ -5,14 +5,14 @@ import { cpSync, existsSync, readdirSync, rmSync, statSync, writeFileSync } from
 import { join } from "node:path";
 import type { ConfirmChannel } from "amqplib";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { channelOf, drain, login, publish } from "../../harness/amqplib/logins.ts";
+import { readStream } from "../../harness/amqplib/read-stream.ts";
 import { startGateway } from "../../harness/gateway.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { PATIENCE } from "../../harness/patience.ts";
+import { connect, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";
 import { damageStore, snapshotStore } from "../../harness/storage-faults.ts";
-import { readStream } from "../../protocols/profile/read-stream.ts";
-import { connect, connectionString, entityFile } from "../../protocols/servicebus/namespace.ts";
 import { app, DocumentedBus } from "../../security/documented-bus.ts";
-import { channelOf, drain, login, publish } from "../../security/logins.ts";
 
 type Moment = "before the gateway starts" | "under a running gateway";
 type Namespace = "/" | "shop" | "a NATS account";

@@ -1,8 +1,8 @@
 // The stop of an embedded server with so many queues that it takes over 20 seconds, nearly all of them idle.
 import { afterAll, expect, it } from "vitest";
+import { channelOf, login } from "../../harness/amqplib/logins.ts";
 import { startGateway } from "../../harness/gateway.ts";
 import { releaseAll } from "../../harness/owned.ts";
-import { channelOf, login } from "../../security/logins.ts";
 
 afterAll(releaseAll);
 

@@ -2,12 +2,12 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { openBus } from "../../crosswire/bus.ts";
+import { channelOf, drain, login } from "../../harness/amqplib/logins.ts";
 import { bootGateway } from "../../harness/booted.ts";
 import { startGateway } from "../../harness/gateway.ts";
+import { openBus } from "../../harness/nats-client.ts";
 import { startNats } from "../../harness/nats-server.ts";
-import { connect, connectionString, entityFile } from "../../protocols/servicebus/namespace.ts";
-import { channelOf, drain, login } from "../../security/logins.ts";
+import { connect, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";
 
 const TEXTS = Array.from({ length: 200 }, (_, i) => `${i}`);
 

@@ -1,6 +1,6 @@
 // The scenario with default settings: the reference for the other environments.
 import { it } from "vitest";
-import { startNamespace } from "../../protocols/servicebus/namespace.ts";
+import { startNamespace } from "../../harness/servicebus/namespace.ts";
 import { runScenario } from "./scenario.ts";
 
 it("runs the scenario on the embedded server, and again with the same names", async () => {

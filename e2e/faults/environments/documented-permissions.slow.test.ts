@@ -1,13 +1,13 @@
 // AMQP_AUTH=nats with the nats.conf of docs/operators/security.md, and Service Bus with the gateway user of docs/operators/deployment.md.
 import { afterEach, expect, it } from "vitest";
+import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
 import { startGateway } from "../../harness/gateway.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
-import { entityFile } from "../../protocols/servicebus/entity-file.ts";
+import { entityFile } from "../../harness/servicebus/entity-file.ts";
 import { createNamespace } from "../../random/torture/namespaces.ts";
 import { app, consumer, DocumentedBus, publisher } from "../../security/documented-bus.ts";
-import { channelOf, login, publish } from "../../security/logins.ts";
 import { runScenario } from "./scenario.ts";
 
 afterEach(releaseAll);

@@ -5,7 +5,7 @@ import { connect as connectNats } from "@nats-io/transport-node";
 import type { ConfirmChannel } from "amqplib";
 import { expect, it, onTestFinished } from "vitest";
 import { until } from "../../harness/patience.ts";
-import { connect, connectionString } from "../../protocols/servicebus/namespace.ts";
+import { connect, connectionString } from "../../harness/servicebus/namespace.ts";
 import { NatsTap } from "../answers/nats-tap.ts";
 import { account, burst, channelOn, consume, gateway, logOf, MIB, server } from "./site.ts";
 

@@ -3,12 +3,12 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import { expect, it } from "vitest";
-import { openBus } from "../../crosswire/bus.ts";
 import { freePort } from "../../harness/free-ports.ts";
+import { openBus } from "../../harness/nats-client.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
+import { connect, connectionString } from "../../harness/servicebus/namespace.ts";
 import { start } from "../../operations/cli/run.ts";
-import { connect, connectionString } from "../../protocols/servicebus/namespace.ts";
 import { runScenario } from "./scenario.ts";
 import { burst, channelOn, consume, gateway, server } from "./site.ts";
 

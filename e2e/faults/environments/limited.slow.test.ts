@@ -1,15 +1,15 @@
 // The limits of a shared NATS: the gateway stays within them, and names the one that a client reaches.
 
 import { expect, it } from "vitest";
-import { openBus } from "../../crosswire/bus.ts";
+import { channelOf, login } from "../../harness/amqplib/logins.ts";
 import { refusalToBoot } from "../../harness/booted.ts";
+import { openBus } from "../../harness/nats-client.ts";
 import { until } from "../../harness/patience.ts";
+import { connectTo, openReceiver } from "../../harness/rhea/links.ts";
+import { connect, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";
+import { Transactor } from "../../harness/transactor.ts";
 import { start } from "../../operations/cli/run.ts";
-import { connectTo, openReceiver } from "../../protocols/amqp10/rhea.ts";
-import { Transactor } from "../../protocols/amqp10/transactor.ts";
-import { connect, connectionString, entityFile } from "../../protocols/servicebus/namespace.ts";
 import { app, DocumentedBus } from "../../security/documented-bus.ts";
-import { channelOf, login } from "../../security/logins.ts";
 import { runScenario } from "./scenario.ts";
 import { account, burst, channelOn, consume, GUEST, gateway, logOf, server } from "./site.ts";
 

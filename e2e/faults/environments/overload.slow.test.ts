@@ -2,11 +2,11 @@
 import { spawn } from "node:child_process";
 import { connect } from "amqplib";
 import { afterEach, expect, it } from "vitest";
+import { channelOf, login } from "../../harness/amqplib/logins.ts";
 import { startGateway } from "../../harness/gateway.ts";
 import { endProcess, own, releaseAll } from "../../harness/owned.ts";
 import { PATIENCE, until } from "../../harness/patience.ts";
-import { entityFile } from "../../protocols/servicebus/entity-file.ts";
-import { channelOf, login } from "../../security/logins.ts";
+import { entityFile } from "../../harness/servicebus/entity-file.ts";
 import { Pulse } from "./pulse.ts";
 import { PROTOCOLS } from "./scenario.ts";
 import { burst, channelOn, consume, GUEST, logOf, MIB } from "./site.ts";

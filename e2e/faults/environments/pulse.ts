@@ -1,8 +1,8 @@
 // A client of one protocol that keeps sending to a queue and receiving from it, to show when a gateway serves.
 import { ServiceBusClient } from "@azure/service-bus";
 import { connect } from "amqplib";
-import { connectTo, openReceiver, openSender } from "../../protocols/amqp10/rhea.ts";
-import { connectionString } from "../../protocols/servicebus/entity-file.ts";
+import { connectTo, openReceiver, openSender } from "../../harness/rhea/links.ts";
+import { connectionString } from "../../harness/servicebus/entity-file.ts";
 import type { Protocol } from "./scenario.ts";
 
 const SEND_INTERVAL_MS = 200;

@@ -4,8 +4,8 @@ import { ServiceBusAdministrationClient, ServiceBusClient, type ServiceBusReceiv
 import { type ConfirmChannel, type ConsumeMessage, connect } from "amqplib";
 import { expect } from "vitest";
 import { PATIENCE, until } from "../../harness/patience.ts";
-import { connectTo, openReceiver, openSender, send } from "../../protocols/amqp10/rhea.ts";
-import { connectionString } from "../../protocols/servicebus/entity-file.ts";
+import { connectTo, openReceiver, openSender, send } from "../../harness/rhea/links.ts";
+import { connectionString } from "../../harness/servicebus/entity-file.ts";
 
 export const PROTOCOLS = ["amqp091", "amqp10", "servicebus"] as const;
 export type Protocol = (typeof PROTOCOLS)[number];

@@ -1,11 +1,11 @@
 // Servers, gateways and clients for one test of an environment.
 import type { ConfirmChannel, ConsumeMessage } from "amqplib";
 import { onTestFinished } from "vitest";
+import { channelOf, login } from "../../harness/amqplib/logins.ts";
 import { type BootedGateway, type BootOptions, bootGateway } from "../../harness/booted.ts";
 import { type NatsServer, startNats } from "../../harness/nats-server.ts";
 import { until } from "../../harness/patience.ts";
-import { entityFile } from "../../protocols/servicebus/entity-file.ts";
-import { channelOf, login } from "../../security/logins.ts";
+import { entityFile } from "../../harness/servicebus/entity-file.ts";
 
 export const GUEST = { user: "guest", password: "guest" } as const;
 export const MIB: number = 1024 * 1024;

@@ -1,12 +1,12 @@
 // What a stalled event loop costs clients, and what short-lived clients leave in the gateway's memory.
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, expect, it } from "vitest";
+import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { PATIENCE, until } from "../../harness/patience.ts";
 import { signal, startProbed } from "../../harness/probed.ts";
+import { connectTo, openReceiver } from "../../harness/rhea/links.ts";
 import { AmqpSocket } from "../../harness/socket.ts";
-import { connectTo, openReceiver } from "../../protocols/amqp10/rhea.ts";
-import { channelOf, login, publish } from "../../security/logins.ts";
 
 const GUEST = { user: "guest", password: "guest" };
 const QUIET = { env: { LOG_LEVEL: "info" } };

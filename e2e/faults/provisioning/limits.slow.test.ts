@@ -2,11 +2,11 @@
 import type { ServiceBusReceivedMessage } from "@azure/service-bus";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { expect, it } from "vitest";
+import { channelOf, drain, login, publish } from "../../harness/amqplib/logins.ts";
 import { bootGateway } from "../../harness/booted.ts";
+import { connect, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";
 import { start } from "../../operations/cli/run.ts";
-import { connect, connectionString, entityFile } from "../../protocols/servicebus/namespace.ts";
 import { app, DocumentedBus } from "../../security/documented-bus.ts";
-import { channelOf, drain, login, publish } from "../../security/logins.ts";
 import { openSite, orders, untilLogged } from "./site.ts";
 
 const serviceBus = (): Record<string, string> => ({

@@ -1,9 +1,9 @@
 // An account has one deployment: another one is refused before it changes anything, also on streams of earlier releases.
 import { Kvm } from "@nats-io/kv";
 import { describe, expect, it } from "vitest";
+import { drain } from "../../harness/amqplib/logins.ts";
+import { entityFile } from "../../harness/servicebus/entity-file.ts";
 import { start } from "../../operations/cli/run.ts";
-import { entityFile } from "../../protocols/servicebus/entity-file.ts";
-import { drain } from "../../security/logins.ts";
 import { openSite, orders } from "./site.ts";
 
 const STAGING = { AMQP_BUCKET: "staging" };

@@ -1,8 +1,8 @@
 // AMQP_STREAM_REPLICAS raises all streams and their consumers, and lowers none.
 import { expect, it, onTestFinished } from "vitest";
-import { connect, connectionString, startNamespace } from "../../protocols/servicebus/namespace.ts";
-import { drain } from "../../security/logins.ts";
-import { NatsCluster } from "../cluster/servers.ts";
+import { drain } from "../../harness/amqplib/logins.ts";
+import { NatsCluster } from "../../harness/nats-cluster.ts";
+import { connect, connectionString, startNamespace } from "../../harness/servicebus/namespace.ts";
 import { orders } from "./site.ts";
 
 const STREAMS = ["AMQP", "KV_amqp", "AMQP_SB"];

@@ -3,10 +3,10 @@ import { readFileSync } from "node:fs";
 import type { StreamConfig } from "@nats-io/jetstream";
 import type { ConfirmChannel } from "amqplib";
 import { expect, onTestFinished } from "vitest";
-import { type Bus, openBus } from "../../crosswire/bus.ts";
+import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
 import { type BootedGateway, bootGateway, refusalToBoot } from "../../harness/booted.ts";
+import { type Bus, openBus } from "../../harness/nats-client.ts";
 import { startNats } from "../../harness/nats-server.ts";
-import { channelOf, login, publish } from "../../security/logins.ts";
 
 type Env = Readonly<Record<string, string>>;
 

@@ -8,9 +8,9 @@ import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
 import { startGateway } from "../../harness/gateway.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
+import { connectTo, openReceiver } from "../../harness/rhea/links.ts";
+import { entityFile } from "../../harness/servicebus/entity-file.ts";
 import { AmqpSocket } from "../../harness/socket.ts";
-import { connectTo, openReceiver } from "../../protocols/amqp10/rhea.ts";
-import { entityFile } from "../../protocols/servicebus/entity-file.ts";
 
 afterAll(releaseAll);
 

@@ -5,12 +5,12 @@ import { join } from "node:path";
 import { ServiceBusAdministrationClient, ServiceBusClient } from "@azure/service-bus";
 import amqp from "amqplib";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
-import { NatsCluster } from "../../faults/cluster/servers.ts";
 import { type Gateway, startGateway } from "../../harness/gateway.ts";
+import { NatsCluster } from "../../harness/nats-cluster.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";
-import { connectionString } from "../../protocols/servicebus/entity-file.ts";
+import { connectionString } from "../../harness/servicebus/entity-file.ts";
 import { type Ran, start } from "./run.ts";
 
 // The default exceeds the flow control window of a snapshot, 8 MiB.

@@ -3,9 +3,9 @@ import { execFileSync } from "node:child_process";
 import { cpSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, it } from "vitest";
+import { channelOf, drain, login, publish } from "../../harness/amqplib/logins.ts";
 import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
-import { channelOf, drain, login, publish } from "../../security/logins.ts";
 import { start } from "./run.ts";
 
 let gateway: BootedGateway;

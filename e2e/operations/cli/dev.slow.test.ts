@@ -4,7 +4,7 @@ import { connect } from "amqplib";
 import { expect, onTestFinished, test } from "vitest";
 import { Program } from "../../../apps/gateway/test/program.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
-import { entityFile } from "../../protocols/servicebus/entity-file.ts";
+import { entityFile } from "../../harness/servicebus/entity-file.ts";
 import { start } from "./run.ts";
 
 const FREE_PORTS = ["--nats-port=0", "--ops-port=none", "--servicebus-admin-port=none"];

@@ -4,10 +4,10 @@ import { connect } from "amqplib";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { bootGateway } from "../../harness/booted.ts";
 import { startGateway } from "../../harness/gateway.ts";
+import { Http, managementUrl } from "../../harness/http.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
-import { connectTo } from "../../protocols/amqp10/rhea.ts";
-import { Http, managementUrl } from "./http.ts";
+import { connectTo } from "../../harness/rhea/links.ts";
 
 let http: Http;
 let amqpUrl: string;

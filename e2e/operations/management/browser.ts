@@ -4,7 +4,7 @@ import axe from "axe-core";
 import { type Browser, chromium, type Locator, type Page } from "playwright-core";
 import { isFullRun } from "../../harness/full-run.ts";
 import { PATIENCE } from "../../harness/patience.ts";
-import { missing } from "../../protocols/clients/script.ts";
+import { missing } from "../../harness/script.ts";
 
 /** The same engine as in the full browser, which spends most of a test's time on a window that nobody sees. */
 const CHROMIUM = "/usr/bin/chromium-headless-shell";

@@ -6,7 +6,7 @@ import { beforeAll, expect, it } from "vitest";
 import * as keys from "../../../apps/console/keys.ts";
 import { fromRows, toRows } from "../../../apps/console/rows.ts";
 import { bootGateway } from "../../harness/booted.ts";
-import { Http, managementUrl } from "./http.ts";
+import { Http, managementUrl } from "../../harness/http.ts";
 
 let http: Http;
 beforeAll(async () => {

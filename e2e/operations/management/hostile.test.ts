@@ -4,10 +4,10 @@ import { type IncomingMessage, request } from "node:http";
 import { connect } from "amqplib";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { type Gateway, startGateway } from "../../harness/gateway.ts";
+import { Http, managementUrl } from "../../harness/http.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { opsPort } from "../ops/ops.ts";
-import { Http, managementUrl } from "./http.ts";
 
 let gateway: Gateway;
 let http: Http;

@@ -9,11 +9,11 @@ import { afterAll, describe, expect, it } from "vitest";
 import { bootGateway, refusalToBoot } from "../../harness/booted.ts";
 import { freePort } from "../../harness/free-ports.ts";
 import { type Gateway, startGateway } from "../../harness/gateway.ts";
+import { Http, managementUrl } from "../../harness/http.ts";
 import { own, releaseAll, temporaryFolder } from "../../harness/owned.ts";
-import { missing } from "../../protocols/clients/script.ts";
+import { missing } from "../../harness/script.ts";
 import { Authority, missingOpenssl, type Pair } from "../../security/authority.ts";
 import { launchBrowser, logIn, withoutBrowser } from "./browser.ts";
-import { Http, managementUrl } from "./http.ts";
 
 const NGINX = "/usr/sbin/nginx";
 const LOGIN = "admin:secret";

@@ -6,7 +6,7 @@ import { connect as connectAmqp } from "amqplib";
 import type { Browser, BrowserContextOptions, Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { releaseAll } from "../../harness/owned.ts";
-import { connect, connectionString } from "../../protocols/servicebus/namespace.ts";
+import { connect, connectionString } from "../../harness/servicebus/namespace.ts";
 import { act, type Fields, faultsOf, fill, launchBrowser, logIn, screenshot, withoutBrowser } from "./browser.ts";
 import { fillEntity, fillQueue, HAYSTACK_MESSAGES, NEEDLE } from "./haystack.ts";
 import { declareWork, poison, poisonEntity, type Site, startSite } from "./incident.ts";

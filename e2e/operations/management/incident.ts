@@ -3,8 +3,8 @@ import type { ServiceBusClient, ServiceBusMessage } from "@azure/service-bus";
 import { type ChannelModel, type ConfirmChannel, connect, type Options } from "amqplib";
 import { expect } from "vitest";
 import { type Gateway, type GatewayOptions, startGateway } from "../../harness/gateway.ts";
-import { entityFile } from "../../protocols/servicebus/entity-file.ts";
-import { Http, managementUrl } from "./http.ts";
+import { Http, managementUrl } from "../../harness/http.ts";
+import { entityFile } from "../../harness/servicebus/entity-file.ts";
 
 export interface Site {
   readonly gateway: Gateway;

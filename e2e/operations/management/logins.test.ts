@@ -3,10 +3,10 @@ import { connect } from "amqplib";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { AUDIENCE, ISSUER, KeyServer, signing, token } from "../../../packages/broker/test/auth/issuer.ts";
 import { bootGateway } from "../../harness/booted.ts";
+import { Http, managementUrl } from "../../harness/http.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { app, consumer, DocumentedBus, umbrella } from "../../security/documented-bus.ts";
-import { Http, managementUrl } from "./http.ts";
 
 const args = ["--management-port", "0"];
 

@@ -2,11 +2,11 @@
 import { ServiceBusClient } from "@azure/service-bus";
 import { afterEach, expect, it } from "vitest";
 import { startGateway } from "../../harness/gateway.ts";
+import { Http, managementUrl } from "../../harness/http.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
-import { connectionString } from "../../protocols/servicebus/entity-file.ts";
+import { connectionString } from "../../harness/servicebus/entity-file.ts";
 import { start } from "../cli/run.ts";
-import { Http, managementUrl } from "./http.ts";
 import { startSite } from "./incident.ts";
 
 const TOTAL = 10_000;

@@ -6,6 +6,7 @@ import { type ChannelModel, connect } from "amqplib";
 import type { Browser, BrowserContextOptions, Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { startGateway } from "../../harness/gateway.ts";
+import { Http, managementUrl } from "../../harness/http.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import {
   brokenAddressesOf,
@@ -18,7 +19,6 @@ import {
   screenshot,
   withoutBrowser,
 } from "./browser.ts";
-import { Http, managementUrl } from "./http.ts";
 
 /** Kept to be looked at. */
 /** A name that would be markup. */

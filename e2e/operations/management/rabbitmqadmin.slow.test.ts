@@ -6,9 +6,9 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { bootGateway } from "../../harness/booted.ts";
+import { managementUrl } from "../../harness/http.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
-import { missing } from "../../protocols/clients/script.ts";
-import { managementUrl } from "./http.ts";
+import { missing } from "../../harness/script.ts";
 
 const TOOL = fileURLToPath(new URL(".tools/rabbitmqadmin", import.meta.url));
 const reason = missing("rabbitmqadmin", ["python3", TOOL, "--version"]);

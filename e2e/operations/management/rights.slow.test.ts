@@ -2,8 +2,8 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, it } from "vitest";
+import { Http } from "../../harness/http.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
-import { Http } from "./http.ts";
 import { declareWork, poison, startSite } from "./incident.ts";
 
 afterEach(releaseAll);

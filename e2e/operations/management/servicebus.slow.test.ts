@@ -2,7 +2,7 @@
 import type { ServiceBusClient } from "@azure/service-bus";
 import { afterAll, beforeAll, beforeEach, expect, it } from "vitest";
 import { releaseAll } from "../../harness/owned.ts";
-import { connect, connectionString } from "../../protocols/servicebus/namespace.ts";
+import { connect, connectionString } from "../../harness/servicebus/namespace.ts";
 import { type Ran, start } from "../cli/run.ts";
 import { poisonEntity, type Site, startSite } from "./incident.ts";
 

@@ -1,9 +1,9 @@
 // Requests of Terraform, Ansible, Hop and EasyNetQ, with RabbitMQ's answers.
 import { beforeAll, expect, it } from "vitest";
+import { channelOf, login } from "../../harness/amqplib/logins.ts";
 import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
+import { Http, managementUrl } from "../../harness/http.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
-import { channelOf, login } from "../../security/logins.ts";
-import { Http, managementUrl } from "./http.ts";
 
 const ARGS = ["--profile", "rabbitmq", "--management-port", "0", "--user", "guest:guest"];
 const GUEST = { user: "guest", password: "guest" };

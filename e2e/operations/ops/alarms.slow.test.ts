@@ -5,9 +5,9 @@ import { connect as connectNats } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
 import { NatsTap } from "../../faults/answers/nats-tap.ts";
 import { burst, channelOn, server } from "../../faults/environments/site.ts";
+import { readStream } from "../../harness/amqplib/read-stream.ts";
 import { startGateway } from "../../harness/gateway.ts";
-import { readStream } from "../../protocols/profile/read-stream.ts";
-import { connect, connectionString, entityFile } from "../../protocols/servicebus/namespace.ts";
+import { connect, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";
 import { opsPort, scrape } from "./ops.ts";
 import { expectReported, openOverview, withoutTools } from "./reported.ts";
 

@@ -6,7 +6,7 @@ import { afterAll, describe, expect, it } from "vitest";
 import { parse, parseAllDocuments } from "yaml";
 import { startGateway } from "../../harness/gateway.ts";
 import { releaseAll } from "../../harness/owned.ts";
-import { entityFile } from "../../protocols/servicebus/entity-file.ts";
+import { entityFile } from "../../harness/servicebus/entity-file.ts";
 import { ask, opsPort } from "./ops.ts";
 
 afterAll(releaseAll);

@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 import { findFreePort } from "@amqp/broker/internal";
 import { expect } from "vitest";
 import { own, temporaryFolder } from "../../harness/owned.ts";
-import { missing } from "../../protocols/clients/script.ts";
+import { missing } from "../../harness/script.ts";
 
 const folder = fileURLToPath(new URL(".packages", import.meta.url));
 const program = join(folder, "haproxy");

@@ -2,16 +2,16 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { afterAll, expect, it } from "vitest";
-import { NatsCluster } from "../../faults/cluster/servers.ts";
 import { burst, MIB } from "../../faults/environments/site.ts";
+import { channelOf, login } from "../../harness/amqplib/logins.ts";
 import { startGateway } from "../../harness/gateway.ts";
+import { Http, managementUrl } from "../../harness/http.ts";
+import { NatsCluster } from "../../harness/nats-cluster.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
-import { connect, connectionString, entityFile } from "../../protocols/servicebus/namespace.ts";
-import { channelOf, login } from "../../security/logins.ts";
+import { connect, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";
 import { start } from "../cli/run.ts";
 import { faultsOf, screenshot } from "../management/browser.ts";
-import { Http, managementUrl } from "../management/http.ts";
 import { expectAlerts, expectReported, openOverview, withoutTools } from "./reported.ts";
 
 afterAll(releaseAll);

@@ -8,7 +8,7 @@ import { parse, parseAllDocuments } from "yaml";
 import { freePorts } from "../../harness/free-ports.ts";
 import { type Gateway, startGateway } from "../../harness/gateway.ts";
 import { own, temporaryFolder } from "../../harness/owned.ts";
-import { missing } from "../../protocols/clients/script.ts";
+import { missing } from "../../harness/script.ts";
 import { ask, opsPort } from "./ops.ts";
 import { type Pod, preparePod, type Resource } from "./pod.ts";
 import { helm, kubectl, root, run, startKubernetes, tools, withSecrets } from "./tools.ts";

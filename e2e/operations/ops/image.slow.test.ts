@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";
-import { entityFile } from "../../protocols/servicebus/entity-file.ts";
+import { entityFile } from "../../harness/servicebus/entity-file.ts";
 import { Image, withoutBuildah } from "./image.ts";
 import { run } from "./tools.ts";
 

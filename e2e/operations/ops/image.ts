@@ -5,7 +5,7 @@ import { chmodSync, cpSync, mkdirSync, readFileSync, realpathSync, symlinkSync, 
 import { dirname, join, relative } from "node:path";
 import { temporaryFolder } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";
-import { missing } from "../../protocols/clients/script.ts";
+import { missing } from "../../harness/script.ts";
 import { root, run } from "./tools.ts";
 
 const DOCKERFILE = join(root, "deploy/docker/Dockerfile");

@@ -3,12 +3,12 @@ import { findFreePort } from "@amqp/broker/internal";
 import type { ServiceBusReceivedMessage } from "@azure/service-bus";
 import { connect as connectTo } from "amqplib";
 import { afterAll, describe, expect, it } from "vitest";
-import { openBus } from "../../crosswire/bus.ts";
 import { type Gateway, startGateway } from "../../harness/gateway.ts";
+import { openBus } from "../../harness/nats-client.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
-import { connectTo as connect10, openReceiver, openSender, send } from "../../protocols/amqp10/rhea.ts";
-import { connectionString, connect as connectServiceBus, entityFile } from "../../protocols/servicebus/namespace.ts";
+import { connectTo as connect10, openReceiver, openSender, send } from "../../harness/rhea/links.ts";
+import { connectionString, connect as connectServiceBus, entityFile } from "../../harness/servicebus/namespace.ts";
 import { ask, of, opsPort, scrape } from "./ops.ts";
 
 afterAll(releaseAll);

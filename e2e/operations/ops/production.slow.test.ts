@@ -8,9 +8,9 @@ import { connect } from "amqplib";
 import { beforeAll, expect, it } from "vitest";
 import { freePort } from "../../harness/free-ports.ts";
 import { BIN, startGateway } from "../../harness/gateway.ts";
+import { Http, managementUrl } from "../../harness/http.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { until } from "../../harness/patience.ts";
-import { Http, managementUrl } from "../management/http.ts";
 import { Production } from "./production.ts";
 
 const site = await Production.create();

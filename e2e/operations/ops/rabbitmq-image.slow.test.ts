@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { connect } from "amqplib";
 import { expect, test } from "vitest";
 import { failToStart, type Gateway, startGateway } from "../../harness/gateway.ts";
+import { Http, managementUrl } from "../../harness/http.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
-import { Http, managementUrl } from "../management/http.ts";
 import { opsPort } from "./ops.ts";
 
 const docker = join(import.meta.dirname, "../../../deploy/docker");

@@ -4,11 +4,11 @@ import { statSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "amqplib";
 import { afterAll, expect, it } from "vitest";
+import { missingRabbitMq, startRabbitMqWith } from "../../clients/rabbitmq/rabbitmq.ts";
 import { freePorts } from "../../harness/free-ports.ts";
 import { isFullRun } from "../../harness/full-run.ts";
 import { failToStart, startGateway } from "../../harness/gateway.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
-import { missingRabbitMq, startRabbitMqWith } from "../../protocols/profile/differential/rabbitmq.ts";
 import { opsPort, scrape } from "./ops.ts";
 import { root } from "./tools.ts";
 

@@ -1,13 +1,13 @@
 // One limit for the durable queues of all virtual hosts and the Service Bus entities, on two gateways.
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import { afterAll, expect, it } from "vitest";
+import { channelOf, login } from "../../harness/amqplib/logins.ts";
 import { bootGateway, refusalToBoot } from "../../harness/booted.ts";
+import { Http, managementUrl } from "../../harness/http.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
-import { connectionString, entityFile } from "../../protocols/servicebus/entity-file.ts";
-import { channelOf, login } from "../../security/logins.ts";
+import { connectionString, entityFile } from "../../harness/servicebus/entity-file.ts";
 import { start } from "../cli/run.ts";
-import { Http, managementUrl } from "../management/http.ts";
 
 afterAll(releaseAll);
 

@@ -6,11 +6,11 @@ import { promisify } from "node:util";
 import type { Page } from "playwright-core";
 import { expect, onTestFinished } from "vitest";
 import type { Gateway } from "../../harness/gateway.ts";
+import { managementUrl } from "../../harness/http.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
-import { missing } from "../../protocols/clients/script.ts";
+import { missing } from "../../harness/script.ts";
 import { start } from "../cli/run.ts";
 import { launchBrowser, logIn, withoutBrowser } from "../management/browser.ts";
-import { managementUrl } from "../management/http.ts";
 import { opsPort, type Samples, scrape } from "./ops.ts";
 import { promtool, root } from "./tools.ts";
 

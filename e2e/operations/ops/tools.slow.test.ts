@@ -6,7 +6,7 @@ import { validate as checkDockerfile } from "dockerfile-utils";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type Gateway, startGateway } from "../../harness/gateway.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
-import { missing } from "../../protocols/clients/script.ts";
+import { missing } from "../../harness/script.ts";
 import { ask, opsPort } from "./ops.ts";
 import { compose, promtool, root, run, tools, withSecrets } from "./tools.ts";
 

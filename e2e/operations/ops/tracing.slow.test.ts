@@ -6,7 +6,7 @@ import { connect } from "amqplib";
 import { afterAll, expect, it } from "vitest";
 import { startGateway } from "../../harness/gateway.ts";
 import { releaseAll } from "../../harness/owned.ts";
-import { connectTo as connect10, openReceiver, openSender, send } from "../../protocols/amqp10/rhea.ts";
+import { connectTo as connect10, openReceiver, openSender, send } from "../../harness/rhea/links.ts";
 
 afterAll(releaseAll);
 

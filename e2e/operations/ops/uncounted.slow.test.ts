@@ -1,12 +1,12 @@
 // A queue whose consumer has no leader, beside one that is healthy.
 import { connect } from "amqplib";
 import { afterAll, expect, it } from "vitest";
-import { NatsCluster } from "../../faults/cluster/servers.ts";
 import { startGateway } from "../../harness/gateway.ts";
+import { Http, managementUrl } from "../../harness/http.ts";
+import { NatsCluster } from "../../harness/nats-cluster.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { start } from "../cli/run.ts";
-import { Http, managementUrl } from "../management/http.ts";
 import { opsPort, scrape } from "./ops.ts";
 
 afterAll(releaseAll);

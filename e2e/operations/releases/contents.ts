@@ -1,7 +1,7 @@
 /** The contents of the releases' data directories: record.ts writes them, and data.slow.test.ts expects them. */
 import { ServiceBusClient, type ServiceBusMessage } from "@azure/service-bus";
 import amqp from "amqplib";
-import { connectionString, entityFile } from "../../protocols/servicebus/entity-file.ts";
+import { connectionString, entityFile } from "../../harness/servicebus/entity-file.ts";
 
 /** Every property except `expiration`: nothing in a data directory may expire. */
 export const PROPERTIES = {

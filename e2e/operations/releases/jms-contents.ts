@@ -1,8 +1,8 @@
 /** A queue, a topic and a durable subscription with a selector, which a JMS client creates by attaching. */
 import { once } from "node:events";
 import type { Connection } from "rhea";
-import { clientId, consumerOf, textMessage } from "../../protocols/amqp10/jms.ts";
-import { connectTo, openReceiver, openSender, type Received, send } from "../../protocols/amqp10/rhea.ts";
+import { clientId, consumerOf, textMessage } from "../../harness/rhea/jms.ts";
+import { connectTo, openReceiver, openSender, type Received, send } from "../../harness/rhea/links.ts";
 
 export function connectJms(port: number): Promise<Connection> {
   const properties = { "com.microsoft:is-client-provider": true };

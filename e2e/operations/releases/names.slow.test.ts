@@ -4,7 +4,7 @@ import { beforeAll, describe, expect, it } from "vitest";
 import { ApiNames } from "../../../scripts/api-names.ts";
 import { freePorts } from "../../harness/free-ports.ts";
 import { startGateway } from "../../harness/gateway.ts";
-import { tokenFor } from "../../protocols/servicebus/entity-file.ts";
+import { tokenFor } from "../../harness/servicebus/entity-file.ts";
 import { serviceBusEnv } from "./contents.ts";
 import { FOLDER, RELEASES, recorded } from "./releases.ts";
 

@@ -1,9 +1,6 @@
 // The laws of bindings, one by one, where bindings.test.ts tries them all at once: a binding takes what is published
 // while it stands, and nothing that happens to it later changes what a queue holds. Each also holds on RabbitMQ.
 import { afterAll, describe, expect, it } from "vitest";
-import { untilStreamEmpty } from "../../crosswire/bus.ts";
-import { AmqpSocket } from "../../harness/socket.ts";
-import { ownTarget, target } from "../../harness/target.ts";
 import {
   drain,
   exchangeName,
@@ -14,7 +11,10 @@ import {
   publish,
   queueName,
   send,
-} from "../../protocols/clients/session.ts";
+} from "../../harness/amqplib/session.ts";
+import { untilStreamEmpty } from "../../harness/nats-client.ts";
+import { AmqpSocket } from "../../harness/socket.ts";
+import { ownTarget, target } from "../../harness/target.ts";
 
 ownTarget();
 afterAll(async () => {

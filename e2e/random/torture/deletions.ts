@@ -1,9 +1,9 @@
 // Ages the store before the first fault, and checks the law "nothing deleted returns" after the last one.
 import { openBucket } from "@amqp/topology";
-import type { Bus } from "../../crosswire/bus.ts";
 import { outliveMarkers, rollBlock } from "../../harness/aged-bucket.ts";
+import { Http, managementUrl } from "../../harness/http.ts";
+import type { Bus } from "../../harness/nats-client.ts";
 import { until } from "../../harness/patience.ts";
-import { Http, managementUrl } from "../../operations/management/http.ts";
 import { type Answer, Peer } from "./actors/peer.ts";
 import type { Processes } from "./faults/processes.ts";
 import type { Violation } from "./laws/violation.ts";

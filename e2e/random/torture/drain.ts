@@ -3,7 +3,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { openBucket } from "@amqp/topology";
-import type { Bus } from "../../crosswire/bus.ts";
+import type { Bus } from "../../harness/nats-client.ts";
 import { until } from "../../harness/patience.ts";
 import { idOf } from "./actors/publisher.ts";
 import { insistent } from "./actors/reader.ts";

@@ -1,7 +1,7 @@
 // One torture run from beginning to end: processes, actors, faults, drain, verdict.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { openBus } from "../../crosswire/bus.ts";
+import { openBus } from "../../harness/nats-client.ts";
 import { consumer10, publisher10 } from "./actors/actors10.ts";
 import { bulkClient } from "./actors/bulk-client.ts";
 import { consumer } from "./actors/consumer.ts";

@@ -4,13 +4,13 @@ import type { Msg, MsgHdrs } from "@nats-io/nats-core";
 import { connect as connectNats } from "@nats-io/transport-node";
 import fc from "fast-check";
 import { afterAll, expect, it } from "vitest";
+import { channelOf, login } from "../../harness/amqplib/logins.ts";
 import { freePorts } from "../../harness/free-ports.ts";
 import { type Gateway, startGateway } from "../../harness/gateway.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { PATIENCE, until } from "../../harness/patience.ts";
-import { connect, connectionString, entityFile } from "../../protocols/servicebus/namespace.ts";
-import { channelOf, login } from "../logins.ts";
+import { connect, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";
 
 const MESSAGES_PER_SUBSCRIPTION = 100;
 const GUEST = { user: "guest", password: "guest" };

@@ -4,8 +4,8 @@ import type { Message } from "rhea";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
 import { releaseAll } from "../../harness/owned.ts";
+import { connectTo, openReceiver, openSender, send } from "../../harness/rhea/links.ts";
 import { AmqpSocket } from "../../harness/socket.ts";
-import { connectTo, openReceiver, openSender, send } from "../../protocols/amqp10/rhea.ts";
 
 let gateway: BootedGateway;
 let socket: AmqpSocket;

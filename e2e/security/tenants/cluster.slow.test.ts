@@ -1,12 +1,12 @@
 // Tenants' streams on a cluster: their placement, and the loss of the server that stores one.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { NatsCluster } from "../../faults/cluster/servers.ts";
 import { burst } from "../../faults/environments/site.ts";
+import { drain, publish } from "../../harness/amqplib/logins.ts";
 import { freePort } from "../../harness/free-ports.ts";
 import { failToStart, type Gateway, startGateway } from "../../harness/gateway.ts";
+import { NatsCluster } from "../../harness/nats-cluster.ts";
 import { PATIENCE, until } from "../../harness/patience.ts";
-import { connect, connectionString, entityFile } from "../../protocols/servicebus/namespace.ts";
-import { drain, publish } from "../logins.ts";
+import { connect, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";
 import { perVhost, workIn } from "./site.ts";
 
 let cluster: NatsCluster;

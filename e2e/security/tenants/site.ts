@@ -2,8 +2,8 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ConfirmChannel } from "amqplib";
+import { channelOf, login } from "../../harness/amqplib/logins.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
-import { channelOf, login } from "../logins.ts";
 
 /** The settings, with a file of stream limits if `limits` is given. */
 export function perVhost(limits?: object | string): Record<string, string> {

@@ -7,13 +7,13 @@ import { connect as connectNats, type NatsConnection } from "@nats-io/transport-
 import { describe, expect, it, onTestFinished } from "vitest";
 import { AUDIENCE, ISSUER, KeyServer, signing, token } from "../../../packages/broker/test/auth/issuer.ts";
 import { account, burst, consume, gateway, logOf, MIB, server } from "../../faults/environments/site.ts";
+import { channelOf, drain, login, publish } from "../../harness/amqplib/logins.ts";
 import { type BootedGateway, bootGateway, refusalToBoot } from "../../harness/booted.ts";
 import { freePort } from "../../harness/free-ports.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 import { PATIENCE, until } from "../../harness/patience.ts";
+import { connect, connectionString } from "../../harness/servicebus/namespace.ts";
 import { start } from "../../operations/cli/run.ts";
-import { connect, connectionString } from "../../protocols/servicebus/namespace.ts";
-import { channelOf, drain, login, publish } from "../logins.ts";
 import { perVhost, workIn } from "./site.ts";
 
 interface Site {

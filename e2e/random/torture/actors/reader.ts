@@ -2,7 +2,7 @@
 // sequences of a stream have no gaps but what was removed: so it shows whether the trim ever took something that was wanted.
 import { setTimeout as sleep } from "node:timers/promises";
 import { AckPolicy, DeliverPolicy, type JsMsg } from "@nats-io/jetstream";
-import type { Bus } from "../../../crosswire/bus.ts";
+import type { Bus } from "../../../harness/nats-client.ts";
 import type { Reading } from "../history.ts";
 import type { Random } from "../random.ts";
 

@@ -2,7 +2,7 @@
 // back.
 import { setTimeout as sleep } from "node:timers/promises";
 import { PARTITIONS } from "../../../faults/cluster/network.ts";
-import { type ClusterServer, NatsCluster } from "../../../faults/cluster/servers.ts";
+import { type ClusterServer, NatsCluster } from "../../../harness/nats-cluster.ts";
 import { type NatsServer, startNats } from "../../../harness/nats-server.ts";
 import type { Namespace } from "../namespaces.ts";
 import type { StorageSetup } from "../setup.ts";

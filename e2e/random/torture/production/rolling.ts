@@ -14,7 +14,7 @@ import { Production } from "../../../operations/ops/production.ts";
 import { prepareCommand } from "../command.ts";
 import { APP_KEY, declare, open } from "./clients.ts";
 
-const PYTHON = join(import.meta.dirname, "../../../protocols/profile/.packages/celery/bin/python");
+const PYTHON = join(import.meta.dirname, "../../../clients/rabbitmq/.packages/celery/bin/python");
 const errors: string[] = [];
 const flows: Map<string, { sent: string[]; received: string[] }> = new Map();
 const stop = new AbortController();

@@ -9,8 +9,8 @@ import {
   type Message as Received,
 } from "amqplib";
 import type { Gateway } from "../../../harness/gateway.ts";
+import { Http, managementUrl } from "../../../harness/http.ts";
 import { PATIENCE, until } from "../../../harness/patience.ts";
-import { Http, managementUrl } from "../../../operations/management/http.ts";
 import type { Random } from "../random.ts";
 import { Ledger, type Message } from "./ledger.ts";
 

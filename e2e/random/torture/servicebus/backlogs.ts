@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { ServiceBusClient } from "@azure/service-bus";
 import { PATIENCE, until } from "../../../harness/patience.ts";
-import { connectionString } from "../../../protocols/servicebus/entity-file.ts";
+import { connectionString } from "../../../harness/servicebus/entity-file.ts";
 import { now } from "../history.ts";
 import type { Random } from "../random.ts";
 import type { Place, SdkWork } from "./clients.ts";

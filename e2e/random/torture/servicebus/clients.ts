@@ -5,8 +5,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { lookup, Message, type Typed } from "@amqp/codec10";
 import type { Receiver, Sender } from "@amqp/engine10";
 import { ServiceBusClient, type ServiceBusReceivedMessage, type ServiceBusReceiver } from "@azure/service-bus";
-import { type Taken, Transactor } from "../../../protocols/amqp10/transactor.ts";
-import { connectionString, putToken } from "../../../protocols/servicebus/entity-file.ts";
+import { connectionString, putToken } from "../../../harness/servicebus/entity-file.ts";
+import { type Taken, Transactor } from "../../../harness/transactor.ts";
 import type { Entry, Ledger, Received } from "./ledger.ts";
 
 export const QUEUE = "tortured";

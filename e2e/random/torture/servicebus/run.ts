@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { ErrorInput } from "@amqp/engine10";
 import { ServiceBusClient } from "@azure/service-bus";
 import { PATIENCE, until } from "../../../harness/patience.ts";
-import { connectionString, entityFile } from "../../../protocols/servicebus/entity-file.ts";
+import { connectionString, entityFile } from "../../../harness/servicebus/entity-file.ts";
 import type { Verdict } from "../command.ts";
 import { startBus } from "../faults/bus.ts";
 import { Processes } from "../faults/processes.ts";

@@ -3,7 +3,7 @@
 import { type Bucket, openBucket } from "@amqp/topology";
 import { connect } from "@nats-io/transport-node";
 import { expect, onTestFinished, test } from "vitest";
-import { type ClusterServer, NatsCluster } from "../../../../e2e/faults/cluster/servers.ts";
+import { type ClusterServer, NatsCluster } from "../../../../e2e/harness/nats-cluster.ts";
 import type { JetStream, TrimmedStream } from "../../src/core/ports/jetstream.ts";
 import { type RequestConnection, unguarded } from "../../src/nats/connection/connection.ts";
 import { openJetStream } from "../../src/nats/jetstream.ts";

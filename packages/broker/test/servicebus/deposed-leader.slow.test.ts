@@ -1,7 +1,7 @@
 // The stream's leader loses its peers but still reaches the gateway's server, so it answers beside its successor.
 import { connect } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
-import { NatsCluster } from "../../../../e2e/faults/cluster/servers.ts";
+import { NatsCluster } from "../../../../e2e/harness/nats-cluster.ts";
 import { until } from "../../../../e2e/harness/patience.ts";
 import { startProxy } from "../../../../e2e/harness/proxy.ts";
 import { isUnanswered } from "../../src/core/ports/jetstream.ts";

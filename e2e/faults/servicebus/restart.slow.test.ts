@@ -1,0 +1,87 @@
+// What a queue holds is there after the gateway and its nats-server were killed.
+
+import { encodeValue, typed } from "@amqp/codec10";
+import { afterAll, expect, it } from "vitest";
+import { type Gateway, startGateway } from "../../harness/gateway.ts";
+import { openBus } from "../../harness/nats-client.ts";
+import { startNats } from "../../harness/nats-server.ts";
+import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
+import {
+  connect,
+  connectionString,
+  entityFile,
+  type QueueEntry,
+  startNamespace,
+} from "../../harness/servicebus/namespace.ts";
+
+/** Of a message whose copies lie elsewhere, or that nobody needs any more. */
+const MOVED = 2;
+
+afterAll(releaseAll);
+
+it("keeps messages, deferred and scheduled ones, through a crash", async () => {
+  const env = { AMQP_SERVICEBUS_CONFIG: entityFile([{ Name: "orders", Properties: { LockDuration: "PT5S" } }]) };
+  const dataDir = temporaryFolder("amqp-data");
+  const before = await startGateway({ env, dataDir });
+  const client = connect(connectionString(before.port));
+  const sender = client.createSender("orders");
+  const receiver = client.createReceiver("orders");
+  await sender.sendMessages(["deferred", "locked", "waiting"].map((body) => ({ body })));
+  const due = Date.now() + 1_000;
+  await sender.scheduleMessages({ body: "scheduled" }, new Date(due));
+  const [deferred, locked] = await receiver.receiveMessages(2);
+  if (deferred === undefined || locked === undefined) throw new Error("two messages were there");
+  await receiver.deferMessage(deferred);
+  await before.crash();
+
+  const { port } = await startGateway({ env, dataDir });
+  const again = connect(connectionString(port));
+  const deleting = again.createReceiver("orders", { receiveMode: "receiveAndDelete" });
+  const [found] = await deleting.receiveDeferredMessages(deferred.sequenceNumber as never);
+  expect(found?.body).toBe("deferred");
+  const bodies: unknown[] = [];
+  while (bodies.length < 3) bodies.push(...(await deleting.receiveMessages(3)).map(({ body }) => body));
+  expect(bodies.sort()).toEqual(["locked", "scheduled", "waiting"]);
+  expect(await deleting.receiveMessages(1, { maxWaitTimeInMs: 500 })).toEqual([]);
+});
+
+it("does not deliver again what another gateway has completed in a transaction, though it died before the message was deleted", async () => {
+  const nats = await startNats();
+  const { port } = await startNamespace([{ Name: "orders" }], { env: { NATS_URL: nats.url } });
+  const client = connect(connectionString(port));
+  const receiver = client.createReceiver("orders");
+  expect(await receiver.receiveMessages(1, { maxWaitTimeInMs: 100 })).toEqual([]);
+  await client.createSender("orders").sendMessages({ body: "completed" });
+  const [message] = await receiver.peekMessages(1);
+  // What the other gateway had stored; the server has forgotten that it delivered the message.
+  const bus = await openBus(nats.url);
+  await bus.stream.publish(`amqp-sb.orders.r.${message?.sequenceNumber}`, encodeValue([MOVED, typed("map", []), 0]));
+  await bus.close();
+  await nats.restart();
+  const again = connect(connectionString(port), { retryOptions: { maxRetries: 20, retryDelayInMs: 100 } });
+  await again.createSender("orders").sendMessages({ body: "next" });
+  const [next] = await again.createReceiver("orders").receiveMessages(1);
+  expect(next?.body).toBe("next");
+});
+
+it("says what the file of entities has changed, and keeps the messages of what is gone", async () => {
+  const dataDir = temporaryFolder("amqp-data");
+  const start = (queues: readonly QueueEntry[]): Promise<Gateway> =>
+    startGateway({ env: { AMQP_SERVICEBUS_CONFIG: entityFile(queues) }, dataDir });
+  const before = await start([{ Name: "gone" }, { Name: "stays" }]);
+  await connect(connectionString(before.port)).createSender("gone").sendMessages({ body: "kept" });
+  await before.stop();
+
+  const between = await start([{ Name: "stays", Properties: { LockDuration: "PT5S" } }]);
+  const said = between.lines.map(({ msg }) => msg);
+  expect(said).toContain("since the last start stays was changed: LockDuration from PT1M to PT5S");
+  expect(said).toContain("since the last start gone was removed");
+  expect(between.lines.find(({ msg }) => msg.startsWith("an entity is not in the file"))).toMatchObject({
+    messages: 1,
+  });
+  await between.stop();
+
+  const { port } = await start([{ Name: "gone" }]);
+  const [message] = await connect(connectionString(port)).createReceiver("gone").receiveMessages(1);
+  expect(message?.body).toBe("kept");
+});

@@ -1,0 +1,51 @@
+// A gateway with Service Bus entities, and clients of Microsoft's SDK on it, for one test file.
+import {
+  ServiceBusClient,
+  type ServiceBusClientOptions,
+  type ServiceBusReceivedMessage,
+  type ServiceBusReceiver,
+  type ServiceBusRuleManager,
+} from "@azure/service-bus";
+import { type BootedGateway, type BootOptions, bootGateway } from "../booted.ts";
+import { afterTest } from "../owned.ts";
+import { PATIENCE } from "../patience.ts";
+import { entityFile, type QueueEntry } from "./entity-file.ts";
+
+export { connectionString, entityFile, putToken, type QueueEntry } from "./entity-file.ts";
+
+const clients: Set<ServiceBusClient> = new Set();
+
+afterTest(async () => {
+  await Promise.all([...clients].map((client) => client.close()));
+  clients.clear();
+});
+
+export function startNamespace(
+  queues: readonly QueueEntry[],
+  options: BootOptions = {},
+  topics: readonly object[] = [],
+): Promise<BootedGateway> {
+  return bootGateway({ ...options, env: { AMQP_SERVICEBUS_CONFIG: entityFile(queues, topics), ...options.env } });
+}
+
+/** A client, closed after the test. It does not try again what fails: nothing should. */
+export function connect(connection: string, options: ServiceBusClientOptions = {}): ServiceBusClient {
+  const client = new ServiceBusClient(connection, { retryOptions: { maxRetries: 0 }, ...options });
+  clients.add(client);
+  return client;
+}
+
+/** The rules of a subscription. */
+export async function ruleNames(manager: ServiceBusRuleManager): Promise<string[]> {
+  const names: string[] = [];
+  for await (const { name } of manager.listRules()) names.push(name);
+  return names;
+}
+
+export async function receiveOne(
+  receiver: Pick<ServiceBusReceiver, "receiveMessages">,
+): Promise<ServiceBusReceivedMessage> {
+  const [message] = await receiver.receiveMessages(1, { maxWaitTimeInMs: PATIENCE });
+  if (message === undefined) throw new Error("no message has arrived");
+  return message;
+}

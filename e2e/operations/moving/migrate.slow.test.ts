@@ -1,0 +1,458 @@
+// Moves from a real RabbitMQ while it is published to, and lets RabbitMQ shovel to the gateway and federate from it.
+// AMQP_MIGRATE_MESSAGES sets the size of the backlog.
+import { once } from "node:events";
+import { type AddressInfo, connect, createServer } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { EXACT_PROPERTIES, nextExact, publishExact } from "../../clients/rabbitmq/exact-message.ts";
+import { missingRabbitMq, startRabbitMq } from "../../clients/rabbitmq/rabbitmq.ts";
+import { channelOf, drain, login, publish } from "../../harness/amqplib/logins.ts";
+import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
+import { freePorts } from "../../harness/free-ports.ts";
+import { type Gateway, startGateway } from "../../harness/gateway.ts";
+import { Http, managementUrl } from "../../harness/http.ts";
+import { type NatsServer, startNats } from "../../harness/nats-server.ts";
+import { releaseAll } from "../../harness/owned.ts";
+import { until } from "../../harness/patience.ts";
+import { type Started, start } from "../cli/run.ts";
+
+const MESSAGES = Number(process.env.AMQP_MIGRATE_MESSAGES ?? 4_000);
+const QUEUES = Array.from({ length: 20 }, (_, n) => `orders.${n}`);
+const ALL = { configure: ".*", write: ".*", read: ".*" };
+const APP = { user: "app", password: "app-secret", vhost: "shop" };
+const GUEST = { user: "guest", password: "guest" };
+const PRINT_MEMORY =
+  "--import=data:text/javascript,process.on('exit',()=>console.error('maxRSS',process.resourceUsage().maxRSS))";
+const TOO_LARGE = 2 * 1024 * 1024;
+const numbers = (count: number) => Array.from({ length: count }, (_, n) => `${n}`);
+const quorum = (limit: number) => ({ "x-queue-type": "quorum", "x-delivery-limit": limit });
+
+describe.skipIf(missingRabbitMq() !== undefined)("a running RabbitMQ", () => {
+  let rabbitUrl: string;
+  let rabbit: Http;
+  let leader: Gateway;
+  let other: BootedGateway;
+  let http: Http;
+  let nats: NatsServer;
+  const commands: Started[] = [];
+
+  const tellRabbit = (method: string, path: string, body: object) =>
+    rabbit.ask(method, path, body, { "content-type": "application/json" });
+
+  beforeAll(async () => {
+    const [managementPort] = await freePorts(1);
+    rabbitUrl = await startRabbitMq(managementPort, ["rabbitmq_shovel", "rabbitmq_federation"]);
+    rabbit = new Http(`http://127.0.0.1:${managementPort}`);
+    nats = await startNats();
+    const env = { AMQP_PROFILE: "rabbitmq", AMQP_USER: "guest:guest", NATS_URL: nats.url };
+    leader = await startGateway({ env });
+    other = await bootGateway({ env, args: ["--management-port", "0"] });
+    http = new Http(managementUrl(other));
+    // RabbitMQ reports its plugins with its first statistics.
+    await until(async () => Array.isArray((await rabbit.ask("GET", "nodes")).body?.[0]?.enabled_plugins));
+    const vhost = "shop";
+    const definitions = {
+      vhosts: [{ name: vhost }, { name: "closed" }],
+      users: [{ name: "app", password: APP.password, tags: [] }],
+      permissions: ["app", "guest"].map((user) => ({ user, vhost, ...ALL })),
+      policies: [{ vhost, name: "day", pattern: "^orders\\.1$", definition: { "message-ttl": 86_400_000 } }],
+      exchanges: [{ vhost, name: "orders", type: "topic", durable: true }],
+      queues: [...QUEUES, "exact", "busy", "log"].map((name) => {
+        const type = { "orders.0": "quorum", log: "stream" }[name] ?? "classic";
+        return { vhost, name, durable: true, arguments: { "x-queue-type": type } };
+      }),
+      bindings: [...QUEUES, "exact"].map((name) => ({
+        vhost,
+        source: "orders",
+        destination: name,
+        destination_type: "queue",
+        routing_key: `to.${name}`,
+      })),
+    };
+    definitions.queues.push({
+      vhost: "closed",
+      name: "unread",
+      durable: true,
+      arguments: { "x-queue-type": "classic" },
+    });
+    expect((await tellRabbit("POST", "definitions", definitions)).status).toBe(204);
+    await rabbit.ask("DELETE", "permissions/closed/guest");
+  });
+  afterAll(async () => {
+    for (const command of commands) command.kill("SIGKILL");
+    await releaseAll();
+  });
+
+  const onRabbit = async (as: typeof GUEST = APP) => await channelOf(await login(Number(new URL(rabbitUrl).port), as));
+  const migrate = (...args: string[]): Started => {
+    const url = rabbit.url.replace("//", "//guest:guest@");
+    const command = start(["migrate", url, ...args], { NATS_URL: other.natsUrl, NODE_OPTIONS: PRINT_MEMORY });
+    commands.push(command);
+    return command;
+  };
+
+  it("is reported on without a change", async () => {
+    await (await onRabbit()).assertQueue("own", { exclusive: true });
+    const { code, out } = await migrate().end;
+    expect(out).toMatch(/unavailable: plugin rabbitmq_federation: federation is not available/);
+    expect(out).toMatch(/stays: queue log in vhost shop: a stream/);
+    expect(out).toMatch(/stays: queue own in vhost shop: an exclusive queue/);
+    expect(out).toMatch(/stays: vhost closed: grant guest/);
+    expect(out).toMatch(/changes: .*expiration starts again/);
+    expect(out).toMatch(/changes: queue orders.0 in vhost shop: its delivery limit is 20/);
+    expect(out).toMatch(/stays: a message above 10\d{5} bytes.*max_payload/);
+    expect(out).toMatch(/stays: replies and events .* together/);
+    expect(out).toMatch(/stays: user guest: .*its password may differ.*user delete/);
+    expect(code).toBe(0);
+    expect(await http.get("users")).toMatchObject([{ name: "guest" }]);
+    expect(await http.get("queues")).toEqual([]);
+  });
+
+  it("is left alone after a mistake in the options", async () => {
+    for (const [option, value, reason] of [
+      ["--amqp-url", other.url, /another broker answers|cannot connect/],
+      ["--vhost", "shpo", /no vhost shpo/],
+      ["--queues", "", /empty/],
+    ] as const)
+      expect(await migrate("--run", "--until-empty", option, value).end).toMatchObject({
+        code: 1,
+        err: expect.stringMatching(reason),
+      });
+    expect(await http.get("queues")).toEqual([]);
+  });
+
+  it("is moved in order while it is published to, a gateway is killed and the command is interrupted", async () => {
+    const channel = await onRabbit();
+    await publishExact(`${rabbitUrl}/shop`, "orders", "to.exact");
+    await channel.consume("busy", () => undefined);
+    let rounds = 0;
+    const publishRounds = async (count: number): Promise<void> => {
+      for (const end = rounds + count; rounds < end; rounds++)
+        for (const queue of QUEUES)
+          channel.publish("orders", `to.${queue}`, Buffer.from(`${rounds}`), { persistent: true, userId: "app" });
+      await channel.waitForConfirms();
+    };
+    while (rounds * QUEUES.length < MESSAGES) await publishRounds(100);
+    let isPublishing = true;
+    const publishing = (async () => {
+      while (isPublishing) await Promise.all([publishRounds(1), new Promise((resolve) => setTimeout(resolve, 100))]);
+    })();
+
+    const first = migrate("--run");
+    await expect.poll(async () => (await http.ask("GET", "queues/shop/orders.5")).body.messages).toBeGreaterThan(0);
+    await leader.kill("SIGKILL");
+    await until(() => first.said().includes("queue busy in vhost shop waits: it has consumers on RabbitMQ"));
+    first.kill("SIGINT");
+    expect(await first.end).toMatchObject({ code: 130, out: expect.stringMatching(/shop +orders\.5 +[1-9]/) });
+    isPublishing = false;
+    await publishing;
+    await publishRounds(1);
+    await http.ask("PUT", "users/app", { password: APP.password, tags: "monitoring" });
+    const { code, out } = await migrate("--run", "--until-empty", "--force").end;
+    expect(code, out).toBe(0);
+    expect(await http.get("users/app")).toMatchObject({ tags: ["monitoring"] });
+
+    const consumer = await channelOf(await login(other.port, APP));
+    for (const queue of QUEUES) {
+      expect((await channel.checkQueue(queue)).messageCount, queue).toBe(0);
+      const received = new Set<string>();
+      await consumer.consume(
+        queue,
+        (message) =>
+          received.add(
+            `${message?.fields.exchange} ${message?.fields.routingKey} ${message?.properties.userId} ${message?.content}`,
+          ),
+        { noAck: true },
+      );
+      await until(() => received.size >= rounds);
+      expect([...received]).toEqual(Array.from({ length: rounds }, (_, n) => `orders to.${queue} app ${n}`));
+    }
+    expect(await nextExact(`${other.url}/shop`, "exact")).toMatchObject({
+      properties: EXACT_PROPERTIES,
+      size: 200_000,
+    });
+    expect(await http.get("queues/shop/orders.1")).toMatchObject({ policy: "day" });
+  });
+
+  /** Numbers the messages in their ids. */
+  async function fill(queue: string, count: number, sizeOf = (_: number) => 10, args = {}) {
+    const channel = await onRabbit(GUEST);
+    await channel.assertQueue(queue, { arguments: args });
+    await channel.bindQueue(queue, "amq.direct", queue);
+    for (let n = 0; n < count; n++) {
+      channel.publish("amq.direct", queue, Buffer.alloc(sizeOf(n)), { messageId: `${n}` });
+      if (n % 100 === 0) await channel.waitForConfirms();
+    }
+    await channel.waitForConfirms();
+    return channel;
+  }
+
+  const untilEmpty = (queues: string) => migrate("--run", "--until-empty", "--queues", queues).end;
+  const depthOf = async (queue: string) => (await http.ask("GET", `queues/%2F/${queue}`)).body.messages ?? 0;
+
+  async function idsHere(queue: string): Promise<string[]> {
+    const channel = await channelOf(await login(other.port, GUEST));
+    const { messageCount } = await channel.checkQueue(queue);
+    const ids: string[] = [];
+    await channel.consume(queue, (message) => ids.push(message?.properties.messageId), { noAck: true });
+    await until(() => ids.length >= messageCount);
+    await channel.close();
+    return ids;
+  }
+
+  it("keeps every message under a delivery limit, however often a blocked migration is resumed", async () => {
+    const channel = await fill("limited.first", 60, (n) => (n === 0 ? TOO_LARGE : 10), quorum(1));
+    await fill("limited.later", 60, (n) => (n === 20 ? TOO_LARGE : 10), quorum(1));
+    await fill("limited.zero", 60, (n) => (n === 20 ? TOO_LARGE : 10), quorum(0));
+    for (let run = 0; run < 4; run++) {
+      const { code, out } = await untilEmpty("^limited");
+      expect(out).toMatch(/limited.later .*the message '20' cannot be moved: .*raise max_payload/);
+      expect(code).toBe(1);
+    }
+    for (const queue of ["limited.first", "limited.later", "limited.zero"]) {
+      const { content, properties } = await until(() => channel.get(queue, { noAck: true }));
+      expect(content.length).toBe(TOO_LARGE);
+      expect(await idsHere(queue)).toEqual(numbers(60).filter((id) => id !== properties.messageId));
+      expect(await channel.get(queue)).toBe(false);
+    }
+  });
+
+  it("keeps a message on its last delivery that a full queue here rejects, with its address", async () => {
+    await fill("narrow", 3, undefined, quorum(0));
+    const here = await channelOf(await login(other.port, GUEST));
+    await here.assertQueue("narrow", { maxLength: 2, overflow: "reject-publish" });
+    const run = () => migrate("--run", "--skip-definitions", "--queues", "^narrow");
+    const blocked = run();
+    await until(() => blocked.said().includes("length limit"));
+    blocked.kill("SIGINT");
+    await blocked.end;
+    expect(await idsHere("narrow")).toEqual(numbers(2));
+    const resumed = run();
+    expect(await until(() => here.get("narrow"))).toMatchObject({
+      fields: { exchange: "amq.direct" },
+      properties: { messageId: "2" },
+    });
+    resumed.kill("SIGINT");
+    await resumed.end;
+    await here.deleteQueue("narrow");
+  });
+
+  it("is moved exactly once while NATS stalls", async () => {
+    const queues = numbers(6).map((n) => `stalled.${n}`);
+    for (const queue of queues) await fill(queue, 600);
+    let stall: Promise<unknown> | undefined;
+    // NATS stands still just before it gets the end of the first batch.
+    const proxy = createServer((client) => {
+      const server = connect(nats.port, "127.0.0.1").on("error", () => client.destroy());
+      client
+        .on("error", () => server.destroy())
+        .on("data", (chunk) => {
+          if (stall !== undefined || !chunk.includes("Nats-Batch-Commit")) return;
+          process.kill(nats.pid, "SIGSTOP");
+          stall = sleep(7_000).then(() => process.kill(nats.pid, "SIGCONT"));
+        });
+      client.pipe(server).pipe(client);
+    });
+    await once(proxy.listen(0, "127.0.0.1"), "listening");
+    const url = `nats://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+    const ended = await migrate("--run", "--until-empty", "--queues", "^stalled", "--nats-url", url).end;
+    proxy.close();
+    expect(await stall).toBe(true);
+    expect(ended).toMatchObject({ code: 0 });
+    for (const queue of queues) expect(await idsHere(queue)).toEqual(numbers(600));
+  });
+
+  // With the latency, clearing the 500 returned messages one by one outlasts the 30 seconds after which a failure is final.
+  it.for([
+    ["cancel", "003c001e", 0],
+    ["ack", "003c0050", 15],
+  ] as const)("is moved exactly once if the connection is lost with a basic.%s", async ([method, ids, latencyMs]) => {
+    const queue = `cut.${method}`;
+    await fill(queue, 700, undefined, quorum(20));
+    let seen = 0;
+    const proxy = createServer((client) => {
+      const server = connect(Number(new URL(rabbitUrl).port), "127.0.0.1").setNoDelay();
+      client.setNoDelay();
+      const cut = () => [client, server].map((socket) => socket.destroy());
+      let isCut = false;
+      server.on("error", cut).pipe(client.on("error", cut).on("close", cut));
+      client.on("data", (chunk: Buffer) => {
+        if (chunk.includes(Buffer.from(ids, "hex")) && ++seen === 2) {
+          isCut = true;
+          void until(async () => (await depthOf(queue)) > 1).finally(cut);
+        }
+        if (!isCut) setTimeout(() => server.write(chunk), latencyMs);
+      });
+    });
+    await once(proxy.listen(0, "127.0.0.1"), "listening");
+    const url = `amqp://guest:guest@127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+    const ended = await migrate("--run", "--until-empty", "--queues", `^${queue}`, "--amqp-url", url).end;
+    proxy.close();
+    expect(seen).toBeGreaterThan(2);
+    expect(ended).toMatchObject({ code: 0, out: expect.stringMatching(/ 700 +0/) });
+    expect(await idsHere(queue)).toEqual(numbers(700));
+  });
+
+  it("keeps a message on its last delivery if the login cannot write a copy", async () => {
+    const channel = await fill("readonly", 1, () => TOO_LARGE, quorum(0));
+    await tellRabbit("PUT", "users/reader", { password: "reader", tags: "" });
+    await tellRabbit("PUT", "permissions/%2F/reader", { ...ALL, write: "" });
+    const url = `amqp://reader:reader@${new URL(rabbitUrl).host}`;
+    expect(await migrate("--run", "--until-empty", "--queues", "^readonly", "--amqp-url", url).end).toMatchObject({
+      code: 1,
+      out: expect.stringContaining("write to amq.default"),
+    });
+    expect(await drain(channel, "readonly")).toHaveLength(1);
+  });
+
+  it("is moved within 300 MiB when large messages follow small ones, and with large headers", async () => {
+    const queues = numbers(4).map((n) => `heavy.${n}`);
+    for (const queue of queues) await fill(queue, 400, (n) => (n < 5 ? 10 : 256 * 1024));
+    const channel = await fill("heavy.headers", 0);
+    const headers = { trace: "x".repeat(60_000) };
+    channel.sendToQueue("heavy.headers", Buffer.from("x"), { headers });
+    await channel.waitForConfirms();
+    const { code, err } = await untilEmpty("^heavy");
+    expect(Number(/maxRSS (\d+)/.exec(err)?.[1]) / 1024).toBeLessThan(300);
+    expect(code).toBe(0);
+    const here = await channelOf(await login(other.port, GUEST));
+    expect(await here.get("heavy.headers")).toMatchObject({ properties: { headers } });
+    for (const queue of queues) expect(await here.deleteQueue(queue)).toMatchObject({ messageCount: 400 });
+  });
+
+  it("is not called empty while a client holds messages, or a virtual host is closed", async () => {
+    const channel = await fill("held", 100);
+    for (let n = 0; n < 10; n++) await channel.get("held");
+    expect(await untilEmpty("^held")).toMatchObject({
+      code: 1,
+      out: expect.stringMatching(/held +90 +10 .*not acknowledged/),
+    });
+    await tellRabbit("PUT", "permissions/closed/app", ALL);
+    await publish(
+      await channelOf(await login(Number(new URL(rabbitUrl).port), { ...APP, vhost: "closed" })),
+      "",
+      "unread",
+      "x",
+    );
+    expect(await untilEmpty("^unread")).toMatchObject({
+      code: 1,
+      out: expect.stringMatching(/unread +0 +1 +grant guest/),
+    });
+  });
+
+  it("has an expiring queue declared again that vanished here during the wait", async () => {
+    const channel = await fill("expiring", 5, undefined, { "x-expires": 600_000 });
+    await channel.consume("expiring", () => undefined);
+    const command = migrate("--run", "--queues", "^expiring");
+    await until(() => command.said().includes("it has consumers"));
+    await http.ask("DELETE", "queues/%2F/expiring");
+    await channel.close();
+    await expect.poll(() => depthOf("expiring")).toBe(5);
+    command.kill("SIGINT");
+    await command.end;
+  });
+
+  it("does not bring its guest", async () => {
+    const { natsUrl, port, stop } = await bootGateway({
+      env: { AMQP_PROFILE: "rabbitmq", AMQP_USER: "admin:secret", NATS_URL: (await startNats()).url },
+    });
+    const args = ["migrate", rabbit.url.replace("//", "//guest:guest@"), "--run", "--until-empty", "--queues", "^$"];
+    expect((await start(args, { NATS_URL: natsUrl }).end).out).toMatch(/stays: user guest: .*loopback/);
+    await login(port, APP);
+    await expect(login(port, GUEST)).rejects.toThrow("403");
+    await stop();
+  });
+
+  const shovel = (queue: string, more = {}) =>
+    http.ask("PUT", `parameters/shovel/%2F/${queue}`, {
+      value: { "src-uri": rabbitUrl, "src-queue": queue, "dest-uri": "amqp://", "dest-queue": queue, ...more },
+    });
+
+  it("keeps every message under a delivery limit, however often a blocked shovel restarts", async () => {
+    const channel = await fill("pulled", 60, (n) => (n === 20 ? TOO_LARGE : 10), quorum(1));
+    for (let run = 0; run < 4; run++) {
+      await shovel("pulled");
+      await expect
+        .poll(() => http.get("shovels/vhost/%2F/pulled"))
+        .toMatchObject({ state: "blocked", reason: expect.stringContaining("max_payload") });
+      await http.ask("DELETE", "parameters/shovel/%2F/pulled");
+      await expect.poll(() => channel.checkQueue("pulled")).toMatchObject({ consumerCount: 0 });
+    }
+    expect(await idsHere("pulled")).toEqual(numbers(60).toSpliced(20, 1));
+    expect((await drain(channel, "pulled")).map(({ length }) => length)).toEqual([TOO_LARGE]);
+  });
+
+  it("costs no message a delivery when a busy shovel stops", async () => {
+    const channel = await fill("stopped", 10_000, () => 10, quorum(0));
+    await shovel("stopped", { "src-prefetch-count": 20 });
+    await expect.poll(() => depthOf("stopped")).toBeGreaterThan(20);
+    await http.ask("DELETE", "parameters/shovel/%2F/stopped");
+    await expect.poll(() => channel.checkQueue("stopped")).toMatchObject({ consumerCount: 0 });
+    const { messageCount: left } = await channel.checkQueue("stopped");
+    await expect.poll(() => depthOf("stopped")).toBe(10_000 - left);
+  });
+
+  it("keeps the message of a blocked shovel that cannot copy it, however often its gateway restarts", async () => {
+    const channel = await fill("halted", 1, () => TOO_LARGE, quorum(2));
+    const env = { AMQP_PROFILE: "rabbitmq", AMQP_USER: "guest:guest", NATS_URL: (await startNats()).url };
+    const value = { "src-uri": rabbitUrl, "src-queue": "halted", "dest-uri": "amqp://" };
+    for (const [run, state] of ["blocked", "blocked", "terminated", "terminated"].entries()) {
+      const gateway = await bootGateway({ env, args: ["--management-port", "0"] });
+      const api = new Http(managementUrl(gateway));
+      const status = () => api.get("shovels/vhost/%2F/halted");
+      await api.ask("PUT", "parameters/shovel/%2F/halted", { value });
+      await expect.poll(status).toMatchObject({ state, reason: expect.stringContaining("max_payload") });
+      if (run === 3) {
+        expect(await drain(channel, "halted")).toHaveLength(1);
+        await api.ask("DELETE", "shovels/vhost/%2F/halted/restart");
+        await expect.poll(status).toMatchObject({ state: "running" });
+      }
+      await gateway.stop();
+    }
+  });
+
+  it.for([
+    ["a-stream", { "x-queue-type": "stream" }, { "src-consumer-args": { "x-stream-offset": "first" } }],
+    ["a-single-consumer", { ...quorum(5), "x-single-active-consumer": true }, {}],
+  ] as const)("is shovelled from %s in order", async ([queue, args, more]) => {
+    await fill(queue, 300, undefined, args);
+    await shovel(queue, more);
+    await expect.poll(() => depthOf(queue)).toBeGreaterThanOrEqual(300);
+    expect(await idsHere(queue)).toEqual(numbers(300));
+  });
+
+  it("shovels to the gateway as an impersonator", async () => {
+    await http.ask("PUT", "users/mover", { password: "p", tags: "impersonator" });
+    await http.ask("PUT", "permissions/%2F/mover", ALL);
+    const channel = await onRabbit(GUEST);
+    await channel.assertQueue("pushed");
+    channel.sendToQueue("pushed", Buffer.from("x"), { userId: "guest" });
+    const value = {
+      "src-uri": "amqp://",
+      "src-queue": "pushed",
+      "dest-uri": `amqp://mover:p@127.0.0.1:${other.port}`,
+      "dest-queue": "pushed",
+    };
+    const here = await channelOf(await login(other.port, GUEST));
+    await here.assertQueue("pushed");
+    expect((await tellRabbit("PUT", "parameters/shovel/%2F/push", { value })).status).toBe(201);
+    expect((await until(() => here.get("pushed"))).properties.userId).toBe("guest");
+  });
+
+  it("federates a queue from the gateway", async () => {
+    const here = await channelOf(await login(other.port, GUEST));
+    await here.assertQueue("federated");
+    await publish(here, "", "federated", "back");
+    await tellRabbit("PUT", "parameters/federation-upstream/%2F/gateway", { value: { uri: other.url } });
+    await tellRabbit("PUT", "policies/%2F/back", {
+      pattern: "^federated$",
+      definition: { "federation-upstream": "gateway" },
+    });
+    const channel = await onRabbit(GUEST);
+    await channel.assertQueue("federated");
+    const received: string[] = [];
+    await channel.consume("federated", (message) => received.push(String(message?.content)), { noAck: true });
+    await expect.poll(() => received).toEqual(["back"]);
+    expect(await drain(here, "federated")).toEqual([]);
+  });
+});

@@ -1,0 +1,14 @@
+// Every row of the table of differences has a test that asks about it.
+import { globSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it } from "vitest";
+import { DIFFERENCES } from "./differences.ts";
+
+const cwd = join(import.meta.dirname, "..");
+const tests = globSync("{spec,clients,faults}/*/*.test.ts", { cwd })
+  .map((name) => readFileSync(join(cwd, name), "utf8"))
+  .join("\n");
+
+it.each(Object.keys(DIFFERENCES))("a test asks about %s", (id) => {
+  expect(tests).toContain(`differs("${id}")`);
+});

@@ -1,0 +1,55 @@
+// The entities of a namespace as a file: what one gateway serves, another one serves from it.
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it } from "vitest";
+import { bootGateway } from "../../harness/booted.ts";
+import { temporaryFolder } from "../../harness/owned.ts";
+import { connectionString, startNamespace } from "../../harness/servicebus/namespace.ts";
+import { start } from "../../operations/cli/run.ts";
+
+const queues = [
+  {
+    Name: "orders",
+    Properties: { LockDuration: "PT30S", MaxDeliveryCount: 3, ForwardDeadLetteredMessagesTo: "failed" },
+  },
+  { Name: "failed", Properties: { RequiresSession: false, DefaultMessageTimeToLive: "P7D" } },
+];
+const correlation = {
+  FilterType: "Correlation",
+  CorrelationFilter: { Label: "paid", Properties: { region: "eu", tries: 2 } },
+};
+const sql = { FilterType: "Sql", SqlFilter: { SqlExpression: "size > 5" }, Action: { SqlExpression: "SET seen = 1" } };
+const subscriptions = [
+  { Name: "all" },
+  {
+    Name: "some",
+    Rules: [
+      { Name: "big", Properties: sql },
+      { Name: "paid", Properties: correlation },
+    ],
+  },
+];
+const topics = [{ Name: "events", Subscriptions: subscriptions }];
+
+it("is what the gateway reads again", async () => {
+  const { port } = await startNamespace(queues, {}, topics);
+  const file = join(temporaryFolder("amqp-export"), "Config.json");
+  const exported = start(["servicebus", "export", file], { SERVICEBUS_CONNECTION: connectionString(port) });
+  expect(await exported.end).toEqual({ code: 0, out: "", err: "" });
+  const [namespace] = JSON.parse(readFileSync(file, "utf8")).UserConfig.Namespaces;
+  expect(namespace.Queues).toMatchObject([...queues].reverse());
+  expect(namespace.Topics).toMatchObject(topics);
+  const other = await bootGateway({ env: { AMQP_SERVICEBUS_CONFIG: file } });
+  const again = start(["servicebus", "export"], { SERVICEBUS_CONNECTION: connectionString(other.port) });
+  expect((await again.end).out).toBe(readFileSync(file, "utf8"));
+});
+
+it("says what is wrong with the connection string or the key", async () => {
+  const { port } = await startNamespace([]);
+  const run = (connection: string) => start(["servicebus", "export"], { SERVICEBUS_CONNECTION: connection }).end;
+  expect(await run("Endpoint=sb://x")).toMatchObject({
+    code: 1,
+    err: expect.stringContaining("is not a connection string"),
+  });
+  expect(await run(connectionString(port, "b3RoZXI="))).toMatchObject({ code: 1, err: expect.stringContaining("401") });
+});

@@ -1,0 +1,62 @@
+// Who may do what: shared access keys, their rights, and the emulator's well-known one.
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { beforeAll, describe, expect, it } from "vitest";
+import { bootGateway, refusalToBoot } from "../../harness/booted.ts";
+import { temporaryFolder } from "../../harness/owned.ts";
+import { connect, connectionString, entityFile, startNamespace } from "../../harness/servicebus/namespace.ts";
+
+const KEYS = {
+  sender: { key: "c2VuZGVy", rights: ["Send"] },
+  listener: { key: "bGlzdGVuZXI=", rights: ["Listen"] },
+};
+
+let port = 0;
+
+beforeAll(async () => {
+  const file = join(temporaryFolder("amqp-keys"), "keys.json");
+  writeFileSync(file, JSON.stringify(KEYS));
+  ({ port } = await startNamespace([{ Name: "orders" }], { env: { AMQP_SERVICEBUS_KEYS: file } }));
+});
+
+describe("a key", () => {
+  it("lets its clients do what it has the rights for", async () => {
+    const sending = connect(connectionString(port, KEYS.sender.key, "sender"));
+    await sending.createSender("orders").sendMessages({ body: "x" });
+    const refused = sending.createReceiver("orders").receiveMessages(1, { maxWaitTimeInMs: 1_000 });
+    await expect(refused).rejects.toMatchObject({ code: "UnauthorizedAccess" });
+    const listening = connect(connectionString(port, KEYS.listener.key, "listener"));
+    const [message] = await listening.createReceiver("orders").receiveMessages(1);
+    expect(message?.body).toBe("x");
+    const sent = listening.createSender("orders").sendMessages({ body: "y" });
+    await expect(sent).rejects.toMatchObject({ code: "UnauthorizedAccess" });
+  });
+
+  it.each([
+    ["that is not configured", "SAS_KEY_VALUE", "RootManageSharedAccessKey"],
+    ["with another text", "b3RoZXI=", "sender"],
+  ])("%s lets nobody in", async (_, key, name) => {
+    const sent = connect(connectionString(port, key, name))
+      .createSender("orders")
+      .sendMessages({ body: "x" });
+    await expect(sent).rejects.toMatchObject({ code: "UnauthorizedAccess" });
+  });
+});
+
+it("a client learns that there is no such entity, or no Service Bus at all", async () => {
+  const send = (to: number, key?: string, name?: string): Promise<void> =>
+    connect(connectionString(to, key, name))
+      .createSender("nosuch")
+      .sendMessages({ body: "x" });
+  await expect(send(port, KEYS.sender.key, "sender")).rejects.toMatchObject({ code: "MessagingEntityNotFound" });
+  const { port: other } = await bootGateway();
+  await expect(send(other)).rejects.toThrow("Azure Service Bus is off: set AMQP_SERVICEBUS_CONFIG");
+});
+
+describe("a gateway does not start", () => {
+  it("with an entity that cannot be as the file says", async () => {
+    const file = entityFile([{ Name: "orders", Properties: { AutoDeleteOnIdle: "PT1M" } }]);
+    const line = await refusalToBoot({ env: { AMQP_SERVICEBUS_CONFIG: file } });
+    expect(line).toContain("orders: AutoDeleteOnIdle is at least PT5M");
+  });
+});
