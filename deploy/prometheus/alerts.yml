@@ -170,6 +170,14 @@ groups:
           summary: "Logins on {{ $labels.instance }} are refused"
           description: "A client has wrong credentials, or somebody guesses them. The log names the addresses."
 
+      - alert: AmqpDefaultPassword
+        expr: max by (job, namespace, user) (amqp_trouble{kind="default-password"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Other machines can log in as {{ $labels.user }} with the default password"
+          description: "Change the password, or name the user in AMQP_LOOPBACK_USERS."
+
       - alert: AmqpGatewayBusy
         expr: rate(process_cpu_seconds_total[5m]) / on (instance) amqp_workers > 0.9
         for: 15m

@@ -115,6 +115,22 @@ it.each<[string, object]>([
   expect(config([], inImage(conf))).toMatchObject(expected);
 });
 
+it.each<[string, readonly string[] | undefined, Env?]>([
+  ["", []],
+  ["default_pass = secret", []],
+  ["", [], { AMQP_USER: "guest:secret" }],
+  ["load_definitions = $(FILE)", undefined],
+  ["default_user = app", undefined],
+  ["", undefined, { AMQP_AUTH: "users" }],
+  ["load_definitions = $(FILE)\nloopback_users.guest = false", []],
+  ["load_definitions = $(FILE)\nloopback_users = none", []],
+  ["default_pass = secret\nloopback_users.guest = true", ["guest"]],
+  ["default_user = app\nloopback_users.app = true", ["app", "guest"]],
+  ["", ["a", "b"], { AMQP_LOOPBACK_USERS: "a,b" }],
+])("in the image, %j sets the loopback users to %j", (conf, names, more = {}) => {
+  expect(config([], inImage(conf, more)).loopbackUsers).toEqual(names);
+});
+
 it.each<[string, string, Env?]>([
   ["listeners.tcp = none", "no port would open"],
   ["listeners.ssl.default = 5671", "needs a certificate"],
@@ -126,8 +142,8 @@ it.each<[string, string, Env?]>([
   ["auth_backends.1 = oauth2", "restricts access"],
   ["auth_backends.1.authn = internal\nauth_backends.1.authz = ldap", "restricts access"],
   ["auth_mechanisms.1 = EXTERNAL", "restricts access"],
-  ["default_pass = secret\nloopback_users.guest = true", "restricts access"],
-  ["default_user = app\nloopback_users.app = true", "restricts access"],
+  ["loopback_users.guest = true", "restricts access", { AMQP_ALLOW_ANONYMOUS: "1" }],
+  ["loopback_users = guest", "can only be none"],
   ["definitions.import_backend = https\ndefinitions.https.url = https://a.example", "restricts access"],
   ["management.disable_basic_auth = true", "restricts access"],
   ["prometheus.authentication.enabled = true", "restricts access"],

@@ -297,6 +297,7 @@ function brokerOptions(config: ConfigOnNats, log: Logger): Omit<BrokerOptions, "
     names,
     profile: config.profile,
     autoCreate: config.autoCreate,
+    loopbackUsers: config.loopbackUsers,
     maxReplicatedQueues: config.maxReplicatedQueues,
     natsTimeout,
     unconfirmed,

@@ -5,6 +5,7 @@
 
 import type { Keep, Limits, NameRule, Profile } from "@amqp/broker";
 import { type AuthConfig, readAuth } from "./auth/auth-config.ts";
+import { readLoopbackUsers } from "./auth/loopback.ts";
 import type { BusConfig } from "./bus-config.ts";
 import type { Machine } from "./folders.ts";
 import { type Gathered, unknownVariables } from "./gather.ts";
@@ -64,6 +65,8 @@ export interface Config {
   readonly ignoresStoredUsers?: boolean;
   /** Under the RabbitMQ profile, SASL ANONYMOUS is not checked as `guest:guest`, but refused. */
   readonly refusesAnonymousGuest?: boolean;
+  /** The users that may log in only from this machine. Absent: `guest` under the RabbitMQ profile. */
+  readonly loopbackUsers?: readonly string[];
   /** Undefined: no clients of Azure Service Bus are served. */
   readonly serviceBus: ServiceBusConfig | undefined;
   /** Undefined: not served. */
@@ -161,6 +164,7 @@ export function readConfig(gathered: Gathered, machine: Machine): Config {
     auth,
     ...(given.auth?.text === "none" && given.auth.isDefault !== true && { ignoresStoredUsers: true }),
     ...(!read(given, "anonymousAsGuest") && { refusesAnonymousGuest: true }),
+    ...readLoopbackUsers(given, auth),
     serviceBus: readServiceBusFiles(given, auth.kind, readIdentityFolder(given, machine)),
     webSocket: readWebSocket(given),
     stream: read(given, "stream"),

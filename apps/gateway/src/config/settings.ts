@@ -284,6 +284,12 @@ export const SETTINGS = {
       type: SWITCH,
       about: "with users under the RabbitMQ profile, SASL ANONYMOUS is checked as guest:guest; 0 refuses it",
     },
+    loopbackUsers: {
+      env: "AMQP_LOOPBACK_USERS",
+      flag: "--loopback-users",
+      value: "NAME,...",
+      about: "users that may log in only from this machine, or none; default: guest under the RabbitMQ profile",
+    },
     vhosts: {
       env: "AMQP_VHOSTS",
       flag: "--vhosts",

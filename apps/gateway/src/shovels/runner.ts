@@ -182,7 +182,9 @@ function opener({ uris }: ShovelEnd, name: string, { broker, hosts }: ShovelsOpt
 /** A URI without a login has every right. Who may store one is checked when it is stored. */
 async function openLocal({ user, password = "", vhost, shown }: AmqpUri, broker: BrokerManagement): Promise<Endpoint> {
   const login =
-    user === undefined ? undefined : await broker.logIn({ mechanism: "PLAIN", user, password, peer: "shovel:0" });
+    user === undefined
+      ? undefined
+      : await broker.logIn({ mechanism: "PLAIN", user, password, peer: "shovel:0", isLocal: true });
   if (login !== undefined && isLoginRefused(login)) throw new Error(`the login of ${shown} was refused`);
   let management: Management | undefined;
   try {

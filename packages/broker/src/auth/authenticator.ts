@@ -12,8 +12,10 @@ export interface Credentials {
   readonly mechanism: string;
   readonly user: string;
   readonly password: string;
-  /** Its address and port, for the log. */
+  /** Its address and port. */
   readonly peer: string;
+  /** Whether the client is on this machine. By default, whether `peer` is a loopback address. */
+  readonly isLocal?: boolean;
 }
 
 /** Why a login is refused: for the log, never for the client. Holds no secret. */

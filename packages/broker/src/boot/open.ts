@@ -5,6 +5,7 @@ import type { Authenticator } from "../auth/authenticator.ts";
 import { openKeys } from "../auth/jwks.ts";
 import { JwtAuthenticator, Tokens, verify } from "../auth/jwt.ts";
 import { keysOnly } from "../auth/keys.ts";
+import { withLoopbackUsers } from "../auth/loopback.ts";
 import type { Users } from "../auth/users/store.ts";
 import { Health } from "../core/host/health.ts";
 import type { LocalVirtualHost } from "../core/host/local-virtual-host.ts";
@@ -17,6 +18,7 @@ import type { Log } from "../logger.ts";
 import { BootError, retryUnanswered } from "../nats/api/api.ts";
 import { Placement } from "../nats/provision/placement.ts";
 import { serviceBusStream } from "../nats/provision/specs.ts";
+import { ANONYMOUS_LOGIN } from "../server/identity.ts";
 import type { Protocol } from "../server/protocol.ts";
 import { byProtocolHeader } from "../server/protocol-header.ts";
 import { type Listening, type ListenOptions, Server } from "../server/server.ts";
@@ -49,6 +51,8 @@ export type { AuthOptions, BrokerOptions, OpenOptions, ServiceBusSettings, Servi
 export interface RunningBroker extends BrokerManagement {
   /** Opens a port; rejects if it is in use. */
   listen(options: ListenOptions): Promise<Listening>;
+  /** The users that may log in only from this machine. */
+  readonly loopbackUsers?: readonly string[];
   /** AMQP of any version, for connections that come over another protocol of a port: WebSockets. */
   readonly amqp: Protocol;
   /** The connections, refusals and traffic of the broker's ports since it was opened, as plain numbers. */
@@ -173,6 +177,7 @@ export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
       monitored,
       profile: options.profile,
       autoCreate: options.autoCreate,
+      loopbackUsers: options.loopbackUsers,
     });
   }
   // This virtual host has no clients: it trims the stream, which all tenants share. A tenant's virtual host is opened when its
@@ -204,6 +209,7 @@ export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
     monitored,
     profile: options.profile,
     autoCreate: options.autoCreate,
+    loopbackUsers: options.loopbackUsers,
   });
 }
 
@@ -274,6 +280,7 @@ async function openIdentities({ keys, identities, ...rules }: ServiceBusTokens, 
 export interface Opened {
   readonly profile?: Profile | undefined;
   readonly autoCreate?: boolean | undefined;
+  readonly loopbackUsers?: readonly string[] | undefined;
   readonly authenticator: Authenticator;
   readonly users?: Users | undefined;
   readonly log: Log;
@@ -285,12 +292,15 @@ export interface Opened {
 }
 
 export function toRunningBroker(opened: Opened): RunningBroker {
-  const { authenticator, log, lost, serviceBus, virtualHosts, monitored } = opened;
+  const { log, lost, serviceBus, virtualHosts, monitored } = opened;
+  const { loopbackUsers = opened.profile === "rabbitmq" ? [ANONYMOUS_LOGIN.user] : [] } = opened;
+  const authenticator = withLoopbackUsers(opened.authenticator, loopbackUsers);
   const protocols = { amqp091, amqp10: amqp10(serviceBus, opened.autoCreate) };
   const server = new Server({ protocols, authenticator, log, profile: opened.profile });
   const monitor = new Monitor(server, monitored, serviceBus);
   return {
     ...toBrokerManagement(virtualHosts, server, monitored, opened.users),
+    loopbackUsers,
     amqp: byProtocolHeader(protocols),
     listen: (options) => server.listen({ ...options, limits: upgradeLimits(options.limits) }),
     counters: () => toCounters(monitor.statistics()),

@@ -39,6 +39,8 @@ export interface BrokerOptions {
   readonly profile?: Profile | undefined;
   /** AMQP 1.0 clients create a durable queue or topic exchange by using its bare name, if their login may declare it. */
   readonly autoCreate?: boolean | undefined;
+  /** The users that may log in only from this machine. By default `guest` under the RabbitMQ profile, and none otherwise. */
+  readonly loopbackUsers?: readonly string[] | undefined;
   readonly domain?: string;
   /** Milliseconds that NATS may be unreachable before connections are closed; 30,000 by default. */
   readonly natsTimeout?: number;

@@ -13,6 +13,7 @@ const KINDS = {
   "dead-letters-growing": ["warning", "read their reasons on the page, fix the consumer, and move them back"],
   "shovel-failed": ["warning", "correct the shovel, or bring back the broker that it connects to"],
   "logins-refused": ["warning", "correct or block the clients whose addresses the gateway's log names"],
+  "default-password": ["warning", "change the password, or name the user in AMQP_LOOPBACK_USERS"],
   "certificate-expiring": ["warning", "renew it; the gateway reloads the changed files by itself"],
   "replicated-queues": [
     "warning",

@@ -7,6 +7,7 @@ import type { Alarm, RunningBroker } from "@amqp/broker";
 import type { ConfigOnNats } from "../../config/config.ts";
 import { expiryOf, servedCertificate } from "../../tls/certificate.ts";
 import { DeadLetters } from "./dead-letters.ts";
+import { ofDefaultPasswords } from "./default-passwords.ts";
 import { HEALTH_TOPIC, type ProcessHealth, readDeployment } from "./deployment.ts";
 import { freeBytesIn, ofDisk } from "./disk.ts";
 import { Rise } from "./rise.ts";
@@ -34,6 +35,7 @@ export class HealthWatch {
   readonly #failedSyncs: Rise = new Rise(0);
   readonly #deadLetters: DeadLetters = new DeadLetters();
   #freeDiskBytes: number | undefined;
+  #defaultPasswords: readonly Trouble[] = [];
 
   constructor(broker: RunningBroker, config: ConfigOnNats) {
     this.#broker = broker;
@@ -67,7 +69,11 @@ export class HealthWatch {
       this.#share();
       this.#readCounters();
       this.#freeDiskBytes = await freeBytesIn(this.#config.nats.storeDir);
-      if (!this.#broker.isAway) await this.#deadLetters.count(this.#broker);
+      if (!this.#broker.isAway) {
+        const known = this.#defaultPasswords;
+        this.#defaultPasswords = await ofDefaultPasswords(this.#broker, this.#config).catch(() => known);
+        await this.#deadLetters.count(this.#broker);
+      }
       const pauseMs = Math.min(MAX_PAUSE_MS, Math.max(INTERVAL_MS, PAUSE_RATIO * (performance.now() - start)));
       await sleep(pauseMs, undefined, { signal, ref: false }).catch(() => undefined);
     }
@@ -104,7 +110,7 @@ export class HealthWatch {
       const text = `stream ${stream}${owner} is full (limit: ${limit}), and its publishers are refused`;
       troubles.push(trouble("storage-full", text, { ...(account !== "/" && { account }), stream }));
     }
-    troubles.push(...ofDisk(this.#freeDiskBytes));
+    troubles.push(...ofDisk(this.#freeDiskBytes), ...this.#defaultPasswords);
     const recently = (kind: Trouble["kind"], { recent }: Rise, what: string, labels?: Trouble["labels"]): void => {
       if (recent > 0)
         troubles.push(

@@ -152,9 +152,7 @@ export function findingsOfUsers({ users, permissions }: Definitions, present: re
     const here = present.find((user) => user.name === name);
     if (here === undefined)
       return name === LOCAL_USER
-        ? stays(
-            "RabbitMQ admits it only on loopback by default, and this broker would from any address; if clients need it, add it with user set and user grant",
-          )
+        ? stays("it is RabbitMQ's default login for loopback; if clients need it, add it with user set and user grant")
         : [];
     const closed = permissions.filter(({ user, vhost }) => user === name && permissionIn(here, vhost) === undefined);
     const conflicts = [

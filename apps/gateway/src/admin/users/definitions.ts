@@ -57,7 +57,9 @@ export async function planUsers(definitions: Definitions, store: Users | undefin
       steps.push({ ...step, audit, state: isDeepStrictEqual(user, existing) ? "present" : "new" });
       if (user.passwordHash === "") notes.push(`user ${name} has no usable password and cannot log in`);
       if (name === "guest" && matchesPassword(user.passwordHash, "guest"))
-        notes.push("user guest has the default password, and can log in from any address that reaches the port");
+        notes.push(
+          "user guest has the default password: change it before AMQP_LOOPBACK_USERS admits it from other machines",
+        );
     } catch (error) {
       steps.push({ ...step, state: { refused: reasonOf(error) } });
     }

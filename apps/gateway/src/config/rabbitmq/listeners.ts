@@ -124,6 +124,6 @@ function toListener(value: Given): Listener {
 }
 
 /** Whether the value is from deploy/docker/rabbitmq-defaults.conf. */
-function isImageDefault(value: Given | undefined): boolean {
+export function isImageDefault(value: Given | undefined): boolean {
   return /[\\/]rabbitmq-defaults\.conf:\d+$/.test(value?.from ?? "");
 }

@@ -3,9 +3,9 @@ import { readFileSync } from "node:fs";
 import { decodeText, jsonContent } from "../encoding.ts";
 import { BadSetting, type Gathered, type Given } from "../gather.ts";
 import { isObject, jsonFilesOf, toFile, unreadable } from "../named-file.ts";
-import { bad, isLoopback, required, toggle } from "../values.ts";
+import { bad, required, toggle } from "../values.ts";
 import { type Conf, take, takeAll } from "./conf.ts";
-import { hasLogins, unenforced } from "./restrictions.ts";
+import { isImageDefault } from "./listeners.ts";
 
 const RIGHTS = ["configure", "write", "read"] as const;
 
@@ -18,28 +18,23 @@ interface Context {
 
 /** Changes `given`, and takes the keys that it applies out of `conf`. @throws BadSetting */
 export function applyLogins(given: Gathered, conf: Conf, context: Context): void {
-  const loopback = [...takeAll(conf, "loopback_users."), ["guest", take(conf, "loopback_users")] as const].flatMap(
-    ([name, value]) => (value ? { name, value, isLocal: value.text !== "false" && value.text !== "none" } : []),
-  );
-  const guest = loopback.filter(({ name }) => name === "guest");
-  const remoteGuest = guest.some(({ isLocal }) => isLocal) ? undefined : guest[0]?.value;
+  const none = take(conf, "loopback_users");
+  if (none !== undefined && none.text !== "none")
+    throw bad(none, "can only be none", { instead: "write loopback_users.NAME = true" });
+  const named = takeAll(conf, "loopback_users.");
+  const local = none === undefined ? named.filter(([, value]) => toggle(value)) : [];
+  const guest = named.find(([name]) => name === "guest")?.[1];
+  const remoteGuest = none ?? (guest === undefined || toggle(guest) ? undefined : guest);
   Object.assign(given, readLogins(given, conf, remoteGuest, context));
-  for (const { name, value, isLocal } of loopback) {
-    if (!isLocal || !isExposed(given)) continue;
-    if (name !== "guest" || hasGuest(given))
-      throw unenforced(value, "users log in from any address; remove it, and give that user a secret password");
-    context.warnings.push(`${value.from} is not enforced: a user guest, if you add one, may log in from any address`);
-  }
+  // The image opens only a guest that the settings define. An imported one has a password that nobody chose for this broker.
+  const isGuestLocal = isImageDefault(remoteGuest) && !definesGuest(given);
+  const source = local[0]?.[1] ?? none ?? named.find(([, value]) => !(isGuestLocal && isImageDefault(value)))?.[1];
+  const names = [...local.map(([name]) => name), ...(isGuestLocal ? ["guest"] : [])];
+  if (source !== undefined) given.loopbackUsers ??= { ...source, text: names.join(",") || "none" };
 }
 
-function isExposed(given: Gathered): boolean {
-  return !isLoopback(required(given, "host").text) || !isLoopback(required(given, "managementHost").text);
-}
-
-function hasGuest(given: Gathered): boolean {
-  if (!hasLogins(given)) return toggle(required(given, "allowAnonymous"));
-  const names = [given.user?.text.split(":")[0], ...namesOf(listedUsers(given)), ...definedUsers(given)];
-  return names.includes("guest");
+function definesGuest(given: Gathered): boolean {
+  return [given.user?.text.match(/^([^:]+):/)?.[1], ...namesOf(listedUsers(given))].includes("guest");
 }
 
 function readLogins(given: Gathered, conf: Conf, remoteGuest: Given | undefined, context: Context): Gathered {

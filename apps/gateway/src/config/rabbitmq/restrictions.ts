@@ -16,7 +16,7 @@ const hasOtherBackend = ({ auth }: Gathered): boolean => ["jwt", "nats", "keys"]
 const isOpsLocal = (given: Gathered): boolean =>
   given.opsPort?.text === "none" || isLoopback(required(given, "opsHost").text);
 
-export function hasLogins(given: Gathered): boolean {
+function hasLogins(given: Gathered): boolean {
   return given.user?.text.includes(":") === true || given.users !== undefined || given.auth?.text !== "none";
 }
 

@@ -262,7 +262,9 @@ export class ManagementListener {
     };
     const sessions = this.#sessions;
     return await this.#unlessAway(
-      isOperator ? sessions.runAsOperator(work) : sessions.run(headers.authorization, peer, work),
+      isOperator
+        ? sessions.runAsOperator(work)
+        : sessions.run(headers.authorization, { peer, isLocal: isControl || isFromThisMachine(request) }, work),
     );
   }
 
@@ -298,6 +300,15 @@ export class ManagementListener {
     const reason = isUnavailable ? "NATS does not answer: try again" : "an error of the gateway: see its log";
     return { status: isUnavailable ? 503 : 500, body: { error: "internal_server_error", reason } };
   }
+}
+
+/** A reverse proxy on this machine names its client in a header. A client that forges the header only restricts itself. */
+function isFromThisMachine({ socket, headers }: IncomingMessage): boolean {
+  const forwarded = [...(headers.forwarded ?? "").matchAll(/\bfor="?\[?([^;,"\]]*)/gi)].map(([, address]) => address);
+  const named = [headers["x-forwarded-for"], headers["x-real-ip"]].flatMap((each) => each?.toString().split(",") ?? []);
+  return [socket.remoteAddress, ...forwarded, ...named].every((address = "") =>
+    isLoopback(address.trim().replace(/^::ffff:/, "")),
+  );
 }
 
 function respond(response: ServerResponse, method: string, { status, body, headers }: Answer): void {

@@ -4,7 +4,13 @@
  */
 import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
-import { type BrokerManagement, isLoginRefused, type Management, type ManagementUser } from "@amqp/broker/internal";
+import {
+  type BrokerManagement,
+  type Credentials,
+  isLoginRefused,
+  type Management,
+  type ManagementUser,
+} from "@amqp/broker/internal";
 import { Failure, notFound } from "./answer.ts";
 
 /** How long a session is kept after its last request. */
@@ -102,6 +108,8 @@ function everyRight(broker: BrokerManagement): Omit<ManagementUser, "user"> {
   return { virtualHosts: () => broker.virtualHosts(), manage: (name) => broker.manage(name), leave: () => undefined };
 }
 
+type Client = Required<Pick<Credentials, "peer" | "isLocal">>;
+
 interface Entry {
   readonly session: Promise<Session>;
   uses: number;
@@ -117,12 +125,12 @@ export class Sessions {
   }
 
   /** Runs `work` in the session of the user that the header names. @throws Failure 401 */
-  async run<T>(authorization: string | undefined, peer: string, work: (session: Session) => Promise<T>): Promise<T> {
+  async run<T>(authorization: string | undefined, client: Client, work: (session: Session) => Promise<T>): Promise<T> {
     const login = readAuthorization(authorization);
     if (login === undefined) throw new Failure(401, "not_authorized", "Login failed");
-    // The secret itself is not kept.
-    const key = createHash("sha256").update(`${login.user}\0${login.password}`).digest("base64");
-    const entry = this.#entries.get(key) ?? this.#open(key, login, peer);
+    // The secret itself is not kept. A session of a loopback user must not serve other machines.
+    const key = createHash("sha256").update(`${client.isLocal}\0${login.user}\0${login.password}`).digest("base64");
+    const entry = this.#entries.get(key) ?? this.#open(key, { mechanism: "HTTP", ...login, ...client });
     clearTimeout(entry.timer);
     entry.uses++;
     try {
@@ -133,7 +141,7 @@ export class Sessions {
       }
       if (!(await session.isOutdated())) return await work(session);
       if (this.#entries.get(key) === entry) this.#entries.delete(key);
-      return await this.run(authorization, peer, work);
+      return await this.run(authorization, client, work);
     } finally {
       if (--entry.uses === 0) entry.timer = setTimeout(() => this.#end(key, entry), SESSION_IDLE_TIMEOUT_MS).unref();
     }
@@ -149,8 +157,8 @@ export class Sessions {
     await Promise.all([...this.#entries].map(([key, entry]) => this.#end(key, entry)));
   }
 
-  #open(key: string, { user, password }: { user: string; password: string }, peer: string): Entry {
-    const session = this.#broker.logIn({ mechanism: "HTTP", user, password, peer }).then((answer) => {
+  #open(key: string, credentials: Credentials): Entry {
+    const session = this.#broker.logIn(credentials).then((answer) => {
       if (isLoginRefused(answer)) throw new Failure(401, "not_authorized", "Login failed");
       return new Session(answer, this.#broker);
     });

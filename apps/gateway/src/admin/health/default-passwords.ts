@@ -1,0 +1,19 @@
+/** Finds the users whose password is RabbitMQ's default, and who can log in from other machines. */
+import type { RunningBroker } from "@amqp/broker";
+import { matchesPassword } from "@amqp/broker/internal";
+import type { Config } from "../../config/config.ts";
+import { isLoopback } from "../../config/values.ts";
+import { type Trouble, trouble } from "./troubles.ts";
+
+export async function ofDefaultPasswords(
+  { users, loopbackUsers = [] }: RunningBroker,
+  { host, management, trustedProxies }: Config,
+): Promise<readonly Trouble[]> {
+  const isProxied = trustedProxies.length > 0 || management?.url !== undefined;
+  if (users === undefined || (!isProxied && isLoopback(host) && isLoopback(management?.host ?? host))) return [];
+  return (await users.list())
+    .filter(({ name, passwordHash }) => !loopbackUsers.includes(name) && matchesPassword(passwordHash, "guest"))
+    .map(({ name: user }) =>
+      trouble("default-password", `other machines can log in as ${user} with the default password`, { user }),
+    );
+}

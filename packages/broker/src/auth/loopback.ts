@@ -1,0 +1,30 @@
+/** Keeps some users on this machine, as RabbitMQ's `loopback_users` does. Every protocol and the HTTP API log in through it. */
+import { isLocal } from "../util/is-local.ts";
+import {
+  type AuthenticatedUser,
+  type Authenticator,
+  type Credentials,
+  isLoginRefused,
+  type LoginRefused,
+} from "./authenticator.ts";
+
+/** Without logins a name proves nothing, so an authenticator that accepts everybody is returned as it is. */
+export function withLoopbackUsers(authenticator: Authenticator, names: readonly string[]): Authenticator {
+  if (names.length === 0 || authenticator.acceptsAnonymous === true) return authenticator;
+  const { serviceBusHost } = authenticator;
+  const authenticate = async (credentials: Credentials): Promise<AuthenticatedUser | LoginRefused> => {
+    const answer = await authenticator.authenticate(credentials);
+    if (isLoginRefused(answer) || !names.includes(answer.user)) return answer;
+    if (credentials.isLocal ?? isLocal(credentials.peer)) return answer;
+    answer.leave();
+    return {
+      refused: `the user ${answer.user} may log in only from loopback: use another user, or set AMQP_LOOPBACK_USERS=none`,
+    };
+  };
+  return {
+    ...(serviceBusHost && { serviceBusHost }),
+    authenticate,
+    join: (frontEnd) => authenticator.join(frontEnd),
+    leave: (frontEnd) => authenticator.leave(frontEnd),
+  };
+}
