@@ -27,6 +27,7 @@ import { RESTRICTED_USERS } from "./own/restricted-users.ts";
 import { SERVICE_BUS } from "./own/service-bus.ts";
 import { SERVICE_BUS_DUE } from "./own/service-bus-due.ts";
 import { SERVICE_BUS_LENGTHS } from "./own/service-bus-lengths.ts";
+import { SERVICE_BUS_RESET } from "./own/service-bus-reset.ts";
 import { syncRow } from "./own/sync.ts";
 import { TENANT_ROWS } from "./own/tenants.ts";
 import { UNROUTABLE } from "./own/unroutable.ts";
@@ -90,6 +91,7 @@ const OWN: readonly OwnRow[] = [
   WORKERS_ROW,
   SERVICE_BUS,
   SERVICE_BUS_DUE,
+  SERVICE_BUS_RESET,
   ...SERVICE_BUS_LENGTHS,
   BOTH_PROTOCOLS,
   UNUSED_PROFILE,

@@ -32,6 +32,7 @@ export const SERVICE_BUS_ROUTES = {
   settle: [`DELETE ${LOCK}`, `PUT ${LOCK}`, `POST ${LOCK}`],
   messages: ["DELETE /$messages"],
   everything: ["DELETE /$entities"],
+  reset: ["POST /$reset", "POST /$reset?namespace=run-1"],
 };
 
 /** Reads `GET,PUT path` as one route for each method. */

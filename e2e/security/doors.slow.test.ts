@@ -263,7 +263,8 @@ describe.skipIf(missingOpenssl() !== undefined).each(MODES)("$name", ({ setUp, l
             for (const route of routes) {
               // The ports share their handler, so one of them gets every route with every key.
               if (key !== undefined && (name !== "amqp" || !emulatorKey) && route !== "GET /orders") continue;
-              const isReset = key === undefined && acceptsEmulator && ["messages", "everything"].includes(kind);
+              const isReset =
+                key === undefined && acceptsEmulator && ["messages", "everything", "reset"].includes(kind);
               const { status } = await probe.http(to, route, signed);
               const label = `${name} ${route} with ${key}: ${status}`;
               if (emulatorKey === undefined) expect.soft(status, label).toBe(404);

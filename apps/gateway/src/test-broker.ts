@@ -3,6 +3,7 @@
  * clock does not reach. For the same reason, this file uses no timer.
  */
 import { fork } from "node:child_process";
+import { request } from "node:http";
 import { extname } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { Addresses } from "./boot/addresses.ts";
@@ -18,6 +19,11 @@ export interface TestBrokerOptions {
 export interface TestBroker extends Addresses, AsyncDisposable {
   readonly port: number;
   readonly managementPort?: number | undefined;
+  /**
+   * Restores the Service Bus entities of Config.json, and deletes all other entities and all their messages.
+   * @param namespace the `SharedAccessKeyName` of a namespace other than the default one
+   */
+  resetNamespace(namespace?: string): Promise<void>;
   /** Stops the broker and deletes its data. Idempotent. */
   stop(): Promise<void>;
 }
@@ -50,7 +56,24 @@ export async function startTestBroker({ args = [] }: TestBrokerOptions = {}): Pr
     await ended;
   };
   const result = await Promise.race([new Promise<StartResult>((resolve) => child.once("message", resolve)), ended]);
-  if (typeof result !== "string") return { ...result, stop, [Symbol.asyncDispose]: stop };
-  await stop();
-  throw new BootError(result);
+  if (typeof result === "string") {
+    await stop();
+    throw new BootError(result);
+  }
+  return { ...result, resetNamespace: (namespace) => reset(result.url, namespace), stop, [Symbol.asyncDispose]: stop };
+}
+
+/** `fetch` would start timers. */
+function reset(amqpUrl: string, namespace: string | undefined): Promise<void> {
+  const query = namespace === undefined ? "" : `?namespace=${encodeURIComponent(namespace)}`;
+  return new Promise((resolve, reject) => {
+    request(`${amqpUrl.replace("amqp", "http")}/$reset${query}`, { method: "POST", agent: false }, (response) => {
+      response.toArray().then((body) => {
+        if (response.statusCode === 200) resolve();
+        else reject(new Error(`the reset failed with status ${response.statusCode}: ${body.join("")}`));
+      }, reject);
+    })
+      .on("error", reject)
+      .end();
+  });
 }

@@ -69,11 +69,16 @@ test("brokers are separate and ignore the environment", async () => {
   }
 });
 
-test("the connection string serves the Service Bus SDK", async () => {
+test("the connection string serves the Service Bus SDK, and a namespace can be reset", async () => {
   await using broker = await startTestBroker({ args: ["--servicebus-config", entityFile([{ Name: "orders" }])] });
   const client = new ServiceBusClient(broker.connectionString);
   await client.createSender("orders").sendMessages({ body: "order" });
   expect(await client.createReceiver("orders").receiveMessages(1)).toMatchObject([{ body: "order" }]);
+  await broker.resetNamespace("run-1");
+  expect(await client.createReceiver("orders").peekMessages(1)).toHaveLength(1);
+  await broker.resetNamespace();
+  expect(await client.createReceiver("orders").peekMessages(1)).toEqual([]);
+  await expect(broker.resetNamespace("a b")).rejects.toThrow("status 400");
   await client.close();
 });
 

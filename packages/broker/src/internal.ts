@@ -157,6 +157,7 @@ export {
   type RuntimeCounts,
   type ServiceBusAdministration,
 } from "./servicebus/administration.ts";
+export { emulatorToken } from "./servicebus/auth/sas.ts";
 export { splitSubscription, subscriptionPath } from "./servicebus/entities/addresses.ts";
 export type { AuthorizationRule } from "./servicebus/entities/authorization-rules.ts";
 export type {

@@ -14,7 +14,7 @@ import {
 } from "./entities/addresses.ts";
 import { type AuthorizationRule, checkAuthorizationRules } from "./entities/authorization-rules.ts";
 import type { MessageCounts } from "./entities/counts.ts";
-import { deleteEntities, deleteEntity, finishDeletion, purge, tokensOf } from "./entities/deletion.ts";
+import { deleteEntity, finishDeletion, purge, tokensOf } from "./entities/deletion.ts";
 import {
   checkLimits,
   checkName,
@@ -127,6 +127,8 @@ export interface ServiceBusAdministration {
   empty(): Promise<void>;
   /** Deletes all entities. */
   clear(): Promise<void>;
+  /** Leaves exactly the entities of the entity file, without messages. */
+  reset(): Promise<void>;
   /** Stores a message that nobody reads. Rejects where none can be stored, after two seconds at the latest. */
   probe(): Promise<void>;
 
@@ -317,8 +319,12 @@ export class Administration implements ServiceBusAdministration {
   }
 
   async clear(): Promise<void> {
-    const { records, store } = this.#shared;
-    await deleteEntities(this.#records, records, store);
+    await this.#shared.namespaces.clear(this.#namespace);
+  }
+
+  async reset(): Promise<void> {
+    await this.#checked(() => this.#shared.namespaces.reset(this.#namespace));
+    await this.#shared.exchanges.follow();
   }
 
   async probe(): Promise<void> {

@@ -6,7 +6,6 @@ import { Stalls } from "../util/stalls.ts";
 import type { EntityKeys } from "./auth/entity-keys.ts";
 import { DueMessages } from "./due.ts";
 import { pathFromToken, pathOf, TRANSFER_SUFFIX, tokenIn, tokenOf } from "./entities/addresses.ts";
-import { applyFile } from "./entities/apply-file.ts";
 import { countsIn, type EntityStatus } from "./entities/counts.ts";
 import { finishDeletion } from "./entities/deletion.ts";
 import { TooManyEntities } from "./entities/description-error.ts";
@@ -21,7 +20,7 @@ import { startMaintenance } from "./maintenance.ts";
 import { Store, type StoreOptions } from "./nats/store.ts";
 
 export interface EntityStreamOptions extends StoreOptions {
-  /** Applied to the shared stream at the start, and copied into each new namespace. */
+  /** Applied to each namespace at the start, or at its first use. */
   readonly entities?: EntityFile | undefined;
   readonly entityKeys: EntityKeys;
 }
@@ -68,7 +67,7 @@ export class EntityStream {
     this.records = records;
     this.entities = entities;
     this.idle = new IdleEntities({ entities, records, store, log, now: Date.now });
-    this.namespaces = new Namespaces(records, options.entities);
+    this.namespaces = new Namespaces(records, store, options.entities);
     this.isTenant = options.tenant !== undefined;
     this.#due = new DueMessages(store, log, (subject) => entities.findDue(subject));
     this.#expiry = new Expiry(store, entities, log);
@@ -120,11 +119,11 @@ async function findLate(store: Store): Promise<readonly AlarmLabels[]> {
 
 /** Reads the records and applies the file to them; from then on the entities follow them. */
 async function openRecords(
-  { records, entities, idle }: Pick<EntityStream, "records" | "entities" | "idle">,
+  { records, entities, idle, namespaces }: EntityStream,
   store: Store,
   options: EntityStreamOptions,
 ): Promise<void> {
-  const { entities: file, log } = options;
+  const { log } = options;
   store.follow({
     changed: (path) =>
       records
@@ -137,7 +136,7 @@ async function openRecords(
   await records.open();
   const { ending } = records;
   if (ending.length > 0) await finishDeletion(ending, records, store);
-  if (file !== undefined && options.tenant === undefined) await applyFile(file, records, log);
+  await namespaces.start(options.tenant === undefined);
   await reportUnknown(entities, store, options);
 }
 

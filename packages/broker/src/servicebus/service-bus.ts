@@ -106,6 +106,9 @@ export class ServiceBus implements Nodes {
     try {
       const { store, records, entities } = first;
       await streams.follow();
+      const open = async (namespace: string): Promise<void> =>
+        (await streams.open(namespace)).namespaces.open(namespace);
+      for (const { name } of options.entities?.otherNamespaces ?? []) await open(name.toLowerCase());
       const count = (of: EntityKind): number => records.all.filter(({ kind }) => kind === of).length;
       const [queues, topics] = [count("queue"), count("topic")];
       log.info({ queues, topics }, `serving Azure Service Bus: ${queues} queues, ${topics} topics`);
@@ -126,15 +129,14 @@ export class ServiceBus implements Nodes {
           entityKeys: entityKeys.of(path),
           exists,
         });
-        if (typeof authorization !== "string")
-          await (await streams.open(authorization.namespace)).namespaces.open(authorization.namespace);
+        if (typeof authorization !== "string") await open(authorization.namespace);
         return authorization;
       };
       const logIn: Shared["logIn"] = async (user, password, remote, grant) => {
         const find = (): readonly Authorization[] => authorizePassword(user, password, keysFor(remote), entityKeys.all);
         const [first] = find();
         if (first === undefined) return undefined;
-        await (await streams.open(first.namespace)).namespaces.open(first.namespace);
+        await open(first.namespace);
         const update = (): void => grant(find());
         update();
         if (first.entity !== undefined) entityKeys.listeners.add(update);
@@ -145,8 +147,8 @@ export class ServiceBus implements Nodes {
       await exchanges.follow();
       const common = { exchanges, log, authorize, logIn, isOpenTo, name: options.entities?.name };
       const of = (namespace: string): Shared => {
-        const { entities, records, idle, store } = streams.of(namespace);
-        return { ...common, entities, records, idle, store, of, all: () => streams.all };
+        const { entities, records, idle, store, namespaces } = streams.of(namespace);
+        return { ...common, entities, records, idle, store, namespaces, of, all: () => streams.all };
       };
       return new ServiceBus(of(""), streams);
     } catch (error) {

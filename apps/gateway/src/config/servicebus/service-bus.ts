@@ -41,6 +41,7 @@ export async function readServiceBus(config: ServiceBusConfig): Promise<ServiceB
       ? entitiesText && parseEntities(entitiesText.text, entitiesText.from, "correct its value")
       : parseEntities(await readNamedFile(entitiesFile, jsonContent), entitiesFile.path, "correct the file");
   const entries = keysFile === undefined ? undefined : await readKeys(keysFile);
+  if (entities !== undefined && entries !== undefined) checkNamespaceKeys(entities, entries);
   const identities = entries?.filter((entry) => "id" in entry) ?? [];
   if (tokens !== undefined && identities.length === 0) {
     throw new BootError("AMQP_JWT_JWKS is set, and AMQP_SERVICEBUS_KEYS gives no identity any rights", IDENTITY);
@@ -56,6 +57,17 @@ export async function readServiceBus(config: ServiceBusConfig): Promise<ServiceB
     ...(entries !== undefined && { keys: entries.filter((entry) => "key" in entry) }),
     ...(tokens !== undefined && { tokens: { ...tokens, identities } }),
   };
+}
+
+/** Only the key `*` leads to a namespace other than the first. @throws BootError */
+function checkNamespaceKeys({ otherNamespaces = [] }: EntityFile, entries: readonly Entry[]): void {
+  const keyNames = entries.flatMap((entry) => ("key" in entry ? entry.name : []));
+  const unreachable = otherNamespaces.find(({ name }) => keyNames.includes(name) || !keyNames.includes("*"));
+  if (unreachable !== undefined)
+    throw new BootError(
+      `no key of AMQP_SERVICEBUS_KEYS selects the namespace ${unreachable.name}`,
+      `that file needs a key named *, and none named ${unreachable.name}`,
+    );
 }
 
 function parseEntities(text: string, source: string, remedy: string): EntityFile {

@@ -13,6 +13,7 @@ import {
   type AdministeredEntity,
   AdministrationError,
   type AdministrationFailure,
+  emulatorToken,
   limitIn,
   type ServiceBusAdministration,
   splitSubscription,
@@ -32,6 +33,8 @@ import { childOf, childrenOf, MAX_TAGS, node, readXml } from "./xml.ts";
 const MAX_BODY_BYTES = 256 * 1024;
 /** The default and maximum number of entities on a page. */
 const PAGE_SIZE = 100;
+const RESET_NEEDS_POST = "a reset needs POST.";
+const OWN_TOKEN_LIFETIME_MS = 3_600_000;
 /** The first version of the API in which a topic counts its filters. */
 const FILTER_COUNTS_VERSION = "2024-05";
 
@@ -119,18 +122,21 @@ export class AdministrationApi {
     const resource = url && toResource(url.pathname);
     if (url === undefined || resource === undefined)
       throw new Refused(404, "SubCode=40400. Not Found. Name an entity.");
-    const token = headers.authorization ?? "";
     const { remote } = client;
-    // A test may reset the namespace without a token. A web page may not, and is recognized by its Origin header.
-    const needsToken =
-      !isReset(resource) || token !== "" || headers.origin !== undefined || !this.#entities.isOpenTo(remote);
+    const namespace = isReset(resource) ? namespaceIn(url.searchParams) : undefined;
+    // A test may reset a namespace without a token. A web page may not, and is recognized by its Origin header.
+    const isTest = isReset(resource) && headers.origin === undefined && this.#entities.isOpenTo(remote);
+    const token = headers.authorization || (isTest ? tokenOfTest(namespace) : "");
+    const needsToken = !isTest || token !== "";
     const path = isReset(resource) ? "" : url.pathname;
     const refused = await client.login(keyNameOf(token), async () =>
       needsToken ? this.#entities.authorize(token, remote, path, undefined) : undefined,
     );
     if (refused !== undefined) throw new Refused(401, `SubCode=40100: Unauthorized : ${refused}.`);
     const entities = await this.#entities.of(token, remote, path);
-    if (method === "PUT" || method === "DELETE") {
+    if (namespace !== undefined && keyNameOf(token).toLowerCase() !== namespace.toLowerCase())
+      throw invalid(`the token does not belong to the namespace '${namespace}', so nothing was deleted`);
+    if (method === "PUT" || method === "DELETE" || resource.kind === "reset") {
       const user = needsToken ? actorOf(token) : "";
       audit.fields = { user, peer: remote, audit: method, object: `servicebus${url.pathname}` };
     }
@@ -145,7 +151,8 @@ export class AdministrationApi {
     }
     const request = { resource, entities, query, host, origin, isUpdate: headers["if-match"] !== undefined };
     if (method === "GET") return await this.#get(request);
-    if (method === "DELETE") return await this.#delete(request);
+    if (resource.kind === "reset" && method !== "POST") throw new Refused(405, RESET_NEEDS_POST);
+    if (resource.kind === "reset" || method === "DELETE") return await this.#delete(request);
     if (method !== "PUT") throw new Refused(405, `there is no ${method}: use GET, PUT or DELETE.`);
     const body = await readBody(message, MAX_BODY_BYTES, client.services.limits.handshake);
     if (body === undefined) throw new Refused(413, `a description has at most ${MAX_BODY_BYTES} octets.`);
@@ -160,6 +167,8 @@ export class AdministrationApi {
       case "messages":
       case "everything":
         throw new Refused(405, "this can only be deleted.");
+      case "reset":
+        throw new Refused(405, RESET_NEEDS_POST);
       case "root":
         return nothing(origin);
       case "namespace":
@@ -200,11 +209,12 @@ export class AdministrationApi {
   async #delete({ resource, entities, query }: Request): Promise<Answer> {
     // Whoever adds a parameter expects it to narrow the deletion.
     const unknown = [...query.keys()].find(
-      (name) => !["api-version", "enrich", "timeout"].includes(name.toLowerCase()),
+      (name) => !/^(api-version|enrich|timeout)$/i.test(name) && !(name === "namespace" && isReset(resource)),
     );
     if (unknown !== undefined) throw invalid(`a deletion has no parameter '${unknown}', so nothing was deleted`);
     if (resource.kind === "messages") await entities.empty();
     else if (resource.kind === "everything") await entities.clear();
+    else if (resource.kind === "reset") await entities.reset();
     else if (resource.kind === "rule") await entities.deleteRule(resource.subscription, resource.name);
     else if (resource.kind === "entity" || resource.kind === "subscription") await entities.delete(resource.path);
     else throw new Refused(405, "this cannot be deleted.");
@@ -316,7 +326,19 @@ function namespaceName({ entities: { name = NAMESPACE }, host }: Request): strin
 
 /** A reset applies to the whole namespace. Azure has no such request. */
 function isReset({ kind }: Resource): boolean {
-  return kind === "messages" || kind === "everything";
+  return kind === "messages" || kind === "everything" || kind === "reset";
+}
+
+/** A named namespace is open only if the emulator's key opens it, so the usual check runs on a token with that key. */
+function tokenOfTest(namespace: string | undefined): string {
+  return namespace === undefined ? "" : emulatorToken(namespace, Date.now() + OWN_TOKEN_LIFETIME_MS);
+}
+
+/** The key name in the parameter `namespace`. @throws Refused */
+function namespaceIn(query: URLSearchParams): string | undefined {
+  const [name, ...others] = query.getAll("namespace");
+  if (name === undefined || (others.length === 0 && /^[a-z0-9][\w.-]{0,49}$/i.test(name))) return name;
+  throw invalid("the parameter 'namespace' is one key name of 1 to 50 letters, digits, dots, - and _");
 }
 
 /** Azure's wording for a token without the right Manage, which programs match. */

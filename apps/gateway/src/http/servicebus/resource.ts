@@ -6,6 +6,8 @@ export type Resource =
   | { readonly kind: "queues" | "topics" }
   /** All messages of the namespace, or all entities: only to be deleted. */
   | { readonly kind: "messages" | "everything" }
+  /** The request that restores the entity file's state. */
+  | { readonly kind: "reset" }
   | { readonly kind: "subscriptions"; readonly topic: string }
   | { readonly kind: "rules"; readonly topic: string; readonly subscription: string }
   | { readonly kind: "rule"; readonly topic: string; readonly subscription: string; readonly name: string }
@@ -32,6 +34,7 @@ export function toResource(pathname: string): Resource | undefined {
   if (lower === "$resources/topics") return { kind: "topics" };
   if (lower === "$messages") return { kind: "messages" };
   if (lower === "$entities") return { kind: "everything" };
+  if (lower === "$reset") return { kind: "reset" };
   if (path === "") return { kind: "root" };
   const [, topic, subscription, name] = SUBSCRIPTION.exec(path) ?? [];
   if (topic === undefined) return { kind: "entity", path };

@@ -1,26 +1,64 @@
-// Applies the entity file when a gateway starts. Each record keeps the file's last entry for it, so only changes to the file are
-// applied, and changes made at run time stay. An entity in the file exists after a start, even if it was deleted before. An
+// Applies the entity file to one namespace. Each record keeps the file's last entry for it, so only changes to the file are
+// applied, and changes made at run time stay. An entity in the file exists afterwards, even if it was deleted before. An
 // entity removed from the file is no longer served, but keeps its messages.
-import type { Log } from "../../logger.ts";
-import { pathOf } from "./addresses.ts";
-import { type EntityDescription, wholeProperties } from "./description.ts";
-import type { EntityFile } from "./file.ts";
+import { pathOf, splitSubscription, tokenOf } from "./addresses.ts";
+import { type EntityDescription, readOptions, wholeProperties } from "./description.ts";
 import type { EntityRecord, EntityRecords, FileEntry } from "./records.ts";
 
-/** Beyond this, only the number of changes is logged. */
-const MAX_LOGGED_CHANGES = 100;
+/** An entry of the file under which no receiver would get some of the stored messages. */
+export interface Conflict {
+  readonly path: string;
+  readonly reason: string;
+}
 
-export async function applyFile(
-  { entities, warnings = [] }: EntityFile,
+/** The numbers of stored messages by entity token, and then by the token after `m`: `active`, `session`, `scheduled`, `due`. */
+export type StoredCounts = ReadonlyMap<string, ReadonlyMap<string, number>>;
+
+export function findConflicts(
+  entities: readonly EntityDescription[],
   records: EntityRecords,
-  log: Log,
-): Promise<void> {
-  for (const warning of warnings) log.warn({}, `entity file: ${warning}`);
-  const isFirst = records.all.length === 0;
+  stored: StoredCounts,
+): readonly Conflict[] {
+  return entities.flatMap((entity) => {
+    const path = pathOf(entity.path);
+    const present = records.get(path);
+    const shape = shapeOf(entity);
+    if (present !== undefined && (shapeOf(present) === shape || changesOf(entity, present).length === 0)) return [];
+    const count = (suffix: string, form?: string): number => {
+      const forms = [...(stored.get(tokenOf(path) + suffix) ?? [])];
+      return forms.reduce((sum, [each, messages]) => sum + (form === undefined || each === form ? messages : 0), 0);
+    };
+    // An entity that returns to the file has no record, so only the subjects show what it was.
+    const [own, foreign] = readOptions(entity).requiresSession ? ["session", "active"] : ["active", "session"];
+    const stranded =
+      (present === undefined ? count("", foreign) : count("")) +
+      (entity.kind === "topic" ? count("$dlq") + (present === undefined ? count("", own) : 0) : 0);
+    if (stranded === 0) return [];
+    const reason = `${entity.path} cannot become a ${shape}, because no receiver would get ${stranded} of its messages`;
+    return [{ path, reason }];
+  });
+}
+
+/** The properties that decide on which subjects an entity stores its messages. */
+export function shapeOf(entity: EntityDescription): string {
+  if (entity.kind === "topic") return "topic";
+  return `${entity.kind} ${readOptions(entity).requiresSession ? "with" : "without"} RequiresSession`;
+}
+
+/** Returns the changes for the log. The paths of `entities` include the namespace. The entities in `conflicts` stay as they are. */
+export async function applyFile(
+  namespace: string,
+  entities: readonly EntityDescription[],
+  records: EntityRecords,
+  conflicts: readonly Conflict[],
+): Promise<readonly string[]> {
+  const kept = new Set(conflicts.map(({ path }) => path));
+  const isKept = (path: string): boolean => kept.has(path) || kept.has(splitSubscription(path)?.[0] ?? "");
   const changes: string[] = [];
   const fresh: EntityRecord[] = [];
   for (const entity of entities) {
     const path = pathOf(entity.path);
+    if (isKept(path)) continue;
     const present = records.get(path);
     if (present === undefined) {
       fresh.push(toRecord(entity, undefined));
@@ -34,12 +72,11 @@ export async function applyFile(
     if (entity !== undefined && present !== undefined) await renew(entity, present, records);
   }
   const named = new Set(entities.map(({ path }) => pathOf(path)));
-  const unnamed = records.all.filter(({ path, file }) => file !== undefined && !named.has(pathOf(path)));
+  const unnamed = records
+    .within(namespace)
+    .filter(({ path, file }) => file !== undefined && !named.has(pathOf(path)) && !isKept(pathOf(path)));
   await records.remove(unnamed.map(({ path }) => pathOf(path)));
-  for (const { path } of unnamed) changes.push(`${path} was removed`);
-  if (isFirst || changes.length === 0) return;
-  if (changes.length > MAX_LOGGED_CHANGES) log.info({}, `${changes.length} changes of entities since the last start`);
-  else for (const change of changes) log.info({}, `since the last start ${change}`);
+  return [...changes, ...unnamed.map(({ path }) => `${path} was removed`)];
 }
 
 /** Applies the file's changes to an entity, retrying after concurrent writes. Returns the changes for the log. */
@@ -55,7 +92,7 @@ async function renew(entity: EntityDescription, present: EntityRecord, records: 
   return [];
 }
 
-function toRecord(entity: EntityDescription, present: EntityRecord | undefined): EntityRecord {
+export function toRecord(entity: EntityDescription, present: EntityRecord | undefined): EntityRecord {
   const now = Date.now();
   const entry = entryOf(entity);
   // Rules that clients have changed stay until the file's own ones change.

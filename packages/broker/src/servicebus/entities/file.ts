@@ -18,8 +18,10 @@ import { type CorrelationFilter, compileRule, DEFAULT_RULE, type RuleDescription
 /** What the file says: topics come before their subscriptions. */
 export interface EntityFile {
   readonly entities: readonly EntityDescription[];
-  /** The namespace's name. */
+  /** The name of the first namespace, which is the default one. */
   readonly name?: string;
+  /** The namespaces after the first. A client selects one by using its name as the key's name. */
+  readonly otherNamespaces?: readonly { readonly name: string; readonly entities: readonly EntityDescription[] }[];
   /** One line for each key that was ignored. */
   readonly warnings?: readonly string[];
 }
@@ -52,10 +54,22 @@ function read(text: string): EntityFile {
   const source = { json, warnings };
   const { UserConfig: user } = fieldsOf(json.value, "the file", ["UserConfig"], source);
   const { Namespaces: namespaces } = fieldsOf(user, "UserConfig", ["Namespaces", "Logging"], source);
-  const [namespace, ...others] = listOf(namespaces, "Namespaces");
-  if (namespace === undefined || others.length > 0) {
-    throw new EntityFileError("Namespaces has to hold one namespace: start a gateway for each");
-  }
+  const [first, ...others] = listOf(namespaces, "Namespaces");
+  if (first === undefined) throw new EntityFileError("Namespaces is empty: list at least one namespace");
+  const main = toNamespace(first, source);
+  const taken = new Set([main.name?.toLowerCase(), "rootmanagesharedaccesskey"]);
+  const otherNamespaces = others.map((each) => {
+    const { name = "", entities } = toNamespace(each, source);
+    if (!/^[a-z0-9][\w-]{0,49}$/i.test(name))
+      throw new EntityFileError(`${json.at(each)}a further namespace needs a Name of 1 to 50 letters, digits, - and _`);
+    if (taken.has(name.toLowerCase())) throw new EntityFileError(`${json.at(each)}the namespace name ${name} is taken`);
+    taken.add(name.toLowerCase());
+    return { name, entities };
+  });
+  return { ...main, warnings, ...(others.length > 0 && { otherNamespaces }) };
+}
+
+function toNamespace(namespace: unknown, source: Source): Pick<EntityFile, "entities" | "name"> {
   const known = ["Name", "Queues", "Topics"];
   const { Name: name, Queues: queues = [], Topics: topics = [] } = fieldsOf(namespace, "the namespace", known, source);
   const entities = [
@@ -76,7 +90,7 @@ function read(text: string): EntityFile {
     subscriptions: (topic) => byTopic.get(topic) ?? [],
   };
   for (const entity of entities) checkForwarding(entity, described);
-  return { entities, warnings, ...(typeof name === "string" && { name }) };
+  return { entities, ...(typeof name === "string" && { name }) };
 }
 
 function toQueue(value: unknown, source: Source): EntityDescription {

@@ -7,7 +7,7 @@ import type { Subscription } from "../../amqp10/nodes.ts";
 import type { ReplicatedQueues } from "../../core/ports/replicated-queues.ts";
 import { MAX_BATCH_MESSAGES, type NewMessage, replacing } from "../nats/batches.ts";
 import type { Store, StoredMessage } from "../nats/store.ts";
-import { pathFromToken, pathOf, splitSubscription, tokenIn, tokenOf } from "./addresses.ts";
+import { namespaceOf, pathFromToken, pathOf, splitSubscription, tokenIn, tokenOf } from "./addresses.ts";
 import type { AuthorizationRule } from "./authorization-rules.ts";
 import { type EntityDescription, type EntityKind, type Properties, readOptions } from "./description.ts";
 import { TooManyEntities } from "./description-error.ts";
@@ -107,6 +107,14 @@ export class EntityRecords implements Described {
     return records.sort((one, other) => compare(pathOf(one.path), pathOf(other.path)));
   }
 
+  /** The entities of one namespace, in no order. */
+  within(namespace: string): readonly EntityRecord[] {
+    const found: EntityRecord[] = [];
+    for (const [path, { record }] of this.#byPath)
+      if (path.startsWith(namespace) && namespaceOf(path) === namespace && record.isEnding !== true) found.push(record);
+    return found;
+  }
+
   /** The records of entities whose deletion may be unfinished. */
   get ending(): readonly EntityRecord[] {
     return [...this.#byPath.values()].flatMap(({ record }) => (record.isEnding === true ? record : []));
@@ -152,7 +160,7 @@ export class EntityRecords implements Described {
    */
   async writeAll(
     records: readonly EntityRecord[],
-    before: readonly EntityRecord[] = [],
+    before: readonly (EntityRecord | undefined)[] = [],
   ): Promise<readonly EntityRecord[]> {
     const refused: EntityRecord[] = [];
     for (let from = 0, size = this.#store.maxBatchMessages; from < records.length; from += size) {

@@ -24,6 +24,7 @@ import {
 import { allows, DISABLED, disabled, type Entities, missing, type Node } from "../entities/entities.ts";
 import type { IdleEntities } from "../entities/idle.ts";
 import type { EntityLinks } from "../entities/links.ts";
+import type { Namespaces } from "../entities/namespaces.ts";
 import type { EntityRecords } from "../entities/records.ts";
 import type { Target } from "../entities/target.ts";
 import type { TopicExchanges } from "../exchanges.ts";
@@ -56,6 +57,7 @@ import { type Answer, AnswerLinks, RequestLink, type RequestNode } from "./reque
 import { type EntityTransactions, inEither } from "./transactions.ts";
 
 export interface Shared {
+  readonly namespaces: Namespaces;
   readonly entities: Entities;
   readonly records: EntityRecords;
   readonly idle: IdleEntities;
